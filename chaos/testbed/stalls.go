@@ -1,28 +1,47 @@
 package testbed
 
 import (
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 )
 
-// longWait is a wait for a processor that a busy machine does not explain.
-const longWait = 50 * time.Millisecond
+const (
+	stallPoll = 5 * time.Millisecond
+	minStall  = 20 * time.Millisecond // shorter delays are ordinary scheduling
+)
 
-// Stalls returns a function that says for how long in all this process has stood still since,
-// as it does on a machine that is paused. It watches until the test is over.
+// Stalls returns a function that reports the total time since the call for which this
+// process was not scheduled. It measures until the test ends.
+//
+// Package soak uses it to mark a run as inconclusive. Do not use it to extend a time limit.
 func Stalls(tb testing.TB) (stalled func() time.Duration) {
-	var total atomic.Int64
-	ctx := tb.Context()
+	var (
+		mu    sync.Mutex
+		total time.Duration
+		last  = time.Now()
+	)
+	// The caller also takes a sample, because after a stall it may run before the poller.
+	stalled = func() time.Duration {
+		mu.Lock()
+		defer mu.Unlock()
+		now := time.Now()
+		if late := now.Sub(last) - stallPoll; late >= minStall {
+			total += late
+		}
+		last = now
+		return total
+	}
+	stop := make(chan struct{})
+	tb.Cleanup(func() { close(stop) })
 	go func() {
-		const pause = 10 * time.Millisecond
-		for ctx.Err() == nil {
-			began := time.Now()
-			time.Sleep(pause)
-			if late := time.Since(began) - pause; late > longWait {
-				total.Add(int64(late))
+		for poll := time.Tick(stallPoll); ; stalled() {
+			select {
+			case <-poll:
+			case <-stop:
+				return
 			}
 		}
 	}()
-	return func() time.Duration { return time.Duration(total.Load()) }
+	return stalled
 }
