@@ -24,15 +24,7 @@ require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/dgryski/go-rendezvous v0.0.0-20200823014737-9f7001d12a5f // indirect
 	github.com/golang/freetype v0.0.0-20170609003504-e2365dfdc4a0 // indirect
-	github.com/quorumlock/redlock v0.0.0-00010101000000-000000000000
-	github.com/quorumlock/redlock/chaos v0.0.0-00010101000000-000000000000
 	github.com/yuin/gopher-lua v1.1.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/text v0.41.0 // indirect
 )
-
-replace github.com/quorumlock/redlock => ..
-
-replace github.com/quorumlock/redlock/chaos => ../chaos
-
-replace github.com/quorumlock/redlock/redlockprom => ../redlockprom

@@ -10,7 +10,6 @@ require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/ory/dockertest/v3 v3.12.0
 	github.com/prometheus/client_golang v1.20.5
-	github.com/quorumlock/redlock/redlockprom v0.0.0-00010101000000-000000000000
 	github.com/redis/go-redis/v9 v9.16.0
 	github.com/stretchr/testify v1.12.1
 	golang.org/x/image v0.30.0
@@ -67,7 +66,6 @@ require (
 	github.com/opencontainers/image-spec v1.1.0 // indirect
 	github.com/opencontainers/runc v1.2.3 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
-	github.com/quorumlock/redlock v0.0.0-00010101000000-000000000000
 	github.com/sirupsen/logrus v1.9.3 // indirect
 	github.com/xeipuuv/gojsonpointer v0.0.0-20190905194746-02993c407bfb // indirect
 	github.com/xeipuuv/gojsonreference v0.0.0-20180127040603-bd5ef7bd5415 // indirect
@@ -78,7 +76,3 @@ require (
 	golang.org/x/text v0.41.0 // indirect
 	gopkg.in/yaml.v2 v2.4.0 // indirect
 )
-
-replace github.com/quorumlock/redlock => ..
-
-replace github.com/quorumlock/redlock/redlockprom => ../redlockprom

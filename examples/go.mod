@@ -34,20 +34,8 @@ require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/dgryski/go-rendezvous v0.0.0-20200823014737-9f7001d12a5f // indirect
 	github.com/prometheus/client_golang v1.20.5
-	github.com/quorumlock/redlock v0.0.0-00010101000000-000000000000
-	github.com/quorumlock/redlock/chaos v0.0.0-00010101000000-000000000000
-	github.com/quorumlock/redlock/redlockotel v0.0.0-00010101000000-000000000000
-	github.com/quorumlock/redlock/redlockprom v0.0.0-00010101000000-000000000000
 	go.opentelemetry.io/otel v1.31.0
 	go.opentelemetry.io/otel/sdk v1.31.0
 	go.opentelemetry.io/otel/trace v1.31.0
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 )
-
-replace github.com/quorumlock/redlock => ..
-
-replace github.com/quorumlock/redlock/chaos => ../chaos
-
-replace github.com/quorumlock/redlock/redlockprom => ../redlockprom
-
-replace github.com/quorumlock/redlock/redlockotel => ../redlockotel

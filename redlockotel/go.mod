@@ -3,7 +3,6 @@ module github.com/quorumlock/redlock/redlockotel
 go 1.23.0
 
 require (
-	github.com/quorumlock/redlock v0.0.0-00010101000000-000000000000
 	github.com/stretchr/testify v1.9.0
 	go.opentelemetry.io/otel v1.31.0
 	go.opentelemetry.io/otel/metric v1.31.0
@@ -25,5 +24,3 @@ require (
 	golang.org/x/sys v0.26.0 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )
-
-replace github.com/quorumlock/redlock => ..
