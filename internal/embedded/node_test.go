@@ -1,3 +1,5 @@
+//go:build go1.25
+
 package embedded_test
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+	"github.com/quorumlock/redlock/internal/embedded"
 )
 
 func TestMain(m *testing.M) {

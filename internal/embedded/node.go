@@ -1,3 +1,5 @@
+//go:build go1.25
+
 // Package embedded runs Redis-like nodes inside the process: miniredis behind
 // connections that never touch the network, so that a real client library and
 // real scripts run with nothing installed, also in a testing/synctest bubble

@@ -1,3 +1,5 @@
+//go:build go1.25
+
 package embedded_test
 
 import (
@@ -7,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+	"github.com/quorumlock/redlock/internal/embedded"
 )
 
 func TestWatcherIsToldOfWhatCommandsChange(t *testing.T) {
