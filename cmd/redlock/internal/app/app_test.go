@@ -9,23 +9,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/app"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
 
-func run(args ...string) (status int, out, errs string) {
-	var o, e strings.Builder
-	status = app.Run(append([]string{"redlock"}, args...), strings.NewReader(""), &o, &e)
-	return status, o.String(), e.String()
-}
-
 func TestWhatIsNoCommandIsAUsageError(t *testing.T) {
-	status, _, errs := run("frobnicate")
+	status, _, errs := apptest.Run("frobnicate")
 	assert.Equal(t, 64, status)
 	assert.Contains(t, errs, "frobnicate")
 }
 
 func TestAWrongFlagOfACommandIsAUsageError(t *testing.T) {
-	status, out, errs := run("doctor", "-ttl", "5")
+	status, out, errs := apptest.Run("doctor", "-ttl", "5")
 	assert.Equal(t, 64, status)
 	assert.Contains(t, errs, "unit")
 	assert.Empty(t, out)
@@ -34,7 +28,7 @@ func TestAWrongFlagOfACommandIsAUsageError(t *testing.T) {
 func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 	t.Setenv("REDLOCK_NODE_TIMEOUT", "5")
 	for _, command := range []string{"run", "once", "inspect", "unlock", "doctor", "plan"} {
-		status, out, errs := run(command, "name", "true")
+		status, out, errs := apptest.Run(command, "name", "true")
 		assert.Equal(t, 64, status, command)
 		assert.Contains(t, errs, "REDLOCK_NODE_TIMEOUT")
 		assert.Empty(t, out)
@@ -44,13 +38,13 @@ func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 var commands = []string{"run", "once", "inspect", "unlock", "doctor", "plan"}
 
 func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
-	status, manual, _ := run("man")
+	status, manual, _ := apptest.Run("man")
 	assert.Zero(t, status)
 	manual = strings.ReplaceAll(manual, `\-`, "-")
 	_, shared, found := strings.Cut(manual, ".SH \"THE MASTERS\"\n")
 	require.True(t, found)
 	for _, command := range commands {
-		_, help, _ := run(command, "-h")
+		_, help, _ := apptest.Run(command, "-h")
 		_, section, found := strings.Cut(manual, `.SH "REDLOCK `+strings.ToUpper(command)+"\"\n")
 		require.True(t, found, command)
 		section, _, _ = strings.Cut(section, ".SH \"REDLOCK ")
@@ -75,9 +69,9 @@ func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 
 func TestHelpFitsATerminal(t *testing.T) {
 	for _, command := range append(commands, "man") {
-		_, help, _ := run(command, "-h")
+		_, help, _ := apptest.Run(command, "-h")
 		description, _, _ := strings.Cut(help, "OPTIONS:")
-		for line := range strings.Lines(description) {
+		for _, line := range strings.SplitAfter(description, "\n") {
 			if !strings.Contains(line, "redlock ") && !strings.Contains(line, "server-") { // to copy, and a table
 				assert.LessOrEqual(t, len(line), 81, line)
 			}

@@ -59,7 +59,7 @@ func writeFlags(b *strings.Builder, c *cli.Command, wanted func(category string)
 // paragraphs returns a text of help, in which lines that are set in stay as they are.
 func paragraphs(text string) string {
 	var b strings.Builder
-	for block := range strings.SplitSeq(text, "\n\n") {
+	for _, block := range strings.Split(text, "\n\n") {
 		heading, rest, _ := strings.Cut(block, ":\n")
 		if heading != strings.ToUpper(heading) {
 			heading, rest = "", block

@@ -4,19 +4,20 @@ import (
 	"bufio"
 	"context"
 	"crypto/rand"
+	"encoding/base32"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 )
 
 const (
@@ -81,7 +82,7 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 		m := &master{name: name(opt), facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}}
 		r := &reader{
 			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout, watch: s.watch, scan: s.scan,
-			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, rand.Text(), i), others: probes,
+			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
 		}
 		r.locks = r.client(opt)
 		r.reads = r.locks
@@ -96,15 +97,20 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 	return all
 }
 
+// probeID returns 26 random base32 characters, which keep concurrent runs from sharing a key.
+func probeID() string {
+	var id [16]byte
+	_, _ = rand.Read(id[:]) // fails only on a system without a random source
+	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(id[:])
+}
+
 // all does something to all masters that answer, at the same time.
 func (all readers) all(ctx context.Context, do func(*reader, context.Context)) {
-	var wait sync.WaitGroup
-	for _, r := range all {
+	parallel.Each(all, func(_ int, r *reader) {
 		if r.down == "" {
-			wait.Go(func() { do(r, ctx) })
+			do(r, ctx)
 		}
-	}
-	wait.Wait()
+	})
 }
 
 func name(opt *redis.Options) string {

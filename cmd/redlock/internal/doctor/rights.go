@@ -37,7 +37,7 @@ const channel = "redlock:wake:doctor"
 func (r *reader) readRights(ctx context.Context) {
 	for _, try := range rights {
 		var args []any
-		for word := range strings.FieldsSeq(try.command) {
+		for _, word := range strings.Fields(try.command) {
 			args = append(args, strings.Replace(word, "KEY", r.probe, 1))
 		}
 		r.note(try.right, try.use, r.locks.Do(ctx, args...).Err())
@@ -123,7 +123,7 @@ func (r *reader) readPower(ctx context.Context) {
 	}
 	for _, command := range []string{"FLUSHALL", "CONFIG SET maxmemory 0"} {
 		args := []any{"ACL", "DRYRUN", user}
-		for word := range strings.FieldsSeq(command) {
+		for _, word := range strings.Fields(command) {
 			args = append(args, word)
 		}
 		said, err := r.reads.Do(ctx, args...).Text()

@@ -1,3 +1,5 @@
+//go:build go1.25
+
 package holder
 
 import (
@@ -7,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -14,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -73,16 +76,17 @@ const (
 	later = "232b23fb7b0be9def3a87d0a925e5212f3bead8d/server-2:4711"
 )
 
-// unlockOn runs an unlock on real servers that have the lock of a holder that is gone, which
+// unlockOn runs an unlock on embedded servers that have the lock of a holder that is gone, which
 // another gets at that moment, and returns what they have in the end.
 func unlockOn(t *testing.T, typed string, at moment) (values []string, outcome string, err error) {
 	t.Helper()
-	servers := process.Nodes(t, 3, process.Config{})
+	servers, stop := embedded.Start(3)
+	defer stop()
 	g := &group{timeout: time.Second}
 	var confirming atomic.Bool
 	for _, s := range servers {
 		set(t, s, gone)
-		n, err := redlock.RedisNode(&redis.Options{Addr: s.Addr()}, nil)
+		n, err := redlock.RedisNode(s.Options(), nil)
 		require.NoError(t, err)
 		require.NoError(t, n.Connect(t.Context()))
 		g.nodes = append(g.nodes, changing{n, at, &confirming, sync.OnceFunc(func() { set(t, s, later) })})
@@ -103,35 +107,39 @@ func unlockOn(t *testing.T, typed string, at moment) (values []string, outcome s
 	r := &result{Name: "n"}
 	err = u.unlock(t.Context(), newClaim(g, "n", gone), r, slog.New(slog.DiscardHandler))
 	for _, s := range servers {
-		value, _, err := s.Get("n")
-		require.NoError(t, err)
+		value, _ := s.Get("n")
 		values = append(values, value)
 	}
 	return values, r.Outcome, err
 }
 
-func set(t *testing.T, s *process.Server, value string) {
-	_, err := s.Do("SET", "n", value, "PX", "3600000")
-	assert.NoError(t, err)
+func set(t *testing.T, s *embedded.Node, value string) {
+	client := redis.NewClient(s.Options())
+	defer client.Close()
+	assert.NoError(t, client.Set(t.Context(), "n", value, time.Hour).Err())
 }
 
 func TestUnlockTouchesTheValueThatItWasGivenAlone(t *testing.T) {
-	for _, at := range []moment{asked, looked, writing} {
-		values, outcome, err := unlockOn(t, "n\n", at)
+	synctest.Test(t, func(t *testing.T) {
+		for _, at := range []moment{asked, looked, writing} {
+			values, outcome, err := unlockOn(t, "n\n", at)
+			require.NoError(t, err)
+			assert.Equal(t, "gone", outcome)
+			assert.Equal(t, []string{later, later, later}, values, "moment %d", at)
+		}
+		values, outcome, err := unlockOn(t, "n\n", never)
 		require.NoError(t, err)
-		assert.Equal(t, "gone", outcome)
-		assert.Equal(t, []string{later, later, later}, values, "moment %d", at)
-	}
-	values, outcome, err := unlockOn(t, "n\n", never)
-	require.NoError(t, err)
-	assert.Equal(t, "unlocked", outcome)
-	assert.Equal(t, []string{"", "", ""}, values)
+		assert.Equal(t, "unlocked", outcome)
+		assert.Equal(t, []string{"", "", ""}, values)
+	})
 }
 
 func TestUnlockOfWhatIsNotConfirmedChangesNothing(t *testing.T) {
-	for _, typed := range []string{"", "\n", "no\n", "y\n"} {
-		values, _, err := unlockOn(t, typed, never)
-		require.ErrorContains(t, err, "not confirmed")
-		assert.Equal(t, []string{gone, gone, gone}, values)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, typed := range []string{"", "\n", "no\n", "y\n"} {
+			values, _, err := unlockOn(t, typed, never)
+			require.ErrorContains(t, err, "not confirmed")
+			assert.Equal(t, []string{gone, gone, gone}, values)
+		}
+	})
 }

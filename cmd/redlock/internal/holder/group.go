@@ -8,6 +8,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -34,11 +35,7 @@ func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout)
 	defer cancel()
-	var all sync.WaitGroup
-	for _, n := range g.nodes {
-		all.Go(func() { _ = n.Connect(ctx) })
-	}
-	all.Wait()
+	parallel.Each(g.nodes, func(_ int, n node.Node) { _ = n.Connect(ctx) })
 	return g, nil
 }
 

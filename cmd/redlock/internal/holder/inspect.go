@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -17,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -108,14 +108,10 @@ func lookAll(ctx context.Context, client *redlock.Client, names []string) []*loc
 	locks := make([]*lock, len(names))
 	const atOnce = 32
 	for from := 0; from < len(names); from += atOnce {
-		var some sync.WaitGroup
-		for at := from; at < min(from+atOnce, len(names)); at++ {
-			some.Go(func() {
-				result, err := client.Look(ctx, names[at])
-				locks[at] = newLock(names[at], result, err)
-			})
-		}
-		some.Wait()
+		parallel.Each(names[from:min(from+atOnce, len(names))], func(i int, name string) {
+			result, err := client.Look(ctx, name)
+			locks[from+i] = newLock(name, result, err)
+		})
 	}
 	return locks
 }
@@ -130,18 +126,14 @@ func (i *inspection) watchAll(ctx context.Context, locks []*lock) error {
 		return err
 	}
 	defer g.close()
-	var all sync.WaitGroup
-	for _, l := range locks {
+	parallel.Each(locks, func(_ int, l *lock) {
 		if l.State != held && l.State != maybe {
-			continue
+			return
 		}
-		all.Go(func() {
-			if extended, err := newClaim(g, i.Prefix+l.Name, l.Value).watch(ctx, i.watch); err == nil {
-				l.Extended = &extended
-			}
-		})
-	}
-	all.Wait()
+		if extended, err := newClaim(g, i.Prefix+l.Name, l.Value).watch(ctx, i.watch); err == nil {
+			l.Extended = &extended
+		}
+	})
 	return nil
 }
 

@@ -14,7 +14,7 @@ const forced = "redlock_forced_unlocks_total"
 func countForced(file string) error {
 	return textfile.Update(file, func(old string) (string, error) {
 		count := uint64(0)
-		for line := range strings.Lines(old) {
+		for _, line := range strings.Split(old, "\n") {
 			if value, ok := strings.CutPrefix(line, forced+" "); ok {
 				var err error
 				if count, err = strconv.ParseUint(strings.TrimSpace(value), 10, 64); err != nil {

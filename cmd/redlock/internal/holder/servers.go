@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -40,20 +40,11 @@ func (s servers) close() {
 	}
 }
 
-// each calls do for all servers at the same time.
-func (s servers) each(do func(i int, c *redis.Client)) {
-	var all sync.WaitGroup
-	for i, c := range s {
-		all.Go(func() { do(i, c) })
-	}
-	all.Wait()
-}
-
 // names returns the names of all locks that match, in order. It needs a quorum of servers:
 // each held lock is on one of them.
 func (s servers) names(ctx context.Context, prefix, match string) ([]string, error) {
 	found, errs := make([][]string, len(s)), make([]error, len(s))
-	s.each(func(i int, c *redis.Client) {
+	parallel.Each(s, func(i int, c *redis.Client) {
 		keys := c.ScanType(ctx, 0, escape(prefix)+match, 1000, "string").Iterator()
 		for keys.Next(ctx) {
 			if name := strings.TrimPrefix(keys.Val(), prefix); isLock(name) {
@@ -92,7 +83,7 @@ func escape(s string) string {
 // server, which may change: the longest queue counts.
 func (s servers) addWaiting(ctx context.Context, prefix string, locks []*lock) {
 	queues := make([][]*redis.StringSliceCmd, len(s))
-	s.each(func(i int, c *redis.Client) {
+	parallel.Each(s, func(i int, c *redis.Client) {
 		_, _ = c.Pipelined(ctx, func(p redis.Pipeliner) error { // each command has its error
 			for _, l := range locks {
 				queues[i] = append(queues[i], p.ZRange(ctx, prefix+l.Name+node.QueueSuffix, 0, -1))

@@ -100,7 +100,7 @@ func children(pid int) (all []int) {
 	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	for _, t := range threads {
 		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/children", pid, t.Name()))
-		for word := range strings.FieldsSeq(string(line)) {
+		for _, word := range strings.Fields(string(line)) {
 			if child, err := strconv.Atoi(word); err == nil {
 				all = append(all, child)
 			}

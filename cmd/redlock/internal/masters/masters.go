@@ -5,6 +5,7 @@ package masters
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"log/slog"
 	"os"
 	"time"
@@ -73,7 +74,7 @@ func (s *Settings) Logger() (*slog.Logger, error) {
 	case "json":
 		return slog.New(slog.NewJSONHandler(os.Stderr, opts)), nil
 	case "none":
-		return slog.New(slog.DiscardHandler), nil
+		return slog.New(slog.NewTextHandler(io.Discard, opts)), nil
 	default:
 		return nil, exit.Errorf(exit.Usage, "-log or REDLOCK_LOG is %q, want text, json or none", s.Log)
 	}

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ func (s *Settings) urls() ([]string, error) {
 		text, separator = string(content), "\n"
 	}
 	var urls []string
-	for line := range strings.SplitSeq(text, separator) {
+	for _, line := range strings.Split(text, separator) {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
 			urls = append(urls, line)
 		}
@@ -64,7 +65,8 @@ func (s *Settings) Exposed() string {
 		return ""
 	}
 	_, file, _ := s.source() // no error: there are URLs
-	if info, err := os.Stat(file); err == nil && info.Mode()&0o004 != 0 {
+	// Windows reports every file as world-readable, whatever its access control list says.
+	if info, err := os.Stat(file); err == nil && runtime.GOOS != "windows" && info.Mode()&0o004 != 0 {
 		return "everybody on this machine may read " + file + ", which has passwords"
 	}
 	if file == "" && s.URLs != os.Getenv(nodesVariable) {

@@ -3,6 +3,7 @@ package masters_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -44,6 +45,9 @@ func TestAFlagGoesBeforeTheEnvironment(t *testing.T) {
 }
 
 func TestPasswordsThatEverybodyCanRead(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix file permissions")
+	}
 	file := filepath.Join(t.TempDir(), "nodes")
 	const secret, open = "redis://locks:secret@a:6379", "redis://a:6379"
 	for _, c := range []struct {

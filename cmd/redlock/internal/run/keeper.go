@@ -1,3 +1,5 @@
+//go:build unix
+
 package run
 
 import (
@@ -9,6 +11,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
@@ -35,6 +39,21 @@ type keeper struct {
 
 // errSilent is an error that the exit status alone tells.
 var errSilent = errors.New("")
+
+// action validates the arguments of run or once and runs the job.
+func (s *settings) action(ctx context.Context, c *cli.Command) error {
+	k := &keeper{settings: s, name: c.Args().First(), log: slog.Default()}
+	k.outcome.Version, k.outcome.Name, k.outcome.Began = 1, k.name, time.Now()
+	job, err := s.check(c)
+	if err == nil {
+		k.log, err = s.masters.Logger()
+	}
+	if err != nil {
+		k.tell(err)
+		return err
+	}
+	return k.run(ctx, job)
+}
 
 // run runs the job under the lock and tells what became of it.
 func (k *keeper) run(ctx context.Context, args []string) error {

@@ -1,3 +1,5 @@
+//go:build unix
+
 package run
 
 import (
@@ -111,9 +113,10 @@ func (o *outcome) ended(s syscall.WaitStatus) error {
 		o.ChildSignal = s.Signal().String()
 		return signalled(s.Signal())
 	}
-	o.ChildExit = new(s.ExitStatus())
-	if *o.ChildExit == 0 {
+	status := s.ExitStatus()
+	o.ChildExit = &status
+	if status == 0 {
 		return nil
 	}
-	return &exit.Error{Code: exit.Code(*o.ChildExit), Err: errSilent}
+	return &exit.Error{Code: exit.Code(status), Err: errSilent}
 }

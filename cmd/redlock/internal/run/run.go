@@ -3,10 +3,8 @@ package run
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"os/exec"
 	"time"
 
@@ -62,25 +60,14 @@ func Once() *cli.Command {
 }
 
 func (s *settings) command(name, usage, help string, flags []cli.Flag) *cli.Command {
+	ownArgs := 1
 	return &cli.Command{
 		Name: name, Usage: usage, Description: help, Flags: flags,
 		ArgsUsage:    "NAME JOB [ARGUMENT]...",
-		StopOnNthArg: new(1), // what follows the name is the job's
+		StopOnNthArg: &ownArgs, // what follows the name is the job's
 
 		HideHelpCommand: true, // a lock may have the name help
-		Action: func(ctx context.Context, c *cli.Command) error {
-			k := &keeper{settings: s, name: c.Args().First(), log: slog.Default()}
-			k.outcome.Version, k.outcome.Name, k.outcome.Began = 1, k.name, time.Now()
-			job, err := s.check(c)
-			if err == nil {
-				k.log, err = s.masters.Logger()
-			}
-			if err != nil {
-				k.tell(err)
-				return err
-			}
-			return k.run(ctx, job)
-		},
+		Action:          s.action,
 	}
 }
 

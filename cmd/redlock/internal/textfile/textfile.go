@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 )
 
 // Write puts a file in its place with all of its content, readable for all. What is no file, such
@@ -59,7 +58,7 @@ func Update(name string, change func(old string) (string, error)) error {
 		return err
 	}
 	defer folder.Close() // which gives the lock back
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX); err != nil {
+	if err := lock(folder); err != nil {
 		return err
 	}
 	old := ""

@@ -1,3 +1,5 @@
+//go:build unix && go1.25
+
 package textfile
 
 import (

@@ -1,4 +1,4 @@
-package main
+package e2e_test
 
 import (
 	"fmt"
@@ -14,14 +14,14 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 )
 
-// The test binary is the command, its guard and the jobs as well.
+// The test binary also acts as the command, its guard and the jobs.
 func init() {
-	if os.Args[0] == "job-guard" {
-		main()
-	}
-	reexec.Register("redlock", func(string) int { main(); return 0 })
+	job.Main()
+	reexec.Register("redlock", func(string) int { return app.Run(os.Args, os.Stdin, os.Stdout, os.Stderr) })
 	reexec.Register("write", write)
 }
 

@@ -1,4 +1,4 @@
-package main
+package e2e_test
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ import (
 func BenchmarkStart(b *testing.B) {
 	masters := fleet(process.Nodes(b, 3, process.Config{AppendOnly: true}))
 	redlock := filepath.Join(b.TempDir(), "redlock")
-	require.NoError(b, exec.Command("go", "build", "-o", redlock, ".").Run())
+	require.NoError(b, exec.Command("go", "build", "-o", redlock, "..").Run())
 	commands := map[string][]string{
 		"alone":   nil,
 		"flock":   {"flock", filepath.Join(b.TempDir(), "lock")},

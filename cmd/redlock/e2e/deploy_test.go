@@ -1,4 +1,4 @@
-package main
+package e2e_test
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const deploy = "../../examples/deploy/"
+const deploy = "../../../examples/deploy/"
 
 // after returns the rest of the line that has the text.
 func after(t *testing.T, file, text string) string {

@@ -1,15 +1,9 @@
-module github.com/quorumlock/redlock/cmd/redlock
+module github.com/quorumlock/redlock/cmd/redlock/e2e
 
 go 1.26.0
 
-replace github.com/quorumlock/redlock => ../..
-
-replace github.com/quorumlock/redlock/chaos => ../../chaos
-
 require (
 	github.com/creack/pty v1.1.24
-	github.com/quorumlock/redlock v0.0.0-00010101000000-000000000000
-	github.com/quorumlock/redlock/chaos v0.0.0-00010101000000-000000000000
 	github.com/redis/go-redis/v9 v9.16.0
 	github.com/stretchr/testify v1.12.1
 	github.com/urfave/cli/v3 v3.14.0
@@ -21,5 +15,3 @@ require (
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/sync v0.25.0 // indirect
 )
-
-replace github.com/quorumlock/redlock/redlockprom => ../../redlockprom

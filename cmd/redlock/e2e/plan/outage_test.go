@@ -31,9 +31,9 @@ var outages = map[string]func(*testing.T, *process.Server, *proxy.Proxy) (end fu
 // The least TTL for an outage survives it, on real servers that are all away from just
 // before an extension is due.
 func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
-	const outage = 5 * sec
-	user := plan.User{NodeTimeout: 200 * ms}
-	ttl := user.LeastTTL(outage, time.Minute, 10*ms)
+	const outage = 5 * time.Second
+	user := plan.User{NodeTimeout: 200 * time.Millisecond}
+	ttl := user.LeastTTL(outage, time.Minute, 10*time.Millisecond)
 	for name, begin := range outages {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,18 +48,18 @@ func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
 			lock, extended := hold(t, proxies, user.NodeTimeout, ttl)
 			<-extended
 			stalled := testbed.Stalls(t)
-			time.Sleep(user.Every(ttl) - 20*ms)
+			time.Sleep(user.Every(ttl) - 20*time.Millisecond)
 			var ends []func()
 			begun := time.Now()
 			for i, s := range servers {
 				ends = append(ends, begin(t, s, proxies[i]))
 			}
-			time.Sleep(outage - sec) // a busy machine makes it longer
+			time.Sleep(outage - time.Second) // a busy machine makes it longer
 			for _, end := range ends {
 				end()
 			}
 			took := time.Since(begun)
-			if !survives(lock, extended, time.Now()) && stalled() > sec {
+			if !survives(lock, extended, time.Now()) && stalled() > time.Second {
 				t.Skip("this machine stood still for longer than a second")
 			}
 			require.NoError(t, lock.Err(), "TTL %v, an outage of %v", ttl, took)
