@@ -20,12 +20,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/scratch"
 )
 
-// Limits of waiting, far above what a server needs on a busy machine.
+// These timeouts only guard against hangs. A slow machine must not reach them.
 const (
-	startTimeout = time.Minute
-	endTimeout   = 20 * time.Second
-	pollEvery    = 5 * time.Millisecond
+	startTimeout  = 3 * time.Minute // initdb needs seconds of CPU time
+	endTimeout    = time.Minute
+	outputTimeout = endTimeout / 2 // for a child of the program that keeps its output open
 )
+
+const pollEvery = 5 * time.Millisecond
 
 // Find returns the path of a program that is in PATH or in one of the folders, which
 // may be patterns; of several that match, the last.
@@ -143,7 +145,7 @@ func (d *Daemon) spawn(command []string) error {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = d.Dir()
 	cmd.Stdout, cmd.Stderr = &d.log, &d.log
-	cmd.WaitDelay = time.Second // of a child of the program's that holds its output open
+	cmd.WaitDelay = outputTimeout
 	cmd.SysProcAttr = attributes(d.user, d.end)
 	var err error
 	d.child, err = process.StartChild(cmd)

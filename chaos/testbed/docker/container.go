@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,9 +17,9 @@ import (
 )
 
 const (
-	startTimeout = 30 * time.Second
+	startTimeout = 2 * time.Minute // only guards against a hang
 	pollEvery    = 10 * time.Millisecond
-	port         = "6379/tcp"
+	serverPort   = "6379/tcp"
 )
 
 // Config says what runs in a container.
@@ -52,9 +53,10 @@ func (c *Config) arguments() []string {
 // A Container is a server in a container, over all its restarts. Its methods are
 // safe for concurrent use. Use [Engine.Start].
 type Container struct {
-	engine *Engine
-	config Config
-	addr   atomic.Pointer[string] // nil: nowhere
+	engine   *Engine
+	config   Config
+	hostPort int                    // zero: Docker chooses at every start
+	addr     atomic.Pointer[string] // nil: nowhere
 
 	mu     sync.Mutex // held by what changes the state, while it waits for the engine
 	id     string     // guarded by mu
@@ -66,7 +68,11 @@ func (e *Engine) Start(ctx context.Context, config Config) (*Container, error) {
 	if err := e.Has(config.Image); err != nil {
 		return nil, err
 	}
-	c := &Container{engine: e, config: config}
+	hostPort, err := e.reservePort()
+	if err != nil {
+		return nil, err
+	}
+	c := &Container{engine: e, config: config, hostPort: hostPort}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.createLocked(ctx); err != nil {
@@ -87,10 +93,8 @@ func (c *Container) createLocked(ctx context.Context) error {
 		Name:       fmt.Sprintf("redlock-chaos-%s-%d", e.run, e.started.Add(1)),
 		Repository: repository, Tag: tag,
 		Env: c.config.Env, Cmd: c.config.arguments(), Networks: []*dockertest.Network{{Network: e.network.Network}},
-		ExposedPorts: []string{port},
-		// A free port, another one after every restart: a pinned one could be
-		// taken by another container while this one is down.
-		PortBindings: map[api.Port][]api.PortBinding{port: {{HostIP: "127.0.0.1", HostPort: "0"}}},
+		ExposedPorts: []string{serverPort},
+		PortBindings: map[api.Port][]api.PortBinding{serverPort: {{HostIP: "127.0.0.1", HostPort: strconv.Itoa(c.hostPort)}}},
 		Labels:       map[string]string{Label: e.run},
 	}, func(host *api.HostConfig) {
 		host.PublishAllPorts = false // on the loopback only
@@ -130,7 +134,7 @@ func (c *Container) readyLocked(ctx context.Context) error {
 
 // greetLocked asks the server for its run_id.
 func (c *Container) greetLocked(it *api.Container) error {
-	bindings := it.NetworkSettings.Ports[port]
+	bindings := it.NetworkSettings.Ports[serverPort]
 	if len(bindings) == 0 {
 		return errors.New("no port is published")
 	}
@@ -171,7 +175,7 @@ func (c *Container) log(ctx context.Context) string {
 	return b.String()
 }
 
-// Addr returns host:port on this machine, which changes with every restart and
+// Addr returns host:port on this machine, which may change with every restart and
 // reconnection. Empty means that the container is down or cut off.
 func (c *Container) Addr() string {
 	if addr := c.addr.Load(); addr != nil {

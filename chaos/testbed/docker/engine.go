@@ -16,11 +16,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ory/dockertest/v3"
 	api "github.com/ory/dockertest/v3/docker"
+
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
 // ErrUnavailable is the error of a machine without an engine, or of an engine
@@ -31,8 +34,8 @@ var ErrUnavailable = errors.New("docker: containers cannot run here")
 // value is different for every [Engine].
 const Label = "com.github.quorumlock.redlock.chaos"
 
-// requestTimeout bounds a request to the engine.
-const requestTimeout = 30 * time.Second
+// requestTimeout guards against a hang in a request to the engine.
+const requestTimeout = 2 * time.Minute
 
 // An Engine makes containers in a network of their own. Its methods are safe for
 // concurrent use. Use [Open].
@@ -42,6 +45,9 @@ type Engine struct {
 	network *dockertest.Network
 	reaper  *reaper
 	started atomic.Int64 // containers so far
+
+	mu    sync.Mutex
+	ports []*port.Reservation // guarded by mu
 }
 
 // Open makes a network in the machine's engine (DOCKER_HOST, or the default
@@ -107,7 +113,34 @@ func (e *Engine) Close() error {
 	if err != nil {
 		return err // the reaper goes on trying
 	}
+	e.releasePorts()
 	return e.reaper.dismiss()
+}
+
+// reservePort returns a host port that stays reserved until Close, or zero if Docker has
+// to choose. Docker's own choice ignores reservations, so it could take the port of a
+// stopped server or a refusing proxy.
+func (e *Engine) reservePort() (int, error) {
+	if !port.Held {
+		return 0, nil // another process could take a fixed port while the container is down
+	}
+	reserved, err := port.Reserve(0)
+	if err != nil {
+		return 0, fmt.Errorf("docker: %w", err)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ports = append(e.ports, reserved)
+	return reserved.Number(), nil
+}
+
+func (e *Engine) releasePorts() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, reserved := range e.ports {
+		reserved.Release()
+	}
+	e.ports = nil
 }
 
 // remove removes what bears the label of the run: containers with their volumes,

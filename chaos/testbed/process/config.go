@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os/exec"
 	"strconv"
+
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
 // Config says which server to run and how. The zero value is a redis-server
@@ -47,10 +49,10 @@ func (c *Config) command() []string {
 }
 
 // arguments returns what follows the command.
-func (c *Config) arguments(ports []*port, dir string) []string {
+func (c *Config) arguments(ports []*port.Reservation, dir string) []string {
 	args := []string{
 		"--bind", "127.0.0.1",
-		"--port", strconv.Itoa(ports[0].number),
+		"--port", strconv.Itoa(ports[0].Number()),
 		"--protected-mode", "no",
 		"--dir", dir,
 		"--save", "",
@@ -64,7 +66,7 @@ func (c *Config) arguments(ports []*port, dir string) []string {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
 	if c.TLS != nil {
-		args = append(args, c.TLS.arguments(ports[1].number)...)
+		args = append(args, c.TLS.arguments(ports[1].Number())...)
 	}
 	return append(args, c.Args...)
 }

@@ -20,9 +20,3 @@ var (
 func dieWithParent(*exec.Cmd) {}
 
 func state(int) (byte, error) { return 0, errors.ErrUnsupported }
-
-type port struct{ number int }
-
-func reserve(int) (*port, error) { return nil, errors.ErrUnsupported }
-
-func (p *port) release() {}

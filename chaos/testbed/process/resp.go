@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// doTimeout bounds a command sent directly.
-const doTimeout = 5 * time.Second
+// doTimeout guards against a hang in a command sent directly.
+const doTimeout = time.Minute
 
 // maxReply bounds the length of a string and of an array in a reply.
 const maxReply = 64 << 20

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
 // A run is one process. The methods of a nil run, which never started, do as
@@ -19,12 +21,12 @@ type run struct {
 }
 
 // spawn starts a server.
-func spawn(config *Config, ports []*port, dir string, log *Tail) (*run, error) {
+func spawn(config *Config, ports []*port.Reservation, dir string, log *Tail) (*run, error) {
 	args := slices.Concat(config.command(), config.arguments(ports, dir))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), config.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.WaitDelay = time.Second // of a child of the server's that holds its output open
+	cmd.WaitDelay = outputTimeout
 	return spawnCommand(cmd)
 }
 

@@ -10,24 +10,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 	"github.com/quorumlock/redlock/chaos/testbed/scratch"
 )
 
-// Limits of waiting, far above what a server needs on a busy machine.
+// These timeouts only guard against hangs. A slow machine must not reach them.
 const (
-	startTimeout = 20 * time.Second
-	termTimeout  = 2 * time.Second // for SIGTERM to do
-	killTimeout  = 10 * time.Second
-	pollEvery    = time.Millisecond
+	startTimeout  = time.Minute
+	killTimeout   = time.Minute
+	outputTimeout = killTimeout / 2 // for a child of the server that keeps its output open
+)
+
+const (
+	termTimeout = 2 * time.Second // between SIGTERM and SIGKILL; reaching it is not an error
+	pollEvery   = time.Millisecond
 )
 
 // ErrNotRunning is the error of doing something to a process that has ended.
@@ -37,7 +40,7 @@ var ErrNotRunning = errors.New("process: the server is not running")
 // restarts. Its methods are safe for concurrent use. Use [Start] or [Nodes].
 type Server struct {
 	config Config
-	ports  []*port // in clear, and with TLS
+	ports  []*port.Reservation // in clear, and with TLS
 	dir    string
 	own    *scratch.Folder // dir, if it is a temporary one
 	log    Tail
@@ -72,9 +75,9 @@ func (s *Server) prepare() error {
 		numbers = append(numbers, 0)
 	}
 	for _, number := range numbers {
-		p, err := reserve(number)
+		p, err := port.Reserve(number)
 		if err != nil {
-			return err
+			return fmt.Errorf("process: %w", err)
 		}
 		s.ports = append(s.ports, p)
 	}
@@ -122,7 +125,7 @@ func (s *Server) ready(ctx context.Context, r *run) error {
 }
 
 // Addr returns host:port, the same over all restarts.
-func (s *Server) Addr() string { return s.ports[0].addr() }
+func (s *Server) Addr() string { return s.ports[0].Addr() }
 
 // SecureAddr returns host:port where the server speaks TLS, the same over all restarts, or
 // "" without Config.TLS.
@@ -130,10 +133,8 @@ func (s *Server) SecureAddr() string {
 	if s.config.TLS == nil {
 		return ""
 	}
-	return s.ports[1].addr()
+	return s.ports[1].Addr()
 }
-
-func (p *port) addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(p.number)) }
 
 // String returns Addr.
 func (s *Server) String() string { return s.Addr() }
@@ -214,16 +215,18 @@ func forget(dir string) error {
 // Stop ends the process for good: SIGTERM, then SIGKILL if it takes too long. It
 // removes the data folder if that is a temporary one. Calling it again does
 // nothing.
-func (s *Server) Stop() error {
+func (s *Server) Stop() error { return s.stop(termTimeout) }
+
+func (s *Server) stop(grace time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
 		return nil
 	}
 	s.stopped = true
-	err := s.run.Load().terminate(syscall.SIGTERM, termTimeout)
+	err := s.run.Load().terminate(syscall.SIGTERM, grace)
 	for _, p := range s.ports {
-		p.release()
+		p.Release()
 	}
 	if s.own != nil {
 		err = errors.Join(err, s.own.Remove())

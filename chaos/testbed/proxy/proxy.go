@@ -28,20 +28,21 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/chaos/testbed/pipe"
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
-// dialTimeout bounds a connection to an address.
-const dialTimeout = 5 * time.Second
+// dialTimeout guards against a hang while connecting to the server.
+const dialTimeout = time.Minute
 
 // A Proxy forwards connections from one address to one server. Its methods are
 // safe for concurrent use. Use [Start] or [StartDialer].
 type Proxy struct {
 	seed   chance.Dice
 	dial   func(context.Context) (net.Conn, error)
-	port   *port           // nil: clients connect by Dial
-	config *tls.Config     // nil: clients speak in clear text
-	buffer int             // size of one read or write
-	ctx    context.Context // ends with the proxy
+	port   *port.Reservation // nil: clients connect by Dial
+	config *tls.Config       // nil: clients speak in clear text
+	buffer int               // size of one read or write
+	ctx    context.Context   // ends with the proxy
 	cancel context.CancelFunc
 
 	rules  atomic.Pointer[[]*rule] // a new slice after every change
@@ -77,12 +78,12 @@ func StartDialer(dial func(context.Context) (net.Conn, error), seed uint64) (*Pr
 // StartTLS is StartDialer for clients that speak TLS; config is that of a server. To
 // speak it with the server behind the proxy is up to dial. A nil config means clear text.
 func StartTLS(dial func(context.Context) (net.Conn, error), config *tls.Config, seed uint64) (*Proxy, error) {
-	port, err := reserve()
+	reserved, err := port.Reserve(0)
 	if err != nil {
 		return nil, fmt.Errorf("proxy: %w", err)
 	}
 	p := newProxy(dial, seed)
-	p.port, p.config = port, config
+	p.port, p.config = reserved, config
 	p.mu.Lock()
 	p.openLocked()
 	err = p.failed
@@ -124,7 +125,7 @@ func (p *Proxy) Addr() string {
 	if p.port == nil {
 		return "memory"
 	}
-	return p.port.addr
+	return p.port.Addr()
 }
 
 // String returns Addr.
@@ -204,7 +205,7 @@ func (p *Proxy) Close() error {
 	}
 	p.work.Wait()
 	if p.port != nil {
-		p.port.release()
+		p.port.Release()
 	}
 	return err
 }
@@ -221,7 +222,7 @@ func (p *Proxy) openLocked() {
 	// Multipath TCP, Go's default for listeners, would have resets of its own.
 	var config net.ListenConfig
 	config.SetMultipathTCP(false)
-	l, err := config.Listen(p.ctx, "tcp", p.port.addr)
+	l, err := config.Listen(p.ctx, "tcp", p.port.Addr())
 	if err != nil {
 		p.open, p.failed = false, fmt.Errorf("proxy: %w", err)
 		return
@@ -234,7 +235,7 @@ func (p *Proxy) openLocked() {
 func (p *Proxy) shutLocked() {
 	p.open = false
 	if p.listener != nil {
-		_ = p.listener.Close()
+		_ = port.CloseListener(p.listener)
 		p.listener = nil
 	}
 }

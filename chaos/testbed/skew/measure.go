@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	measureTimeout = 5 * time.Second
-	measurements   = 5 // of which the one with the shortest round trip counts
+	measureTimeout = time.Minute // only guards against a hang
+	measurements   = 5           // of which the one with the shortest round trip counts
 )
 
 // Offset measures how far the clock of the Redis server at addr is ahead of this
