@@ -205,6 +205,7 @@ func (l *Lock) announce() {
 // traceEnd tells Trace that the lock has ended.
 func (l *Lock) traceEnd(reason error) {
 	t := l.client.fleet.trace
+	t.reportLost(l.claim.name, reason)
 	if t.Ended == nil {
 		return
 	}

@@ -64,6 +64,18 @@ type Trace struct {
 	// release the node has not confirmed, may have left a key on the node, and
 	// the search for it has begun or come to an end. Close ends searches unheard.
 	Orphan func(i OrphanInfo)
+
+	// Lost is called when a held lock ends before its release. err is the error that
+	// Lock.Err returns from then on.
+	//
+	// Deprecated: Use Ended and check errors.Is(i.Err, ErrLost).
+	Lost func(name string, err error)
+
+	// Suspect is called with true when a node starts to time out, and with false when
+	// the node answers again or is found to be down.
+	//
+	// Deprecated: Use NodeChanged and compare h.State with NodeSuspect.
+	Suspect func(node string, suspect bool)
 }
 
 // LockInfo says which lock an event is about.

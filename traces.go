@@ -1,7 +1,5 @@
 package redlock
 
-import "context"
-
 // Traces returns a Trace that calls the functions of several, in their order: for metrics
 // and a log, say. A nil Trace counts as an empty one. A function that none of them has stays
 // nil, and costs nothing.
@@ -23,21 +21,23 @@ func Traces(traces ...*Trace) *Trace {
 		all.NodeChanged = bothOfNode(all.NodeChanged, t.NodeChanged)
 		all.Healed = both(all.Healed, t.Healed)
 		all.Orphan = bothOfNode(all.Orphan, t.Orphan)
+		all.Lost = both(all.Lost, t.Lost)
+		all.Suspect = both(all.Suspect, t.Suspect)
 	}
 	return all
 }
 
 // both returns a function that calls first and then second; either may be nil.
-func both[Info any](first, second func(context.Context, Info)) func(context.Context, Info) {
+func both[A, B any](first, second func(A, B)) func(A, B) {
 	switch {
 	case first == nil:
 		return second
 	case second == nil:
 		return first
 	}
-	return func(ctx context.Context, i Info) {
-		first(ctx, i)
-		second(ctx, i)
+	return func(a A, b B) {
+		first(a, b)
+		second(a, b)
 	}
 }
 

@@ -159,6 +159,7 @@ func (v *voter) markHealthy() {
 		v.reaper.armLocked(now)
 	}
 	v.mu.Unlock()
+	v.fleet.trace.reportSuspect(v.name, was, healthy)
 }
 
 // markSilent takes note that r got no reply: the node did not answer in time,
@@ -177,6 +178,7 @@ func (v *voter) markSilent(r *request, becomes health, a node.Answer) {
 	}
 	v.reaper.armLocked(now)
 	v.mu.Unlock()
+	v.fleet.trace.reportSuspect(v.name, was, becomes)
 	v.note(func(f *faults, now time.Time) bool { return f.failed(a.Err, becomes, a.Vote == node.VoteUnknown, now) })
 }
 
