@@ -169,6 +169,7 @@ func queueEnds(s *subject) {
 		if took := time.Since(start); took >= patience/2 {
 			s.Fatalf("queue for a key that lives for %v is answered after %v", ttl, took)
 		}
+		time.Sleep(time.Millisecond) // fake time must advance even if the node never waits
 	}
 	s.pass(key, mine)
 }

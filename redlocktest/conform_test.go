@@ -14,19 +14,18 @@ import (
 
 func TestNodeConforms(t *testing.T) {
 	t.Parallel()
-	redlocktest.Conform(t, func(t *testing.T) node.Node {
+	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 		n := redlocktest.NewNode("node-1", nil)
 		t.Cleanup(func() { n.Close() })
 		return n
 	})
 }
 
-// All subtests are connections to one node, whose answers are late.
 func TestConnectionsToASlowNodeConform(t *testing.T) {
 	t.Parallel()
-	server := redlocktest.NewNode("node-1", nil)
-	server.Slow(time.Millisecond)
-	redlocktest.Conform(t, func(t *testing.T) node.Node {
+	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
+		server := redlocktest.NewNode("node-1", nil)
+		server.Slow(time.Millisecond)
 		conn := server.Conn()
 		t.Cleanup(func() { conn.Close() })
 		return connection{conn, server}
@@ -44,7 +43,7 @@ func (c connection) Resume() { c.server.Resume() }
 
 func TestNodeFuncConforms(t *testing.T) {
 	t.Parallel()
-	redlocktest.Conform(t, func(t *testing.T) node.Node {
+	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 		n := newStoreNode(new(store))
 		t.Cleanup(func() { n.Close() })
 		return n

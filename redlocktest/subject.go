@@ -15,7 +15,7 @@ import (
 
 // patience is how long Conform waits for what is due at once before it says that
 // it does not come. Requests have a timeout of half of it.
-var patience = 10 * time.Second
+const patience = 10 * time.Second
 
 // long is a TTL that no subtest outlives.
 const long = time.Minute

@@ -390,10 +390,12 @@ func sendUnbegun(n *redlocktest.Node, r *node.Request) bool {
 
 // oneAtATime answers under the lock that Send takes.
 func oneAtATime() func(n *redlocktest.Node, r *node.Request) bool {
-	var mu sync.Mutex
+	// Fake time does not advance while a goroutine waits for a mutex, so the lock is a
+	// channel created inside the bubble.
+	lock := sync.OnceValue(func() chan struct{} { return make(chan struct{}, 1) })
 	return func(n *redlocktest.Node, r *node.Request) bool {
-		mu.Lock()
-		defer mu.Unlock()
+		lock() <- struct{}{}
+		defer func() { <-lock() }()
 		n.Send(r)
 		return true
 	}
@@ -428,10 +430,9 @@ func TestWrongNode(t *testing.T) {
 	if mistake == "" {
 		t.Skip("run by TestConformFindsMistakes")
 	}
-	redlocktest.SetPatience(400 * time.Millisecond)
 	for _, w := range wrongNodes {
 		if w.mistake == mistake {
-			redlocktest.Conform(t, func(t *testing.T) node.Node {
+			redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 				n := w.node
 				n.Node = redlocktest.NewNode("wrong", nil)
 				t.Cleanup(func() { n.Node.Close() })
@@ -444,7 +445,7 @@ func TestWrongNode(t *testing.T) {
 }
 
 // Each wrong node is tested in a process of its own, because a test cannot
-// survive that a subtest fails. They mostly wait, so several run at once.
+// survive that a subtest fails.
 func TestConformFindsMistakes(t *testing.T) {
 	t.Parallel()
 	slots := make(chan struct{}, 6)
@@ -452,7 +453,7 @@ func TestConformFindsMistakes(t *testing.T) {
 	defer wg.Wait()
 	for _, w := range wrongNodes {
 		rule := strings.ReplaceAll(w.rule, " ", "_")
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestWrongNode$/^"+rule+"$")
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.timeout=2m", "-test.run=^TestWrongNode$/^"+rule+"$")
 		child.Env = append(os.Environ(), wrongNodeEnv+"="+w.mistake)
 		wg.Go(func() {
 			slots <- struct{}{}
@@ -460,13 +461,15 @@ func TestConformFindsMistakes(t *testing.T) {
 			out, err := child.CombinedOutput()
 			assert.Error(t, err, "%s: the child passed:\n%s", w.mistake, out)
 			assert.Contains(t, string(out), "--- FAIL: TestWrongNode/"+rule+" ", "%s: the child failed otherwise:\n%s", w.mistake, out)
+			// A goroutine left in the bubble fails the child too, but logs no assertion.
+			assert.Regexp(t, `(?m)^ +(conform\w*|subject)\.go:\d+: `, string(out), w.mistake)
 		})
 	}
 }
 
 func TestAnsweringTwiceIsHarmless(t *testing.T) {
 	t.Parallel()
-	redlocktest.Conform(t, func(t *testing.T) node.Node {
+	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
 		n := redlocktest.NewNode("node-1", nil)
 		t.Cleanup(func() { n.Close() })
 		return &wrongNode{Node: n, send: func(n *redlocktest.Node, r *node.Request) bool {
