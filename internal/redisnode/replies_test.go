@@ -13,8 +13,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Real servers answer most of these in the tests of the chaos module. Tests of packages
-// that the root imports use package testing alone: testify would reach users.
+// Real servers answer most of these in the tests of the chaos module.
 func TestB77ConfigurationErrorsAreMarked(t *testing.T) {
 	provider := func(context.Context) (string, string, error) { return "user", "password", nil }
 	for reply, want := range map[string]struct{ config, withProvider bool }{

@@ -1,0 +1,90 @@
+//go:build go1.25
+
+package redisnode_test
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/node"
+)
+
+const (
+	nodeTimeout    = 50 * time.Millisecond
+	connectTimeout = 5 * time.Second
+	pingAfter      = 5 * time.Second // a sixth of TCPKeepAlive
+	ttl            = time.Hour
+)
+
+func TestMain(m *testing.M) {
+	logging.Disable() // go-redis logs every broken subscription
+	m.Run()
+}
+
+// A fixture is the real transport connected to one embedded server.
+type fixture struct {
+	node.Node
+	server *embedded.Node
+	dials  atomic.Int64
+}
+
+// newFixture starts a server and returns a node that has not connected yet.
+func newFixture(t *testing.T, configure ...func(*redis.Options)) *fixture {
+	servers, stop := embedded.Start(1)
+	t.Cleanup(stop)
+	f := &fixture{server: servers[0]}
+	opt := f.server.Options()
+	opt.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		f.dials.Add(1)
+		return f.server.Dial(ctx)
+	}
+	for _, change := range configure {
+		change(opt)
+	}
+	f.Node = redisnode.New(opt, redisnode.Settings{
+		NodeTimeout: nodeTimeout, ConnectTimeout: connectTimeout, TCPKeepAlive: 6 * pingAfter, Fencing: true,
+	})
+	t.Cleanup(func() { require.NoError(t, f.Close()) })
+	return f
+}
+
+// withConnectedNode runs test in fake time. The bubble also detects leaked goroutines.
+func withConnectedNode(t *testing.T, test func(t *testing.T, f *fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		require.NoError(t, f.Connect(t.Context()))
+		test(t, f)
+	})
+}
+
+// Hang and Resume enable the conformance rules for an unresponsive server.
+func (f *fixture) Hang()   { f.server.Hang() }
+func (f *fixture) Resume() { f.server.Resume() }
+
+func (f *fixture) send(c node.Command) <-chan node.Answer {
+	answer := make(chan node.Answer, 1)
+	f.Send(node.NewRequest(&c, nodeTimeout, func(a node.Answer) { answer <- a }))
+	return answer
+}
+
+func (f *fixture) acquire(key, value string) <-chan node.Answer {
+	return f.send(node.Command{Op: node.OpAcquire, Key: key, Value: value, TTL: ttl})
+}
+
+// requireVote waits for an answer with the given vote and returns it.
+func requireVote(t *testing.T, want node.Vote, answer <-chan node.Answer) node.Answer {
+	t.Helper()
+	a := <-answer
+	require.Equal(t, want, a.Vote, "error: %v", a.Err)
+	return a
+}

@@ -1,0 +1,82 @@
+//go:build go1.25
+
+package redisnode_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// The conformance rules cover every operation, and therefore every Lua script.
+func TestNodeConforms(t *testing.T) {
+	for _, protocol := range []int{2, 3} {
+		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
+			redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
+				t.Cleanup(func() { assert.False(t, t.Skipped(), "a Redis node supports every rule") })
+				return newFixture(t, func(o *redis.Options) { o.Protocol = protocol })
+			})
+		})
+	}
+}
+
+func TestNoOperationChangesAnotherOwnersKey(t *testing.T) {
+	for name, c := range map[string]node.Command{
+		"acquire":        {Op: node.OpAcquire, TTL: 2 * ttl},
+		"fenced acquire": {Op: node.OpAcquire, TTL: 2 * ttl, Fences: "fences"},
+		"heal":           {Op: node.OpHeal, TTL: 2 * ttl},
+		"extend":         {Op: node.OpExtend, TTL: 2 * ttl},
+		"release":        {Op: node.OpRelease},
+		"handoff":        {Op: node.OpRelease, Pass: true},
+		"mark":           {Op: node.OpMark, TTL: 2 * ttl},
+		"number":         {Op: node.OpNumber, Fences: "fences"},
+		"swap":           {Op: node.OpSwap, TTL: 2 * ttl, Old: "previous"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withConnectedNode(t, func(t *testing.T, f *fixture) {
+				requireVote(t, node.VoteYes, f.acquire("job", "theirs"))
+				c.Key, c.Value = "job", "ours"
+				requireVote(t, node.VoteForeign, f.send(c))
+
+				value, _ := f.server.Get("job")
+				left, _ := f.server.PTTL("job")
+				assert.Equal(t, "theirs", value)
+				assert.Equal(t, ttl, left)
+				assert.Equal(t, []string{"job"}, f.server.Keys())
+			})
+		})
+	}
+}
+
+func TestFlushedScriptsAreResentInKeyOrder(t *testing.T) {
+	withConnectedNode(t, func(t *testing.T, f *fixture) {
+		f.server.Unload()
+		f.Hang()
+		first := f.acquire("job", "first")
+		synctest.Wait() // the next three commands share a pipeline
+		release := f.send(node.Command{Op: node.OpRelease, Key: "job", Value: "first"})
+		second := f.acquire("job", "second")
+		extend := f.send(node.Command{Op: node.OpExtend, Key: "job", Value: "second", TTL: ttl})
+		f.Resume()
+		for _, answer := range []<-chan node.Answer{first, release, second, extend} {
+			requireVote(t, node.VoteYes, answer)
+		}
+	})
+}
+
+func TestExhaustedFenceCounterLeavesTheKeyUnset(t *testing.T) {
+	withConnectedNode(t, func(t *testing.T, f *fixture) {
+		requireVote(t, node.VoteYes, f.send(node.Command{Op: node.OpRaise, Fences: "fences", Fence: node.MaxFence}))
+		for _, op := range []node.Op{node.OpAcquire, node.OpSwap} {
+			a := requireVote(t, node.VoteError, f.send(node.Command{Op: op, Key: "job", Value: "ours", TTL: ttl, Fences: "fences"}))
+			assert.ErrorContains(t, a.Err, "no fence is left")
+			assert.Equal(t, []string{"fences"}, f.server.Keys())
+		}
+	})
+}
