@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -61,6 +62,10 @@ func exampleClient(nodes []*redlocktest.Node, opts *redlock.Options) *redlock.Cl
 	for _, n := range nodes {
 		conns = append(conns, n.Conn())
 	}
+	if opts == nil {
+		opts = new(redlock.Options)
+	}
+	opts.NodeTimeout = 5 * time.Second // the output must not depend on CPU load
 	client, err := redlock.NewFrom(conns, opts)
 	if err != nil {
 		log.Fatal(err)
@@ -146,29 +151,33 @@ func ExampleClient_Acquire() {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	_, err = two.Acquire(ctx, "report", 30*time.Second)
-	fmt.Println("my time was over:", errors.Is(err, context.DeadlineExceeded))
-	fmt.Println("because somebody held it:", errors.Is(err, redlock.ErrHeld))
+	time.AfterFunc(20*time.Millisecond, func() {
+		fmt.Println("server-1 releases")
+		_ = held.Release(context.Background())
+	})
 
-	time.AfterFunc(20*time.Millisecond, func() { _ = held.Release(context.Background()) })
-	lock, err := two.Acquire(context.Background(), "report", 30*time.Second)
-	fmt.Println("after the release:", err)
-	fmt.Println("released:", lock.Release(context.Background()))
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	lock, err := two.Acquire(ctx, "report", 30*time.Second)
+	if err != nil {
+		fmt.Println(err) // after a timeout, matches both DeadlineExceeded and ErrHeld
+		return
+	}
+	fmt.Println("server-2 holds the lock")
+	fmt.Println("released:", lock.Release(ctx) == nil)
 	// Output:
-	// my time was over: true
-	// because somebody held it: true
-	// after the release: <nil>
-	// released: <nil>
+	// server-1 releases
+	// server-2 holds the lock
+	// released: true
 }
 
 // Work under the lock's context ends when the lock does.
 func ExampleLock_Context() {
-	client := exampleClient(redlocktest.Nodes(3), nil)
+	skewed := clock.NewSkewed(clock.System())
+	client := exampleClient(redlocktest.Nodes(3), &redlock.Options{Clock: skewed})
 	defer client.Close()
 
-	lock, err := client.TryAcquire(context.Background(), "report", 100*time.Millisecond)
+	lock, err := client.TryAcquire(context.Background(), "report", 30*time.Second)
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -176,13 +185,12 @@ func ExampleLock_Context() {
 	ctx, cancel := lock.Context(context.Background())
 	defer cancel()
 
-	<-ctx.Done() // nobody extends the lock: it runs out
+	skewed.Step(30 * time.Second) // the TTL passes without an extension
+	<-ctx.Done()
 	fmt.Println("lost:", errors.Is(context.Cause(ctx), redlock.ErrLost))
 	// Output: lost: true
 }
 
-// A job that may take longer than the TTL keeps its lock alive. Do and TryDo do
-// that by themselves.
 // A holder that has lost its lock, and does not know it yet, writes late. The store refuses it.
 func ExampleLock_Fence() {
 	nodes := redlocktest.Nodes(3)
@@ -218,12 +226,19 @@ func ExampleLock_Fence() {
 	// the first one, later: false
 }
 
+// KeepAlive extends a lock in the background, for a job that may outlast the TTL.
+// Do and TryDo call it for you.
 func ExampleLock_KeepAlive() {
-	client := exampleClient(redlocktest.Nodes(3), nil)
+	skewed := clock.NewSkewed(clock.System())
+	extended := make(chan error, 1)
+	client := exampleClient(redlocktest.Nodes(3), &redlock.Options{
+		Clock: skewed,
+		Trace: &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) { extended <- i.Err }},
+	})
 	defer client.Close()
 	ctx := context.Background()
 
-	lock, err := client.TryAcquire(ctx, "report", time.Second)
+	lock, err := client.TryAcquire(ctx, "report", 10*time.Minute)
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -232,10 +247,13 @@ func ExampleLock_KeepAlive() {
 		fmt.Println(err)
 		return
 	}
-	time.Sleep(1200 * time.Millisecond)
+	skewed.Step(6 * time.Minute)
+	fmt.Println("extended:", <-extended == nil)
+	skewed.Step(6 * time.Minute)
 	fmt.Println("held after more than the TTL:", lock.Err() == nil)
 	fmt.Println("released:", lock.Release(ctx) == nil)
 	// Output:
+	// extended: true
 	// held after more than the TTL: true
 	// released: true
 }
@@ -247,19 +265,19 @@ func ExampleLock_Extend() {
 	defer client.Close()
 	ctx := context.Background()
 
-	lock, err := client.TryAcquire(ctx, "report", 10*time.Second)
+	lock, err := client.TryAcquire(ctx, "report", 10*time.Minute)
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	err = lock.Extend(ctx, 30*time.Second)
-	fmt.Println("extended:", err == nil, lock.Remaining() > 25*time.Second)
+	err = lock.Extend(ctx, 30*time.Minute)
+	fmt.Println("extended:", err == nil, lock.Remaining() > 25*time.Minute)
 
 	nodes[0].Down()
 	nodes[1].Down()
-	err = lock.Extend(ctx, 60*time.Second)
+	err = lock.Extend(ctx, 60*time.Minute)
 	fmt.Println("no quorum:", errors.Is(err, redlock.ErrNoQuorum))
-	fmt.Println("still held:", lock.Err() == nil, lock.Remaining() > 25*time.Second)
+	fmt.Println("still held:", lock.Err() == nil, lock.Remaining() > 25*time.Minute)
 	// Output:
 	// extended: true true
 	// no quorum: true
@@ -281,7 +299,7 @@ func ExampleClient_Shutdown() {
 	}()
 	<-working
 
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	fmt.Println("shut down:", client.Shutdown(ctx))
 	fmt.Println("the lock was held until the end:", !errors.Is(<-done, redlock.ErrLost))

@@ -91,28 +91,30 @@ func TestB27AHeldLockHasNoGoroutine(t *testing.T) {
 
 // Nothing of the client refers to a lock that has ended.
 func TestB27AnEndedLockIsForgotten(t *testing.T) {
-	client := redlocktest.New(t, 3)
-	forget := map[string]func() weak.Pointer[redlock.Lock]{
-		"released": func() weak.Pointer[redlock.Lock] {
-			lock := caseLock(t, client, time.Minute)
-			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
-			require.NoError(t, lock.Release(t.Context()))
-			return weak.Make(lock)
-		},
-		"lost": func() weak.Pointer[redlock.Lock] {
-			lock := caseLock(t, client, 20*time.Millisecond)
-			<-lock.Done()
-			_ = lock.Release(t.Context()) // in time or not
-			return weak.Make(lock)
-		},
-	}
-	for name, end := range forget {
-		ended := end()
-		require.Eventually(t, func() bool {
-			runtime.GC()
-			return ended.Value() == nil
-		}, 5*time.Second, time.Millisecond, name)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		client := redlocktest.New(t, 3)
+		forget := map[string]func() weak.Pointer[redlock.Lock]{
+			"released": func() weak.Pointer[redlock.Lock] {
+				lock := caseLock(t, client, time.Minute)
+				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+				require.NoError(t, lock.Release(t.Context()))
+				return weak.Make(lock)
+			},
+			"lost": func() weak.Pointer[redlock.Lock] {
+				lock := caseLock(t, client, 20*time.Millisecond)
+				<-lock.Done()
+				_ = lock.Release(t.Context()) // in time or not
+				return weak.Make(lock)
+			},
+		}
+		for name, end := range forget {
+			ended := end()
+			require.Eventually(t, func() bool {
+				runtime.GC()
+				return ended.Value() == nil
+			}, 5*time.Second, time.Millisecond, name)
+		}
+	})
 }
 
 // A timerCount is a clock that knows how many of its timers are to run.

@@ -173,17 +173,19 @@ func TestAQuorumErrorCanBeMade(t *testing.T) {
 }
 
 func TestTraceCostsNothingWhereNobodyListens(t *testing.T) {
-	pair := func(client *redlock.Client) float64 {
-		return testing.AllocsPerRun(200, func() {
-			lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
-			if err != nil || lock.Release(t.Context()) != nil {
-				t.Fatal(err)
-			}
-		})
-	}
-	without := pair(redlocktest.NewClient(t, redlocktest.Nodes(1), nil))
-	with := pair(redlocktest.NewClient(t, redlocktest.Nodes(1), &redlock.Options{Trace: &redlock.Trace{}}))
-	assert.InDelta(t, without, with, 0.5)
+	synctest.Test(t, func(t *testing.T) {
+		pair := func(client *redlock.Client) float64 {
+			return testing.AllocsPerRun(200, func() {
+				lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+				if err != nil || lock.Release(t.Context()) != nil {
+					t.Fatal(err)
+				}
+			})
+		}
+		without := pair(redlocktest.NewClient(t, redlocktest.Nodes(1), nil))
+		with := pair(redlocktest.NewClient(t, redlocktest.Nodes(1), &redlock.Options{Trace: &redlock.Trace{}}))
+		assert.InDelta(t, without, with, 0.5)
+	})
 }
 
 // The client gives the request up, and later the connection does.

@@ -33,7 +33,7 @@ func yesClient(tb testing.TB, n int) *redlock.Client {
 	for i := range n {
 		nodes = append(nodes, yes{fmt.Sprint("yes-", i)})
 	}
-	client, err := redlock.NewFrom(nodes, nil)
+	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 30 * time.Second})
 	require.NoError(tb, err)
 	tb.Cleanup(func() { client.Close() })
 	require.NoError(tb, client.Connect(ctx))

@@ -42,7 +42,7 @@ func TestFieldCasesAreHeldByTheTestsThatTheDocumentNames(t *testing.T) {
 
 // caseNumber returns the number in the name of a case's test, "" if it is none.
 func caseNumber(test string) string {
-	found := submatches(test, `^Test(B\d+)`)
+	found := submatches(test, `^Test(?:Soak)?(B\d+)`)
 	if len(found) == 0 {
 		return ""
 	}

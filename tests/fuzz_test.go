@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -55,31 +56,33 @@ func FuzzOptionsAreRefusedOrWork(f *testing.F) {
 	f.Add(int64(-1), int64(1), math.NaN(), int64(-1), int64(1), int64(2), int64(1), -1, "\x00", int64(1))
 	f.Add(int64(math.MaxInt64), int64(math.MaxInt64), 0.999, int64(math.MaxInt64), int64(math.MaxInt64), int64(math.MaxInt64), int64(math.MaxInt64), math.MaxInt, "o", int64(math.MaxInt64))
 	f.Fuzz(func(t *testing.T, server, conn int64, factor float64, fixed, margin, retryMin, retryMax int64, attempts int, owner string, ttl int64) {
-		opts := &redlock.Options{
-			NodeTimeout: time.Duration(server), ConnectTimeout: time.Duration(conn),
-			Drift:      &redlock.Drift{Factor: factor, Fixed: time.Duration(fixed)},
-			StopMargin: time.Duration(margin), RetryMin: time.Duration(retryMin), RetryMax: time.Duration(retryMax),
-			Attempts: attempts, Owner: owner,
-		}
-		nodes := redlocktest.Nodes(3)
-		client, err := redlock.NewFrom([]node.Node{nodes[0], nodes[1], nodes[2]}, opts)
-		if invalid := opts.Validate(); invalid != nil {
-			require.ErrorIs(t, invalid, redlock.ErrInvalid)
-			require.ErrorIs(t, err, redlock.ErrInvalid)
-			return
-		}
-		require.NoError(t, err)
-		defer client.Close()
-		lock, err := client.TryAcquire(context.Background(), "job", time.Duration(ttl))
-		if err != nil {
-			require.True(t, errors.Is(err, redlock.ErrInvalid) || errors.Is(err, redlock.ErrNoQuorum), "%v", err)
+		synctest.Test(t, func(t *testing.T) {
+			opts := &redlock.Options{
+				NodeTimeout: time.Duration(server), ConnectTimeout: time.Duration(conn),
+				Drift:      &redlock.Drift{Factor: factor, Fixed: time.Duration(fixed)},
+				StopMargin: time.Duration(margin), RetryMin: time.Duration(retryMin), RetryMax: time.Duration(retryMax),
+				Attempts: attempts, Owner: owner,
+			}
+			nodes := redlocktest.Nodes(3)
+			client, err := redlock.NewFrom([]node.Node{nodes[0], nodes[1], nodes[2]}, opts)
+			if invalid := opts.Validate(); invalid != nil {
+				require.ErrorIs(t, invalid, redlock.ErrInvalid)
+				require.ErrorIs(t, err, redlock.ErrInvalid)
+				return
+			}
+			require.NoError(t, err)
+			defer client.Close()
+			lock, err := client.TryAcquire(context.Background(), "job", time.Duration(ttl))
+			if err != nil {
+				require.True(t, errors.Is(err, redlock.ErrInvalid) || errors.Is(err, redlock.ErrNoQuorum), "%v", err)
+				require.Zero(t, keys(nodes))
+				return
+			}
+			require.Positive(t, lock.Remaining())
+			require.LessOrEqual(t, lock.Remaining(), time.Duration(ttl))
+			require.NoError(t, lock.Release(context.Background()))
 			require.Zero(t, keys(nodes))
-			return
-		}
-		require.Positive(t, lock.Remaining())
-		require.LessOrEqual(t, lock.Remaining(), time.Duration(ttl))
-		require.NoError(t, lock.Release(context.Background()))
-		require.Zero(t, keys(nodes))
+		})
 	})
 }
 
@@ -89,21 +92,23 @@ func FuzzNamesAreKeysByteForByte(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		nodes := redlocktest.Nodes(1)
-		client := redlocktest.NewClient(t, nodes, &redlock.Options{KeyPrefix: "p:"})
-		lock, err := client.TryAcquire(context.Background(), name, time.Minute)
-		if len(name) < 1 || len(name) > redlock.MaxName || strings.HasSuffix(name, node.QueueSuffix) {
-			require.ErrorIs(t, err, redlock.ErrInvalid)
-			require.Less(t, len(err.Error()), 200)
-			require.Zero(t, nodes[0].Count(node.OpAcquire))
-			return
-		}
-		require.NoError(t, err)
-		require.Equal(t, name, lock.Name())
-		value, _, ok := nodes[0].Get("p:" + name)
-		require.True(t, ok)
-		require.True(t, strings.HasPrefix(value, lock.Token()+"/"))
-		require.NoError(t, lock.Release(context.Background()))
+		synctest.Test(t, func(t *testing.T) {
+			nodes := redlocktest.Nodes(1)
+			client := redlocktest.NewClient(t, nodes, &redlock.Options{KeyPrefix: "p:"})
+			lock, err := client.TryAcquire(context.Background(), name, time.Minute)
+			if len(name) < 1 || len(name) > redlock.MaxName || strings.HasSuffix(name, node.QueueSuffix) {
+				require.ErrorIs(t, err, redlock.ErrInvalid)
+				require.Less(t, len(err.Error()), 200)
+				require.Zero(t, nodes[0].Count(node.OpAcquire))
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, name, lock.Name())
+			value, _, ok := nodes[0].Get("p:" + name)
+			require.True(t, ok)
+			require.True(t, strings.HasPrefix(value, lock.Token()+"/"))
+			require.NoError(t, lock.Release(context.Background()))
+		})
 	})
 }
 
@@ -120,34 +125,36 @@ func FuzzReplies(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, reply []byte, op byte) {
-		if line, _, _ := bytes.Cut(reply, []byte("\r\n")); len(line) > len("$99999999") && bytes.ContainsAny(line[:1], "$*%~>=!|") {
-			t.Skip("go-redis allocates whatever a length claims")
-		}
-		server, err := redlock.RedisNode(&redis.Options{
-			Addr:   "127.0.0.1:1",
-			Dialer: func(context.Context, string, string) (net.Conn, error) { return replier(reply), nil },
-		}, &redlock.Options{ConnectTimeout: time.Second})
-		require.NoError(t, err)
-		defer server.Close()
-		require.NoError(t, server.Connect(context.Background()))
-		answers := make(chan node.Answer, 2)
-		c := &node.Command{Op: node.Op(op%4 + 1), Key: "k", Value: "v", TTL: time.Minute}
-		server.Send(node.NewRequest(c, 20*time.Millisecond, func(a node.Answer) { answers <- a }))
-		select {
-		case a := <-answers:
-			yes := saysOK(reply)
-			if c.Op == node.OpExtend || c.Op == node.OpRelease {
-				yes = saysOne(reply)
+		synctest.Test(t, func(t *testing.T) {
+			if line, _, _ := bytes.Cut(reply, []byte("\r\n")); len(line) > len("$99999999") && bytes.ContainsAny(line[:1], "$*%~>=!|") {
+				t.Skip("go-redis allocates whatever a length claims")
 			}
-			if a.Vote == node.VoteYes {
-				require.True(t, yes, "%q to %v", reply, c.Op)
+			server, err := redlock.RedisNode(&redis.Options{
+				Addr:   "127.0.0.1:1",
+				Dialer: func(context.Context, string, string) (net.Conn, error) { return replier(reply), nil },
+			}, &redlock.Options{ConnectTimeout: time.Second})
+			require.NoError(t, err)
+			defer server.Close()
+			require.NoError(t, server.Connect(context.Background()))
+			answers := make(chan node.Answer, 2)
+			c := &node.Command{Op: node.Op(op%4 + 1), Key: "k", Value: "v", TTL: time.Minute}
+			server.Send(node.NewRequest(c, 20*time.Millisecond, func(a node.Answer) { answers <- a }))
+			select {
+			case a := <-answers:
+				yes := saysOK(reply)
+				if c.Op == node.OpExtend || c.Op == node.OpRelease {
+					yes = saysOne(reply)
+				}
+				if a.Vote == node.VoteYes {
+					require.True(t, yes, "%q to %v", reply, c.Op)
+				}
+				require.Equal(t, a.Vote >= node.VoteError, a.Err != nil, "%+v", a)
+			case <-time.After(5 * time.Second):
+				require.Fail(t, "no answer")
 			}
-			require.Equal(t, a.Vote >= node.VoteError, a.Err != nil, "%+v", a)
-		case <-time.After(5 * time.Second):
-			require.Fail(t, "no answer")
-		}
-		require.NoError(t, server.Close())
-		require.Empty(t, answers)
+			require.NoError(t, server.Close())
+			require.Empty(t, answers)
+		})
 	})
 }
 

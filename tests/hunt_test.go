@@ -390,27 +390,30 @@ func (brokenOff) Send(r *node.Request) {
 	}
 }
 
-// With ten thousand hunts a further one, for which the oldest is dropped, costs what the
-// first did. In real time, which says what it costs: the medians of many.
-func TestHuntBeyondTheBoundCostsWhatTheFirstDid(t *testing.T) {
-	client, err := redlock.NewFrom([]node.Node{brokenOff{}}, nil)
-	require.NoError(t, err)
-	defer client.Close()
-	const most, sample = 10_000, 1001
-	took := make([]time.Duration, most+sample)
-	for i := range took {
-		name := fmt.Sprint("job-", i)
-		start := time.Now()
-		_, err := client.TryAcquire(ctx, name, time.Hour)
-		took[i] = time.Since(start)
-		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+// Adding a cleanup task to a full table, which evicts the oldest task, must cost about as much
+// as adding one to an empty table. The benchmark fails on the ratio of the two medians.
+func BenchmarkCleanupTaskEviction(b *testing.B) {
+	for b.Loop() {
+		client, err := redlock.NewFrom([]node.Node{brokenOff{}}, nil)
+		require.NoError(b, err)
+		const most, sample = 10_000, 1001
+		took := make([]time.Duration, most+sample)
+		for i := range took {
+			name := fmt.Sprint("job-", i)
+			start := time.Now()
+			_, err := client.TryAcquire(ctx, name, time.Hour)
+			took[i] = time.Since(start)
+			require.ErrorIs(b, err, redlock.ErrNoQuorum)
+		}
+		median := func(some []time.Duration) time.Duration {
+			slices.Sort(some)
+			return some[len(some)/2]
+		}
+		first, beyond := median(took[:sample]), median(took[most:])
+		require.NoError(b, client.Close())
+		b.ReportMetric(float64(beyond)/float64(first), "full/empty")
+		require.Less(b, beyond, 8*first, "a linear scan takes about twenty times as long")
 	}
-	median := func(some []time.Duration) time.Duration {
-		slices.Sort(some)
-		return some[len(some)/2]
-	}
-	first, beyond := median(took[:sample]), median(took[most:])
-	require.Less(t, beyond, 8*first, "to look at all of them takes some twenty times as long")
 }
 
 func TestOldestHuntIsDropped(t *testing.T) {

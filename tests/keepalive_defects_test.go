@@ -119,24 +119,26 @@ func TestContextsThatLookAtTheLockDoNotStopItsEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			client := redlocktest.New(t, 3)
-			lock := caseLock(t, client, 300*time.Millisecond)
-			var shared atomic.Pointer[redlock.Lock]
-			shared.Store(lock)
-			parent := lookingContext{context.Background(), &shared, make(chan struct{})}
-			ctx, cancel := lock.Context(parent)
-			told, ended := make(chan struct{}), make(chan struct{})
-			context.AfterFunc(ctx, func() { _ = lock.Err(); close(told) })
-			go func() { defer close(ended); end(client, lock) }()
-			for _, event := range []chan struct{}{ended, told} {
-				select {
-				case <-event:
-				case <-time.After(20 * time.Second):
-					panic("it hangs") // the cleanup of the test would hang as well
+			synctest.Test(t, func(t *testing.T) {
+				client := redlocktest.New(t, 3)
+				lock := caseLock(t, client, 300*time.Millisecond)
+				var shared atomic.Pointer[redlock.Lock]
+				shared.Store(lock)
+				parent := lookingContext{context.Background(), &shared, make(chan struct{})}
+				ctx, cancel := lock.Context(parent)
+				told, ended := make(chan struct{}), make(chan struct{})
+				context.AfterFunc(ctx, func() { _ = lock.Err(); close(told) })
+				go func() { defer close(ended); end(client, lock) }()
+				for _, event := range []chan struct{}{ended, told} {
+					select {
+					case <-event:
+					case <-time.After(20 * time.Second):
+						panic("it hangs") // the cleanup of the test would hang as well
+					}
 				}
-			}
-			cancel()
-			close(parent.done)
+				cancel()
+				close(parent.done)
+			})
 		})
 	}
 }

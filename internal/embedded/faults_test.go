@@ -115,47 +115,50 @@ func TestKilledNodeNeverAppliesWhatWasWaiting(t *testing.T) {
 // Everything at once, for the race detector: no INCR that was answered is lost,
 // none is applied twice.
 func TestAnsweredCommandsAreAppliedOnceUnderFaults(t *testing.T) {
-	const clients, commands = 8, 100
-	node, _ := start(t)
-	var done, asking sync.WaitGroup
-	var answered [clients]int64
-	for i := range answered {
-		client := connect(t, node)
-		asking.Go(func() {
-			for range commands {
-				if client.Incr(context.Background(), key(i)).Err() == nil {
-					answered[i]++
+	synctest.Test(t, func(t *testing.T) {
+		const clients, commands = 8, 100
+		node, _ := start(t)
+		var done, asking sync.WaitGroup
+		var answered [clients]int64
+		for i := range answered {
+			client := connect(t, node)
+			asking.Go(func() {
+				for range commands {
+					time.Sleep(250 * time.Microsecond) // every fourth command races with a restart
+					if client.Incr(context.Background(), key(i)).Err() == nil {
+						answered[i]++
+					}
 				}
+			})
+		}
+		stop := make(chan struct{})
+		done.Go(func() {
+			for {
+				select {
+				case <-stop:
+					return
+				case <-time.After(time.Millisecond):
+				}
+				node.Hang()
+				node.Len()
+				node.Resume()
+				node.Down()
+				node.Up()
 			}
 		})
-	}
-	stop := make(chan struct{})
-	done.Go(func() {
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(time.Millisecond):
-			}
-			node.Hang()
-			node.Len()
-			node.Resume()
-			node.Down()
-			node.Up()
+		asking.Wait()
+		close(stop)
+		done.Wait()
+
+		for i, n := range answered {
+			value, _ := node.Get(key(i))
+			got, err := strconv.ParseInt(value, 10, 64)
+			require.NoError(t, err)
+			require.Positive(t, n)
+			require.GreaterOrEqual(t, got, n)
+			require.LessOrEqual(t, got, int64(commands))
 		}
 	})
-	asking.Wait()
-	close(stop)
-	done.Wait()
-
-	for i, n := range answered {
-		value, _ := node.Get(key(i))
-		got, err := strconv.ParseInt(value, 10, 64)
-		require.NoError(t, err)
-		require.Positive(t, n)
-		require.GreaterOrEqual(t, got, n)
-		require.LessOrEqual(t, got, int64(commands))
-	}
 }
 
 func key(i int) string { return strconv.Itoa(i) }
