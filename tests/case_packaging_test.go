@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -170,10 +169,11 @@ func TestB79AConsumerGetsGoRedisAndNothingElse(t *testing.T) {
 		library, goRedis, "golang.org/x/sync",
 	}
 	assert.Equal(t, vendored, c.find("vendor/modules.txt", `(?m)^# (\S+) `))
-	// go-redis tests itself with the other two: everybody who imports it has
-	// their sums, and nobody their code.
-	summed := slices.Sorted(slices.Values(append(vendored, "github.com/bsm/ginkgo/v2", "github.com/bsm/gomega")))
-	assert.Equal(t, summed, slices.Compact(c.find("go.sum", `(?m)^(\S+) `)))
+	var required []string
+	for _, r := range goMod(t, c.dir).Require {
+		required = append(required, r.Path)
+	}
+	assert.ElementsMatch(t, vendored, required)
 }
 
 func TestB81AnEmptyModuleCacheIsEnough(t *testing.T) {

@@ -1,6 +1,3 @@
-// Package tests holds the tests of the library on nodes in memory, and below it
-// those of its packages quorum and clock.
-//
-// They do not stand beside the code because they use testify, and what the tests
-// of an imported package use is listed in the go.sum of everybody who imports it.
+// Package tests tests the library's public API on in-memory nodes. Its subdirectories
+// test the packages they are named after.
 package tests
