@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
@@ -22,11 +22,10 @@ import (
 func init() {
 	job.Main()
 	reexec.Register("redlock", func(string) int { return app.Run(os.Args, os.Stdin, os.Stdout, os.Stderr) })
-	reexec.Register("write", write)
 }
 
-// limit bounds the wait for what must happen, on a busy machine.
-const limit = 30 * time.Second
+// limit only guards against hangs.
+const limit = time.Minute
 
 // A fleet is three masters.
 type fleet []*process.Server
@@ -51,8 +50,11 @@ func (f fleet) command(t *testing.T, args ...string) *call {
 	cmd, err := reexec.Command("redlock", "")
 	require.NoError(t, err)
 	cmd.Args = append([]string{"redlock"}, args...)
-	cmd.Env = append(cmd.Env, "REDLOCK_NODES="+f.urls(), "GORACE=atexit_sleep_ms=0", "REDLOCK_NODE_TIMEOUT=200ms")
-	c := &call{t: t, cmd: cmd, out: filepath.Join(t.TempDir(), "out"), errs: filepath.Join(t.TempDir(), "errs")}
+	cmd.Env = append(cmd.Env, "REDLOCK_NODES="+f.urls(), "GORACE=atexit_sleep_ms=0")
+	if len(f) > 0 { // Nothing expires or times out unless the test asks for it with a flag.
+		cmd.Env = append(cmd.Env, "REDLOCK_TTL=10m", "REDLOCK_NODE_TIMEOUT=20s", "REDLOCK_CONNECT_TIMEOUT=1m")
+	}
+	c := &call{t: t, masters: f, cmd: cmd, out: filepath.Join(t.TempDir(), "out"), errs: filepath.Join(t.TempDir(), "errs")}
 	out, err := os.Create(c.out)
 	require.NoError(t, err)
 	errs, err := os.Create(c.errs)
@@ -69,6 +71,7 @@ func (f fleet) command(t *testing.T, args ...string) *call {
 // A call is one of the command.
 type call struct {
 	t         *testing.T
+	masters   fleet
 	cmd       *exec.Cmd
 	out, errs string
 	*process.Child
@@ -128,22 +131,40 @@ func read(t *testing.T, name string) string {
 // eventually waits for an event.
 func eventually(t *testing.T, what string, happened func() bool) {
 	t.Helper()
-	require.Eventually(t, happened, limit, time.Millisecond, what)
+	require.Eventually(t, happened, limit, 5*time.Millisecond, what)
 }
 
-// write is a job that writes to a file all the time, whatever asks it to end. After a minute
-// it ends by itself, if nobody has killed it.
-func write(name string) int {
-	f, err := os.Create(name)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	signalsIgnored()
-	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Millisecond) {
-		if _, err := f.WriteString("."); err != nil {
-			return 1
+// awaitJob waits for the job's first output, and stops the test through t if redlock exits first.
+func (c *call) awaitJob(t require.TestingT) {
+	c.t.Helper()
+	eventually(c.t, "the job starts", func() bool { return c.output() != "" || c.hasEnded() })
+	require.NotEmpty(t, c.output(), "the job did not start")
+}
+
+// assertReleased checks that a quorum has deleted the key "lock". Redlock waits only one second
+// for the remaining node, so that node is checked by TestSoakNoKeyIsLeftOnAnyNode.
+func (f fleet) assertReleased(t *testing.T) {
+	t.Helper()
+	assert.LessOrEqual(t, f.holds(t, "lock"), len(f)/2)
+}
+
+// holds returns how many nodes have the key. Any goroutine may call it.
+func (f fleet) holds(t *testing.T, key string) (n int) {
+	t.Helper()
+	for _, s := range f {
+		_, ok, err := s.Get(key)
+		if assert.NoError(t, err) && ok {
+			n++
 		}
 	}
-	return 0
+	return n
+}
+
+// takeAway overwrites the key "lock" on every node.
+func (f fleet) takeAway(t *testing.T) {
+	t.Helper()
+	for _, s := range f {
+		_, err := s.Do("SET", "lock", "another")
+		require.NoError(t, err)
+	}
 }

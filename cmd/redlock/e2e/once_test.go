@@ -26,7 +26,7 @@ func TestOnceRunsAJobOnceInThePeriod(t *testing.T) {
 	second := once("echo", "runs")
 	assert.Equal(t, 0, second.run())
 	assert.Empty(t, second.output()+second.errors())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
 
 	_, err := masters[1].Do("DEL", "lock#done")
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func TestOnceRunsAJobOnceInThePeriod(t *testing.T) {
 }
 
 func TestRecordIsThereBeforeTheLockIsReleasedAndCountsFromTheStart(t *testing.T) {
-	masters := start(t)
+	masters := fleet(process.Nodes(t, 1, process.Config{})) // so that every quorum includes the monitored node
 	monitor, err := masters[0].Monitor()
 	require.NoError(t, err)
 	defer monitor.Close()
@@ -66,14 +66,15 @@ func TestSuccessThatCannotBeRecorded(t *testing.T) {
 	c := masters.command(t, "once", "-keep", "1h", "lock", "echo", "runs")
 	assert.Equal(t, 73, c.run())
 	assert.Equal(t, "runs\n", c.output())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
 }
 
 func TestOnceNeedsAPeriod(t *testing.T) {
-	masters := start(t)
-	assert.Equal(t, 64, masters.command(t, "once", "lock", "true").run())
-	assert.Equal(t, 64, masters.command(t, "once", "-keep", "0s", "lock", "true").run())
-	assert.Equal(t, 64, masters.command(t, "once", "-keep", "1s", "lock", "true").run())
+	for _, keep := range []string{"", "-keep 0s", "-keep 1s"} {
+		c := fleet{}.command(t, strings.Fields("once "+keep+" lock true")...)
+		assert.Equal(t, 64, c.run(), keep)
+		assert.Contains(t, c.errors(), "want at least -ttl")
+	}
 }
 
 func TestFailureIsRecordedIfThatIsWanted(t *testing.T) {
@@ -88,22 +89,5 @@ func TestFailureIsRecordedIfThatIsWanted(t *testing.T) {
 	assert.Equal(t, 0, second.run())
 	assert.Empty(t, second.output())
 	assert.Contains(t, second.errors(), `"msg":"the job has failed`)
-	assert.Zero(t, masters.holds(t))
-}
-
-// Then another may have the lock already: how its job ends is what counts.
-func TestALostLockIsNoFailureToRecord(t *testing.T) {
-	masters := start(t)
-	c := masters.command(t, "once", "-keep", "1h", "-keep-failed", "-ttl", "3s", "lock", "sh", "-c", "echo runs; exec sleep 600").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
-	for _, s := range masters {
-		_, err := s.Do("SET", "lock", "another")
-		require.NoError(t, err)
-	}
-	assert.Equal(t, 76, c.end())
-	for _, s := range masters {
-		_, ok, err := s.Get("lock#done")
-		require.NoError(t, err)
-		assert.False(t, ok)
-	}
+	masters.assertReleased(t)
 }

@@ -31,7 +31,7 @@ func TestExitStatusIsThatOfTheJob(t *testing.T) {
 	broken := filepath.Join(t.TempDir(), "broken")
 	require.NoError(t, os.WriteFile(broken, []byte("no program"), 0o700))
 	assert.Equal(t, 126, masters.command(t, "run", "lock", broken).run())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
 }
 
 func TestOneOfTwoRuns(t *testing.T) {
@@ -42,7 +42,7 @@ func TestOneOfTwoRuns(t *testing.T) {
 	first.cmd.Stdin = in
 	first.start()
 	eventually(t, "the first runs", func() bool { return first.output() != "" })
-	eventually(t, "it says which outage its times allow for", func() bool { return strings.Contains(first.errors(), "of=13.6s") })
+	eventually(t, "it says which outage its times allow for", func() bool { return strings.Contains(first.errors(), "of=5m8.7s") })
 
 	second := masters.command(t, "run", "lock", "echo", "runs")
 	assert.Equal(t, 75, second.run())
@@ -64,14 +64,14 @@ func TestOneOfTwoRuns(t *testing.T) {
 
 func TestArgumentsAndFilesAreTheJobs(t *testing.T) {
 	masters := start(t)
-	c := masters.command(t, "run", "lock", "--", "sh", "-c", `printf "%s\n" "$@" >&7; env | grep ^REDLOCK_ | grep -v "^REDLOCK_\(CI_RUN\|REQUIRE\)=" | cut -d= -f1 | sort; ls -l /proc/self/fd/1`, "-v", "-nodes", "\xff", "--", "-h")
+	c := masters.command(t, "run", "lock", "--", "sh", "-c", `printf "%s\n" "$@" >&7; env | grep ^REDLOCK_ | grep -v "^REDLOCK_\(CI_RUN\|REQUIRE\|SERVERS\|SOAK\)=" | cut -d= -f1 | sort; ls -l /proc/self/fd/1`, "-v", "-nodes", "\xff", "--", "-h")
 	name := filepath.Join(t.TempDir(), "seven")
 	seven, err := os.Create(name)
 	require.NoError(t, err)
 	c.cmd.ExtraFiles = []*os.File{4: seven}
 	assert.Equal(t, 0, c.run())
 	assert.Equal(t, "-nodes\n\xff\n--\n-h\n", read(t, name))
-	assert.True(t, strings.HasPrefix(c.output(), "REDLOCK_NAME\nREDLOCK_NODES\nREDLOCK_NODE_TIMEOUT\nREDLOCK_TOKEN\nREDLOCK_TTL_MS\n"), c.output())
+	assert.True(t, strings.HasPrefix(c.output(), "REDLOCK_CONNECT_TIMEOUT\nREDLOCK_NAME\nREDLOCK_NODES\nREDLOCK_NODE_TIMEOUT\nREDLOCK_TOKEN\nREDLOCK_TTL\nREDLOCK_TTL_MS\n"), c.output())
 	assert.Contains(t, c.output(), c.out, "there is no pipe in between")
 
 	c = masters.command(t, "run", "-fencing", "lock", "sh", "-c", "echo $REDLOCK_FENCE")
@@ -96,7 +96,7 @@ func TestLossThatTheReleaseFindsOut(t *testing.T) {
 	require.NoError(t, err)
 	c.cmd.Stdin = in
 	c.start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 	for _, s := range masters {
 		_, err := s.Do("DEL", "lock")
 		require.NoError(t, err)
@@ -107,18 +107,18 @@ func TestLossThatTheReleaseFindsOut(t *testing.T) {
 }
 
 func TestUsageErrors(t *testing.T) {
-	masters := start(t)
 	for flags, want := range map[string]string{
 		"":                            "name of a lock",
 		"lock":                        "name of a lock",
 		"-wait 5 lock true":           "REDLOCK_WAIT",
 		"-ttl 5 lock true":            "ttl",
 		"-ttl 5s -grace 5s lock true": "want at least 8.31s",
+		"-grace 1m lock true":         "-ttl 30s is too short",
 		"-leftovers x lock true":      "-leftovers",
 		"-held-exit 256 lock true":    "-held-exit",
 		"-frobnicate lock true":       "frobnicate",
 	} {
-		c := masters.command(t, append([]string{"run"}, strings.Fields(flags)...)...)
+		c := fleet{}.command(t, append([]string{"run", "-node-timeout", "200ms"}, strings.Fields(flags)...)...)
 		assert.Equal(t, 64, c.run(), flags)
 		assert.Contains(t, c.errors(), want)
 	}
@@ -135,53 +135,24 @@ func allow(t *testing.T, sign string, masters fleet) {
 
 func TestMastersThatAreAwayOrRefuse(t *testing.T) {
 	masters := start(t)
-	refused := masters.command(t, "run", "-connect-timeout", "200ms", "lock", "echo", "runs")
+	refused := masters.command(t, "run", "lock", "echo", "runs")
 	allow(t, "-", masters[:2])
 	assert.Equal(t, 77, refused.run())
 	for _, s := range masters[:2] {
 		require.NoError(t, s.Kill())
 	}
 	for _, wait := range []string{"0s", "100ms"} { // which is over before the connect timeout is
-		away := masters.command(t, "run", "-connect-timeout", "200ms", "-wait", wait, "lock", "echo", "runs")
+		away := masters.command(t, "run", "-node-timeout", "200ms", "-connect-timeout", "200ms", "-wait", wait, "lock", "echo", "runs")
 		assert.Equal(t, 69, away.run())
 		assert.Empty(t, refused.output()+away.output())
 	}
-}
-
-// No quorum extends the lock any more: the job is dead before one lets another in.
-func TestJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
-	masters := start(t)
-	c, lock, written := startWriter(t, masters, nil, inGroup)
-	free := freeAt(t, masters, lock)
-
-	allow(t, "-", masters[1:])
-
-	assert.Equal(t, 76, c.end())
-	last, err := os.Stat(written)
-	require.NoError(t, err)
-	assert.Less(t, last.ModTime(), <-free)
-}
-
-// The first extension, after 3 s, finds out. The lease would last for 9.
-func TestJobOfALockThatIsTakenAwayIsEndedAtOnce(t *testing.T) {
-	masters := start(t)
-	began := time.Now()
-	c := masters.command(t, "run", "-ttl", "9s", "lock", "sh", "-c", "trap 'echo asked; exit 0' TERM; echo runs; while :; do sleep 0.01; done").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
-	for _, s := range masters {
-		_, err := s.Do("SET", "lock", "another")
-		require.NoError(t, err)
-	}
-	assert.Equal(t, 76, c.end())
-	assert.Less(t, time.Since(began), 6*time.Second)
-	assert.Equal(t, "runs\nasked\n", c.output())
 }
 
 func TestTimeout(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "-timeout", "200ms", "-grace", "100ms", "lock", "sh", "-c", "trap '' TERM; while :; do sleep 0.01; done")
 	assert.Equal(t, 124, c.run())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
 }
 
 func TestLeftovers(t *testing.T) {
@@ -217,7 +188,7 @@ func TestWhatAShellThatDiesOfASignalHasStarted(t *testing.T) {
 	c := masters.command(t, "run", "lock", "sh", "-c", `
 		(trap 'sleep 0.2; echo cleaned up; exit' TERM; echo runs; while :; do sleep 0.01; done) &
 		wait`).start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 	assert.Equal(t, int(syscall.SIGTERM)-256, c.end())
 	assert.Equal(t, "runs\ncleaned up\n", c.output())
@@ -229,7 +200,7 @@ func TestResultAndMetrics(t *testing.T) {
 	result, metrics := filepath.Join(folder, "result"), filepath.Join(folder, "redlock.prom")
 	run := func(want int, args ...string) (got map[string]any) {
 		t.Helper()
-		c := masters.command(t, append([]string{"run", "-result", result, "-metrics-file", metrics, "-connect-timeout", "200ms"}, args...)...)
+		c := masters.command(t, append([]string{"run", "-result", result, "-metrics-file", metrics}, args...)...)
 		assert.Equal(t, want, c.run())
 		require.NoError(t, json.Unmarshal([]byte(read(t, result)), &got))
 		return got
@@ -250,7 +221,7 @@ func TestResultAndMetrics(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, masters[0].Kill())
 	require.NoError(t, masters[1].Kill())
-	assert.Subset(t, run(69, "lock", "true"), map[string]any{"outcome": "no_quorum"})
+	assert.Subset(t, run(69, "-node-timeout", "200ms", "-connect-timeout", "200ms", "lock", "true"), map[string]any{"outcome": "no_quorum"})
 
 	text := read(t, metrics)
 	for _, outcome := range []string{"done", "failed", "signalled", "held", "no_quorum"} {
@@ -275,26 +246,36 @@ func TestFullDiskDoesNotChangeTheStatus(t *testing.T) {
 func TestLogThatNobodyReadsCostsNothing(t *testing.T) {
 	masters := start(t)
 	over := filepath.Join(t.TempDir(), "over")
-	c := masters.command(t, "run", "-v", "-ttl", "4s", "lock", "sh", "-c", "echo runs; until [ -e "+over+" ]; do sleep .1; done; echo done")
-	r, w, err := os.Pipe()
-	require.NoError(t, err)
-	defer r.Close()
-	require.NoError(t, w.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
-	_, err = w.Write(make([]byte, 10<<20))
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "the pipe is full")
-	c.cmd.Stderr = w
+	c := masters.expiringScript(t, "echo runs; until [ -e "+over+" ]; do sleep .1; done; echo done", "run", "-v")
+	c.cmd.Stderr = fullPipe(t)
 	c.start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 
 	allow(t, "-", masters[:2])
 	before := scripts(t, masters[2])
-	eventually(t, "an extension has failed and the next is tried", func() bool { return scripts(t, masters[2]) >= before+2 })
+	require.Eventually(t, func() bool { return scripts(t, masters[2]) >= before+2 }, limit, 50*time.Millisecond, "a failed extension is retried")
 	allow(t, "+", masters[:2])
 	require.NoError(t, os.WriteFile(over, nil, 0o600))
 
 	assert.Equal(t, 0, c.end())
 	assert.Equal(t, "runs\ndone\n", c.output())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
+}
+
+// fullPipe returns the write end of a pipe on which every write blocks.
+func fullPipe(t *testing.T) *os.File {
+	t.Helper()
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	t.Cleanup(func() { _, _ = r.Close(), w.Close() })
+	fd := int(w.Fd())
+	require.NoError(t, syscall.SetNonblock(fd, true))
+	for err == nil {
+		_, err = syscall.Write(fd, make([]byte, os.Getpagesize()))
+	}
+	require.ErrorIs(t, err, syscall.EAGAIN)
+	require.NoError(t, syscall.SetNonblock(fd, false))
+	return w
 }
 
 // scripts returns how many scripts a server has run.
@@ -305,30 +286,6 @@ func scripts(t *testing.T, s *process.Server) (calls int) {
 	_, line, _ := strings.Cut(fmt.Sprint(stats), "cmdstat_evalsha:calls=")
 	_, _ = fmt.Sscan(line, &calls)
 	return calls
-}
-
-// The grace is part of the TTL, so what is left for a late extension is less: they come sooner.
-func TestExtensionsComeSoonerTheLongerTheGrace(t *testing.T) {
-	t.Parallel()
-	masters := start(t)
-	result := filepath.Join(t.TempDir(), "result")
-	c := masters.command(t, "run", "-ttl", "2s", "-grace", "700ms", "-result", result, "lock", "sleep", "1.6")
-	assert.Equal(t, 0, c.run())
-	var got struct{ Extensions int }
-	require.NoError(t, json.Unmarshal([]byte(read(t, result)), &got))
-	assert.Greater(t, got.Extensions, 2, "every 0.4 s, and not every third of the TTL")
-}
-
-func TestPlanPrintsALineThatRuns(t *testing.T) {
-	masters := start(t)
-	for _, wishes := range []string{"-grace 1m -crash-wait 5m", "-grace 20s -outage 1s", "-grace 100ms"} {
-		plan := masters.command(t, append([]string{"plan", "-rtt", "2ms/15ms"}, strings.Fields(wishes)...)...)
-		require.Equal(t, 0, plan.run())
-		_, line, ok := strings.Cut(plan.output(), "\nredlock ")
-		require.True(t, ok)
-		line = strings.NewReplacer("NAME", "lock", "COMMAND", "true").Replace(line)
-		assert.Equal(t, 0, masters.command(t, strings.Fields(line)...).run(), line)
-	}
 }
 
 func TestCompletion(t *testing.T) {

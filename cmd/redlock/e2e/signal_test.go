@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -49,41 +48,30 @@ func hold(masters string) int {
 
 func (f fleet) addresses() string { return strings.ReplaceAll(f.urls(), "redis://", "") }
 
-// holds returns how many masters have the key of the lock "lock".
-func (f fleet) holds(t *testing.T) (n int) {
-	t.Helper()
-	for _, s := range f {
-		_, ok, err := s.Get("lock")
-		require.NoError(t, err)
-		if ok {
-			n++
-		}
-	}
-	return n
-}
-
 func TestLockIsHeldUntilTheJobHasEnded(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, append([]string{"run", "lock"}, role(t, "hold", masters.addresses())...)...).start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 
 	assert.Equal(t, 3, c.end())
 	assert.Regexp(t, "^(lock on [23]\n){21}$", c.output())
-	assert.Zero(t, masters.holds(t))
+	masters.assertReleased(t)
 }
 
 // systemd, for one, sends SIGTERM to all processes of a service.
 func TestSignalToAllProcesses(t *testing.T) {
 	masters := start(t)
-	c := masters.command(t, "run", "lock", "sh", "-c", "trap 'exit 3' TERM; echo $$; while :; do sleep 0.01; done").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	sent := filepath.Join(t.TempDir(), "sent") // the job waits until all signals are sent
+	c := masters.command(t, "run", "lock", "sh", "-c", `trap 'got=1' TERM; echo $$; until [ "$got" ] && [ -e "$0" ]; do sleep 0.01; done; exit 3`, sent).start()
+	c.awaitJob(t)
 	job, err := strconv.Atoi(strings.TrimSpace(c.output()))
 	require.NoError(t, err)
 	for _, pid := range []int{guardOf(c), c.Pid(), job} {
 		require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
 	}
+	require.NoError(t, os.WriteFile(sent, nil, 0o600))
 	assert.Equal(t, 3, c.end())
 }
 
@@ -96,48 +84,42 @@ func TestIgnoredSignalsAreIgnoredByTheJob(t *testing.T) {
 	assert.Equal(t, "lives\n", c.output())
 }
 
-func TestGuardThatIsKilledOrStopped(t *testing.T) {
+func TestGuardThatIsKilled(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "echo runs; sleep 600").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 	require.NoError(t, syscall.Kill(guardOf(c), syscall.SIGKILL))
 	assert.Equal(t, 70, c.end())
-	assert.Zero(t, masters.holds(t))
-
-	c, lock, written := startWriter(t, masters, nil, inGroup)
-	free := freeAt(t, masters, lock)
-	require.NoError(t, syscall.Kill(guardOf(c), syscall.SIGSTOP))
-	allow(t, "-", masters)
-	assert.Equal(t, 76, c.end())
-	last, err := os.Stat(written)
-	require.NoError(t, err)
-	assert.Less(t, last.ModTime(), <-free)
+	masters.assertReleased(t)
 }
 
 // A signal that comes at any time around the acquisition leaves neither a job without a lock
 // nor a lock without a job.
 func TestSignalAroundTheAcquisition(t *testing.T) {
 	masters := start(t)
-	args := append([]string{"run", "-ttl", "10m", "lock"}, role(t, "hold", masters.addresses())...)
-	ran := 0
-	for range 50 {
-		c := masters.command(t, args...).start()
-		eventually(t, "the acquisition is near", func() bool { return len(children(c.Pid())) > 0 })
-		time.Sleep(rand.N(80 * time.Millisecond))
-
-		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
-
-		status := c.end()
-		if said := c.output(); said != "" {
-			ran++
-			assert.Regexp(t, "^(lock on [23]\n)+$", said)
-			assert.Equal(t, 3, status)
-		} else {
-			assert.Equal(t, int(syscall.SIGTERM)-256, status)
-		}
-		assert.Zero(t, masters.holds(t))
+	for range 15 { // TestSoakNoKeyIsLeftOnAnyNode makes more attempts
+		signalAroundAcquisition(t, masters)
+		masters.assertReleased(t)
 	}
-	t.Logf("%d of 50 jobs ran", ran)
+}
+
+// signalAroundAcquisition sends redlock SIGTERM at a random time after its start, and checks
+// that the job either did not start or ran under the lock.
+func signalAroundAcquisition(t *testing.T, masters fleet) {
+	t.Helper()
+	c := masters.command(t, append([]string{"run", "lock"}, role(t, "hold", masters.addresses())...)...).start()
+	eventually(t, "the acquisition is near", func() bool { return len(children(c.Pid())) > 0 })
+	time.Sleep(rand.N(80 * time.Millisecond))
+
+	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+
+	status := c.end()
+	if said := c.output(); said != "" {
+		assert.Regexp(t, "^(lock on [23]\n)+$", said)
+		assert.Equal(t, 3, status)
+	} else {
+		assert.Equal(t, int(syscall.SIGTERM)-256, status)
+	}
 }
 
 func TestFirstProcessOfAContainer(t *testing.T) {
@@ -145,8 +127,9 @@ func TestFirstProcessOfAContainer(t *testing.T) {
 	c := masters.command(t, "run", "lock", "sh", "-c", `
 		i=0; while [ $i -lt 200 ]; do (true &); i=$((i+1)); done
 		while grep -q ') Z ' /proc/[0-9]*/stat; do :; done
+		trap 'exit 9' TERM
 		echo $(cat /proc/1/comm) $$
-		trap 'exit 9' TERM; while :; do sleep 0.01; done`)
+		while :; do sleep 0.01; done`)
 	c.inContainer()
 	eventually(t, "no zombie is left", func() bool { return c.output() != "" })
 
@@ -159,7 +142,7 @@ func TestFirstProcessOfAContainer(t *testing.T) {
 func TestPriorities(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "nice; sleep 600").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
+	c.awaitJob(t)
 	own, err := exec.Command("nice").Output()
 	require.NoError(t, err)
 	assert.Equal(t, string(own), c.output())
@@ -175,31 +158,13 @@ func TestPriorities(t *testing.T) {
 		assert.NotEmpty(t, threads)
 		for _, thread := range threads {
 			id, _ := strconv.Atoi(filepath.Base(thread))
-			priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id)
-			require.NoError(t, err)
-			assert.Equal(t, 20-(-20), priority, "as getpriority(2) returns -20")
+			// The guard raises its priority only after it has started the job.
+			eventually(t, thread+" has the highest priority", func() bool {
+				priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id)
+				return err == nil && priority == 20-(-20) // how getpriority(2) returns -20
+			})
 		}
 	}
-}
-
-// A process of another user's outlives a redlock that may not kill it. That is said, and the
-// status is that of a lost lock.
-func TestProcessThatCannotBeKilled(t *testing.T) {
-	t.Parallel()
-	other := []string{"setpriv", "--reuid=65534", "--clear-groups"}
-	masters := start(t)
-	c := masters.command(t, slices.Concat([]string{"run", "-ttl", "2s", "lock"}, other, []string{"sh", "-c", "echo $$; exec sleep 600"})...)
-	c.under("setpriv", "--bounding-set=-kill")
-	c.start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
-	pid := strings.TrimSpace(c.output())
-	t.Cleanup(func() { _ = exec.Command("kill", "-KILL", pid).Run() })
-
-	allow(t, "-", masters)
-
-	assert.Equal(t, 76, c.end())
-	assert.False(t, hasEnded(pid))
-	assert.Contains(t, c.errors(), "pid="+pid)
 }
 
 func TestEachSignalArrivesOnce(t *testing.T) {
@@ -215,19 +180,16 @@ func TestEachSignalArrivesOnce(t *testing.T) {
 	assert.Equal(t, "runs\n1\n2\n", c.output())
 }
 
-// A process that is stopped gets SIGTERM only when it goes on.
+// A stopped process handles SIGTERM only after SIGCONT.
 func TestAJobThatSomebodyStoppedCanCleanUp(t *testing.T) {
 	masters := start(t)
-	c := masters.command(t, "run", "-timeout", "300ms", "-grace", "5s", "lock", "sh", "-c", `trap 'echo cleaned up; exit' TERM; kill -STOP $$; sleep 600`)
-	assert.Equal(t, 124, c.run())
-	assert.Equal(t, "cleaned up\n", c.output())
-}
+	c := masters.command(t, "run", "-grace", "1m", "lock", "sh", "-c", `trap 'echo cleaned up; exit' TERM; echo $$; kill -STOP $$; sleep 600`).start()
+	c.awaitJob(t)
+	pid := strings.TrimSpace(c.output())
+	eventually(t, "the job is stopped", func() bool { return strings.Contains(read(t, "/proc/"+pid+"/stat"), ") T ") })
 
-func TestAJobWhoseTimeIsUpIsAskedOnceToEnd(t *testing.T) {
-	masters := start(t)
-	c := masters.command(t, "run", "-ttl", "5s", "-grace", "1s", "lock", "sh", "-c", "trap 'echo asked' TERM; echo runs; while :; do sleep 0.01; done").start()
-	eventually(t, "the job runs", func() bool { return c.output() != "" })
-	allow(t, "-", masters[1:])
-	assert.Equal(t, 76, c.end())
-	assert.Equal(t, "runs\nasked\n", c.output())
+	require.NoError(t, c.Kill()) // the guard now ends the job
+
+	eventually(t, "the job exits", func() bool { return hasEnded(pid) })
+	assert.Equal(t, pid+"\ncleaned up\n", c.output())
 }

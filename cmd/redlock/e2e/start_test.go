@@ -20,11 +20,10 @@ import (
 // job, which is a word on its output: for the job alone, and under the locks of this machine,
 // by turns. etcdctl is there if Debian's etcd-client and etcd-server are in PATH.
 //
-//	go test -run '^$' -bench Start -benchtime 200x ./cmd/redlock
+//	go test -run '^$' -bench Start -benchtime 200x ./cmd/redlock/e2e
 func BenchmarkStart(b *testing.B) {
 	masters := fleet(process.Nodes(b, 3, process.Config{AppendOnly: true}))
-	redlock := filepath.Join(b.TempDir(), "redlock")
-	require.NoError(b, exec.Command("go", "build", "-o", redlock, "..").Run())
+	redlock := build(b)
 	commands := map[string][]string{
 		"alone":   nil,
 		"flock":   {"flock", filepath.Join(b.TempDir(), "lock")},

@@ -91,6 +91,7 @@ func TestJobOnATerminalReadsItAndIsInterruptedOnce(t *testing.T) {
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGUSR1)) // comes after what else there is
 
 	assert.Equal(t, 4, c.end())
+	eventually(t, "all output has arrived", c.shows("signal user defined"))
 	assert.Equal(t, 1, strings.Count(c.terminal.screen.String(), "signal interrupt"))
 }
 
@@ -123,10 +124,11 @@ func TestSignalsOfOthersReachAJobThatHasATerminal(t *testing.T) {
 	assert.Equal(t, 6, c.end())
 
 	c = masters.command(t, job...)
-	c.cmd.Args = append([]string{"sh", "-c", `set -m; "$0" "$@" & echo pid $!; wait $!; echo ended $?`, c.cmd.Path}, c.cmd.Args[1:]...)
+	c.cmd.Args = append([]string{"sh", "-c", `set -m; "$0" "$@" & echo pid $! started; wait $!; echo ended $?`, c.cmd.Path}, c.cmd.Args[1:]...)
 	c.cmd.Path = "/bin/sh"
 	c.onTerminal()
 	eventually(t, "the job runs in the background", c.shows("runs"))
+	eventually(t, "the shell prints the pid", c.shows(" started"))
 	_, pid, _ := strings.Cut(c.terminal.screen.String(), "pid ")
 	var background int
 	_, err := fmt.Sscan(pid, &background)

@@ -20,9 +20,20 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
-	"github.com/quorumlock/redlock/chaos/testbed/skew"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/app"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
+
+// limit only guards against hangs.
+const limit = time.Minute
+
+// Doctor watches the clocks for 2 s, and for up to 20 s on a slow machine. The tests are idle
+// meanwhile, so more of them run in parallel than there are CPUs.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "12"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 // A fleet is three masters as docs/runbook.md wants them. Faults are planted in it.
 type fleet struct {
@@ -42,7 +53,7 @@ var (
 // start returns a fleet of three. Each has an address of its own on this machine.
 func start(t *testing.T, configs ...process.Config) *fleet {
 	t.Helper()
-	f := &fleet{T: t, mode: 0o600, flags: []string{"-prefix", "locks:", "-doctor-user", "doctor:secret", "-ttl", "1h", "-watch", "200ms", "-node-timeout", "1s"}}
+	f := &fleet{T: t, mode: 0o600, flags: []string{"-prefix", "locks:", "-doctor-user", "doctor:secret", "-ttl", "1h", "-node-timeout", limit.String(), "-connect-timeout", limit.String()}}
 	for i := range 3 {
 		config := process.Config{AppendOnly: true}
 		if i < len(configs) {
@@ -98,13 +109,12 @@ type finding struct {
 // examine runs the command and returns what it finds.
 func (f *fleet) examine() (status int, found []finding) {
 	f.Helper()
-	var out, errs strings.Builder
 	nodes := filepath.Join(f.TempDir(), "nodes")
 	require.NoError(f, os.WriteFile(nodes, []byte(strings.Join(f.urls, "\n")), f.mode))
-	args := slices.Concat([]string{"redlock", "doctor", "-json", "-nodes-file", nodes}, f.flags)
-	status = app.Run(args, strings.NewReader(""), &out, &errs)
+	args := slices.Concat([]string{"doctor", "-json", "-nodes-file", nodes}, f.flags)
+	status, out, errs := apptest.Run(args...)
 	var said struct{ Findings []finding }
-	require.NoError(f, json.Unmarshal([]byte(out.String()), &said), "%s%s", out.String(), errs.String())
+	require.NoError(f, json.Unmarshal([]byte(out), &said), "%s%s", out, errs)
 	// The system may just be slewing this machine's own clock.
 	return status, slices.DeleteFunc(said.Findings, func(x finding) bool { return x.ID == "rate" && x.Level == "warn" })
 }
@@ -115,14 +125,11 @@ func TestTheDocsHaveTheRightsOfDoctor(t *testing.T) {
 	assert.Contains(t, string(docs), strings.Replace(strings.Join(doctorUser, " "), "secret", "PASSWORD", 1))
 }
 
-var runs = flag.Int("runs", 10, "how often a healthy fleet is examined")
-
 func TestAHealthyFleetYieldsNothing(t *testing.T) {
+	t.Parallel()
 	f := start(t)
-	for range *runs {
-		status, found := f.examine()
-		require.Empty(t, found)
-		require.Zero(t, status)
+	for range 2 { // the first run must leave nothing for the second to find
+		f.yields(t, 0)
 	}
 }
 
@@ -134,6 +141,7 @@ func TestAHealthyFleetOfOtherVersionsYieldsNothing(t *testing.T) {
 	}
 	for program := range strings.SplitSeq(programs, ",") {
 		t.Run(filepath.Base(program), func(t *testing.T) {
+			t.Parallel()
 			config := process.Config{AppendOnly: true, Command: []string{program}}
 			_, found := start(t, config, config, config).examine()
 			assert.Empty(t, found)
@@ -143,6 +151,7 @@ func TestAHealthyFleetOfOtherVersionsYieldsNothing(t *testing.T) {
 
 // Each fault, planted on real servers, yields just the findings that it should.
 func TestAFaultYieldsItsFinding(t *testing.T) {
+	t.Parallel()
 	const failed = 78
 	for _, c := range []struct {
 		fault  string
@@ -156,11 +165,11 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 			require.NoError(f, f.servers[1].Kill())
 		}, 69, []string{"fail reach refused", "fail reach refused"}},
 		{"a server hangs", func(f *fleet) {
-			f.flags = append(f.flags, "-connect-timeout", "1s")
+			f.flags = append(f.flags, "-connect-timeout", "10s")
 			require.NoError(f, f.servers[1].Pause())
 		}, 0, []string{"warn reach timeout"}},
 		{"answers are lost", func(f *fleet) {
-			f.flags = append(f.flags, "-connect-timeout", "1s")
+			f.flags = append(f.flags, "-connect-timeout", "10s")
 			f.proxy(0, f.servers[0]).Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"PTTL"}})
 		}, failed, []string{"unknown unread rights"}},
 		{"a password is wrong", func(f *fleet) { f.urls[0] = strings.Replace(f.urls[0], "secret", "guess", 1) }, 0, []string{"warn reach WRONGPASS"}},
@@ -176,7 +185,6 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"memory is full", func(f *fleet) { f.do(f.servers[0], "CONFIG", "SET", "maxmemory", "1") }, failed, []string{"fail refused OOM"}},
 		{"the disk is full", func(f *fleet) { f.do(f.servers[0], "CONFIG", "SET", "save", "1 1"); breakDisk(f) }, failed, []string{"fail refused MISCONF"}},
 		{"others may read the passwords", func(f *fleet) { f.mode = 0o644 }, 0, []string{"warn secret passwords"}},
-		{"somebody keeps a server busy", keepBusy, 0, []string{"warn slow debug"}},
 		{"memory is nearly full", fill, 0, []string{"warn memory 9"}},
 		{"keys may be evicted", func(f *fleet) { f.all("CONFIG SET maxmemory-policy volatile-ttl") }, failed, []string{"fail eviction volatile-ttl"}},
 		{"keys could be evicted", func(f *fleet) { f.all("CONFIG SET maxmemory-policy allkeys-lru maxmemory 0") }, 0, []string{"warn eviction allkeys-lru"}},
@@ -201,43 +209,34 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		}, failed, []string{"fail fencing +hset"}},
 		{"anybody gets in", func(f *fleet) { f.all("ACL SETUSER default allkeys") }, 0, []string{"warn open password"}},
 		{"the locks' user may flush", func(f *fleet) { f.all("ACL SETUSER locks +flushall") }, 0, []string{"warn power FLUSHALL"}},
-		{"the network is slow", func(f *fleet) {
-			f.flags = append(f.flags, "-node-timeout", "50ms")
-			for i, s := range f.servers {
-				p := f.proxy(i, s)
-				p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: 60 * time.Millisecond})
-			}
-		}, failed, []string{"fail latency 50ms", "unknown rate -watch", "warn hosts 127.0.0.1"}}, // where the proxies are
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			t.Parallel()
 			f := start(t)
 			c.plant(f)
-			f.yields(c.status, c.want...)
+			f.yields(t, c.status, c.want...)
 		})
 	}
 }
 
-// yields examines the fleet and compares.
-func (f *fleet) yields(status int, want ...string) {
+// yields examines the fleet and reports unexpected results to t.
+func (f *fleet) yields(t assert.TestingT, status int, want ...string) {
 	f.Helper()
 	got, found := f.examine()
-	assert.Equal(f, status, got)
-	if !assert.Len(f, found, len(want), "%+v", found) {
+	assert.Equal(t, status, got)
+	if !assert.Len(t, found, len(want), "%+v", found) {
 		return
 	}
 	for i, w := range want {
 		word := w[strings.LastIndex(w, " ")+1:]
-		assert.Equal(f, w, found[i].Level+" "+found[i].ID+" "+word)
-		assert.Contains(f, found[i].Text, word)
+		assert.Equal(t, w, found[i].Level+" "+found[i].ID+" "+word)
+		assert.Contains(t, found[i].Text, word)
 	}
 }
 
 // What a user lacks is named, each right by itself.
 func TestAMissingRightIsNamed(t *testing.T) {
 	t.Parallel()
-	f := start(t)
-	f.flags = append(f.flags, "-scan", "-watch", "20ms")
 	for _, c := range []struct {
 		user, finding string
 		status        int
@@ -249,58 +248,38 @@ func TestAMissingRightIsNamed(t *testing.T) {
 		{"doctor", "unknown unread", 78, "+info +time +config|get +hlen +acl|dryrun +scan +pttl"},
 	} {
 		for right := range strings.FieldsSeq(c.rights) {
-			f.all("ACL SETUSER " + c.user + " " + strings.Replace(right, "+", "-", 1))
-			f.yields(c.status, c.finding+" "+right)
-			f.all("ACL SETUSER " + c.user + " " + right)
+			t.Run(c.user+" "+right, func(t *testing.T) {
+				t.Parallel()
+				f := start(t)
+				f.flags = append(f.flags, "-scan")
+				f.all("ACL SETUSER " + c.user + " " + strings.Replace(right, "+", "-", 1))
+				f.yields(t, c.status, c.finding+" "+right)
+			})
 		}
 	}
 }
 
 func TestAServerThatForgetsIsNamedWhileItIsYoungAndAfterwards(t *testing.T) {
+	t.Parallel()
 	f := start(t, process.Config{})
-	f.yields(78, "fail restart empty")
+	f.yields(t, 78, "fail restart empty")
 	f.flags = append(f.flags, "-ttl", "1s")
 	require.Eventually(t, func() bool {
 		info, err := f.servers[0].Do("INFO", "server")
 		return err == nil && !strings.Contains(info.(string), "uptime_in_seconds:0")
-	}, 10*time.Second, 10*time.Millisecond)
-	f.yields(0, "note persistence forgets")
+	}, limit, 10*time.Millisecond)
+	f.yields(t, 0, "note persistence forgets")
 }
 
 func TestAServerOfAClusterIsNoNode(t *testing.T) {
+	t.Parallel()
 	process.Need(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	_, bus, _ := net.SplitHostPort(l.Addr().String())
 	require.NoError(t, l.Close())
 	f := start(t, process.Config{AppendOnly: true, Args: []string{"--cluster-enabled", "yes", "--cluster-port", bus}})
-	f.yields(78, "fail mode cluster")
-}
-
-func TestAClockThatIsWrongIsNamed(t *testing.T) {
-	skew.Need(t)
-	for _, c := range []struct {
-		fault  string
-		plant  func(*skew.Control)
-		status int
-		want   string
-	}{
-		{"ahead", func(c *skew.Control) { c.Jump(5 * time.Second) }, 0, "warn offset apart"},
-		{"behind", func(c *skew.Control) { c.Jump(-5 * time.Second) }, 0, "warn offset apart"},
-		{"fast", func(c *skew.Control) { c.Set(0, 1.1) }, 78, "fail rate allows"},
-		{"slow", func(c *skew.Control) { c.Set(0, 0.9) }, 78, "fail rate allows"},
-		{"jumps", func(c *skew.Control) { c.Strobe(500*time.Millisecond, 50*time.Millisecond) }, 78, "fail step jumped"},
-	} {
-		t.Run(c.fault, func(t *testing.T) {
-			clock, err := skew.New(t.TempDir())
-			require.NoError(t, err)
-			t.Cleanup(func() { _ = clock.Close() })
-			f := start(t, process.Config{AppendOnly: true, Env: clock.Env()})
-			f.flags = append(f.flags, "-watch", "1s")
-			c.plant(clock)
-			f.yields(c.status, c.want)
-		})
-	}
+	f.yields(t, 78, "fail mode cluster")
 }
 
 // proxy puts a proxy before a server.
@@ -323,21 +302,14 @@ func balance(f *fleet) {
 	f.proxy(0, f.servers[0], other)
 }
 
-// keepBusy puts a server into the fleet that has done nothing else for a while.
-func keepBusy(f *fleet) {
-	s := process.Nodes(f.T, 1, process.Config{AppendOnly: true, Args: []string{"--enable-debug-command", "yes"}})[0]
-	f.do(s, "DEBUG", "SLEEP", "1.1")
-	f.secure(s)
-	f.urls[0] = url(s.Addr())
-}
-
 func replicate(f *fleet) {
 	host, port, _ := net.SplitHostPort(f.servers[0].Addr())
+	f.do(f.servers[0], "CONFIG", "SET", "repl-diskless-sync-delay", "0")
 	f.do(f.servers[1], "REPLICAOF", host, port)
 	require.Eventually(f, func() bool {
 		info, err := f.servers[1].Do("INFO", "replication")
 		return err == nil && strings.Contains(info.(string), "master_link_status:up")
-	}, 20*time.Second, 10*time.Millisecond)
+	}, limit, 10*time.Millisecond)
 }
 
 // fill leaves room for a tenth of what is in the server, which is more than connections need.
@@ -363,7 +335,7 @@ func breakDisk(f *fleet) {
 	require.Eventually(f, func() bool {
 		info, err := s.Do("INFO", "persistence")
 		return err == nil && strings.Contains(info.(string), "rdb_last_bgsave_status:err")
-	}, 10*time.Second, 10*time.Millisecond)
+	}, limit, 10*time.Millisecond)
 }
 
 // evict makes a server delete a key, and sets it right again.

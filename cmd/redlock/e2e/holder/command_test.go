@@ -3,6 +3,7 @@ package holder_test
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,10 +14,13 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/app"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
 
 const name = "settle:2026-06"
+
+// limit only guards against hangs.
+const limit = time.Minute
 
 // fleet is a number of servers with one client of their locks.
 type fleet struct {
@@ -39,7 +43,7 @@ func newFleet(t *testing.T, n int) *fleet {
 // open returns a client that is closed with the test.
 func (f *fleet) open(owner string) *redlock.Client {
 	f.Helper()
-	client, err := redlock.Open(f.urls, &redlock.Options{Owner: owner, NodeTimeout: time.Second, KeyPrefix: "p:"})
+	client, err := redlock.Open(f.urls, &redlock.Options{Owner: owner, NodeTimeout: limit, KeyPrefix: "p:"})
 	require.NoError(f, err)
 	f.Cleanup(func() { _ = client.Close() })
 	return client
@@ -51,9 +55,20 @@ func (f *fleet) crashed(ttl time.Duration) string {
 	client := f.open("server-1:812")
 	lock, err := client.TryAcquire(f.Context(), name, ttl)
 	require.NoError(f, err)
-	require.Eventually(f, func() bool { return f.count(lock.Token()+"/server-1:812") == len(f.servers) }, 5*time.Second, time.Millisecond)
 	require.NoError(f, client.Close())
-	return lock.Token() + "/server-1:812"
+	value := lock.Token() + "/server-1:812"
+	f.put(value, ttl) // the acquisition waited only for a quorum
+	return value
+}
+
+// hold acquires the lock for an hour and waits until every server has it.
+func (f *fleet) hold() (lock *redlock.Lock, value string) {
+	f.Helper()
+	lock, err := f.client.TryAcquire(f.Context(), name, time.Hour)
+	require.NoError(f, err)
+	value = lock.Token() + "/server-2:4711"
+	require.Eventually(f, func() bool { return f.count(value) == len(f.servers) }, limit, time.Millisecond)
+	return lock, value
 }
 
 // count returns how many servers have the value.
@@ -81,17 +96,16 @@ func (f *fleet) put(value string, ttl time.Duration) {
 // run runs the command, and returns its status and what it wrote.
 func (f *fleet) run(args ...string) (status int, out, errs string) {
 	f.Helper()
-	var o, e strings.Builder
-	all := append([]string{"redlock", args[0], "-nodes", strings.Join(f.urls, ","), "-prefix", "p:", "-node-timeout", "1s"}, args[1:]...)
-	status = app.Run(all, strings.NewReader(""), &o, &e)
-	f.Logf("redlock %q: %d\n%s%s", args, status, &o, &e)
-	return status, o.String(), e.String()
+	common := []string{"-nodes", strings.Join(f.urls, ","), "-prefix", "p:", "-node-timeout", limit.String(), "-connect-timeout", limit.String()}
+	status, out, errs = apptest.Run(slices.Concat(args[:1], common, args[1:])...)
+	f.Logf("redlock %q: %d\n%s%s", args, status, out, errs)
+	return status, out, errs
 }
 
 // unlock runs redlock unlock of a holder that is known to be gone, with a short delay.
 func (f *fleet) unlock(value string, more ...string) (status int, out, errs string) {
 	f.Helper()
-	return f.run(append([]string{"unlock", name, "-token", value, "-yes", "-reason", "a test", "-even-if-alive", "-delay", "1s"}, more...)...)
+	return f.run(append([]string{"unlock", name, "-token", value, "-yes", "-reason", "a test", "-even-if-alive", "-delay", "100ms"}, more...)...)
 }
 
 func TestInspectShowsTheHolderAndWhoWaits(t *testing.T) {
@@ -103,19 +117,18 @@ func TestInspectShowsTheHolderAndWhoWaits(t *testing.T) {
 	assert.Zero(t, status)
 	assert.Empty(t, out)
 
-	lock, err := f.client.TryAcquire(t.Context(), name, time.Minute)
-	require.NoError(t, err)
+	_, value := f.hold()
 	ctx, cancel := context.WithCancel(t.Context())
 	over := make(chan error)
 	go func() {
-		_, err := f.open("server-3:9").Acquire(ctx, name, time.Minute)
+		_, err := f.open("server-3:9").Acquire(ctx, name, time.Hour)
 		over <- err
 	}()
 	require.Eventually(t, func() bool {
 		_, out, _ = f.run("inspect", name)
 		return strings.Contains(out, "1, next server-3:9")
-	}, 10*time.Second, 10*time.Millisecond)
-	assert.Regexp(t, name+` +held +server-2:4711 +5/5 +(1m0s|5\d(\.\d)?s) \([-0-9 ]*\d\d:\d\d:\d\d\) `, out)
+	}, limit, 10*time.Millisecond)
+	assert.Regexp(t, name+` +held +server-2:4711 +5/5 +(1h0m0s|5\dm\d+s) \([-0-9 ]*\d\d:\d\d:\d\d\) `, out)
 	cancel()
 	require.ErrorIs(t, <-over, context.Canceled)
 
@@ -134,33 +147,33 @@ func TestInspectShowsTheHolderAndWhoWaits(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &seen))
 	require.Len(t, seen.Locks, 1, "no queue, no fences")
-	assert.Equal(t, lock.Token()+"/server-2:4711", seen.Locks[0].Value)
+	assert.Equal(t, value, seen.Locks[0].Value)
 	assert.Equal(t, "held", seen.Locks[0].State)
 	assert.Len(t, seen.Locks[0].Nodes, 4)
 
 	for _, s := range f.servers[1:3] {
 		require.NoError(t, s.Stop())
 	}
-	status, _, _ = f.run("inspect", name)
+	status, _, _ = f.run("inspect", "-node-timeout", "200ms", "-connect-timeout", "200ms", name)
 	assert.Equal(t, 69, status)
 }
 
 // However short the watch that somebody asks for, it lasts until a holder that lives would have
 // extended the lock.
 func TestUnlockTellsAHolderThatLivesFromOneThatIsGone(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	forced := []string{"unlock", name, "-yes", "-reason", "a test", "-watch", "1ms", "-delay", "1s", "-token"}
-	lock, err := f.client.TryAcquire(t.Context(), name, 12*time.Second)
-	require.NoError(t, err)
-	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
-	value := lock.Token() + "/server-2:4711"
+	lock, value := f.hold()
+	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Second}))
 	status, _, errs := f.run(append(forced, value)...)
 	assert.Equal(t, 75, status)
 	assert.Contains(t, errs, "server-2:4711 lives")
+	assert.Regexp(t, "watching for (19|20)m", errs, "a third of the TTL")
 	assert.Equal(t, 3, f.count(value))
 	require.NoError(t, lock.Release(t.Context()))
 
-	value = f.crashed(12 * time.Second)
+	value = f.crashed(35 * time.Second)
 	status, _, _ = f.run(append(forced, value)...)
 	assert.Zero(t, status)
 	assert.Zero(t, f.count(value))
@@ -191,8 +204,9 @@ func TestUnlockNeedsTheWholeValueAndAConfirmation(t *testing.T) {
 }
 
 func TestUnlockOfWhatIsGoneOrSoonFreeChangesNothing(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
-	value := f.crashed(20 * time.Second)
+	value := f.crashed(35 * time.Second)
 	status, _, errs := f.run("unlock", name, "-token", value, "-yes", "-reason", "a test", "-watch", "1ms", "-delay", "1h")
 	assert.Equal(t, 75, status)
 	assert.Regexp(t, `free in \d+(\.\d)?s by itself: wait`, errs)
@@ -227,23 +241,6 @@ func TestUnlockNeedsAQuorum(t *testing.T) {
 	}
 }
 
-func TestUnlockAlsoFreesAServerThatComesBackInTheDelay(t *testing.T) {
-	f := newFleet(t, 3)
-	value := f.crashed(time.Hour)
-	require.NoError(t, f.servers[0].Kill())
-	back := make(chan error)
-	go func() {
-		for f.count(value+" (finished)") < 2 && t.Context().Err() == nil {
-			time.Sleep(time.Millisecond)
-		}
-		back <- f.servers[0].Restart(true)
-	}()
-	status, _, _ := f.unlock(value, "-delay", "3s")
-	require.NoError(t, <-back)
-	assert.Zero(t, status)
-	assert.Zero(t, f.count(value))
-}
-
 func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	f := newFleet(t, 3)
 	for value, flag := range map[string]string{
@@ -262,7 +259,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 		status, _, _ := f.run("unlock", name, "-token", value, "-yes", "-reason", "run it again", flag)
 		assert.Zero(t, status)
 		assert.Zero(t, f.count(value))
-		lock, err := f.client.TryAcquire(t.Context(), name, time.Minute)
+		lock, err := f.client.TryAcquire(t.Context(), name, time.Hour)
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
 	}
@@ -289,7 +286,7 @@ func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	over := make(chan error)
 	go func() {
-		lock, err := f.open("server-3:9").Acquire(ctx, name, time.Minute)
+		lock, err := f.open("server-3:9").Acquire(ctx, name, time.Hour)
 		if err == nil {
 			err = lock.Release(ctx)
 		}
@@ -298,7 +295,7 @@ func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	require.Eventually(t, func() bool {
 		_, out, _ := f.run("inspect", name)
 		return strings.Contains(out, "1, next server-3:9")
-	}, 10*time.Second, 10*time.Millisecond)
+	}, limit, 10*time.Millisecond)
 	status, _, errs := f.run("inspect", "-all")
 	assert.Equal(t, 77, status)
 	assert.Contains(t, errs, "scan")
@@ -316,10 +313,9 @@ func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 
 func TestInspectWatchTellsWhoLives(t *testing.T) {
 	f := newFleet(t, 3)
-	lock, err := f.client.TryAcquire(t.Context(), name, 20*time.Second)
-	require.NoError(t, err)
+	lock, _ := f.hold()
 	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 200 * time.Millisecond}))
-	_, out, _ := f.run("inspect", "-watch", "10s", name)
+	_, out, _ := f.run("inspect", "-watch", limit.String(), name)
 	assert.Regexp(t, "EXTENDED\n.* yes\n", out)
 	require.NoError(t, lock.Release(t.Context()))
 	f.crashed(time.Hour)
@@ -332,7 +328,7 @@ func TestUnlockLetsTheNextInAfterTheDelay(t *testing.T) {
 	value := f.crashed(time.Hour)
 	got := make(chan time.Time, 1)
 	go func() {
-		lock, err := f.client.Acquire(t.Context(), name, time.Minute)
+		lock, err := f.client.Acquire(t.Context(), name, time.Hour)
 		at := time.Now()
 		if assert.NoError(t, err) {
 			assert.NoError(t, lock.Release(t.Context()))
@@ -340,7 +336,7 @@ func TestUnlockLetsTheNextInAfterTheDelay(t *testing.T) {
 		got <- at
 	}()
 	began := time.Now()
-	status, out, errs := f.unlock(value)
+	status, out, errs := f.unlock(value, "-delay", "1s")
 	assert.Zero(t, status)
 	assert.Contains(t, errs, "TWO JOBS MAY RUN from then on if it lives\n", "the delay is too short to exclude it")
 	assert.Equal(t, 5, strings.Count(out, ": taken\n"))

@@ -101,6 +101,15 @@ func TestFactsAreJudged(t *testing.T) {
 		{"a clock is a little fast", 3, func(f *fleet) {
 			f.masters[0].clock[1] = reading{2 * time.Second, 4 * time.Millisecond, 5 * time.Millisecond}
 		}, "warn rate"},
+		{"a clock is much too fast", 3, func(f *fleet) {
+			f.masters[0].clock[1] = reading{2 * time.Second, 199 * time.Millisecond, 201 * time.Millisecond}
+		}, "fail rate"},
+		{"a clock is much too slow", 3, func(f *fleet) {
+			f.masters[0].clock[1] = reading{2 * time.Second, -201 * time.Millisecond, -199 * time.Millisecond}
+		}, "fail rate"},
+		{"a clock jumps", 3, func(f *fleet) {
+			f.masters[0].clock = append(f.masters[0].clock, reading{2100 * time.Millisecond, 499 * time.Millisecond, 501 * time.Millisecond})
+		}, "fail step"},
 		{"answers take too long to judge a clock", 3, func(f *fleet) {
 			f.masters[0].clock[1] = reading{2 * time.Second, -50 * time.Millisecond, 50 * time.Millisecond}
 		}, "unknown rate"},

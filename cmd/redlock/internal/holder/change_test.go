@@ -86,10 +86,7 @@ func unlockOn(t *testing.T, typed string, at moment) (values []string, outcome s
 	var confirming atomic.Bool
 	for _, s := range servers {
 		set(t, s, gone)
-		n, err := redlock.RedisNode(s.Options(), nil)
-		require.NoError(t, err)
-		require.NoError(t, n.Connect(t.Context()))
-		g.nodes = append(g.nodes, changing{n, at, &confirming, sync.OnceFunc(func() { set(t, s, later) })})
+		g.nodes = append(g.nodes, changing{connect(t, s), at, &confirming, sync.OnceFunc(func() { set(t, s, later) })})
 	}
 	defer g.close()
 	ask := func() {
@@ -111,6 +108,14 @@ func unlockOn(t *testing.T, typed string, at moment) (values []string, outcome s
 		values = append(values, value)
 	}
 	return values, r.Outcome, err
+}
+
+func connect(t *testing.T, s *embedded.Node) node.Node {
+	t.Helper()
+	n, err := redlock.RedisNode(s.Options(), nil)
+	require.NoError(t, err)
+	require.NoError(t, n.Connect(t.Context()))
+	return n
 }
 
 func set(t *testing.T, s *embedded.Node, value string) {
@@ -140,6 +145,28 @@ func TestUnlockOfWhatIsNotConfirmedChangesNothing(t *testing.T) {
 			values, _, err := unlockOn(t, typed, never)
 			require.ErrorContains(t, err, "not confirmed")
 			assert.Equal(t, []string{gone, gone, gone}, values)
+		}
+	})
+}
+
+func TestUnlockAlsoFreesAServerThatComesBackInTheDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, stop := embedded.Start(3)
+		defer stop()
+		var nodes []node.Node
+		for _, s := range servers {
+			set(t, s, gone)
+			nodes = append(nodes, connect(t, s))
+		}
+		servers[0].Down()
+		time.AfterFunc(time.Second, func() {
+			servers[0].Up()
+			value, _ := servers[0].Get("n")
+			assert.Equal(t, gone, value)
+		})
+		unlockNow(t, nodes, gone, 3*time.Second)
+		for _, s := range servers {
+			assert.Empty(t, s.Keys())
 		}
 	})
 }

@@ -268,3 +268,25 @@ func TestTheNextGetsTheLockWhenTheDelayIsOver(t *testing.T) {
 		assert.Equal(t, 20*time.Second, (<-got).Sub(began))
 	})
 }
+
+func TestTheShortestWatchSeesAnExtensionAtTheDefaultInterval(t *testing.T) {
+	const ttl = 12 * time.Second
+	for age := time.Duration(0); age < ttl/3; age += 700 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			n := redlocktest.NewNode("node-1", nil)
+			client := redlocktest.NewClient(t, []*redlocktest.Node{n}, &redlock.Options{Owner: "holder"})
+			lock, err := client.TryAcquire(t.Context(), "n", ttl)
+			require.NoError(t, err)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			time.Sleep(age)
+
+			c := newClaim(&group{nodes: []node.Node{n.Conn()}, timeout: time.Second}, "n", lock.Token()+"/holder")
+			defer c.close()
+			c.look()
+			extended, err := c.watch(t.Context(), watchFor(c.lefts()))
+			require.NoError(t, err)
+			assert.True(t, extended, "watching from %v after the acquisition", age)
+			require.NoError(t, lock.Release(t.Context()))
+		})
+	}
+}

@@ -1,0 +1,83 @@
+package e2e_test
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// expiring returns flags for a lock whose first extension is due after 10 s, which counts as
+// lost after 20 s without an extension, and whose keys expire after a minute.
+//
+// Tests that wait for these events call t.Parallel only after they have injected their fault,
+// so that the time passes while other tests run.
+func expiring(grace time.Duration) []string {
+	return []string{"-ttl", "1m", "-grace", grace.String(), "-node-timeout", (39*time.Second - grace).String()}
+}
+
+// expiringScript returns a command that runs a shell script under an expiring lock.
+func (f fleet) expiringScript(t *testing.T, script string, args ...string) *call {
+	t.Helper()
+	return f.command(t, slices.Concat(args, expiring(10*time.Second), []string{"lock", "sh", "-c", script})...)
+}
+
+// exitOnTerm is a job that reports SIGTERM and then exits successfully.
+const exitOnTerm = "trap 'echo asked; exit 0' TERM; echo runs; while :; do sleep 1; done"
+
+func TestJobOfALockThatIsTakenAwayIsEnded(t *testing.T) {
+	masters := start(t)
+	c := masters.expiringScript(t, exitOnTerm, "run").start()
+	c.awaitJob(t)
+	masters.takeAway(t)
+
+	t.Parallel()
+	assert.Equal(t, 76, c.end())
+	assert.Equal(t, "runs\nasked\n", c.output())
+}
+
+func TestAJobWhoseTimeIsUpIsAskedOnceToEnd(t *testing.T) {
+	masters := start(t)
+	c := masters.expiringScript(t, "trap 'echo asked' TERM; echo runs; while :; do sleep 1; done", "run").start()
+	c.awaitJob(t)
+	allow(t, "-", masters[1:])
+
+	t.Parallel()
+	assert.Equal(t, 76, c.end())
+	assert.Equal(t, "runs\nasked\n", c.output())
+}
+
+// Another client may hold the lock by then, and its job decides what is recorded.
+func TestALostLockIsNoFailureToRecord(t *testing.T) {
+	masters := start(t)
+	c := masters.expiringScript(t, "echo runs; exec sleep 600", "once", "-keep", "1h", "-keep-failed").start()
+	c.awaitJob(t)
+	masters.takeAway(t)
+
+	t.Parallel()
+	assert.Equal(t, 76, c.end())
+	assert.Zero(t, masters.holds(t, "lock#done"))
+}
+
+// A process of another user's outlives a redlock that may not kill it. That is said, and the
+// status is that of a lost lock.
+func TestProcessThatCannotBeKilled(t *testing.T) {
+	other := []string{"setpriv", "--reuid=65534", "--clear-groups"}
+	masters := start(t)
+	c := masters.command(t, slices.Concat([]string{"run"}, expiring(time.Second), []string{"lock"}, other, []string{"sh", "-c", "echo $$; exec sleep 600"})...)
+	c.under("setpriv", "--bounding-set=-kill")
+	c.start()
+	c.awaitJob(t)
+	pid := strings.TrimSpace(c.output())
+	t.Cleanup(func() { _ = exec.Command("kill", "-KILL", pid).Run() })
+
+	allow(t, "-", masters)
+
+	t.Parallel()
+	assert.Equal(t, 76, c.end())
+	assert.False(t, hasEnded(pid))
+	assert.Contains(t, c.errors(), "pid="+pid)
+}

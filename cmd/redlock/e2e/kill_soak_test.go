@@ -1,0 +1,174 @@
+package e2e_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/reexec"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+func init() { reexec.Register("write", write) }
+
+var killRuns = flag.Int("kill.runs", 1, "how often TestSoakKillInTime runs each case")
+
+// TestSoakKillInTime checks, with a TTL of 2 s, that the job is dead before a quorum lets
+// another client in. With -v it prints the margins. For 510 kills:
+//
+//	REDLOCK_SOAK=$(mktemp) go test -v -timeout 1h -run SoakKillInTime ./cmd/redlock/e2e -kill.runs 30
+func TestSoakKillInTime(t *testing.T) {
+	soak.Only(t)
+	masters := start(t)
+	found := &killTable{margins: map[string][]time.Duration{}}
+	t.Cleanup(func() { t.Log(found) })
+	for name, test := range killCases() {
+		for run := range *killRuns {
+			t.Run(fmt.Sprint(name, " ", run+1), func(t *testing.T) {
+				if test.on != withoutPriority { // those jobs fork continuously and use all CPUs
+					t.Parallel()
+				}
+				_, margin := test.measure(t, masters)
+				found.add(name, margin)
+			})
+		}
+	}
+}
+
+func TestSoakJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
+	soak.Only(t)
+	for name, test := range refusalCases() {
+		t.Run(name, func(t *testing.T) {
+			c, _ := test.measure(t, start(t))
+			assert.Equal(t, 76, c.end())
+		})
+	}
+}
+
+// measure starts a job that writes continuously, applies the fault, and returns the time from
+// the job's last write until the lock was free. A write after that always fails the test.
+func (k killCase) measure(t *testing.T, masters fleet) (c *call, margin time.Duration) {
+	t.Helper()
+	lock, written := t.Name(), filepath.Join(t.TempDir(), "written")
+	nodeTimeout := "200ms"
+	if k.on == withoutPriority {
+		nodeTimeout = "500ms" // leaves more time to kill
+	}
+	c = masters.command(t, slices.Concat([]string{"run", "-ttl", "2s", "-node-timeout", nodeTimeout, lock}, k.wrapper, role(t, "write", written))...)
+	c.cmd.Env = append(c.cmd.Env, "written="+written)
+	timing := soak.Begin(t)
+	c.startIn(k.on)
+	eventually(t, "the job starts", func() bool { return fileSize(written) > 10 || c.hasEnded() })
+	require.False(timing, c.hasEnded(), "redlock exited before the fault")
+	free := freeAt(t, masters, lock)
+
+	k.fault(c)
+
+	end := <-free
+	time.Sleep(50 * time.Millisecond) // a surviving job would write meanwhile
+	last, err := os.Stat(written)
+	require.NoError(t, err)
+	assert.Less(t, last.ModTime(), end, "the job outlived its lock")
+	return c, end.Sub(last.ModTime())
+}
+
+// write is a job that writes to a file all the time, whatever asks it to end. After a minute
+// it ends by itself, if nobody has killed it.
+func write(name string) int {
+	f, err := os.Create(name)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	signal.Ignore(syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTSTP)
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Millisecond) {
+		if _, err := f.WriteString("."); err != nil {
+			return 1
+		}
+	}
+	return 0
+}
+
+// freeAt returns the time at which a quorum of the three masters lets others have the lock. A
+// single one may have missed an extension. A key that does not run out but is deleted is seen
+// a little late.
+func freeAt(t *testing.T, masters fleet, lock string) <-chan time.Time {
+	at := make(chan time.Time, len(masters))
+	for _, s := range masters {
+		go func() {
+			end := time.Now().Add(time.Hour)
+			for {
+				reply, err := s.Do("PEXPIRETIME", lock)
+				ms, _ := reply.(int64)
+				if !assert.NoError(t, err) || ms <= 0 {
+					break
+				}
+				end = time.UnixMilli(ms)
+				time.Sleep(2 * time.Millisecond)
+			}
+			if now := time.Now(); now.Before(end) {
+				end = now
+			}
+			at <- end
+		}()
+	}
+	quorum := make(chan time.Time, 1)
+	go func() {
+		ends := []time.Time{<-at, <-at, <-at}
+		slices.SortFunc(ends, time.Time.Compare)
+		quorum <- ends[1]
+	}()
+	return quorum
+}
+
+// A killTable has, for each kind of kill, how long before the others' turn the jobs died.
+type killTable struct {
+	mu      sync.Mutex
+	margins map[string][]time.Duration
+}
+
+func (k *killTable) add(name string, margin time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.margins[name] = append(k.margins[name], margin)
+}
+
+func (k *killTable) String() string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	row := func(name string, margins []time.Duration) {
+		slices.Sort(margins)
+		inTime := len(margins)
+		for _, m := range margins {
+			if m <= 0 {
+				inTime--
+			}
+		}
+		fmt.Fprintf(w, "%s\t%d of %d\t%v\t%v\n", name, inTime, len(margins),
+			margins[0].Round(time.Millisecond), margins[len(margins)/2].Round(time.Millisecond))
+	}
+	fmt.Fprintln(w, "\n\tdead in time\tbefore others can have the lock, at least\tas a rule")
+	var all []time.Duration
+	for _, name := range slices.Sorted(maps.Keys(k.margins)) {
+		row(name, k.margins[name])
+		all = append(all, k.margins[name]...)
+	}
+	if len(all) > 0 {
+		row("all", all)
+	}
+	_ = w.Flush() // to memory
+	return b.String()
+}

@@ -1,0 +1,67 @@
+package e2e_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
+)
+
+func TestMastersAreMeasured(t *testing.T) {
+	servers := start(t)
+	nodes := servers.urls()
+	status, out, errs := apptest.Run("plan", "-connect-timeout", "1m", "-json", "-nodes", nodes)
+	require.Zero(t, status, errs)
+	var p struct {
+		Timeout int `json:"node_timeout_ms"`
+		Run     struct {
+			TTL int `json:"ttl_ms"`
+		}
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &p))
+	assert.GreaterOrEqual(t, p.Timeout, 5)
+	assert.GreaterOrEqual(t, p.Run.TTL, 25000)
+
+	require.NoError(t, servers[0].Kill())
+	status, _, errs = apptest.Run("plan", "-connect-timeout", "1m", "-nodes", nodes)
+	require.Zero(t, status, errs)
+	require.NoError(t, servers[1].Kill())
+	status, _, errs = apptest.Run("plan", "-connect-timeout", "1m", "-nodes", nodes)
+	assert.Equal(t, 69, status)
+	assert.Contains(t, errs, "1 of 3")
+}
+
+// Flags are validated before the job is looked up. Acquiring a lock within the planned node
+// timeout is left to TestSoakPlanPrintsALineThatRuns.
+func TestPlanPrintsALineWithValidFlags(t *testing.T) {
+	for _, args := range plannedCommands(t, "no-such-job") {
+		assert.Equal(t, 127, fleet{}.command(t, args...).run(), args)
+	}
+}
+
+func TestSoakPlanPrintsALineThatRuns(t *testing.T) {
+	soak.Only(t)
+	for _, args := range plannedCommands(t, "true") {
+		c := start(t).command(t, args...)
+		timing := soak.Begin(t)
+		assert.Equal(timing, 0, c.run(), args)
+	}
+}
+
+// plannedCommands returns the arguments that redlock plan suggests for several requirements.
+func plannedCommands(t *testing.T, job string) (commands [][]string) {
+	t.Helper()
+	for _, wishes := range []string{"-grace 1m -crash-wait 5m", "-grace 20s -outage 1s", "-grace 100ms"} {
+		status, out, errs := apptest.Run(strings.Fields("plan -rtt 2ms/15ms " + wishes)...)
+		require.Zero(t, status, errs)
+		_, line, ok := strings.Cut(out, "\nredlock ")
+		require.True(t, ok)
+		commands = append(commands, strings.Fields(strings.NewReplacer("NAME", "lock", "COMMAND", job).Replace(line)))
+	}
+	return commands
+}

@@ -1,0 +1,45 @@
+package e2e_test
+
+import (
+	"debug/buildinfo"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// build compiles the command and returns the path of the executable.
+func build(tb testing.TB) string {
+	tb.Helper()
+	program := filepath.Join(tb.TempDir(), "redlock")
+	out, err := exec.Command("go", "build", "-o", program, "..").CombinedOutput()
+	require.NoError(tb, err, string(out))
+	return program
+}
+
+// The other tests run the command inside the test binary, which bypasses package main.
+func TestBuiltProgramRunsAJobAndReportsItsVersion(t *testing.T) {
+	masters, program := start(t), build(t)
+	c := masters.command(t, "run", "lock", "sh", "-c", "exit 3")
+	c.cmd.Path = program
+	assert.Equal(t, 3, c.run())
+
+	info, err := buildinfo.ReadFile(program)
+	require.NoError(t, err)
+	out, err := exec.Command(program, "-version").Output()
+	require.NoError(t, err)
+	assert.Equal(t, "redlock version "+info.Main.Version+"\n", string(out))
+}
+
+// An installed command takes its GODEBUG defaults from the root module, not from go.work.
+func TestProgramDoesNotUseTheGODEBUGDefaultsOfGo123(t *testing.T) {
+	list := exec.Command("go", "list", "-find", "-f", "{{.DefaultGODEBUG}}", ".")
+	list.Dir, list.Env = "..", append(os.Environ(), "GOWORK=off")
+	out, err := list.CombinedOutput()
+	require.NoError(t, err, string(out))
+	assert.NotContains(t, string(out), "tlssha1=1")
+	assert.NotContains(t, string(out), "tlsmlkem=0")
+}
