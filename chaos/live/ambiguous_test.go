@@ -17,72 +17,85 @@ import (
 // carried out the SET. go-redis by itself would send it again, and report our own
 // key as somebody else's.
 func TestB10LostReplyIsNeverHeldByAnother(t *testing.T) {
+	t.Parallel()
+	onLayers(t, testLostReply, fakeTime, functional)
+}
+
+func TestSoakB10LostReplyIsNeverHeldByAnother(t *testing.T) {
+	onLayers(t, testLostReply, realTime)
+}
+
+func testLostReply(t *testing.T, l layer) {
 	lose := map[string]func(c *cable){
 		"swallowed":  func(c *cable) { c.swallow(1) },
 		"broken off": func(c *cable) { c.hangUp(1) },
 	}
-	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
-		for what, lose := range lose {
-			for _, c := range []struct{ nodes, lost int }{{1, 1}, {3, 1}, {3, 2}} {
-				masters := l.start(t, c.nodes)
-				cables, dialed := cables(masters)
-				for _, o := range dialed {
-					o.MaxRetries = 3
-				}
-				client := newClient(t, dialed, quick())
-				warm(t, client, "", masters...)
-				for _, cable := range cables[:c.lost] {
-					lose(cable)
-				}
-				within(t, nodeTimeout, what, func() {
-					lock, err := client.TryAcquire(context.Background(), "job", time.Minute)
-					if err != nil {
-						require.Nil(t, lock)
-						require.NotErrorIs(t, err, redlock.ErrHeld, "nobody else ever had it: %s, %+v", what, c)
-						require.ErrorIs(t, err, redlock.ErrNoQuorum)
-						return
-					}
-					require.NoError(t, lock.Err())
-					require.NoError(t, lock.Release(context.Background()))
-				})
-				eventuallyClean(t, masters, nodeTimeout+time.Second)
-			}
+	for what, lose := range lose {
+		if what == "swallowed" && !l.timed {
+			continue // needs a timeout
 		}
-	})
+		for _, c := range []struct{ nodes, lost int }{{1, 1}, {3, 1}, {3, 2}} {
+			masters := l.start(t, c.nodes)
+			cables, dialed := cables(masters)
+			for _, o := range dialed {
+				o.MaxRetries = 3
+			}
+			client := newClient(t, dialed, l.quick())
+			warm(t, client, "", masters...)
+			for _, cable := range cables[:c.lost] {
+				lose(cable)
+			}
+			l.within(nodeTimeout, what, func() {
+				lock, err := client.TryAcquire(context.Background(), "job", time.Minute)
+				if err != nil {
+					require.Nil(t, lock)
+					require.NotErrorIs(t, err, redlock.ErrHeld, "nobody else ever had it: %s, %+v", what, c)
+					require.ErrorIs(t, err, redlock.ErrNoQuorum)
+					return
+				}
+				require.NoError(l.timing, lock.Err())
+				require.NoError(l.timing, lock.Release(context.Background()))
+			})
+			eventuallyClean(l.timing, masters, l.limit(nodeTimeout+time.Second))
+		}
+	}
 }
 
 func TestB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
-	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
-		masters := l.start(t, 3)
-		cables, dialed := cables(masters)
-		client := newClient(t, dialed, quick())
-		warm(t, client, "", masters...)
-		for _, c := range cables[:2] {
-			c.swallow(1)
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		within(t, nodeTimeout, "TryAcquire", func() {
-			began := time.Now()
-			lock, err := client.TryAcquire(ctx, "job", time.Minute)
-			if err == nil && machine.lost(began) >= nodeTimeout/10 { // the client has repeated the round
-				require.NoError(t, lock.Release(context.Background()))
-				return
-			}
-			require.Nil(t, lock)
-			require.ErrorIs(t, err, redlock.ErrNoQuorum)
-		})
-		cancel() // the undo is not the caller's
-		eventuallyClean(t, masters, 2*nodeTimeout+slack)
-		lock := acquire(t, connected(t, masters, quick()), "job", time.Minute)
-		require.NoError(t, lock.Release(context.Background()))
+	t.Parallel()
+	onLayers(t, testUnansweredAcquire, fakeTime)
+}
+
+func TestSoakB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
+	onLayers(t, testUnansweredAcquire, realTime)
+}
+
+func testUnansweredAcquire(t *testing.T, l layer) {
+	masters := l.start(t, 3)
+	cables, dialed := cables(masters)
+	client := newClient(t, dialed, l.quick())
+	warm(t, client, "", masters...)
+	for _, c := range cables[:2] {
+		c.swallow(1)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	l.within(nodeTimeout, "TryAcquire", func() {
+		lock, err := client.TryAcquire(ctx, "job", time.Minute)
+		require.Nil(l.timing, lock) // after a stall the client repeats the round
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 	})
+	cancel() // the undo is not the caller's
+	eventuallyClean(l.timing, masters, l.limit(2*nodeTimeout))
+	lock := acquire(l.timing, connected(t, masters, l.quick()), "job", time.Minute)
+	require.NoError(l.timing, lock.Release(context.Background()))
 }
 
 func TestB16LateReleaseLeavesTheNextHolderAlone(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		a, b := connected(t, masters, patient()), connected(t, masters, patient())
-		late := acquire(t, a, "job", time.Second)
+		late, err := a.Acquire(context.Background(), "job", time.Second)
+		require.NoError(t, err)
 		next, err := b.Acquire(context.Background(), "job", time.Minute)
 		require.NoError(t, err)
 		before := holders(masters, next) // where the old key had just not expired, there is none
@@ -108,7 +121,7 @@ func TestB17ReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 			<-lock.Done()
 			eventually(t, bound, "it has ended", func() bool { return lock.Remaining() == 0 })
 			eventuallyClean(t, masters, bound)
-			within(t, nodeTimeout, "release", func() {
+			l.within(nodeTimeout, "release", func() {
 				err := lock.Release(context.Background())
 				require.ErrorIs(t, err, redlock.ErrLost)
 				require.NotErrorIs(t, err, redlock.ErrHeld)
@@ -129,8 +142,8 @@ func TestB18ReleaseUnderAnEndedContextDeletesTheKeys(t *testing.T) {
 		for _, ctx := range []context.Context{ended, expired} {
 			lock := acquire(t, client, "job", time.Minute)
 			end()
-			within(t, nodeTimeout, "release", func() { require.NoError(t, lock.Release(ctx)) })
-			eventuallyClean(t, masters, nodeTimeout)
+			l.within(nodeTimeout, "release", func() { require.NoError(t, lock.Release(ctx)) })
+			eventuallyClean(l.timing, masters, l.limit(nodeTimeout))
 		}
 	})
 }
@@ -181,36 +194,40 @@ func TestB24ExtendAndReleaseOfAnExpiredLockSayLost(t *testing.T) {
 // lock has its own.
 func TestB57TheCallersPoolDoesNotMatter(t *testing.T) {
 	t.Parallel()
-	for _, l := range layers[1:] { // blocking commands are not served inside the process
-		t.Run(l.name, func(t *testing.T) {
-			masters := l.start(t, 3)
-			opts := make([]*redis.Options, len(masters))
-			ctx, cancel := context.WithCancel(context.Background())
-			defer cancel()
-			for i, m := range masters {
-				o := m.Options()
-				o.PoolSize, o.MaxActiveConns, o.MinIdleConns = 1, 1, 1
-				o.PoolTimeout = 10 * time.Second
-				app := redis.NewClient(o)
-				defer app.Close()
-				go app.BLPop(ctx, 0, "never")
-				eventually(t, bound, "the only connection is taken", func() bool {
-					return app.PoolStats().TotalConns == 1 && app.PoolStats().IdleConns == 0
-				})
-				opts[i] = app.Options()
-			}
-			client := newClient(t, opts, quick())
-			var late atomic.Int64
-			for range 20 {
-				took := within(t, 2*nodeTimeout, "acquire and release", func() {
-					lock := acquire(t, client, "job", time.Minute)
-					require.NoError(t, lock.Release(context.Background()))
-				})
-				if took > nodeTimeout {
-					late.Add(1)
-				}
-			}
-			assert.Less(t, late.Load(), int64(10))
+	onLayers(t, testExhaustedCallerPool, functional)
+}
+
+func TestSoakB57TheCallersPoolDoesNotMatter(t *testing.T) {
+	onLayers(t, testExhaustedCallerPool, realTime)
+}
+
+func testExhaustedCallerPool(t *testing.T, l layer) {
+	masters := l.start(t, 3)
+	opts := make([]*redis.Options, len(masters))
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	for i, m := range masters {
+		o := m.Options()
+		o.PoolSize, o.MaxActiveConns, o.MinIdleConns = 1, 1, 1
+		o.PoolTimeout = time.Hour
+		app := redis.NewClient(o)
+		defer app.Close()
+		go app.BLPop(ctx, 0, "never")
+		eventually(t, bound, "the only connection is taken", func() bool {
+			return app.PoolStats().TotalConns == 1 && app.PoolStats().IdleConns == 0
 		})
+		opts[i] = app.Options()
 	}
+	client := newClient(t, opts, l.quick())
+	var late atomic.Int64
+	for range 20 {
+		took := l.within(2*nodeTimeout, "acquire and release", func() {
+			lock := acquire(l.timing, client, "job", time.Minute)
+			require.NoError(l.timing, lock.Release(context.Background()))
+		})
+		if took > l.timeout(nodeTimeout) {
+			late.Add(1)
+		}
+	}
+	assert.Less(l.timing, late.Load(), int64(10))
 }

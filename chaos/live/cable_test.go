@@ -23,10 +23,7 @@ type cable struct {
 
 // through returns the options with the cable between.
 func (c *cable) through(o *redis.Options) *redis.Options {
-	dial := o.Dialer
-	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
-	}
+	dial := dialerOf(o)
 	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if c.isCut() {
 			<-ctx.Done()
@@ -49,6 +46,19 @@ func cables(masters []master) ([]*cable, []*redis.Options) {
 		opts[i] = all[i].through(opts[i])
 	}
 	return all, opts
+}
+
+// delayed returns options for the masters that, in fake time, delay every reply by d.
+// Without a delay, no timer can fire in the middle of a call there.
+func (l layer) delayed(masters []master, d time.Duration) []*redis.Options {
+	if !l.fake {
+		return options(masters)
+	}
+	all, opts := cables(masters)
+	for _, c := range all {
+		c.slow(d)
+	}
+	return opts
 }
 
 // partition cuts the cable or mends it. What was sent while it was cut is lost,

@@ -16,6 +16,9 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
+// cleanupTime is how long the keys and goroutines of a cancelled call may outlive it.
+const cleanupTime = 3 * time.Second
+
 // An attempt is cancelled at every point: before it is sent, in flight, decided,
 // and while it is undone. The caller has a lock or an error, and soon no node has
 // a key that nobody owns.
@@ -56,9 +59,9 @@ func TestAttemptCancelledAtAnyMomentLeavesNothing(t *testing.T) {
 					}
 				}
 			}
-			eventuallyClean(t, masters, opts.NodeTimeout+time.Second)
+			eventuallyClean(l.timing, masters, l.limit(cleanupTime))
 		}
-		goroutinesBack(t, goroutines, opts.NodeTimeout+time.Second)
+		goroutinesBack(l.timing, goroutines, l.limit(cleanupTime))
 	})
 }
 
@@ -83,8 +86,8 @@ func cancelled(t *testing.T, client *redlock.Client, name string, after time.Dur
 func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 	onEachLayer(t, func(t *testing.T, l layer) {
 		pairs, at, patience := int64(10_000), 64, 20*time.Millisecond
-		if l.name == "embedded" { // its scripts take so much longer
-			pairs, at, patience = 300, 16, 100*time.Millisecond
+		if l.fake { // its scripts take so much longer
+			pairs, at, patience = 300, 16, 10*time.Millisecond
 		}
 		if testing.Short() {
 			pairs /= 10
@@ -92,14 +95,19 @@ func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 		masters := l.start(t, 5)
 		opts := patient()
 		opts.RetryMax = 20 * time.Millisecond
-		client := connected(t, masters, opts)
+		client := newClient(t, l.delayed(masters, time.Millisecond), opts)
+		warm(t, client, "", masters...)
 		listening(t, client, masters)
 		goroutines := runtime.NumGoroutine()
 
 		var started, held, ended atomic.Int64
 		var wg sync.WaitGroup
-		pair := func() {
-			ctx, cancel := context.WithTimeout(context.Background(), rand.N(patience))
+		pair := func(n int64) {
+			timeout := rand.N(patience)
+			if n%20 == 0 { // some calls succeed on any machine
+				timeout = bound
+			}
+			ctx, cancel := context.WithTimeout(context.Background(), timeout)
 			defer cancel()
 			try := client.Acquire
 			if rand.N(2) == 0 {
@@ -118,13 +126,13 @@ func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 		for range at {
 			wg.Go(func() {
 				for n := started.Add(1); n <= pairs || !enough() && n <= 20*pairs; n = started.Add(1) {
-					pair()
+					pair(n)
 				}
 			})
 		}
 		wg.Wait()
-		eventuallyClean(t, masters, opts.NodeTimeout+time.Second)
-		goroutinesBack(t, goroutines, opts.NodeTimeout+time.Second)
+		eventuallyClean(l.timing, masters, l.limit(cleanupTime))
+		goroutinesBack(l.timing, goroutines, l.limit(cleanupTime))
 		t.Logf("%d pairs: %d held, %d cancelled", held.Load()+ended.Load(), held.Load(), ended.Load())
 		require.Greater(t, held.Load(), pairs/50, "too little happened")
 		require.Greater(t, ended.Load(), pairs/50, "too little was cancelled")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -157,8 +158,10 @@ func TestRedisNodeConforms(t *testing.T) {
 	}
 }
 
-// Not beside other tests: 2,000 scripts at once keep miniredis busy for seconds.
-func TestRedisNodeConformsOnMiniredis(t *testing.T) {
+// Conform cannot run in fake time, and its 2,000 concurrent scripts keep miniredis busy
+// for a large part of their timeout.
+func TestSoakRedisNodeConformsOnMiniredis(t *testing.T) {
+	soak.Only(t)
 	conforms(t, wiring{"embedded", func(t *testing.T) (master, *redis.Options) {
 		m := startEmbedded(t, 1)[0]
 		o := m.Options()
@@ -170,7 +173,7 @@ func TestRedisNodeConformsOnMiniredis(t *testing.T) {
 func conforms(t *testing.T, w wiring) {
 	m, opt := w.start(t)
 	redlocktest.Conform(t, func(t *testing.T) node.Node {
-		node, err := redlock.RedisNode(opt, nil)
+		node, err := redlock.RedisNode(opt, patient())
 		require.NoError(t, err)
 		t.Cleanup(func() { node.Close() })
 		return voter{node, m}

@@ -38,12 +38,10 @@ func TestOneOfManyAtABarrierWinsAndTheOthersLearnWho(t *testing.T) {
 			}
 			for _, n := range []int{2, 3, 5, 10} {
 				name := fmt.Sprintf("%d contenders on %d of 5", n, 5-down)
-				t.Run(name, func(t *testing.T) {
-					for round := range rounds / 8 {
-						contend(t, clients[:n], fmt.Sprintf("%s, round %d", name, round))
-					}
-					eventuallyClean(t, masters[down:], bound)
-				})
+				for round := range rounds / 8 {
+					contend(t, clients[:n], fmt.Sprintf("%s, round %d", name, round))
+				}
+				eventuallyClean(t, masters[down:], bound)
 			}
 		}
 	})

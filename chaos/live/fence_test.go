@@ -197,7 +197,7 @@ func TestAServerWithoutAGoodCounterGivesNoLock(t *testing.T) {
 				m.Do(c.spoil...)
 			}
 			try := client.TryAcquire
-			if c.final && l.name == "process" { // miniredis has other words for errors in scripts
+			if c.final && !l.fake { // miniredis has other words for errors in scripts
 				try = client.Acquire
 			}
 			_, err := try(context.Background(), "job", time.Minute)

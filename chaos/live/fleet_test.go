@@ -5,27 +5,22 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+	"github.com/quorumlock/redlock/chaos/testbed/pipe"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
-
-// slack is what a time limit gets on a busy machine.
-const slack = 250 * time.Millisecond
-
-// bound is how long a test waits for an event that is due.
-const bound = 10 * time.Second
 
 // A master is one node: what happens to it, and what is in it, without the lock
 // having a part in that.
@@ -45,42 +40,9 @@ type master interface {
 	Try(args ...any) (any, error)
 }
 
-// A layer is a kind of nodes.
-type layer struct {
-	name  string
-	start func(tb testing.TB, n int) []master
-}
-
-var layers = []layer{
-	{"embedded", startEmbedded},
-	{"process", func(tb testing.TB, n int) []master { return startServers(tb, n, process.Config{}) }},
-}
-
-// onEachLayer runs the test on nodes of each kind.
-func onEachLayer(t *testing.T, test func(t *testing.T, l layer)) {
-	for _, l := range layers {
-		t.Run(l.name, func(t *testing.T) {
-			if l.name == "process" {
-				process.Need(t)
-			}
-			test(t, l)
-		})
-	}
-}
-
-// onEachLayerAtOnce does so beside other tests.
-func onEachLayerAtOnce(t *testing.T, test func(t *testing.T, l layer)) {
-	t.Parallel()
-	onEachLayer(t, func(t *testing.T, l layer) {
-		t.Parallel()
-		test(t, l)
-	})
-}
-
 type embeddedMaster struct {
 	*embedded.Node
-	tb     testing.TB
-	direct *redis.Client
+	tb testing.TB
 }
 
 func startEmbedded(tb testing.TB, n int) []master {
@@ -89,25 +51,44 @@ func startEmbedded(tb testing.TB, n int) []master {
 	tb.Cleanup(stop)
 	masters := make([]master, n)
 	for i, node := range nodes {
-		m := &embeddedMaster{Node: node, tb: tb, direct: direct(node.Options())}
-		tb.Cleanup(func() { m.direct.Close() })
-		masters[i] = m
+		masters[i] = &embeddedMaster{Node: node, tb: tb}
 	}
 	return masters
 }
 
-// direct returns a client that opens a connection for every command and is slow
-// to give up.
+// direct returns a client for the test's own commands, with long timeouts and no retries.
 func direct(opt *redis.Options) *redis.Client {
 	opt.MaxRetries = -1
-	opt.MaxIdleConns = 1
-	opt.ConnMaxIdleTime = time.Nanosecond
-	opt.ReadTimeout = bound
+	opt.DialTimeout, opt.ReadTimeout = bound, bound
 	return redis.NewClient(opt)
 }
 
+// Options returns options whose connections can be peeked at like sockets, so that the
+// client's idle check takes no fake time.
+func (m *embeddedMaster) Options() *redis.Options {
+	o := m.Node.Options()
+	o.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) {
+		server, err := m.Dial(ctx)
+		if err != nil {
+			return nil, err
+		}
+		near, far := pipe.New(addr)
+		go splice(far, server)
+		return near, nil
+	}
+	return o
+}
+
+// Down returns once the clients' connections are closed. It works only in fake time.
+func (m *embeddedMaster) Down() {
+	m.Node.Down()
+	synctest.Wait()
+}
+
 func (m *embeddedMaster) Try(args ...any) (any, error) {
-	reply, err := m.direct.Do(context.Background(), args...).Result()
+	client := direct(m.Node.Options())
+	defer client.Close()
+	reply, err := client.Do(context.Background(), args...).Result()
 	if errors.Is(err, redis.Nil) {
 		return nil, nil
 	}
@@ -204,10 +185,6 @@ func options(masters []master) []*redis.Options {
 	return opts
 }
 
-// patient are options for tests that are not about time: a node that works
-// never times out, however busy the machine is.
-func patient() *redlock.Options { return &redlock.Options{NodeTimeout: 2 * time.Second} }
-
 // newClient returns a client that is closed when the test ends.
 func newClient(tb testing.TB, nodes []*redis.Options, opts *redlock.Options) *redlock.Client {
 	tb.Helper()
@@ -286,77 +263,10 @@ func listening(tb testing.TB, client *redlock.Client, masters []master) {
 }
 
 // acquire acquires a lock that must be free.
-func acquire(tb testing.TB, client *redlock.Client, name string, ttl time.Duration) *redlock.Lock {
-	tb.Helper()
+func acquire(t require.TestingT, client *redlock.Client, name string, ttl time.Duration) *redlock.Lock {
 	lock, err := client.TryAcquire(context.Background(), name, ttl)
-	require.NoError(tb, err)
+	require.NoError(t, err)
 	return lock
-}
-
-// eventually waits until is holds, at most limit.
-func eventually(tb testing.TB, limit time.Duration, what string, is func() bool) {
-	tb.Helper()
-	for deadline := time.Now().Add(limit); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			require.FailNow(tb, "not within "+limit.String(), what)
-		}
-	}
-}
-
-// eventuallyClean waits until no node has any key in database 0, as eventuallyGone does.
-func eventuallyClean(tb testing.TB, masters []master, limit time.Duration) {
-	tb.Helper()
-	eventuallyGone(tb, masters, "*", limit)
-}
-
-// eventuallyGone waits until no node has a key that matches pattern, at most limit, slack,
-// and what the machine delays.
-func eventuallyGone(tb testing.TB, masters []master, pattern string, limit time.Duration) {
-	tb.Helper()
-	start := time.Now()
-	for _, m := range masters {
-		for {
-			keys := m.Do("KEYS", pattern).([]any)
-			if len(keys) == 0 {
-				break
-			}
-			if time.Since(start) > limit+slack+machine.delay(start) {
-				require.Failf(tb, "keys are left", "%d on %v after %v: %v", len(keys), m, limit, keys[:min(len(keys), 3)])
-				return
-			}
-			time.Sleep(time.Millisecond)
-		}
-	}
-}
-
-// within runs f and fails the test if it took longer than limit, slack, and what
-// the machine delays.
-func within(tb testing.TB, limit time.Duration, what string, f func()) time.Duration {
-	tb.Helper()
-	start := time.Now()
-	f()
-	took := time.Since(start)
-	if took > limit+slack {
-		if delay := machine.delay(start) + machine.repeats(start, limit); took > limit+slack+delay {
-			assert.Failf(tb, "too slow", "%s took %v, want at most %v, and %v for the machine's stalls", what, took, limit, delay)
-		}
-	}
-	return took
-}
-
-// goroutinesBack waits until no more goroutines run than before, and fails the
-// test with their stacks if that does not come. Tests that use it do not run
-// beside others.
-func goroutinesBack(tb testing.TB, before int, limit time.Duration) {
-	tb.Helper()
-	deadline := time.Now().Add(limit + slack)
-	for runtime.NumGoroutine() > before {
-		if time.Now().After(deadline) {
-			require.Failf(tb, "goroutines are left", "%d, had %d\n%s", runtime.NumGoroutine(), before, stacks(""))
-			return
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 // quorumError returns err's account of the nodes.

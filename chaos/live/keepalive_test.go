@@ -2,7 +2,6 @@ package live_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -20,96 +19,108 @@ import (
 
 // B29
 func TestKeepAliveHoldsThroughAnOutageShorterThanTheValidity(t *testing.T) {
-	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
-		masters := l.start(t, 5)
-		const ttl = 3 * time.Second
-		var failed, extended atomic.Int64
-		opts := quick()
-		opts.Trace = &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) {
-			if i.Err != nil {
-				failed.Add(1)
-			} else {
-				extended.Add(1)
-			}
-		}}
-		client := connected(t, masters, opts)
-		lock := acquire(t, client, "job", ttl)
-		ctx, cancel := lock.Context(context.Background())
-		defer cancel()
-		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 300 * time.Millisecond}))
-		eventually(t, bound, "an extension", func() bool { return extended.Load() > 0 })
+	t.Parallel()
+	onLayers(t, testShortOutage, fakeTime)
+}
 
-		for _, m := range masters {
-			m.Hang()
+func TestSoakKeepAliveHoldsThroughAnOutageShorterThanTheValidity(t *testing.T) {
+	onLayers(t, testShortOutage, realTime)
+}
+
+func testShortOutage(t *testing.T, l layer) {
+	masters := l.start(t, 5)
+	const ttl = 3 * time.Second
+	var failed, extended atomic.Int64
+	opts := l.quick()
+	opts.Trace = &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) {
+		if i.Err != nil {
+			failed.Add(1)
+		} else {
+			extended.Add(1)
 		}
-		outage := time.Now()
-		eventually(t, ttl, "an extension fails", func() bool { return failed.Load() > 0 })
-		time.Sleep(time.Second - min(time.Since(outage), time.Second))
-		require.NoError(t, lock.Err())
-		for _, m := range masters {
-			m.Resume()
-		}
-		before := extended.Load()
-		eventually(t, ttl, "extensions again", func() bool { return extended.Load() > before+1 })
-		require.NoError(t, lock.Err())
-		require.NoError(t, ctx.Err())
-		require.NoError(t, lock.Release(context.Background()))
-		eventuallyClean(t, masters, bound)
-	})
+	}}
+	client := connected(t, masters, opts)
+	lock := acquire(l.timing, client, "job", ttl)
+	ctx, cancel := lock.Context(context.Background())
+	defer cancel()
+	require.NoError(l.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: 300 * time.Millisecond}))
+	eventually(l.timing, bound, "an extension", func() bool { return extended.Load() > 0 })
+
+	for _, m := range masters {
+		m.Hang()
+	}
+	outage := time.Now()
+	eventually(l.timing, ttl, "an extension fails", func() bool { return failed.Load() > 0 })
+	time.Sleep(time.Second - min(time.Since(outage), time.Second))
+	require.NoError(l.timing, lock.Err())
+	for _, m := range masters {
+		m.Resume()
+	}
+	before := extended.Load()
+	eventually(l.timing, ttl, "extensions again", func() bool { return extended.Load() > before+1 })
+	require.NoError(l.timing, lock.Err())
+	require.NoError(l.timing, ctx.Err())
+	require.NoError(l.timing, lock.Release(context.Background()))
+	eventuallyClean(t, masters, bound)
 }
 
 // The nodes are cut off the client, not stopped, so that what they hold can be
 // seen when the holder learns of the loss.
 func TestHolderLearnsOfTheLossBeforeTheKeysRunOut(t *testing.T) {
-	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
-		for _, keepAlive := range []bool{false, true} {
-			masters := l.start(t, 5)
-			cables, dialed := cables(masters)
-			opts := quick()
-			client := newClient(t, dialed, opts)
-			warm(t, client, "", masters...)
-			const ttl = 2 * time.Second
-			lock := acquire(t, client, "job", ttl)
-			ctx, cancel := lock.Context(context.Background())
-			defer cancel()
-			eventually(t, ttl, "all nodes hold it", func() bool { return holders(masters, lock) == 5 })
-			if keepAlive {
-				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 200 * time.Millisecond}))
-				time.Sleep(ttl / 4)
-			}
-			for _, c := range cables {
-				c.partition(true)
-			}
-			start := time.Now()
-			select {
-			case <-ctx.Done():
-			case <-time.After(ttl + slack):
-				require.Fail(t, "the context is alive after the TTL")
-			}
-			for _, m := range masters {
-				left := pttl(m, "job")
-				require.Positive(t, left+machine.delay(start), "%v has lost the key before the context ended", m)
-			}
-			select {
-			case <-lock.Done():
-			case <-time.After(slack):
-				require.Fail(t, "Done is open after the context has ended")
-			}
-			require.ErrorIs(t, lock.Err(), redlock.ErrLost)
-			require.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
-			require.ErrorIs(t, context.Cause(ctx), lock.Err())
-			if keepAlive {
-				require.ErrorIs(t, lock.Err(), redlock.ErrNoQuorum, "the last failed extension is the reason")
-			}
-			require.ErrorIs(t, lock.Extend(context.Background(), ttl), redlock.ErrLost)
+	t.Parallel()
+	onLayers(t, testLossNotification, fakeTime)
+}
 
-			for _, c := range cables {
-				c.partition(false)
-			}
-			_ = lock.Release(context.Background()) // may still be in time to be confirmed
-			eventuallyClean(t, masters, 2*ttl)
+func TestSoakHolderLearnsOfTheLossBeforeTheKeysRunOut(t *testing.T) {
+	onLayers(t, testLossNotification, realTime)
+}
+
+func testLossNotification(t *testing.T, l layer) {
+	for _, keepAlive := range []bool{false, true} {
+		masters := l.start(t, 5)
+		cables, dialed := cables(masters)
+		opts := l.quick()
+		client := newClient(t, dialed, opts)
+		warm(t, client, "", masters...)
+		const ttl = 2 * time.Second
+		lock := acquire(l.timing, client, "job", ttl)
+		ctx, cancel := lock.Context(context.Background())
+		defer cancel()
+		eventually(l.timing, ttl, "all nodes hold it", func() bool { return holders(masters, lock) == 5 })
+		if keepAlive {
+			require.NoError(l.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: 200 * time.Millisecond}))
+			time.Sleep(ttl / 4)
 		}
-	})
+		for _, c := range cables {
+			c.partition(true)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(l.limit(ttl)):
+			require.Fail(l.timing, "the context is alive after the TTL")
+		}
+		var margin time.Duration // reading the keys takes real time
+		if l.fake {
+			margin = ttl / 10 // the default StopMargin
+		}
+		for _, m := range masters {
+			require.Greater(l.timing, pttl(m, "job"), margin, "TTL left on %v when the context ended", m)
+		}
+		l.within(0, "Done after the context has ended", func() { <-lock.Done() })
+		require.ErrorIs(t, lock.Err(), redlock.ErrLost)
+		require.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
+		require.ErrorIs(t, context.Cause(ctx), lock.Err())
+		if keepAlive {
+			require.ErrorIs(l.timing, lock.Err(), redlock.ErrNoQuorum, "the last failed extension is the reason")
+		}
+		require.ErrorIs(t, lock.Extend(context.Background(), ttl), redlock.ErrLost)
+
+		for _, c := range cables {
+			c.partition(false)
+		}
+		_ = lock.Release(context.Background()) // may still be in time to be confirmed
+		eventuallyClean(l.timing, masters, l.limit(2*ttl))
+	}
 }
 
 func holders(masters []master, lock *redlock.Lock) (n int) {
@@ -122,38 +133,44 @@ func holders(masters []master, lock *redlock.Lock) (n int) {
 }
 
 func TestOutageLongerThanTheValidityLosesTheLock(t *testing.T) {
-	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
-		masters := l.start(t, 5)
-		const ttl = 2 * time.Second
-		client := connected(t, masters, quick())
-		lock := acquire(t, client, "job", ttl)
-		ctx, cancel := lock.Context(context.Background())
-		defer cancel()
-		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
-		for _, m := range masters {
-			m.Hang()
-		}
-		within(t, ttl, "to learn of the loss", func() { <-ctx.Done() })
-		require.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
-		<-lock.Done()
-		require.ErrorIs(t, lock.Err(), redlock.ErrLost)
-		for _, m := range masters {
-			m.Resume()
-		}
+	t.Parallel()
+	onLayers(t, testLongOutage, fakeTime)
+}
 
-		// B30: the next lock of the name is kept alive as the first was.
-		const longer = 2 * ttl // than a machine stands still
-		next, err := client.Acquire(context.Background(), "job", longer)
-		require.NoError(t, err)
-		require.NoError(t, next.KeepAlive(redlock.KeepAliveOptions{}))
-		time.Sleep(3 * longer / 2)
-		require.NoError(t, next.Err())
-		require.ErrorIs(t, lock.Err(), redlock.ErrLost, "a lost handle stays lost")
-		require.ErrorIs(t, lock.Release(context.Background()), redlock.ErrLost)
-		require.NoError(t, next.Err())
-		require.NoError(t, next.Release(context.Background()))
-		eventuallyClean(t, masters, 2*ttl)
-	})
+func TestSoakOutageLongerThanTheValidityLosesTheLock(t *testing.T) {
+	onLayers(t, testLongOutage, realTime)
+}
+
+func testLongOutage(t *testing.T, l layer) {
+	masters := l.start(t, 5)
+	const ttl = 2 * time.Second
+	client := connected(t, masters, l.quick())
+	lock := acquire(l.timing, client, "job", ttl)
+	ctx, cancel := lock.Context(context.Background())
+	defer cancel()
+	require.NoError(l.timing, lock.KeepAlive(redlock.KeepAliveOptions{}))
+	for _, m := range masters {
+		m.Hang()
+	}
+	l.within(ttl, "to learn of the loss", func() { <-ctx.Done() })
+	require.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
+	<-lock.Done()
+	require.ErrorIs(t, lock.Err(), redlock.ErrLost)
+	for _, m := range masters {
+		m.Resume()
+	}
+
+	// B30: the next lock of the name is kept alive as the first was.
+	next, err := client.Acquire(context.Background(), "job", ttl)
+	require.NoError(t, err)
+	require.NoError(l.timing, next.KeepAlive(redlock.KeepAliveOptions{}))
+	time.Sleep(3 * ttl / 2)
+	require.NoError(l.timing, next.Err())
+	require.ErrorIs(t, lock.Err(), redlock.ErrLost, "a lost handle stays lost")
+	require.ErrorIs(t, lock.Release(context.Background()), redlock.ErrLost)
+	require.NoError(l.timing, next.Err())
+	require.NoError(l.timing, next.Release(context.Background()))
+	eventuallyClean(l.timing, masters, l.limit(2*ttl))
 }
 
 // Locks are released at random moments of their keep-alive. MONITOR shows that
@@ -161,7 +178,14 @@ func TestOutageLongerThanTheValidityLosesTheLock(t *testing.T) {
 func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
 	process.Need(t)
 	masters := startServers(t, 3, process.Config{})
-	client := connected(t, masters, patient())
+	var extended atomic.Int64
+	opts := patient()
+	opts.Trace = &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) {
+		if i.Err == nil {
+			extended.Add(1)
+		}
+	}}
+	client := connected(t, masters, opts)
 	logs := monitor(t, masters)
 	const at = 100
 	each := 10
@@ -171,12 +195,12 @@ func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range at {
 		wg.Go(func() {
-			for n := range each {
+			for n := 0; n < each || extended.Load() < int64(at*each) && n < 20*each; n++ {
 				ctx, cancel := context.WithCancel(context.Background())
 				if n%10 == 9 { // in the middle of the acquisition
 					time.AfterFunc(rand.N(time.Millisecond), cancel)
 				}
-				lock, err := client.TryAcquire(ctx, fmt.Sprint("job ", i), 5*time.Second)
+				lock, err := client.TryAcquire(ctx, fmt.Sprint("job ", i, n/10), time.Minute)
 				if err != nil {
 					assert.ErrorIs(t, err, context.Canceled)
 					cancel()
@@ -202,60 +226,62 @@ func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
 }
 
 func TestB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
-	onEachLayer(t, func(t *testing.T, l layer) {
-		cycles := int64(3000)
-		if l.name == "embedded" {
-			cycles = 150
-		}
-		if testing.Short() {
-			cycles /= 10
-		}
-		masters := l.start(t, 5)
-		opts := &redlock.Options{NodeTimeout: time.Second}
-		before := runtime.NumGoroutine()
-		client, err := redlock.New(options(masters), opts)
-		require.NoError(t, err)
-		warm(t, client, "", masters...)
-		goroutines := runtime.NumGoroutine()
-		masters[4].Hang()
+	onLayers(t, testManyLocksLeaveNothingRunning, fakeTime)
+}
 
-		var started, lost atomic.Int64
-		var wg sync.WaitGroup
-		for i := range 50 {
-			wg.Go(func() {
-				for n := started.Add(1); n <= cycles; n = started.Add(1) {
-					name, ttl, forgotten := fmt.Sprint("job ", i), time.Minute, n%10 == 0
-					if forgotten {
-						name, ttl = fmt.Sprint("job ", i, " ", n), 500*time.Millisecond
-					}
-					lock, err := client.TryAcquire(context.Background(), name, ttl)
-					if forgotten && errors.Is(err, redlock.ErrNoQuorum) {
-						continue // on a busy machine the validity is used up
-					}
-					if !assert.NoError(t, err) {
-						return
-					}
-					if forgotten { // by its holder
-						<-lock.Done()
-						lost.Add(1)
-					} else {
-						ctx, cancel := lock.Context(context.Background())
-						assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Millisecond}))
-						time.Sleep(rand.N(2 * time.Millisecond))
-						assert.NoError(t, lock.Release(context.Background()))
-						<-ctx.Done()
-						cancel()
-					}
+func TestSoakB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
+	onLayers(t, testManyLocksLeaveNothingRunning, realTime)
+}
+
+func testManyLocksLeaveNothingRunning(t *testing.T, l layer) {
+	cycles := int64(3000)
+	if l.fake {
+		cycles = 150
+	}
+	if testing.Short() {
+		cycles /= 10
+	}
+	masters := l.start(t, 5)
+	opts := &redlock.Options{NodeTimeout: time.Second}
+	before := runtime.NumGoroutine()
+	client, err := redlock.New(options(masters), opts)
+	require.NoError(t, err)
+	defer client.Close()
+	warm(t, client, "", masters...)
+	goroutines := runtime.NumGoroutine()
+	masters[4].Hang()
+
+	var started, lost atomic.Int64
+	var wg sync.WaitGroup
+	for i := range 50 {
+		wg.Go(func() {
+			for n := started.Add(1); n <= cycles; n = started.Add(1) {
+				name, ttl, forgotten := fmt.Sprint("job ", i), time.Minute, n%10 == 0
+				if forgotten {
+					name, ttl = fmt.Sprint("job ", i, " ", n), 500*time.Millisecond
 				}
-			})
-		}
-		wg.Wait()
-		require.NotZero(t, lost.Load())
-		masters[4].Resume()
-		goroutinesBack(t, goroutines, opts.NodeTimeout+time.Second)
-		require.NoError(t, client.Close())
-		if l.name == "process" {
-			goroutinesBack(t, before, opts.NodeTimeout+time.Second)
-		}
-	})
+				lock, err := client.TryAcquire(context.Background(), name, ttl)
+				if !assert.NoError(l.timing, err) {
+					return
+				}
+				if forgotten { // by its holder
+					<-lock.Done()
+					lost.Add(1)
+				} else {
+					ctx, cancel := lock.Context(context.Background())
+					assert.NoError(l.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Millisecond}))
+					time.Sleep(rand.N(2 * time.Millisecond))
+					assert.NoError(l.timing, lock.Release(context.Background()))
+					<-ctx.Done()
+					cancel()
+				}
+			}
+		})
+	}
+	wg.Wait()
+	require.NotZero(l.timing, lost.Load())
+	masters[4].Resume()
+	goroutinesBack(l.timing, goroutines, l.limit(opts.NodeTimeout+time.Second))
+	require.NoError(t, client.Close())
+	goroutinesBack(l.timing, before, l.limit(opts.NodeTimeout+time.Second))
 }

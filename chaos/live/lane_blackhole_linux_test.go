@@ -24,7 +24,7 @@ func init() {
 		blackhole(t, addr)
 		return &redis.Options{Addr: addr}
 	}, ""})
-	absences = append(absences, absence{"dropping packets for a while", func(t *testing.T) (master, *redis.Options, func(), func()) {
+	absences = append(absences, absence{"dropping packets for a while", false, func(t *testing.T, _ layer) (master, *redis.Options, func(), func()) {
 		m := startServers(t, 1, process.Config{})[0]
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(sparePort(t)))
 		stop := relay(t, addr, m.String())

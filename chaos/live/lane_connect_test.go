@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,8 +50,11 @@ var ailments = []ailment{
 	}, "lookup"},
 	{"slow to resolve", func(t *testing.T) *redis.Options {
 		return resolvedBy(t, func(ctx context.Context, _, _ string) (net.Conn, error) {
-			<-ctx.Done()
-			return nil, ctx.Err()
+			select {
+			case <-ctx.Done():
+			case <-t.Context().Done(): // a shared lookup outlives its callers
+			}
+			return nil, context.DeadlineExceeded
 		})
 	}, ""},
 	{"of another password", func(t *testing.T) *redis.Options {
@@ -105,58 +108,6 @@ func resolvedBy(t *testing.T, dial func(ctx context.Context, network, addr strin
 	return dialing(t, d.DialContext)
 }
 
-// accepting listens, and lets handle have every connection before it is closed.
-func accepting(t *testing.T, handle func(c net.Conn)) (addr string) {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	serve(t, l, handle)
-	return l.Addr().String()
-}
-
-// serve handles connections until the test ends or stop is called.
-func serve(t *testing.T, l net.Listener, handle func(c net.Conn)) (stop func()) {
-	t.Helper()
-	var mu sync.Mutex
-	open := map[net.Conn]bool{} // nil: stopped
-	var all sync.WaitGroup
-	all.Go(func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			stopped := open == nil
-			if !stopped {
-				open[c] = true
-			}
-			mu.Unlock()
-			all.Go(func() {
-				if !stopped {
-					handle(c)
-				}
-				c.Close()
-				mu.Lock()
-				delete(open, c)
-				mu.Unlock()
-			})
-		}
-	})
-	stop = sync.OnceFunc(func() {
-		l.Close()
-		mu.Lock()
-		for c := range open {
-			c.Close()
-		}
-		open = nil
-		mu.Unlock()
-		all.Wait()
-	})
-	t.Cleanup(stop)
-	return stop
-}
-
 // hidden checks that an error shows no password in any way of printing it.
 func hidden(t *testing.T, err error) {
 	t.Helper()
@@ -175,30 +126,35 @@ const atOnce = 100 * time.Millisecond
 
 func TestNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 5, process.Config{})
+	onLayers(t, testOneUnreachableNode, functional)
+}
+
+func TestSoakNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
+	onLayers(t, testOneUnreachableNode, realTime)
+}
+
+func testOneUnreachableNode(t *testing.T, l layer) {
+	masters := l.start(t, 5)
 	for _, a := range ailments {
-		t.Run(a.name, func(t *testing.T) {
-			t.Parallel()
+		l.subtest(t, a.name, func(t *testing.T, l layer) {
 			ill := a.node(t)
 			ill.Password = password
-			client := newClient(t, append([]*redis.Options{ill}, options(masters[:4])...), quick())
-			within(t, atOnce, "Connect", func() { require.NoError(t, client.Connect(context.Background())) })
+			client := newClient(t, append([]*redis.Options{ill}, options(masters[:4])...), l.quick())
+			l.within(atOnce, "Connect", func() { require.NoError(l.timing, client.Connect(context.Background())) })
 			pair := func(client *redlock.Client, what string) (took time.Duration) {
 				name := fmt.Sprint(a.name, rand.Text())
 				start := time.Now()
 				var lock *redlock.Lock
-				within(t, atOnce, what+" acquisition", func() { lock = acquire(t, client, name, time.Minute) })
-				within(t, atOnce, what+" extension", func() { require.NoError(t, lock.Extend(context.Background(), 2*time.Minute)) })
-				within(t, atOnce, what+" release", func() { require.NoError(t, lock.Release(context.Background())) })
+				l.within(atOnce, what+" acquisition", func() { lock = acquire(l.timing, client, name, time.Minute) })
+				l.within(atOnce, what+" extension", func() { require.NoError(l.timing, lock.Extend(context.Background(), 2*time.Minute)) })
+				l.within(atOnce, what+" release", func() { require.NoError(l.timing, lock.Release(context.Background())) })
 				return time.Since(start)
 			}
 			pair(client, "the first")
 
-			healthy := newClient(t, options(masters), quick())
-			require.NoError(t, healthy.Connect(context.Background()))
+			healthy := newClient(t, options(masters), l.quick())
+			require.NoError(l.timing, healthy.Connect(context.Background()))
 			var ours, theirs []time.Duration
-			start := time.Now()
 			for range 30 { // in turns, so that both have the same machine
 				ours = append(ours, pair(client, "a later"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
@@ -208,8 +164,7 @@ func TestNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
 				ours = append(ours, pair(client, "a late"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
 			}
-			stalled := machine.delay(start) / time.Duration(len(ours))
-			assert.LessOrEqual(t, median(ours), 2*median(theirs)+2*time.Millisecond+stalled, "of 4 nodes and an ill one, and of 5")
+			assert.LessOrEqual(l.timing, median(ours), l.timeout(2*median(theirs)+2*time.Millisecond), "of 4 nodes and an ill one, and of 5")
 			require.NoError(t, client.Shutdown(context.Background()), "the last deletes are through")
 			require.NoError(t, healthy.Shutdown(context.Background()))
 		})
@@ -219,21 +174,30 @@ func TestNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
 
 func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 2, process.Config{})
+	onLayers(t, testUnreachableMajority, functional)
+}
+
+func TestSoakNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
+	onLayers(t, testUnreachableMajority, realTime)
+}
+
+func testUnreachableMajority(t *testing.T, l layer) {
+	masters := l.start(t, 2)
 	for _, a := range ailments {
-		t.Run(a.name, func(t *testing.T) {
-			t.Parallel()
+		// A silent node needs a timeout, and the client's probe for TLS has a fixed 100 ms.
+		if !l.timed && (a.says == "" || a.says == "speaks TLS") {
+			continue
+		}
+		l.subtest(t, a.name, func(t *testing.T, l layer) {
 			var nodes []*redis.Options
 			for range 3 {
 				ill := a.node(t)
 				ill.Password = password
 				nodes = append(nodes, ill)
 			}
-			// Long enough for two connections, and a handshake that proves TLS, on a busy machine.
-			opts := &redlock.Options{NodeTimeout: nodeTimeout, ConnectTimeout: 2 * time.Second}
+			opts := l.quick()
+			opts.ConnectTimeout = l.timeout(2 * time.Second) // two connections and a TLS handshake
 			client := newClient(t, slices.Concat(nodes, options(masters)), opts)
-			start, told := time.Now(), map[string]bool{}
 			named := func(err error) {
 				t.Helper()
 				require.ErrorIs(t, err, redlock.ErrNoQuorum)
@@ -241,25 +205,19 @@ func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
 				require.NotErrorIs(t, err, context.DeadlineExceeded, "the caller has no deadline")
 				for i, n := range quorumError(t, err).Nodes[:3] {
 					require.Equal(t, strings.ToLower(nodes[i].Addr), n.Node)
-					require.Error(t, n.Err, "%v", err)
-					if strings.Contains(n.Err.Error(), a.says) {
-						told[n.Node] = true
-					}
-					if machine.delay(start) == 0 { // else a node may need longer to show what it speaks
-						require.ErrorContains(t, n.Err, a.says, "%v", err)
-					}
+					require.ErrorContains(l.timing, n.Err, a.says, "%v", err)
 					require.Contains(t, err.Error(), n.Node)
 				}
 				hidden(t, err)
 			}
 			if a.says == "NOPERM" { // it is connected all right
-				require.NoError(t, client.Connect(context.Background()))
+				require.NoError(l.timing, client.Connect(context.Background()))
 			} else {
-				within(t, opts.ConnectTimeout, "Connect", func() { named(client.Connect(context.Background())) })
+				l.within(opts.ConnectTimeout, "Connect", func() { named(client.Connect(context.Background())) })
 			}
 			try := func(what string, limit time.Duration) {
 				t.Helper()
-				within(t, limit, what, func() {
+				l.within(limit, what, func() {
 					lock, err := client.TryAcquire(context.Background(), a.name, time.Minute)
 					require.Nil(t, lock)
 					named(err)
@@ -269,10 +227,6 @@ func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
 			for range 3 {
 				try("a later acquisition", opts.ConnectTimeout+nodeTimeout) // it waits for connections like the first
 			}
-			for tries := 0; len(told) < len(nodes) && tries < 20; tries++ {
-				try("an acquisition on a busy machine", opts.ConnectTimeout+nodeTimeout)
-			}
-			require.Len(t, told, len(nodes), "each has said why")
 			for _, m := range masters {
 				eventually(t, bound, "nothing is left", func() bool { return get(m, a.name) == "" })
 			}
@@ -283,68 +237,54 @@ func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
 // An absence is how a node goes and comes back.
 type absence struct {
 	name string
+	fake bool // also works in fake time
 	// A node, and what makes it go and come back.
-	node func(t *testing.T) (m master, o *redis.Options, leave, comeBack func())
+	node func(t *testing.T, l layer) (m master, o *redis.Options, leave, comeBack func())
 }
 
 var absences = []absence{
-	{"killed and restarted", func(t *testing.T) (master, *redis.Options, func(), func()) {
-		m := startServers(t, 1, process.Config{})[0]
+	{"killed and restarted", true, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
+		m := l.start(t, 1)[0]
 		return m, m.Options(), m.Down, m.Up
 	}},
-	{"stopped and continued", func(t *testing.T) (master, *redis.Options, func(), func()) {
-		m := startServers(t, 1, process.Config{})[0]
+	{"stopped and continued", true, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
+		m := l.start(t, 1)[0]
 		return m, m.Options(), m.Hang, m.Resume
 	}},
-	{"listener closed and opened", func(t *testing.T) (master, *redis.Options, func(), func()) {
-		m := startServers(t, 1, process.Config{})[0]
+	{"listener closed and opened", false, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
+		m := l.start(t, 1)[0]
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(sparePort(t)))
 		leave := relay(t, addr, m.String())
 		return m, &redis.Options{Addr: addr}, leave, func() { relay(t, addr, m.String()) }
 	}},
-	{"half-open", func(t *testing.T) (master, *redis.Options, func(), func()) {
-		m := startServers(t, 1, process.Config{})[0]
+	{"half-open", false, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
+		m := l.start(t, 1)[0]
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(sparePort(t)))
 		stop := relay(t, addr, m.String())
 		return m, &redis.Options{Addr: addr}, func() {
 			stop()
-			l := listen(t, addr)
-			stop = serve(t, l, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
+			stop = serve(t, listen(t, addr), func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
 		}, func() { stop(); relay(t, addr, m.String()) }
 	}},
 	// As behind a balancer: what was accepted while the node was away stays
 	// silent forever, and new connections are good.
-	{"half-open for good", func(t *testing.T) (master, *redis.Options, func(), func()) {
-		m := startServers(t, 1, process.Config{})[0]
-		var mu sync.Mutex
-		away := false
-		set := func(to bool) func() {
-			return func() {
-				mu.Lock()
-				defer mu.Unlock()
-				away = to
-				if away {
-					m.Do("CLIENT", "KILL", "TYPE", "normal")
-				}
-			}
-		}
-		addr := accepting(t, func(c net.Conn) {
-			mu.Lock()
-			silent := away
-			mu.Unlock()
-			if silent {
+	{"half-open for good", true, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
+		m := l.start(t, 1)[0]
+		var away atomic.Bool
+		o := l.endpoint(t, func(c net.Conn) {
+			if away.Load() {
 				_, _ = io.Copy(io.Discard, c)
 				return
 			}
-			lead(c, m.String())
+			lead(c, m.Options())
 		})
-		return m, &redis.Options{Addr: addr}, set(true), set(false)
+		return m, o, func() { away.Store(true); disconnect(m) }, func() { away.Store(false) }
 	}},
-	{"password changed and restored", func(t *testing.T) (master, *redis.Options, func(), func()) {
+	{"password changed and restored", false, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
 		m := startServers(t, 1, process.Config{Args: []string{"--user", "admin", "on", "nopass", "~*", "+@all"}})[0]
 		change := func(to string) func() {
 			return func() {
-				c := redis.NewClient(&redis.Options{Addr: m.String(), Username: "admin", Password: "any"})
+				c := direct(&redis.Options{Addr: m.String(), Username: "admin", Password: "any"})
 				defer c.Close()
 				require.NoError(t, c.Do(context.Background(), "ACL", "SETUSER", "locker", "on", "resetpass", ">"+to, "~*", "+@all").Err())
 				_ = c.ClientKillByFilter(context.Background(), "USER", "locker")
@@ -356,66 +296,45 @@ var absences = []absence{
 	}},
 }
 
-// relay listens at addr and leads to the server at to, until stop is called.
-func relay(t *testing.T, addr, to string) (stop func()) {
-	t.Helper()
-	return serve(t, listen(t, addr), func(c net.Conn) { lead(c, to) })
-}
-
-// listen listens at addr once nobody else does. A process that another test is
-// starting has a copy of a socket that was closed, until it runs.
-func listen(t *testing.T, addr string) (l net.Listener) {
-	t.Helper()
-	eventually(t, bound, "the address is free", func() bool {
-		var err error
-		l, err = net.Listen("tcp", addr)
-		return err == nil
-	})
-	return l
-}
-
-// lead connects a connection with the server at to, until one of the two ends.
-func lead(c net.Conn, to string) {
-	server, err := net.Dial("tcp", to)
-	if err != nil {
-		return
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_, _ = io.Copy(server, c)
-		server.Close()
-	}()
-	_, _ = io.Copy(c, server)
-	c.Close()
-	<-done
-}
+const (
+	// recoveryTime is how soon a node that has returned must vote again.
+	recoveryTime = 1500 * time.Millisecond
+	// callInterval is the pace of acquisitions while a node is absent or recovering.
+	callInterval = 20 * time.Millisecond
+)
 
 func TestNodeThatComesBackCountsSoon(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 4, process.Config{})
 	for _, a := range absences {
-		t.Run(a.name, func(t *testing.T) {
-			t.Parallel()
-			m, o, leave, comeBack := a.node(t)
-			client := newClient(t, append(options(masters), o), &redlock.Options{NodeTimeout: nodeTimeout})
-			untilCounted(t, client, m)
-			leave()
-			gone := time.Now()
-			for time.Since(gone) < 2500*time.Millisecond { // pauses have grown by then
-				lock := acquire(t, client, rand.Text(), time.Minute)
-				require.NoError(t, lock.Release(context.Background()))
-				time.Sleep(time.Millisecond)
-			}
-			comeBack()
-			back := time.Now()
-			took := untilCounted(t, client, m)
-			t.Logf("counts after %v", took.Round(time.Millisecond))
-			assert.LessOrEqual(t, took, 1500*time.Millisecond+machine.delay(back))
-			require.NoError(t, client.Close())
-		})
+		if a.fake {
+			fakeTime.subtest(t, a.name+"/"+fakeTime.name, a.testRecovery)
+		}
+		functional.subtest(t, a.name+"/"+functional.name, a.testRecovery)
 	}
+}
+
+func TestSoakNodeThatComesBackCountsSoon(t *testing.T) {
+	for _, a := range absences {
+		realTime.subtest(t, a.name, a.testRecovery)
+	}
+}
+
+func (a absence) testRecovery(t *testing.T, l layer) {
+	m, o, leave, comeBack := a.node(t, l)
+	others := l.start(t, 3)[1:] // the first embedded node would have the address of m
+	client := newClient(t, append(options(others), o), &redlock.Options{NodeTimeout: l.timeout(nodeTimeout)})
+	untilCounted(t, client, m)
+	leave()
+	for gone := time.Now(); time.Since(gone) < 2500*time.Millisecond; { // pauses have grown by then
+		lock := acquire(l.timing, client, rand.Text(), time.Minute)
+		require.NoError(l.timing, lock.Release(context.Background()))
+		time.Sleep(callInterval)
+	}
+	comeBack()
+	took := untilCounted(t, client, m)
+	t.Logf("counts after %v", took.Round(time.Millisecond))
+	assert.LessOrEqual(l.timing, took, l.timeout(recoveryTime))
+	require.NoError(t, client.Close())
 }
 
 // untilCounted makes acquisitions until m has the key of one, and returns how
@@ -423,7 +342,7 @@ func TestNodeThatComesBackCountsSoon(t *testing.T) {
 func untilCounted(t *testing.T, client *redlock.Client, m master) time.Duration {
 	t.Helper()
 	start := time.Now()
-	eventually(t, bound, "the node counts", func() bool {
+	counts := func() bool {
 		name := rand.Text()
 		lock, err := client.TryAcquire(context.Background(), name, time.Minute)
 		if err != nil {
@@ -431,9 +350,14 @@ func untilCounted(t *testing.T, client *redlock.Client, m master) time.Duration 
 		}
 		counted := false
 		for try := 0; try < 5 && !counted; try++ { // it may be the last to answer
+			time.Sleep(time.Nanosecond) // in fake time, lets pending commands finish
 			counted = strings.HasPrefix(get(m, name), lock.Token())
 		}
 		return lock.Release(context.Background()) == nil && counted
-	})
+	}
+	for !counts() {
+		require.Less(t, time.Since(start), bound, "%v does not count", m)
+		time.Sleep(callInterval)
+	}
 	return time.Since(start)
 }

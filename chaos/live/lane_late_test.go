@@ -3,13 +3,15 @@ package live_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 	"github.com/quorumlock/redlock/clock"
 )
 
@@ -99,29 +101,31 @@ func (c *lateClock) catchUp(first int) {
 // running. Whichever it hears of first, the key is looked for.
 func TestUndoWhoseTimeIsOverBeforeItsAttemptsIsNotForgotten(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
 	for _, name := range []string{"in order", "in reverse"} {
-		t.Run(name, func(t *testing.T) {
-			masters := startServers(t, 1, process.Config{})
+		fakeTime.subtest(t, name, func(t *testing.T, l layer) {
+			masters := l.start(t, 1)
 			c := &lateClock{Clock: clock.System()}
 			client := connected(t, masters, &redlock.Options{NodeTimeout: 5 * time.Second, ConnectTimeout: 5 * time.Second, Clock: c})
-			log := monitor(t, masters)[0]
+			var sets atomic.Int32
+			masters[0].(*embeddedMaster).Watch(func(c embedded.Change) {
+				if c.Key == "job" && len(c.Command) > 0 && c.Command[0] == "set" {
+					sets.Add(1)
+				}
+			})
 			c.stop()
 			masters[0].Hang()
-			eventually(t, bound, "the attempt is under way when it ends, and so is its undo", func() bool {
-				ctx, cancel := context.WithCancel(context.Background())
-				ended := make(chan error, 1)
-				go func() {
-					_, err := client.TryAcquire(ctx, "job", time.Minute)
-					ended <- err
-				}()
-				eventually(t, bound, "the attempt's timer is set", func() bool { return c.pending() == 1 })
-				time.Sleep(50 * time.Millisecond) // until it is sent; on a busy machine it may not be
-				cancel()
-				require.ErrorIs(t, <-ended, context.Canceled)
-				eventually(t, bound, "the undo's timer is set, or the attempt's stopped", func() bool { return c.pending() != 1 })
-				return c.pending() == 2
-			})
+			ctx, cancel := context.WithCancel(context.Background())
+			ended := make(chan error, 1)
+			go func() {
+				_, err := client.TryAcquire(ctx, "job", time.Minute)
+				ended <- err
+			}()
+			synctest.Wait()
+			require.Equal(t, 1, c.pending(), "the attempt's timer is set")
+			cancel()
+			require.ErrorIs(t, <-ended, context.Canceled)
+			synctest.Wait()
+			require.Equal(t, 2, c.pending(), "the undo's timer is set too")
 			if name == "in reverse" {
 				// The undo's timer gives its waiter up, and then the undo; the
 				// attempt's is last.
@@ -133,16 +137,7 @@ func TestUndoWhoseTimeIsOverBeforeItsAttemptsIsNotForgotten(t *testing.T) {
 				c.catchUp(0)
 			}
 			masters[0].Resume()
-			sets := func() int {
-				n := 0
-				for _, c := range log.read() {
-					if c.Args[0] == "set" && c.Args[1] == "job" {
-						n++
-					}
-				}
-				return n
-			}
-			eventually(t, bound, "the SET arrives", func() bool { return sets() == 1 })
+			eventually(t, bound, "the SET arrives", func() bool { return sets.Load() == 1 })
 			eventually(t, 2*time.Second, "and is undone", func() bool { return get(masters[0], "job") == "" })
 		})
 	}

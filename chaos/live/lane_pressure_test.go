@@ -70,7 +70,14 @@ const (
 // 50,000 goroutines are far more than two cores and five servers can serve within
 // a NodeTimeout. They wait their turn, or are told that their time was over.
 func TestFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
-	process.Need(t)
+	onLayers(t, testCrowds, functional)
+}
+
+func TestSoakFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
+	onLayers(t, testCrowds, realTime)
+}
+
+func testCrowds(t *testing.T, l layer) {
 	size := 50_000
 	if testing.Short() || testbed.Race {
 		size /= 10
@@ -82,7 +89,7 @@ func TestFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
 		{"different names with time", size, different, (*redlock.Client).TryAcquire, 10 * time.Second, time.Second},
 		{"one name", size, same, (*redlock.Client).Acquire, 50 * time.Millisecond, 500 * time.Millisecond},
 	} {
-		t.Run(c.what, func(t *testing.T) { c.press(t) })
+		t.Run(c.what, func(t *testing.T) { l.run(t, c.press) })
 	}
 }
 
@@ -99,9 +106,9 @@ type crowd struct {
 // told counts what callers were told.
 type told struct{ locks, held, noQuorum, ended atomic.Int64 }
 
-func (c *crowd) press(t *testing.T) {
+func (c *crowd) press(t *testing.T, l layer) {
 	masters := startServers(t, 5, process.Config{})
-	client := connected(t, masters, &redlock.Options{NodeTimeout: c.timeout})
+	client := connected(t, masters, &redlock.Options{NodeTimeout: l.timeout(c.timeout)})
 	listening(t, client, masters)
 	goroutines := runtime.NumGoroutine()
 	c.assemble()
@@ -129,15 +136,15 @@ func (c *crowd) press(t *testing.T) {
 	assert.Less(t, most, uint64(heapMost))
 	// Most of this is the time that the machine takes to wake them all. A line that a
 	// caller leaves only after a search took 43 s and more.
-	assert.Less(t, took, c.patience+20*time.Second)
+	assert.Less(l.timing, took, l.timeout(c.patience+20*time.Second))
 
-	eventually(t, 2*time.Second, "a pair afterwards", func() bool {
+	eventually(l.timing, l.timeout(2*time.Second), "a pair afterwards", func() bool {
 		lock, err := client.TryAcquire(context.Background(), "afterwards", time.Minute)
 		return err == nil && lock.Release(context.Background()) == nil
 	})
 	// The keys would live for a minute: what is gone before was deleted.
-	eventuallyClean(t, masters, 30*time.Second)
-	goroutinesBack(t, goroutines, 2*time.Second)
+	eventuallyClean(t, masters, bound)
+	goroutinesBack(l.timing, goroutines, l.limit(2*time.Second))
 	eventually(t, bound, "the heap keeps nothing of them", func() bool { return settledHeap() < heap+heapKept })
 	require.NoError(t, client.Close())
 }
@@ -176,8 +183,16 @@ func (c *crowd) hears(t *testing.T, told *told, lock *redlock.Lock, err error) {
 
 // The limit of a node's queue refuses new work, and never what cleans up.
 func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
-	process.Need(t)
-	masters := startServers(t, 3, process.Config{})
+	t.Parallel()
+	onLayers(t, testFullQueue, fakeTime)
+}
+
+func TestSoakFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
+	onLayers(t, testFullQueue, realTime)
+}
+
+func testFullQueue(t *testing.T, l layer) {
+	masters := l.start(t, 3)
 	nodes := make([]node.Node, len(masters))
 	for i, o := range options(masters) {
 		var err error
@@ -188,7 +203,7 @@ func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	warm(t, client, "", masters...)
-	lock := acquire(t, client, "held", time.Minute)
+	lock := acquire(l.timing, client, "held", time.Minute)
 	for _, m := range masters {
 		eventually(t, bound, "every node has it", func() bool { return get(m, "held") != "" })
 	}
@@ -199,7 +214,7 @@ func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
 	const limit, more = 65_536, 1000
 	var answers, busy atomic.Int64
 	command := &node.Command{Op: node.OpAcquire, Key: "filling", Value: stranger, TTL: time.Second}
-	const timeout = 8 * time.Second // longer than filling three queues takes on a busy machine
+	const timeout = 8 * time.Second // longer than filling three queues takes
 	count := func(a node.Answer) {
 		answers.Add(1)
 		if errors.Is(a.Err, node.ErrBusy) {
@@ -215,7 +230,7 @@ func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
 			n.Send(node.NewRequest(command, timeout, count))
 		}
 	}
-	require.InDelta(t, 3*more, busy.Load(), 3*100, "refused at once")
+	require.InDelta(l.timing, 3*more, busy.Load(), 3*100, "refused at once")
 
 	_, err = client.TryAcquire(context.Background(), "another", time.Minute)
 	require.ErrorIs(t, err, redlock.ErrNoQuorum)
@@ -225,11 +240,14 @@ func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
 			told++
 		}
 	}
-	require.GreaterOrEqual(t, told, 2, "so many decide: %v", err)
+	require.GreaterOrEqual(l.timing, told, 2, "so many decide: %v", err)
 	err = lock.Release(context.Background())
 	require.ErrorIs(t, err, redlock.ErrNoQuorum)
 	for _, m := range masters {
 		require.NotErrorIs(t, result(t, err, m).Err, node.ErrBusy, "a release is taken, whatever waits")
+	}
+	if l.fake { // miniredis is too slow to serve the backlog, so let it expire
+		time.Sleep(timeout)
 	}
 	for _, m := range masters {
 		m.Resume()

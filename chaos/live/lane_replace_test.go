@@ -8,6 +8,7 @@ import (
 	mathrand "math/rand/v2"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,11 +37,7 @@ func named(masters []master) []*redis.Options {
 // connections returns the ids of the connections of clients under test that m
 // has.
 func connections(m master) (ids []string) {
-	reply, err := m.Try("CLIENT", "LIST")
-	if err != nil { // a server that closes what is idle closed this one, too, while the machine stood still
-		reply = m.Do("CLIENT", "LIST")
-	}
-	list, _ := reply.(string)
+	list, _ := m.Do("CLIENT", "LIST").(string)
 	for line := range strings.Lines(list) {
 		if strings.Contains(line, " name="+clientName+" ") {
 			id, _, _ := strings.Cut(strings.TrimPrefix(line, "id="), " ")
@@ -52,7 +49,34 @@ func connections(m master) (ids []string) {
 
 // disconnect ends all connections that m has, records too, but for the one that
 // says so.
-func disconnect(m master) { m.Do("CLIENT", "KILL", "TYPE", "normal") }
+func disconnect(m master) {
+	if _, ok := m.(*embeddedMaster); ok { // miniredis has no CLIENT KILL
+		m.Down()
+		m.Up()
+		return
+	}
+	m.Do("CLIENT", "KILL", "TYPE", "normal")
+}
+
+// timeOutIdle enables the servers' idle timeout for long enough to close idle connections.
+// Its own connections are blocked meanwhile, which exempts them from the timeout.
+func timeOutIdle(t *testing.T, masters []master) {
+	var wg sync.WaitGroup
+	for _, m := range masters {
+		wg.Go(func() {
+			client := direct(m.Options())
+			defer client.Close()
+			commands := client.Pipeline()
+			enable := commands.ConfigSet(t.Context(), "timeout", "1")
+			commands.Do(t.Context(), "BLPOP", "never", 2.2) // the server counts whole seconds
+			disable := commands.ConfigSet(t.Context(), "timeout", "0")
+			_, _ = commands.Exec(t.Context()) // BLPOP returns redis.Nil
+			assert.Equal(t, "OK", enable.Val(), enable)
+			assert.Equal(t, "OK", disable.Val(), disable)
+		})
+	}
+	wg.Wait()
+}
 
 // flawless makes a failed attempt, a second try, a silent node and an orphan
 // failures of the test.
@@ -101,23 +125,20 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 	process.Need(t)
 	for what, c := range map[string]struct {
 		rounds  int
-		disturb func(masters []master)
+		disturb func(t *testing.T, masters []master)
 	}{
-		"killed": {50, func(masters []master) {
+		"killed": {50, func(t *testing.T, masters []master) {
 			for _, m := range masters {
 				disconnect(m)
 			}
 		}},
-		"timed out": {1, func(masters []master) {
-			for _, m := range masters {
-				m.Do("CONFIG", "SET", "timeout", 1)
-			}
-			for _, m := range masters {
-				eventually(t, bound, "the connection is closed", func() bool { return len(connections(m)) == 0 })
-				m.Do("CONFIG", "SET", "timeout", 0)
-			}
+		"timed out": {1, func(t *testing.T, masters []master) {
+			eventually(t, bound, "the connections are closed", func() bool {
+				timeOutIdle(t, masters)
+				return !slices.ContainsFunc(masters, func(m master) bool { return len(connections(m)) > 0 })
+			})
 		}},
-		"restarted": {5, func(masters []master) {
+		"restarted": {5, func(t *testing.T, masters []master) {
 			for _, m := range masters {
 				m.Down()
 				m.Up()
@@ -132,10 +153,10 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 			client := newClient(t, named(masters), opts)
 			everyStep(t, client, masters, func() {})
 			for range c.rounds {
-				everyStep(t, client, masters, func() { c.disturb(masters) })
+				everyStep(t, client, masters, func() { c.disturb(t, masters) })
 			}
 			for _, m := range masters {
-				require.Len(t, connections(m), 1)
+				eventually(t, bound, "one connection", func() bool { return len(connections(m)) == 1 })
 			}
 			require.NoError(t, client.Close())
 		})
@@ -145,9 +166,16 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 // A server that has no room accepts a connection, says so, and closes it.
 func TestServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 5, process.Config{})
-	client := newClient(t, named(masters), quick())
+	onLayers(t, testMaxClients, functional)
+}
+
+func TestSoakServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing.T) {
+	onLayers(t, testMaxClients, realTime)
+}
+
+func testMaxClients(t *testing.T, l layer) {
+	masters := l.start(t, 5)
+	client := newClient(t, named(masters), l.quick())
 	for _, m := range masters {
 		untilCounted(t, client, m)
 	}
@@ -177,20 +205,20 @@ func TestServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing
 		empty = append(empty, fill(m))
 		for range 20 {
 			name := rand.Text()
-			within(t, atOnce, "a pair beside a full server", func() {
-				lock := acquire(t, client, name, time.Minute)
-				require.NoError(t, lock.Extend(context.Background(), time.Minute))
-				require.NoError(t, lock.Release(context.Background()))
+			l.within(atOnce, "a pair beside a full server", func() {
+				lock := acquire(l.timing, client, name, time.Minute)
+				require.NoError(l.timing, lock.Extend(context.Background(), time.Minute))
+				require.NoError(l.timing, lock.Release(context.Background()))
 			})
 		}
 	}
 	empty = append(empty, fill(masters[2]))
 	for range 3 {
-		within(t, nodeTimeout, "an attempt with three of five full", func() {
+		l.within(nodeTimeout, "an attempt with three of five full", func() {
 			_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			for _, m := range masters[:3] {
-				require.Error(t, result(t, err, m).Err)
+				require.Error(l.timing, result(t, err, m).Err)
 			}
 		})
 	}
@@ -205,23 +233,31 @@ func TestServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing
 	for _, m := range masters {
 		untilCounted(t, client, m)
 	}
-	assert.LessOrEqual(t, time.Since(freed), 1500*time.Millisecond+machine.delay(freed))
+	assert.LessOrEqual(l.timing, time.Since(freed), l.timeout(recoveryTime))
 	eventuallyClean(t, masters, bound)
 }
 
 // Servers end connections at any moment, those with commands under way too. What
 // comes of such a command may be unknown, but nobody is told anything wrong.
 func TestKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
-	process.Need(t)
-	masters := startServers(t, 5, process.Config{})
+	onLayers(t, testKilledConnections, functional)
+}
+
+func TestSoakKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
+	onLayers(t, testKilledConnections, realTime)
+}
+
+func testKilledConnections(t *testing.T, l layer) {
+	masters := l.start(t, 5)
 	goroutines := runtime.NumGoroutine()
-	opts := &redlock.Options{NodeTimeout: 200 * time.Millisecond}
+	const timeout = 200 * time.Millisecond
+	opts := &redlock.Options{NodeTimeout: l.timeout(timeout)}
 	client := newClient(t, named(masters), opts)
 	run := time.Second
 	if testing.Short() {
 		run /= 4
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), run)
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var pairs, unknown, kills atomic.Int64
 	var wg sync.WaitGroup
@@ -262,26 +298,27 @@ func TestKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
 			}
 		})
 	}
+	time.Sleep(run)
+	enough := poll(bound, func() bool { return pairs.Load() > 50 && kills.Load() > 20 })
+	cancel()
 	wg.Wait()
-	eventuallyClean(t, masters, opts.NodeTimeout+4*time.Second) // pauses between probes, and between attempts to connect
+	eventuallyClean(l.timing, masters, l.limit(opts.NodeTimeout+4*time.Second)) // pauses between probes, and between attempts to connect
 	for _, m := range masters {
 		untilCounted(t, client, m)
 	}
 	for _, m := range masters {
-		eventually(t, time.Second, "one connection", func() bool { return len(connections(m)) == 1 })
+		eventually(l.timing, l.timeout(time.Second), "one connection", func() bool { return len(connections(m)) == 1 })
 	}
 	t.Logf("%d pairs, %d kills, %d answers unknown", pairs.Load(), kills.Load(), unknown.Load())
-	require.Greater(t, pairs.Load(), int64(50), "too little traffic")
-	require.Greater(t, kills.Load(), int64(20), "too few kills")
+	require.True(t, enough, "too little traffic or too few kills")
 	for _, m := range masters[:2] { // a silent node is still probed
 		m.Hang()
-		lock := acquire(t, client, "job", time.Minute)
-		require.NoError(t, lock.Release(context.Background()))
-		time.Sleep(opts.NodeTimeout)
+		lock := acquire(l.timing, client, "job", time.Minute)
+		require.NoError(l.timing, lock.Release(context.Background()))
+		time.Sleep(timeout)
 		m.Resume()
-		back := time.Now()
-		assert.LessOrEqual(t, untilCounted(t, client, m), 1500*time.Millisecond+machine.delay(back))
+		assert.LessOrEqual(l.timing, untilCounted(t, client, m), l.timeout(recoveryTime))
 	}
 	require.NoError(t, client.Close())
-	goroutinesBack(t, goroutines, time.Second)
+	goroutinesBack(l.timing, goroutines, l.limit(time.Second))
 }

@@ -34,10 +34,7 @@ func TestMain(m *testing.M) {
 	}
 	// go-redis tells stderr of every failed dial, and these tests make many.
 	redis.SetLogger(silent{})
-	stop := make(chan struct{})
-	go machine.watch(stop)
 	code := m.Run()
-	close(stop)
 	// A lookup of a name that several had asked for goes on until the resolver gives up.
 	if left := leftRunning(time.Now().Add(30 * time.Second)); code == 0 && left != "" {
 		fmt.Fprintf(os.Stderr, "still running after all tests:\n%s\n", left)

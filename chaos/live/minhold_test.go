@@ -64,12 +64,12 @@ func TestB95TheMarkIsLeftOnTheServersAndRunsOut(t *testing.T) {
 		for _, m := range masters {
 			m.Do("SCRIPT", "FLUSH")
 		}
+		start := time.Now()
 		require.NoError(t, client.TryDo(context.Background(), "short", 10*time.Minute, func(context.Context, *redlock.Lock) error { return nil },
 			redlock.HoldAtLeast(300*time.Millisecond)))
-		start := time.Now()
 		lock, err := client.Acquire(context.Background(), "short", 10*time.Minute)
 		require.NoError(t, err)
-		assert.GreaterOrEqual(t, time.Since(start), 200*time.Millisecond)
+		assert.GreaterOrEqual(t, time.Since(start), 290*time.Millisecond)
 		require.NoError(t, lock.Release(context.Background()))
 	})
 }

@@ -34,6 +34,7 @@ func monitor(t *testing.T, masters []master) []log {
 		r, err := m.(*processMaster).Monitor()
 		require.NoError(t, err)
 		t.Cleanup(func() { r.Close() })
+		m.Do("PING") // gives the first command a preceding timestamp
 		logs[i] = log{t, r}
 	}
 	return logs
@@ -50,12 +51,18 @@ func (l log) read() []process.Command {
 // with the times at which they expire. Keys expire unrecorded, and around the end
 // of a TTL nobody can say whether one has; so a SET may have worked or not, and
 // there may be several.
-type key map[string]time.Time
+type key map[string]interval
 
-// fuzz returns how far from the end of its TTL a key may be there or not: the time in
-// a record is not quite the one that decides, and a server may have to wait for a
-// processor between them.
-func fuzz(at time.Time) time.Duration { return 20*time.Millisecond + machine.around(at) }
+// An interval bounds a reading of the server's clock. MONITOR does not report the reading
+// that a command used, but it lies between the timestamp of the command and the last
+// timestamp before the client's request.
+type interval struct{ earliest, latest time.Time }
+
+// expiry returns when a key expires that was given the TTL during i.
+func (i interval) expiry(ttl time.Duration) interval {
+	const rounding = 2 * time.Millisecond // the server counts whole milliseconds
+	return interval{i.earliest.Add(ttl - rounding), i.latest.Add(ttl + rounding)}
+}
 
 // seen counts what was in a record.
 type seen struct{ sets, handovers, extensions, deletes, late int }
@@ -79,8 +86,10 @@ func replay(t *testing.T, m master, record []process.Command, late bool) seen {
 	for i, c := range record {
 		r.where = fmt.Sprintf("command %d of %v: %q", i, m, c.Args)
 		if c.Client == "lua" {
+			r.now.latest = c.Time
 			r.inScript(c)
 		} else {
+			r.now = interval{r.now.latest, c.Time}
 			r.byClient(c)
 		}
 	}
@@ -96,6 +105,7 @@ func replay(t *testing.T, m master, record []process.Command, late bool) seen {
 type replayed struct {
 	t     *testing.T
 	where string
+	now   interval // when the current command ran
 	late  bool
 	seen
 
@@ -152,7 +162,7 @@ func (r *replayed) byClient(c process.Command) {
 		require.Equal(r.t, []string{"nx", "px"}, lower(c.Args[3:5]), r.where)
 		r.comes(c.Args[2])
 		r.sets++
-		r.state[c.Args[1]] = r.state[c.Args[1]].put(c.Time, c.Args[2], r.ttl(c.Args[5]))
+		r.state[c.Args[1]] = r.state[c.Args[1]].put(r.now, c.Args[2], r.ttl(c.Args[5]))
 	case "evalsha", "eval":
 		require.GreaterOrEqual(r.t, len(c.Args), 5, r.where)
 		require.Equal(r.t, "1", c.Args[2], r.where)
@@ -194,14 +204,14 @@ func (r *replayed) inScript(c process.Command) {
 		r.setInScript(c)
 	case "del":
 		require.Equal(r.t, "release", s.kind, r.where)
-		r.takes(c.Time)
+		r.takes()
 		r.deletes++
 		delete(r.state, s.key)
 	case "pexpire":
 		require.Equal(r.t, "extend", s.kind, r.where)
-		require.Contains(r.t, r.state[s.key].at(c.Time), s.own.value, "the key is not the caller's: %s", r.where)
+		require.Contains(r.t, r.state[s.key].at(r.now), s.own.value, "the key is not the caller's: %s", r.where)
 		r.extensions++
-		r.state[s.key] = key{s.own.value: c.Time.Add(r.ttl(c.Args[2]))}
+		r.state[s.key] = key{s.own.value: r.now.expiry(r.ttl(c.Args[2]))}
 	default:
 		require.Fail(r.t, "unexpected command", r.where)
 	}
@@ -212,7 +222,7 @@ func (r *replayed) setInScript(c process.Command) {
 	s, value := &r.script, c.Args[2]
 	require.Len(r.t, c.Args, 5, r.where)
 	require.Equal(r.t, "px", strings.ToLower(c.Args[3]), r.where)
-	r.takes(c.Time)
+	r.takes()
 	want := s.own
 	if value != want.value || s.kind == "release" {
 		require.Contains(r.t, r.queues[s.key], value, "it does not wait: %s", r.where)
@@ -223,7 +233,7 @@ func (r *replayed) setInScript(c process.Command) {
 	r.comes(value)
 	r.sets++
 	s.mine[value] = true
-	r.state[s.key] = key{value: c.Time.Add(r.ttl(c.Args[4]))}
+	r.state[s.key] = key{value: r.now.expiry(r.ttl(c.Args[4]))}
 }
 
 // inQueue judges a command on the queue of the script's key.
@@ -263,12 +273,12 @@ func (r *replayed) ttl(ms string) time.Duration {
 }
 
 // takes checks that the script finds no key there, or one that it may replace.
-func (r *replayed) takes(now time.Time) {
+func (r *replayed) takes() {
 	found := r.state[r.script.key]
-	if found.mayBeFree(now) {
+	if found.mayBeFree(r.now) {
 		return
 	}
-	for value := range found.at(now) {
+	for value := range found.at(r.now) {
 		if r.script.mine[value] {
 			r.undone[value] = true
 			return
@@ -303,10 +313,10 @@ func lower(words []string) []string {
 }
 
 // at returns what the key may hold at a time.
-func (k key) at(now time.Time) key {
+func (k key) at(now interval) key {
 	alive := key{}
 	for value, until := range k {
-		if now.Before(until.Add(fuzz(now))) {
+		if now.earliest.Before(until.latest) {
 			alive[value] = until
 		}
 	}
@@ -314,28 +324,35 @@ func (k key) at(now time.Time) key {
 }
 
 // put returns the key after SET key value NX PX ttl.
-func (k key) put(now time.Time, value string, ttl time.Duration) key {
+func (k key) put(now interval, value string, ttl time.Duration) key {
 	alive := k.at(now)
 	if k.mayBeFree(now) {
-		alive[value] = now.Add(ttl)
+		alive[value] = now.expiry(ttl)
 	}
 	return alive
 }
 
 // mayBeFree reports whether there may be no key at a time.
-func (k key) mayBeFree(now time.Time) bool {
+func (k key) mayBeFree(now interval) bool {
 	alive := k.at(now)
 	free := len(alive) < len(k) || len(k) == 0
 	for _, until := range alive {
-		free = free || now.After(until.Add(-fuzz(now)))
+		free = free || now.latest.After(until.earliest)
 	}
 	return free
 }
 
 // Traffic of all kinds with faults of all kinds, and the record of every server.
 func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
-	process.Need(t)
-	masters := startServers(t, 5, process.Config{})
+	onLayers(t, testRecordedRun, functional)
+}
+
+func TestSoakRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
+	onLayers(t, testRecordedRun, realTime)
+}
+
+func testRecordedRun(t *testing.T, l layer) {
+	masters := l.start(t, 5)
 	logs := monitor(t, masters)
 	hanging := masters[3:]
 	var late sync.Map // masters that have not answered in time: the order of the others is strict
@@ -343,7 +360,8 @@ func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 	if testing.Short() {
 		run = time.Second
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), run)
+	least := int(run/time.Second) * 100
+	ctx, cancel := context.WithTimeout(context.Background(), run+bound)
 	defer cancel()
 
 	var wg sync.WaitGroup
@@ -368,8 +386,18 @@ func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 			})
 		}
 	}
+	count := func(command string) (n int) {
+		for _, m := range masters {
+			n += calls(t, m, command)
+		}
+		return n
+	}
+	enough := func() bool { // each ZADD comes with a PEXPIRE of the queue
+		return count("set") > 5*least && count("pexpire")-count("zadd") > least && count("del") > 2*least && count("publish") > 0
+	}
 	wg.Go(func() { // faults
-		for n := 0; ctx.Err() == nil; n++ {
+		defer cancel()
+		for n, start := 0, time.Now(); ctx.Err() == nil && (time.Since(start) < run || !enough()); n++ {
 			m := hanging[n%2]
 			m.Hang()
 			time.Sleep(time.Duration(n%4) * 40 * time.Millisecond)
@@ -379,7 +407,10 @@ func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 		}
 	})
 	wg.Wait()
-	eventuallyClean(t, masters, 10*time.Second) // TTLs and hunts
+	if l.timed {
+		eventuallyClean(l.timing, masters, l.limit(10*time.Second)) // TTLs and hunts
+	}
+	eventuallyGone(t, masters, lockKeys, bound) // a node that timed out may keep a queue until it expires
 	var total seen
 	for i, log := range logs {
 		_, isLate := late.Load(masters[i].String())
@@ -390,7 +421,6 @@ func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 		total.deletes += s.deletes
 		total.handovers += s.handovers
 	}
-	least := int(run/time.Second) * 100
 	require.Greater(t, total.sets, 5*least, "too little traffic")
 	require.Greater(t, total.extensions, least, "too few extensions")
 	require.Greater(t, total.deletes, 2*least, "too few releases")
@@ -416,7 +446,7 @@ func traffic(ctx context.Context, t *testing.T, client *redlock.Client) {
 	case 2: // is never heard of again
 		_, _ = client.TryAcquire(ctx, name, 60*time.Millisecond)
 	case 3:
-		_ = client.TryDo(ctx, name, 5*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
+		_ = client.TryDo(ctx, name, 20*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
 			assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 2 * time.Millisecond}))
 			time.Sleep(mathrand.N(10 * time.Millisecond))
 			return nil

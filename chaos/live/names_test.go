@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
@@ -18,7 +19,7 @@ import (
 func TestB83NamesLeaveNothingOnAServer(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
-	const names, at, ttl = 10_000, 50, 5 * time.Second
+	const names, at, ttl = 10_000, 50, time.Hour
 	masters := startServers(t, 1, process.Config{})
 	client := connected(t, masters, patient())
 	logs := monitor(t, masters)
@@ -37,12 +38,18 @@ func TestB83NamesLeaveNothingOnAServer(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	eventuallyClean(t, masters, ttl+bound)
+	record := logs[0].read()
+	require.EqualValues(t, names/10, masters[0].Do("DBSIZE"), "only the unreleased locks are left")
+	// Instead of waiting for the TTL, expire every key that would be gone by then.
+	masters[0].Do("EVAL", `for _, key in ipairs(redis.call("KEYS", "*")) do
+		local left = redis.call("PTTL", key)
+		if left > 0 and left <= tonumber(ARGV[1]) then redis.call("PEXPIRE", key, 1) end
+	end`, 0, ttl.Milliseconds())
+	eventuallyClean(t, masters, bound)
 	eventually(t, bound, "no key of any kind in any database, nor one that has expired", func() bool {
 		return !strings.Contains(masters[0].Do("INFO", "keyspace").(string), "db")
 	})
 
-	record := logs[0].read()
 	total := replay(t, masters[0], record, false)
 	assert.Equal(t, names, total.sets)
 	for _, c := range record {

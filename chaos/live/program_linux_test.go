@@ -151,7 +151,7 @@ func begin() (order, *redlock.Client) {
 		opts[i] = &redis.Options{Addr: addr}
 	}
 	client, err := redlock.New(opts, &redlock.Options{
-		NodeTimeout: 200 * time.Millisecond, RetryMax: cmp.Or(o.RetryMax, 20*time.Millisecond), Owner: o.Owner,
+		NodeTimeout: bound, RetryMax: cmp.Or(o.RetryMax, 20*time.Millisecond), Owner: o.Owner,
 	})
 	if err != nil {
 		panic(err)
@@ -183,10 +183,7 @@ func contender() {
 		}
 		time.Sleep(time.Duration(n%3) * time.Millisecond)
 		marker.Close()
-		// A holder that was stopped for so long that the lock has ended may
-		// meet the next one: it must say so, and it proves nothing.
-		stopped := lock.Remaining() == 0
-		if err := os.Remove(o.Marker); err != nil && !stopped {
+		if err := os.Remove(o.Marker); err != nil {
 			fmt.Println("WRONG somebody else was inside:", err)
 			return
 		}
@@ -198,12 +195,12 @@ func contender() {
 // holder acquires the lock and looks at it until it is lost.
 func holder() {
 	o, client := begin()
-	start := time.Now()
 	lock, err := client.Acquire(context.Background(), o.Name, o.TTL)
 	if err != nil {
 		fmt.Println("WRONG", err)
 		return
 	}
+	start := time.Now() // the TTL began no later than this
 	ctx, cancel := lock.Context(context.Background())
 	defer cancel()
 	fmt.Println("held")

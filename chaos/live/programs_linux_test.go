@@ -29,7 +29,7 @@ func TestTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
 	process.Need(t)
 	masters := durable(t, 5)
 	o := order{
-		Addrs: addrs(masters), Name: "job", TTL: 5 * time.Second,
+		Addrs: addrs(masters), Name: "job", TTL: 20 * time.Second,
 		Marker: filepath.Join(t.TempDir(), "inside"),
 	}
 	one, two := run(t, "contender", o), run(t, "contender", o)
@@ -83,10 +83,17 @@ func discard(p *program) {
 	}
 }
 
-// B38. It measures, so it does not run beside others.
 func TestB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
-	process.Need(t)
-	masters := startServers(t, 5, process.Config{})
+	t.Parallel()
+	onLayers(t, testKilledHolder, functional)
+}
+
+func TestSoakB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+	onLayers(t, testKilledHolder, realTime)
+}
+
+func testKilledHolder(t *testing.T, l layer) {
+	masters := l.start(t, 5)
 	opts := patient()
 	opts.RetryMax = 20 * time.Millisecond
 	client := connected(t, masters, opts)
@@ -95,15 +102,17 @@ func TestB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 		p := run(t, "holder", order{Addrs: addrs(masters), Name: "job", TTL: ttl, Owner: "victim"})
 		p.next("held")
 		held := time.Now() // or a little later
-		_, err := client.TryAcquire(context.Background(), "job", ttl)
-		require.ErrorIs(t, err, redlock.ErrHeld)
-		require.Equal(t, "victim", quorumError(t, err).Holder())
+		if l.timed {       // holds only until the TTL expires
+			_, err := client.TryAcquire(context.Background(), "job", ttl)
+			require.ErrorIs(l.timing, err, redlock.ErrHeld)
+			require.Equal(t, "victim", quorumError(t, err).Holder())
+		}
 		p.kill()
 
-		lock, err := client.Acquire(context.Background(), "job", ttl)
+		lock, err := client.Acquire(context.Background(), "job", time.Minute, redlock.WaitAtMost(bound))
 		took := time.Since(held)
 		require.NoError(t, err)
-		require.LessOrEqual(t, took, ttl+opts.RetryMax+slack)
+		require.LessOrEqual(l.timing, took, l.limit(ttl+opts.RetryMax))
 		require.NoError(t, lock.Release(context.Background()))
 	}
 }

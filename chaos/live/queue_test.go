@@ -226,7 +226,7 @@ func TestAServerThatCannotTellAnswersUnsupported(t *testing.T) {
 				}
 				return c.says
 			})
-		})}, bound)
+		})})
 		answer := queue(n, 1).wait(t)
 		require.ErrorIs(t, answer.Err, node.ErrUnsupported)
 		require.ErrorContains(t, answer.Err, c.want)
@@ -334,7 +334,7 @@ func TestAskingAgainFindsTheKey(t *testing.T) {
 		yes(t, pass(n, 0))
 		m.Do("PEXPIRE", "job", 20_000)
 		yes(t, queue(n, 1))
-		require.Greater(t, pttl(m, "job"), lineTTL-bound)
+		require.Greater(t, pttl(m, "job"), lineTTL-l.limit(time.Millisecond))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -29,7 +30,6 @@ const silence = 600 * time.Millisecond
 // a balancer forgets idle ones: what either side says on them is swallowed from then
 // on, and neither hears of it. New connections work.
 type flow struct {
-	addr  string
 	dials atomic.Int64
 	open  atomic.Int64 // connections that have not ended
 
@@ -38,20 +38,13 @@ type flow struct {
 	late  time.Duration // of everything that the client says; guarded by mu
 }
 
-func newFlow(t *testing.T, to string) *flow {
-	t.Helper()
-	f := &flow{}
-	f.addr = accepting(t, func(c net.Conn) { f.lead(c, to) })
-	return f
-}
-
 // lead connects the client's connection with the server until the client ends it, or
 // the server does and is heard.
-func (f *flow) lead(client net.Conn, to string) {
+func (f *flow) lead(client net.Conn, to *redis.Options) {
 	f.dials.Add(1)
 	f.open.Add(1)
 	defer f.open.Add(-1)
-	server, err := net.Dial("tcp", to)
+	server, err := dialerOf(to)(context.Background(), "tcp", to.Addr)
 	if err != nil {
 		return
 	}
@@ -127,57 +120,75 @@ type cabling struct {
 var cablings = []cabling{{"socket", false, false}, {"wrapped", false, true}, {"TLS", true, false}, {"wrapped TLS", true, true}}
 
 // connect returns three servers, flows to them, and options that lead there.
-func (w cabling) connect(t *testing.T) ([]master, []*flow, []*redis.Options) {
+func (w cabling) connect(t *testing.T, l layer) ([]master, []*flow, []*redis.Options) {
 	const n = 3
 	t.Helper()
 	masters, flows, opts := make([]master, n), make([]*flow, n), make([]*redis.Options, n)
 	for i := range n {
-		if w.tls {
-			masters[i], opts[i] = onTLS(t)
-		} else {
-			masters[i] = startServers(t, 1, process.Config{})[0]
-			opts[i] = masters[i].Options()
+		m, server := w.start(t, l)
+		f := &flow{}
+		o := l.endpoint(t, func(c net.Conn) { f.lead(c, server) })
+		o.TLSConfig = server.TLSConfig
+		if w.bare || l.fake {
+			w.setDialer(o)
 		}
-		flows[i] = newFlow(t, opts[i].Addr)
-		opts[i].Addr = flows[i].addr
-		if w.bare {
-			config := opts[i].TLSConfig
-			opts[i].Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				var d net.Dialer
-				c, err := d.DialContext(ctx, network, addr)
-				if err != nil || config == nil {
-					return bare{c}, err
-				}
-				host, _, err := net.SplitHostPort(addr)
-				if err != nil {
-					return nil, err
-				}
-				config := config.Clone()
-				config.ServerName = host
-				return tls.Client(bare{c}, config), nil
-			}
-			opts[i].TLSConfig = nil
-		}
+		masters[i], flows[i], opts[i] = m, f, o
 	}
 	return masters, flows, opts
 }
 
-// onEachCabling runs the test with each kind of connection.
-func onEachCabling(t *testing.T, test func(t *testing.T, w cabling)) {
-	t.Parallel()
-	process.Need(t)
-	for _, w := range cablings {
-		t.Run(w.name, func(t *testing.T) {
-			t.Parallel()
-			test(t, w)
-		})
+// start starts a server that speaks TLS if the cabling does.
+func (w cabling) start(t *testing.T, l layer) (master, *redis.Options) {
+	t.Helper()
+	if w.tls && !l.fake {
+		return onTLS(t)
+	}
+	m := l.start(t, 1)[0]
+	if !w.tls {
+		return m, m.Options()
+	}
+	authority, err := process.NewAuthority(t.TempDir())
+	require.NoError(t, err)
+	o := l.endpoint(t, func(c net.Conn) { lead(tls.Server(c, authority.Server()), m.Options()) })
+	o.TLSConfig = authority.Client()
+	return m, o
+}
+
+// setDialer gives o a custom dialer that does the wrapping and the TLS itself.
+func (w cabling) setDialer(o *redis.Options) {
+	dial, config := dialerOf(o), o.TLSConfig.Clone()
+	if w.tls {
+		config.ServerName = "127.0.0.1"
+	}
+	o.TLSConfig = nil
+	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		if w.bare {
+			c = bare{c}
+		}
+		if w.tls {
+			c = tls.Client(c, config)
+		}
+		return c, nil
 	}
 }
 
-// quiet are options for tests of silent connections on a busy machine: these are asked
-// after half a second, and not after five.
-func quiet() *redlock.Options {
-	return &redlock.Options{NodeTimeout: nodeTimeout, ConnectTimeout: 3 * time.Second, TCPKeepAlive: 3 * time.Second}
+// onEachCabling runs the test with each kind of connection on each of the layers.
+func onEachCabling(t *testing.T, test func(*testing.T, layer, cabling), layers ...layer) {
+	for _, l := range layers {
+		for _, w := range cablings {
+			l.subtest(t, l.name+"/"+w.name, func(t *testing.T, l layer) { test(t, l, w) })
+		}
+	}
+}
+
+// quiet returns options with which an idle connection is pinged after half a second
+// instead of five.
+func (l layer) quiet() *redlock.Options {
+	return &redlock.Options{NodeTimeout: l.timeout(nodeTimeout), ConnectTimeout: l.timeout(3 * time.Second), TCPKeepAlive: 3 * time.Second}
 }
 
 // The first command after an outage gets the nodes as they are, not the error that
@@ -209,8 +220,9 @@ func TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 				t.Run(fmt.Sprintf("%s, %s, %d dead", s.name, back, dead), func(t *testing.T) {
 					t.Parallel()
 					masters := durable(t, 3)
-					client := connected(t, masters, quiet())
+					client := connected(t, masters, functional.quiet())
 					lock := acquire(t, client, "before", time.Hour)
+					eventually(t, bound, "all nodes hold it", func() bool { return holders(masters, lock) == 3 })
 					for _, m := range masters {
 						m.Down()
 					}
@@ -232,163 +244,185 @@ func TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 
 // The network forgot the connections without a word. The job runs all the same.
 func TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
-	onEachCabling(t, func(t *testing.T, w cabling) {
-		masters, flows, opts := w.connect(t)
-		client := newClient(t, opts, quiet())
-		warm(t, client, "", masters...)
-		forget := func() {
-			for _, f := range flows {
-				f.forget()
-			}
-			time.Sleep(silence)
+	t.Parallel()
+	onEachCabling(t, testForgottenConnections, fakeTime)
+}
+
+func TestSoakB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+	onEachCabling(t, testForgottenConnections, realTime)
+}
+
+func testForgottenConnections(t *testing.T, l layer, w cabling) {
+	masters, flows, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	forget := func() {
+		for _, f := range flows {
+			f.forget()
 		}
-		const limit = 2 * nodeTimeout // one to find out, and one for the job
-		for range 3 {
-			forget()
-			within(t, limit, "an hourly job", func() {
-				lock := acquire(t, client, "hourly", time.Minute)
-				require.NoError(t, lock.Release(context.Background()))
-			})
-		}
-		lock := acquire(t, client, "long", time.Hour)
-		for range 2 {
-			forget()
-			within(t, limit, "an extension", func() { require.NoError(t, lock.Extend(context.Background(), time.Hour)) })
-		}
+		time.Sleep(silence)
+	}
+	const limit = 2 * nodeTimeout // one to find out, and one for the job
+	for range 3 {
 		forget()
-		within(t, limit, "its release", func() { require.NoError(t, lock.Release(context.Background())) })
-		eventuallyClean(t, masters, bound)
-	})
+		l.within(limit, "an hourly job", func() {
+			lock := acquire(l.timing, client, "hourly", time.Minute)
+			require.NoError(l.timing, lock.Release(context.Background()))
+		})
+	}
+	lock := acquire(l.timing, client, "long", time.Hour)
+	for range 2 {
+		forget()
+		l.within(limit, "an extension", func() { require.NoError(l.timing, lock.Extend(context.Background(), time.Hour)) })
+	}
+	forget()
+	l.within(limit, "its release", func() { require.NoError(l.timing, lock.Release(context.Background())) })
+	eventuallyClean(t, masters, bound)
 }
 
 // One connection of three is silent: the two that are left make the quorum, and nobody
 // waits to find out about the third.
 func TestForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
-	onEachCabling(t, func(t *testing.T, w cabling) {
-		masters, flows, opts := w.connect(t)
-		client := newClient(t, opts, quiet())
-		warm(t, client, "", masters...)
-		flows[1].forget()
-		time.Sleep(silence)
-		within(t, nodeTimeout/4, "a job", func() {
-			lock := acquire(t, client, "job", time.Minute)
-			require.NoError(t, lock.Release(context.Background()))
-		})
-		untilCounted(t, client, masters[1])
+	t.Parallel()
+	onEachCabling(t, testForgottenMinority, fakeTime)
+}
+
+func TestSoakForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+	onEachCabling(t, testForgottenMinority, realTime)
+}
+
+func testForgottenMinority(t *testing.T, l layer, w cabling) {
+	masters, flows, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	flows[1].forget()
+	time.Sleep(silence)
+	l.within(nodeTimeout/4, "a job", func() {
+		lock := acquire(l.timing, client, "job", time.Minute)
+		require.NoError(l.timing, lock.Release(context.Background()))
 	})
+	untilCounted(t, client, masters[1])
 }
 
 // A PING costs a round trip, so there is none while traffic flows.
 func TestOnlyAConnectionThatWasSilentForLongIsAsked(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 1, process.Config{})
-	client := connected(t, masters, quiet())
-	locked := time.Now()
-	lockAfter := func(pause time.Duration) (pings int) {
-		before := calls(t, masters[0], "ping")
-		time.Sleep(pause)
-		require.NoError(t, acquire(t, client, "job", time.Minute).Release(context.Background()))
-		return calls(t, masters[0], "ping") - before
-	}
-	for range 5 {
-		pings := lockAfter(silence / 6)
-		if time.Since(locked) < silence/2 { // else it was long
-			assert.Zero(t, pings)
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		var pings atomic.Int32
+		server := l.endpoint(t, func(c net.Conn) {
+			say(c, func(command string) string {
+				switch command {
+				case "PING":
+					pings.Add(1)
+				case "EVALSHA":
+					return ":1"
+				}
+				return ""
+			})
+		})
+		client := newClient(t, []*redis.Options{server}, l.quiet())
+		lockAfter := func(pause time.Duration) {
+			time.Sleep(pause)
+			require.NoError(t, acquire(t, client, "job", time.Minute).Release(context.Background()))
 		}
-		locked = time.Now()
-	}
-	assert.Equal(t, 1, lockAfter(silence))
+		for range 10 {
+			lockAfter(silence / 6)
+		}
+		assert.Zero(t, pings.Load())
+		lockAfter(silence)
+		assert.Equal(t, int32(1), pings.Load())
+	})
 }
 
 // All nodes are healthy; their servers closed what was idle, and connecting anew takes
 // several slow round trips.
 func TestB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
-	onEachCabling(t, func(t *testing.T, w cabling) {
-		masters, flows, opts := w.connect(t)
-		client := newClient(t, opts, quiet())
-		warm(t, client, "", masters...)
-		for _, f := range flows {
-			f.slow(2 * nodeTimeout / 5) // two round trips to connect, and one for a command
+	t.Parallel()
+	onEachCabling(t, testDistantServersCloseConnections, fakeTime, functional)
+}
+
+func TestSoakB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+	onEachCabling(t, testDistantServersCloseConnections, realTime)
+}
+
+func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
+	masters, flows, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	for _, f := range flows {
+		f.slow(2 * nodeTimeout / 5) // two round trips to connect, and one for a command
+	}
+	ended := func(look func(m master)) {
+		for i, f := range flows {
+			eventually(t, bound, "the end of the idle connections", func() bool {
+				look(masters[i])
+				return f.open.Load() == 0
+			})
 		}
-		ended := func(look func(m master)) {
-			for i, f := range flows {
-				eventually(t, bound, "the end of the idle connections", func() bool {
-					look(masters[i])
-					return f.open.Load() == 0
-				})
-			}
-			time.Sleep(50 * time.Millisecond) // one that cannot be peeked at is trusted for 20 ms
+		time.Sleep(50 * time.Millisecond) // one that cannot be peeked at is trusted for 20 ms
+	}
+	killed := func() { ended(disconnect) } // again and again: one may be on its way to the server
+	timedOut := func() {
+		for _, m := range masters {
+			m.Do("CONFIG", "SET", "timeout", 1)
 		}
-		killed := func() { ended(disconnect) } // again and again: one may be on its way to the server
-		timedOut := func() {
-			for _, m := range masters {
-				m.Do("CONFIG", "SET", "timeout", 1)
-			}
-			ended(func(master) {})
-		}
-		for _, close := range []func(){killed, timedOut} {
-			var lock *redlock.Lock
-			for _, step := range []func() error{
-				func() (err error) {
-					lock, err = client.TryAcquire(context.Background(), "job", time.Minute)
-					return err
-				},
-				func() error { return lock.Extend(context.Background(), time.Hour) },
-				func() error { return lock.Release(context.Background()) },
-			} {
-				if !unlessStalled(t, func() error { close(); return step() }) {
-					return
-				}
-			}
-		}
-		eventuallyClean(t, masters, bound)
-	})
+		ended(func(master) {})
+	}
+	closers := []func(){killed}
+	if l.timed && !l.fake { // only redis-server has an idle timeout, and it also hits a slow client
+		closers = append(closers, timedOut)
+	}
+	for _, closeAll := range closers {
+		closeAll()
+		lock := acquire(l.timing, client, "job", time.Minute)
+		closeAll()
+		require.NoError(l.timing, lock.Extend(context.Background(), time.Hour))
+		closeAll()
+		require.NoError(l.timing, lock.Release(context.Background()))
+	}
+	eventuallyClean(t, masters, bound)
 }
 
 // A connection that was idle is used again, whatever it is made of.
 func TestIdleConnectionsAreKept(t *testing.T) {
-	onEachCabling(t, func(t *testing.T, w cabling) {
-		masters, flows, opts := w.connect(t)
+	t.Parallel()
+	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
+		masters, flows, opts := w.connect(t, l)
 		const short = 100 * time.Millisecond // three of them are a pause
-		client := newClient(t, opts, &redlock.Options{NodeTimeout: short, ConnectTimeout: 3 * time.Second})
+		client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(short)})
 		warm(t, client, "", masters...)
 		before := make([]int64, len(flows))
 		for i, f := range flows {
 			before[i] = f.dials.Load()
 		}
-		start, breaks := time.Now(), int64(1) // connections that may break, on a busy machine
-		succeeds := func(err error) {
-			if err != nil {
-				assert.Positive(t, machine.delay(start), "%v", err)
-				breaks++
-			}
-		}
 		for _, idle := range []time.Duration{0, 2 * time.Millisecond, 30 * time.Millisecond, 3 * short, 3 * short, silence} {
 			time.Sleep(idle)
-			lock, err := client.TryAcquire(context.Background(), "job", time.Minute)
-			succeeds(err)
-			if err != nil {
-				continue
-			}
+			lock := acquire(t, client, "job", time.Minute)
 			time.Sleep(idle)
-			succeeds(lock.Extend(context.Background(), time.Minute))
+			require.NoError(t, lock.Extend(context.Background(), time.Minute))
 			time.Sleep(idle)
-			succeeds(lock.Release(context.Background()))
+			require.NoError(t, lock.Release(context.Background()))
 		}
 		for i, f := range flows {
-			assert.LessOrEqual(t, f.dials.Load(), before[i]+breaks, "connections to node %d", i)
+			assert.Equal(t, before[i], f.dials.Load(), "connections to node %d", i)
 		}
-	})
+	}, fakeTime, functional)
 }
 
 // A server that became a replica is not dialed for every attempt, and counts again soon
 // after it was promoted.
 func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 3, process.Config{})
-	client := connected(t, masters, quiet())
+	onLayers(t, testReadOnlyServers, functional)
+}
+
+func TestSoakReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
+	onLayers(t, testReadOnlyServers, realTime)
+}
+
+func testReadOnlyServers(t *testing.T, l layer) {
+	masters := l.start(t, 3)
+	client := connected(t, masters, l.quiet())
 	accepted := func(m master) int {
 		_, count, _ := strings.Cut(m.Do("INFO", "stats").(string), "total_connections_received:")
 		var n int
@@ -406,10 +440,10 @@ func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 	for range tries {
 		_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
-		require.ErrorContains(t, err, "READONLY")
+		require.ErrorContains(l.timing, err, "READONLY")
 	}
 	// Pauses of 10 ms and more that double up to half a second and more, and the
-	// looks of this test: less than a tenth of the tries, and on a slow machine a few
+	// looks of this test: less than a tenth of the tries, plus a few
 	// a second. A script that changes nothing is answered, and makes the next pause
 	// short again.
 	allowed := tries/10 + 3*int(time.Since(start)/time.Second)
@@ -417,7 +451,7 @@ func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 		assert.LessOrEqual(t, accepted(m)-before[i], allowed, "connections for %d tries in %v", tries, time.Since(start))
 		m.Do("REPLICAOF", "NO", "ONE")
 	}
-	within(t, 1500*time.Millisecond, "the promoted servers count", func() {
+	l.within(recoveryTime, "the promoted servers count", func() {
 		ctx, cancel := context.WithTimeout(context.Background(), bound)
 		defer cancel()
 		_, err := client.Acquire(ctx, "job", time.Minute)
@@ -429,20 +463,26 @@ func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 // puts into a client's options.
 func TestClosedClientLeavesNoHandshake(t *testing.T) {
 	t.Parallel()
-	held, ended := make(chan struct{}, 8), make(chan struct{}, 8)
+	onLayers(t, testCloseDuringHandshake, functional)
+}
+
+func TestSoakClosedClientLeavesNoHandshake(t *testing.T) {
+	onLayers(t, testCloseDuringHandshake, realTime)
+}
+
+func testCloseDuringHandshake(t *testing.T, l layer) {
+	held, ended := make(chan struct{}), make(chan struct{})
+	var first sync.Once
 	addr := accepting(t, func(c net.Conn) {
-		held <- struct{}{}
-		buf := make([]byte, 512)
-		for {
-			if _, err := c.Read(buf); err != nil {
-				break
-			}
-		}
-		ended <- struct{}{}
+		first.Do(func() { // later connections probe for plain text, and end by themselves
+			close(held)
+			_, _ = io.Copy(io.Discard, c)
+			close(ended)
+		})
 	})
-	theirs := redis.NewClient(&redis.Options{Addr: addr, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}})
+	theirs := redis.NewClient(&redis.Options{Addr: addr, DialTimeout: time.Hour, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}})
 	defer theirs.Close()
-	client := newClient(t, []*redis.Options{theirs.Options()}, &redlock.Options{ConnectTimeout: time.Minute})
+	client := newClient(t, []*redis.Options{theirs.Options()}, &redlock.Options{ConnectTimeout: time.Hour})
 	go client.Connect(context.Background()) //nolint:errcheck // it fails when the client is closed
 	<-held
 	start := time.Now()
@@ -451,7 +491,7 @@ func TestClosedClientLeavesNoHandshake(t *testing.T) {
 	case <-ended:
 	case <-time.After(bound):
 	}
-	assert.Less(t, time.Since(start), 2*time.Second, "the handshake ends with the client")
+	assert.Less(l.timing, time.Since(start), l.timeout(2*time.Second), "the handshake ends with the client")
 }
 
 // A deaf connection takes deadlines and does not keep them.
@@ -464,35 +504,32 @@ func (deaf) SetWriteDeadline(time.Time) error { return nil }
 // A connection that ignores deadlines and falls silent does not stop its sender forever.
 func TestConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	masters := startServers(t, 3, process.Config{})
-	flows, opts := make([]*flow, 3), options(masters)
-	for i, o := range opts {
-		flows[i] = newFlow(t, o.Addr)
-		o.Addr = flows[i].addr
+	onLayers(t, testIgnoredDeadlines, fakeTime)
+}
+
+func TestSoakConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
+	onLayers(t, testIgnoredDeadlines, realTime)
+}
+
+func testIgnoredDeadlines(t *testing.T, l layer) {
+	_, flows, opts := cabling{}.connect(t, l)
+	for _, o := range opts {
+		dial := dialerOf(o)
 		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			var d net.Dialer
-			c, err := d.DialContext(ctx, network, addr)
+			c, err := dial(ctx, network, addr)
 			return deaf{c}, err
 		}
 	}
-	client := newClient(t, opts, quiet())
-	// A connection that was silent for 20 ms, as on a busy machine, is looked at by a short
-	// read. One that ignores deadlines does not come back from it and is given up.
-	var lock *redlock.Lock
-	eventually(t, bound, "a lock", func() (ok bool) {
-		var err error
-		lock, err = client.TryAcquire(context.Background(), "job", time.Minute)
-		return err == nil
-	})
+	client := newClient(t, opts, l.quiet())
+	lock := acquire(l.timing, client, "job", time.Minute)
 	for _, f := range flows {
 		f.forget()
 	}
-	within(t, 3*nodeTimeout, "to give up the connections", func() {
+	l.within(3*nodeTimeout, "to give up the connections", func() {
 		if err := lock.Extend(context.Background(), time.Minute); err != nil { // nil: that was noticed before it was sent
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		}
 	})
 	eventually(t, bound, "new connections", func() bool { return lock.Extend(context.Background(), time.Minute) == nil })
-	require.NoError(t, lock.Release(context.Background()))
+	require.NoError(l.timing, lock.Release(context.Background()))
 }

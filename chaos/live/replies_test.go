@@ -194,30 +194,39 @@ func tellings() []telling {
 
 func TestB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testErrorsThatEndTheWait, functional)
+}
+
+func TestSoakB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+	onLayers(t, testErrorsThatEndTheWait, realTime)
+}
+
+func testErrorsThatEndTheWait(t *testing.T, l layer) {
 	for _, c := range tellings() {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			opts := quick()
-			opts.ConnectTimeout = 3 * time.Second // a TLS handshake on a busy machine
-			client := newClient(t, []*redis.Options{c.node(t)}, opts)
-			patience := time.Second // it connects first
-			if c.ends {
-				patience = bound
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+		l.subtest(t, c.name, func(t *testing.T, l layer) {
+			opts := l.quick()
+			opts.ConnectTimeout = l.timeout(3 * time.Second) // includes the probes for TLS
+			ctx, cancel := context.WithTimeout(context.Background(), bound)
 			defer cancel()
+			// Cancel once Acquire has shown that it keeps retrying after the error.
+			var failures atomic.Int32
+			opts.Trace = &redlock.Trace{Attempt: func(_ context.Context, i redlock.AttemptInfo) {
+				if i.Try == 1 && strings.Contains(fmt.Sprint(i.Err), c.says) && failures.Add(1) == 4 {
+					cancel()
+				}
+			}}
+			client := newClient(t, []*redis.Options{c.node(t)}, opts)
 			var err error
-			within(t, opts.ConnectTimeout+2*nodeTimeout, "to say so", func() {
+			l.within(opts.ConnectTimeout+2*nodeTimeout, "to say so", func() {
 				_, err = client.Acquire(ctx, "job", time.Minute)
 			})
 			require.ErrorContains(t, err, c.says)
 			if c.ends {
 				require.NotErrorIs(t, err, redlock.ErrHeld)
 				require.ErrorIs(t, err, redlock.ErrNoQuorum)
-				require.NotErrorIs(t, err, context.DeadlineExceeded, "it waits for nothing")
+				require.NoError(t, ctx.Err(), "it waits for nothing")
 			} else {
-				require.ErrorIs(t, err, context.DeadlineExceeded, "it may pass")
+				require.ErrorIs(t, err, context.Canceled, "it may pass")
 			}
 		})
 	}
@@ -247,7 +256,7 @@ func TestB92ARotatedPasswordIsAskedForAgain(t *testing.T) {
 				current.Store(&old)
 				change := func(password string) {
 					for _, m := range masters {
-						c := redis.NewClient(&redis.Options{Addr: m.String(), Username: "admin", Password: "admin"})
+						c := direct(&redis.Options{Addr: m.String(), Username: "admin", Password: "admin"})
 						require.NoError(t, c.Do(context.Background(), "ACL", "SETUSER", "default", "on", "resetpass", ">"+password).Err())
 						require.NoError(t, c.ClientKillByFilter(context.Background(), "USER", "default").Err())
 						c.Close()
@@ -258,7 +267,7 @@ func TestB92ARotatedPasswordIsAskedForAgain(t *testing.T) {
 				for _, o := range opts {
 					provide(o, func() string { return *current.Load() })
 				}
-				client := newClient(t, opts, quiet())
+				client := newClient(t, opts, patient())
 				if warmed {
 					lock := acquire(t, client, "before", time.Minute)
 					require.NoError(t, lock.Release(context.Background()))
@@ -270,7 +279,7 @@ func TestB92ARotatedPasswordIsAskedForAgain(t *testing.T) {
 					time.Sleep(rotated)
 					current.Store(&fresh)
 				})
-				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+				ctx, cancel := context.WithTimeout(context.Background(), bound)
 				defer cancel()
 				lock, err := client.Acquire(ctx, "job", time.Minute)
 				require.NoError(t, err)
@@ -301,14 +310,15 @@ func TestB92AConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
 		})
 		nodes[i].CredentialsProvider = func() (string, string) { asked.Add(1); return "", "sesame" }
 	}
-	client := newClient(t, nodes, quiet())
+	client := newClient(t, nodes, patient())
 	_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 	require.NoError(t, err)
-	eventually(t, bound, "all are connected", func() bool { return logins.Load() == 3 })
+	eventually(t, bound, "all are connected", func() bool { return logins.Load() >= 3 })
+	before := asked.Load()
 	out.Store(true)
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), bound)
 	defer cancel()
 	_, err = client.Acquire(ctx, "other", time.Minute)
 	require.NoError(t, err)
-	assert.Greater(t, asked.Load(), int32(3), "the provider is asked again")
+	assert.Greater(t, asked.Load(), before, "the provider is asked again")
 }

@@ -19,7 +19,7 @@ func TestB49AMasterThatForgotAndCameBackTooSoonMakesTwoHolders(t *testing.T) {
 			"Extend": func(lock *redlock.Lock) error { return lock.Extend(context.Background(), time.Minute) },
 			"keep-alive": func(lock *redlock.Lock) error {
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 50 * time.Millisecond}))
-				within(t, 100*time.Millisecond, "to learn of the loss", func() { <-lock.Done() })
+				l.within(100*time.Millisecond, "to learn of the loss", func() { <-lock.Done() })
 				return lock.Err()
 			},
 		} {

@@ -33,13 +33,16 @@ func init() { programs["secrets"] = secrets }
 // secrets shows all that a program could show that uses a password.
 func secrets() {
 	secret := os.Getenv(secretEnv)
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
+	ctx := context.Background()
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts, never answers
 	if err != nil {
 		panic(err)
 	}
 	for _, addr := range []string{os.Getenv(rightEnv), os.Getenv(wrongEnv), os.Getenv(closedEnv), silent.Addr().String()} {
+		opts := &redlock.Options{NodeTimeout: bound, Attempts: 2}
+		if addr == silent.Addr().String() { // only here must the timeouts fire
+			opts.NodeTimeout, opts.ConnectTimeout = 50*time.Millisecond, 100*time.Millisecond
+		}
 		provider := func() (string, string) { return "default", secret }
 		for how, o := range map[string]*redis.Options{
 			"password": {Addr: addr, Password: secret},
@@ -49,7 +52,6 @@ func secrets() {
 				return c.Auth(ctx, secret).Err()
 			}},
 		} {
-			opts := &redlock.Options{NodeTimeout: 100 * time.Millisecond, ConnectTimeout: 200 * time.Millisecond, Attempts: 2}
 			client, err := redlock.New([]*redis.Options{o}, opts)
 			show(how, err)
 			show(how, client)
@@ -62,13 +64,13 @@ func secrets() {
 			show(how, lock.Err())
 			show(how, client.Close())
 
-			node, err := redlock.RedisNode(o, &redlock.Options{ConnectTimeout: 200 * time.Millisecond})
+			node, err := redlock.RedisNode(o, opts)
 			show(how, err)
 			show(how, node)
 			show(how, node.Connect(ctx))
 			show(how, node.Close())
 		}
-		client, err := redlock.Open([]string{"redis://default:" + secret + "@" + addr + "/0"}, &redlock.Options{ConnectTimeout: 200 * time.Millisecond})
+		client, err := redlock.Open([]string{"redis://default:" + secret + "@" + addr + "/0"}, opts)
 		show("URL", err)
 		show("URL", client)
 		show("URL", client.Connect(ctx))

@@ -39,7 +39,7 @@ type asked struct {
 func newAsked(op node.Op, key string, timeout time.Duration) *asked {
 	c := &node.Command{Op: op, Key: key, Value: stranger}
 	if op != node.OpRelease {
-		c.TTL = time.Minute
+		c.TTL = time.Hour
 	}
 	return askedTo(c, timeout)
 }
@@ -74,12 +74,9 @@ func (a *asked) wait(t *testing.T) node.Answer {
 }
 
 // redisNode returns a connected node.
-func redisNode(t *testing.T, o *redis.Options, connectTimeout time.Duration) node.Node {
+func redisNode(t *testing.T, o *redis.Options) node.Node {
 	t.Helper()
-	o.ClientName = clientName
-	n, err := redlock.RedisNode(o, &redlock.Options{ConnectTimeout: connectTimeout})
-	require.NoError(t, err)
-	t.Cleanup(func() { n.Close() })
+	n := nodeFor(t, o)
 	ctx, cancel := context.WithTimeout(context.Background(), bound)
 	defer cancel()
 	require.NoError(t, n.Connect(ctx))
@@ -90,11 +87,22 @@ func redisNode(t *testing.T, o *redis.Options, connectTimeout time.Duration) nod
 // one answer, in time, and one that is true: what was not sent has no effect, and
 // what was done is there.
 func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
-	process.Need(t)
 	t.Parallel()
-	const senders, timeout, wantFaults = 16, 200 * time.Millisecond, 30
+	onLayers(t, testOneTrueAnswer, functional)
+}
+
+func TestSoakEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
+	onLayers(t, testOneTrueAnswer, realTime)
+}
+
+func testOneTrueAnswer(t *testing.T, l layer) {
+	const senders, timeout = 16, 200 * time.Millisecond
+	wantFaults := 12
+	if l.timed {
+		wantFaults = 30
+	}
 	m := startServers(t, 1, process.Config{AppendOnly: true})[0]
-	server := redisNode(t, m.Options(), time.Second)
+	server := redisNode(t, m.Options())
 	var mu sync.Mutex
 	var all []*asked // guarded by mu
 	over := make(chan struct{})
@@ -143,7 +151,7 @@ func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
 			continue
 		}
 		eventually(t, bound, "the node does what it is asked to", func() bool {
-			vote := newAsked(node.OpAcquire, fmt.Sprint("after fault ", fault), timeout).send(server).wait(t).Vote
+			vote := newAsked(node.OpAcquire, fmt.Sprint("after fault ", fault), l.timeout(timeout)).send(server).wait(t).Vote
 			return vote == node.VoteYes || vote == node.VoteForeign // an earlier one may have arrived
 		})
 	}
@@ -158,13 +166,14 @@ func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
 	for _, a := range rest {
 		a.wait(t)
 	}
-	assert.Less(t, time.Since(closed), timeout+slack+machine.delay(closed))
+	assert.Less(l.timing, time.Since(closed), l.limit(timeout))
 	after := newAsked(node.OpRelease, "after", timeout).send(server)
 	require.Equal(t, node.VoteNotSent, after.wait(t).Vote)
 	require.ErrorIs(t, after.answer.Err, redlock.ErrClosed)
 
 	votes := map[node.Vote]int{}
 	withdrawn := 0
+	var slowest time.Duration
 	all = append(all, rest...)
 	for _, a := range all {
 		answer := a.wait(t)
@@ -173,9 +182,9 @@ func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
 			withdrawn++
 			require.Equal(t, node.VoteNotSent, answer.Vote)
 		}
-		// It waits for its turn, and then for the answer.
-		require.Less(t, a.took, 2*timeout+slack+machine.delay(a.sent), "%v", answer)
+		slowest = max(slowest, a.took)
 	}
+	assert.Less(l.timing, slowest, l.limit(2*timeout), "a request waits for its turn, and then for the answer")
 	exists := map[any]bool{}
 	for _, key := range m.Do("KEYS", "*").([]any) {
 		exists[key] = true
@@ -206,7 +215,7 @@ func TestRequestsArriveInOrderAndWithdrawnOnesNever(t *testing.T) {
 	const requests, keys = 20_000, 50
 	m := startServers(t, 1, process.Config{})[0]
 	record := monitor(t, []master{m})[0]
-	server := redisNode(t, m.Options(), time.Second)
+	server := redisNode(t, m.Options())
 	sent := make([][]*asked, keys)
 	var sending sync.WaitGroup
 	for k := range sent {
@@ -263,6 +272,8 @@ func TestRequestsArriveInOrderAndWithdrawnOnesNever(t *testing.T) {
 // A valve keeps what a server answers from a client, as a slow network does. What
 // is read obeys the connection's deadline.
 type valve struct {
+	dialed, closed atomic.Int32 // connections
+
 	mu     sync.Mutex
 	shut   bool          // guarded by mu, as all below
 	passes int           // so many reads pass though it is shut
@@ -299,11 +310,13 @@ func (v *valve) admit() (delay time.Duration, turned <-chan struct{}) {
 }
 
 func (v *valve) before(o *redis.Options) *redis.Options {
+	dial := dialerOf(o)
 	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := (&net.Dialer{}).DialContext(ctx, network, addr)
+		c, err := dial(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
+		v.dialed.Add(1)
 		return &valved{Conn: c, valve: v}, nil
 	}
 	return o
@@ -313,6 +326,12 @@ type valved struct {
 	net.Conn
 	valve    *valve
 	deadline atomic.Pointer[time.Time]
+	closing  sync.Once
+}
+
+func (c *valved) Close() error {
+	c.closing.Do(func() { c.valve.closed.Add(1) })
+	return c.Conn.Close()
 }
 
 func (c *valved) SetDeadline(t time.Time) error {
@@ -332,6 +351,9 @@ func (c *valved) Read(b []byte) (int, error) {
 	}
 	for {
 		delay, turned := c.valve.admit()
+		if turned == nil && delay == 0 {
+			return c.Conn.Read(b)
+		}
 		var slow <-chan time.Time
 		if turned == nil {
 			slow = time.After(delay)
@@ -344,17 +366,6 @@ func (c *valved) Read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		}
 	}
-}
-
-// connection returns the id of the one connection that m has.
-func connection(t *testing.T, m master) string {
-	t.Helper()
-	var ids []string
-	eventually(t, bound, "one connection", func() bool {
-		ids = connections(m)
-		return len(ids) == 1
-	})
-	return ids[0]
 }
 
 // pipelined sends requests that leave as one pipeline after an earlier one has been
@@ -378,60 +389,58 @@ func pipelined(t *testing.T, m master, server node.Node, v *valve, timeouts ...t
 
 func TestPipelineLastsUntilTheDeadlineOfItsNewestMember(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	m := startServers(t, 1, process.Config{})[0]
-	v := newValve()
-	server := redisNode(t, v.before(m.Options()), 0)
-	id := connection(t, m)
-	const older, newer = 300 * time.Millisecond, 5 * time.Second
-	members := pipelined(t, m, server, v, older, newer)
-	time.Sleep(time.Until(members[0].sent.Add(older + 100*time.Millisecond)))
-	v.open()
-	for _, a := range members {
-		assert.Equal(t, node.VoteYes, a.wait(t).Vote, "%v", a.answer)
-	}
-	assert.Equal(t, id, connection(t, m), "nothing was wrong with it")
-	for _, a := range members {
-		assert.Equal(t, int32(1), a.answers.Load())
-	}
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		v := newValve()
+		server := redisNode(t, v.before(m.Options()))
+		const older, newer = 300 * time.Millisecond, 5 * time.Second
+		members := pipelined(t, m, server, v, older, newer)
+		time.Sleep(time.Until(members[0].sent.Add(older + 100*time.Millisecond)))
+		v.open()
+		for _, a := range members {
+			assert.Equal(t, node.VoteYes, a.wait(t).Vote, "%v", a.answer)
+		}
+		assert.Zero(t, v.closed.Load(), "the connection is kept")
+		for _, a := range members {
+			assert.Equal(t, int32(1), a.answers.Load())
+		}
+	})
 }
 
 func TestPipelineThatTimesOutFailsItsMembersOnceAndTheConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
-	m := startServers(t, 1, process.Config{})[0]
-	v := newValve()
-	server := redisNode(t, v.before(m.Options()), 0)
-	id := connection(t, m)
-	const timeout = 500 * time.Millisecond
-	members := pipelined(t, m, server, v, timeout, timeout, timeout)
-	next := newAsked(node.OpAcquire, "next", bound).send(server) // waits for the new connection
-	for _, a := range members {
-		assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)
-		assert.ErrorIs(t, a.answer.Err, node.ErrTimeout)
-		assert.GreaterOrEqual(t, a.took, timeout-time.Millisecond)
-		assert.Less(t, a.took, timeout+slack+machine.delay(a.sent))
-	}
-	v.open()
-	assert.Equal(t, node.VoteYes, next.wait(t).Vote, "%v", next.answer)
-	assert.NotEqual(t, id, connection(t, m), "its answers could come yet")
-	for _, a := range members {
-		assert.Equal(t, node.VoteForeign, newAsked(node.OpAcquire, a.Key, bound).send(server).wait(t).Vote)
-		assert.Equal(t, int32(1), a.answers.Load())
-	}
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		v := newValve()
+		server := redisNode(t, v.before(m.Options()))
+		const timeout = 500 * time.Millisecond
+		members := pipelined(t, m, server, v, timeout, timeout, timeout)
+		next := newAsked(node.OpAcquire, "next", bound).send(server) // waits for the new connection
+		for _, a := range members {
+			assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)
+			assert.ErrorIs(t, a.answer.Err, node.ErrTimeout)
+			assert.Equal(t, timeout, a.took)
+		}
+		v.open()
+		assert.Equal(t, node.VoteYes, next.wait(t).Vote, "%v", next.answer)
+		assert.Equal(t, int32(1), v.closed.Load(), "late replies could arrive on the old connection")
+		assert.Equal(t, int32(2), v.dialed.Load())
+		for _, a := range members {
+			assert.Equal(t, node.VoteForeign, newAsked(node.OpAcquire, a.Key, bound).send(server).wait(t).Vote)
+			assert.Equal(t, int32(1), a.answers.Load())
+		}
+	})
 }
 
 // A server that has lost the script is sent it within the time that the command
 // has: the second round trip does not begin anew.
 func TestScriptThatIsSentAgainHasNoTimeOfItsOwn(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
 	for _, op := range []node.Op{node.OpExtend, node.OpRelease} {
-		t.Run(op.String(), func(t *testing.T) {
-			t.Parallel()
-			m := startServers(t, 1, process.Config{})[0]
+		fakeTime.subtest(t, op.String(), func(t *testing.T, l layer) {
+			m := l.start(t, 1)[0]
 			v := newValve()
-			server := redisNode(t, v.before(m.Options()), 0)
+			server := redisNode(t, v.before(m.Options()))
 			const roundTrip = 400 * time.Millisecond
 			for _, c := range []struct {
 				timeout time.Duration
@@ -447,7 +456,7 @@ func TestScriptThatIsSentAgainHasNoTimeOfItsOwn(t *testing.T) {
 				require.Equal(t, c.want, a.wait(t).Vote, "%v", a.answer)
 				if c.want == node.VoteUnknown {
 					require.ErrorIs(t, a.answer.Err, node.ErrTimeout)
-					require.Less(t, a.took, c.timeout+roundTrip/4+machine.delay(a.sent))
+					require.Equal(t, c.timeout, a.took)
 				}
 				require.Equal(t, int32(1), a.answers.Load())
 				v.slow(0)
@@ -463,7 +472,7 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 	process.Need(t)
 	m := startServers(t, 1, process.Config{})[0]
 	v := newValve()
-	server := redisNode(t, v.before(m.Options()), 0)
+	server := redisNode(t, v.before(m.Options()))
 	names := []string{"one", "two", "three"}
 	for _, name := range names {
 		require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, name, bound).send(server).wait(t).Vote)
@@ -485,24 +494,22 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 // Each request has a time of its own, whatever the one before it has.
 func TestRequestThatCannotBeginIsAnsweredWhenItsOwnTimeIsOver(t *testing.T) {
 	t.Parallel()
-	o := dialing(t, func(ctx context.Context, _, _ string) (net.Conn, error) {
-		<-ctx.Done()
-		return nil, ctx.Err()
-	})
-	server, err := redlock.RedisNode(o, &redlock.Options{ConnectTimeout: time.Minute})
-	require.NoError(t, err)
-	defer server.Close()
-	patient := newAsked(node.OpAcquire, "patient", time.Minute).send(server)
-	hurried := newAsked(node.OpAcquire, "hurried", 100*time.Millisecond).send(server)
-	select {
-	case <-hurried.answered:
-		assert.Equal(t, node.VoteNotSent, hurried.answer.Vote)
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		o := dialing(t, func(ctx context.Context, _, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		server, err := redlock.RedisNode(o, &redlock.Options{ConnectTimeout: time.Minute})
+		require.NoError(t, err)
+		defer server.Close()
+		patient := newAsked(node.OpAcquire, "patient", time.Minute).send(server)
+		hurried := newAsked(node.OpAcquire, "hurried", 100*time.Millisecond).send(server)
+		assert.Equal(t, node.VoteNotSent, hurried.wait(t).Vote)
 		assert.ErrorIs(t, hurried.answer.Err, node.ErrTimeout)
-	case <-time.After(2 * time.Second):
-		assert.Fail(t, "it waits for the time of another to be over")
-	}
-	require.NoError(t, server.Close())
-	assert.Equal(t, node.VoteNotSent, patient.wait(t).Vote)
-	assert.ErrorIs(t, patient.answer.Err, redlock.ErrClosed)
-	assert.Equal(t, node.VoteNotSent, hurried.wait(t).Vote)
+		assert.Equal(t, hurried.Timeout, hurried.took)
+		require.NoError(t, server.Close())
+		assert.Equal(t, node.VoteNotSent, patient.wait(t).Vote)
+		assert.ErrorIs(t, patient.answer.Err, redlock.ErrClosed)
+		assert.Equal(t, node.VoteNotSent, hurried.wait(t).Vote)
+	})
 }

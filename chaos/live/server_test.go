@@ -30,11 +30,18 @@ func says(t *testing.T, err error, m master, word string) {
 
 func TestB51EvictedKeysAreALoss(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testEviction, functional)
+}
+
+func TestSoakB51EvictedKeysAreALoss(t *testing.T) {
+	onLayers(t, testEviction, realTime)
+}
+
+func testEviction(t *testing.T, l layer) {
 	for _, how := range []string{"Extend", "Release", "keep-alive"} {
-		masters := startServers(t, 3, process.Config{})
+		masters := l.start(t, 3)
 		client := connected(t, masters, patient())
-		lock := acquire(t, client, "job", 10*time.Second)
+		lock := acquire(t, client, "job", time.Minute)
 		ctx, cancel := lock.Context(context.Background())
 		defer cancel()
 		for _, m := range masters {
@@ -54,7 +61,7 @@ func TestB51EvictedKeysAreALoss(t *testing.T) {
 			require.ErrorIs(t, lock.Release(context.Background()), redlock.ErrLost)
 		case "keep-alive":
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 50 * time.Millisecond}))
-			within(t, 100*time.Millisecond, "to learn of the loss", func() { <-ctx.Done() })
+			l.within(100*time.Millisecond, "to learn of the loss", func() { <-ctx.Done() })
 			require.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
 			require.Zero(t, lock.Remaining())
 		}
@@ -77,12 +84,12 @@ func TestB52FullServersTakeNoLockButExtendAndReleaseOne(t *testing.T) {
 		m.Do("CONFIG", "SET", "maxmemory", limit)
 	}
 	for full := range 4 {
-		lock := acquire(t, client, "job", 10*time.Second)
+		lock := acquire(t, client, "job", time.Minute)
 		eventually(t, bound, "all nodes hold it", func() bool { return holders(masters, lock) == 3 })
 		for _, m := range masters[:full] {
 			fill(m, true)
 		}
-		require.NoError(t, lock.Extend(context.Background(), time.Minute), "%d full", full)
+		require.NoError(t, lock.Extend(context.Background(), 2*time.Minute), "%d full", full)
 		_, err := other.TryAcquire(context.Background(), "job", time.Minute)
 		require.Error(t, err)
 		require.NoError(t, lock.Release(context.Background()), "%d full", full)
@@ -105,11 +112,18 @@ func TestB52FullServersTakeNoLockButExtendAndReleaseOne(t *testing.T) {
 
 func TestB53ServersThatCannotSaveAreNamed(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testFailedSave, functional)
+}
+
+func TestSoakB53ServersThatCannotSaveAreNamed(t *testing.T) {
+	onLayers(t, testFailedSave, realTime)
+}
+
+func testFailedSave(t *testing.T, l layer) {
 	masters := startServers(t, 3, process.Config{Args: []string{"--enable-protected-configs", "yes"}})
 	client := connected(t, masters, patient())
-	const ttl = 4 * time.Second // longer than a machine stands still
-	manual, kept := acquire(t, client, "manual", time.Minute), acquire(t, client, "kept", ttl)
+	ttl := l.timeout(4 * time.Second)
+	manual, kept := acquire(t, client, "manual", time.Minute), acquire(l.timing, client, "kept", ttl)
 	require.NoError(t, kept.KeepAlive(redlock.KeepAliveOptions{}))
 	eventually(t, bound, "all nodes hold it", func() bool { return holders(masters, manual) == 3 })
 	for _, m := range masters[:2] {
@@ -136,14 +150,19 @@ func TestB53ServersThatCannotSaveAreNamed(t *testing.T) {
 	for _, m := range masters[:2] {
 		require.Equal(t, manual.Token(), get(m, "manual")[:40])
 	}
-	within(t, ttl, "keep-alive to give up", func() { <-kept.Done() })
-	require.ErrorIs(t, kept.Err(), redlock.ErrLost)
-	require.ErrorContains(t, kept.Err(), "MISCONF")
+	if l.timed {
+		l.within(ttl, "keep-alive to give up", func() { <-kept.Done() })
+		require.ErrorIs(t, kept.Err(), redlock.ErrLost)
+		require.ErrorContains(l.timing, kept.Err(), "MISCONF")
+	}
 
 	for _, m := range masters[:2] { // somebody repairs them
 		m.Do("CONFIG", "SET", "save", "")
 	}
 	require.NoError(t, manual.Release(context.Background()), "calling again tries again")
+	if !l.timed {
+		require.NoError(t, kept.Release(context.Background()), "its TTL outlasts the failure")
+	}
 	eventuallyClean(t, masters, bound)
 }
 
@@ -161,12 +180,12 @@ func TestB55ForgottenScriptsAreNoticedByNobody(t *testing.T) {
 				flush()
 				lock := acquire(t, client, "job", time.Minute)
 				flush()
-				within(t, nodeTimeout, "extend", func() { require.NoError(t, lock.Extend(context.Background(), time.Minute)) })
+				l.within(nodeTimeout, "extend", func() { require.NoError(t, lock.Extend(context.Background(), time.Minute)) })
 				flush()
 				_, err := client.TryAcquire(context.Background(), "job", time.Minute) // undo
 				require.ErrorIs(t, err, redlock.ErrHeld)
 				flush()
-				within(t, nodeTimeout, "release", func() { require.NoError(t, lock.Release(context.Background())) })
+				l.within(nodeTimeout, "release", func() { require.NoError(t, lock.Release(context.Background())) })
 			}
 		}
 		eventuallyClean(t, masters, bound)
@@ -212,7 +231,7 @@ func TestB58NameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 		target <- addr
 		return (&net.Dialer{}).DialContext(ctx, network, addr)
 	}
-	client := newClient(t, opts, quick())
+	client := newClient(t, opts, patient())
 	warm(t, client, "", masters[:3]...)
 
 	host, port, err := net.SplitHostPort(promoted.String())
@@ -221,7 +240,7 @@ func TestB58NameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 	lock := acquire(t, client, "job", time.Minute) // by the other two
 	require.NoError(t, lock.Extend(context.Background(), time.Minute))
 	require.NoError(t, lock.Release(context.Background()))
-	second.Hang()
+	second.Down()
 	_, err = client.TryAcquire(context.Background(), "job", time.Minute)
 	require.ErrorIs(t, err, redlock.ErrNoQuorum)
 	says(t, err, old, "READONLY")
@@ -237,19 +256,26 @@ func TestB58NameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 		require.NoError(t, lock.Release(context.Background()))
 		return true
 	})
-	second.Resume()
+	second.Up()
 	eventuallyClean(t, []master{second, third, promoted}, bound)
 }
 
 func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testHandshakeFailures, functional)
+}
+
+func TestSoakB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
+	onLayers(t, testHandshakeFailures, realTime)
+}
+
+func testHandshakeFailures(t *testing.T, l layer) {
 	authority, err := process.NewAuthority(t.TempDir())
 	require.NoError(t, err)
-	closed, open := startServers(t, 1, process.Config{Args: []string{"--requirepass", "sesame"}})[0], startServers(t, 2, process.Config{})
+	closed, open := startServers(t, 1, process.Config{Args: []string{"--requirepass", "sesame"}})[0], l.start(t, 2)
 	old := startServers(t, 1, process.Config{Args: []string{"--rename-command", "HELLO", ""}})[0]
 	secure := startServers(t, 1, process.Config{TLS: authority})[0].(*processMaster).SecureAddr()
-	plain := startServers(t, 1, process.Config{})[0]
+	plain := l.start(t, 1)[0]
 	for _, c := range []struct {
 		what string
 		bad  redis.Options
@@ -266,25 +292,24 @@ func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 		{"no such database", redis.Options{Addr: plain.String(), DB: 99}, "DB index"},
 	} {
 		for _, resp := range []int{2, 3} {
-			t.Run(fmt.Sprintf("%s, RESP%d", c.what, resp), func(t *testing.T) {
-				t.Parallel()
+			l.subtest(t, fmt.Sprintf("%s, RESP%d", c.what, resp), func(t *testing.T, l layer) {
 				bad := c.bad
 				opts := append(options(open), &bad)
 				for _, o := range opts {
 					o.Protocol = resp
 				}
 				name := "job " + t.Name()
-				client := newClient(t, opts, quick())
-				within(t, 500*time.Millisecond+nodeTimeout, "the first acquisition", func() {
-					lock := acquire(t, client, name, time.Minute)
-					require.NoError(t, lock.Release(context.Background()))
+				client := newClient(t, opts, l.quick())
+				l.within(500*time.Millisecond+nodeTimeout, "the first acquisition", func() {
+					lock := acquire(l.timing, client, name, time.Minute)
+					require.NoError(l.timing, lock.Release(context.Background()))
 				})
 				// Alone, so that it shows what it has.
-				patient := quick()
-				patient.ConnectTimeout = 3 * time.Second // a TLS handshake on a busy machine
+				patient := l.quick()
+				patient.ConnectTimeout = l.timeout(3 * time.Second) // includes the probes for TLS
 				alone := newClient(t, []*redis.Options{&bad}, patient)
 				var err error
-				within(t, patient.ConnectTimeout+2*nodeTimeout, "to fail", func() {
+				l.within(patient.ConnectTimeout+2*nodeTimeout, "to fail", func() {
 					var lock *redlock.Lock
 					lock, err = alone.TryAcquire(context.Background(), name+" alone", time.Minute)
 					if err == nil {
@@ -294,11 +319,11 @@ func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 				switch {
 				case c.want != "":
 					require.ErrorIs(t, err, redlock.ErrNoQuorum)
-					require.ErrorContains(t, quorumError(t, err).Nodes[0].Err, c.want)
+					require.ErrorContains(l.timing, quorumError(t, err).Nodes[0].Err, c.want)
 				case c.what == "clear addressed with TLS": // the server waits for the end of a line
 					require.ErrorIs(t, err, redlock.ErrNoQuorum)
 				default:
-					require.NoError(t, err)
+					require.NoError(l.timing, err)
 				}
 			})
 		}
@@ -309,7 +334,14 @@ func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 // end says why, instead of trying forever.
 func TestB77RefusedCommandsEndTheWait(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testRefusedCommands, functional)
+}
+
+func TestSoakB77RefusedCommandsEndTheWait(t *testing.T) {
+	onLayers(t, testRefusedCommands, realTime)
+}
+
+func testRefusedCommands(t *testing.T, l layer) {
 	for what, c := range map[string]struct {
 		args  []string
 		spoil func(m master)
@@ -325,8 +357,7 @@ func TestB77RefusedCommandsEndTheWait(t *testing.T) {
 			m.Do("ACL", "SETUSER", "default", "-get")
 		}, "script"},
 	} {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
+		l.subtest(t, what, func(t *testing.T, l layer) {
 			if c.spoil == nil {
 				c.args = []string{"--requirepass", "sesame"}
 				c.spoil = func(master) {}
@@ -339,9 +370,9 @@ func TestB77RefusedCommandsEndTheWait(t *testing.T) {
 					opts[i].Password = "nonsense"
 				}
 			}
-			client := newClient(t, opts, quick())
-			within(t, time.Second, "to say so", func() {
-				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			client := newClient(t, opts, l.quick())
+			l.within(time.Second, "to say so", func() {
+				ctx, cancel := context.WithTimeout(context.Background(), bound)
 				defer cancel()
 				lock, err := client.Acquire(ctx, "job", time.Minute)
 				require.Nil(t, lock)

@@ -33,7 +33,10 @@ type witness struct {
 func (w *witness) enter(t *testing.T, lock *redlock.Lock) {
 	for {
 		before := w.holder.Load()
-		if before != nil && lock.Err() == nil {
+		if lock.Err() != nil {
+			return // an expired lock must not displace its successor
+		}
+		if before != nil {
 			if err := before.Err(); !assert.Error(t, err, "two hold %q: %v and %v", w.name, before, lock) {
 				return
 			}
@@ -58,6 +61,7 @@ func (w *witness) check(t *testing.T, lock *redlock.Lock) {
 // stress is one run with faults.
 type stress struct {
 	t       *testing.T
+	layer   layer
 	masters []master
 	names   []witness
 	ttl     time.Duration // the longest
@@ -99,9 +103,7 @@ func (s *stress) turn(client *redlock.Client) {
 	s.call(func() { lock, err = try(ctx, w.name, ttl) })
 	took := time.Since(start)
 	assert.Equal(s.t, err == nil, lock != nil, "a lock or an error")
-	if late := took - patience; late > stressTimeout+time.Second {
-		assert.Less(s.t, late, stressTimeout+time.Second+machine.delay(start), "past the end of the context")
-	}
+	assert.LessOrEqual(s.layer.timing, took-patience, s.layer.timeout(stressTimeout+time.Second), "past the end of the context")
 	if lock == nil {
 		s.refused(err)
 		return
@@ -118,9 +120,7 @@ func (s *stress) turn(client *redlock.Client) {
 	s.call(func() { err = lock.Release(ctx) })
 	took = time.Since(start)
 	s.released.add(took)
-	if took > stressTimeout+time.Second {
-		assert.Less(s.t, took, stressTimeout+time.Second+machine.delay(start), "Release")
-	}
+	assert.LessOrEqual(s.layer.timing, took, s.layer.timeout(stressTimeout+time.Second), "Release")
 	if err != nil {
 		s.refused(err)
 	}
@@ -252,11 +252,9 @@ func (s *stress) strike(d disaster, r roles) {
 	d.happens(s, r, func() {
 		granted := s.grants.Load()
 		time.Sleep(300*time.Millisecond + rand.N(200*time.Millisecond))
-		for start := time.Now(); d.quorum && s.grants.Load() == granted; time.Sleep(time.Millisecond) {
-			if time.Since(start) > bound && time.Since(start) > bound+machine.delay(start) {
-				assert.Fail(s.t, "no progress", "while %s", d.name)
-				return
-			}
+		if d.quorum {
+			progress := poll(s.layer.timeout(10*time.Second), func() bool { return s.grants.Load() > granted })
+			assert.True(s.layer.timing, progress, "no progress while %s", d.name)
 		}
 	})
 }
@@ -265,20 +263,27 @@ func (s *stress) strike(d disaster, r roles) {
 // die and come back with what they knew. At the end nothing is left, nobody was
 // told nothing or twice, and no two have ever believed to hold one name.
 func TestStressWithFaultsLeavesNothingAndNeverTwoHolders(t *testing.T) {
-	process.Need(t)
+	onLayers(t, testStressWithFaults, functional)
+}
+
+func TestSoakStressWithFaultsLeavesNothingAndNeverTwoHolders(t *testing.T) {
+	onLayers(t, testStressWithFaults, realTime)
+}
+
+func testStressWithFaults(t *testing.T, l layer) {
 	run := *stressFor
 	if testing.Short() {
 		run = min(run, 2*time.Second)
 	}
 	for ; run > 0 && !t.Failed(); run -= stressRound {
-		stressWithFaults(t, min(run, stressRound))
+		stressWithFaults(t, l, min(run, stressRound))
 	}
 }
 
-func stressWithFaults(t *testing.T, run time.Duration) {
+func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	before := runtime.NumGoroutine()
 	masters := startServers(t, 5, process.Config{AppendOnly: true})
-	s := &stress{t: t, masters: masters, names: make([]witness, 64), ttl: 1500 * time.Millisecond}
+	s := &stress{t: t, layer: l, masters: masters, names: make([]witness, 64), ttl: 1500 * time.Millisecond}
 	for i := range s.names {
 		s.names[i].name = fmt.Sprint("name ", i)
 	}
@@ -292,8 +297,12 @@ func stressWithFaults(t *testing.T, run time.Duration) {
 	var clients []*redlock.Client
 	var wg sync.WaitGroup
 	for i := range 4 {
+		timeout := stressTimeout
+		if i%2 == 0 { // without time limits, these clients make progress on any machine
+			timeout = l.timeout(timeout)
+		}
 		client := newClient(t, named(masters), &redlock.Options{
-			NodeTimeout: stressTimeout, RetryMax: 200 * time.Millisecond, Owner: fmt.Sprint("server-", i),
+			NodeTimeout: timeout, RetryMax: 200 * time.Millisecond, Owner: fmt.Sprint("server-", i),
 		})
 		clients = append(clients, client)
 		for range 64 {
@@ -307,7 +316,8 @@ func stressWithFaults(t *testing.T, run time.Duration) {
 	}
 	start := time.Now()
 	happened := map[string]int{}
-	for n := 0; time.Since(start) < run; n++ {
+	least := int64(run/time.Second) * 20
+	for n := 0; time.Since(start) < run || !l.timed && !t.Failed() && s.grants.Load() <= least; n++ {
 		d := disasters[n%len(disasters)]
 		if n >= len(disasters) {
 			d = disasters[rand.N(len(disasters))]
@@ -323,9 +333,9 @@ func stressWithFaults(t *testing.T, run time.Duration) {
 		s.lost.Load(), s.ended.Load(), s.failures.Load(), &s.acquired, &s.released)
 	t.Logf("faults: %v", happened)
 	assert.Equal(t, s.calls.Load(), s.answers.Load())
-	assert.Greater(t, s.grants.Load(), int64(run/time.Second)*20, "too little traffic")
+	assert.Greater(l.timing, s.grants.Load(), least, "too little traffic")
 
-	eventuallyGone(t, masters, "*[^)]", s.ttl+stressTimeout+2*time.Second)
+	eventuallyGone(l.timing, masters, lockKeys, l.limit(s.ttl+stressTimeout+2*time.Second))
 	for _, m := range masters { // that was ill may keep the places of callers that have left
 		for _, queue := range m.Do("KEYS", "*"+node.QueueSuffix).([]any) {
 			assert.LessOrEqual(t, m.Do("PTTL", queue), time.Minute.Milliseconds())
@@ -337,8 +347,8 @@ func stressWithFaults(t *testing.T, run time.Duration) {
 		seen := replay(t, m, log.read(), true)
 		t.Logf("%v: %+v", m, seen)
 		assert.Positive(t, seen.deletes)
-		if i == 0 {
-			assert.Zero(t, seen.late, "it has always answered")
+		if i == 0 && l.timed {
+			assert.Zero(l.timing, seen.late, "it has always answered in time")
 		}
 	}
 	for _, client := range clients {
@@ -351,7 +361,7 @@ func stressWithFaults(t *testing.T, run time.Duration) {
 	for i, m := range masters {
 		require.NoError(t, m.(*processMaster).Stop(), i)
 	}
-	goroutinesBack(t, before, stressTimeout+time.Second)
+	goroutinesBack(l.timing, before, l.limit(stressTimeout+time.Second))
 }
 
 func closeLogs(t *testing.T, logs []log) {

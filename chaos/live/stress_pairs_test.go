@@ -14,8 +14,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
 var stressPairs = flag.Int("stress.pairs", 10_000, "pairs of the stress test with healthy nodes")
@@ -49,13 +47,20 @@ func (l *latencies) String() string {
 // On healthy nodes, with a third of the callers gone in the middle of acquiring or
 // releasing, nothing is left that nobody holds.
 func TestStressHealthyPairsLeaveNoOrphan(t *testing.T) {
-	process.Need(t)
+	onLayers(t, testHealthyPairs, functional)
+}
+
+func TestSoakStressHealthyPairsLeaveNoOrphan(t *testing.T) {
+	onLayers(t, testHealthyPairs, realTime)
+}
+
+func testHealthyPairs(t *testing.T, l layer) {
 	const goroutines = 128
 	pairs := int64(*stressPairs)
 	if testing.Short() {
 		pairs /= 10
 	}
-	masters := startServers(t, 5, process.Config{})
+	masters := l.start(t, 5)
 	opts := patient() // a node that does not answer in time is not healthy
 	client := connected(t, masters, opts)
 	before := runtime.NumGoroutine()
@@ -98,9 +103,9 @@ func TestStressHealthyPairsLeaveNoOrphan(t *testing.T) {
 	t.Logf("%d pairs at %d in %v: %.0f/s, %d locks, %d cancelled; acquired %v; released %v",
 		pairs, goroutines, took.Round(time.Millisecond), float64(pairs)/took.Seconds(),
 		locks.Load(), cancelled.Load(), &acquired, &released)
-	eventuallyClean(t, masters, opts.NodeTimeout+time.Second)
+	eventuallyClean(l.timing, masters, l.limit(cleanupTime))
 	t.Logf("0 orphans %v after the end", time.Since(end).Round(time.Millisecond))
-	goroutinesBack(t, before, time.Second)
+	goroutinesBack(l.timing, before, l.limit(time.Second))
 	require.Greater(t, locks.Load(), pairs/2, "too little happened")
 	require.Greater(t, cancelled.Load(), pairs/20, "too little was cancelled")
 }

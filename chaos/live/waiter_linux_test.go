@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -13,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
 func init() { programs["waiter"] = waiter }
@@ -45,42 +43,39 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// raceDetector reports whether this binary has one, which makes all code several
-// times slower.
-func raceDetector() bool {
-	info, _ := debug.ReadBuildInfo()
-	return info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}
-
 // A waiter in a process of its own, which does nothing else.
 func TestB39AWaiterCostsNextToNothing(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testWaiterCost, functional)
+}
+
+func TestSoakB39AWaiterCostsNextToNothing(t *testing.T) {
+	onLayers(t, testWaiterCost, realTime)
+}
+
+func testWaiterCost(t *testing.T, l layer) {
 	const wait, turns = 5 * time.Second, 50 // 505 ms each in the mean, once the window is open
 	for name, block := range map[string]func(m master){
 		"held":      func(m master) { set(m, "job", stranger, time.Hour) },
 		"read only": func(m master) { m.Do("REPLICAOF", "127.0.0.1", 1) },
 		"refused":   func(m master) { m.Down() },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			masters := startServers(t, 3, process.Config{})
+		l.subtest(t, name, func(t *testing.T, l layer) {
+			masters := l.start(t, 3)
 			for _, m := range masters {
 				block(m)
 			}
-			start := time.Now()
 			p := run(t, "waiter", order{Addrs: addrs(masters), Name: "job", TTL: wait, RetryMax: time.Second})
 			var cpu time.Duration
 			_, err := fmt.Sscan(p.next("cpu")[len("cpu "):], (*int64)(&cpu))
 			require.NoError(t, err)
 			share := 0.02
-			if raceDetector() {
+			if testbed.Race {
 				share = 0.1
 			}
-			if machine.delay(start) > 0 { // others that run in between cost it its caches
-				share *= 2
+			if l.timed {
+				assert.LessOrEqual(l.timing, cpu.Seconds(), share*wait.Seconds(), "seconds of CPU time in %v", wait)
 			}
-			assert.LessOrEqual(t, cpu.Seconds(), share*wait.Seconds(), "seconds of CPU time in %v", wait)
 			if name == "refused" {
 				return
 			}

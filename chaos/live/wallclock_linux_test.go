@@ -75,16 +75,25 @@ func TestB60AServerWhoseClockIsSetCostsAVote(t *testing.T) {
 // The wall clock of a client moves by two hours between any two readings, and its
 // lock lives exactly as long as another.
 func TestB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
-	process.Need(t)
+	t.Parallel()
+	onLayers(t, testClientClockJumps, functional)
+}
+
+func TestSoakB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
+	onLayers(t, testClientClockJumps, realTime)
+}
+
+func testClientClockJumps(t *testing.T, l layer) {
 	if testing.Short() {
 		t.Skip("compiles the standard library anew")
 	}
-	masters := startServers(t, 3, process.Config{})
+	masters := l.start(t, 3)
 	client := filepath.Join(t.TempDir(), "client")
 	build, err := exec.Command("go", "build", "-overlay", jumpingTime(t), "-o", client, "./testdata/wallclock").CombinedOutput()
 	require.NoError(t, err, "%s", build)
-	said, err := exec.Command(client, addrs(masters)...).CombinedOutput()
-	require.NoError(t, err, "%s", said)
+	args := append([]string{"-ttl", l.timeout(3 * time.Second).String()}, addrs(masters)...)
+	said, err := exec.Command(client, args...).CombinedOutput()
+	require.NoError(l.timing, err, "%s", said)
 	eventuallyClean(t, masters, bound)
 }
 

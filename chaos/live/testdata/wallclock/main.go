@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"time"
@@ -14,17 +15,19 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-const ttl = 3 * time.Second
+const shortTTL = 3 * time.Second
 
 func main() {
-	if err := hold(os.Args[1:]); err != nil {
+	ttl := flag.Duration("ttl", shortTTL, "TTL of the lock that is kept alive")
+	flag.Parse()
+	if err := hold(flag.Args(), *ttl); err != nil {
 		fmt.Println("WRONG:", err)
 		os.Exit(1)
 	}
 	fmt.Println("held, extended, released and lost in time")
 }
 
-func hold(addrs []string) error {
+func hold(addrs []string, ttl time.Duration) error {
 	if jump := time.Now().Round(0).Sub(time.Now().Round(0)).Abs(); jump < time.Hour {
 		return fmt.Errorf("the wall clock moved by %v: nothing is shown", jump)
 	}
@@ -38,16 +41,16 @@ func hold(addrs []string) error {
 	}
 	defer client.Close()
 
-	// Kept alive for longer than its TTL.
+	// Kept alive for longer than shortTTL.
 	ctx := context.Background()
 	lock, err := client.TryAcquire(ctx, "wall", ttl)
 	if err != nil {
 		return err
 	}
-	if err := lock.KeepAlive(redlock.KeepAliveOptions{}); err != nil {
+	if err := lock.KeepAlive(redlock.KeepAliveOptions{Every: shortTTL / 3}); err != nil {
 		return err
 	}
-	for start := time.Now(); time.Since(start) < 6*ttl/5; time.Sleep(time.Millisecond) {
+	for start := time.Now(); time.Since(start) < 6*shortTTL/5; time.Sleep(time.Millisecond) {
 		if left := lock.Remaining(); lock.Err() != nil || left <= 0 || left > ttl {
 			return fmt.Errorf("after %v: %v remaining of %v, %v", time.Since(start), left, ttl, lock.Err())
 		}
@@ -57,13 +60,12 @@ func hold(addrs []string) error {
 	}
 
 	// Left to run out.
-	start := time.Now() // before T1
-	if lock, err = client.Acquire(ctx, "wall", ttl); err != nil {
+	if lock, err = client.Acquire(ctx, "wall", shortTTL); err != nil {
 		return err
 	}
-	for lock.Remaining() > 0 {
-		if held := time.Since(start); held > 2*ttl {
-			return fmt.Errorf("still held after %v of %v", held, ttl)
+	for start := time.Now(); lock.Remaining() > 0; {
+		if held := time.Since(start); held > shortTTL && lock.Remaining() > 0 {
+			return fmt.Errorf("still held after %v of %v", held, shortTTL)
 		}
 		time.Sleep(time.Millisecond)
 	}
