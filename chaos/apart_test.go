@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // commandVariable makes this program the command instead of its tests.
@@ -35,21 +36,15 @@ func command(t *testing.T, args ...string) (status int, out string) {
 // than their lock is valid. What they write when they wake is late, for nothing
 // stands between the look before it and the write; but no look afterwards finds
 // the lock valid.
-func TestStoppedProcessWritesLateOnceAndThenKnowsOfItsLoss(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 15 s")
-	}
+func TestSoakStoppedProcessWritesLateOnceAndThenKnowsOfItsLoss(t *testing.T) {
+	soak.Only(t)
 	process.Need(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "long-pause", "-out", folder)
-	require.Equal(t, exitAsPromised, status, out)
+	require.NotEqual(t, exitCannotRun, status, out)
+	late, stopped := guarded(t, readHistory(t, folder)) // must hold in an inconclusive run too
+	requireAsPromised(t, status, out)
 	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan long-pause")
-	f, err := os.Open(filepath.Join(folder, "history.jsonl"))
-	require.NoError(t, err)
-	defer f.Close()
-	h, err := history.Decode(f)
-	require.NoError(t, err)
-	late, stopped := guarded(t, h)
 	require.Positive(t, stopped, "locks whose end passed while their holder was stopped")
 	require.Positive(t, late, "late writes")
 	t.Logf("%d locks ended while their holder was stopped, %d late writes\n%s", stopped, late, out)
@@ -97,12 +92,10 @@ func guarded(t *testing.T, h *history.History) (late, stopped int) {
 
 // Everything counts that a process has written before it is killed, and it believes in nothing
 // afterwards.
-func TestKilledProcessesLeaveNothingThatIsNotExplained(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 10 s")
-	}
+func TestSoakKilledProcessesLeaveNothingThatIsNotExplained(t *testing.T) {
+	soak.Only(t)
 	process.Need(t)
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "crash", "-out", filepath.Join(t.TempDir(), "report"))
-	require.Equal(t, exitAsPromised, status, out)
+	requireAsPromised(t, status, out)
 	t.Log(out)
 }

@@ -7,17 +7,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/docker"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // Real machines, as far as one has them: addresses, networks and clocks of their
 // own.
-func TestAShortAttackOnContainers(t *testing.T) {
+func TestSoakAShortAttackOnContainers(t *testing.T) {
+	soak.Only(t)
 	image := docker.Need(t)
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
 	status, out := chaos(t, "-backend", "docker", "-image", image, "-duration", "8s", "-faults", "kill,restart-late,pause,cut,clock-rate")
-	require.Equal(t, exitAsPromised, status, out)
+	requireAsPromised(t, status, out)
 	require.Contains(t, out, "AS PROMISED: plan attack")
 	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan ")
 	for _, fault := range []string{"kill", "restart-late", "pause", "cut", "clock-rate"} {
@@ -32,7 +31,7 @@ func TestWithoutAnEngineOrAnImageItCannotRun(t *testing.T) {
 	require.Equal(t, exitCannotRun, status)
 	require.Contains(t, out, `docker pull redlock-no-such-image:1`)
 
-	t.Setenv("DOCKER_HOST", "unix:///no/such/socket")
+	t.Setenv("DOCKER_HOST", "unix://"+t.TempDir()+"/none")
 	status, out = chaos(t, "-backend", "docker")
 	require.Equal(t, exitCannotRun, status)
 	require.Contains(t, out, "no engine answers")

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func TestMain(m *testing.M) {
@@ -47,37 +46,38 @@ func chaos(t *testing.T, args ...string) (status int, out string) {
 }
 
 func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
+	url := "redis://" + forbiddenAddr(t)
 	for args, want := range map[string]string{
-		"-backend cloud":             "want one of embedded, sim, wire, process",
-		"-nodes 4":                   "want 3, 5 or 7",
-		"-nodes x":                   "invalid value",
-		"-clients 1":                 "want 2 to 20",
-		"-duration 1s":               "want 5 s or more",
-		"-schedules 10":              "want a number above 0 and sim",
-		"-plan nonsense":             "is unknown, see -list",
-		"-faults kill,nonsense":      `"nonsense" is unknown`,
-		"-faults flush":              "the default attack does not have it; these plans do: crowd-trouble, slack, taught, flush-majority",
-		"-faults kill,clock-strobe":  "these plans do: clock-strobe",
-		"-faults cut":                "-faults: cut: not possible on this backend",
-		"-plan calm -matrix":         "want one of them",
-		"-plan calm -duration 10s":   "is for the default attack",
-		"-servers valkey":            "want process",
-		"-client-processes -matrix":  "want a backend in real time",
-		"-nonsense":                  "flag provided but not defined",
-		"nonsense":                   `unknown argument "nonsense"`,
-		"-replay no/such/file":       "no such file",
-		"-replay main_test.go":       "main_test.go",
-		"-backend sim -schedules -1": "want a number above 0",
-		"-image x":                   "want docker",
-		"-backend urls":              "with 0 -urls",
-		"-urls redis://h":            "-backend embedded with 1 -urls",
-		"-yes":                       "want urls",
-		"-metrics :0 -backend sim":   "-metrics is for clients in this process and in real time",
-		"-backend urls -urls redis://a,redis://b":                    "want 3, 5 or 7",
-		"-backend urls -nodes 5 -urls redis://a,redis://b,redis://c": "-nodes 5 with 3 -urls",
-		"-backend process -servers no-such-server":                   "executable file not found",
+		"-backend cloud":              "want one of embedded, sim, wire, process",
+		"-nodes 4":                    "want 3, 5 or 7",
+		"-nodes x":                    "invalid value",
+		"-clients 1":                  "want 2 to 20",
+		"-duration 1s":                "want 5 s or more",
+		"-schedules 10":               "want a number above 0 and sim",
+		"-plan nonsense":              "is unknown, see -list",
+		"-faults kill,nonsense":       `"nonsense" is unknown`,
+		"-faults flush":               "the default attack does not have it; these plans do: crowd-trouble, slack, taught, flush-majority",
+		"-faults kill,clock-strobe":   "these plans do: clock-strobe",
+		"-faults cut":                 "-faults: cut: not possible on this backend",
+		"-plan calm -matrix":          "want one of them",
+		"-plan calm -duration 10s":    "is for the default attack",
+		"-servers valkey":             "want process",
+		"-client-processes -matrix":   "want a backend in real time",
+		"-nonsense":                   "flag provided but not defined",
+		"nonsense":                    `unknown argument "nonsense"`,
+		"-replay no/such/file":        "no such file",
+		"-replay main_test.go":        "main_test.go",
+		"-backend sim -schedules -1":  "want a number above 0",
+		"-image x":                    "want docker",
+		"-backend urls":               "with 0 -urls",
+		"-urls URL":                   "-backend embedded with 1 -urls",
+		"-yes":                        "want urls",
+		"-metrics :0 -backend sim":    "-metrics is for clients in this process and in real time",
+		"-backend urls -urls URL,URL": "want 3, 5 or 7",
+		"-backend urls -nodes 5 -urls URL,URL,URL": "-nodes 5 with 3 -urls",
+		"-backend process -servers no-such-server": "executable file not found",
 	} {
-		status, out := chaos(t, strings.Fields(args)...)
+		status, out := chaos(t, strings.Fields(strings.ReplaceAll(args, "URL", url))...)
 		require.Equal(t, exitCannotRun, status, "%s\n%s", args, out)
 		require.Contains(t, out, want, args)
 	}
@@ -136,13 +136,10 @@ func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
 }
 
 func TestAPlanThatASimulationCannotDoIsRefused(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "plan.json")
 	maker, _ := plan.Named("calm")
 	p := maker.Make(1, 3)
 	p.Steps = []plan.Step{{Fault: plan.Cut, At: time.Second, For: time.Second, Nodes: []int{1}}}
-	data, err := json.Marshal(p)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(path, data, 0o666))
+	path := writePlan(t, &p)
 	for _, backend := range []string{"sim", "embedded"} {
 		status, out := chaos(t, "-backend", backend, "-replay", path)
 		require.Equal(t, exitCannotRun, status, out)
@@ -192,29 +189,17 @@ func TestTheMatrixIsAsPromised(t *testing.T) {
 }
 
 // The real client, go-redis and the scripts, in real time.
-// Not beside tests that take all processors: nodes that do not get one do not answer
-// in time, which the promise does not count on.
-func TestAShortAttackOnEmbeddedNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 15 s")
-	}
+func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
+	soak.Only(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := chaos(t, "-duration", "5s", "-out", folder, "-metrics", "127.0.0.1:0")
-	require.Equal(t, exitAsPromised, status, out)
+	requireAsPromised(t, status, out)
 	require.Contains(t, out, "AS PROMISED: plan attack")
 	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan clock-jump")
 	require.Contains(t, out, "clock of")
 	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)
 	require.Equal(t, "clock-jump", summary(t, filepath.Join(folder, "clock-jump")).Plan)
-
-	_, url, _ := strings.Cut(out, "metrics: ")
-	url, _, _ = strings.Cut(url, "\n")
-	answer, err := http.Get(url)
-	require.NoError(t, err)
-	defer answer.Body.Close()
-	metrics, err := io.ReadAll(answer.Body)
-	require.NoError(t, err)
-	require.Regexp(t, `redlock_acquisitions_total{result="ok"} [1-9]`, string(metrics))
+	requireAcquisitionMetrics(t, out)
 }
 
 func TestAnInterruptedRunSaysSo(t *testing.T) {

@@ -68,7 +68,9 @@ func (s *settings) runMatrix(ctx context.Context) (int, error) {
 		}
 		fmt.Fprintf(s.err, "%2d of %d  %-15s %s\n", i+1, len(trials), t.plan, line.Verdict)
 		matrix = append(matrix, line)
-		status = max(status, exit)
+		if severity(exit) > severity(status) {
+			status = exit
+		}
 	}
 	if err := matrix.WriteText(s.out); err != nil {
 		return 0, err

@@ -18,6 +18,10 @@ func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.R
 	if rates.TooSlow() && judged.Verdict == check.AsPromised {
 		judged.Verdict, judged.Why = check.Violation, pace(rates)
 		judged.Findings = append(judged.Findings, check.Finding{Check: check.CheckRate, Text: judged.Why})
+		if check.Stalled(&h.Header) {
+			judged.Verdict = check.ProvedNothing
+			judged.Missing = append(judged.Missing, fmt.Sprintf("the machine stalled for %v, which distorts the grant rate", h.Noise))
+		}
 	}
 	return judged, rates
 }

@@ -50,4 +50,8 @@ func TestGrantingThatAMinorityStopsIsAViolation(t *testing.T) {
 	require.Contains(t, judged.Why, "otherwise 20: that costs 98 %, want 20 % at most")
 	require.Equal(t, judged.Why, pace(rates))
 	require.Empty(t, pace(check.Rates{}))
+
+	h.Timeout, h.Noise = 50*time.Millisecond, 50*time.Millisecond
+	judged, _ = judge(h, &plan.Plan{KeepsPace: true})
+	require.Equal(t, check.ProvedNothing, judged.Verdict)
 }

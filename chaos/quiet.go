@@ -67,7 +67,7 @@ func (s *settings) runQuiet(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	wrong, missing := quiet.Check(h), quiet.Floors(h, s.jobs)
+	wrong, missing := judgeQuiet(h, s.jobs, quietTimeout)
 	if err := s.printQuiet(h); err != nil {
 		return 0, err
 	}
@@ -82,6 +82,16 @@ func (s *settings) runQuiet(ctx context.Context) (int, error) {
 	}
 	fmt.Fprintln(s.out, "\nas promised: every job ran once, and no call failed because of earlier trouble")
 	return exitAsPromised, nil
+}
+
+// judgeQuiet returns the violations of a run, and the reasons why it proves nothing. A stall
+// of half the clients' timeout is such a reason, because it can make any call fail.
+func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missing []string) {
+	wrong, missing = quiet.Check(h), quiet.Floors(h, jobs)
+	if h.Stall < timeout/2 || quiet.RanTwice(h) && len(wrong) > 0 {
+		return wrong, missing
+	}
+	return nil, slices.Concat([]string{fmt.Sprintf("the machine stalled for %v", h.Stall)}, wrong, missing)
 }
 
 // printQuiet prints the figures of a soak.

@@ -46,7 +46,7 @@ func (s *settings) runSoak(ctx context.Context, can func(string) bool) (int, err
 	if err != nil {
 		return 0, err
 	}
-	k := &soak{settings: s, folder: folder, plan: &first}
+	k := &soakRun{settings: s, folder: folder, plan: &first}
 	stop := report.Progress(s.err, s.isTerminal(), func() report.Status { return k.status(setup.Log) })
 	err = traffic.Soak(ctx, setup, c, func(number int) (*plan.Plan, uint64) {
 		p := planOf(number)
@@ -63,8 +63,8 @@ func (s *settings) runSoak(ctx context.Context, can func(string) bool) (int, err
 	return k.conclude()
 }
 
-// A soak is the state of a soak under way.
-type soak struct {
+// A soakRun is the state of a soak under way.
+type soakRun struct {
 	*settings
 	folder *report.Folder
 	worst  int // exit status
@@ -77,7 +77,7 @@ type soak struct {
 	sum  report.Soak // guarded by mu
 }
 
-func (k *soak) begin(p *plan.Plan) {
+func (k *soakRun) begin(p *plan.Plan) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.plan = p
@@ -85,7 +85,7 @@ func (k *soak) begin(p *plan.Plan) {
 
 // judge judges a round. The report is about the last round, or about the first of those with the worst
 // verdict.
-func (k *soak) judge(r traffic.Round) error {
+func (k *soakRun) judge(r traffic.Round) error {
 	h := r.History
 	h.Backend = k.backend
 	k.mu.Lock()
@@ -131,7 +131,7 @@ func (k *soak) judge(r traffic.Round) error {
 // grown returns "" or what a program at rest uses more of than it did after the first rounds, in which
 // everything is created that lasts: memory, or goroutines of a client's process. (The goroutines of this
 // process are in the history, where the checks judge them.)
-func (k *soak) grown(r *report.SoakRound) string {
+func (k *soakRun) grown(r *report.SoakRound) string {
 	const warm = 2
 	if r.Round <= warm {
 		k.own, k.clients = k.own.Most(r.Own), k.clients.Most(r.Clients)
@@ -164,7 +164,7 @@ func severity(status int) int {
 }
 
 // status returns how far the soak has got, and what it uses.
-func (k *soak) status(log *history.Recorder) report.Status {
+func (k *soakRun) status(log *history.Recorder) report.Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	status := statusOf(log, k.plan)
@@ -174,7 +174,7 @@ func (k *soak) status(log *history.Recorder) report.Status {
 	return status
 }
 
-func (k *soak) conclude() (int, error) {
+func (k *soakRun) conclude() (int, error) {
 	if err := k.sum.WriteText(k.out); err != nil {
 		return 0, err
 	}

@@ -12,18 +12,28 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
+
+// requireAsPromised ends a soak test unless the command exited with status 0. "Proved nothing"
+// is inconclusive, and any other status fails the test.
+func requireAsPromised(t *testing.T, status int, out string) {
+	t.Helper()
+	if status == exitProvedNothing {
+		soak.Inconclusive(t, "the run proved nothing")
+		t.Skip(out)
+	}
+	require.Equal(t, exitAsPromised, status, out)
+}
 
 // What a soak leaves, in memory and on disk, is one round, however many there
 // were, and one line for each.
 func TestSoakIsJudgedRoundByRound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 20 s")
-	}
+	soak.Only(t)
 	process.Need(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := command(t, "-backend", "process", "-clients", "2", "-duration", "20s", "-round", "10s", "-out", folder)
-	require.Equal(t, exitAsPromised, status, out)
+	requireAsPromised(t, status, out)
 	require.Contains(t, out, "2 rounds in ")
 	require.Contains(t, out, "AS PROMISED: soak of 20s, seed 1 (exit status 0)")
 
@@ -56,12 +66,12 @@ func TestSoakIsJudgedRoundByRound(t *testing.T) {
 	require.Equal(t, last.Events, events-1, "lines after the header")
 }
 
-func TestSoakWhoseUseGrowsIsAViolation(t *testing.T) {
+func TestGrowingResourceUseInASoakIsAViolation(t *testing.T) {
 	line := func(round int, own, clients history.Use) *report.SoakRound {
 		return &report.SoakRound{Round: round, Own: own, Clients: clients}
 	}
 	const mb = 1 << 20
-	k := &soak{}
+	k := &soakRun{}
 	require.Empty(t, k.grown(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
 	require.Empty(t, k.grown(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
 	require.Empty(t, k.grown(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))

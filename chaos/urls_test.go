@@ -21,7 +21,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 const secret = "s3cret"
@@ -49,7 +51,7 @@ func ownMasters(t *testing.T) (servers []*process.Server, urls []string) {
 
 func master(t *testing.T, s *process.Server) *redis.Client {
 	t.Helper()
-	client := redis.NewClient(&redis.Options{Addr: s.Addr(), DB: 2, DisableIdentity: true})
+	client := redis.NewClient(&redis.Options{Addr: s.Addr(), DB: 2, ReadTimeout: time.Minute, DisableIdentity: true})
 	t.Cleanup(func() { require.NoError(t, client.Close()) })
 	return client
 }
@@ -88,10 +90,42 @@ func behindTLS(t *testing.T, addr string) string {
 // record only keys with the run's prefix are touched, and nothing is left.
 func TestOnUserSuppliedMastersOnlyKeysWithThePrefixAreTouched(t *testing.T) {
 	process.Need(t)
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	t.Parallel()
 	servers, urls := ownMasters(t)
+	servers, urls = servers[2:], urls[2:]
+	requireOnlyPrefixTouched(t, servers, func() string {
+		return runSafely(t, []string{plan.CrashClient}, "-backend", "urls", "-yes", "-urls", strings.Join(urls, ","))
+	})
+	for _, s := range servers {
+		client := master(t, s)
+		require.Eventually(t, func() bool { return client.DBSize(t.Context()).Val() == 1 }, time.Minute, 10*time.Millisecond)
+	}
+}
+
+func TestSoakAShortAttackOnUserSuppliedMasters(t *testing.T) {
+	soak.Only(t)
+	process.Need(t)
+	servers, urls := ownMasters(t)
+	t.Setenv("REDLOCK_CHAOS_URLS", strings.Join(urls, ","))
+	var status int
+	var out string
+	touched := requireOnlyPrefixTouched(t, servers, func() string {
+		status, out = chaos(t, "-backend", "urls", "-yes", "-duration", "8s")
+		return out
+	})
+	requireAsPromised(t, status, out)
+	require.Contains(t, out, "AS PROMISED: plan attack")
+	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan client-slow")
+	for i, s := range servers {
+		require.Greater(t, touched[i], 100, "%v was used", s)
+		require.Equal(t, []string{"job-1"}, master(t, s).Keys(t.Context(), "*").Val())
+	}
+}
+
+// requireOnlyPrefixTouched monitors the servers during run, which returns the command's
+// output. It returns the number of commands with a key that each server received.
+func requireOnlyPrefixTouched(t *testing.T, servers []*process.Server, run func() string) []int {
+	t.Helper()
 	var monitors []*process.Monitor
 	for _, s := range servers {
 		m, err := s.Monitor()
@@ -100,37 +134,31 @@ func TestOnUserSuppliedMastersOnlyKeysWithThePrefixAreTouched(t *testing.T) {
 		monitors = append(monitors, m)
 	}
 
-	t.Setenv("REDLOCK_CHAOS_URLS", strings.Join(urls, ","))
-	status, out := chaos(t, "-backend", "urls", "-yes", "-duration", "8s")
-	require.Equal(t, exitAsPromised, status, out)
-	require.Contains(t, out, "AS PROMISED: plan attack")
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan client-slow")
+	out := run()
 	require.NotContains(t, out, secret)
 	prefix := regexp.MustCompile(`begin with (redlock-chaos:[a-z0-9]+:);`).FindStringSubmatch(out)[1]
 	t.Log(out)
 
+	touched := make([]int, len(servers))
 	for i, m := range monitors {
 		commands, err := m.Commands()
 		require.NoError(t, err)
-		touched := 0
 		for _, c := range commands {
 			if key, ok := keyOf(c.Args); ok {
 				require.True(t, strings.HasPrefix(key, prefix), "%q", c.Args)
 				require.Equal(t, 2, c.DB, "%q", c.Args)
-				touched++
+				touched[i]++
 				continue
 			}
 			require.Contains(t, []string{"hello", "auth", "select", "script"}, strings.ToLower(c.Args[0]), "%q", c.Args)
 		}
-		require.Greater(t, touched, 100, "%v was used", servers[i])
+		require.Positive(t, touched[i], "%v was used", servers[i])
 
-		keys, err := master(t, servers[i]).Keys(context.Background(), "*").Result()
-		require.NoError(t, err)
-		require.Equal(t, []string{"job-1"}, keys, "what was there before")
 		value, err := master(t, servers[i]).Get(context.Background(), "job-1").Result()
 		require.NoError(t, err)
 		require.Equal(t, "another user's", value)
 	}
+	return touched
 }
 
 // keyOf returns the key of a command that the lock may send.
@@ -145,21 +173,27 @@ func keyOf(args []string) (string, bool) {
 	}
 }
 
-func TestUserSuppliedMastersAreLeftAloneWithoutYes(t *testing.T) {
-	t.Parallel()
+// forbiddenAddr returns the address of a listener that fails the test if anything connects.
+func forbiddenAddr(t *testing.T) string {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer l.Close()
+	t.Cleanup(func() { l.Close() })
 	go func() {
 		if conn, err := l.Accept(); err == nil {
 			conn.Close()
 			t.Error("a connection")
 		}
 	}()
-	url := "redis://chaos:" + secret + "@" + l.Addr().String()
-	status, out := chaos(t, "-backend", "urls", "-urls", url+","+"redis://192.0.2.1/1,redis://192.0.2.2")
+	return l.Addr().String()
+}
+
+func TestUserSuppliedMastersAreLeftAloneWithoutYes(t *testing.T) {
+	addr := forbiddenAddr(t)
+	t.Setenv("REDLOCK_CHAOS_URLS", fmt.Sprintf("redis://chaos:%s@%s,redis://%s/1,redis://%s", secret, addr, forbiddenAddr(t), forbiddenAddr(t)))
+	status, out := chaos(t, "-backend", "urls")
 	require.Equal(t, exitCannotRun, status)
-	require.Contains(t, out, l.Addr().String()+", database 0, user chaos")
+	require.Contains(t, out, addr+", database 0, user chaos")
 	require.Contains(t, out, "Nothing has been done")
 	require.NotContains(t, out, secret)
 }
@@ -188,16 +222,23 @@ func TestMastersThatCannotBeUsedAreNamed(t *testing.T) {
 }
 
 func TestTheMatrixNamesWhatABackendCannotDo(t *testing.T) {
+	testMatrixOnURLs(t)
+}
+
+func TestSoakTheMatrixRunsWhatABackendCanDo(t *testing.T) {
+	soak.Only(t)
+	testMatrixOnURLs(t, trial{"A0 kept: the same nodes for every client", "calm"})
+}
+
+// testMatrixOnURLs runs a matrix of one unsupported trial followed by the supported trials.
+func testMatrixOnURLs(t *testing.T, supported ...trial) {
 	process.Need(t)
-	if testing.Short() {
-		t.Skip("takes 10 s")
-	}
 	all := trials
 	t.Cleanup(func() { trials = all })
-	trials = []trial{{"A2 broken: a majority is flushed", "flush-majority"}, {"A0 kept: the same nodes for every client", "calm"}}
+	trials = append([]trial{{"A2 broken: a majority is flushed", "flush-majority"}}, supported...)
 	_, urls := ownMasters(t)
 	status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls[:3], ","), "-yes", "-matrix")
-	require.Equal(t, exitAsPromised, status, out)
+	requireAsPromised(t, status, out)
 	require.Contains(t, out, "flush: not possible on this backend: it would change a master that is not ours")
 	require.Contains(t, out, "every line that urls can do is as promised, which is not flush-majority (urls, 3 nodes")
 }

@@ -10,7 +10,6 @@ import (
 const (
 	settleTries = 8               // rounds in which a TryAcquire settles a split
 	busy        = 4 * time.Second // what every call may take longer in real time
-	busySteps   = 20              // steps of a call, each of which may be as late as the run's own timers
 )
 
 // Durations finds calls that took longer than the library promises:
@@ -21,9 +20,7 @@ const (
 //
 // Each may first wait for connections, for ConnectTimeout at most, if a fault acted on nodes or the
 // network until a second before the call, or the network is not reliable. Calls during which their
-// client was stopped are left out. In real time each call may take 4 s longer, and 20 times as long
-// as a timer of the run was late: so a busy machine, which may stop any process at any of its steps,
-// is no violation.
+// client was stopped are left out. In real time each call may take 4 s longer.
 func Durations(h *history.History) Findings { return newIndex(h).durations() }
 
 func (x *index) durations() (wrong Findings) {
@@ -79,5 +76,5 @@ func (x *index) allowed(limit time.Duration) time.Duration {
 	if x.Exact {
 		return x.grown(limit) + time.Millisecond
 	}
-	return limit + busy + busySteps*x.Noise
+	return limit + busy
 }

@@ -48,7 +48,7 @@ func TestHowLongCallsMayTake(t *testing.T) {
 			test.s.Exact = false
 			require.Equal(t, test.real, check.Durations(&test.s.History).Count, "%v", test.s)
 			test.s.Noise = ms(1000)
-			require.Zero(t, check.Durations(&test.s.History).Count, "the machine was busy")
+			require.Equal(t, test.real, check.Durations(&test.s.History).Count, "a stall does not extend the limit")
 		})
 	}
 }

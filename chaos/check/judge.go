@@ -67,6 +67,9 @@ type Report struct {
 // another token's key, setting a key without a TTL, leaving goroutines behind, and fences that are
 // wrong although what they rest on was kept. A plan of an
 // unknown class is judged as one in model.
+//
+// A run that [Stalled] proves nothing if only checks that depend on time limits failed, or if
+// the stall lasted half a second or longer. Safety violations count regardless of stalls.
 func Judge(h *history.History, floors history.Floors) Report {
 	x := newIndex(h)
 	var r Report
@@ -82,17 +85,23 @@ func Judge(h *history.History, floors history.Floors) Report {
 	dirt := s.Dirt.Foreign
 	dirt.merge(s.Dirt.WithoutTTL)
 	dirt.merge(goroutines(x, s.Dirt.Goroutines))
-	ends := x.ends()
+	ends, slow := x.ends(), x.durations()
 	never := []Findings{dirt, s.Opinion.dissent(overlaps), x.looks(ends), x.lies(ends), s.Numbers.Wrong}
 	harm := []Findings{overlaps, s.Damage.Violations}
 	late := []Findings{
 		revivals, s.Opinion.Findings, s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, x.undone(), x.prolonged(),
-		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), x.durations(), x.idle(), x.turns(), x.costs(),
+		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), slow, x.idle(), x.turns(), x.costs(),
 	}
+	certain := count(never) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {
 		r.outOfModel(never, append(harm, s.Numbers.Small), late)
 	} else {
 		r.inModel(append(append(never, harm...), late...))
+		timing := count([]Findings{s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, slow}) + x.lateRecords()
+		certain += count(harm) + count(late) - timing
+	}
+	if Stalled(&h.Header) && certain == 0 {
+		r.discountStall(h.Noise)
 	}
 	return r
 }

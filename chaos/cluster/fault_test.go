@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"io"
-	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -34,33 +34,36 @@ func TestEveryFaultOfTheTableCanBeMade(t *testing.T) {
 			continue
 		}
 		t.Run(f.Name, func(t *testing.T) {
-			start := time.Now()
-			log := history.NewRecorder(func() time.Duration { return time.Since(start) })
-			p := &plan.Plan{Nodes: 1, Clients: 1, Names: 1}
-			c, err := NewEmbedded(Setup{Plan: p, Log: log})
-			require.NoError(t, err)
-			servers := c.(*proxied).servers
-			servers[0] = &machine{embeddedServer: *servers[0].(*embeddedServer)}
-			t.Cleanup(func() { require.NoError(t, c.Close()) })
-			require.NoError(t, c.Can(f.Name))
+			synctest.Test(t, func(t *testing.T) {
+				start := time.Now()
+				log := history.NewRecorder(func() time.Duration { return time.Since(start) })
+				p := &plan.Plan{Nodes: 1, Clients: 1, Names: 1}
+				c, err := NewEmbedded(Setup{Plan: p, Log: log, Simulated: true})
+				require.NoError(t, err)
+				servers := c.(*proxied).servers
+				servers[0] = &machine{embeddedServer: *servers[0].(*embeddedServer)}
+				t.Cleanup(func() { require.NoError(t, c.Close()) })
+				require.NoError(t, c.Can(f.Name))
 
-			s := f.Step(time.Second)
-			end, err := c.Begin(&s, 1)
-			require.NoError(t, err)
-			if f.On == plan.Messages { // it shows only when there is a message
-				conn, err := net.Dial("tcp", c.(*proxied).proxies[0][0].Addr())
+				s := f.Step(time.Second)
+				end, err := c.Begin(&s, 1)
 				require.NoError(t, err)
-				defer conn.Close()
-				time.Sleep(s.By)
-				const ping = "*1\r\n$4\r\nPING\r\n"
-				_, err = io.WriteString(conn, ping+ping)
-				require.NoError(t, err)
-			}
-			time.Sleep(20 * time.Millisecond)
-			end()
-			if f.Name != plan.ClockStrobe { // its clock may just be right
-				require.Positive(t, log.Counts()[history.Seen])
-			}
+				if f.On == plan.Messages { // it shows only when there is a message
+					conn, err := c.(*proxied).proxies[0][0].Dial(t.Context())
+					require.NoError(t, err)
+					defer conn.Close()
+					time.Sleep(s.By)
+					const ping = "*1\r\n$4\r\nPING\r\n"
+					_, err = io.WriteString(conn, ping+ping)
+					require.NoError(t, err)
+				}
+				time.Sleep(20 * time.Millisecond)
+				synctest.Wait()
+				end()
+				if f.Name != plan.ClockStrobe { // its clock may just be right
+					require.Positive(t, log.Counts()[history.Seen])
+				}
+			})
 		})
 	}
 }

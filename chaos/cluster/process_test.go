@@ -22,7 +22,7 @@ func TestClientsOfProcessesSpeakTLSAndBothProtocols(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
 	nodes, clock := c.Client(1)
-	client, err := redlock.NewFrom(nodes, &redlock.Options{Clock: clock, NodeTimeout: time.Second})
+	client, err := redlock.NewFrom(nodes, &redlock.Options{Clock: clock, NodeTimeout: time.Minute, ConnectTimeout: time.Minute})
 	require.NoError(t, err)
 	defer client.Close()
 	for _, n := range nodes {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -48,7 +49,9 @@ func (w *wound) offset() (time.Duration, error) {
 	return w.at + w.strayed() + w.looks, nil
 }
 
-func TestAClockIsSeenToMoveOnlyIfItMoved(t *testing.T) {
+func TestAClockIsSeenToMoveOnlyIfItMoved(t *testing.T) { synctest.Test(t, testClockIsSeenToMove) }
+
+func testClockIsSeenToMove(t *testing.T) {
 	for _, s := range []plan.Step{
 		{Fault: plan.ClockJump, By: 2 * time.Second},
 		{Fault: plan.ClockJump, By: -time.Second},

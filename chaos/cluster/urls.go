@@ -116,7 +116,7 @@ func tryOut(masters []Master, prefix string) error {
 	for i, m := range masters {
 		client, err := redlock.New([]*redis.Options{m.clear()}, &redlock.Options{
 			KeyPrefix: prefix, Owner: "try-out",
-			NodeTimeout: 2 * time.Second, // the first answer may be slow
+			NodeTimeout: 5 * time.Second, // the first answer may be slow
 		})
 		if err != nil {
 			return err

@@ -50,6 +50,10 @@ type Revival struct {
 	Text string // what the token did
 }
 
+// RevivedAfterExpiry is the Text of a [Revival] whose lock had expired without being released
+// or reported lost.
+const RevivedAfterExpiry = "was held again after its end had passed"
+
 // holds begins a belief or changes its end.
 func (v *Intervals) holds(e *Event) {
 	b := v.latest(holdingOf(e))
@@ -67,7 +71,7 @@ func (v *Intervals) holds(e *Event) {
 		v.believe(e, b)
 	case e.At > b.To:
 		if e.At-b.To > v.grace() {
-			v.revive(e, b, "was held again after its end had passed")
+			v.revive(e, b, RevivedAfterExpiry)
 		}
 		v.believe(e, b)
 	default:

@@ -144,5 +144,5 @@ func (v *Intervals) grace() time.Duration {
 	if v.Exact {
 		return 0
 	}
-	return v.Timeout + v.Noise
+	return v.Timeout
 }

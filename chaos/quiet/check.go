@@ -52,6 +52,23 @@ func Check(h *History) (wrong []string) {
 	return wrong
 }
 
+// RanTwice reports whether more than one server started the same job. Unlike a failed call,
+// this is a safety violation, which counts even if the machine stalled.
+func RanTwice(h *History) bool {
+	started := map[[2]string]bool{}
+	for _, c := range h.Calls {
+		if c.Op != "job" || c.Outcome != Ran && c.Begun == 0 {
+			continue
+		}
+		job := [2]string{c.Group, c.Job}
+		if started[job] {
+			return true
+		}
+		started[job] = true
+	}
+	return false
+}
+
 // Jobs returns how many jobs have a call.
 func Jobs(h *History) int {
 	jobs := map[[2]string]bool{}

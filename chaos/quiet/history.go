@@ -50,6 +50,8 @@ type History struct {
 	Blackouts int // silences in which all nodes of a group were down
 	Short     int // jobs with a minority away
 	Dials     int
+
+	Stall time.Duration // the longest time for which the process was not scheduled
 }
 
 // healthy reports whether a quorum of the group's nodes was up during the whole call.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/internal/stall"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
@@ -102,6 +103,8 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		}
 		groups = append(groups, g)
 	}
+	stalls := stall.Start()
+	defer stalls.Stop()
 	var all sync.WaitGroup
 	failed := make([]error, count)
 	for i, g := range groups {
@@ -112,6 +115,7 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		all.Go(func() { failed[i] = k.play(ctx, g, jobs, rand.New(rand.NewPCG(s.Seed, uint64(i)))) }) //nolint:gosec // not a secret
 	}
 	all.Wait()
+	k.history.Stall = stalls.Take()
 	return &k.history, errors.Join(failed...)
 }
 

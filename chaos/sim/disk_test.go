@@ -34,7 +34,7 @@ func TestAFullDiskRefusesWritesAndNothingElse(t *testing.T) {
 func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error)) {
 	began := time.Now()
 	log := history.NewRecorder(func() time.Duration { return time.Since(began) })
-	c, err := start(cluster.Setup{Plan: &plan.Plan{Nodes: 1, Clients: 1, TTLs: []time.Duration{time.Minute}}, Log: log})
+	c, err := start(cluster.Setup{Plan: &plan.Plan{Nodes: 1, Clients: 1, TTLs: []time.Duration{time.Hour}}, Log: log})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
 	nodes, _ := c.Client(1)
@@ -43,12 +43,12 @@ func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error
 	require.NoError(t, n.Connect(t.Context()))
 	send := func(op node.Op, value string, ttl time.Duration) string {
 		answers := make(chan node.Answer, 1)
-		n.Send(node.NewRequest(&node.Command{Op: op, Key: "job-1", Value: value, TTL: ttl}, 5*time.Second, func(a node.Answer) { answers <- a }))
+		n.Send(node.NewRequest(&node.Command{Op: op, Key: "job-1", Value: value, TTL: ttl}, time.Minute, func(a node.Answer) { answers <- a }))
 		a := <-answers
 		return fmt.Sprint(a.Vote)
 	}
 	one, two := value(1), value(2)
-	require.Equal(t, "yes", send(node.OpAcquire, one, time.Minute))
+	require.Equal(t, "yes", send(node.OpAcquire, one, time.Hour))
 	step := plan.Step{Fault: plan.DiskFull, Nodes: []int{1}}
 	for range 2 { // also a second time
 		end, err := c.Begin(&step, 1)
@@ -60,10 +60,10 @@ func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error
 			ttl  time.Duration
 			want node.Vote
 		}{
-			{"a SET, also of a key that another has", node.OpAcquire, two, time.Minute, node.VoteError},
+			{"a SET, also of a key that another has", node.OpAcquire, two, time.Hour, node.VoteError},
 			{"another's release finds the key", node.OpRelease, two, 0, node.VoteForeign},
-			{"another's extension finds the key", node.OpExtend, two, time.Hour, node.VoteForeign},
-			{"an extension", node.OpExtend, one, time.Hour, node.VoteError},
+			{"another's extension finds the key", node.OpExtend, two, 2 * time.Hour, node.VoteForeign},
+			{"an extension", node.OpExtend, one, 2 * time.Hour, node.VoteError},
 			{"an extension for less than is left", node.OpExtend, one, time.Second, node.VoteYes},
 			{"a release", node.OpRelease, one, 0, node.VoteError},
 			{"a look", node.OpLook, "", 0, node.VoteForeign},

@@ -29,6 +29,7 @@ type Job struct {
 	Stride uint64     `json:"stride,omitempty"` // from one seed to the next
 	Count  int        `json:"count"`            // how many
 	Write  string     `json:"write,omitempty"`  // where to write the last history
+	Hash   bool       `json:"hash,omitempty"`   // whether to set Result.Hash
 }
 
 // A Result is what came of one schedule.
@@ -140,7 +141,11 @@ func (j *Job) run(t *testing.T) {
 		if h == nil {
 			return
 		}
-		say(resultOf(h, p))
+		result := resultOf(h, p)
+		if j.Hash {
+			result.Hash = h.Hash()
+		}
+		say(result)
 		if i == j.Count-1 && j.Write != "" {
 			if err := write(h, j.Write); err != nil {
 				t.Fatal(err)

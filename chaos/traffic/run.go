@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/stall"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/traffic/apart"
 	"github.com/quorumlock/redlock/chaos/traffic/work"
@@ -26,8 +27,8 @@ type run struct {
 	simulated bool
 	starter   *apart.Starter // of clients that are processes of their own; nil: they are in this program
 	failed    func(error)
-	healed    *healed // of this round
-	pulse     *pulse  // nil in simulated time
+	healed    *healed      // of this round
+	stalls    *stall.Meter // nil in simulated time
 
 	clientLocks []chan struct{} // by client: full while a fault begins to act on it
 
@@ -56,13 +57,14 @@ func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.Hist
 	if closing := c.Close(); err == nil && closing != nil {
 		err = closing
 	}
-	r.pulse.end()
+	header := r.header()
+	r.stalls.Stop()
 	left := 0
 	if !s.Simulated { // a bubble fails by itself if a goroutine is left
 		left = settled(goroutines)
 	}
 	s.Log.Add(history.Event{Kind: history.End, Count: left})
-	return &history.History{Header: r.header(), Events: s.Log.Events()}, err
+	return &history.History{Header: header, Events: s.Log.Events()}, err
 }
 
 // newRun starts the clients. The context that it returns ends with the error of a
@@ -81,7 +83,7 @@ func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Co
 	}
 	r.Options.Trace = s.Trace
 	if !s.Simulated {
-		r.pulse = startPulse()
+		r.stalls = stall.Start()
 	}
 	for range s.Plan.Clients {
 		r.clientLocks = append(r.clientLocks, make(chan struct{}, 1))
@@ -194,7 +196,7 @@ func (r *run) header() history.Header {
 		Bound: r.bound(), Clean: r.clean(), Timeout: r.Options.NodeTimeout,
 		Reliable: r.Plan.Network.IsReliable(), Prompt: r.Plan.IsPrompt(), Quick: r.Plan.IsQuick(r.Options.NodeTimeout),
 		MaxCost: r.Plan.MaxCost,
-		Margin:  r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.pulse.most(),
+		Margin:  r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 	}
 }

@@ -71,7 +71,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		err = judge(round)
 	}
 	r.stop(incarnation.Leave)
-	r.pulse.end()
+	r.stalls.Stop()
 	if closing := c.Close(); err == nil {
 		err = closing
 	}

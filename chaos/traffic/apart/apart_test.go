@@ -3,6 +3,7 @@ package apart
 import (
 	"encoding/json"
 	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -80,9 +81,10 @@ func TestProcessesOfAMachineHaveOneClock(t *testing.T) {
 	start := time.Now().Add(-time.Hour) // of the program that runs the plan
 	now := func() time.Duration { return time.Since(start) }
 	origin, err := originOf(now)
-	if err != nil {
+	if runtime.GOOS != "linux" {
 		t.Skip(err)
 	}
+	require.NoError(t, err)
 	other, err := clockSince(origin)
 	require.NoError(t, err)
 	for range 1000 {

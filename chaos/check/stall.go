@@ -1,0 +1,35 @@
+package check
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// freeze is the shortest stall after which a run cannot pass. Locks expire and whole faults go
+// by during such a stall, so the run did not carry out its plan.
+const freeze = 500 * time.Millisecond
+
+// Stalled reports whether a real-time run stalled for a NodeTimeout or longer, which makes
+// healthy nodes time out. A time limit that such a run missed proves nothing.
+func Stalled(h *history.Header) bool { return !h.Exact && h.Noise > 0 && h.Noise >= h.Timeout }
+
+// discountStall revises the verdict of a stalled run that has no safety violation.
+func (r *Report) discountStall(stall time.Duration) {
+	if r.Verdict.OK() && stall < freeze {
+		return
+	}
+	r.Verdict, r.Why = ProvedNothing, fmt.Sprintf("the machine stalled for %v (%s)", stall.Round(time.Millisecond), r.Why)
+	r.Missing = append(r.Missing, r.Why)
+}
+
+// lateRecords counts the revivals that may be extensions whose event a stall delayed.
+func (x *index) lateRecords() (n int) {
+	for i := range x.Revivals {
+		if r := &x.Revivals[i]; r.Text == history.RevivedAfterExpiry && r.Length() <= x.Timeout+x.Noise {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,63 @@
+// Package stall measures how long this process goes without being scheduled. A real-time run
+// uses the measurement to report that it proved nothing, never to extend a time limit.
+package stall
+
+import (
+	"sync"
+	"time"
+)
+
+const poll = 10 * time.Millisecond
+
+// A Meter records the longest stall. A nil Meter measures nothing.
+type Meter struct {
+	stop chan struct{}
+	done sync.WaitGroup
+
+	mu      sync.Mutex
+	last    time.Time     // of the latest sample; guarded by mu
+	longest time.Duration // guarded by mu
+}
+
+// Start starts measuring. The caller must call Stop.
+func Start() *Meter {
+	m := &Meter{stop: make(chan struct{}), last: time.Now()}
+	m.done.Go(func() {
+		for tick := time.Tick(poll); ; m.sample() {
+			select {
+			case <-tick:
+			case <-m.stop:
+				return
+			}
+		}
+	})
+	return m
+}
+
+func (m *Meter) sample() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	m.longest, m.last = max(m.longest, now.Sub(m.last)-poll), now
+}
+
+// Take returns the longest stall since Start or the previous Take. Call it before Stop.
+func (m *Meter) Take() time.Duration {
+	if m == nil {
+		return 0
+	}
+	m.sample() // after a stall, the caller may run before the poller
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	longest := m.longest
+	m.longest = 0
+	return longest
+}
+
+// Stop stops measuring and waits for the Meter's goroutine to exit.
+func (m *Meter) Stop() {
+	if m != nil {
+		close(m.stop)
+		m.done.Wait()
+	}
+}
