@@ -136,14 +136,13 @@ func (c *cell) possible() bool {
 	return true
 }
 
-// basic reports whether the cell is one of those that are played everywhere.
+// basic reports whether the cell also runs with -short or the race detector.
 func (c *cell) basic() bool {
 	return c.n == 3 && c.variant.name == c.op.variants[0].name && c.targets.which == "first" && c.targets.name != "all"
 }
 
-// usual reports whether the cell is one of those that are always played on
-// redis-server: the first variant of everything, and the others where they matter
-// most.
+// usual reports whether the cell runs by default: the first variant of everything,
+// and the other variants where they matter most.
 func (c *cell) usual() bool {
 	if c.variant.name == c.op.variants[0].name {
 		return c.targets.which == "first" || c.targets.name == "quorum"

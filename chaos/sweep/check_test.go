@@ -2,7 +2,6 @@ package sweep_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -14,75 +13,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/node"
 )
-
-var classes = []error{
-	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
-	context.Canceled, context.DeadlineExceeded,
-}
-
-// verdict checks that err is of one of the classes, and of no other. A nil class
-// is success.
-func (r *run) verdict(what string, err error, allowed ...error) {
-	var found []error
-	for _, class := range classes {
-		if errors.Is(err, class) {
-			found = append(found, class)
-		}
-	}
-	switch {
-	case err == nil && slices.Contains(allowed, nil):
-	case len(found) == 1 && slices.Contains(allowed, found[0]):
-	default:
-		r.Errorf("%s: %v, want one of %v", what, err, allowed)
-	}
-	r.account(err)
-}
-
-// account checks what a QuorumError says of the nodes.
-func (r *run) account(err error) {
-	var e *redlock.QuorumError
-	if !errors.As(err, &e) || e.Nodes == nil {
-		return
-	}
-	assert.Equal(r, r.need(), e.Need)
-	if assert.Len(r, e.Nodes, r.n) {
-		for i, n := range e.Nodes {
-			assert.Equal(r, r.nodes[i].String(), n.Node)
-		}
-	}
-}
-
-// either checks that there is a lock or an error.
-func (r *run) either(lock *redlock.Lock, err error) {
-	if (lock == nil) == (err == nil) {
-		r.Errorf("a lock or an error, not %v and %v", lock, err)
-	}
-}
-
-// want returns the classes that an operation may have whose commands meet the
-// effect.
-func (r *run) want(e effect) []error {
-	switch {
-	case !r.decisive(e):
-		return []error{nil}
-	case r.variant.mid && r.fault.reversible():
-		return []error{nil, redlock.ErrNoQuorum}
-	default:
-		return []error{redlock.ErrNoQuorum}
-	}
-}
-
-// limit returns how long one round may take whose commands meet the effect.
-func (r *run) limit(e effect) time.Duration {
-	switch {
-	case !r.decisive(e):
-		return r.fault.delay // nobody waits for a minority
-	case e == silent || r.variant.mid && r.fault.reversible():
-		return nodeTimeout
-	default:
-		return 0
-	}
-}
 
 // look returns what the server of a node has under the key.
 func (r *run) look(server int, key string) entry {
@@ -116,8 +46,7 @@ func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 func (r *run) honest(lock *redlock.Lock, ttl time.Duration) {
 	drift, err := redlock.DefaultDrift().For(ttl)
 	require.NoError(r, err)
-	assert.NoError(r, lock.Err(), "held")
-	const rounding = 2 * time.Millisecond
+	rounding := r.fleet.tolerance.rounding
 	for {
 		start, before := time.Now(), lock.Remaining()
 		var believed time.Duration
@@ -125,6 +54,11 @@ func (r *run) honest(lock *redlock.Lock, ttl time.Duration) {
 			believed = lock.Remaining()
 			return believed + drift - rounding
 		})
+		if err := lock.Err(); err != nil { // the lock claims nothing any more
+			require.True(r, r.mayHaveExpired(), "the lock ended early: %v", err)
+			r.timing.Errorf("the lock is not held: %v", err)
+			return
+		}
 		if believed > before-time.Since(start)+rounding {
 			continue // keep-alive has extended it meanwhile
 		}
@@ -140,20 +74,11 @@ func (r *run) honest(lock *redlock.Lock, ttl time.Duration) {
 
 // hold returns a lock that is held on every node.
 func (r *run) hold(ttl time.Duration) *redlock.Lock {
-	var lock *redlock.Lock
-	var err error
-	require.True(r, until(patience, func() bool {
-		if lock, err = r.client.TryAcquire(context.Background(), r.key, ttl); err != nil {
-			return false
-		}
-		everywhere := until(nodeTimeout, func() bool {
-			return r.holders(lock, func() time.Duration { return 0 }) == r.n
-		})
-		if !everywhere {
-			err = lock.Release(context.Background())
-		}
-		return everywhere
-	}), "before the fault a lock is held by every node: %v", err)
+	lock, err := r.client.TryAcquire(context.Background(), r.key, ttl)
+	require.NoError(r.timing, err, "before the fault")
+	require.True(r.timing, until(nodeTimeout, func() bool {
+		return r.holders(lock, func() time.Duration { return 0 }) == r.n
+	}), "before the fault every node has the key")
 	r.heardAll()
 	return lock
 }
@@ -167,7 +92,7 @@ func (r *run) heardAll() {
 		server.Send(node.NewRequest(nothing, patience, func(a node.Answer) { answers <- a }))
 	}
 	for range r.n {
-		require.Equal(r, node.VoteAbsent, (<-answers).Vote)
+		require.Equal(r.timing, node.VoteAbsent, (<-answers).Vote)
 	}
 }
 
@@ -187,8 +112,9 @@ func (r *run) letGo(lock *redlock.Lock) {
 // client has connected anew.
 func (r *run) again(what string, f func() error) {
 	var err error
-	if !until(second+2*nodeTimeout+retryMax+allowance, func() bool { err = f(); return err == nil }) {
-		r.Errorf("%s does not succeed after the fault: %v", what, err)
+	if !until(second+2*nodeTimeout+retryMax+r.fleet.tolerance.scheduling, func() bool { err = f(); return err == nil }) {
+		r.timing.Errorf("%s does not succeed after the fault: %v", what, err)
+		r.timing.FailNow()
 	}
 }
 
@@ -231,7 +157,7 @@ func (r *run) untouched() {
 		e := r.look(p.server, p.key)
 		after := time.Now()
 		assert.Equal(r, stranger, e.value, "%v", p)
-		rounding := 2*time.Millisecond + after.Sub(at.from)/50 // and the server's clock may run at another rate
+		rounding := r.fleet.tolerance.rounding + time.Duration(r.fleet.tolerance.clockRate*float64(after.Sub(at.from)))
 		if e.ttl < foreignTTL-after.Sub(at.from)-rounding || e.ttl > foreignTTL-before.Sub(at.to)+rounding {
 			r.Errorf("%v has a TTL of %v after %v", p, e.ttl, after.Sub(at.from))
 		}
@@ -266,7 +192,8 @@ func (r *run) allNodes() []int {
 func (r *run) clean() {
 	// What is still under way may arrive after a look, which then proves nothing.
 	// Only time tells: the proxy does not.
-	time.Sleep(time.Until(r.calm.Add(r.fault.lingers)))
+	time.Sleep(time.Until(r.calm.Add(r.fault.lingers + resolution)))
+	r.delivered()
 	limit := max(r.fault.lingers, r.lives) + nodeTimeout + second - time.Since(r.calm)
 	dirty := r.allNodes()
 	var left []entry
@@ -283,7 +210,7 @@ func (r *run) clean() {
 		return len(dirty) == 0
 	})
 	if len(dirty) > 0 {
-		r.Errorf("left on nodes %v: %v", dirty, left)
+		r.timing.Errorf("left on nodes %v: %v", dirty, left)
 	}
 }
 
@@ -313,11 +240,6 @@ func (r *run) afterwards() {
 	})
 	r.calm = time.Now()
 	r.clean()
-	r.untouched()
-	if r.fleet.sawImmortal(r.key) {
-		r.Errorf("a key without a TTL was seen")
-	}
-	r.uproot(r.foreignKey())
 }
 
 // next checks that the name is free.
@@ -326,8 +248,8 @@ func (r *run) next(who string, client *redlock.Client) {
 	var err error
 	r.within(0, who+" acquires", func() { lock, err = client.TryAcquire(context.Background(), r.key, leaseTTL) })
 	r.either(lock, err)
+	r.verdict(who+" acquires", err, nil)
 	if lock == nil {
-		r.Errorf("%s cannot acquire: %v", who, err)
 		return
 	}
 	r.honest(lock, leaseTTL)

@@ -31,6 +31,8 @@ var connect = &operation{
 			limit = connectTimeout
 		case r.fault.connecting == silent: // the latest attempt hangs, and gets company
 			limit = time.Second
+		case r.decisive(r.fault.connecting) && r.fault.connecting == broken:
+			limit = firstRedial
 		}
 		r.within(limit, "Connect after the fault", func() { err = r.client.Connect(context.Background()) })
 		r.verdict("Connect after the fault", err, nil)
@@ -54,6 +56,9 @@ func (r *run) wantConnected() []error {
 func (r *run) connectLimit() time.Duration {
 	e := r.fault.connecting
 	switch {
+	case e == harmless && r.fault.Kind == proxy.Bandwidth:
+		const handshakeBytes = 7000 // an upper bound; mostly the scripts
+		return handshakeBytes * time.Second / time.Duration(r.fault.Rate)
 	case !r.decisive(e):
 		return 2 * r.fault.delay
 	case e == slow:

@@ -1,6 +1,11 @@
-// Package sweep has no code: its test lets every operation of the lock meet every
-// fault of chaos/testbed/proxy on every set of nodes, and asks the same of all of them.
+// Package sweep contains only tests. They run every lock operation against every fault of
+// chaos/testbed/proxy on every set of nodes. Each combination is a cell and runs once.
 //
-//	go test -v -run Sweep ./chaos/sweep
-//	go test -v -run Sweep ./chaos/sweep -sweep.cell 'extend/drop-reply/quorum/5'
+// TestSweep uses embedded nodes in fake time, with exact time limits:
+//
+//	go test ./chaos/sweep
+//	go test ./chaos/sweep -sweep.all
+//	go test -v ./chaos/sweep -sweep.cell 'extend/drop-reply/quorum/5'
+//
+// TestSoakSweep runs the same cells on redis-server in real time, under .ci/soak.
 package sweep

@@ -23,7 +23,7 @@ var extend = &operation{
 		r.under(r.limit(hit), "Extend", func() { err = lock.Extend(context.Background(), longer) })
 		r.verdict("Extend", err, r.want(hit)...)
 		if err == nil {
-			assert.Greater(r, lock.Remaining(), leaseTTL, "extended")
+			assert.Greater(r.timing, lock.Remaining(), leaseTTL, "extended")
 			r.honest(lock, longer)
 		} else {
 			assert.LessOrEqual(r, lock.Remaining(), before, "not extended")

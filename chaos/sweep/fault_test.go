@@ -11,7 +11,8 @@ const (
 	nodeTimeout    = 400 * time.Millisecond
 	connectTimeout = 3 * time.Second // where connecting is what the cell is about
 	retryMax       = 100 * time.Millisecond
-	beyond         = nodeTimeout * 3 / 2 // a delay after which nobody waits any more
+	beyond         = nodeTimeout * 3 / 2   // a delay after which nobody waits any more
+	firstRedial    = 30 * time.Millisecond // the longest backoff after one failed dial
 	below          = 20 * time.Millisecond
 )
 

@@ -27,7 +27,7 @@ var keepAlive = &operation{
 		lock := r.hold(ttl)
 		hit := r.meets("EVALSHA")
 		r.strike()
-		require.NoError(r, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
+		require.NoError(r.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
 		switch {
 		case !r.decisive(hit):
 			r.soon(lock.Remaining()-margin, "two extensions", func() bool {
@@ -36,7 +36,7 @@ var keepAlive = &operation{
 			})
 			r.hasActed(r.targets.nodes)
 			_, failed := r.heard.extensions()
-			assert.Zero(r, failed, "failed extensions")
+			assert.Zero(r.timing, failed, "failed extensions")
 		case r.variant.first || r.variant.mid:
 			r.hasActed(r.targets.nodes)
 			if r.variant.mid {
@@ -51,13 +51,15 @@ var keepAlive = &operation{
 			r.hasActed(r.targets.nodes)
 			assert.LessOrEqual(r, lock.Remaining(), margin, "left when it is lost")
 			assert.ErrorIs(r, lock.Err(), redlock.ErrLost)
-			assert.ErrorIs(r, lock.Err(), redlock.ErrNoQuorum, "the reason")
+			assert.ErrorIs(r.timing, lock.Err(), redlock.ErrNoQuorum, "the reason")
 			succeeded, failed := r.heard.extensions()
-			assert.Zero(r, succeeded, "extensions")
-			if hit != silent { // the next one waits for connections, until the lock is lost
-				assert.GreaterOrEqual(r, failed, 2, "it is tried again")
+			if succeeded > 0 {
+				r.verdict("an extension during the fault", nil, redlock.ErrNoQuorum)
 			}
-			assert.GreaterOrEqual(r, failed, 1)
+			if hit != silent { // the next one waits for connections, until the lock is lost
+				assert.GreaterOrEqual(r.timing, failed, 2, "it is tried again")
+			}
+			assert.GreaterOrEqual(r.timing, failed, 1)
 			r.heal()
 			r.verdict("release of a lost lock", lock.Release(context.Background()), nil, redlock.ErrLost, redlock.ErrNoQuorum)
 			r.over()

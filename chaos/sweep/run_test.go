@@ -2,15 +2,13 @@ package sweep_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"runtime"
-	"runtime/pprof"
 	"slices"
-	"strings"
 	"sync"
+	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
@@ -19,18 +17,19 @@ import (
 )
 
 const (
-	// allowance is what every limit gets for scheduling, beside what the
-	// machine was seen to lose. It is less than nodeTimeout, so that a call that
-	// waits for a silent node without need is found out.
-	allowance = 250 * time.Millisecond
+	hangGuard = time.Minute
 	patience  = 10 * time.Second // with what has no limit of its own
 	second    = time.Second      // the longest pause of hunts, probes and redials
 	leaseTTL  = 10 * time.Second // longer than all limits: what is left shows
 )
 
-// A run is a cell that is being played. It is testify's TestingT.
+// A run is a cell that is being played. It is testify's TestingT for findings that a
+// stalled machine cannot cause, which include all safety violations.
 type run struct {
 	*cell
+	t       *testing.T
+	timing  require.TestingT // for findings that a stall can cause in real time
+	began   time.Time
 	fleet   *fleet
 	key     string
 	proxies []*proxy.Proxy // of the targets, in their order
@@ -40,41 +39,32 @@ type run struct {
 	planted map[plant]span // when the keys of strangers expire
 	lives   time.Duration  // how long a key may stay that a copy of a command made
 	calm    time.Time      // when the operation was over and the fault gone
-
-	mu       sync.Mutex
-	failures []string // guarded by mu
 }
 
-// Errorf notes a violation.
+// Errorf fails the cell.
 func (r *run) Errorf(format string, args ...any) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.failures = append(r.failures, strings.TrimSpace(fmt.Sprintf(format, args...)))
+	r.t.Helper()
+	r.t.Errorf(format, args...)
 }
 
 // FailNow ends the cell. It is called from the goroutine that plays it.
-func (r *run) FailNow() { runtime.Goexit() }
+func (r *run) FailNow() { r.t.FailNow() }
 
-// play plays the cell and returns its violations. What it starts carries the
-// cell's coordinates as a label, which the dump of a leak shows.
-func (c *cell) play(f *fleet) []string {
-	r := &run{cell: c, fleet: f, key: fmt.Sprintf("sweep/%s/%d", c, f.plays.Add(1)), planted: map[plant]span{}}
-	done := make(chan struct{})
-	go pprof.Do(context.Background(), pprof.Labels("cell", c.String()), func(context.Context) {
-		defer close(done)
-		defer r.stop()
-		f.starting <- struct{}{}
-		r.start()
-		r.op.play(r)
-		r.afterwards()
-	})
-	<-done
-	return r.failures
+// play runs the cell once.
+func (c *cell) play(t *testing.T, timing require.TestingT, f *fleet) {
+	r := &run{cell: c, t: t, timing: timing, began: time.Now(), fleet: f, key: "sweep/" + c.String(), planted: map[plant]span{}}
+	defer r.stop()
+	defer r.uproot(r.foreignKey())
+	defer r.untouched() // also if a timing finding ends the cell early
+	r.start()
+	r.op.play(r)
+	r.afterwards()
 }
 
 // start makes the cell's proxies and its client, which is connected to all nodes
 // unless connecting is what is tested.
 func (r *run) start() {
+	r.fleet.starting <- struct{}{}
 	defer func() { <-r.fleet.starting }() // a crowd that connects at once would be all that the machine can do
 	r.plantForeign()
 	timeout := patience
@@ -84,10 +74,9 @@ func (r *run) start() {
 	for i := range r.n {
 		opts := r.fleet.servers[i].options()
 		if r.targets.has(i) {
-			p, err := proxy.StartDialer(r.fleet.servers[i].dial, uint64(i+1))
-			require.NoError(r, err)
+			var p *proxy.Proxy
+			p, opts = r.fleet.servers[i].startProxy(r.t, uint64(i+1))
 			r.proxies = append(r.proxies, p)
-			opts = &redis.Options{Addr: p.Addr()}
 		}
 		server, err := redlock.RedisNode(opts, &redlock.Options{ConnectTimeout: timeout})
 		require.NoError(r, err)
@@ -102,7 +91,7 @@ func (r *run) start() {
 		return
 	}
 	for _, server := range r.nodes {
-		require.NoError(r, server.Connect(context.Background()))
+		require.NoError(r.timing, server.Connect(context.Background()))
 	}
 }
 
@@ -175,7 +164,7 @@ func (r *run) hasActed(nodes []int) {
 		for i, p := range r.proxies {
 			counts = append(counts, fmt.Sprintf("node %d: %v", r.targets.nodes[i], p.Counts()))
 		}
-		r.Errorf("%s: the fault did not act on all of nodes %v: %v", nothing, nodes, counts)
+		r.timing.Errorf("the fault did not act on all of nodes %v: %v", nodes, counts)
 	}
 }
 
@@ -187,6 +176,9 @@ func (r *run) awaitActed(limit time.Duration, nodes ...int) bool {
 	}
 	return until(limit, func() bool {
 		for _, server := range nodes {
+			if r.fleet.tolerance.withdrawals && r.heard.withdrewSet(r.nodes[server].String()) {
+				continue
+			}
 			counts := r.proxyOf(server).Counts()
 			for _, kind := range r.fault.counts() {
 				if counts[kind] == 0 {
@@ -210,47 +202,46 @@ func (r *run) proxyOf(server int) *proxy.Proxy {
 // within calls f and checks how long it took.
 func (r *run) within(limit time.Duration, what string, f func()) {
 	done := make(chan struct{})
-	watch := startWatch()
+	start := time.Now()
 	go func() { defer close(done); f() }()
 	select {
 	case <-done:
-	case <-time.After(limit + 2*patience):
-		require.Fail(r, "a call does not return", "%s: not after %v, want at most %v", what, limit+2*patience, limit)
-		r.FailNow()
+	case <-time.After(hangGuard):
+		r.t.Fatalf("%s has not returned after %v, want at most %v", what, hangGuard, limit)
 	}
-	if took := watch.read(); took > limit+allowance {
-		r.Errorf("%s took %v, want at most %v", what, took, limit)
+	if took := time.Since(start); took > limit+r.fleet.tolerance.scheduling {
+		r.timing.Errorf("%s took %v, want at most %v", what, took, limit)
 	}
 }
 
-// soon waits until is holds, at most limit and the allowance.
+// soon checks that the condition holds within limit.
 func (r *run) soon(limit time.Duration, what string, is func() bool) {
-	if !until(limit+allowance, is) {
-		r.Errorf("not within %v: %s", limit, what)
+	if !until(limit+r.fleet.tolerance.scheduling, is) {
+		r.timing.Errorf("not within %v: %s", limit, what)
 	}
 }
 
-// until waits until is holds, at most limit and what the machine loses, and
-// reports whether it does.
+// until polls the condition and reports whether it holds within limit.
 func until(limit time.Duration, is func() bool) bool {
-	watch := startWatch()
+	deadline := time.Now().Add(limit)
 	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
-		over := watch.read() > limit
+		over := !time.Now().Before(deadline)
 		if is() {
 			return true
 		}
 		if over {
 			return false
 		}
-		time.Sleep(pause)
+		time.Sleep(min(pause, time.Until(deadline)))
 	}
 }
 
 // events are what the client told of.
 type events struct {
-	mu       sync.Mutex
-	attempts int     // decided; guarded by mu
-	extended []error // guarded by mu
+	mu        sync.Mutex
+	attempts  int      // decided; guarded by mu
+	extended  []error  // guarded by mu
+	withdrawn []string // nodes whose SET was never sent; guarded by mu
 }
 
 func (e *events) trace() *redlock.Trace {
@@ -259,6 +250,13 @@ func (e *events) trace() *redlock.Trace {
 			e.mu.Lock()
 			defer e.mu.Unlock()
 			e.attempts++
+		},
+		Answered: func(i redlock.AnsweredInfo) {
+			if i.Op == node.OpAcquire && errors.Is(i.Err, node.ErrWithdrawn) {
+				e.mu.Lock()
+				defer e.mu.Unlock()
+				e.withdrawn = append(e.withdrawn, i.Node)
+			}
 		},
 		Extended: func(_ context.Context, i redlock.ExtendedInfo) {
 			e.mu.Lock()
@@ -280,6 +278,12 @@ func (e *events) extensions() (succeeded, failed int) {
 		}
 	}
 	return succeeded, failed
+}
+
+func (e *events) withdrewSet(addr string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Contains(e.withdrawn, addr)
 }
 
 func (e *events) decided() int {

@@ -64,7 +64,7 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	visible := len(slices.DeleteFunc(slices.Clone(held), r.targets.has))
 	switch {
 	case visible == r.need():
-		return []error{redlock.ErrHeld}, r.fault.delay
+		return []error{redlock.ErrHeld}, 2 * r.fault.delay // SET and rollback
 	case r.variant.mid && (set != harmless || script != harmless), r.fault.name == "cut" && r.variant.commands == nil:
 		// When it is removed, and when the client hears of a connection's end,
 		// are matters of luck.
@@ -72,17 +72,25 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 			return []error{redlock.ErrHeld}, again
 		}
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, tries
+	case many && visible > 0 && r.variant.first && r.fault.Reply == "NOPERM":
+		// The refusals may decide the attempt before the stranger's key is seen.
+		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, 0
 	case many && set == refused && r.fault.Reply == "NOPERM":
 		return []error{redlock.ErrNoQuorum}, 0
 	case many && r.fault.endsConnections():
 		// The client pauses before it connects again, and may not hear who holds.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, again
-	case set == silent && many:
+	case set == silent && many && visible > 0 && script == silent:
+		// The stranger's key prompts another attempt, which can wait for the connect timeout.
+		return []error{redlock.ErrHeld}, again + patience
+	case set == silent && many && visible == 0:
 		return []error{redlock.ErrNoQuorum}, nodeTimeout
 	case script == harmless && set == silent:
 		return []error{redlock.ErrHeld}, again
+	case script == harmless && r.fault.endsConnections():
+		return []error{redlock.ErrHeld}, firstRedial + retryMax
 	case script == harmless:
-		return []error{redlock.ErrHeld}, r.fault.delay
+		return []error{redlock.ErrHeld}, 2 * r.fault.delay // SET and rollback
 	case visible > 0 && r.fault.isConfig() && many:
 		// Whether a node whose SET is not waited for counts is a matter of luck.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, again
