@@ -80,7 +80,7 @@ func TestAClaimThatWaitsEndsWithItsContext(t *testing.T) {
 		select {
 		case err := <-result:
 			require.ErrorIs(t, err, context.Canceled)
-		case <-time.After(10 * time.Second):
+		case <-time.After(hangGuard / 2): // before any database's own lock timeout
 			t.Fatal("the claim still waits")
 		}
 		_ = waiter.Rollback()

@@ -22,6 +22,9 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
+// hangGuard limits the wait for an event that must happen.
+const hangGuard = time.Minute
+
 // A database is one that all tests share, with the table of its guard.
 type database struct {
 	*sql.DB
@@ -85,7 +88,7 @@ func openSQLite() (*database, error) {
 		return nil, err
 	}
 	started = append(started, folder.Remove)
-	dsn := "file:" + filepath.Join(folder.Path(), "db") + "?_pragma=busy_timeout(20000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)"
+	dsn := "file:" + filepath.Join(folder.Path(), "db") + "?_pragma=busy_timeout(60000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)"
 	return open("sqlite", dsn, fence.SQLite, "")
 }
 
@@ -161,7 +164,7 @@ func (d *database) claimBehind(ctx context.Context, t *testing.T, tx *sql.Tx, to
 			n := 0
 			err := d.QueryRow(d.waiting).Scan(&n)
 			return err == nil && n == 1
-		}, 20*time.Second, 5*time.Millisecond)
+		}, hangGuard, 5*time.Millisecond)
 	}
 	return result
 }

@@ -39,8 +39,10 @@ func TestMySQLsLockTimeoutSaysNothingAboutTheFence(t *testing.T) {
 func TestAnIdleTransactionOfMariaDBBlocksTheNextHolderUntilItsTimeout(t *testing.T) {
 	on(t, []kind{onMariaDB}, func(t *testing.T, d *database) {
 		row := d.counter(t)
-		stopped := d.with(t, "idle_transaction_timeout=1").begin(t, sql.LevelDefault)
+		stopped := d.with(t, "").begin(t, sql.LevelDefault) // in a pool of its own
 		require.NoError(t, d.guard.Claim(t.Context(), stopped, t.Name(), 33))
+		_, err := stopped.Exec("SET SESSION idle_transaction_timeout = 1") // set last, so that it cannot end the claim
+		require.NoError(t, err)
 		require.NoError(t, d.claim(t, 34), "after the timeout")
 		require.Error(t, row.overwrite(t.Context(), stopped, 1))
 	})

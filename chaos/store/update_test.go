@@ -95,17 +95,25 @@ func TestAClaimBeforeTheReadLosesNone(t *testing.T) {
 // contend lets holders with distinct fences raise a counter at the same time, in one
 // transaction or in two, and returns how often they succeeded and how often a claim was
 // refused. A transaction that the database asks to be repeated is neither.
+// In the first round every holder reads before any holder writes, so conflicts are certain.
 func contend(t *testing.T, row counter, claim claim) (accepted, refused int64) {
 	t.Helper()
 	const workers, rounds = 8, 10
 	var tokens, yes, stale, other atomic.Int64
 	name := t.Name()
-	var group sync.WaitGroup
+	var group, firstReads sync.WaitGroup
+	firstReads.Add(workers)
 	for range workers {
 		group.Go(func() {
-			for range rounds {
+			for round := range rounds {
 				h := holder{row, name, tokens.Add(1), claim}
-				switch err := h.raise(t.Context(), rand.IntN(2) == 0); {
+				var err error
+				if round == 0 {
+					err = h.raise(t.Context(), false, func() { firstReads.Done(); firstReads.Wait() })
+				} else {
+					err = h.raise(t.Context(), rand.IntN(2) == 0, func() { time.Sleep(rand.N(2 * time.Millisecond)) })
+				}
+				switch {
 				case err == nil:
 					yes.Add(1)
 				case errors.Is(err, fence.ErrStale):
@@ -121,9 +129,8 @@ func contend(t *testing.T, row counter, claim claim) (accepted, refused int64) {
 	return yes.Load(), stale.Load()
 }
 
-// raise raises the counter by one.
-func (h holder) raise(ctx context.Context, atOnce bool) error {
-	work := func() { time.Sleep(rand.N(2 * time.Millisecond)) }
+// raise raises the counter by one, and calls work between the read and the write.
+func (h holder) raise(ctx context.Context, atOnce bool, work func()) error {
 	if atOnce {
 		return h.in(ctx, func(tx *sql.Tx) error {
 			n, err := h.read(ctx, tx)
@@ -135,10 +142,10 @@ func (h holder) raise(ctx context.Context, atOnce bool) error {
 		})
 	}
 	n, err := h.reads(ctx)
+	work() // also after a refused read, because other holders may be waiting in it
 	if err != nil {
 		return err
 	}
-	work()
 	return h.in(ctx, func(tx *sql.Tx) error { return h.overwrite(ctx, tx, n+1) })
 }
 

@@ -112,7 +112,7 @@ func TestNoServerOutlivesAKilledProgram(t *testing.T) {
 
 			require.NoError(t, helper.Process.Kill())
 			_ = helper.Wait()
-			require.Eventually(t, func() bool { return len(running(t, dir)) == 0 }, 20*time.Second, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return len(running(t, dir)) == 0 }, time.Minute, 10*time.Millisecond)
 		})
 	}
 }

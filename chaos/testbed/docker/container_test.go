@@ -9,12 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/docker"
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// open returns an engine; after the test nothing of it may be left.
+// open makes the test parallel and returns an engine; after the test nothing of it may be left.
 func open(t *testing.T) (e *docker.Engine, image string) {
 	t.Helper()
+	t.Parallel()
 	image = docker.Need(t)
 	e, err := docker.Open()
 	require.NoError(t, err)
@@ -153,9 +155,12 @@ func TestAMissingImageIsNamed(t *testing.T) {
 }
 
 func TestWithoutAnEngineTheErrorSaysSo(t *testing.T) {
+	unused, err := port.Reserve(0)
+	require.NoError(t, err)
+	defer unused.Release()
 	for endpoint, want := range map[string]string{
-		"unix:///no/such/socket": "no engine answers",
-		"tcp://192.0.2.1:2375":   "may be on another machine",
+		"unix://" + t.TempDir() + "/socket": "no engine answers",
+		"tcp://" + unused.Addr():            "may be on another machine",
 	} {
 		t.Setenv("DOCKER_HOST", endpoint)
 		_, err := docker.Open()

@@ -72,7 +72,7 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 				require.NoError(t, helper.Process.Signal(syscall.SIGINT))
 			}
 			_ = helper.Wait()
-			require.Eventually(t, func() bool { return len(left(t, run)) == 0 }, 30*time.Second, 50*time.Millisecond)
+			require.Eventually(t, func() bool { return len(left(t, run)) == 0 }, time.Minute, 50*time.Millisecond)
 		})
 	}
 	client, err := api.NewClientFromEnv()

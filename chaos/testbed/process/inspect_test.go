@@ -127,8 +127,9 @@ func TestLookReadsAtOneMoment(t *testing.T) {
 	require.Equal(t, "v", value)
 	require.Equal(t, process.NoExpiry, ttl)
 
-	for seen := 0; seen < 300; {
-		_, err := s.Do("SET", "k", "v", "PX", "2")
+	// TTLs are short so that many keys expire, and grow so that the loop always ends.
+	for seen, round := 0, 0; seen < 300; round++ {
+		_, err := s.Do("SET", "k", "v", "PX", fmt.Sprint(2+round/50))
 		require.NoError(t, err)
 		for ok := true; ok; {
 			_, ttl, ok, err = process.Look(s.Addr(), "k")
@@ -162,7 +163,7 @@ func TestMonitorShowsCommandsAndWhatScriptsCall(t *testing.T) {
 	require.Equal(t, []string{"GET", "k"}, commands[2].Args)
 	require.True(t, strings.HasPrefix(commands[0].Client, "127.0.0.1:"))
 	require.Equal(t, "lua", commands[1].Client)
-	require.WithinDuration(t, began, commands[0].Time, 10*time.Second)
+	require.WithinRange(t, commands[0].Time, began.Truncate(time.Microsecond), time.Now())
 
 	again, err := monitor.Commands()
 	require.NoError(t, err)
@@ -230,7 +231,7 @@ func TestLinesOfMonitor(t *testing.T) {
 	require.Eventually(t, func() bool {
 		commands, err := monitor.Commands()
 		return err != nil && len(commands) == 2
-	}, 10*time.Second, time.Millisecond)
+	}, hangGuard, time.Millisecond)
 	commands, _ := monitor.Commands()
 	require.Equal(t, []process.Command{
 		{Time: time.Unix(1339518083, 107412000), DB: 15, Client: "unix:/run/redis.sock", Args: []string{"a", "\"\\\n\r\t\a\b\x00\xff", ""}},

@@ -20,6 +20,9 @@ import (
 // or is ended, in the way that the variable's value says.
 const helperEnv = "REDLOCK_PROCESS_HELPER"
 
+// hangGuard limits the wait for an event that must happen.
+const hangGuard = time.Minute
+
 func TestMain(m *testing.M) {
 	if how := os.Getenv(helperEnv); how != "" {
 		help(how)
@@ -73,7 +76,7 @@ func TestNoServerIsLeftBehind(t *testing.T) {
 				require.NoError(t, stdin.Close())
 			}
 			_ = helper.Wait()
-			require.Eventually(t, func() bool { return gone(pid) }, 10*time.Second, time.Millisecond)
+			require.Eventually(t, func() bool { return gone(pid) }, hangGuard, time.Millisecond)
 		})
 	}
 }

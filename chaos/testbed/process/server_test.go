@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
@@ -41,7 +42,7 @@ func TestStoppedServerLeavesNoProcessAndNoFolder(t *testing.T) {
 	pid := s.Pid()
 	require.False(t, gone(pid))
 
-	require.NoError(t, s.Stop())
+	require.NoError(t, s.StopWithin(hangGuard))
 	require.NoError(t, s.Stop())
 	require.True(t, gone(pid))
 	require.False(t, s.Alive())
@@ -62,7 +63,7 @@ func TestStopKillsAServerThatDoesNotListen(t *testing.T) {
 	defer monitor.Close()
 	_, err = c.Write([]byte("EVAL \"redis.call('SET', 'k', 'v') while true do end\" 0\r\n"))
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return busy(s.Pid()) }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return busy(s.Pid()) }, hangGuard, time.Millisecond)
 	require.NoError(t, s.Stop())
 	require.True(t, gone(s.Pid()))
 }
@@ -81,7 +82,7 @@ func busy(pid int) bool {
 func TestPausedServerStopsToo(t *testing.T) {
 	s := start(t, process.Config{})
 	require.NoError(t, s.Pause())
-	require.NoError(t, s.Stop())
+	require.NoError(t, s.StopWithin(hangGuard))
 	require.Contains(t, s.Log(), "Received SIGTERM")
 }
 
@@ -195,8 +196,7 @@ func TestServerOutlivesTheThreadThatAskedForIt(t *testing.T) {
 func TestPortIsKeptWhileTheServerIsDown(t *testing.T) {
 	s := start(t, process.Config{})
 	require.NoError(t, s.Kill())
-	port := s.Addr()[strings.LastIndexByte(s.Addr(), ':')+1:]
-	number, err := strconv.Atoi(port)
+	number, err := strconv.Atoi(s.Addr()[strings.LastIndexByte(s.Addr(), ':')+1:])
 	require.NoError(t, err)
 
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -204,6 +204,9 @@ func TestPortIsKeptWhileTheServerIsDown(t *testing.T) {
 	defer func() { _ = syscall.Close(socket) }()
 	err = syscall.Bind(socket, &syscall.SockaddrInet4{Port: number, Addr: [4]byte{127, 0, 0, 1}})
 	require.ErrorIs(t, err, syscall.EADDRINUSE)
+	reserved, err := port.Reserve(number) // keeps other processes off the port after Stop
+	require.NoError(t, err)
+	defer reserved.Release()
 	require.NoError(t, s.Restart(true))
 
 	_, err = process.Start(t.Context(), process.Config{Port: number})

@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -41,23 +42,22 @@ func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 		{proxy.Fault{Kind: proxy.Duplicate}, nil, true, true},
 		{proxy.Fault{Kind: proxy.Refuse}, nil, true, true},
 	} {
-		t.Run(fmt.Sprint(test.fault.Kind, test.fault.Direction), func(t *testing.T) {
-			t.Parallel()
-			p, key := before(t, server.Addr()), t.Name()
-			client := connect(t, options(p.Addr()))
+		check := func(t *testing.T, server backend, p *proxy.Proxy, timeout time.Duration) {
+			key := t.Name()
+			client := connect(t, optionsFor(p))
 			require.NoError(t, client.Ping(t.Context()).Err())
 			p.Add(test.fault)
-			ctx, cancel := context.WithTimeout(t.Context(), wait)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			err := client.Set(ctx, key, "v", time.Minute).Err()
-			_, applied, look := server.Get(key)
+			value, look := server.Do("GET", key)
 			require.NoError(t, look)
 			if test.want == nil {
 				require.NoError(t, err)
 			} else {
 				require.ErrorIs(t, err, test.want)
 			}
-			require.Equal(t, test.applied, applied)
+			require.Equal(t, test.applied, value != nil)
 			require.Positive(t, p.Counts()[test.fault.Kind])
 
 			p.Heal()
@@ -69,6 +69,13 @@ func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 			} else {
 				now(t, nil, server, "GET", key)
 			}
+		}
+		t.Run(fmt.Sprint(test.fault.Kind, test.fault.Direction), func(t *testing.T) {
+			if errors.Is(test.want, os.ErrDeadlineExceeded) {
+				inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) { check(t, server, p, wait) })
+				return
+			}
+			check(t, server, before(t, server.Addr()), soon)
 		})
 	}
 }

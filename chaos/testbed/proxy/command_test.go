@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -15,40 +16,42 @@ import (
 func itoa(n int) string { return strconv.Itoa(n) }
 
 func TestDropRequestLosesItAndWhatFollows(t *testing.T) {
-	server, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.DropRequest, Commands: []string{"SET"}, Count: 1})
-	w := dial(t, p)
-	w.send("INCR n", "SET k v", "INCR n")
-	w.expect(":1\n")
-	w.silent()
-	now(t, "1", server, "GET", "n")
-	now(t, nil, server, "GET", "k")
-	acted(t, p, proxy.DropRequest, 1)
-	w = dial(t, p)
-	w.send("SET k v")
-	w.expect("+OK\n")
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.DropRequest, Commands: []string{"SET"}, Count: 1})
+		w := dial(t, p)
+		w.send("INCR n", "SET k v", "INCR n")
+		w.expect(":1\n")
+		w.silent()
+		now(t, "1", server, "GET", "n")
+		now(t, nil, server, "GET", "k")
+		acted(t, p, proxy.DropRequest, 1)
+		w = dial(t, p)
+		w.send("SET k v")
+		w.expect("+OK\n")
+	})
 }
 
 func TestDropReplyHasTheRequestCarriedOut(t *testing.T) {
-	server, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"set"}, Count: 1})
-	w := dial(t, p)
-	w.send("INCR n", "SET k v", "INCR n")
-	w.expect(":1\n")
-	eventually(t, "2", server, "GET", "n")
-	now(t, "v", server, "GET", "k")
-	w.silent()
-	acted(t, p, proxy.DropReply, 1)
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"set"}, Count: 1})
+		w := dial(t, p)
+		w.send("INCR n", "SET k v", "INCR n")
+		w.expect(":1\n")
+		eventually(t, "2", server, "GET", "n")
+		now(t, "v", server, "GET", "k")
+		w.silent()
+		acted(t, p, proxy.DropReply, 1)
 
-	// As go-redis sees it: B10 and B11.
-	p.Heal()
-	p.Add(proxy.Fault{Kind: proxy.DropReply, Count: 1})
-	o := options(p.Addr())
-	o.ReadTimeout, o.MaxRetries = 100*time.Millisecond, 1
-	ok, err := connect(t, o).SetNX(t.Context(), "lock", "token", time.Minute).Result()
-	require.NoError(t, err)
-	require.False(t, ok, "repeated: it answers that somebody else has it")
-	now(t, "token", server, "GET", "lock")
+		// As go-redis sees it: B10 and B11.
+		p.Heal()
+		p.Add(proxy.Fault{Kind: proxy.DropReply, Count: 1})
+		o := optionsFor(p)
+		o.ReadTimeout, o.MaxRetries = 100*time.Millisecond, 1
+		ok, err := connect(t, o).SetNX(t.Context(), "lock", "token", time.Minute).Result()
+		require.NoError(t, err)
+		require.False(t, ok, "repeated: it answers that somebody else has it")
+		now(t, "token", server, "GET", "lock")
+	})
 }
 
 func TestEOFAfterApplyClosesInsteadOfReplying(t *testing.T) {
@@ -122,41 +125,50 @@ func TestResetOfACommand(t *testing.T) {
 }
 
 func TestDuplicateIsCarriedOutTwiceAndAnsweredOnce(t *testing.T) {
-	server, p := start(t)
-	remove := p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"INCR"}})
-	w := dial(t, p)
-	w.send("INCR n", "GET n", "INCR n")
-	w.expect(":1\n$1\n2\n:3\n")
-	eventually(t, "4", server, "GET", "n")
-	acted(t, p, proxy.Duplicate, 2)
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		remove := p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"INCR"}})
+		w := dial(t, p)
+		w.send("INCR n", "GET n", "INCR n")
+		w.expect(":1\n$1\n2\n:3\n")
+		eventually(t, "4", server, "GET", "n")
+		acted(t, p, proxy.Duplicate, 2)
 
-	remove()
-	p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"SETNX"}, Min: late})
-	w.send("SELECT 3", "SETNX lock a", "DEL lock")
-	w.expect("+OK\n:1\n:1\n")
-	require.Equal(t, 1, p.Kept())
-	w.send("EXISTS lock")
-	w.expect(":0\n")
-	require.Eventually(t, func() bool { return p.Kept() == 0 }, soon, time.Millisecond)
-	w.send("EXISTS lock")
-	w.expect(":1\n") // a copy that came after the release
+		remove()
+		p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"SETNX"}, Min: late})
+		w.send("SELECT 3", "SETNX lock a", "DEL lock")
+		w.expect("+OK\n:1\n:1\n")
+		require.Equal(t, 1, p.Kept())
+		time.Sleep(late - time.Nanosecond)
+		w.send("EXISTS lock")
+		w.expect(":0\n")
+		time.Sleep(time.Nanosecond)
+		synctest.Wait()
+		require.Zero(t, p.Kept())
+		w.send("EXISTS lock")
+		w.expect(":1\n") // a copy that came after the release
+	})
 }
 
 func TestLateDeliverStallsTheConnectionOfAClientThatStays(t *testing.T) {
-	server, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: late, Count: 1})
-	w := dial(t, p)
-	w.send("INCR n", "SET k v", "INCR n")
-	w.expect(":1\n")
-	now(t, nil, server, "GET", "k")
-	require.Equal(t, 1, p.Kept())
-	other := dial(t, p)
-	other.send("INCR m")
-	other.expect(":1\n")
-	w.expect("+OK\n:2\n")
-	require.Zero(t, p.Kept())
-	acted(t, p, proxy.LateDeliver, 1)
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: late, Count: 1})
+		w := dial(t, p)
+		w.send("INCR n", "SET k v", "INCR n")
+		w.expect(":1\n")
+		now(t, nil, server, "GET", "k")
+		require.Equal(t, 1, p.Kept())
+		other := dial(t, p)
+		other.send("INCR m")
+		other.expect(":1\n")
+		require.Equal(t, late, within(t, func() { w.expect("+OK\n:2\n") }))
+		synctest.Wait()
+		require.Zero(t, p.Kept())
+		acted(t, p, proxy.LateDeliver, 1)
+	})
 }
+
+// holdSet keeps a late SET back until the test has prepared for it, however long that takes.
+var holdSet = proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer, Commands: []string{"SET"}}
 
 // B12: the SET comes after the release.
 func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
@@ -174,8 +186,9 @@ func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			server, p := start(t, "--requirepass", "secret")
+			_, p := start(t, "--requirepass", "secret")
 			p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: late, Max: late + quiet, Count: 1})
+			release := p.Add(holdSet)
 			w := dial(t, p)
 			w.send("HELLO 3 AUTH default wrong", "AUTH secret", "SELECT 1", "SELECT 5", "GET k", "SET k v")
 			w.expect("-WRONGPASS invalid username-password pair or user is disabled.\n+OK\n+OK\n+OK\n$-1\n")
@@ -185,20 +198,21 @@ func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
 			look := dial(t, p)
 			look.send("AUTH secret", "SELECT 5", "DEL k")
 			look.expect("+OK\n+OK\n:0\n")
+			release()
 			require.Eventually(t, func() bool { return p.Kept() == 0 }, soon, time.Millisecond)
 			require.Eventually(t, func() bool {
 				look.send("EXISTS k")
 				reply, err := look.r.ReadString('\n')
 				return err == nil && reply == ":1\r\n"
 			}, soon, time.Millisecond)
-			_ = server
 		})
 	}
 }
 
 func TestLateDeliverToAServerThatWasRestarted(t *testing.T) {
 	server, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: 3 * late, Count: 1})
+	p.Add(proxy.Fault{Kind: proxy.LateDeliver, Commands: []string{"SET"}, Min: late, Count: 1})
+	release := p.Add(holdSet)
 	w := dial(t, p)
 	w.send("PING", "SET k v")
 	w.expect("+PONG\n")
@@ -206,6 +220,7 @@ func TestLateDeliverToAServerThatWasRestarted(t *testing.T) {
 	require.NoError(t, server.Restart(false))
 	w.eof()
 	now(t, nil, server, "GET", "k")
+	release()
 	eventually(t, "v", server, "GET", "k")
 }
 

@@ -36,9 +36,9 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	soon  = 20 * time.Second       // by when an event must have come
+	soon  = time.Minute            // only guards against a hang
 	quiet = 50 * time.Millisecond  // for nothing to happen
-	late  = 400 * time.Millisecond // enough to look before it, on a machine that is busy
+	late  = 400 * time.Millisecond // the delay of late deliveries
 )
 
 // start returns a server and a proxy in front of it.
@@ -62,7 +62,7 @@ func before(t testing.TB, addr string) *proxy.Proxy {
 func options(addr string) *redis.Options {
 	return &redis.Options{
 		Addr: addr, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
-		ContextTimeoutEnabled: true, ReadTimeout: soon, WriteTimeout: soon,
+		ContextTimeoutEnabled: true, DialTimeout: soon, ReadTimeout: soon, WriteTimeout: soon,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 }
@@ -82,8 +82,12 @@ type wire struct {
 
 func dial(t *testing.T, p *proxy.Proxy) *wire {
 	t.Helper()
-	conn, err := net.Dial("tcp", p.Addr())
+	conn, err := dialProxy(t.Context(), p)
 	require.NoError(t, err)
+	return newWire(t, conn)
+}
+
+func newWire(t *testing.T, conn net.Conn) *wire {
 	t.Cleanup(func() { _ = conn.Close() }) // a test may have closed it
 	return &wire{t: t, Conn: conn, r: bufio.NewReader(conn)}
 }
@@ -142,7 +146,7 @@ func (w *wire) reset() {
 }
 
 // eventually waits for what a server says over a direct connection.
-func eventually(t *testing.T, want any, server *process.Server, command ...string) {
+func eventually(t *testing.T, want any, server backend, command ...string) {
 	t.Helper()
 	var reply any
 	var err error
@@ -153,7 +157,7 @@ func eventually(t *testing.T, want any, server *process.Server, command ...strin
 }
 
 // now is what a server says over a direct connection.
-func now(t *testing.T, want any, server *process.Server, command ...string) {
+func now(t *testing.T, want any, server backend, command ...string) {
 	t.Helper()
 	reply, err := server.Do(command...)
 	require.NoError(t, err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/netip"
+	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -12,49 +14,53 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 func TestLatencyDelaysAndDoesNotSerialize(t *testing.T) {
 	const d = 100 * time.Millisecond
-	_, p := start(t)
-	w := dial(t, p)
-	w.send("PING")
-	w.expect("+PONG\n")
-	remove := p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: d})
-	took := within(t, func() {
-		w.send(strings.Split(strings.Repeat("INCR n,", 50)+"GET n", ",")...)
-		for i := range 50 {
-			w.expect(":" + itoa(i+1) + "\n")
-		}
-		w.expect("$2\n50\n")
-	})
-	require.GreaterOrEqual(t, took, d)
-	require.Less(t, took, 25*d, "one after the other")
-	acted(t, p, proxy.Latency, 51)
+	inBubble(t, func(t *testing.T, _ backend, p *proxy.Proxy) {
+		w := dial(t, p)
+		w.send("PING")
+		w.expect("+PONG\n")
+		remove := p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: d})
+		took := within(t, func() {
+			w.send(strings.Split(strings.Repeat("INCR n,", 50)+"GET n", ",")...)
+			for i := range 50 {
+				w.expect(":" + itoa(i+1) + "\n")
+			}
+			w.expect("$2\n50\n")
+		})
+		require.Equal(t, d, took)
+		acted(t, p, proxy.Latency, 51)
 
-	remove()
-	remove()
-	p.Add(proxy.Fault{Kind: proxy.Latency, Min: d / 2, Commands: []string{"get"}})
-	took = within(t, func() {
-		w.send("GET n")
-		w.expect("$2\n50\n")
+		remove()
+		remove()
+		p.Add(proxy.Fault{Kind: proxy.Latency, Min: d / 2, Commands: []string{"get"}})
+		took = within(t, func() {
+			w.send("GET n")
+			w.expect("$2\n50\n")
+		})
+		require.Equal(t, d, took)
+		acted(t, p, proxy.Latency, 53)
+		w.send("INCR n")
+		w.expect(":51\n")
+		acted(t, p, proxy.Latency, 53)
 	})
-	require.GreaterOrEqual(t, took, d)
-	acted(t, p, proxy.Latency, 53)
-	w.send("INCR n")
-	w.expect(":51\n")
-	acted(t, p, proxy.Latency, 53)
 }
 
 func TestLatencyOfRequestsIsAppliedThoughTheClientHasGone(t *testing.T) {
-	server, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: late})
-	w := dial(t, p)
-	w.send("SET k v")
-	require.NoError(t, w.Close())
-	now(t, nil, server, "GET", "k")
-	eventually(t, "v", server, "GET", "k")
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: late})
+		w := dial(t, p)
+		w.send("SET k v")
+		require.NoError(t, w.Close())
+		time.Sleep(late - time.Nanosecond)
+		now(t, nil, server, "GET", "k")
+		time.Sleep(time.Nanosecond)
+		now(t, "v", server, "GET", "k")
+	})
 }
 
 func TestBandwidthIsThatOfEachDirection(t *testing.T) {
@@ -78,50 +84,50 @@ func TestBandwidthIsThatOfEachDirection(t *testing.T) {
 }
 
 func TestSliceDribblesReplies(t *testing.T) {
-	_, p := start(t)
-	p.Add(proxy.Fault{Kind: proxy.Slice, Direction: proxy.ToClient, Size: 2, Min: 5 * time.Millisecond, Max: 10 * time.Millisecond})
-	w := dial(t, p)
-	w.send("ECHO 0123456789")
-	pieces, got := 0, ""
-	b := make([]byte, 100)
-	for got != "$10\r\n0123456789\r\n" {
-		n, err := w.Read(b)
-		require.NoError(t, err)
-		pieces++
-		got += string(b[:n])
-	}
-	require.Greater(t, pieces, 3, "of 9, of which a busy machine may join some")
-	acted(t, p, proxy.Slice, 1)
+	inBubble(t, func(t *testing.T, _ backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.Slice, Direction: proxy.ToClient, Size: 2, Min: 5 * time.Millisecond, Max: 10 * time.Millisecond})
+		w := dial(t, p)
+		w.send("ECHO 0123456789")
+		pieces, got := 0, ""
+		b := make([]byte, 100)
+		for got != "$10\r\n0123456789\r\n" {
+			n, err := w.Read(b)
+			require.NoError(t, err)
+			pieces++
+			got += string(b[:n])
+		}
+		require.Equal(t, 9, pieces)
+		acted(t, p, proxy.Slice, 1)
 
-	p.Heal()
-	p.Add(proxy.Fault{Kind: proxy.Slice, Size: 3})
-	client := connect(t, options(p.Addr()))
-	require.NoError(t, client.Set(t.Context(), "k", "hello", 0).Err())
-	require.Equal(t, "hello", client.Get(t.Context(), "k").Val())
+		p.Heal()
+		p.Add(proxy.Fault{Kind: proxy.Slice, Size: 3})
+		client := connect(t, optionsFor(p))
+		require.NoError(t, client.Set(t.Context(), "k", "hello", 0).Err())
+		require.Equal(t, "hello", client.Get(t.Context(), "k").Val())
+	})
 }
 
 func TestBlackholeSwallowsEverything(t *testing.T) {
-	server, p := start(t)
-	w := dial(t, p)
-	w.send("PING")
-	w.expect("+PONG\n")
-	remove := p.Add(proxy.Fault{Kind: proxy.Blackhole})
-	w.send("SET k v")
-	w.silent()
+	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
+		w := dial(t, p)
+		w.send("PING")
+		w.expect("+PONG\n")
+		remove := p.Add(proxy.Fault{Kind: proxy.Blackhole})
+		w.send("SET k v")
+		w.silent()
 
-	client := connect(t, options(p.Addr())) // is accepted, and waits forever
-	ctx, cancel := context.WithTimeout(t.Context(), quiet)
-	defer cancel()
-	var late net.Error // on a busy machine the connection is late, too, which is another error
-	require.ErrorAs(t, client.Ping(ctx).Err(), &late)
-	require.True(t, late.Timeout(), late)
+		client := connect(t, optionsFor(p)) // is accepted, and waits forever
+		ctx, cancel := context.WithTimeout(t.Context(), quiet)
+		defer cancel()
+		require.ErrorIs(t, client.Ping(ctx).Err(), os.ErrDeadlineExceeded)
 
-	remove()
-	w.send("SET k v") // after a gap TCP delivers nothing
-	w.silent()
-	now(t, nil, server, "GET", "k")
-	require.NoError(t, client.Ping(t.Context()).Err())
-	acted(t, p, proxy.Blackhole, 2)
+		remove()
+		w.send("SET k v") // after a gap TCP delivers nothing
+		w.silent()
+		now(t, nil, server, "GET", "k")
+		require.NoError(t, client.Ping(t.Context()).Err())
+		acted(t, p, proxy.Blackhole, 2)
+	})
 }
 
 func TestBlackholeInOneDirection(t *testing.T) {
@@ -250,8 +256,19 @@ func TestSeverResetsBothSides(t *testing.T) {
 	}, soon, time.Millisecond)
 }
 
+// keepPort keeps other processes off the proxy's port even after the proxy is closed.
+func keepPort(t *testing.T, p *proxy.Proxy) {
+	t.Helper()
+	reopen := p.Add(proxy.Fault{Kind: proxy.Refuse}) // a port with a listener cannot be reserved
+	defer reopen()
+	reserved, err := port.Reserve(int(netip.MustParseAddrPort(p.Addr()).Port()))
+	require.NoError(t, err)
+	t.Cleanup(reserved.Release)
+}
+
 func TestCloseEndsConnectionsThatWait(t *testing.T) {
 	server, p := start(t)
+	keepPort(t, p)
 	p.Add(proxy.Fault{Kind: proxy.Hold, Commands: []string{"GET"}})
 	p.Add(proxy.Fault{Kind: proxy.Latency, Min: time.Hour, Commands: []string{"SET"}})
 	p.Add(proxy.Fault{Kind: proxy.LateDeliver, Min: time.Hour, Commands: []string{"INCR"}})

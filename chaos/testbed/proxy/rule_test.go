@@ -58,29 +58,28 @@ func TestSameSeedAndMessagesGiveTheSameFaults(t *testing.T) {
 }
 
 func TestDelaysAreDrawnFromTheirRangeAndTheSeed(t *testing.T) {
-	nodes, stop := embedded.Start(1)
-	defer stop()
 	const low, high = 2 * time.Millisecond, 12 * time.Millisecond
-	p, err := proxy.StartDialer(nodes[0].Dial, 7)
-	require.NoError(t, err)
-	defer p.Close()
-	p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: low, Max: high})
-	w := dial(t, p)
-	var shortest, longest time.Duration = math.MaxInt64, 0
-	for range 50 {
-		took := within(t, func() {
-			w.send("PING")
-			w.expect("+PONG\n")
-		})
-		shortest, longest = min(shortest, took), max(longest, took)
-	}
-	require.GreaterOrEqual(t, shortest, low)
-	require.Less(t, shortest, (low+high)/2)
-	require.Greater(t, longest, (low+high)/2)
+	inBubble(t, func(t *testing.T, _ backend, p *proxy.Proxy) {
+		p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: low, Max: high})
+		w := dial(t, p)
+		var shortest, longest time.Duration = math.MaxInt64, 0
+		for range 50 {
+			took := within(t, func() {
+				w.send("PING")
+				w.expect("+PONG\n")
+			})
+			shortest, longest = min(shortest, took), max(longest, took)
+		}
+		require.GreaterOrEqual(t, shortest, low)
+		require.LessOrEqual(t, longest, high)
+		require.Less(t, shortest, (low+high)/2)
+		require.Greater(t, longest, (low+high)/2)
+	})
 }
 
 func TestFaultsThatMakeNoSenseAreRefusedByName(t *testing.T) {
-	p := before(t, "127.0.0.1:1")
+	p := proxy.New(nil, 1) // never dials
+	defer p.Close()
 	for _, test := range []struct {
 		fault proxy.Fault
 		text  string

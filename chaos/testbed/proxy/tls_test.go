@@ -7,15 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// The faults act on what is inside of TLS, and a reset is one.
-func TestProxyBetweenPartiesThatSpeakTLS(t *testing.T) {
+// startTLS returns a proxy that speaks TLS on both sides, and a function that connects to it.
+func startTLS(t *testing.T) (*proxy.Proxy, func() *wire) {
+	t.Helper()
 	process.Need(t)
 	authority, err := process.NewAuthority(t.TempDir())
 	require.NoError(t, err)
@@ -26,22 +27,43 @@ func TestProxyBetweenPartiesThatSpeakTLS(t *testing.T) {
 	}
 	p, err := proxy.StartTLS(dial, authority.Server(), 1)
 	require.NoError(t, err)
-	defer func() { require.NoError(t, p.Close()) }()
-	client := redis.NewClient(&redis.Options{
-		Addr: p.Addr(), TLSConfig: authority.Client(), MaxRetries: -1, ReadTimeout: 200 * time.Millisecond, DisableIdentity: true,
-	})
-	defer client.Close()
-	require.NoError(t, client.Set(t.Context(), "k", "v", 0).Err())
+	t.Cleanup(func() { require.NoError(t, p.Close()) })
+	return p, func() *wire {
+		conn, err := tls.Dial("tcp", p.Addr(), authority.Client())
+		require.NoError(t, err)
+		w := newWire(t, conn)
+		w.send("PING")
+		w.expect("+PONG\n")
+		return w
+	}
+}
 
+// Faults act on the commands inside TLS, and Sever resets the TCP connection below it.
+func TestProxyBetweenPartiesThatSpeakTLS(t *testing.T) {
+	p, dialTLS := startTLS(t)
+	w := dialTLS()
 	remove := p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"set"}})
-	require.Error(t, client.Set(t.Context(), "k", "w", 0).Err())
+	w.send("SET k v")
+	require.Eventually(t, func() bool { return p.Counts()[proxy.DropReply] == 1 }, soon, time.Millisecond)
+	w.silent()
 	remove()
-	require.Equal(t, "w", client.Get(t.Context(), "k").Val())
-	require.Equal(t, 1, p.Counts()[proxy.DropReply])
 
-	began := time.Now()
+	w = dialTLS()
 	p.Sever()
-	require.Error(t, client.Get(t.Context(), "k").Err())
-	require.Less(t, time.Since(began), time.Second)
-	require.Equal(t, "w", client.Get(t.Context(), "k").Val())
+	w.reset()
+	w = dialTLS()
+	w.send("GET k")
+	w.expect("$1\nv\n")
+}
+
+func TestSoakSeverIsPromptWithTLS(t *testing.T) {
+	soak.Only(t)
+	p, dialTLS := startTLS(t)
+	w := dialTLS()
+	timing := soak.Begin(t)
+	took := within(t, func() {
+		p.Sever()
+		w.reset()
+	})
+	require.Less(timing, took, time.Second)
 }

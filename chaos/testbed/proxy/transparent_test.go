@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -187,7 +190,8 @@ func TestTheEndOfEitherSideReachesTheOther(t *testing.T) {
 	w.expect("+PONG\n")
 	require.NoError(t, server.Pause())
 	w.send("PING")
-	w.silent() // by now it has come, and has not been read
+	require.Eventually(t, func() bool { return hasUnreadBytes(server.Addr()) }, soon, 10*time.Millisecond)
+	w.silent()
 	require.NoError(t, server.Kill())
 	w.reset()
 
@@ -201,6 +205,20 @@ func TestTheEndOfEitherSideReachesTheOther(t *testing.T) {
 	w = dial(t, p)
 	w.send("PING")
 	w.expect("+PONG\n")
+}
+
+// hasUnreadBytes reports whether a connection of the server at addr has bytes in its receive queue.
+func hasUnreadBytes(addr string) bool {
+	const established = "01"
+	local := fmt.Sprintf(":%04X", netip.MustParseAddrPort(addr).Port())
+	sockets, _ := os.ReadFile("/proc/net/tcp")
+	for line := range strings.Lines(string(sockets)) {
+		f := strings.Fields(line) // number, local address, remote address, state, tx:rx
+		if strings.HasSuffix(f[1], local) && f[3] == established && !strings.HasSuffix(f[4], ":00000000") {
+			return true
+		}
+	}
+	return false
 }
 
 func TestAReaderThatComesLateLosesNothing(t *testing.T) {
@@ -235,8 +253,7 @@ func dialAddr(t *testing.T, addr string) *wire {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.Close() })
-	return &wire{t: t, Conn: conn}
+	return newWire(t, conn)
 }
 
 // What a proxy costs: the difference of the two is one round trip's.

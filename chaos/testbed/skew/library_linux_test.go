@@ -50,7 +50,7 @@ func TestProcessesThatCompileAtOnceLeaveOneLibrary(t *testing.T) {
 
 func TestMachineThatCannotMoveClocksSaysWhy(t *testing.T) {
 	skew.Need(t)
-	t.Parallel()
+	// Not parallel: a concurrent fork would keep the script open for writing (ETXTBSY).
 	broken := t.TempDir()
 	script := "#!/bin/sh\n[ \"$1\" = --version ] || { echo 'no headers' >&2; exit 1; }\n"
 	require.NoError(t, os.WriteFile(filepath.Join(broken, "cc"), []byte(script), 0o700))
@@ -69,8 +69,8 @@ func TestMachineThatCannotMoveClocksSaysWhy(t *testing.T) {
 	require.Empty(t, files)
 }
 
-// watch reads the wall clock in every way, a million times, and compares each
-// reading with the real time. It prints how often they were near, how often the
+// watch reads the wall clock in every way, at least a million times, and compares
+// each reading with the real time. It prints how often they were near, how often the
 // clock was 1,000 s ahead or more, how often it was anything else, and how often
 // the monotonic clock was off.
 const watch = `
@@ -88,10 +88,12 @@ static int64_t raw(int id) { struct timespec t; syscall(SYS_clock_gettime, id, &
 int main(void) {
 	long near = 0, away = 0, wrong = 0;
 	int64_t off = 0;
-	for (int i = 0; i < 1000000; i++) {
+	int64_t real = raw(CLOCK_REALTIME);
+	for (int i = 0; i < 1000000 || near <= 1000 || away <= 1000; i++) {
 		struct timespec t;
 		struct timeval v;
-		int64_t real = raw(CLOCK_REALTIME), now;
+		int64_t now;
+		if (i == 1000000) alarm(60); // guards against a hang
 		switch (i % 4) {
 		case 0: clock_gettime(CLOCK_REALTIME, &t); now = ns(t); break;
 		case 1: clock_gettime(CLOCK_REALTIME_COARSE, &t); now = ns(t); break;
@@ -99,9 +101,11 @@ int main(void) {
 		default: now = time(0) * INT64_C(1000000000);
 		}
 		int64_t ahead = (now - real) / 1000000;
-		if (ahead > -2000 && ahead < 8000) near++;
+		real = raw(CLOCK_REALTIME);
+		if (ahead > -2000 && now <= real) near++;
 		else if (ahead > 998000) away++;
 		else wrong++;
+		if (i % 100) continue; // system calls dominate the run time
 		int64_t before = raw(CLOCK_MONOTONIC), after;
 		clock_gettime(CLOCK_MONOTONIC, &t);
 		after = raw(CLOCK_MONOTONIC);

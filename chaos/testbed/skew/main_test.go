@@ -47,8 +47,8 @@ func help(dir string) {
 	os.Exit(0)
 }
 
-// soon is by when an event must have come, also on a machine that is busy.
-const soon = 10 * time.Second
+// soon guards against a hang while waiting for an event.
+const soon = time.Minute
 
 func newControl(t *testing.T) *skew.Control {
 	t.Helper()

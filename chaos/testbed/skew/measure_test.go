@@ -71,5 +71,5 @@ func TestPlusMinusIsHalfTheRoundTrip(t *testing.T) {
 	require.GreaterOrEqual(t, plusMinus, 10*time.Millisecond)
 	truth := time.Unix(2_000_000_000, 7000).Sub(began.Round(0))
 	require.LessOrEqual(t, offset, truth)
-	require.Greater(t, offset, truth-soon)
+	require.Greater(t, offset, truth-time.Since(began))
 }

@@ -71,6 +71,7 @@ func TestRateChangesTheSpeedWithoutAJump(t *testing.T) {
 func TestForwardJumpExpiresKeysEarly(t *testing.T) {
 	t.Parallel()
 	server, c := start(t)
+	c.Rate(0) // only the jumps move the clock
 	set(t, server, time.Hour)
 	c.Jump(time.Hour - 10*time.Second)
 	_, ok, err := server.Get("k")
@@ -88,12 +89,15 @@ func TestForwardJumpExpiresKeysEarly(t *testing.T) {
 func TestBackwardJumpKeepsKeysLonger(t *testing.T) {
 	t.Parallel()
 	server, c := start(t)
+	c.Rate(0) // so that the key cannot expire before the jump
 	set(t, server, 500*time.Millisecond)
-	c.Jump(-10 * time.Second)
+	c.Jump(-time.Hour)
+	began := time.Now()
+	c.Rate(1)
 	time.Sleep(700 * time.Millisecond) // also past the server's own search for keys that expired
 	left := pttl(t, server)
-	require.Greater(t, left, 5*time.Second)
-	require.Less(t, left, 10*time.Second)
+	require.Greater(t, left, time.Hour-time.Since(began))
+	require.Less(t, left, time.Hour)
 	n, err := server.Dbsize()
 	require.NoError(t, err)
 	require.Equal(t, 1, n)
@@ -102,10 +106,10 @@ func TestBackwardJumpKeepsKeysLonger(t *testing.T) {
 func TestStoppedClockExpiresNothing(t *testing.T) {
 	t.Parallel()
 	server, c := start(t)
-	set(t, server, 100*time.Millisecond)
 	c.Set(-50*time.Millisecond, 0)
+	set(t, server, 100*time.Millisecond)
 	time.Sleep(300 * time.Millisecond)
-	require.Positive(t, pttl(t, server))
+	require.Equal(t, 100*time.Millisecond, pttl(t, server))
 	c.Reset()
 	require.Equal(t, process.NoKey, pttl(t, server))
 	ahead(t, server, c)
@@ -138,13 +142,13 @@ func TestStrobeGoesToAndFroAndEndsWhereItBegan(t *testing.T) {
 	stop := c.Strobe(time.Hour, 5*time.Millisecond)
 	seen := map[bool]int{}
 	require.Eventually(t, func() bool {
-		offset, _, err := skew.Offset(server.Addr())
+		offset, plusMinus, err := skew.Offset(server.Addr())
 		require.NoError(t, err)
 		away := offset > 30*time.Minute
 		if away {
 			offset -= time.Hour
 		}
-		require.InDelta(t, time.Minute, offset, float64(time.Second))
+		require.InDelta(t, time.Minute, offset, float64(plusMinus+slack))
 		seen[away]++
 		return seen[true] > 3 && seen[false] > 3
 	}, soon, time.Millisecond)
@@ -206,9 +210,9 @@ func TestClosedControlLeavesTheClockAndNoFile(t *testing.T) {
 	require.NoError(t, c.Close())
 	require.NoFileExists(t, file)
 	c.Jump(time.Minute)
-	offset, _, err := skew.Offset(server.Addr())
+	offset, plusMinus, err := skew.Offset(server.Addr())
 	require.NoError(t, err)
-	require.InDelta(t, time.Minute, offset, float64(time.Second))
+	require.InDelta(t, time.Minute, offset, float64(plusMinus+slack))
 }
 
 // For the race detector, and for the promise that any method may be called at
