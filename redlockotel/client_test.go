@@ -4,6 +4,7 @@ package redlockotel_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -20,12 +21,14 @@ func newClient(tb testing.TB, telemetry *redlockotel.Telemetry) *redlock.Client 
 
 // Without an SDK nothing is kept, and nothing fails.
 func TestAProgramWithoutAnSDKCanHaveTheTrace(t *testing.T) {
-	client := newClient(t, redlockotel.New(nil))
-	lock, err := client.TryAcquire(t.Context(), "settle", ttl)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := lock.Release(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		client := newClient(t, redlockotel.New(nil))
+		lock, err := client.TryAcquire(t.Context(), "settle", ttl)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := lock.Release(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	})
 }

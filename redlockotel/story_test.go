@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -98,30 +99,34 @@ func TestSpansAndMetricsTellWhatHappens(t *testing.T) {
 }
 
 func TestNoFunctionOfTheTraceCanBeLeftOut(t *testing.T) {
-	story.NeedsEachFunction(t, told, "Numbered") // the fence is in redlock.hold
+	story.NeedsEachFunction(t, told, "Numbered", "Lost", "Suspect") // the fence is in redlock.hold; the other two are deprecated
 }
 
 func TestSpansAreChildrenOfTheCallers(t *testing.T) {
-	s, telemetry := newSDK(&redlockotel.Options{})
-	tracer := trace.NewTracerProvider(trace.WithSpanProcessor(s.spans)).Tracer("job")
-	ctx, job := tracer.Start(context.Background(), "job")
-	client := newClient(t, telemetry)
-	require.NoError(t, client.Do(ctx, "settle", ttl, func(context.Context, *redlock.Lock) error { return nil }))
-	job.End()
-	spans := s.spans.Ended()
-	require.Len(t, spans, 4)
-	for _, span := range spans[:3] {
-		assert.Equal(t, job.SpanContext().SpanID(), span.Parent().SpanID(), span.Name())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, telemetry := newSDK(&redlockotel.Options{})
+		tracer := trace.NewTracerProvider(trace.WithSpanProcessor(s.spans)).Tracer("job")
+		ctx, job := tracer.Start(context.Background(), "job")
+		client := newClient(t, telemetry)
+		require.NoError(t, client.Do(ctx, "settle", ttl, func(context.Context, *redlock.Lock) error { return nil }))
+		job.End()
+		spans := s.spans.Ended()
+		require.Len(t, spans, 4)
+		for _, span := range spans[:3] {
+			assert.Equal(t, job.SpanContext().SpanID(), span.Parent().SpanID(), span.Name())
+		}
+	})
 }
 
 func TestTheAttributeOfMetricsIsWhatTheFunctionMakesOfTheName(t *testing.T) {
-	s, telemetry := newSDK(&redlockotel.Options{Lock: func(name string) string { return name[:3] }})
-	lock, err := newClient(t, telemetry).TryAcquire(t.Context(), "settle:2026-06-30", ttl)
-	require.NoError(t, err)
-	assert.Contains(t, s.text(t), "redlock.hold.active ({lock}) 1 redlock.lock=set\n")
-	require.NoError(t, lock.Release(t.Context()))
-	assert.Contains(t, s.text(t), "redlock.hold.active ({lock}) 0 redlock.lock=set\n")
+	synctest.Test(t, func(t *testing.T) {
+		s, telemetry := newSDK(&redlockotel.Options{Lock: func(name string) string { return name[:3] }})
+		lock, err := newClient(t, telemetry).TryAcquire(t.Context(), "settle:2026-06-30", ttl)
+		require.NoError(t, err)
+		assert.Contains(t, s.text(t), "redlock.hold.active ({lock}) 1 redlock.lock=set\n")
+		require.NoError(t, lock.Release(t.Context()))
+		assert.Contains(t, s.text(t), "redlock.hold.active ({lock}) 0 redlock.lock=set\n")
+	})
 }
 
 func TestOnlyStaleWritesAreCounted(t *testing.T) {

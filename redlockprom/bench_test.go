@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -79,7 +80,9 @@ func BenchmarkPair(b *testing.B) {
 }
 
 func TestMetricsAddAtMostTwoAllocationsToAPair(t *testing.T) {
-	without := testing.AllocsPerRun(1000, pair(t, nil))
-	with := testing.AllocsPerRun(1000, pair(t, redlockprom.New(prometheus.NewRegistry(), nil).Trace()))
-	assert.LessOrEqual(t, with-without, 2.0)
+	synctest.Test(t, func(t *testing.T) {
+		without := testing.AllocsPerRun(1000, pair(t, nil))
+		with := testing.AllocsPerRun(1000, pair(t, redlockprom.New(prometheus.NewRegistry(), nil).Trace()))
+		assert.LessOrEqual(t, with-without, 2.0)
+	})
 }

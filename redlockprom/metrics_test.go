@@ -36,35 +36,41 @@ func acquire(t *testing.T, client *redlock.Client, name string) *redlock.Lock {
 }
 
 func TestTheLabelIsWhatTheFunctionMakesOfTheName(t *testing.T) {
-	reg := prometheus.NewPedanticRegistry()
-	client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{
-		Trace: redlockprom.New(reg, &redlockprom.Options{Lock: job}).Trace(),
-	})
-	acquire(t, client, "settle:2026-06-29")
-	acquire(t, client, "settle:2026-06-30")
-	acquire(t, client, "bill:2026-07")
-	require.NoError(t, testutil.GatherAndCompare(reg, strings.NewReader(`
+	synctest.Test(t, func(t *testing.T) {
+		reg := prometheus.NewPedanticRegistry()
+		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{
+			Trace: redlockprom.New(reg, &redlockprom.Options{Lock: job}).Trace(),
+		})
+		acquire(t, client, "settle:2026-06-29")
+		acquire(t, client, "settle:2026-06-30")
+		acquire(t, client, "bill:2026-07")
+		require.NoError(t, testutil.GatherAndCompare(reg, strings.NewReader(`
 # HELP redlock_held Locks held now.
 # TYPE redlock_held gauge
 redlock_held{lock="bill"} 1
 redlock_held{lock="settle"} 2
 `), "redlock_held"))
+	})
 }
 
 func TestClientsOfAProcessCountIntoTheSameMetrics(t *testing.T) {
-	reg := prometheus.NewPedanticRegistry()
-	wrapped := prometheus.WrapRegistererWith(prometheus.Labels{"region": "north"}, reg)
-	for i := range 2 {
-		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: redlockprom.New(wrapped, nil).Trace()})
-		acquire(t, client, fmt.Sprint("job-", i))
-	}
-	assert.Contains(t, text(t, reg), `redlock_held{region="north"} 2`)
-	assert.Panics(t, func() { redlockprom.New(wrapped, &redlockprom.Options{Lock: job}) }, "the label must be the same for all")
+	synctest.Test(t, func(t *testing.T) {
+		reg := prometheus.NewPedanticRegistry()
+		wrapped := prometheus.WrapRegistererWith(prometheus.Labels{"region": "north"}, reg)
+		for i := range 2 {
+			client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: redlockprom.New(wrapped, nil).Trace()})
+			acquire(t, client, fmt.Sprint("job-", i))
+		}
+		assert.Contains(t, text(t, reg), `redlock_held{region="north"} 2`)
+		assert.Panics(t, func() { redlockprom.New(wrapped, &redlockprom.Options{Lock: job}) }, "the label must be the same for all")
+	})
 }
 
 func TestMetricsWithoutARegistryOnlyCount(t *testing.T) {
-	client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: redlockprom.New(nil, nil).Trace()})
-	acquire(t, client, "settle")
+	synctest.Test(t, func(t *testing.T) {
+		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: redlockprom.New(nil, nil).Trace()})
+		acquire(t, client, "settle")
+	})
 }
 
 func TestOnlyStaleWritesAreCounted(t *testing.T) {

@@ -2,90 +2,112 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
+	"net"
 	"testing"
 	"time"
+
+	"github.com/bsm/redislock"
+	"github.com/go-redsync/redsync/v4"
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/rueidis"
+	"github.com/redis/rueidis/rueidislock"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
+
+func longTimeouts(o *redis.Options) { o.DialTimeout, o.ReadTimeout = time.Minute, time.Minute }
+
+// adapters has one client of each library, with timeouts that never fire.
+var adapters = []contender.Contender{
+	{Name: "redsync", Open: func(_ context.Context, addrs []string) (contender.Client, error) {
+		return openRedsync(addrs, overGoRedis(longTimeouts), redsync.WithTimeoutFactor(1), briskly), nil
+	}},
+	{Name: "rueidislock", Nodes: 1, Open: func(_ context.Context, addrs []string) (contender.Client, error) {
+		locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
+			ClientOption: rueidis.ClientOption{
+				InitAddress: addrs[:1], ForceSingleClient: true,
+				Dialer: net.Dialer{Timeout: time.Minute, KeepAlive: time.Hour},
+			},
+			KeyMajority: 1, KeyValidity: time.Hour, TryNextAfter: time.Minute, NoLoopTracking: true,
+		})
+		return rueidisClient{locker}, err
+	}},
+	{Name: "redislock", Nodes: 1, Open: func(_ context.Context, addrs []string) (contender.Client, error) {
+		c := overGoRedis(longTimeouts)(addrs[0])
+		return &bsmClient{c, redislock.New(c)}, nil
+	}},
+}
+
+// A reporter is a *testing.T or a *soak.Timing.
+type reporter interface {
+	Errorf(format string, args ...any)
+	FailNow()
+}
+
+func must(r reporter, step string, err error) {
+	if err != nil {
+		r.Errorf("%s: %v", step, err)
+		r.FailNow()
+	}
+}
 
 // A peer that would not exclude would win every comparison.
 func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 	process.Need(t)
+	for _, c := range adapters {
+		t.Run(c.Name, func(t *testing.T) { testPeer(t, t, c) })
+	}
+}
+
+// The benchmarked configurations have timeouts as short as 10 ms.
+func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
+	soak.Only(t)
+	process.Need(t)
 	for _, c := range peers {
-		t.Run(c.Name, func(t *testing.T) {
-			f, err := fleet.Start(t.Context(), fleet.Process, 3)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer f.Close()
-			client, err := c.Open(t.Context(), f.Addrs())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer client.Close()
-			held := acquire(t, client)
-			if l, err := client.Acquire(t.Context(), "name", time.Minute); err == nil {
-				t.Fatalf("a held lock was acquired: %v", l)
-			}
-			if x, ok := held.(contender.Extender); ok {
-				if err := x.Extend(t.Context(), time.Minute); err != nil {
-					t.Errorf("extend: %v", err)
-				}
-			}
-			waits(t, client, held)
-			if stats, err := f.Stats(); err != nil || c.Nodes == 1 && stats[1].Calls["set"] > 0 {
-				t.Errorf("a client of one node used others: %v, %v", stats, err)
-			}
-		})
+		t.Run(c.Name, func(t *testing.T) { testPeer(t, soak.Begin(t), c) })
 	}
 }
 
-// waits fails the test unless a waiter gets the lock that is released. rueidislock
-// misses a wake-up once in a while, and waits forever: then there is another try.
-func waits(t *testing.T, client contender.Client, held contender.Lock) {
-	t.Helper()
-	for try := 1; ; try++ {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		waited := make(chan error, 1)
-		go func() {
-			l, err := client.(contender.Waiter).Wait(ctx, "name", time.Minute)
-			if err == nil {
-				err = l.Release(context.Background())
-			}
-			waited <- err
-		}()
-		if err := held.Release(t.Context()); err != nil {
-			t.Errorf("release: %v", err)
-		}
-		err := <-waited
-		cancel()
-		if err == nil {
-			return
-		}
-		if try == 3 || !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("wait, try %d: %v", try, err)
-		}
-		t.Logf("the waiter missed the release in try %d", try)
-		held = acquire(t, client)
-	}
-}
+// testPeer reports errors that a timeout could cause to timing, and all others to t.
+func testPeer(t *testing.T, timing reporter, c contender.Contender) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	f, err := fleet.Start(ctx, fleet.Process, 3)
+	must(t, "start", err)
+	defer f.Close()
+	holder, err := c.Open(ctx, f.Addrs())
+	must(timing, "open", err)
+	defer holder.Close()
+	// rueidislock can miss a release by the waiter's own client.
+	waiter, err := c.Open(ctx, f.Addrs())
+	must(timing, "open", err)
+	defer waiter.Close()
 
-// acquire tries until it succeeds: a busy machine exceeds 10 ms now and then.
-func acquire(t *testing.T, client contender.Client) contender.Lock {
-	t.Helper()
-	for {
-		l, err := client.Acquire(t.Context(), "name", time.Minute)
+	held, err := holder.Acquire(ctx, "name", time.Hour)
+	must(timing, "acquire", err)
+	if l, err := holder.Acquire(ctx, "name", time.Hour); err == nil {
+		t.Fatalf("a held lock was acquired: %v", l)
+	}
+	if x, ok := held.(contender.Extender); ok {
+		must(timing, "extend", x.Extend(ctx, time.Hour))
+	}
+	waited := make(chan error, 1)
+	go func() {
+		l, err := waiter.(contender.Waiter).Wait(ctx, "name", time.Hour)
 		if err == nil {
-			return l
+			err = l.Release(ctx)
 		}
-		if t.Context().Err() != nil {
-			t.Fatal(err)
-		}
+		waited <- err
+	}()
+	must(timing, "release", held.Release(ctx))
+	must(timing, "wait", <-waited)
+	if stats, err := f.Stats(); err != nil || c.Nodes == 1 && stats[1].Calls["set"] > 0 {
+		t.Errorf("a client of one node used others: %v, %v", stats, err)
 	}
 }
 
@@ -102,7 +124,7 @@ func TestScenariosHaveNamesOfTheirOwn(t *testing.T) {
 func TestPricesAreMeasured(t *testing.T) {
 	process.Need(t)
 	e := scenario.NewEnv(fleet.Process, true, 1, io.Discard)
-	sections, err := e.Run(t.Context(), scenario.Price([]contender.Contender{redsyncDefault, rueidisLock, bsmLock}))
+	sections, err := e.Run(t.Context(), scenario.Price(adapters))
 	if err != nil {
 		t.Fatal(err)
 	}

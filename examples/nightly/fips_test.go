@@ -4,43 +4,52 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // In a process that allows only what FIPS 140-3 approves, SHA-1 panics. The servers
 // name their scripts themselves.
 func TestB103TheStoryInAProcessRestrictedToFIPS(t *testing.T) {
-	const env = "NIGHTLY_TEST_NODES"
-	if nodes, set := os.LookupEnv(env); set { // the child
-		var arguments []string
-		if nodes != "" {
-			arguments = []string{"-nodes", nodes}
-		}
-		require.NoError(t, run(t.Context(), os.Stdout, arguments))
-		return
+	forEachFleet(t, withFIPSOnly(testStoryCommands))
+}
+
+// The story cannot use fake time here: the FIPS entropy source measures clock jitter.
+func TestSoakB103TheWholeStoryRestrictedToFIPS(t *testing.T) {
+	soak.Only(t)
+	forEachFleet(t, withFIPSOnly(soakStory))
+}
+
+// testStoryCommands performs the story's lock operations without its short timeouts.
+func testStoryCommands(t *testing.T, urls string) {
+	client, err := newFleet(urls, time.Minute).connect(&redlock.Options{NodeTimeout: time.Minute})
+	require.NoError(t, err)
+	defer client.Close()
+	lock, err := client.Acquire(t.Context(), "job", time.Hour)
+	require.NoError(t, err)
+	_, err = client.TryAcquire(t.Context(), "job", time.Hour)
+	require.ErrorIs(t, err, redlock.ErrHeld)
+	_, err = client.Look(t.Context(), "job")
+	require.NoError(t, err)
+	require.NoError(t, lock.Extend(t.Context(), time.Hour))
+	require.NoError(t, lock.Release(t.Context()))
+}
+
+// withFIPSOnly makes test run in a child process that allows only FIPS-approved algorithms.
+func withFIPSOnly(test fleetTest) fleetTest {
+	const setting = "fips140=only"
+	if os.Getenv("GODEBUG") == setting {
+		return test
 	}
-	tell := func(t *testing.T, nodes string) {
-		t.Helper()
-		child := exec.Command(os.Args[0], "-test.run=^"+"TestB103TheStoryInAProcessRestrictedToFIPS"+"$")
-		child.Env = append(os.Environ(), "GODEBUG=fips140=only", env+"="+nodes)
+	return func(t *testing.T, _ string) { // the child starts its own servers
+		child := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "GODEBUG="+setting)
 		output, err := child.CombinedOutput()
 		require.NoError(t, err, "%s", output)
-		require.Contains(t, string(output), "one server did the job, once")
+		require.Contains(t, string(output), t.Name(), "the child did not run the test")
 	}
-	t.Run("in memory", func(t *testing.T) { t.Parallel(); tell(t, "") })
-	t.Run("process", func(t *testing.T) {
-		t.Parallel()
-		process.Need(t)
-		urls := ""
-		for i, s := range process.Nodes(t, 3, process.Config{}) {
-			if i > 0 {
-				urls += ","
-			}
-			urls += "redis://" + s.Addr()
-		}
-		tell(t, urls)
-	})
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -12,37 +13,60 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // drain is how long a client may still be busy after its Close.
 const drain = 2 * time.Second
 
 func TestOneServerWorksTheOthersSkipAndTheLateOneFindsItDone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the story's four seconds take none
+	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(drain)
-		told := tellStory(t)
-		requireStory(t, told)
-		require.Contains(t, told, "node-1    is killed")
+		var out strings.Builder
+		require.NoError(t, run(t.Context(), &out, nil), out.String())
+		requireStory(t, out.String())
+		require.Contains(t, out.String(), "node-1    is killed")
+		require.Contains(t, out.String(), "one server did the job, once")
 	})
 }
 
-func TestTheSameStoryOnRealMasters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes four seconds")
-	}
-	t.Parallel()
-	var urls []string
-	for _, s := range process.Nodes(t, 5, process.Config{}) {
-		urls = append(urls, "redis://"+s.Addr())
-	}
-	told := tellStory(t, "-nodes", strings.Join(urls, ","), "-job", "bill:2026-07")
-	requireStory(t, told)
-	require.Contains(t, told, "no node is killed: they are not ours")
-	require.Contains(t, told, "records bill:2026-07 as done")
+// A fleetTest receives the value for the -nodes flag.
+type fleetTest func(t *testing.T, urls string)
+
+func forEachFleet(t *testing.T, test fleetTest) {
+	t.Run("in memory", func(t *testing.T) { test(t, "") })
+	t.Run("process", func(t *testing.T) {
+		var urls []string
+		for _, s := range process.Nodes(t, 5, process.Config{}) {
+			urls = append(urls, "redis://"+s.Addr())
+		}
+		test(t, strings.Join(urls, ","))
+	})
+}
+
+func TestSoakTheStoryInRealTime(t *testing.T) {
+	soak.Only(t)
+	forEachFleet(t, soakStory)
+}
+
+func soakStory(t *testing.T, urls string) {
+	var out strings.Builder
+	timing := soak.Begin(t)
+	err := run(t.Context(), &out, []string{"-nodes", urls, "-job", "bill:2026-07"})
+	told := out.String()
+	require.Equal(t, urls != "", strings.Contains(told, "no node is killed: they are not ours"), told)
+	require.NotContains(t, fmt.Sprint(err), "overlapped", told)
+	recorded := strings.Count(told, "records bill:2026-07 as done")
+	require.LessOrEqual(t, recorded, 1, told)
+
+	require.NoError(timing, err, told)
+	require.Equal(timing, 1, recorded, told)
+	requireStory(timing, told)
 }
 
 func TestAStoryWithoutNodesIsABrokenPromise(t *testing.T) {
-	err := run(t.Context(), io.Discard, []string{"-wait", "100ms", "-nodes", "redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3"})
+	missing := fmt.Sprintf("unix://%[1]s/1,unix://%[1]s/2,unix://%[1]s/3", t.TempDir())
+	err := run(t.Context(), io.Discard, []string{"-wait", "100ms", "-nodes", missing})
 	require.ErrorIs(t, err, errBroken)
 }
 
@@ -97,15 +121,6 @@ func TestVerdictFindsOverlapRepetitionAndIdleness(t *testing.T) {
 	}
 }
 
-func tellStory(t *testing.T, args ...string) string {
-	t.Helper()
-	var told strings.Builder
-	err := run(t.Context(), &told, args)
-	require.NoError(t, err, told.String())
-	t.Log("\n" + told.String())
-	return told.String()
-}
-
 var (
 	starts  = regexp.MustCompile(`(server-\d) +step 1 of`)
 	skips   = regexp.MustCompile(`(server-\d) +skips: held by (server-\d)`)
@@ -116,8 +131,7 @@ var (
 // requireStory checks that exactly one server worked, that the two others of
 // those that started together skipped and named it, and that the late one left
 // the finished job alone.
-func requireStory(t *testing.T, told string) {
-	t.Helper()
+func requireStory(t require.TestingT, told string) {
 	started := starts.FindAllStringSubmatch(told, -1)
 	require.Len(t, started, 1, told)
 	winner := started[0][1]

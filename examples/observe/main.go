@@ -59,6 +59,22 @@ func run(ctx context.Context, out io.Writer, address string, stay bool) error {
 	url := fmt.Sprintf("http://%s/metrics", listener.Addr())
 	fmt.Fprintf(out, "The log; metrics are on %s\n\n", url)
 
+	if err := observe(ctx, out, registry); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "\nThe metrics without histograms, as curl %s shows them:\n\n", url)
+	if err := scrape(ctx, out, url); err != nil {
+		return err
+	}
+	if stay {
+		fmt.Fprintf(out, "\nserving %s until an interrupt\n", url)
+		<-ctx.Done()
+	}
+	return nil
+}
+
+// observe runs the story, prints its log and spans, and records its metrics in registry.
+func observe(ctx context.Context, out io.Writer, registry prometheus.Registerer) error {
 	spans := &printer{}
 	tracers := trace.NewTracerProvider(trace.WithSyncer(spans))
 	// This is all that a program needs.
@@ -76,14 +92,6 @@ func run(ctx context.Context, out io.Writer, address string, stay bool) error {
 
 	fmt.Fprint(out, "\nThe spans, those of a job together:\n\n")
 	spans.print(out)
-	fmt.Fprintf(out, "\nThe metrics without histograms, as curl %s shows them:\n\n", url)
-	if err := scrape(ctx, out, url); err != nil {
-		return err
-	}
-	if stay {
-		fmt.Fprintf(out, "\nserving %s until an interrupt\n", url)
-		<-ctx.Done()
-	}
 	return nil
 }
 

@@ -1,18 +1,39 @@
 package main
 
 import (
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func TestTheLogTheSpansAndTheMetricsTellTheSameStory(t *testing.T) {
-	t.Parallel()
-	var b strings.Builder
-	require.NoError(t, run(t.Context(), &b, "127.0.0.1:0", false), b.String())
-	told := b.String()
-	t.Log("\n" + told)
+	var out strings.Builder
+	registry := prometheus.NewRegistry()
+	synctest.Test(t, func(t *testing.T) {
+		require.NoError(t, observe(t.Context(), &out, registry))
+	})
+	server := httptest.NewServer(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	defer server.Close()
+	require.NoError(t, scrape(t.Context(), &out, server.URL))
+	requireStory(t, out.String())
+}
+
+func TestSoakTheStoryInRealTime(t *testing.T) {
+	soak.Only(t)
+	var out strings.Builder
+	timing := soak.Begin(t)
+	require.NoError(timing, run(t.Context(), &out, "127.0.0.1:0", false), out.String())
+	requireStory(timing, out.String())
+}
+
+func requireStory(t require.TestingT, told string) {
 	for _, want := range []string{
 		`level=WARN msg="node had forgotten a key" node=node-3`,
 		`redlock_node_forgotten_total{node="node-3"} 1`,

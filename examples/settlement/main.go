@@ -81,5 +81,5 @@ func run(ctx context.Context, out io.Writer, args []string) (err error) {
 		defer server.Stop() //nolint:errcheck // its folder is removed later if not now
 		*dsn = server.DSN()
 	}
-	return tell(ctx, out, *dsn)
+	return tell(ctx, out, *dsn, realTime)
 }

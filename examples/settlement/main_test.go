@@ -1,16 +1,22 @@
 package main
 
 import (
+	"context"
 	"io"
 	"log"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/postgres"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/examples/settlement/sandbox"
 )
+
+// simulated expires locks by advancing the clocks, so no timeout depends on real time.
+var simulated = timing{ttl: longTTL, nodeTimeout: time.Minute, skip: longTTL}
 
 func start(t *testing.T) (dsn string) {
 	t.Helper()
@@ -18,17 +24,16 @@ func start(t *testing.T) (dsn string) {
 	s, err := postgres.Start(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
-	return s.DSN()
+	return s.DSN() + " idle_in_transaction_session_timeout=1min"
 }
 
 func TestTheStoryComesAsToldAndLeavesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes ten seconds")
-	}
 	t.Parallel()
 	dsn := start(t)
 	var told strings.Builder
-	err := run(t.Context(), &told, []string{"-dsn", dsn})
+	ctx, cancel := context.WithTimeout(t.Context(), atMost)
+	defer cancel()
+	err := tell(ctx, &told, dsn, simulated)
 	t.Log("\n" + told.String())
 	require.NoError(t, err)
 
@@ -40,6 +45,18 @@ func TestTheStoryComesAsToldAndLeavesNothing(t *testing.T) {
 	require.Zero(t, schemas)
 }
 
+func TestSoakTheStoryInRealTime(t *testing.T) {
+	soak.Only(t)
+	postgres.Need(t)
+	var told strings.Builder
+	timing := soak.Begin(t)
+	err := run(t.Context(), &told, nil)
+	t.Log("\n" + told.String())
+	require.NotErrorIs(t, err, errForbidden)
+	require.NotErrorIs(t, err, errDiffers)
+	require.NoError(timing, err)
+}
+
 func TestAnotherResultThanWithoutFaultsIsABrokenPromise(t *testing.T) {
 	t.Parallel()
 	box, err := sandbox.New(t.Context(), start(t), "box", sandbox.Size{Days: days, Merchants: merchants, Payments: 10})
@@ -48,13 +65,14 @@ func TestAnotherResultThanWithoutFaultsIsABrokenPromise(t *testing.T) {
 	m, err := startMasters(3)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, m.stop()) }()
-	s := &story{out: log.New(io.Discard, "", 0), masters: m, box: box}
+	s := &story{timing: simulated, out: log.New(io.Discard, "", 0), masters: m, box: box}
 	require.ErrorIs(t, s.verdict(t.Context()), errBroken)
 }
 
 func TestADatabaseThatCannotBeReachedIsAnError(t *testing.T) {
-	err := run(t.Context(), io.Discard, []string{"-dsn", "host=127.0.0.1 port=1 user=nobody"})
-	require.ErrorContains(t, err, "127.0.0.1")
+	empty := t.TempDir()
+	err := run(t.Context(), io.Discard, []string{"-dsn", "user=nobody host=" + empty})
+	require.ErrorContains(t, err, empty)
 }
 
 func TestWrongUsageIsExplained(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 )
@@ -42,6 +43,13 @@ func (m *masters) urls() (urls []string) {
 func (m *masters) forget(n int) {
 	for _, node := range m.nodes[:n] {
 		node.Forget()
+	}
+}
+
+// advance moves the clocks of all masters forward by d.
+func (m *masters) advance(d time.Duration) {
+	for _, node := range m.nodes {
+		node.Clock().Step(d)
 	}
 }
 

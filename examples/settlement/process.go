@@ -13,6 +13,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
+// errForbidden means that a server took a step that the guards must prevent.
+var errForbidden = fmt.Errorf("%w: forbidden step", errBroken)
+
 // A server is the process that carries out an order, as the story sees it.
 type server struct {
 	*process.Child
@@ -75,7 +78,7 @@ func (s *server) until(ctx context.Context, text string, never ...string) error 
 			}
 			for _, n := range never {
 				if strings.HasPrefix(line, n) {
-					return fmt.Errorf("%w: %s said %q before %q", errBroken, s.name, line, text)
+					return fmt.Errorf("%w: %s said %q before %q", errForbidden, s.name, line, text)
 				}
 			}
 		case <-ctx.Done():

@@ -31,9 +31,11 @@ type order struct {
 	Day         string
 	Again       bool          // the day is registered, and to be done anew
 	TTL         time.Duration // of the lock
+	NodeTimeout time.Duration
 	Chunk       int           // merchants at once
 	Behind      time.Duration // its clock
 	WaitAt      string        // the message after which it waits for a line on its standard input
+	Skip        time.Duration // how far its clock advances during that wait
 	Unaware     bool          // its writes are on their way when the lock is lost
 }
 
@@ -48,7 +50,10 @@ func obey(argument string) (status int) {
 		fmt.Println(err)
 		return 2
 	}
-	err := o.settle(context.Background(), slog.New(&teller{waitAt: o.WaitAt}))
+	skewed := clock.NewSkewed(nil)
+	skewed.StepWall(-o.Behind)
+	log := slog.New(&teller{waitAt: o.WaitAt, resumed: func() { skewed.Step(o.Skip) }})
+	err := o.settle(context.Background(), skewed, log)
 	switch {
 	case err == nil:
 		fmt.Println("is done")
@@ -62,19 +67,17 @@ func obey(argument string) (status int) {
 }
 
 // settle does the day, as a program would that uses package batch.
-func (o order) settle(ctx context.Context, log *slog.Logger) error {
+func (o order) settle(ctx context.Context, c clock.Clock, log *slog.Logger) error {
 	pool, err := sandbox.Connect(ctx, o.DSN, o.Schema)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	skewed := clock.NewSkewed(nil)
-	skewed.StepWall(-o.Behind)
 	locks, err := redlock.Open(o.Masters, &redlock.Options{
 		Fencing:     true,
 		Owner:       o.Name,
-		Clock:       skewed,
-		NodeTimeout: 500 * time.Millisecond, // the masters share a machine with all servers
+		Clock:       c,
+		NodeTimeout: o.NodeTimeout,
 	})
 	if err != nil {
 		return err
@@ -97,6 +100,8 @@ func (o order) settle(ctx context.Context, log *slog.Logger) error {
 // A teller is a slog.Handler that prints a line for each record. At one of them it stops,
 // and with it all who have something to log, until there is a line to read.
 type teller struct {
+	resumed func() // called after the wait
+
 	mu     sync.Mutex
 	waitAt string // guarded by mu
 }
@@ -119,6 +124,7 @@ func (t *teller) Handle(_ context.Context, r slog.Record) error {
 	}
 	t.waitAt = ""
 	_, err := bufio.NewReader(os.Stdin).ReadString('\n')
+	t.resumed()
 	return err
 }
 

@@ -10,16 +10,29 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/examples/settlement/sandbox"
 )
 
 // errBroken: something has come differently than the story says.
 var errBroken = errors.New("the promise is broken")
 
-const (
-	ttl     = 3 * time.Second // for which others wait for a server that is dead or stands still
-	longTTL = time.Hour       // of all others, also on a machine that stands still for seconds
-)
+// errDiffers means that the faults have changed the settlement.
+var errDiffers = fmt.Errorf("%w: the results differ", errBroken)
+
+// longTTL is the TTL of locks that must not expire.
+const longTTL = time.Hour
+
+// timing holds the durations that tie the story to the speed of the machine.
+type timing struct {
+	ttl         time.Duration // of the servers that are killed or stopped
+	nodeTimeout time.Duration
+	skip        time.Duration // how far clocks advance after a server is killed or stopped
+}
+
+// realTime waits for locks to expire. Its node timeout is generous because the masters
+// share a machine with the servers.
+var realTime = timing{ttl: 3 * time.Second, nodeTimeout: 500 * time.Millisecond}
 
 const merchants = 40
 
@@ -27,6 +40,7 @@ var days = []string{"2026-06-28", "2026-06-29", "2026-06-30"}
 
 // A story is what happens to the servers.
 type story struct {
+	timing
 	begin   time.Time
 	out     *log.Logger
 	masters *masters
@@ -40,7 +54,7 @@ func (s *story) line(who, what string) {
 }
 
 // tell tells the story on a database.
-func tell(ctx context.Context, out io.Writer, dsn string) error {
+func tell(ctx context.Context, out io.Writer, dsn string, times timing) error {
 	m, err := startMasters(5)
 	if err != nil {
 		return err
@@ -52,13 +66,13 @@ func tell(ctx context.Context, out io.Writer, dsn string) error {
 		return err
 	}
 	defer box.Remove()
-	s := &story{begin: time.Now(), out: log.New(out, "", 0), masters: m, box: box}
+	s := &story{timing: times, begin: time.Now(), out: log.New(out, "", 0), masters: m, box: box}
 	defer func() {
 		for _, server := range s.servers {
 			server.end()
 		}
 	}()
-	s.line("", fmt.Sprintf("5 masters, quorum 3; %d days of 1000 payments in schema %s; locks of servers that are struck run out after %v", len(days), box.Schema, ttl))
+	s.line("", fmt.Sprintf("5 masters, quorum 3; %d days of 1000 payments in schema %s; locks of servers that are struck run out after %v", len(days), box.Schema, s.ttl))
 	for _, chapter := range []func(context.Context) error{s.death, s.sleep, s.twoHolders, s.oblivion, s.verdict} {
 		if err := chapter(ctx); err != nil {
 			return err
@@ -69,14 +83,17 @@ func tell(ctx context.Context, out io.Writer, dsn string) error {
 
 // order returns what most servers have to do.
 func (s *story) order(name, day string) order {
-	return order{DSN: s.box.DSN, Schema: s.box.Schema, Masters: s.masters.urls(), Name: name, Day: day, TTL: longTTL, Chunk: merchants / 4}
+	return order{
+		DSN: s.box.DSN, Schema: s.box.Schema, Masters: s.masters.urls(), Name: name, Day: day,
+		TTL: longTTL, NodeTimeout: s.nodeTimeout, Chunk: merchants / 4,
+	}
 }
 
 // death: a server dies between two steps, and the next one takes the second.
 func (s *story) death(ctx context.Context) error {
 	s.line("", "-- "+days[0]+": a server is killed between deleted and registering")
 	o := s.order("server-1", days[0])
-	o.WaitAt, o.TTL = "deleted", ttl
+	o.WaitAt, o.TTL = "deleted", s.ttl
 	first, err := s.start(o)
 	if err != nil {
 		return err
@@ -88,6 +105,7 @@ func (s *story) death(ctx context.Context) error {
 		return err
 	}
 	s.line("server-1", "is killed; its lock runs out")
+	s.masters.advance(s.skip)
 	second, err := s.start(s.order("server-2", days[0]))
 	if err != nil {
 		return err
@@ -99,8 +117,9 @@ func (s *story) death(ctx context.Context) error {
 func (s *story) sleep(ctx context.Context) error {
 	s.line("", "-- "+days[1]+": a server stands still, and its write comes late")
 	o := s.order("server-1", days[1])
-	o.WaitAt, o.TTL, o.Unaware = "registers", ttl, true
+	o.WaitAt, o.TTL, o.Unaware = "registers", s.ttl, true
 	o.Chunk = merchants // a single write
+	o.Skip = s.skip
 	first, err := s.start(o)
 	if err != nil {
 		return err
@@ -112,6 +131,7 @@ func (s *story) sleep(ctx context.Context) error {
 		return err
 	}
 	s.line("server-1", "is stopped (SIGSTOP), just before it writes what it has computed")
+	s.masters.advance(s.skip)
 	if err := s.correct(ctx, days[1]); err != nil {
 		return err
 	}
@@ -200,7 +220,7 @@ func (s *story) verdict(ctx context.Context) error {
 	for _, day := range days {
 		o := s.order("server-4", day)
 		o.Schema = serial.Schema
-		if err := o.settle(ctx, slog.New(slog.DiscardHandler)); err != nil {
+		if err := o.settle(ctx, clock.System(), slog.New(slog.DiscardHandler)); err != nil {
 			return err
 		}
 	}
@@ -215,7 +235,7 @@ func (s *story) verdict(ctx context.Context) error {
 	s.line("", fmt.Sprintf("without faults: %v", want))
 	s.line("", fmt.Sprintf("in this story:  %v", got))
 	if got != want {
-		return fmt.Errorf("%w: the results differ", errBroken)
+		return errDiffers
 	}
 	return nil
 }

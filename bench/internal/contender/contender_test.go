@@ -13,20 +13,20 @@ import (
 )
 
 func TestClientsAcquireAndLeaveNothing(t *testing.T) {
-	for _, c := range []contender.Contender{contender.Redlock("redlock", 5*time.Second), contender.Raw()} {
+	for _, c := range []contender.Contender{contender.Redlock("redlock", time.Minute), contender.Raw()} {
 		t.Run(c.Name, func(t *testing.T) {
 			f, err := fleet.Start(t.Context(), fleet.Embedded, 3)
 			require.NoError(t, err)
 			t.Cleanup(func() { assert.NoError(t, f.Close()) })
 			client, err := c.Open(t.Context(), f.Addrs())
 			require.NoError(t, err)
-			l, err := client.Acquire(t.Context(), "name", time.Minute)
+			l, err := client.Acquire(t.Context(), "name", time.Hour)
 			require.NoError(t, err)
 			keys := func(want int) {
 				require.Eventually(t, func() bool {
 					keys, err := f.Keys()
 					return err == nil && keys == want
-				}, 5*time.Second, time.Millisecond)
+				}, time.Minute, time.Millisecond)
 			}
 			keys(3)
 			require.NoError(t, l.Release(t.Context()))
@@ -40,14 +40,14 @@ func TestRedlockWaitsForAHolder(t *testing.T) {
 	f, err := fleet.Start(t.Context(), fleet.Embedded, 3)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, f.Close()) })
-	client, err := contender.Redlock("redlock", 5*time.Second).Open(t.Context(), f.Addrs())
+	client, err := contender.Redlock("redlock", time.Minute).Open(t.Context(), f.Addrs())
 	require.NoError(t, err)
 	defer client.Close()
-	held, err := client.Acquire(t.Context(), "name", time.Minute)
+	held, err := client.Acquire(t.Context(), "name", time.Hour)
 	require.NoError(t, err)
 	got := make(chan error, 1)
 	go func() {
-		l, err := client.(contender.Waiter).Wait(context.Background(), "name", time.Minute)
+		l, err := client.(contender.Waiter).Wait(context.Background(), "name", time.Hour)
 		if err == nil {
 			err = l.Release(context.Background())
 		}

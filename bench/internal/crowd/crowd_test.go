@@ -1,7 +1,11 @@
 package crowd_test
 
 import (
+	"context"
 	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +18,38 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-var ours = contender.Redlock(report.Ours, 5*time.Second)
+const (
+	progressEnv  = "CROWD_TEST_PROGRESS" // a directory
+	enoughGrants = 10
+)
+
+var ours = contender.Contender{Name: report.Ours, Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
+	client, err := contender.Redlock(report.Ours, time.Minute).Open(ctx, addrs)
+	if err != nil {
+		return nil, err
+	}
+	return &reportingClient{Waiter: client.(contender.Waiter), bothStarted: make(chan struct{})}, nil
+}}
+
+// A reportingClient serves two goroutines. After both have started and the client has
+// acquired enoughGrants locks, it creates a file in the progress directory.
+type reportingClient struct {
+	contender.Waiter
+	bothStarted   chan struct{}
+	calls, grants atomic.Int32
+}
+
+func (c *reportingClient) Wait(ctx context.Context, name string, ttl time.Duration) (contender.Lock, error) {
+	if c.calls.Add(1) == 2 {
+		close(c.bothStarted)
+	}
+	<-c.bothStarted
+	lock, err := c.Waiter.Wait(ctx, name, ttl)
+	if err == nil && c.grants.Add(1) == enoughGrants {
+		err = os.WriteFile(filepath.Join(os.Getenv(progressEnv), strconv.Itoa(os.Getpid())), nil, 0o666)
+	}
+	return lock, err
+}
 
 func init() { crowd.Serve(ours) }
 
@@ -26,22 +61,24 @@ func TestEverybodyInEveryProcessWaitsForTheSameLock(t *testing.T) {
 	require.NoError(t, err)
 	before := contender.Before(self)
 	for _, c := range []*contender.Contender{&ours, &before} {
+		dir := t.TempDir()
+		t.Setenv(progressEnv, dir)
 		all, err := crowd.Start(c, f.Addrs(), crowd.Size{Processes: 2, Clients: 1, Goroutines: 2})
 		require.NoError(t, err)
-		grants := 0
-		for moment := 50 * time.Millisecond; grants == 0; moment *= 2 { // a busy machine needs longer
-			began := time.Now()
-			require.NoError(t, all.Begin("name", time.Millisecond))
-			time.Sleep(moment)
-			turns, err := all.End()
-			require.NoError(t, err)
-			figures := crowd.Measure(turns, began, time.Now())
-			assert.Len(t, figures.Each, 2*1*2)
-			assert.Zero(t, figures.Failed)
-			for _, handover := range figures.Handovers {
-				assert.Positive(t, handover, "two had the lock at once")
-			}
-			grants = figures.Grants
+		began := time.Now()
+		require.NoError(t, all.Begin("name", time.Millisecond))
+		require.Eventually(t, func() bool {
+			files, err := os.ReadDir(dir)
+			return err == nil && len(files) == 2
+		}, time.Minute, 5*time.Millisecond, "a process has made no progress")
+		turns, err := all.End()
+		require.NoError(t, err)
+		figures := crowd.Measure(turns, began, time.Now())
+		assert.Len(t, figures.Each, 2*1*2)
+		assert.GreaterOrEqual(t, figures.Grants, 2*enoughGrants)
+		assert.Zero(t, figures.Failed)
+		for _, handover := range figures.Handovers {
+			assert.Positive(t, handover, "two had the lock at once")
 		}
 		require.NoError(t, all.Close())
 	}
@@ -51,6 +88,6 @@ func TestProcessThatFailsSaysWhy(t *testing.T) {
 	unknown := contender.Before("/dev/null")
 	_, err := crowd.Start(&unknown, nil, crowd.Size{Processes: 1, Clients: 1, Goroutines: 1})
 	require.Error(t, err)
-	_, err = crowd.Start(&ours, []string{"nonsense"}, crowd.Size{Processes: 1, Clients: 1, Goroutines: 1})
-	require.ErrorContains(t, err, "nonsense")
+	_, err = crowd.Start(&ours, nil, crowd.Size{Processes: 1, Clients: 1, Goroutines: 1})
+	require.ErrorContains(t, err, "0 nodes")
 }

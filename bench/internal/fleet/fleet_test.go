@@ -28,9 +28,17 @@ func eachKind(t *testing.T, test func(t *testing.T, f *fleet.Fleet)) {
 	}
 }
 
+// connect returns a client of the first node that does not retry.
+func connect(f *fleet.Fleet, timeout time.Duration) *redis.Client {
+	opts := fleet.Options(f.Addrs())[0]
+	opts.MaxRetries, opts.DialerRetries = -1, 1
+	opts.DialTimeout, opts.ReadTimeout = timeout, timeout
+	return redis.NewClient(opts)
+}
+
 func TestNodesCountWhatClientsSendAndNotTheLooking(t *testing.T) {
 	eachKind(t, func(t *testing.T, f *fleet.Fleet) {
-		client := redis.NewClient(fleet.Options(f.Addrs())[0])
+		client := connect(f, time.Minute)
 		defer client.Close()
 		ctx := context.Background()
 		require.NoError(t, client.Ping(ctx).Err()) // connected
@@ -39,7 +47,7 @@ func TestNodesCountWhatClientsSendAndNotTheLooking(t *testing.T) {
 		require.NoError(t, err)
 		defer record.Close()
 
-		require.NoError(t, client.SetNX(ctx, "k", "v", time.Minute).Err())
+		require.NoError(t, client.SetNX(ctx, "k", "v", time.Hour).Err())
 		script := "redis.call('get', KEYS[1]) return redis.call('set', KEYS[1], 'w')"
 		require.NoError(t, client.Eval(ctx, script, []string{"k"}).Err())
 		sent, err := record.Commands(time.Now())
@@ -68,7 +76,7 @@ func TestBytesAreThoseOfClients(t *testing.T) {
 	f, err := fleet.Start(t.Context(), fleet.Process, 1)
 	require.NoError(t, err)
 	defer f.Close()
-	client := redis.NewClient(fleet.Options(f.Addrs())[0])
+	client := connect(f, time.Minute)
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()).Err())
 	require.NoError(t, f.Reset())
@@ -90,24 +98,22 @@ func TestBytesAreThoseOfClients(t *testing.T) {
 func TestNodesFailAndComeBack(t *testing.T) {
 	eachKind(t, func(t *testing.T, f *fleet.Fleet) {
 		n := f.Nodes[0]
-		ask := func() error {
-			client := redis.NewClient(&redis.Options{
-				Addr: n.Addr(), MaxRetries: -1, DialerRetries: 1, ReadTimeout: 100 * time.Millisecond,
-			})
+		ask := func(timeout time.Duration) error {
+			client := connect(f, timeout)
 			defer client.Close()
 			return client.Set(context.Background(), "k", "v", 0).Err()
 		}
-		require.NoError(t, ask())
+		require.NoError(t, ask(time.Minute))
 		require.NoError(t, n.Pause())
-		require.Error(t, ask())
+		require.Error(t, ask(100*time.Millisecond))
 		require.NoError(t, n.Resume())
-		require.Eventually(t, func() bool { return ask() == nil }, 5*time.Second, 5*time.Millisecond)
+		require.NoError(t, ask(time.Minute))
 		require.NoError(t, n.Kill())
-		require.Error(t, ask())
+		require.Error(t, ask(time.Minute))
 		require.NoError(t, n.Restart())
 		keys, err := n.Keys()
 		require.NoError(t, err)
 		assert.Zero(t, keys, "it has forgotten everything")
-		require.NoError(t, ask())
+		require.NoError(t, ask(time.Minute))
 	})
 }

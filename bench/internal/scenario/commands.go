@@ -42,9 +42,9 @@ const (
 	jobTTL     = 30
 )
 
-// patient is how long counts may take to settle, and how long a node may take to
+// countTimeout is how long counts may take to settle, and how long a node may take to
 // answer while commands are counted: a timeout would add an undo to the bill.
-const patient = 10 * time.Second
+const countTimeout = time.Minute
 
 func (e *Env) commandsOf(ctx context.Context, n int) error {
 	e.Say("%d nodes: what a lock costs", n)
@@ -150,7 +150,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 
 // countFailures makes so many attempts to get a lock that somebody else has.
 func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, error) {
-	holder, err := openEager(ctx, f, nil)
+	holder, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
 	if err != nil {
 		return tally{}, err
 	}
@@ -159,12 +159,12 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 	if _, err := holder.TryAcquire(ctx, name, time.Hour); err != nil {
 		return tally{}, err
 	}
-	everywhere, err := until(ctx, patient, func() (bool, error) {
+	everywhere, err := until(ctx, countTimeout, func() (bool, error) {
 		keys, err := f.Keys()
 		return keys == len(f.Nodes), err
 	})
 	if err != nil || !everywhere {
-		return tally{}, fmt.Errorf("a lock was not on all nodes after %v: %w", patient, err)
+		return tally{}, fmt.Errorf("a lock was not on all nodes after %v: %w", countTimeout, err)
 	}
 
 	m, err := startMeter(f)
@@ -172,7 +172,7 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 		return tally{}, err
 	}
 	defer m.close()
-	client, err := openEager(ctx, f, &redlock.Options{NodeTimeout: patient})
+	client, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
 	if err != nil {
 		return tally{}, err
 	}

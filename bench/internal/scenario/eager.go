@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
@@ -27,7 +28,8 @@ func openEager(ctx context.Context, f *fleet.Fleet, opts *redlock.Options) (*red
 	var nodes []node.Node
 	var failed []error
 	for _, opt := range fleet.Options(f.Addrs()) {
-		n, err := redlock.RedisNode(opt, nil)
+		// With the default TCPKeepAlive, an idle connection would add a PING to the count.
+		n, err := redlock.RedisNode(opt, &redlock.Options{NodeTimeout: countTimeout, TCPKeepAlive: time.Hour})
 		if err == nil {
 			nodes = append(nodes, eager{n})
 			err = n.Connect(ctx)

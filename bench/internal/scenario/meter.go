@@ -60,7 +60,7 @@ func (m *meter) read() ([]fleet.Stats, error) {
 // expect waits until the servers have carried out so many commands: an operation
 // returns at a quorum, and the other nodes follow.
 func (m *meter) expect(ctx context.Context, commands int64) error {
-	arrived, err := until(ctx, patient, func() (bool, error) {
+	arrived, err := until(ctx, countTimeout, func() (bool, error) {
 		_, err := m.read()
 		return m.sets+m.scripts >= commands, err
 	})
@@ -68,7 +68,7 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 		return err
 	}
 	if !arrived {
-		return fmt.Errorf("the servers counted %d commands in %v, not %d", m.sets+m.scripts, patient, commands)
+		return fmt.Errorf("the servers counted %d commands in %v, not %d", m.sets+m.scripts, countTimeout, commands)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (m *meter) settle(ctx context.Context, bill Bill) (stats []fleet.Stats, err
 // end shuts the client down, after which nothing comes any more, and returns
 // what was counted in all.
 func (m *meter) end(ctx context.Context, client *redlock.Client) (t tally, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patient)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	if err := client.Shutdown(ctx); err != nil {
 		return t, err

@@ -12,6 +12,9 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
+// patient is how long a client may take to recover from a fault.
+const patient = 10 * time.Second
+
 // A Scenario answers one question.
 type Scenario struct {
 	Name  string // for -only

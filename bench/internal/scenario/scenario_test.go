@@ -3,6 +3,8 @@ package scenario_test
 import (
 	"io"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -11,12 +13,14 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// quick runs a scenario on nodes in this process.
-func quick(t *testing.T, s scenario.Scenario) *report.Run {
+// quick runs the quick version of a scenario and checks its predictions.
+func quick(t *testing.T, kind fleet.Kind, s scenario.Scenario) *report.Run {
 	t.Helper()
-	sections, err := scenario.NewEnv(fleet.Embedded, true, 1, io.Discard).Run(t.Context(), s)
+	sections, err := scenario.NewEnv(kind, true, 1, io.Discard).Run(t.Context(), s)
 	require.NoError(t, err)
 	run := &report.Run{Sections: sections}
 	assert.Empty(t, run.Failures())
@@ -24,38 +28,48 @@ func quick(t *testing.T, s scenario.Scenario) *report.Run {
 }
 
 func TestCommandsAreThoseOfTheFormula(t *testing.T) {
-	run := quick(t, scenario.Commands)
-	assert.Equal(t, len(scenario.NodeCounts)*3*6, run.Checked())
+	for _, kind := range []fleet.Kind{fleet.Embedded, fleet.Process} {
+		t.Run(string(kind), func(t *testing.T) {
+			if kind == fleet.Process {
+				process.Need(t)
+			}
+			assert.Equal(t, len(scenario.NodeCounts)*3*6, quick(t, kind, scenario.Commands).Checked())
+		})
+	}
 }
 
 func TestAvailabilityIsThatOfTheClosedForm(t *testing.T) {
-	figures := map[string]map[string]float64{}
-	for _, sample := range quick(t, scenario.Availability).Sections[0].Samples {
-		of := sample.Param("N") + ", " + sample.Param("each node down")
-		if figures[of] == nil {
-			figures[of] = map[string]float64{}
+	synctest.Test(t, func(t *testing.T) {
+		figures := map[string]map[string]float64{}
+		for _, sample := range quick(t, fleet.Embedded, scenario.Availability).Sections[0].Samples {
+			of := sample.Param("N") + ", " + sample.Param("each node down")
+			if figures[of] == nil {
+				figures[of] = map[string]float64{}
+			}
+			figures[of][sample.Quantity] = sample.Median()
 		}
-		figures[of][sample.Quantity] = sample.Median()
-	}
-	assert.Len(t, figures, len(scenario.NodeCounts)*len(scenario.Down))
-	for of, f := range figures {
-		assert.InDelta(t, f["closed form"], f["every set down"], 1e-14, of)
-		assert.InDelta(t, f["closed form"], f["every set hung"], 1e-14, of)
-		assert.InDelta(t, f["closed form"], f["at random"], 0.01, of)
-	}
+		assert.Len(t, figures, len(scenario.NodeCounts)*len(scenario.Down))
+		for of, f := range figures {
+			assert.InDelta(t, f["closed form"], f["every set down"], 1e-14, of)
+			assert.InDelta(t, f["closed form"], f["every set hung"], 1e-14, of)
+			assert.InDelta(t, f["closed form"], f["at random"], 0.01, of)
+		}
+	})
 }
 
-func TestContentionPredictsCommandsInEveryArena(t *testing.T) {
+func TestSoakContentionPredictsCommandsInEveryArena(t *testing.T) {
+	soak.Only(t)
+	timing := soak.Begin(t) // the scenario measures for fixed periods
 	contention := scenario.Contention([]contender.Contender{scenario.PatientOurs}, nil)
 	sections, err := scenario.NewEnv(fleet.Embedded, true, 1, io.Discard).Run(t.Context(), contention)
-	require.NoError(t, err)
+	require.NoError(timing, err)
 	most := map[string]map[string]float64{}
 	for _, section := range sections {
 		most[section.Name] = map[string]float64{}
 		for _, s := range section.Samples {
 			if s.Want != nil && !s.Want.Aim {
 				assert.Equal(t, "commands a lock and node", s.Quantity)
-				assert.Positive(t, s.Median())
+				assert.Positive(timing, s.Median())
 				most[section.Name][s.Param("waiters")] = s.Want.Value
 			}
 		}
@@ -68,10 +82,12 @@ func TestContentionPredictsCommandsInEveryArena(t *testing.T) {
 }
 
 func TestPriceOfALock(t *testing.T) {
-	s := quick(t, scenario.Price([]contender.Contender{scenario.PatientOurs})).Sections[0].Samples
-	for _, sample := range s {
+	price := scenario.Price([]contender.Contender{contender.Redlock(report.Ours, time.Minute)})
+	var sent []float64
+	for _, sample := range quick(t, fleet.Embedded, price).Sections[0].Samples {
 		if sample.Quantity == "sent for a lock" && sample.Param("N") == "1" {
-			assert.InDelta(t, 2, sample.Median(), 1e-9)
+			sent = append(sent, sample.Median())
 		}
 	}
+	assert.Equal(t, []float64{2}, sent)
 }

@@ -22,7 +22,7 @@ func newJob(t *testing.T) (*batch.Job, *sandbox.Sandbox) {
 	s, err := sandbox.New(t.Context(), database(t), newSchema(), sandbox.Size{Days: []string{day}, Merchants: 7, Payments: 40})
 	require.NoError(t, err)
 	t.Cleanup(s.Remove)
-	locks := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Fencing: true})
+	locks := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Fencing: true, NodeTimeout: time.Minute})
 	return &batch.Job{Locks: locks, DB: s, TTL: time.Minute, Attempts: 2, Chunk: 2, Log: slog.New(slog.DiscardHandler)}, s
 }
 
@@ -121,7 +121,7 @@ func TestARefusedHeartbeatEndsTheWorkAndTheNextLockIsNewer(t *testing.T) {
 	defer cancel()
 	job, s := newJob(t)
 	refused := make(chan struct{})
-	job.TTL = 3 * time.Second
+	job.TTL = 30 * time.Second // the first heartbeat is due after a third of this
 	job.Log = slog.New(warned{slog.DiscardHandler, refused})
 
 	busy, err := s.Begin(ctx)
@@ -134,7 +134,7 @@ func TestARefusedHeartbeatEndsTheWorkAndTheNextLockIsNewer(t *testing.T) {
 	require.Eventually(t, func() bool {
 		r, err := batch.Find(ctx, s, day)
 		return err == nil && r.State == batch.Registering
-	}, time.Minute, time.Millisecond)
+	}, time.Minute, 10*time.Millisecond)
 
 	newer := time.Now().Add(time.Hour).UnixMicro()
 	require.NoError(t, job.Claimed(ctx, day, newer, func(pgx.Tx) error { return nil }))

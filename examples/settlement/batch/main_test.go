@@ -39,7 +39,7 @@ func database(t *testing.T) (dsn string) {
 	t.Helper()
 	postgres.Need(t)
 	require.NoError(t, start())
-	return shared.DSN()
+	return shared.DSN() + " idle_in_transaction_session_timeout=1min"
 }
 
 // newSchema returns a name that no other test uses.

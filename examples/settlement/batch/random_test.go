@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -26,19 +25,17 @@ const (
 // 200 servers are killed at random moments, and others cut off from the database, or stopped.
 // What they leave is what a single server would have made of the same payments.
 func TestAnyNumberOfDeathsLeavesTheResultOfOneRun(t *testing.T) {
+	t.Parallel()
 	days := 20
 	if testing.Short() {
 		days = 3
 	}
-	played, err := playDays(t, days, time.Now().Add(2*time.Minute), func(sql string) string { return sql })
-	require.NoError(t, err)
-	if played < days {
-		t.Logf("a busy machine: %d of %d servers were killed", played*deathsOfDay, days*deathsOfDay)
-	}
+	require.NoError(t, playDays(t, days, func(sql string) string { return sql }))
 }
 
 // Without any one of its guards the job fails the test above.
 func TestEveryGuardIsNeeded(t *testing.T) {
+	t.Parallel()
 	const atMost = 200 // days, of which the first few should do
 	guards := map[string]func(string) string{
 		"fence of a claim": without(batch.ClaimStatement, "WHERE f.fence <= EXCLUDED.fence", ""),
@@ -50,25 +47,23 @@ WHERE s.fence <= EXCLUDED.fence`, ""),
 	}
 	for name, edit := range guards {
 		t.Run(name, func(t *testing.T) {
-			_, err := playDays(t, atMost, time.Now().Add(time.Hour), edit)
+			err := playDays(t, atMost, edit)
 			require.ErrorIs(t, err, errDiffers)
 			t.Log(err)
 		})
 	}
 }
 
-// playDays plays days until one is wrong, and begins none after a time. It returns how many
-// were begun.
-func playDays(t *testing.T, days int, until time.Time, edit func(string) string) (begun int, err error) {
+// playDays plays days until one is wrong.
+func playDays(t *testing.T, days int, edit func(string) string) error {
 	t.Helper()
 	dsn := database(t)
 	group, ctx := errgroup.WithContext(t.Context())
 	group.SetLimit(daysAtOnce)
 	for seed := range days {
-		if ctx.Err() != nil || begun > 0 && time.Now().After(until) {
+		if ctx.Err() != nil {
 			break
 		}
-		begun++
 		group.Go(func() error {
 			if err := play(ctx, dsn, uint64(seed), edit); err != nil {
 				return fmt.Errorf("day %d: %w", seed+1, err)
@@ -76,7 +71,7 @@ func playDays(t *testing.T, days int, until time.Time, edit func(string) string)
 			return nil
 		})
 	}
-	return begun, group.Wait()
+	return group.Wait()
 }
 
 // errDiffers: the result is not that of a single run.

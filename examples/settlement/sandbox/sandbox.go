@@ -2,6 +2,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -76,7 +77,8 @@ func create(ctx context.Context, dsn, schema string) (*Sandbox, error) {
 }
 
 // Connect returns connections whose tables are those of a schema. The server ends those
-// that stand still in a transaction, for others may wait for it.
+// that stand still in a transaction, for others may wait for it. The limit is 2 s
+// unless dsn sets idle_in_transaction_session_timeout.
 func Connect(ctx context.Context, dsn, schema string) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
@@ -84,7 +86,8 @@ func Connect(ctx context.Context, dsn, schema string) (*pgxpool.Pool, error) {
 	}
 	config.MaxConns = 6
 	config.ConnConfig.RuntimeParams["search_path"] = schema
-	config.ConnConfig.RuntimeParams["idle_in_transaction_session_timeout"] = "2s"
+	const idleTimeout = "idle_in_transaction_session_timeout"
+	config.ConnConfig.RuntimeParams[idleTimeout] = cmp.Or(config.ConnConfig.RuntimeParams[idleTimeout], "2s")
 	config.ConnConfig.RuntimeParams["client_min_messages"] = "warning"
 	return pgxpool.NewWithConfig(ctx, config)
 }
