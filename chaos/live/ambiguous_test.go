@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // A reply is lost, or the connection ends in its place, after the server has
@@ -22,6 +23,7 @@ func TestB10LostReplyIsNeverHeldByAnother(t *testing.T) {
 }
 
 func TestSoakB10LostReplyIsNeverHeldByAnother(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testLostReply, realTime)
 }
 
@@ -67,6 +69,7 @@ func TestB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
 }
 
 func TestSoakB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testUnansweredAcquire, realTime)
 }
 
@@ -198,6 +201,7 @@ func TestB57TheCallersPoolDoesNotMatter(t *testing.T) {
 }
 
 func TestSoakB57TheCallersPoolDoesNotMatter(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testExhaustedCallerPool, realTime)
 }
 

@@ -12,39 +12,46 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // Servers start one job at the same moment, and the one that gets the lock keeps
 // it: exactly one runs the job, and every other learns who does. A round in which
 // nobody gets it would be a job that never runs.
 func TestOneOfManyAtABarrierWinsAndTheOthersLearnWho(t *testing.T) {
-	rounds := map[string]int{"embedded": 32, "process": 400} // miniredis takes ten times as long
-	onEachLayer(t, func(t *testing.T, l layer) {
-		rounds := rounds[l.name]
-		if testing.Short() {
-			rounds /= 10
+	onLayers(t, testBarrier, fakeTime, functional)
+}
+
+func TestSoakOneOfManyAtABarrierWinsAndTheOthersLearnWho(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testBarrier, realTime)
+}
+
+func testBarrier(t *testing.T, l layer) {
+	rounds := l.workload(50)
+	if l.fake || testing.Short() { // miniredis takes ten times as long
+		rounds = 4
+	}
+	masters := l.start(t, 5)
+	const most = 10
+	clients := make([]*redlock.Client, most)
+	for i := range clients {
+		opts := patient()
+		opts.Owner = owner(i)
+		clients[i] = connected(t, masters, opts)
+	}
+	for _, down := range []int{0, 1} {
+		for _, m := range masters[:down] {
+			m.Down()
 		}
-		masters := l.start(t, 5)
-		const most = 10
-		clients := make([]*redlock.Client, most)
-		for i := range clients {
-			opts := patient()
-			opts.Owner = owner(i)
-			clients[i] = connected(t, masters, opts)
-		}
-		for _, down := range []int{0, 1} {
-			for _, m := range masters[:down] {
-				m.Down()
+		for _, n := range []int{2, 3, 5, 10} {
+			name := fmt.Sprintf("%d contenders on %d of 5", n, 5-down)
+			for round := range rounds {
+				contend(t, clients[:n], fmt.Sprintf("%s, round %d", name, round))
 			}
-			for _, n := range []int{2, 3, 5, 10} {
-				name := fmt.Sprintf("%d contenders on %d of 5", n, 5-down)
-				for round := range rounds / 8 {
-					contend(t, clients[:n], fmt.Sprintf("%s, round %d", name, round))
-				}
-				eventuallyClean(t, masters[down:], bound)
-			}
+			eventuallyClean(t, masters[down:], bound)
 		}
-	})
+	}
 }
 
 func owner(i int) string { return fmt.Sprintf("contender-%d", i) }

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // B29
@@ -24,6 +24,7 @@ func TestKeepAliveHoldsThroughAnOutageShorterThanTheValidity(t *testing.T) {
 }
 
 func TestSoakKeepAliveHoldsThroughAnOutageShorterThanTheValidity(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testShortOutage, realTime)
 }
 
@@ -72,6 +73,7 @@ func TestHolderLearnsOfTheLossBeforeTheKeysRunOut(t *testing.T) {
 }
 
 func TestSoakHolderLearnsOfTheLossBeforeTheKeysRunOut(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testLossNotification, realTime)
 }
 
@@ -138,6 +140,7 @@ func TestOutageLongerThanTheValidityLosesTheLock(t *testing.T) {
 }
 
 func TestSoakOutageLongerThanTheValidityLosesTheLock(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testLongOutage, realTime)
 }
 
@@ -176,8 +179,16 @@ func testLongOutage(t *testing.T, l layer) {
 // Locks are released at random moments of their keep-alive. MONITOR shows that
 // nothing of a token is extended after its release, and that no key comes back.
 func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
-	process.Need(t)
-	masters := startServers(t, 3, process.Config{})
+	onLayers(t, testReleaseStopsKeepAlive, functional)
+}
+
+func TestSoakB26NothingIsExtendedAfterARelease(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testReleaseStopsKeepAlive, realTime)
+}
+
+func testReleaseStopsKeepAlive(t *testing.T, l layer) {
+	masters := l.start(t, 3)
 	var extended atomic.Int64
 	opts := patient()
 	opts.Trace = &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) {
@@ -187,7 +198,7 @@ func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
 	}}
 	client := connected(t, masters, opts)
 	logs := monitor(t, masters)
-	const at = 100
+	at := l.workload(100)
 	each := 10
 	if testing.Short() {
 		each = 2
@@ -195,7 +206,8 @@ func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range at {
 		wg.Go(func() {
-			for n := 0; n < each || extended.Load() < int64(at*each) && n < 20*each; n++ {
+			// A successful extension is recorded by at least two nodes.
+			for n := 0; n < each || 2*extended.Load() <= int64(at*each) && n < 20*each; n++ {
 				ctx, cancel := context.WithCancel(context.Background())
 				if n%10 == 9 { // in the middle of the acquisition
 					time.AfterFunc(rand.N(time.Millisecond), cancel)
@@ -230,6 +242,7 @@ func TestB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
 }
 
 func TestSoakB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testManyLocksLeaveNothingRunning, realTime)
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // An ailment is why a client cannot use a node.
@@ -130,6 +131,7 @@ func TestNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
 }
 
 func TestSoakNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testOneUnreachableNode, realTime)
 }
 
@@ -154,17 +156,25 @@ func testOneUnreachableNode(t *testing.T, l layer) {
 
 			healthy := newClient(t, options(masters), l.quick())
 			require.NoError(l.timing, healthy.Connect(context.Background()))
+			rounds := 3
+			if l.timed { // enough for a median
+				rounds = 30
+			}
 			var ours, theirs []time.Duration
-			for range 30 { // in turns, so that both have the same machine
+			for range rounds { // in turns, so that both have the same machine
 				ours = append(ours, pair(client, "a later"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
 			}
 			time.Sleep(nodeTimeout) // its first request is over
-			for range 30 {
+			for range rounds {
 				ours = append(ours, pair(client, "a late"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
 			}
 			assert.LessOrEqual(l.timing, median(ours), l.timeout(2*median(theirs)+2*time.Millisecond), "of 4 nodes and an ill one, and of 5")
+			if !l.timed { // Shutdown would wait for a silent node to time out
+				eventuallyGone(t, masters, a.name+"*", bound)
+				return
+			}
 			require.NoError(t, client.Shutdown(context.Background()), "the last deletes are through")
 			require.NoError(t, healthy.Shutdown(context.Background()))
 		})
@@ -178,6 +188,7 @@ func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
 }
 
 func TestSoakNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testUnreachableMajority, realTime)
 }
 
@@ -314,6 +325,7 @@ func TestNodeThatComesBackCountsSoon(t *testing.T) {
 }
 
 func TestSoakNodeThatComesBackCountsSoon(t *testing.T) {
+	soak.Only(t)
 	for _, a := range absences {
 		realTime.subtest(t, a.name, a.testRecovery)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -74,11 +75,12 @@ func TestFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
 }
 
 func TestSoakFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testCrowds, realTime)
 }
 
 func testCrowds(t *testing.T, l layer) {
-	size := 50_000
+	size := l.workload(50_000)
 	if testing.Short() || testbed.Race {
 		size /= 10
 	}
@@ -183,11 +185,11 @@ func (c *crowd) hears(t *testing.T, told *told, lock *redlock.Lock, err error) {
 
 // The limit of a node's queue refuses new work, and never what cleans up.
 func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
-	t.Parallel()
 	onLayers(t, testFullQueue, fakeTime)
 }
 
 func TestSoakFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testFullQueue, realTime)
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // clientName is what servers call the connections of the clients under test.
@@ -170,6 +171,7 @@ func TestServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing
 }
 
 func TestSoakServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testMaxClients, realTime)
 }
 
@@ -244,6 +246,7 @@ func TestKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
 }
 
 func TestSoakKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testKilledConnections, realTime)
 }
 

@@ -114,6 +114,15 @@ func (l layer) limit(d time.Duration) time.Duration {
 	return l.timeout(d + slack)
 }
 
+// workload returns n in a soak test and a fifth of n, rounded up, elsewhere, so that a
+// slow machine is not overloaded.
+func (l layer) workload(n int) int {
+	if l.timed && !l.fake {
+		return n
+	}
+	return (n + 4) / 5
+}
+
 // patient returns options with which a working node never times out.
 func patient() *redlock.Options { return &redlock.Options{NodeTimeout: bound} }
 

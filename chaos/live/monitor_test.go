@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -80,7 +81,8 @@ type seen struct{ sets, handovers, extensions, deletes, late int }
 func replay(t *testing.T, m master, record []process.Command, late bool) seen {
 	t.Helper()
 	r := &replayed{
-		t: t, late: late, state: map[string]key{}, queues: map[string]map[string]place{},
+		t:    struct{ require.TestingT }{t}, // hides Helper, which would dominate the run time
+		late: late, state: map[string]key{}, queues: map[string]map[string]place{},
 		released: map[string]bool{}, undone: map[string]bool{},
 	}
 	for i, c := range record {
@@ -103,7 +105,7 @@ func replay(t *testing.T, m master, record []process.Command, late bool) seen {
 
 // replayed is what a record has shown so far.
 type replayed struct {
-	t     *testing.T
+	t     require.TestingT
 	where string
 	now   interval // when the current command ran
 	late  bool
@@ -348,6 +350,7 @@ func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 }
 
 func TestSoakRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testRecordedRun, realTime)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func TestThreeOfFiveGoneIsNoQuorumAtOnceAndSaysWhichThree(t *testing.T) {
@@ -27,6 +28,7 @@ func TestThreeOfFiveGoneIsNoQuorumAtOnceAndSaysWhichThree(t *testing.T) {
 }
 
 func TestSoakThreeOfFiveGoneIsNoQuorumAtOnceAndSaysWhichThree(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testMajorityGone, realTime)
 }
 
@@ -113,13 +115,17 @@ func TestOneHungNodeCostsNothingAfterItsFirstTimeOut(t *testing.T) {
 }
 
 func TestSoakOneHungNodeCostsNothingAfterItsFirstTimeOut(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testOneHungNode, realTime)
 }
 
 func testOneHungNode(t *testing.T, l layer) {
 	masters := l.start(t, 5)
 	client := connected(t, masters, l.quick())
-	const rounds = 50
+	rounds := 50
+	if l.fake { // no noise to average out
+		rounds = 3
+	}
 	var healthy, hung timings
 	for range rounds {
 		healthy.round(l.timing, client)
@@ -149,6 +155,7 @@ func testOneHungNode(t *testing.T, l layer) {
 // Waiters for one name go through the lock one after another. What they get while
 // a node hangs is measured beside what they get before and after.
 func TestSoakManyWaitersLoseLittleToAHungNode(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testThroughputWithAHungNode, realTime)
 }
 
@@ -232,6 +239,7 @@ func TestB43ContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
 }
 
 func TestSoakB43ContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testCommandTimeouts, realTime)
 }
 
@@ -303,8 +311,8 @@ func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
 	}
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		for _, n := range []int{3, 5} {
+			masters := l.start(t, n)
 			for how, spoil := range bad {
-				masters := l.start(t, n)
 				for i, m := range masters {
 					opts := options(masters)
 					spoil(m, opts[i])
@@ -327,6 +335,7 @@ func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
 					// What the bad node lost is cleaned up afterwards. Until then it may
 					// cost the next client a vote, which has another bad node.
 					eventuallyClean(t, masters, bound)
+					require.NoError(t, client.Close())
 				}
 			}
 		}
@@ -338,6 +347,7 @@ func TestB47OneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
 }
 
 func TestSoakB47OneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testHungAndRefusedNode, realTime)
 }
 
@@ -381,6 +391,7 @@ func TestB48WithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
 }
 
 func TestSoakB48WithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testNoNodes, realTime)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func addrs(masters []master) []string {
@@ -26,7 +27,15 @@ func addrs(masters []master) []string {
 // gone they go on; while a majority is gone they may have to wait.
 func TestTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
 	t.Parallel()
-	process.Need(t)
+	onLayers(t, testTwoProcesses, functional)
+}
+
+func TestSoakTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testTwoProcesses, realTime)
+}
+
+func testTwoProcesses(t *testing.T, l layer) {
 	masters := durable(t, 5)
 	o := order{
 		Addrs: addrs(masters), Name: "job", TTL: 20 * time.Second,
@@ -41,10 +50,7 @@ func TestTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
 		}
 	}
 	progress()
-	rounds := 6
-	if testing.Short() {
-		rounds = 2
-	}
+	rounds := l.workload(6)
 	for round := range rounds {
 		for _, count := range []int{1, 2, 3} {
 			victims := make([]master, count)
@@ -89,6 +95,7 @@ func TestB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 }
 
 func TestSoakB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testKilledHolder, realTime)
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // What a job meets that runs once in a while: connections that nobody has used since
@@ -249,6 +250,7 @@ func TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 }
 
 func TestSoakB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+	soak.Only(t)
 	onEachCabling(t, testForgottenConnections, realTime)
 }
 
@@ -288,6 +290,7 @@ func TestForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
 }
 
 func TestSoakForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+	soak.Only(t)
 	onEachCabling(t, testForgottenMinority, realTime)
 }
 
@@ -342,6 +345,7 @@ func TestB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
 }
 
 func TestSoakB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+	soak.Only(t)
 	onEachCabling(t, testDistantServersCloseConnections, realTime)
 }
 
@@ -417,6 +421,7 @@ func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 }
 
 func TestSoakReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testReadOnlyServers, realTime)
 }
 
@@ -467,6 +472,7 @@ func TestClosedClientLeavesNoHandshake(t *testing.T) {
 }
 
 func TestSoakClosedClientLeavesNoHandshake(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testCloseDuringHandshake, realTime)
 }
 
@@ -508,6 +514,7 @@ func TestConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
 }
 
 func TestSoakConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testIgnoredDeadlines, realTime)
 }
 

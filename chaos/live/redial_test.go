@@ -35,6 +35,9 @@ func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 		}
 		const lasts = 10 * time.Second
 		for time.Since(start) < lasts {
+			if time.Since(start) > time.Second { // the dials whose spread is checked are over
+				nodes = nodes[:3]
+			}
 			for _, n := range nodes {
 				newAsked(node.OpAcquire, "job", time.Minute).send(n)
 			}

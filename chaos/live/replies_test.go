@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // Which replies end the wait of Acquire, because waiting cannot cure them, and which do
@@ -198,6 +199,7 @@ func TestB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 }
 
 func TestSoakB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testErrorsThatEndTheWait, realTime)
 }
 

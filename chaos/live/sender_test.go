@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -92,15 +93,12 @@ func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
 }
 
 func TestSoakEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testOneTrueAnswer, realTime)
 }
 
 func testOneTrueAnswer(t *testing.T, l layer) {
 	const senders, timeout = 16, 200 * time.Millisecond
-	wantFaults := 12
-	if l.timed {
-		wantFaults = 30
-	}
 	m := startServers(t, 1, process.Config{AppendOnly: true})[0]
 	server := redisNode(t, m.Options())
 	var mu sync.Mutex
@@ -133,7 +131,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 			}
 		})
 	}
-	for fault := range wantFaults {
+	for fault := range l.workload(30) {
 		switch rand.N(3) {
 		case 0:
 			m.Down()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // What servers answer when something is wrong with them or with their
@@ -34,6 +35,7 @@ func TestB51EvictedKeysAreALoss(t *testing.T) {
 }
 
 func TestSoakB51EvictedKeysAreALoss(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testEviction, realTime)
 }
 
@@ -116,6 +118,7 @@ func TestB53ServersThatCannotSaveAreNamed(t *testing.T) {
 }
 
 func TestSoakB53ServersThatCannotSaveAreNamed(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testFailedSave, realTime)
 }
 
@@ -266,6 +269,7 @@ func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 }
 
 func TestSoakB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testHandshakeFailures, realTime)
 }
 
@@ -338,6 +342,7 @@ func TestB77RefusedCommandsEndTheWait(t *testing.T) {
 }
 
 func TestSoakB77RefusedCommandsEndTheWait(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testRefusedCommands, realTime)
 }
 

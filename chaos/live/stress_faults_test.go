@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -267,6 +268,7 @@ func TestStressWithFaultsLeavesNothingAndNeverTwoHolders(t *testing.T) {
 }
 
 func TestSoakStressWithFaultsLeavesNothingAndNeverTwoHolders(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testStressWithFaults, realTime)
 }
 
@@ -283,7 +285,7 @@ func testStressWithFaults(t *testing.T, l layer) {
 func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	before := runtime.NumGoroutine()
 	masters := startServers(t, 5, process.Config{AppendOnly: true})
-	s := &stress{t: t, layer: l, masters: masters, names: make([]witness, 64), ttl: 1500 * time.Millisecond}
+	s := &stress{t: t, layer: l, masters: masters, names: make([]witness, l.workload(64)), ttl: 1500 * time.Millisecond}
 	for i := range s.names {
 		s.names[i].name = fmt.Sprint("name ", i)
 	}
@@ -305,7 +307,7 @@ func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 			NodeTimeout: timeout, RetryMax: 200 * time.Millisecond, Owner: fmt.Sprint("server-", i),
 		})
 		clients = append(clients, client)
-		for range 64 {
+		for range l.workload(64) {
 			wg.Go(func() {
 				for ctx.Err() == nil {
 					s.turn(client)
@@ -316,7 +318,7 @@ func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	}
 	start := time.Now()
 	happened := map[string]int{}
-	least := int64(run/time.Second) * 20
+	least := int64(run/time.Second) * int64(l.workload(20))
 	for n := 0; time.Since(start) < run || !l.timed && !t.Failed() && s.grants.Load() <= least; n++ {
 		d := disasters[n%len(disasters)]
 		if n >= len(disasters) {

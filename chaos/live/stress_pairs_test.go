@@ -14,9 +14,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-var stressPairs = flag.Int("stress.pairs", 10_000, "pairs of the stress test with healthy nodes")
+var stressPairs = flag.Int("stress.pairs", 10_000, "pairs of the stress test with healthy nodes (a fifth of it outside the soak)")
 
 // latencies are times that callers waited, from any goroutine.
 type latencies struct {
@@ -51,15 +53,13 @@ func TestStressHealthyPairsLeaveNoOrphan(t *testing.T) {
 }
 
 func TestSoakStressHealthyPairsLeaveNoOrphan(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testHealthyPairs, realTime)
 }
 
 func testHealthyPairs(t *testing.T, l layer) {
 	const goroutines = 128
-	pairs := int64(*stressPairs)
-	if testing.Short() {
-		pairs /= 10
-	}
+	pairs := int64(l.workload(*stressPairs))
 	masters := l.start(t, 5)
 	opts := patient() // a node that does not answer in time is not healthy
 	client := connected(t, masters, opts)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func init() { programs["waiter"] = waiter }
@@ -50,6 +51,7 @@ func TestB39AWaiterCostsNextToNothing(t *testing.T) {
 }
 
 func TestSoakB39AWaiterCostsNextToNothing(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testWaiterCost, realTime)
 }
 

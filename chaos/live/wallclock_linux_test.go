@@ -15,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 // Servers expire keys by their wall clock. One whose clock is set costs a vote, so
@@ -80,6 +81,7 @@ func TestB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
 }
 
 func TestSoakB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
+	soak.Only(t)
 	onLayers(t, testClientClockJumps, realTime)
 }
 
