@@ -248,8 +248,8 @@ func (r *run) next(who string, client *redlock.Client) {
 	var err error
 	r.within(0, who+" acquires", func() { lock, err = client.TryAcquire(context.Background(), r.key, leaseTTL) })
 	r.either(lock, err)
-	r.verdict(who+" acquires", err, nil)
 	if lock == nil {
+		r.timing.Errorf("%s cannot acquire: %v", who, err)
 		return
 	}
 	r.honest(lock, leaseTTL)

@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-var parallelFlag = flag.Int("sweep.parallel", 64, "number of cells that run concurrently on real servers")
+var parallelFlag = flag.Int("sweep.parallel", 96, "number of cells that run concurrently on real servers")
 
 // The cells share five real servers. Only findings reported to run.timing can be inconclusive.
 func TestSoakSweep(t *testing.T) {
