@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,6 +57,14 @@ func TestEveryMutantFitsTheSource(t *testing.T) {
 	}
 }
 
+func TestTheSchedulerOverlayFitsThisVersionOfGo(t *testing.T) {
+	_, err := schedulerFiles(t.Context(), ".")
+	if errors.Is(err, errDownloadedToolchain) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+}
+
 func TestEveryMutantIsToldApartAndHasAChance(t *testing.T) {
 	seen := map[string]bool{}
 	for _, m := range Catalog() {
@@ -68,10 +77,6 @@ func TestEveryMutantIsToldApartAndHasAChance(t *testing.T) {
 		for _, trial := range m.Trials {
 			if trial.Test != "" { // go run ./chaos/mutants runs it
 				require.Empty(t, trial.Plan, m.Name)
-				continue
-			}
-			if trial.Real {
-				require.Equal(t, "quiet", trial.Plan, m.Name)
 				continue
 			}
 			maker, ok := plan.Named(trial.Plan)

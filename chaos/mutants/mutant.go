@@ -21,18 +21,18 @@ type Edit struct{ File, Old, New string }
 
 // A Trial is a plan that is run with a mutant, with many seeds, or a test.
 type Trial struct {
-	Plan  string
-	Test  string // of folder tests, for what no plan shows; there is no plan then
-	Live  bool   // the test is in folder chaos/live, and on real connections
-	Real  bool   // on redis-servers in real time, with one seed; otherwise in simulated time
-	Wire  bool   // in simulated time, but on the lock's real connections
-	Seeds int    // at most; 0: as many as the flag says
+	Plan     string
+	Test     string // of folder tests, for what no plan shows; there is no plan then
+	Subtests string // a -test.run pattern for the subtests of Test; empty: all
+	Live     bool   // the test is in folder chaos/live, and on real connections
+	Wire     bool   // in simulated time, but on the lock's real connections
+	Seeds    int    // at most; 0: as many as the flag says
 }
 
 // seeds returns how many seeds the trial has if plans have so many at most.
 func (t Trial) seeds(most int) int {
 	switch {
-	case t.Test != "" || t.Real:
+	case t.Test != "":
 		return 1
 	case t.Seeds > 0:
 		return min(most, t.Seeds)
@@ -44,8 +44,6 @@ func (t Trial) String() string {
 	switch {
 	case t.Test != "":
 		return t.Test
-	case t.Real:
-		return t.Plan + " (redis-servers)"
 	case t.Wire:
 		return t.Plan + " (wire)"
 	}
@@ -57,11 +55,9 @@ const nodes = 5
 
 // What kills a mutant besides the checks of package check.
 const (
-	killPanic   = "panic"
-	killLeak    = "leaked goroutine" // package synctest found goroutines that wait forever
-	killTimeout = "timeout"          // far beyond what the same seeds take otherwise
-	killQuiet   = "silences"         // a violation of the plan quiet
-	killTest    = "test"
+	killPanic = "panic"
+	killLeak  = "leaked goroutine" // package synctest found goroutines that wait forever
+	killTest  = "test"
 )
 
 // simulated returns trials of plans in simulated time.
@@ -78,12 +74,9 @@ func byTest(name string) []Trial { return []Trial{{Test: name}} }
 // byLiveTest returns a trial that is a test of the lock's connections.
 func byLiveTest(name string) []Trial { return []Trial{{Test: name, Live: true}} }
 
-// onServers returns trials of plans on redis-servers.
-func onServers(plans ...string) (trials []Trial) {
-	for _, p := range plans {
-		trials = append(trials, Trial{Plan: p, Real: true})
-	}
-	return trials
+// byLiveSubtests is like byLiveTest, but runs only the subtests that match pattern.
+func byLiveSubtests(name, pattern string) []Trial {
+	return []Trial{{Test: name, Subtests: pattern, Live: true}}
 }
 
 // onWire returns trials of plans on the lock's real connections, which take longer than
@@ -102,11 +95,6 @@ func Catalog() []Mutant {
 
 // may reports whether a check may kill the mutant.
 func (m *Mutant) may(check string) bool { return slices.Contains(m.Killers, check) }
-
-// needsServers reports whether the mutant has a trial on redis-servers.
-func (m *Mutant) needsServers() bool {
-	return slices.ContainsFunc(m.Trials, func(t Trial) bool { return t.Real })
-}
 
 // A staleError says that an edit does not fit the source any more.
 type staleError struct {

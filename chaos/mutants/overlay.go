@@ -64,16 +64,24 @@ func (m *Mutant) apply(module string) (map[string]string, error) {
 }
 
 // writeOverlay writes what go build -overlay wants to have the changed files, by path in the module, to
-// folder, and returns the path.
-func writeOverlay(module, folder string, files map[string]string) (string, error) {
+// folder, and returns the path. The overlay also includes scheduler, whose paths are absolute.
+func writeOverlay(module, folder string, files, scheduler map[string]string) (string, error) {
 	replace := map[string]string{}
 	write := func(file, text string) error {
-		changed := filepath.Join(folder, strings.ReplaceAll(file, "/", "_"))
-		replace[filepath.Join(module, file)] = changed
+		if replace[file] != "" {
+			return nil
+		}
+		changed := filepath.Join(folder, fmt.Sprint(len(replace), "_", filepath.Base(file)))
+		replace[file] = changed
 		return os.WriteFile(changed, []byte(text), 0o666)
 	}
-	for file, text := range files {
+	for file, text := range scheduler {
 		if err := write(file, text); err != nil {
+			return "", err
+		}
+	}
+	for file, text := range files {
+		if err := write(filepath.Join(module, file), text); err != nil {
 			return "", err
 		}
 		dir := path.Dir(file)
@@ -82,7 +90,7 @@ func writeOverlay(module, folder string, files map[string]string) (string, error
 			name = "redlock"
 		}
 		if path.Ext(file) == ".go" {
-			if err := write(path.Join(dir, "mutant_reached.go"), fmt.Sprintf(reachedSource, name)); err != nil {
+			if err := write(filepath.Join(module, dir, "mutant_reached.go"), fmt.Sprintf(reachedSource, name)); err != nil {
 				return "", err
 			}
 		}

@@ -22,12 +22,12 @@ type build struct {
 const liveTests = "chaos/live"
 
 // newBuild returns a build of the module with the changed files, by path, that writes to folder. name is
-// for errors.
-func newBuild(ctx context.Context, module, folder, name string, files map[string]string) (*build, error) {
+// for errors, and scheduler is the result of [schedulerFiles] or nil.
+func newBuild(ctx context.Context, module, folder, name string, files, scheduler map[string]string) (*build, error) {
 	if err := os.Mkdir(folder, 0o777); err != nil {
 		return nil, err
 	}
-	overlay, err := writeOverlay(module, folder, files)
+	overlay, err := writeOverlay(module, folder, files, scheduler)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func newBuild(ctx context.Context, module, folder, name string, files map[string
 			program := filepath.Join(folder, filepath.Base(source))
 			cmd := exec.CommandContext(ctx, "go", append(args, "-o", program, "-overlay", overlay, "-ldflags=-s -w")...)
 			cmd.Args = append(cmd.Args, source)
-			cmd.Dir = module
+			cmd.Dir, cmd.Env = module, append(os.Environ(), "CGO_ENABLED=0")
 			if out, err := cmd.CombinedOutput(); err != nil {
 				return "", fmt.Errorf("%s does not build: %w\n%s", name, err, out)
 			}
@@ -59,7 +59,7 @@ type program struct {
 }
 
 func (p *program) environment() []string {
-	return []string{reachedVariable + "=" + p.mark, fmt.Sprint(numberVariable, "=", p.number)}
+	return []string{"GOMAXPROCS=1", reachedVariable + "=" + p.mark, fmt.Sprint(numberVariable, "=", p.number)}
 }
 
 // wasReached reports whether the mutated code has run.

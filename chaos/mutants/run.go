@@ -37,9 +37,18 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(folder)
-	programs, err := programs(ctx, module, folder, s.mutants)
+	scheduler, err := schedulerFiles(ctx, module)
+	if err != nil {
+		fmt.Fprintln(s.err, "mutants: warning: results may differ between runs:", err)
+	}
+	programs, err := programs(ctx, module, folder, s.mutants, scheduler)
 	if err != nil {
 		return 0, err
+	}
+	if scheduler != nil {
+		if err := programs[0].checkReproducible(ctx); err != nil {
+			return 0, err
+		}
 	}
 	outcomes, err := s.tryAll(ctx, programs)
 	if err != nil {
@@ -49,12 +58,12 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 }
 
 // programs returns the unchanged program and one for each mutant.
-func programs(ctx context.Context, module, folder string, mutants []Mutant) ([]*program, error) {
+func programs(ctx context.Context, module, folder string, mutants []Mutant, scheduler map[string]string) ([]*program, error) {
 	files, shared, err := share(module, mutants)
 	if err != nil {
 		return nil, err
 	}
-	common, err := newBuild(ctx, module, filepath.Join(folder, "shared"), "the program with many mutants", files)
+	common, err := newBuild(ctx, module, filepath.Join(folder, "shared"), "the program with many mutants", files, scheduler)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +72,7 @@ func programs(ctx context.Context, module, folder string, mutants []Mutant) ([]*
 	for i := range mutants {
 		p := &program{build: common, module: module, number: i + 1, mark: filepath.Join(folder, "reached-"+strconv.Itoa(i+1))}
 		if !shared[i] || failed != nil {
-			if p.build, err = mutants[i].alone(ctx, module, filepath.Join(folder, strconv.Itoa(i+1))); err != nil {
+			if p.build, err = mutants[i].alone(ctx, module, filepath.Join(folder, strconv.Itoa(i+1)), scheduler); err != nil {
 				return nil, err
 			}
 		}
@@ -78,12 +87,12 @@ func programs(ctx context.Context, module, folder string, mutants []Mutant) ([]*
 }
 
 // alone returns a build that has only this mutant.
-func (m *Mutant) alone(ctx context.Context, module, folder string) (*build, error) {
+func (m *Mutant) alone(ctx context.Context, module, folder string, scheduler map[string]string) (*build, error) {
 	files, err := m.apply(module)
 	if err != nil {
 		return nil, err
 	}
-	return newBuild(ctx, module, folder, fmt.Sprintf("mutant %q", m.Name), files)
+	return newBuild(ctx, module, folder, fmt.Sprintf("mutant %q", m.Name), files, scheduler)
 }
 
 // tryAll tries all mutants, and prints them in order. The first program is the unchanged one.
@@ -100,28 +109,18 @@ func (s *settings) tryAll(ctx context.Context, programs []*program) ([]outcome, 
 		}
 	}
 	unchanged := &control{clean: programs[0], runs: map[run]func() error{}}
-	some := func(limit int, which func(m *Mutant) bool) error {
-		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(limit)
-		for i := range s.mutants {
-			if m := &s.mutants[i]; which(m) {
-				g.Go(func() error {
-					o, err := s.try(ctx, m, programs[i+1], unchanged)
-					if err == nil {
-						finish(i, o)
-					}
-					return err
-				})
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(s.parallel)
+	for i := range s.mutants {
+		g.Go(func() error {
+			o, err := s.try(ctx, &s.mutants[i], programs[i+1], unchanged)
+			if err == nil {
+				finish(i, o)
 			}
-		}
-		return g.Wait()
+			return err
+		})
 	}
-	// Those on redis-servers mostly wait, so they run all at once. They have the machine to
-	// themselves: nodes that get no processor do not answer in time.
-	if err := some(-1, (*Mutant).needsServers); err != nil {
-		return nil, err
-	}
-	return outcomes, some(s.parallel, func(m *Mutant) bool { return !m.needsServers() })
+	return outcomes, g.Wait()
 }
 
 // try tries one mutant: first a few seeds of each plan, and then the others.
@@ -129,13 +128,13 @@ func (s *settings) try(ctx context.Context, m *Mutant, p *program, unchanged *co
 	start := time.Now()
 	o := outcome{mutant: m}
 	results := make([]result, len(m.Trials))
-	for _, until := range []int{min(leastSeeds, s.seeds), s.seeds} {
+	for _, until := range []int{min(max(leastSeeds, s.minSeeds), s.seeds), s.seeds} {
 		for i, t := range m.Trials {
 			if o.found != nil {
 				continue
 			}
 			r := &results[i]
-			r.trial = t
+			r.trial, r.least = t, s.minSeeds
 			if err := p.attempt(ctx, r, t.seeds(until), m.may); err != nil {
 				return o, fmt.Errorf("mutant %s: %w", m.Name, err)
 			}

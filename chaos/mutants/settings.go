@@ -18,6 +18,7 @@ type settings struct {
 
 	mutants  []Mutant // those that are to run
 	seeds    int
+	minSeeds int
 	parallel int
 	list     bool
 }
@@ -37,6 +38,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	var pattern string
 	flags.StringVar(&pattern, "run", "", "only mutants whose name matches this regular `expression`")
 	flags.IntVar(&s.seeds, "seeds", 240, "number of seeds to run of each plan")
+	flags.IntVar(&s.minSeeds, "min-seeds", 1, "number of seeds to run even after a kill, to see how many of them find the mutant")
 	flags.IntVar(&s.parallel, "parallel", min(runtime.GOMAXPROCS(0), 4), "number of mutants to run at a time")
 	flags.BoolVar(&s.list, "list", false, "list the mutants")
 	err := flags.Parse(args)
@@ -59,6 +61,9 @@ func (s *settings) choose(pattern string, rest []string) error {
 	}
 	if s.seeds < 1 || s.parallel < 1 {
 		return fmt.Errorf("-seeds %d and -parallel %d, want 1 or more", s.seeds, s.parallel)
+	}
+	if s.minSeeds < 1 {
+		return fmt.Errorf("-min-seeds %d, want 1 or more", s.minSeeds)
 	}
 	expression, err := regexp.Compile(pattern)
 	if err != nil {

@@ -93,7 +93,7 @@ func TestProcessesOfOneProgramHaveOneMutantEach(t *testing.T) {
 	for _, c := range cases[1:] {
 		mutants = append(mutants, c.Mutant)
 	}
-	programs, err := programs(t.Context(), inModule(t), t.TempDir(), mutants)
+	programs, err := programs(t.Context(), inModule(t), t.TempDir(), mutants, nil)
 	require.NoError(t, err)
 	path, err := programs[0].chaos()
 	require.NoError(t, err)
@@ -128,6 +128,6 @@ func TestMutantsThatChangeMoreThanFunctionsAreBuiltAlone(t *testing.T) {
 }
 
 func TestAProgramThatDoesNotBuildNamesTheMutant(t *testing.T) {
-	_, err := programs(t.Context(), inModule(t), t.TempDir(), []Mutant{edit("s += n", "s += unknown")})
+	_, err := programs(t.Context(), inModule(t), t.TempDir(), []Mutant{edit("s += n", "s += unknown")}, nil)
 	require.ErrorContains(t, err, fmt.Sprintf("%q", "s += n"))
 }

@@ -5,7 +5,7 @@ var silenceMutants = []Mutant{
 	{
 		Name: "silent-connections-trusted", Breaks: "a vote is sent on a connection that was idle for long, without a PING before",
 		Edits:  []Edit{{"internal/redisnode/conn.go", "case silent >= silence || c.peek", "case silent >= silence && hit(false) || c.peek"}},
-		Trials: onServers("quiet"), Killers: []string{killQuiet},
+		Trials: byLiveTest("TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
 	},
 	{
 		Name: "yesterdays-error", Breaks: "a request or a wait for a connection fails with the error of an earlier attempt, however old",
@@ -16,11 +16,11 @@ var silenceMutants = []Mutant{
 			},
 			{"internal/redisnode/redial.go", "told := r.awaited || now.Before(r.until)", "told := r.awaited || now.Before(r.until) || r.failed != nil"},
 		},
-		Trials: onServers("quiet"), Killers: []string{killQuiet},
+		Trials: byLiveSubtests("TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
 	},
 	{
 		Name: "no-wait-for-connections", Breaks: "an acquisition does not wait for connections to a quorum",
 		Edits:  []Edit{{"settle.go", "		if inVain == 0 {\n", "		if inVain == 0 && hit(false) {\n"}},
-		Trials: onServers("quiet"), Killers: []string{killQuiet},
+		Trials: byLiveSubtests("TestB88ServersThatCloseIdleConnectionsAndAreFar", "embedded"), Killers: []string{killTest},
 	},
 }

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,18 +16,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// Exit statuses of the chaos program.
-const (
-	chaosViolation     = 1
-	chaosProvedNothing = 3
-)
-
-// leastSeeds is how many seeds of a plan are run although a check has found something: how many of them show
-// a mutant says how close the suite is to missing it.
+// leastSeeds is how many seeds of a plan the unchanged lock must pass, and how many a mutant
+// gets before its other plans are tried.
 const leastSeeds = 10
 
-// longest is how long a schedule or a test may take, of which each takes a part of a second otherwise.
-const longest = time.Minute
+// longest is the hang guard for a schedule or a test. Exceeding it is an error and never kills
+// a mutant, because a slow machine could be the cause.
+const longest = 2 * time.Minute
 
 // A finding is something that a check found in a trial.
 type finding struct {
@@ -44,6 +38,7 @@ type result struct {
 	other *finding // the first by a check that is not meant to kill the mutant
 	hits  int      // seeds with something that counts
 	seeds int      // that were run: from 1 to this one
+	least int      // seeds to run even after a kill
 	rates check.Rates
 }
 
@@ -67,7 +62,7 @@ func (r *result) add(counts judge, seed uint64, why string, checks ...string) {
 }
 
 // isEnough reports whether more seeds would tell no more.
-func (r *result) isEnough() bool { return r.found != nil && r.seeds >= leastSeeds }
+func (r *result) isEnough() bool { return r.found != nil && r.seeds >= r.least }
 
 // attempt goes on with a trial until the seed until, or enough is known.
 func (p *program) attempt(ctx context.Context, r *result, until int, counts judge) error {
@@ -76,8 +71,6 @@ func (p *program) attempt(ctx context.Context, r *result, until int, counts judg
 		return nil
 	case r.trial.Test != "":
 		return p.test(ctx, r, counts)
-	case r.trial.Real:
-		return p.real(ctx, r, counts)
 	default:
 		return p.simulated(ctx, r, until, counts)
 	}
@@ -100,10 +93,6 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ju
 		var failed *sim.FailedError
 		switch {
 		case errors.Is(err, errEnough):
-		case errors.Is(err, errTooLong):
-			r.seeds++
-			r.add(counts, uint64(r.seeds), err.Error(), killTimeout)
-			return nil // another may take as long
 		case errors.As(err, &failed) && crash(failed.Output) != "":
 			r.seeds++
 			r.add(counts, failed.Seed, failed.Output, crash(failed.Output))
@@ -166,7 +155,7 @@ func (p *program) test(ctx context.Context, r *result, counts judge) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, path, "-test.v", "-test.run=^"+name+"$", "-test.timeout="+longest.String())
+	cmd := exec.CommandContext(ctx, path, "-test.v", "-test.failfast", "-test.run=^"+name+"$/"+r.trial.Subtests, "-test.timeout="+longest.String())
 	cmd.Dir, cmd.Env = filepath.Join(p.module, folder), append(os.Environ(), p.environment()...)
 	out, err := cmd.CombinedOutput()
 	switch {
@@ -174,38 +163,10 @@ func (p *program) test(ctx context.Context, r *result, counts judge) error {
 		return context.Cause(ctx)
 	case !strings.Contains(string(out), "=== RUN   "+name+"\n"):
 		return fmt.Errorf("%s did not run: %w\n%s", name, err, out)
+	case strings.Contains(string(out), "panic: test timed out"):
+		return fmt.Errorf("%s did not finish within %v\n%s", name, longest, out)
 	case err != nil:
 		r.add(counts, 0, string(out), killTest)
-	}
-	r.seeds++
-	return nil
-}
-
-// real runs the plan quiet, the only one on redis-servers.
-func (p *program) real(ctx context.Context, r *result, counts judge) error {
-	path, err := p.chaos()
-	if err != nil {
-		return err
-	}
-	const seed, jobs = 1, 24
-	cmd := exec.CommandContext(ctx, path, "-plan", r.trial.Plan, "-jobs", strconv.Itoa(jobs), "-seed", strconv.Itoa(seed))
-	cmd.Env = append(os.Environ(), p.environment()...)
-	out, err := cmd.CombinedOutput()
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	var exit *exec.ExitError
-	switch what := crash(string(out)); {
-	case what != "":
-		r.add(counts, seed, string(out), what)
-	case err == nil:
-	case errors.As(err, &exit) && exit.ExitCode() == chaosViolation:
-		_, why, _ := strings.Cut(string(out), "VIOLATION")
-		r.add(counts, seed, why, killQuiet)
-	case errors.As(err, &exit) && exit.ExitCode() == chaosProvedNothing:
-		r.add(counts, seed, string(out), string(check.ProvedNothing))
-	default:
-		return fmt.Errorf("%w\n%s", err, out)
 	}
 	r.seeds++
 	return nil

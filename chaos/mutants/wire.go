@@ -103,6 +103,6 @@ var connMutants = []Mutant{
 		Edits: []Edit{{
 			"internal/redisnode/redial.go", "now.Sub(r.latest.since) < maxRedial) {", "now.Sub(r.latest.since) < maxRedial || hit(true)) {",
 		}},
-		Trials: byLiveTest("TestNodeThatComesBackCountsSoon"), Killers: []string{killTest},
+		Trials: byLiveSubtests("TestNodeThatComesBackCountsSoon", "./embedded"), Killers: []string{killTest},
 	},
 }
