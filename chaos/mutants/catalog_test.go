@@ -77,6 +77,7 @@ func TestEveryMutantIsToldApartAndHasAChance(t *testing.T) {
 		for _, trial := range m.Trials {
 			if trial.Test != "" { // go run ./chaos/mutants runs it
 				require.Empty(t, trial.Plan, m.Name)
+				require.Contains(t, testPackages, trial.Package, m.Name)
 				continue
 			}
 			maker, ok := plan.Named(trial.Plan)

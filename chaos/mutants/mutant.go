@@ -22,9 +22,9 @@ type Edit struct{ File, Old, New string }
 // A Trial is a plan that is run with a mutant, with many seeds, or a test.
 type Trial struct {
 	Plan     string
-	Test     string // of folder tests, for what no plan shows; there is no plan then
+	Test     string // for what no plan shows; there is no plan then
 	Subtests string // a -test.run pattern for the subtests of Test; empty: all
-	Live     bool   // the test is in folder chaos/live, and on real connections
+	Package  string // the folder of Test, one of testPackages
 	Wire     bool   // in simulated time, but on the lock's real connections
 	Seeds    int    // at most; 0: as many as the flag says
 }
@@ -69,15 +69,18 @@ func simulated(plans ...string) (trials []Trial) {
 }
 
 // byTest returns a trial that is a test of the lock.
-func byTest(name string) []Trial { return []Trial{{Test: name}} }
+func byTest(name string) []Trial { return []Trial{{Test: name, Package: lockTests}} }
 
 // byLiveTest returns a trial that is a test of the lock's connections.
-func byLiveTest(name string) []Trial { return []Trial{{Test: name, Live: true}} }
+func byLiveTest(name string) []Trial { return []Trial{{Test: name, Package: liveTests}} }
 
 // byLiveSubtests is like byLiveTest, but runs only the subtests that match pattern.
 func byLiveSubtests(name, pattern string) []Trial {
-	return []Trial{{Test: name, Subtests: pattern, Live: true}}
+	return []Trial{{Test: name, Subtests: pattern, Package: liveTests}}
 }
+
+// byClusterTest returns a trial that is a test of package cluster.
+func byClusterTest(name string) []Trial { return []Trial{{Test: name, Package: clusterTests}} }
 
 // onWire returns trials of plans on the lock's real connections, which take longer than
 // those of the simulation.

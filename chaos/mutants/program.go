@@ -13,13 +13,18 @@ import (
 
 // A build is the source with mutants in it, and the programs that are made of it when they are wanted.
 type build struct {
-	chaos func() (path string, err error) // the chaos program
-	tests func() (path string, err error) // the tests of the lock
-	live  func() (path string, err error) // those on real connections
+	chaos func() (path string, err error)            // the chaos program
+	tests map[string]func() (path string, err error) // the test binaries, by folder
 }
 
-// liveTests is the folder of the tests on real connections.
-const liveTests = "chaos/live"
+// The folders of the tests that kill mutants.
+const (
+	lockTests    = "tests"
+	liveTests    = "chaos/live"
+	clusterTests = "chaos/cluster"
+)
+
+var testPackages = []string{lockTests, liveTests, clusterTests}
 
 // newBuild returns a build of the module with the changed files, by path, that writes to folder. name is
 // for errors, and scheduler is the result of [schedulerFiles] or nil.
@@ -43,11 +48,11 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 			return program, nil
 		})
 	}
-	return &build{
-		chaos: makes("./chaos", "build", "-buildvcs=false"),
-		tests: makes("./tests", "test", "-c", "-vet=off"),
-		live:  makes("./"+liveTests, "test", "-c", "-vet=off"),
-	}, nil
+	b := &build{chaos: makes("./chaos", "build", "-buildvcs=false"), tests: map[string]func() (string, error){}}
+	for _, pkg := range testPackages {
+		b.tests[pkg] = makes("./"+pkg, "test", "-c", "-vet=off")
+	}
+	return b, nil
 }
 
 // A program is a build whose processes have one of its mutants, or none.

@@ -22,7 +22,7 @@ var quorumMutants = []Mutant{
 	r = a.claim.newRound(node.OpAcquire, a.lease.ttl, need)
 `,
 		}},
-		Trials: simulated("partition", "random"), Killers: []string{check.CheckOverlap},
+		Trials: simulated("random", "partition"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "extension-under-quorum", Breaks: "one node's yes extends the lock",

@@ -146,12 +146,8 @@ func crash(output string) string {
 
 // test runs a test of the lock.
 func (p *program) test(ctx context.Context, r *result, counts judge) error {
-	name := r.trial.Test
-	build, folder := p.tests, "tests"
-	if r.trial.Live {
-		build, folder = p.live, liveTests
-	}
-	path, err := build()
+	name, folder := r.trial.Test, r.trial.Package
+	path, err := p.tests[folder]()
 	if err != nil {
 		return err
 	}

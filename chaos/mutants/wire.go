@@ -42,7 +42,7 @@ var wireMutants = []Mutant{
 		Edits: []Edit{{
 			"internal/redisnode/redisnode.go", "		return node.Answer{Vote: node.VoteAbsent}\n", "		return node.Answer{Vote: hit(node.VoteYes)}\n",
 		}},
-		Trials: onWire("restart-late", "long-work"), Killers: []string{check.CheckOverlap},
+		Trials: onWire("long-work", "restart-late"), Killers: []string{check.CheckOverlap},
 	},
 }
 
@@ -54,7 +54,7 @@ var connMutants = []Mutant{
 			{"internal/redisnode/exchange.go", "			b.add(q, i, c.scripts)\n		}\n", "			b.add(q, i, c.scripts)\n		} else {\n			b.requests = append(b.requests, hit(q.r))\n		}\n"},
 			{"internal/redisnode/exchange.go", "	for i, r := range b.requests {\n", "	for i, r := range b.requests[:len(b.cmds)] {\n"},
 		},
-		Trials: byLiveTest("TestRequestsArriveInOrderAndWithdrawnOnesNever"), Killers: []string{killTest},
+		Trials: byClusterTest("TestAWithdrawnRequestLeavesItsPipeline"), Killers: []string{killTest},
 	},
 	{
 		Name: "pipeline-ends-with-its-first", Breaks: "a pipeline ends with the time of the request that has the least left, for all of its requests",
@@ -96,7 +96,7 @@ var connMutants = []Mutant{
 		Edits: []Edit{{
 			"internal/redisnode/exchange.go", "} else if q.r.Begin() &&", "} else if (q.r.Begin() || hit(true)) &&",
 		}},
-		Trials: byLiveTest("TestRequestsArriveInOrderAndWithdrawnOnesNever"), Killers: []string{killTest},
+		Trials: byClusterTest("TestAWithdrawnRequestLeavesItsPipeline"), Killers: []string{killTest},
 	},
 	{
 		Name: "hung-dial-alone", Breaks: "while an attempt to connect hangs, no other is begun",
