@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,7 +29,7 @@ func TestAttemptCancelledAtAnyMomentLeavesNothing(t *testing.T) {
 		client := newClient(t, dialed, opts)
 		warm(t, client, "", masters...)
 		listening(t, client, masters)
-		goroutines := runtime.NumGoroutine()
+		goroutines := l.goroutines()
 		for _, c := range []struct {
 			what   string
 			delay  time.Duration // of every answer, so that the sweep meets all of an attempt
@@ -61,7 +60,7 @@ func TestAttemptCancelledAtAnyMomentLeavesNothing(t *testing.T) {
 			}
 			eventuallyClean(l.timing, masters, l.limit(cleanupTime))
 		}
-		goroutinesBack(l.timing, goroutines, l.limit(cleanupTime))
+		l.goroutinesBack(goroutines, cleanupTime)
 	})
 }
 
@@ -98,7 +97,7 @@ func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 		client := newClient(t, l.delayed(masters, time.Millisecond), opts)
 		warm(t, client, "", masters...)
 		listening(t, client, masters)
-		goroutines := runtime.NumGoroutine()
+		goroutines := l.goroutines()
 
 		var started, held, ended atomic.Int64
 		var wg sync.WaitGroup
@@ -132,7 +131,7 @@ func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 		}
 		wg.Wait()
 		eventuallyClean(l.timing, masters, l.limit(cleanupTime))
-		goroutinesBack(l.timing, goroutines, l.limit(cleanupTime))
+		l.goroutinesBack(goroutines, cleanupTime)
 		t.Logf("%d pairs: %d held, %d cancelled", held.Load()+ended.Load(), held.Load(), ended.Load())
 		require.Greater(t, held.Load(), pairs/50, "too little happened")
 		require.Greater(t, ended.Load(), pairs/50, "too little was cancelled")

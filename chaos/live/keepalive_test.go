@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -256,12 +255,12 @@ func testManyLocksLeaveNothingRunning(t *testing.T, l layer) {
 	}
 	masters := l.start(t, 5)
 	opts := &redlock.Options{NodeTimeout: time.Second}
-	before := runtime.NumGoroutine()
+	before := l.goroutines()
 	client, err := redlock.New(options(masters), opts)
 	require.NoError(t, err)
 	defer client.Close()
 	warm(t, client, "", masters...)
-	goroutines := runtime.NumGoroutine()
+	goroutines := l.goroutines()
 	masters[4].Hang()
 
 	var started, lost atomic.Int64
@@ -294,7 +293,7 @@ func testManyLocksLeaveNothingRunning(t *testing.T, l layer) {
 	wg.Wait()
 	require.NotZero(l.timing, lost.Load())
 	masters[4].Resume()
-	goroutinesBack(l.timing, goroutines, l.limit(opts.NodeTimeout+time.Second))
+	l.goroutinesBack(goroutines, opts.NodeTimeout+time.Second)
 	require.NoError(t, client.Close())
-	goroutinesBack(l.timing, before, l.limit(opts.NodeTimeout+time.Second))
+	l.goroutinesBack(before, opts.NodeTimeout+time.Second)
 }

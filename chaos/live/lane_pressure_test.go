@@ -112,7 +112,7 @@ func (c *crowd) press(t *testing.T, l layer) {
 	masters := startServers(t, 5, process.Config{})
 	client := connected(t, masters, &redlock.Options{NodeTimeout: l.timeout(c.timeout)})
 	listening(t, client, masters)
-	goroutines := runtime.NumGoroutine()
+	goroutines := l.goroutines()
 	c.assemble()
 	heap := settledHeap()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -146,7 +146,7 @@ func (c *crowd) press(t *testing.T, l layer) {
 	})
 	// The keys would live for a minute: what is gone before was deleted.
 	eventuallyClean(t, masters, bound)
-	goroutinesBack(l.timing, goroutines, l.limit(2*time.Second))
+	l.goroutinesBack(goroutines, 2*time.Second)
 	eventually(t, bound, "the heap keeps nothing of them", func() bool { return settledHeap() < heap+heapKept })
 	require.NoError(t, client.Close())
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"net"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -252,7 +251,7 @@ func TestSoakKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
 
 func testKilledConnections(t *testing.T, l layer) {
 	masters := l.start(t, 5)
-	goroutines := runtime.NumGoroutine()
+	goroutines := l.goroutines()
 	const timeout = 200 * time.Millisecond
 	opts := &redlock.Options{NodeTimeout: l.timeout(timeout)}
 	client := newClient(t, named(masters), opts)
@@ -323,5 +322,5 @@ func testKilledConnections(t *testing.T, l layer) {
 		assert.LessOrEqual(l.timing, untilCounted(t, client, m), l.timeout(recoveryTime))
 	}
 	require.NoError(t, client.Close())
-	goroutinesBack(l.timing, goroutines, l.limit(time.Second))
+	l.goroutinesBack(goroutines, time.Second)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -335,7 +334,6 @@ func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
 					// What the bad node lost is cleaned up afterwards. Until then it may
 					// cost the next client a vote, which has another bad node.
 					eventuallyClean(t, masters, bound)
-					require.NoError(t, client.Close())
 				}
 			}
 		}
@@ -357,7 +355,7 @@ func testHungAndRefusedNode(t *testing.T, l layer) {
 	masters[2].Hang()
 	defer masters[2].Resume()
 	masters[3].Down()
-	goroutines := runtime.NumGoroutine()
+	goroutines := l.goroutines()
 
 	var mu sync.Mutex
 	var took []time.Duration
@@ -382,7 +380,7 @@ func testHungAndRefusedNode(t *testing.T, l layer) {
 	require.Len(l.timing, took, 100)
 	slices.Sort(took)
 	assert.LessOrEqual(l.timing, took[len(took)*99/100-1], l.limit(2*nodeTimeout))
-	goroutinesBack(l.timing, goroutines+3, l.limit(nodeTimeout+time.Second)) // attempts to connect
+	l.goroutinesBack(goroutines+3, nodeTimeout+time.Second) // attempts to connect
 }
 
 func TestB48WithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {

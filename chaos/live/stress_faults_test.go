@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -283,7 +282,7 @@ func testStressWithFaults(t *testing.T, l layer) {
 }
 
 func stressWithFaults(t *testing.T, l layer, run time.Duration) {
-	before := runtime.NumGoroutine()
+	before := l.goroutines()
 	masters := startServers(t, 5, process.Config{AppendOnly: true})
 	s := &stress{t: t, layer: l, masters: masters, names: make([]witness, l.workload(64)), ttl: 1500 * time.Millisecond}
 	for i := range s.names {
@@ -363,7 +362,7 @@ func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	for i, m := range masters {
 		require.NoError(t, m.(*processMaster).Stop(), i)
 	}
-	goroutinesBack(l.timing, before, l.limit(stressTimeout+time.Second))
+	l.goroutinesBack(before, stressTimeout+time.Second)
 }
 
 func closeLogs(t *testing.T, logs []log) {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,7 +62,7 @@ func testHealthyPairs(t *testing.T, l layer) {
 	masters := l.start(t, 5)
 	opts := patient() // a node that does not answer in time is not healthy
 	client := connected(t, masters, opts)
-	before := runtime.NumGoroutine()
+	before := l.goroutines()
 	var started, locks, cancelled atomic.Int64
 	var acquired, released latencies
 	pair := func(n int64) {
@@ -105,7 +104,7 @@ func testHealthyPairs(t *testing.T, l layer) {
 		locks.Load(), cancelled.Load(), &acquired, &released)
 	eventuallyClean(l.timing, masters, l.limit(cleanupTime))
 	t.Logf("0 orphans %v after the end", time.Since(end).Round(time.Millisecond))
-	goroutinesBack(l.timing, before, l.limit(time.Second))
+	l.goroutinesBack(before, time.Second)
 	require.Greater(t, locks.Load(), pairs/2, "too little happened")
 	require.Greater(t, cancelled.Load(), pairs/20, "too little was cancelled")
 }

@@ -2,6 +2,8 @@ package live_test
 
 import (
 	"runtime"
+	"strings"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -41,6 +43,7 @@ const lockKeys = "*[^)]"
 // eventuallyGone stops the test unless all keys that match pattern are gone within limit.
 func eventuallyGone(t require.TestingT, masters []master, pattern string, limit time.Duration) {
 	deadline := time.Now().Add(limit)
+	time.Sleep(time.Nanosecond) // in fake time, lets commands in flight arrive
 	for _, m := range masters {
 		var keys []any
 		gone := poll(time.Until(deadline), func() bool {
@@ -51,11 +54,21 @@ func eventuallyGone(t require.TestingT, masters []master, pattern string, limit 
 	}
 }
 
+// goroutines counts goroutines. In fake time it counts only those in the bubble, because
+// waiting there gives the others no time to end.
+func (l layer) goroutines() int {
+	if !l.fake {
+		return runtime.NumGoroutine()
+	}
+	synctest.Wait()
+	return strings.Count(stacks(""), "synctest bubble")
+}
+
 // goroutinesBack stops the test unless the number of goroutines falls to before within
-// limit. Tests that use it must not run in parallel.
-func goroutinesBack(t require.TestingT, before int, limit time.Duration) {
-	if !poll(limit, func() bool { return runtime.NumGoroutine() <= before }) {
-		require.Failf(t, "goroutines are left", "%d, had %d\n%s", runtime.NumGoroutine(), before, stacks(""))
+// the layer's limit for d. Tests that use it must not run in parallel.
+func (l layer) goroutinesBack(before int, d time.Duration) {
+	if !poll(l.limit(d), func() bool { return l.goroutines() <= before }) {
+		require.Failf(l.timing, "goroutines are left", "%d, had %d\n%s", l.goroutines(), before, stacks(""))
 	}
 }
 
