@@ -37,13 +37,15 @@ func TestAnUnknownClockReadsZero(t *testing.T) {
 
 // Both ways of asking must tell the same suspend: they differ by a constant.
 func TestOneAndTwoSystemCallsTellTheSameSuspends(t *testing.T) {
+	const clockMonotonic = 1
 	start := time.Now()
 	least, most := time.Duration(1<<62), time.Duration(-1<<62)
+	var constant time.Duration
 	for range 1000 {
-		off := suspendedSince(start) - suspended()
+		off := suspendedSince(start) - (gettime(clockBoottime) - gettime(clockMonotonic))
+		constant = max(constant, gettime(clockMonotonic)-time.Since(start))
 		least, most = min(least, off), max(most, off)
 	}
-	constant := gettime(clockMonotonic) - time.Since(start)
 	// Each reading is too small by the pause in its middle, by chance.
 	if least > constant+time.Millisecond || most < constant-time.Millisecond {
 		t.Errorf("they differ by %v to %v, want about %v", least, most, constant)

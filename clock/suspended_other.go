@@ -4,7 +4,5 @@ package clock
 
 import "time"
 
-// suspended: Go's monotonic clock is all there is.
-func suspended() time.Duration { return 0 }
-
+// suspendedSince returns zero: other systems use only Go's monotonic clock.
 func suspendedSince(time.Time) time.Duration { return 0 }

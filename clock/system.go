@@ -23,11 +23,10 @@ const suspendStep = time.Millisecond
 // time, exactly.
 func System() Clock {
 	start := time.Now()
-	ask := func() time.Duration { return suspendedSince(start) }
 	if start == start.Round(0) { //nolint:staticcheck // Equal would not see what == sees: no monotonic reading, so a bubble's time
-		ask = suspended
+		return newSystem(func(time.Time) time.Duration { return 0 }) // fake time has no suspends
 	}
-	w := watch{start: start, ask: ask}
+	w := watch{start: start, ask: func() time.Duration { return suspendedSince(start) }}
 	return newSystem(w.suspended)
 }
 

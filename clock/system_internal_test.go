@@ -35,7 +35,7 @@ func moveWall(t time.Time, d time.Duration) time.Time {
 // (No bubble here: its times have no monotonic reading.)
 func TestSettingTheWallClockChangesNothing(t *testing.T) {
 	for _, moved := range []time.Duration{5 * time.Hour, -5 * time.Hour} {
-		s := newSystem(func(time.Time) time.Duration { return suspended() })
+		s := System().(*system)
 		start, before := s.start, s.Now()
 		s.start = moveWall(start, moved)
 		equal(t, moved, s.start.Round(0).Sub(start.Round(0)))
