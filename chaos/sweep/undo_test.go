@@ -72,18 +72,12 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 			return []error{redlock.ErrHeld}, again
 		}
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, tries
-	case many && visible > 0 && r.variant.first && r.fault.Reply == "NOPERM":
-		// The refusals may decide the attempt before the stranger's key is seen.
-		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, 0
 	case many && set == refused && r.fault.Reply == "NOPERM":
 		return []error{redlock.ErrNoQuorum}, 0
 	case many && r.fault.endsConnections():
 		// The client pauses before it connects again, and may not hear who holds.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, again
-	case set == silent && many && visible > 0 && script == silent:
-		// The stranger's key prompts another attempt, which can wait for the connect timeout.
-		return []error{redlock.ErrHeld}, again + patience
-	case set == silent && many && visible == 0:
+	case set == silent && many:
 		return []error{redlock.ErrNoQuorum}, nodeTimeout
 	case script == harmless && set == silent:
 		return []error{redlock.ErrHeld}, again
