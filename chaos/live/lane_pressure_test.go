@@ -145,7 +145,7 @@ func (c *crowd) press(t *testing.T, l layer) {
 		return err == nil && lock.Release(context.Background()) == nil
 	})
 	// The keys would live for a minute: what is gone before was deleted.
-	eventuallyClean(t, masters, bound)
+	eventuallyClean(l.timing, masters, bound)
 	l.goroutinesBack(goroutines, 2*time.Second)
 	eventually(t, bound, "the heap keeps nothing of them", func() bool { return settledHeap() < heap+heapKept })
 	require.NoError(t, client.Close())
