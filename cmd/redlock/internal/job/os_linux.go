@@ -41,10 +41,17 @@ func rename(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) 
 // allows that, as it does for root. Each thread has a priority of its own, and hands it on to
 // those that it starts.
 func comeFirst() {
-	threads, _ := os.ReadDir("/proc/self/task")
-	for _, t := range threads {
-		id, _ := strconv.Atoi(t.Name())
-		_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, -20)
+	// A thread started during a scan can inherit the old priority, so scan until none is new.
+	for seen := 0; ; {
+		threads, _ := os.ReadDir("/proc/self/task")
+		if len(threads) <= seen {
+			return
+		}
+		seen = len(threads)
+		for _, t := range threads {
+			id, _ := strconv.Atoi(t.Name())
+			_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, -20)
+		}
 	}
 }
 
