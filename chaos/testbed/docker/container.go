@@ -68,7 +68,7 @@ func (e *Engine) Start(ctx context.Context, config Config) (*Container, error) {
 	if err := e.Has(config.Image); err != nil {
 		return nil, err
 	}
-	hostPort, err := e.reservePort()
+	hostPort, err := e.ports.reserve()
 	if err != nil {
 		return nil, err
 	}

@@ -45,9 +45,13 @@ type Engine struct {
 	network *dockertest.Network
 	reaper  *reaper
 	started atomic.Int64 // containers so far
+	ports   *hostPorts
+}
 
-	mu    sync.Mutex
-	ports []*port.Reservation // guarded by mu
+// hostPorts holds the ports reserved for an engine's containers.
+type hostPorts struct {
+	mu       sync.Mutex
+	reserved []*port.Reservation // guarded by mu
 }
 
 // Open makes a network in the machine's engine (DOCKER_HOST, or the default
@@ -58,7 +62,7 @@ func Open() (_ *Engine, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Engine{pool: pool, run: strings.ToLower(rand.Text()[:12])}
+	e := &Engine{pool: pool, run: strings.ToLower(rand.Text()[:12]), ports: new(hostPorts)}
 	if e.reaper, err = startReaper(e.run); err != nil {
 		return nil, err
 	}
@@ -113,14 +117,14 @@ func (e *Engine) Close() error {
 	if err != nil {
 		return err // the reaper goes on trying
 	}
-	e.releasePorts()
+	e.ports.release()
 	return e.reaper.dismiss()
 }
 
-// reservePort returns a host port that stays reserved until Close, or zero if Docker has
+// reserve returns a host port that stays reserved until release, or zero if Docker has
 // to choose. Docker's own choice ignores reservations, so it could take the port of a
 // stopped server or a refusing proxy.
-func (e *Engine) reservePort() (int, error) {
+func (h *hostPorts) reserve() (int, error) {
 	if !port.Held {
 		return 0, nil // another process could take a fixed port while the container is down
 	}
@@ -128,19 +132,19 @@ func (e *Engine) reservePort() (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("docker: %w", err)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.ports = append(e.ports, reserved)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.reserved = append(h.reserved, reserved)
 	return reserved.Number(), nil
 }
 
-func (e *Engine) releasePorts() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, reserved := range e.ports {
+func (h *hostPorts) release() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, reserved := range h.reserved {
 		reserved.Release()
 	}
-	e.ports = nil
+	h.reserved = nil
 }
 
 // remove removes what bears the label of the run: containers with their volumes,
