@@ -149,34 +149,32 @@ func (v voter) Resume() { v.m.Resume() }
 
 func TestRedisNodeConforms(t *testing.T) {
 	t.Parallel()
+	conformsOnEachWiring(t, functional)
+}
+
+func TestSoakRedisNodeConforms(t *testing.T) {
+	soak.Only(t)
+	conformsOnEachWiring(t, realTime)
+}
+
+func conformsOnEachWiring(t *testing.T, l layer) {
 	for _, w := range wirings() {
-		t.Run(w.name, func(t *testing.T) {
-			t.Parallel()
-			process.Need(t)
-			conforms(t, w)
-		})
+		l.subtest(t, w.name, func(t *testing.T, l layer) { conforms(t, l, w) })
 	}
 }
 
-// Conform cannot run in fake time, and its 2,000 concurrent scripts keep miniredis busy
-// for a large part of their timeout.
-func TestSoakRedisNodeConformsOnMiniredis(t *testing.T) {
-	soak.Only(t)
-	conforms(t, wiring{"embedded", func(t *testing.T) (master, *redis.Options) {
-		m := startEmbedded(t, 1)[0]
-		o := m.Options()
-		o.Protocol = 3
-		return m, o
-	}})
-}
-
-func conforms(t *testing.T, w wiring) {
+// conforms runs the conformance rules. The rules for a paused server have time limits, so
+// they run only on a timed layer; package redisnode also runs them in fake time.
+func conforms(t *testing.T, l layer, w wiring) {
 	m, opt := w.start(t)
 	redlocktest.Conform(t, func(t *testing.T) node.Node {
 		node, err := redlock.RedisNode(opt, patient())
 		require.NoError(t, err)
 		t.Cleanup(func() { node.Close() })
-		return voter{node, m}
+		if l.timed {
+			return voter{node, m}
+		}
+		return node
 	})
 }
 

@@ -27,7 +27,7 @@ func TestRedisNodeConformsOnServersOfOtherVersions(t *testing.T) {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
 			for _, version := range []int{2, 3} {
-				conforms(t, wiring{"", func(t *testing.T) (master, *redis.Options) {
+				conforms(t, functional, wiring{"", func(t *testing.T) (master, *redis.Options) {
 					m := startServers(t, 1, process.Config{Command: []string{program}})[0]
 					info, ok := m.Do("INFO", "server").(string)
 					require.True(t, ok)
