@@ -65,6 +65,10 @@ level=INFO msg="lock released" held=0s least_remaining=29.692s
 func TestADetailedLogHasEveryFunctionOfTheTrace(t *testing.T) {
 	lines := strings.Count(logged(t, slog.LevelDebug, ""), "\n")
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[redlock.Trace]()) {
+		if f.Name == "Lost" || f.Name == "Suspect" {
+			assert.Equal(t, lines, strings.Count(logged(t, slog.LevelDebug, f.Name), "\n"), "deprecated hook %s logs an event twice", f.Name)
+			continue
+		}
 		t.Run(f.Name, func(t *testing.T) {
 			assert.Less(t, strings.Count(logged(t, slog.LevelDebug, f.Name), "\n"), lines)
 		})
