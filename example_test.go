@@ -42,8 +42,8 @@ func nightly(ctx context.Context) error {
 		_ = client.Shutdown(ctx) // the result of the job matters more
 	}()
 	err = client.Do(ctx, "settle:2026-06-30", 30*time.Second, settle,
-		redlock.SkipHeld(),              // do not wait for another server
-		redlock.WaitAtMost(time.Minute), // but for nodes that are out of reach
+		redlock.SkipHeld(),              // do not wait for another holder
+		redlock.WaitAtMost(time.Minute), // but wait for unreachable nodes
 	)
 	if errors.Is(err, redlock.ErrHeld) {
 		log.Print("skipped: ", err) // another server is already running it
@@ -52,7 +52,7 @@ func nightly(ctx context.Context) error {
 	return err
 }
 
-// settle is the job. ctx ends when the lock is lost or the process is told to stop.
+// settle is the job. ctx is cancelled when the lock is lost or a signal arrives.
 func settle(ctx context.Context, lock *redlock.Lock) error { return ctx.Err() }
 
 // exampleClient returns a client of nodes in memory; a program would use Open or New.
@@ -86,6 +86,26 @@ func ExampleNew() {
 	defer client.Close()
 	fmt.Println(client.Quorum(), "of", len(client.Nodes()))
 	// Output: 2 of 3
+}
+
+// Do runs a job under a lock, which it extends until the job returns.
+func ExampleClient_Do() {
+	//nolint:errcheck // the job's result matters more than that of Shutdown
+	run := func(ctx context.Context) error {
+		client, err := redlock.Open([]string{"redis://lock-a", "redis://lock-b", "redis://lock-c"}, nil)
+		if err != nil {
+			return err
+		}
+		defer client.Shutdown(context.Background())
+		err = client.Do(ctx, "settle", 30*time.Second, settle, redlock.SkipHeld(), redlock.WaitAtMost(time.Minute))
+		if errors.Is(err, redlock.ErrHeld) {
+			return nil // another server is running the job
+		}
+		return err
+	}
+	if err := run(context.Background()); err != nil {
+		log.Fatal(err)
+	}
 }
 
 // Two servers have the same timer.

@@ -30,10 +30,16 @@ func between(t *testing.T, text, begin, end string) string {
 	return inner
 }
 
-func TestTheFirstProgramOfTheREADMEIsTheFirstExample(t *testing.T) {
-	readme := between(t, read(t, "README.md"), "```go\nfunc main() {", "\n```\n")
+func TestTheFirstProgramOfTheUsagePageIsTheFirstExample(t *testing.T) {
+	usage := between(t, read(t, "docs/usage.md"), "```go\nfunc main() {", "\n```\n")
 	example := between(t, read(t, "example_test.go"), "\nfunc Example() {", "\n\n// exampleClient")
-	require.Equal(t, example, readme)
+	require.Equal(t, example, usage)
+}
+
+func TestTheREADMESnippetIsACompiledExample(t *testing.T) {
+	snippet := between(t, read(t, "README.md"), "```go\n", "```")
+	unindent := strings.NewReplacer("\t", "").Replace
+	require.Contains(t, unindent(read(t, "example_test.go")), unindent(snippet))
 }
 
 var link = regexp.MustCompile(`\]\(([^)#:\s]+)(#[^)]*)?\)`)
