@@ -18,7 +18,9 @@ lint: ## run golangci-lint (format and vet too) in every module
 	.ci/lint
 
 chaos: ## the lock on redis-servers that are killed, stopped and cut off, for a minute
-	go test -race -v -run Stress ./chaos/live -stress.for=60s -stress.pairs=100000
+	report=$$(mktemp) && trap 'rm "$$report"' EXIT && \
+	REDLOCK_SOAK=$$report go test -race -v -run SoakStress ./chaos/live -stress.for=60s -stress.pairs=100000 && \
+	test ! -s "$$report"
 
 fuzz: ## search for inputs that break something, ten seconds with each target
 	.ci/fuzz
@@ -26,4 +28,7 @@ fuzz: ## search for inputs that break something, ten seconds with each target
 ci: ## everything, as before a merge (as root: installs what is missing)
 	.ci/run
 
-.PHONY: help test all race lint chaos fuzz ci
+soak: ## run the checks that need real time, on an idle machine
+	.ci/soak
+
+.PHONY: help test all race lint chaos fuzz ci soak

@@ -1,0 +1,80 @@
+# shellcheck shell=bash
+# The environment, step runner and cleanup shared by .ci/run and .ci/soak.
+
+export PATH=$PATH:/usr/local/go/bin
+# Tests that need these fail instead of skipping when one is missing.
+export REDLOCK_REQUIRE=process,docker,postgres,mariadb,promtool,history
+# By default a race-enabled program sleeps for 1 s on exit, and the tests start hundreds.
+export GORACE=atexit_sleep_ms=0
+# Marks every process that this run starts; see left_behind.
+export REDLOCK_CI_RUN=$$
+# Never reuse a cached test result.
+GOFLAGS="$(go env GOFLAGS) -count=1"
+export GOFLAGS
+
+source .ci/lib/docker.sh
+
+temporary=$(mktemp -d)
+current_step=
+cleanup() {
+	remove_docker_resources
+	rm -rf "$temporary"
+	if [[ -n $current_step ]]; then
+		printf '\nFAIL after %d s: %s\n' "$SECONDS" "$current_step"
+		exit 1
+	fi
+}
+trap cleanup EXIT
+
+# step NAME COMMAND... runs the command and prints its duration.
+step() {
+	local started=$SECONDS
+	current_step=$1
+	printf '\n== %s\n' "$1"
+	"${@:2}"
+	printf -- '-- %s: %d s\n' "$1" $((SECONDS - started))
+	current_step=
+}
+
+# in_all_modules GO-ARGUMENT... runs a go command on every package. bench/peers is outside
+# the workspace because it needs a newer go-redis.
+in_all_modules() {
+	go "$@" work
+	GOWORK=off go -C bench/peers "$@" ./...
+}
+
+# with_other_servers COMMAND... runs the command with REDLOCK_SERVERS set to a list of Redis
+# and Valkey versions. It skips the command where Debian's packages cannot be fetched.
+with_other_servers() {
+	local servers status=0
+	servers=$(.ci/servers "${XDG_CACHE_HOME:-$HOME/.cache}/redlock-ci/servers") || status=$?
+	case $status in
+	0) REDLOCK_SERVERS=$servers "$@" ;;
+	3) echo "SKIPPED: other server versions cannot be fetched here" ;;
+	*) return "$status" ;;
+	esac
+}
+
+# left_behind prints the Docker resources and processes that the tests have not removed.
+left_behind() {
+	local environment pid
+	docker_leftovers
+	for environment in /proc/[0-9]*/environ; do
+		pid=${environment//[^0-9]/}
+		if grep -qzx "REDLOCK_CI_RUN=$$" "$environment" 2>/dev/null; then
+			printf 'process %s: %s\n' "$pid" "$(tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null || true)"
+		fi
+	done
+}
+
+# check_leaks waits for the reapers that clean up after killed tests, then fails on leftovers.
+check_leaks() {
+	local left
+	for _ in {1..240}; do
+		left=$(left_behind)
+		[[ -n $left ]] || return 0
+		sleep 0.5
+	done
+	printf 'left behind:\n%s\n' "$left"
+	return 1
+}

@@ -1,0 +1,51 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # Every change runs .ci/run. Nightly and manual runs add .ci/soak, on a runner of its own.
+  test:
+    name: .ci/${{ matrix.script }}
+    strategy:
+      fail-fast: false
+      matrix:
+        script: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["run", "soak"]' || '["run"]') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks build released commits
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26.x"
+          cache-dependency-path: "**/go.sum"
+      - name: Install servers
+        run: sudo .ci/packages
+      - run: .ci/${{ matrix.script }}
+      - uses: actions/upload-artifact@v4
+        if: failure() && matrix.script == 'soak'
+        with:
+          name: soak-reports
+          path: chaos-report/soak
+
+  oldest-go:
+    runs-on: ubuntu-24.04
+    env:
+      GOWORK: "off"
+      GOTOOLCHAIN: local
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go build ./...
