@@ -71,7 +71,7 @@ func TestB83WithFencingAllNamesShareOneKey(t *testing.T) {
 func TestB83NamesLeaveNothingInTheClient(t *testing.T) {
 	const names = 10_000
 	synctest.Test(t, func(t *testing.T) {
-		client := yesClient(t, 3)
+		client := yesClient(t, 3, nil)
 		pair := func(name string) {
 			lock, err := client.TryAcquire(ctx, name, time.Hour)
 			require.NoError(t, err)

@@ -28,12 +28,12 @@ func (yes) Send(r *node.Request) {
 	}
 }
 
-func yesClient(tb testing.TB, n int) *redlock.Client {
+func yesClient(tb testing.TB, n int, opts *redlock.Options) *redlock.Client {
 	var nodes []node.Node
 	for i := range n {
 		nodes = append(nodes, yes{fmt.Sprint("yes-", i)})
 	}
-	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 30 * time.Second})
+	client, err := redlock.NewFrom(nodes, opts)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { client.Close() })
 	require.NoError(tb, client.Connect(ctx))
@@ -44,7 +44,7 @@ func TestHeldLockCostsAtMostOneKiBAndNoGoroutine(t *testing.T) {
 	const locks = 10_000
 	for _, keptAlive := range []bool{false, true} {
 		t.Run(fmt.Sprint("kept alive ", keptAlive), func(t *testing.T) {
-			client := yesClient(t, 5)
+			client := yesClient(t, 5, &redlock.Options{NodeTimeout: 30 * time.Second})
 			goroutines, heap := runtime.NumGoroutine(), heapInUse()
 			held := make([]*redlock.Lock, locks)
 			for i := range held {
@@ -74,7 +74,7 @@ func heapInUse() int64 {
 
 // The library's own allocations; those of go-redis come on top.
 func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
-	client := yesClient(t, 5)
+	client := yesClient(t, 5, &redlock.Options{NodeTimeout: 30 * time.Second})
 	each := testing.AllocsPerRun(1000, func() {
 		lock, err := client.TryAcquire(ctx, "pair", time.Minute)
 		require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
 
 // The library's own cost of a pair: nodes that answer at once.
 func BenchmarkPairWithoutNodes(b *testing.B) {
-	client := yesClient(b, 5)
+	client := yesClient(b, 5, nil)
 	b.ReportAllocs()
 	for b.Loop() {
 		lock, err := client.TryAcquire(ctx, "pair", time.Minute)
