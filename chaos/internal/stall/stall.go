@@ -7,9 +7,12 @@ import (
 	"time"
 )
 
-const poll = 10 * time.Millisecond
+const (
+	poll     = 5 * time.Millisecond
+	minStall = 20 * time.Millisecond // shorter delays are ordinary scheduling
+)
 
-// A Meter records the longest stall. A nil Meter measures nothing.
+// A Meter records the longest stall and the total of all stalls. A nil Meter measures nothing.
 type Meter struct {
 	stop chan struct{}
 	done sync.WaitGroup
@@ -17,6 +20,7 @@ type Meter struct {
 	mu      sync.Mutex
 	last    time.Time     // of the latest sample; guarded by mu
 	longest time.Duration // guarded by mu
+	total   time.Duration // guarded by mu
 }
 
 // Start starts measuring. The caller must call Stop.
@@ -38,7 +42,22 @@ func (m *Meter) sample() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	m.longest, m.last = max(m.longest, now.Sub(m.last)-poll), now
+	late := now.Sub(m.last) - poll
+	m.longest, m.last = max(m.longest, late), now
+	if late >= minStall {
+		m.total += late
+	}
+}
+
+// Total returns the sum of all stalls of at least 20 ms since Start. Call it before Stop.
+func (m *Meter) Total() time.Duration {
+	if m == nil {
+		return 0
+	}
+	m.sample() // after a stall, the caller may run before the poller
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.total
 }
 
 // Take returns the longest stall since Start or the previous Take. Call it before Stop.

@@ -25,3 +25,14 @@ func TestAStallIsReportedOnceEvenBeforeThePollerRuns(t *testing.T) {
 		require.Zero(t, m.Take())
 	})
 }
+
+func TestTotalIgnoresShortDelaysAndIsNotResetByTake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Meter{last: time.Now()}
+		for _, late := range []time.Duration{minStall - 1, minStall, time.Second} {
+			time.Sleep(poll + late)
+			require.Equal(t, late, m.Take())
+		}
+		require.Equal(t, minStall+time.Second, m.Total())
+	})
+}
