@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/clock"
@@ -49,6 +48,8 @@ type proxied struct {
 	proxies [][]*proxy.Proxy // by client and node
 	clocks  *ClientClocks
 	busy    []chan struct{} // by node: full while a fault acts on the server
+
+	removeFaults []func() // see addNetworkFaults
 }
 
 // newProxied puts proxies in front of the servers. It closes the servers if it fails.
@@ -70,11 +71,12 @@ func newProxied(s Setup, servers []server) (_ Cluster, err error) {
 				return nil, err
 			}
 			c.proxies[i] = append(c.proxies[i], p)
-			for _, f := range baseline(&s.Plan.Network) {
-				p.Add(f)
+			if d := s.Plan.Network.Delay; d.Max > 0 {
+				p.Add(proxy.Fault{Kind: proxy.Latency, Min: d.Min, Max: d.Max})
 			}
 		}
 	}
+	c.addNetworkFaults()
 	for i, server := range servers {
 		if r := s.Plan.NodeRate(i + 1); r != 1 {
 			if err := server.rate(r); err != nil {
@@ -98,24 +100,6 @@ func (c *proxied) startProxy(s server, seed uint64) (*proxy.Proxy, error) {
 		config = s.secure()
 	}
 	return proxy.StartTLS(s.dial, config, seed)
-}
-
-// baseline returns what happens to every message.
-func baseline(n *plan.Network) (faults []proxy.Fault) {
-	if n.Delay.Max > 0 {
-		faults = append(faults, proxy.Fault{Kind: proxy.Latency, Min: n.Delay.Min, Max: n.Delay.Max})
-	}
-	for _, f := range []proxy.Fault{
-		{Kind: proxy.DropRequest, Probability: n.DropRequest},
-		{Kind: proxy.DropReply, Probability: n.DropReply},
-		{Kind: proxy.Duplicate, Probability: n.Duplicate, Min: n.Late.Min, Max: n.Late.Max},
-		{Kind: proxy.LateDeliver, Probability: n.Delayed, Min: n.Late.Min, Max: n.Late.Max},
-	} {
-		if f.Probability > 0 {
-			faults = append(faults, f)
-		}
-	}
-	return faults
 }
 
 // Client implements [Cluster].

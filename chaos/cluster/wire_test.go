@@ -33,10 +33,11 @@ func TestAWithdrawnRequestLeavesItsPipeline(t *testing.T) {
 		}
 
 		acquire(0, "held")
-		synctest.Wait() // the first request is in flight, so the others share the next pipeline
+		time.Sleep(10 * time.Second) // on an idle connection, requests queue behind a PING
 		withdrawn := acquire(1, "free")
 		acquire(2, "held")
 		acquire(3, "free")
+		synctest.Wait()
 		require.True(t, withdrawn.Withdraw(node.ErrWithdrawn))
 		time.Sleep(time.Second)
 		synctest.Wait()

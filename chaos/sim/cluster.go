@@ -25,7 +25,8 @@ type Cluster struct {
 	clocks *cluster.ClientClocks
 	events *eventQueue // of the network
 
-	mu      sync.Mutex // guards what follows, and the state of servers and links
+	mu      sync.Mutex   // guards what follows, and the state of servers and links
+	network plan.Network // Plan.Network; HealNetwork clears its faults
 	servers []*server
 	links   []*link
 	served  int           // commands
@@ -37,7 +38,7 @@ type Cluster struct {
 func New(s cluster.Setup) *Cluster {
 	c := &Cluster{
 		Setup: s, dice: chance.Dice(s.Seed).ForText("network"), clocks: cluster.NewClientClocks(s, bubble{}),
-		events: newEventQueue(), leaving: make([]bool, s.Plan.Clients),
+		events: newEventQueue(), network: s.Plan.Network, leaving: make([]bool, s.Plan.Clients),
 	}
 	for i := range s.Plan.Nodes {
 		c.servers = append(c.servers, newServer(c, i+1))
@@ -61,6 +62,12 @@ func (c *Cluster) Client(client int) ([]node.Node, clock.Clock) {
 // ClientRate implements [cluster.Cluster].
 func (c *Cluster) ClientRate(client int) float64 { return c.clocks.Rate(client) }
 
+// HealNetwork implements [cluster.NetworkHealer].
+func (c *Cluster) HealNetwork() (resume func()) {
+	c.change(func() { c.network = plan.Network{Delay: c.Plan.Network.Delay} })
+	return func() { c.change(func() { c.network = c.Plan.Network }) }
+}
+
 // Can implements [cluster.Cluster].
 func (c *Cluster) Can(fault string) error { return Can(fault) }
 
@@ -79,7 +86,7 @@ func Can(fault string) error {
 // CanRun returns nil if a simulated cluster can run the plan, or why it would prove nothing.
 func CanRun(p *plan.Plan) error {
 	if p.Connected {
-		return fmt.Errorf("plan %s: %w: it is about connections that end while nobody uses them, and sim has none; -backend wire has", p.Name, cluster.ErrCannot)
+		return fmt.Errorf("plan %s: %w: it needs real connections, and sim has none; -backend wire has", p.Name, cluster.ErrCannot)
 	}
 	for _, fault := range p.Faults() {
 		if err := Can(fault); err != nil {

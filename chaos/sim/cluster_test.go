@@ -20,12 +20,17 @@ import (
 
 const ms = time.Millisecond
 
+// newRecorder returns a recorder whose clock starts now.
+func newRecorder() *history.Recorder {
+	start := time.Now()
+	return history.NewRecorder(func() time.Duration { return time.Since(start) })
+}
+
 func newCluster(t *testing.T, p *plan.Plan) (*sim.Cluster, *history.Recorder) {
 	if p.TTLs == nil {
 		p.TTLs = []time.Duration{time.Second}
 	}
-	start := time.Now()
-	log := history.NewRecorder(func() time.Duration { return time.Since(start) })
+	log := newRecorder()
 	c := sim.New(cluster.Setup{Plan: p, Seed: 1, Log: log, Simulated: true})
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	return c, log

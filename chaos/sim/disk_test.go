@@ -32,8 +32,7 @@ func TestAFullDiskRefusesWritesAndNothingElse(t *testing.T) {
 }
 
 func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error)) {
-	began := time.Now()
-	log := history.NewRecorder(func() time.Duration { return time.Since(began) })
+	log := newRecorder()
 	c, err := start(cluster.Setup{Plan: &plan.Plan{Nodes: 1, Clients: 1, TTLs: []time.Duration{time.Hour}}, Log: log})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()

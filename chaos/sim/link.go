@@ -20,7 +20,7 @@ var (
 )
 
 // A link is a client's [node.Node]: its connections to one server, one after the
-// other. As on a real connection, requests that are made while an answer is
+// other. In this model, requests that are made while an answer is
 // outstanding are queued and then sent together, and messages arrive in the order
 // in which they were sent. After a request that was not answered in time the
 // connection is given up; messages on the next one may overtake those on the old.

@@ -77,7 +77,7 @@ func (l *link) recordProlonging(r *node.Request) {
 
 // flyLocked draws what the network by itself does to the message on its way to the server.
 func (m *message) flyLocked() {
-	network := &m.link.sim.Plan.Network
+	network := &m.link.sim.network
 	way := m.diceFor("there").In(network.Delay.Ends())
 	if m.diceFor("delayed").Chance(network.Delayed) {
 		way += m.diceFor("late").In(network.Late.Ends())
@@ -212,7 +212,7 @@ func (m *message) executeLocked(isCopy bool) {
 		return
 	}
 	m.answer = answer
-	if l.conn != m.conn || m.diceFor("mute").Chance(l.sim.Plan.Network.DropReply) {
+	if l.conn != m.conn || m.diceFor("mute").Chance(l.sim.network.DropReply) {
 		return
 	}
 	switch m.kind() {

@@ -134,6 +134,12 @@ func (r *run) beginAll() error {
 // attackAndHeal returns when every name was granted after the attack.
 func (r *run) attackAndHeal(ctx context.Context) error {
 	err := r.attack(ctx)
+	// Recovery has no time bound on a lossy network: every duplicate SET can block a node for
+	// another TTL. The faults resume for the final releases and the next round.
+	if c, ok := r.cluster.(cluster.NetworkHealer); ok {
+		resume := c.HealNetwork()
+		defer resume()
+	}
 	r.Log.Add(history.Event{Kind: history.Healed})
 	r.healed.begin(r.Plan.LockNames())
 	if err == nil {
