@@ -16,7 +16,8 @@ import (
 //     whose;
 //   - ErrSplit if contenders split the nodes among them 8 times in a row, and nobody
 //     got a quorum;
-//   - ErrNoQuorum if so many nodes failed or were late that no quorum is left;
+//   - ErrNoQuorum if so many nodes failed or were late that no quorum is left,
+//     together with ErrOverloaded if the client itself was too slow;
 //   - ErrInvalid if name has not 1 to MaxName bytes, or ttl is under 1 ms, over
 //     MaxTTL, or not more than drift plus StopMargin; nothing was sent;
 //   - ErrClosed after Close or Shutdown, or if they break it off;
@@ -27,7 +28,7 @@ import (
 // if need be after the return, until that is certain; a SET that the network
 // delivers after all of that lives for ttl.
 //
-// A round takes at most NodeTimeout. If contenders block each other so that
+// Each node has NodeTimeout to answer. If contenders block each other so that
 // nobody holds the lock, TryAcquire settles that with up to 8 rounds, so that one
 // of them gets it. The random waits between them start below 2 ms, or twice the
 // round trip if that is more, and double, up to RetryMax.
@@ -198,6 +199,8 @@ type acquisition struct {
 	kept     *attempt     // its undo has given the lock to nobody who waits, for the sake of the next; nil: none
 	passedBy foreignValue // who got the lock instead the last time that it had its turn
 	passes   int          // how often in a row
+
+	throttled bool // it has waited for a slot; see admission.go
 }
 
 // calls counts the acquisitions of all clients, which may share a Trace.
@@ -321,7 +324,7 @@ func (q *acquisition) leave() {
 func (q *acquisition) ended() error {
 	last := q.last
 	if last == nil {
-		last = &QuorumError{Op: node.OpAcquire.String(), Name: q.name, Need: q.client.fleet.quorum}
+		last = &QuorumError{Op: node.OpAcquire.String(), Name: q.name, Need: q.client.fleet.quorum, delayed: q.isOverloaded()}
 	}
 	if q.caller.Err() == nil {
 		return last.withLimit(q.opts.WaitLimit)

@@ -25,7 +25,6 @@ type attempt struct {
 	undone    []NodeResult  // what they said to the undo; nil: it was not waited for
 	late      bool          // a quorum said yes, too slowly
 	unlike    bool          // a quorum said yes, and gave different numbers
-	stalled   bool          // the process stood still meanwhile
 	blind     bool          // a holder could hide on the nodes of which nothing is known
 	holder    foreignValue  // with ErrHeld: what has a quorum; with class nil: what could
 }
@@ -47,7 +46,6 @@ func (a *attempt) run() (*Lock, error) {
 	}
 	won := r.won()
 	asked := r.start
-	a.stalled = r.stalled(c.fleet.now() - asked)
 	if won && c.fleet.fences != "" {
 		var err error
 		if r, won, err = a.number(r); err != nil {
@@ -112,8 +110,8 @@ func (a *attempt) fail(r *round, now time.Duration) error {
 	undo := a.claim.undo(true)
 	a.votes = r.results()
 	for _, v := range a.votes {
-		if v.Vote.Replied() && !a.stalled { // else it says nothing of the nodes
-			a.roundTrip = max(a.roundTrip, v.Elapsed)
+		if v.Vote.Replied() {
+			a.roundTrip = max(a.roundTrip, min(v.Elapsed, a.opts.NodeTimeout)) // Elapsed includes local delay
 		}
 	}
 	left := r.start + a.claim.opts.NodeTimeout - now
@@ -128,7 +126,18 @@ func (a *attempt) awaitUndo(undo *round, left time.Duration) error {
 	if undo == nil || left <= 0 {
 		return nil
 	}
-	timer := a.client.fleet.clock.AfterFunc(left, undo.votes.Close)
+	var failed []int // nodes that failed the SET get no extra time
+	for i, v := range a.votes {
+		if v.Vote.Failed() {
+			failed = append(failed, i)
+		}
+	}
+	timer := a.client.fleet.clock.AfterFunc(left, func() {
+		for _, i := range failed {
+			undo.endNodeTiming(i)
+		}
+		undo.afterNodeTiming(undo.votes.Close)
+	})
 	defer timer.Stop()
 	if err := undo.wait(a.ctx, a.client.fleet.drainCtx); err != nil {
 		return err
@@ -145,6 +154,7 @@ func (a *attempt) classify() *QuorumError {
 	e := &QuorumError{Op: node.OpAcquire.String(), Name: a.claim.name, Need: c.fleet.quorum, Nodes: a.votes, Late: a.late, Numbers: a.unlike}
 	if a.late {
 		e.Class = ErrNoQuorum
+		e.delayed = a.elapsed > 2*a.opts.NodeTimeout // longer than nodes may take for both rounds
 		return e
 	}
 	faults, timeouts, silent, hopeless, left := 0, 0, 0, 0, 0

@@ -2,6 +2,8 @@ package redlock
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/node"
@@ -53,8 +55,43 @@ func (f *fleet) connectNode(ctx context.Context, i int) (NodeResult, quorum.Vote
 // A connecting is one wait for a quorum of nodes to be connected, which all callers
 // share that come meanwhile.
 type connecting struct {
-	done chan struct{} // closed when won is set
-	won  bool
+	began time.Time
+	retry bool          // it directly follows a wait that failed
+	nodes []NodeResult  // so far; guarded by fleet.mu
+	done  chan struct{} // closed when won is set
+	won   bool
+}
+
+// slowConnect is how long connecting may take before it counts as an outage for a
+// caller whose context ends meanwhile.
+const slowConnect = time.Second
+
+var errConnecting = errors.New("still connecting")
+
+// An outageError reports that a context ended while no quorum was reachable.
+type outageError struct {
+	error  // the context's cause
+	waited time.Duration
+	nodes  []NodeResult
+}
+
+// addOutage sets the class and the per-node causes if err is an outageError.
+func (e *QuorumError) addOutage(err error) {
+	var outage *outageError
+	if errors.As(err, &outage) {
+		e.Class, e.Nodes, e.Connecting = ErrNoQuorum, outage.nodes, outage.waited
+	}
+}
+
+// connectInterrupted returns the error of a caller whose context ended during w. A
+// context that is merely shorter than a healthy handshake is not an outage.
+func (f *fleet) connectInterrupted(ctx context.Context, w *connecting, waited time.Duration) error {
+	if _, able := f.health(); able >= f.quorum && !w.retry && time.Since(w.began) < max(slowConnect, f.nodeTimeout) {
+		return context.Cause(ctx)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return &outageError{context.Cause(ctx), waited, slices.Clone(w.nodes)}
 }
 
 // isReady reports whether a quorum of nodes can be asked at once.
@@ -96,7 +133,7 @@ func (f *fleet) awaitConnected(ctx, life context.Context, limit time.Duration) (
 		case <-timer.C:
 			return time.Since(began), nil
 		case <-ctx.Done():
-			return 0, context.Cause(ctx)
+			return 0, f.connectInterrupted(ctx, w, time.Since(began))
 		case <-life.Done():
 			return 0, context.Cause(life)
 		}
@@ -111,17 +148,34 @@ func (f *fleet) connecting() (w *connecting, begins bool) {
 	if f.connects != nil {
 		return f.connects, false
 	}
-	w = &connecting{done: make(chan struct{})}
+	w = &connecting{began: time.Now(), retry: time.Since(f.connectFailed) < f.connectTimeout, done: make(chan struct{})}
+	for _, v := range f.voters {
+		w.nodes = append(w.nodes, NodeResult{Node: v.name, Vote: node.VoteNotSent, Err: errConnecting})
+	}
 	f.connects = w
-	go func() {
-		ctx, cancel := context.WithTimeout(f.closeCtx, f.connectTimeout)
-		defer cancel()
-		decision, _ := quorum.Call(ctx, len(f.voters), f.quorum, f.connectNode, nil)
-		w.won = decision == quorum.Won
-		f.mu.Lock()
-		f.connects = nil
-		f.mu.Unlock()
-		close(w.done)
-	}()
+	go f.connectQuorum(w)
 	return w, true
+}
+
+// connectQuorum connects the nodes until w is decided.
+func (f *fleet) connectQuorum(w *connecting) {
+	ctx, cancel := context.WithTimeout(f.closeCtx, f.connectTimeout)
+	defer cancel()
+	decision, _ := quorum.Call(ctx, len(f.voters), f.quorum, func(ctx context.Context, i int) (NodeResult, quorum.Vote) {
+		result, vote := f.connectNode(ctx, i)
+		if ctx.Err() == nil {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			w.nodes[i].Vote, w.nodes[i].Err = result.Vote, result.Err
+		}
+		return result, vote
+	}, nil)
+	w.won = decision == quorum.Won
+	f.mu.Lock()
+	f.connects, f.connectFailed = nil, time.Time{}
+	if !w.won {
+		f.connectFailed = time.Now()
+	}
+	f.mu.Unlock()
+	close(w.done)
 }

@@ -44,6 +44,11 @@ var (
 	// ErrClosed: the client is closed or shutting down.
 	ErrClosed = node.ErrClosed
 
+	// ErrOverloaded is a cause of ErrNoQuorum: the client, not the nodes, was too slow.
+	// The process was paused, short of CPU or had too many concurrent calls, for longer
+	// than the lock's validity or [MaxLocalDelay].
+	ErrOverloaded = errors.New("client overloaded or paused")
+
 	// ErrKeepAliveLimit is a cause of ErrLost: MaxHold or MaxCount of KeepAlive was
 	// reached, so the lock was left to run out.
 	ErrKeepAliveLimit = errors.New("keep-alive reached its limit")
@@ -136,7 +141,21 @@ type QuorumError struct {
 	// before anything was decided, or further attempts are to tell.
 	Class error
 
-	cause []error
+	cause   []error
+	delayed bool // the client spent the available time outside the rounds
+}
+
+// isOverloaded reports whether the client is to blame for a missing quorum.
+func (e *QuorumError) isOverloaded() bool {
+	local, failed := e.delayed, 0
+	for _, n := range e.Nodes {
+		if errors.Is(n.Err, ErrOverloaded) || errors.Is(n.Err, node.ErrBusy) {
+			local = true
+		} else if n.Vote.Failed() {
+			failed++
+		}
+	}
+	return local && errors.Is(e.Class, ErrNoQuorum) && (failed == 0 || len(e.Nodes)-failed >= e.Need)
 }
 
 // Holder returns the owner that most nodes named, such as "worker-1:4711", or "" if
@@ -244,6 +263,8 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 		fmt.Fprintf(b, "held by %v", holder.found)
 	case errors.Is(e.Class, ErrHeld) && e.Holder() != "":
 		fmt.Fprintf(b, "held by %v", e.Holder())
+	case e.isOverloaded():
+		fmt.Fprintf(b, "%v: %v in time", ErrOverloaded, e.Class)
 	case e.Late:
 		fmt.Fprintf(b, "%v in time: the answers used up the validity", e.Class)
 	case e.Numbers:
@@ -262,10 +283,13 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 	}
 }
 
-// Unwrap returns the class and the errors of the caller's context.
+// Unwrap returns the class, ErrOverloaded if it applies, and the errors of the caller's context.
 func (e *QuorumError) Unwrap() []error {
 	if e.Class == nil {
 		return e.cause
+	}
+	if e.isOverloaded() {
+		return append([]error{e.Class, ErrOverloaded}, e.cause...)
 	}
 	return append([]error{e.Class}, e.cause...)
 }

@@ -36,20 +36,23 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 		return err
 	}
 	if ctx.Err() != nil {
-		return l.extendEnded(ctx)
+		return l.extendEnded(ctx, nil)
 	}
 	turn := l.turn()
 	select {
 	case turn <- struct{}{}:
 	case <-ctx.Done():
-		return l.extendEnded(ctx)
+		return l.extendEnded(ctx, nil)
 	}
 	defer func() { <-turn }()
 	return l.extend(ctx, lease, false)
 }
 
-func (l *Lock) extendEnded(ctx context.Context) error {
+// extendEnded returns the error of an extension whose context has ended. connectErr is
+// the error of awaitConnected, if any.
+func (l *Lock) extendEnded(ctx context.Context, connectErr error) error {
 	e := &QuorumError{Op: node.OpExtend.String(), Name: l.claim.name, Need: l.client.fleet.quorum}
+	e.addOutage(connectErr)
 	return e.withContext(ctx)
 }
 
@@ -67,19 +70,18 @@ func (l *Lock) turn() chan struct{} {
 func (l *Lock) extend(ctx context.Context, to lease, automatic bool) error {
 	t := l.client.fleet.trace
 	if t.Extended == nil {
-		return l.extendRound(ctx, to, stallTries)
+		return l.extendRound(ctx, to)
 	}
 	start := time.Now()
-	err := l.extendRound(ctx, to, stallTries)
+	err := l.extendRound(ctx, to)
 	t.Extended(ctx, ExtendedInfo{
 		LockInfo: l.info(), Automatic: automatic, Elapsed: time.Since(start), Remaining: l.Remaining(), Err: err,
 	})
 	return err
 }
 
-// extendRound is one round of an extension, and up to so many more if the process stood
-// still.
-func (l *Lock) extendRound(ctx context.Context, to lease, more int) error {
+// extendRound is one round of an extension.
+func (l *Lock) extendRound(ctx context.Context, to lease) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
@@ -99,7 +101,7 @@ func (l *Lock) extendRound(ctx context.Context, to lease, more int) error {
 	r.ask(true)
 	if err := r.wait(ctx, l.client.fleet.closeCtx); err != nil {
 		if ctx.Err() != nil {
-			return l.extendEnded(ctx)
+			return l.extendEnded(ctx, nil)
 		}
 		l.mu.Lock()
 		return l.endAndUnlock(ErrLost, ErrClosed) // Close is about to
@@ -123,9 +125,6 @@ func (l *Lock) extendRound(ctx context.Context, to lease, more int) error {
 		}
 	}
 	isLost := denied > len(results)-l.client.fleet.quorum
-	if !isLost && more > 0 && r.stalled(now-r.start) {
-		return l.extendRound(ctx, to, more-1)
-	}
 	l.mu.Lock()
 	if !isLost {
 		defer l.mu.Unlock()
@@ -145,7 +144,7 @@ func (l *Lock) awaitConnected(ctx context.Context) (inVain time.Duration, err er
 	case err == nil:
 		return inVain, l.Err()
 	case ctx.Err() != nil:
-		return 0, l.extendEnded(ctx)
+		return 0, l.extendEnded(ctx, err)
 	default:
 		l.mu.Lock()
 		return 0, l.endAndUnlock(ErrLost, ErrClosed) // Close is about to

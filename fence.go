@@ -64,7 +64,6 @@ func agreed(numbers []int64, need int) (fence int64, ok bool) {
 func (a *attempt) number(r *round) (last *round, ok bool, err error) {
 	c, rounds := a.claim, 1
 	fleet, asked := c.fleet, c.fence
-	granted := fleet.now()
 	numbers := r.numbers()
 	fence, ok := agreed(numbers, fleet.quorum)
 	if !ok {
@@ -75,7 +74,6 @@ func (a *attempt) number(r *round) (last *round, ok bool, err error) {
 		if err := r.wait(a.ctx, fleet.drainCtx); err != nil {
 			return r, false, err
 		}
-		a.stalled = a.stalled || r.stalled(fleet.now()-granted)
 		fence, ok = agreed(r.numbers(), fleet.quorum)
 	}
 	c.fence, a.unlike = fence, r.won() && !ok
@@ -159,8 +157,7 @@ func (l *Lock) Fence() int64 {
 // which is held: the nodes have lost their counters, and this client's clock is behind.
 // Release the lock then, raise the fence to what the store has, and acquire anew.
 //
-// It returns nil as soon as a quorum of nodes has agreed, at most NodeTimeout after it
-// has connections to one. The error wraps
+// It returns nil as soon as a quorum of nodes has agreed. The error wraps
 //   - ErrNoQuorum if too many nodes failed or were late: some may have agreed, which
 //     harms nobody;
 //   - ErrInvalid if name has not 1 to MaxName bytes, above is not within 1 to
@@ -192,6 +189,7 @@ func (c *Client) RaiseFence(ctx context.Context, name string, above int64) error
 		failed.Class, failed.Nodes = ErrNoQuorum, r.results()
 		return failed
 	case ctx.Err() != nil:
+		failed.addOutage(err)
 		return failed.withContext(ctx)
 	default:
 		return errClosed
@@ -207,9 +205,9 @@ func (c *Client) raise(ctx context.Context, name string, above int64, failed *Qu
 	if failed.Connecting, err = f.awaitConnected(ctx, f.drainCtx, f.connectTimeout); err != nil {
 		return nil, err
 	}
-	return f.decide(ctx, f.drainCtx, func() *round {
-		return f.raising(ctx, name, above, &c.opts)
-	}, (*round).won)
+	r = f.raising(ctx, name, above, &c.opts)
+	r.ask(true)
+	return r, r.wait(ctx, f.drainCtx)
 }
 
 // raising returns a round that makes nodes give greater numbers than fence from then on.

@@ -26,6 +26,8 @@ type fleet struct {
 	fences  string // the nodes' counters; "" without fencing
 	floors  floors
 
+	attempts, slowAttempts chan struct{} // semaphores; see admission.go
+
 	nodeTimeout    time.Duration
 	connectTimeout time.Duration
 
@@ -34,10 +36,11 @@ type fleet struct {
 	drainCtx    context.Context // ends at Shutdown or Close
 	cancelDrain context.CancelCauseFunc
 
-	mu       sync.Mutex
-	connects *connecting   // the wait for connections under way; nil: none; guarded by mu
-	running  int           // acquisitions, calls of Do and deletions under way; guarded by mu
-	idle     chan struct{} // created by the first waiter, closed when running drops to 0; guarded by mu
+	mu            sync.Mutex
+	connects      *connecting   // the wait for connections under way; nil: none; guarded by mu
+	connectFailed time.Time     // when the last such wait failed; zero if it succeeded; guarded by mu
+	running       int           // acquisitions, calls of Do and deletions under way; guarded by mu
+	idle          chan struct{} // created by the first waiter, closed when running drops to 0; guarded by mu
 }
 
 func newFleet(nodes []node.Node, o *Options) *fleet {
@@ -47,6 +50,7 @@ func newFleet(nodes []node.Node, o *Options) *fleet {
 		orphans:     newOrphans(2 * o.NodeTimeout), // an attempt has its answers within one
 		nodeTimeout: o.NodeTimeout, connectTimeout: o.ConnectTimeout,
 	}
+	f.attempts, f.slowAttempts = make(chan struct{}, maxAttempts), make(chan struct{}, maxAttempts)
 	f.lines = newLines(f.now)
 	f.floors.clock = o.Clock
 	if o.Fencing {

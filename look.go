@@ -46,7 +46,7 @@ func (r *LookResult) Holder() (Holding, bool) {
 // for people and dashboards: what it says may have changed when it returns, so nothing
 // that must not overlap may depend on it.
 //
-// It waits for all nodes, at most NodeTimeout, and before that for connections as an
+// It waits for all nodes to answer or time out, and before that for connections as an
 // acquisition does. The error wraps
 //   - ErrNoQuorum if fewer nodes than a quorum answered, as a *QuorumError;
 //   - ErrInvalid if name has not 1 to MaxName bytes; nothing was sent;
@@ -73,6 +73,7 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
+		failed.addOutage(err)
 		return nil, failed.withContext(ctx)
 	case err != nil:
 		return nil, err
@@ -92,7 +93,8 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 }
 
 // look asks the nodes what they keep under the key, but for those that are left out, as bits,
-// and returns what they said within limit.
+// and returns what they said within limit. Unless limit is shorter than NodeTimeout, it also
+// waits out local delay, as a round does.
 func (f *fleet) look(ctx context.Context, key string, leftOut uint64, limit time.Duration) ([]NodeResult, error) {
 	type answer struct {
 		index int
@@ -103,6 +105,7 @@ func (f *fleet) look(ctx context.Context, key string, leftOut uint64, limit time
 	answers := make(chan answer, len(f.voters))
 	results := make([]NodeResult, len(f.voters))
 	began, asked := time.Now(), 0
+	var nodeTimed uint64 // bit set of the unanswered requests that their nodes time
 	for i, v := range f.voters {
 		if leftOut&(1<<i) != 0 {
 			results[i] = NodeResult{Node: v.name, Vote: node.VoteNotSent, Err: ErrSuspect}
@@ -120,20 +123,30 @@ func (f *fleet) look(ctx context.Context, key string, leftOut uint64, limit time
 			}),
 		}
 		v.node.Send(&r.Request)
+		if r.IsTimedByNode() && limit >= f.nodeTimeout {
+			nodeTimed |= 1 << i
+			results[i].Err = ErrOverloaded
+		}
 	}
-	over := make(chan struct{})
-	timer := f.clock.AfterFunc(limit, func() { close(over) })
+	over, overtime := make(chan struct{}, 1), false
+	timer := f.clock.AfterFunc(limit, func() { over <- struct{}{} })
 	defer timer.Stop()
-	for range asked {
+	for asked > 0 && (!overtime || nodeTimed != 0) {
 		select {
 		case a := <-answers:
+			asked--
+			nodeTimed &^= 1 << a.index
 			n := NodeResult{Node: f.voters[a.index].name, Vote: a.Vote, Err: a.Err, Elapsed: a.elapsed, left: a.Left}
 			if a.Vote == node.VoteForeign {
 				n.setFound(foreignValue{value: a.Value, known: true})
 			}
 			results[a.index] = n
 		case <-over:
-			return results, nil
+			if overtime || nodeTimed == 0 {
+				return results, nil
+			}
+			overtime = true
+			timer.Reset(MaxLocalDelay)
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-f.drainCtx.Done():

@@ -25,12 +25,11 @@ const (
 // Options tune a [Client]. The zero value, like nil, means all defaults. The
 // client copies them.
 type Options struct {
-	// NodeTimeout bounds the wait for the answer of a node to one command, and
-	// with it every round: while a quorum is connected, acquiring, extending and
-	// releasing take at most this long each, whatever the nodes do. It should be a few
-	// round trips, and small against every TTL in use: the Redlock page proposes
-	// 5-50 ms. With less than two, an attempt that another's key keeps out takes up to
-	// twice as long, to find out whose it is. At least 1 ms. Default 50 ms.
+	// NodeTimeout limits how long a node may take to answer one command. Set it
+	// above the round-trip time, and well below every TTL in use; the Redlock page
+	// suggests 5-50 ms. For Redis nodes it excludes the time that the command or its
+	// reply waits inside this process, which [MaxLocalDelay] limits instead.
+	// At least 1 ms. Default 50 ms.
 	NodeTimeout time.Duration
 
 	// ConnectTimeout bounds making a connection: dial, TLS, HELLO, AUTH,

@@ -29,8 +29,7 @@ type claim struct {
 	fence  int64  // with fencing: the least number to ask for, then the lock's fence
 	turn   *turn  // of the caller; nil: none
 
-	queued    uint64        // the nodes in whose queues it may be, as bits
-	queuedTTL time.Duration // that it has there
+	queuedTTL time.Duration // identifies its queue entry; 0 if it never queued
 	keepsTurn bool          // its end gives the lock to nobody who waits
 
 	mu     sync.Mutex
@@ -66,8 +65,8 @@ func (r *request) replaced(a node.Answer, v *voter) {
 			v.noteNoQueue(a.Vote)
 		}
 		release := *r.Command
-		if c := r.round.claim; errors.Is(a.Err, node.ErrWithdrawn) && c.passing()&(1<<r.Index) != 0 { // the next caller has given up
-			release.Pass, release.TTL = true, c.queuedTTL
+		if errors.Is(a.Err, node.ErrWithdrawn) { // the next caller has given up
+			r.round.claim.setPass(&release)
 		}
 		v.node.Send(node.NewRequest(&release, r.Timeout, func(a node.Answer) { r.Answer(a) }))
 		return
@@ -79,8 +78,8 @@ const tokenBytes = 20
 
 func (f *fleet) newClaim(values context.Context, name string, ttl time.Duration, o *Options) *claim {
 	var token [tokenBytes]byte
-	rand.Read(token[:]) // never fails
-	value := make([]byte, 0, 2*tokenBytes+1+len(o.Owner))
+	rand.Read(token[:])                               // never fails
+	value := make([]byte, 0, 2*tokenBytes+1+MaxOwner) // a constant size stays on the stack
 	value = hex.AppendEncode(value, token[:])
 	value = append(value, '/')
 	value = append(value, o.Owner...)
@@ -136,6 +135,11 @@ func (c *claim) send(r *request) {
 	}
 	s := &c.slots[r.Index]
 	busy, replaced := s.busy, (*request)(nil)
+	// Assume that the node times r; dispatch clears the bit otherwise. A request that
+	// has to wait is timed in the same way as its predecessor.
+	if bit := uint64(1) << r.Index; busy == nil || busy.round.nodeTimed.Load()&bit != 0 {
+		r.round.nodeTimed.Or(bit)
+	}
 	if busy == nil {
 		s.busy = r
 		closed, touched := c.closed, s.Touched()
@@ -181,10 +185,12 @@ func (c *claim) dispatch(r *request, closed, touched bool) {
 		r.Withdraw(why)
 		return
 	}
-	if next := r.round.successor; next != nil && next.replace(r) {
-		return
+	if next := r.round.successor; next == nil || !next.replace(r) {
+		v.node.Send(&r.Request)
 	}
-	v.node.Send(&r.Request)
+	if !r.IsTimedByNode() {
+		r.round.endNodeTiming(r.Index)
+	}
 }
 
 // close ends all setting and extending. It reports whether this call did.
@@ -255,6 +261,13 @@ func (c *claim) isBusy(r *request) bool {
 	return c.slots[r.Index].busy == r
 }
 
+// isTouched reports whether a completed SET may have reached node i.
+func (c *claim) isTouched(i int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.slots[i].Touched()
+}
+
 func (c *claim) recordLocked(r *request, a node.Answer) (e effect) {
 	s := &c.slots[r.Index]
 	current := s.busy == r
@@ -269,7 +282,7 @@ func (c *claim) recordLocked(r *request, a node.Answer) (e effect) {
 	default:
 		e.silence = a.Vote == node.VoteUnknown
 	}
-	if c.end != 0 && c.fleet.now() >= c.end {
+	if a.Vote.Denies() && c.end != 0 && c.fleet.now() >= c.end {
 		s.Expired()
 	}
 	e.Effect = s.Record(r.Op, a.Vote, current)
@@ -313,27 +326,24 @@ func (c *claim) reap(i int, e ledger.Effect) {
 	c.slots[i].Reaped()
 	c.mu.Unlock()
 	command := node.Command{Op: node.OpRelease, Key: c.key, Value: c.value}
-	if c.passing()&(1<<i) != 0 {
-		command.Pass, command.TTL = true, c.queuedTTL
-	}
+	c.setPass(&command)
 	c.fleet.voters[i].reaper.reap(c, &command, e)
 }
 
-// passing returns the nodes that are to give the key to the next who waits when the claim is
-// deleted, as bits.
-func (c *claim) passing() uint64 {
-	if c.keepsTurn {
-		return 0
+// setPass makes a release remove the claim's queue entry and grant the key to the next
+// waiter. It applies to every node: a client with a different view of the nodes' health
+// may queue on any of them, and would starve on a node that only deletes the key.
+func (c *claim) setPass(release *node.Command) {
+	if !c.keepsTurn {
+		release.Pass, release.TTL = true, c.queuedTTL
 	}
-	_, leads := c.fleet.leads(c.key)
-	return leads | c.queued
 }
 
 // wakeNext has node i give the lock to the next who waits there, unless it still goes on within
 // this client. The node was slower than the callers: it has deleted the claim only now, after
 // the release of the last of them, and has told nobody.
 func (c *claim) wakeNext(i int) {
-	if !c.turn.goesOn() && c.passing()&(1<<i) != 0 {
+	if !c.turn.goesOn() {
 		c.passOn(i)
 	}
 }
@@ -371,8 +381,7 @@ func (c *claim) newDeletion(need int, mark time.Duration) *round {
 	}
 	r := c.newRound(op, mark, need)
 	if op == node.OpRelease {
-		r.special, r.specials = r.command, c.passing()
-		r.special.Pass, r.special.TTL = true, c.queuedTTL
+		c.setPass(&r.command)
 	}
 	c.fleet.orphans.add(c.value)
 	c.fleet.enter()

@@ -23,28 +23,17 @@ const (
 	noQueueOnce = time.Second
 )
 
-// leads returns the node on which clients queue for the key, or -1 if none can, and those
-// on which they may, as bits: the first two that answer, in an order that all clients
-// share, and what comes before them, which another client may still reach.
-func (f *fleet) leads(key string) (lead int, all uint64) {
-	lead = -1
+// lead returns the node on which to queue for the key, or -1 if none is available. All
+// clients rank the nodes alike, and each picks the best node that it can use.
+func (f *fleet) lead(key string) int {
 	seed := hash(key)
-	var first, second uint64
+	lead, best := -1, uint64(0)
 	for i, v := range f.voters {
-		switch rank := mix(seed ^ v.hash); {
-		case !v.queues():
-		case rank > first:
-			lead, first, second = i, rank, first
-		case rank > second:
-			second = rank
+		if rank := mix(seed ^ v.hash); rank > best && v.queues() {
+			lead, best = i, rank
 		}
 	}
-	for i, v := range f.voters {
-		if mix(seed^v.hash) >= second {
-			all |= 1 << i
-		}
-	}
-	return lead, all
+	return lead
 }
 
 // hash returns the FNV-1a hash of s.
@@ -76,7 +65,7 @@ func (v *voter) queues() bool {
 // from there; nil if no node can queue. first: before all that wait there.
 func (q *acquisition) queue(first bool) (*attempt, error) {
 	for {
-		lead, _ := q.client.fleet.leads(q.turn.line.key)
+		lead := q.client.fleet.lead(q.turn.line.key)
 		if lead < 0 {
 			return nil, nil
 		}
@@ -92,11 +81,7 @@ func (q *acquisition) queue(first bool) (*attempt, error) {
 
 // canQueue reports whether the caller queues, and there is a node that can.
 func (q *acquisition) canQueue() bool {
-	if q.turn == nil {
-		return false
-	}
-	lead, _ := q.client.fleet.leads(q.turn.line.key)
-	return lead >= 0
+	return q.turn != nil && q.client.fleet.lead(q.turn.line.key) >= 0
 }
 
 // A headStart is the key that the lead has given an attempt before the others are asked.
@@ -115,7 +100,7 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	c.queued, c.queuedTTL = 1<<lead, a.lease.ttl
+	c.queuedTTL = a.lease.ttl
 	a.kept = nil
 	since := f.now()
 	var met foreignValue // on the lead
@@ -139,7 +124,7 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 		}
 		times++
 		due := limit == 0 && times > 1 && bits.OnesCount(uint(times)) == 1 // to look, but seldom at a lock that is held for long
-		if said.Vote != node.VoteQueued || f.voters[lead].state() != healthy || due && a.isStuck(met) {
+		if said.Vote != node.VoteQueued || f.voters[lead].state() != healthy || due && a.isStuck(lead, met) {
 			f.voters[lead].noteNoQueue(said.Vote)
 			return a.leaveQueue()
 		}
@@ -174,12 +159,26 @@ func (a *attempt) leaveQueue() (got bool, err error) {
 	return false, a.client.fleet.errIfClosed()
 }
 
-// isStuck reports whether the value that the lead has is not that of a holder, for all that a quorum
-// of nodes says: its client has died when it had just got the key there. The others may go on
-// without that node.
-func (a *attempt) isStuck(value foreignValue) bool {
-	held, err := a.look(a.opts.NodeTimeout)
-	return err == nil && (held == nil || held.holder(nil).found != value)
+// isStuck reports whether the lead still stores value although no quorum does, as when a
+// waiter dies right after its grant. The lead reported value before the last wait, so a
+// different value there only means that the queue has advanced.
+func (a *attempt) isStuck(lead int, value foreignValue) bool {
+	f := a.client.fleet
+	suspects, able := f.health()
+	if able < f.quorum {
+		return true
+	}
+	nodes, err := f.look(a.ctx, a.claim.key, suspects, a.opts.NodeTimeout)
+	if err != nil || nodes[lead].found != value {
+		return false
+	}
+	copies := 0
+	for _, n := range nodes {
+		if n.found == value {
+			copies++
+		}
+	}
+	return copies < f.quorum
 }
 
 // patience returns how long a node may keep the claim in its queue if nobody is before it:

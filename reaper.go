@@ -13,6 +13,12 @@ import (
 const (
 	maxSearches = 10_000 // bounds the searches on a node
 	maxUndos    = 256    // and their undos under way at once, also when a node comes back
+
+	// A recheck repeats an undo that the node refused, or answered while the SET could
+	// still arrive. Rechecks on one node are at least minRecheckGap apart. Those that wait
+	// for a SET back off until they are idleRecheckGap apart on average.
+	minRecheckGap  = 6 * time.Millisecond
+	idleRecheckGap = 50 * time.Millisecond
 )
 
 // A search looks for a key that an attempt nobody holds may have left on a node,
@@ -35,6 +41,8 @@ type search struct {
 	keys       int           // how many may turn up, one after the other
 	heard      bool          // the node has answered since
 	heardAt    time.Duration // when, if heard
+	recheck    bool          // the next undo is a recheck
+	paced      bool          // at is the time slot reserved for that recheck
 
 	began time.Duration
 	at    time.Duration // when to undo again
@@ -43,10 +51,14 @@ type search struct {
 	index int           // in the heap; -1: an undo is under way
 }
 
-// longest returns the longest pause: a second, or for a key that lives for long a
-// sixty-fourth of its life, up to a minute.
-func (s *search) longest() time.Duration {
-	return max(maxPause, min(s.life/64, time.Minute))
+// longest returns the longest pause while the node has the given number of searches:
+// 1/64 of the key's life, between a second and a minute, or more if rechecks are many.
+func (s *search) longest(searches int) time.Duration {
+	longest := max(maxPause, min(s.life/64, time.Minute))
+	if s.recheck && s.unanswered {
+		longest = max(longest, min(time.Duration(searches)*idleRecheckGap, s.life/4))
+	}
+	return longest
 }
 
 // over reports whether an answer to the undo, or the time, ends the search.
@@ -73,12 +85,13 @@ func (s *search) over(v node.Vote, now time.Duration) (OrphanState, bool) {
 // searches are kept by token and by time. The voter's mutex guards it, and is held when a
 // method is called whose name ends in Locked.
 type reaper struct {
-	voter   *voter
-	byValue map[string]*search
-	queue   searchQueue // those with no undo under way
-	ages    list.List   // all, the oldest first
-	undos   int         // under way
-	timer   clock.Timer
+	voter    *voter
+	byValue  map[string]*search
+	queue    searchQueue // those with no undo under way
+	ages     list.List   // all, the oldest first
+	undos    int         // under way
+	timer    clock.Timer
+	nextSlot time.Duration // the earliest free time for a recheck
 }
 
 // addLocked begins a search, or brings a known one up to date, and returns the search
@@ -117,7 +130,9 @@ func (r *reaper) removeLocked(s *search) {
 // hurryLocked makes every waiting search due: the node answers again.
 func (r *reaper) hurryLocked(now time.Duration) {
 	for _, s := range r.queue {
-		s.at, s.pause = min(s.at, now), 0
+		if !s.paced {
+			s.at, s.pause = min(s.at, now), 0
+		}
 	}
 	heap.Init(&r.queue)
 }
@@ -183,7 +198,7 @@ func (r *reaper) resolveSet(value string) {
 	r.voter.mu.Lock()
 	defer r.voter.mu.Unlock()
 	if s := r.byValue[value]; s != nil {
-		s.unanswered = false
+		s.unanswered, s.recheck = false, false
 		if s.index >= 0 {
 			s.at = now
 			heap.Fix(&r.queue, s.index)
@@ -242,6 +257,10 @@ func (r *reaper) sendDue() {
 		batch = min(batch, 1)
 	}
 	for len(requests) < batch && len(r.queue) > 0 && r.queue[0].at <= now {
+		if s := r.queue[0]; s.recheck && !s.paced {
+			r.paceLocked(s, now)
+			continue
+		}
 		s := heap.Pop(&r.queue).(*search)
 		requests = append(requests, newUndo(r, s))
 	}
@@ -255,6 +274,15 @@ func (r *reaper) sendDue() {
 	for _, u := range requests {
 		v.node.Send(&u.Request)
 	}
+}
+
+// paceLocked moves a due recheck to the next free time slot. The delay counts toward
+// its backoff.
+func (r *reaper) paceLocked(s *search, now time.Duration) {
+	s.at, s.paced = max(now, r.nextSlot), true
+	s.pause += s.at - now
+	r.nextSlot = s.at + minRecheckGap
+	heap.Fix(&r.queue, s.index)
 }
 
 // stop ends all searches of a closed client.
@@ -272,12 +300,13 @@ func (r *reaper) stop() {
 type undo struct {
 	request
 
-	reaper *reaper
-	search *search
+	reaper    *reaper
+	search    *search
+	beforeSet bool // sent while the SET was unanswered
 }
 
 func newUndo(r *reaper, s *search) *request {
-	u := &undo{reaper: r, search: s}
+	u := &undo{reaper: r, search: s, beforeSet: s.unanswered}
 	u.Request = node.Request{Command: s.command, Timeout: r.voter.fleet.nodeTimeout, To: u, Sent: time.Now()}
 	return &u.request
 }
@@ -296,11 +325,16 @@ func (u *undo) Answered(_ *node.Request, a node.Answer) {
 		v.mu.Unlock()
 		return
 	}
-	state, over := s.over(a.Vote, now)
+	vote := a.Vote
+	if vote.Denies() && u.beforeSet && !s.unanswered {
+		vote, s.pause = node.VoteUnknown, 0 // the SET may have run after this undo
+	}
+	state, over := s.over(vote, now)
 	if over {
 		r.removeLocked(s)
 	} else {
-		s.pause = longer(s.pause, s.longest())
+		s.recheck, s.paced = a.Vote == node.VoteError || s.unanswered && a.Vote.Replied(), false
+		s.pause = longer(s.pause, s.longest(len(r.byValue)))
 		s.at = now + s.pause
 		heap.Push(&r.queue, s)
 	}

@@ -81,10 +81,10 @@ type Client struct {
 // New returns a client of the Redis masters that nodes describe; nil opts mean
 // all defaults. It does no I/O: it succeeds with every node down.
 //
-// The options are copied. Address, Dialer, credentials, DB, TLS and protocol
-// are used as given, except that protocol 0 means RESP2. Timeout, retry and pool
-// settings are ignored; the client sets its own. What Options returns of a
-// *redis.Client may be passed on.
+// New copies these fields of redis.Options and ignores all others: Network, Addr,
+// Dialer, TLSConfig, Protocol (0 means RESP2), Username, Password, the three
+// credentials providers, DB, ClientName and OnConnect. The result of
+// (*redis.Client).Options may be passed.
 //
 // The error wraps ErrInvalid if there are no nodes or more than MaxNodes, a nil
 // entry, the same address or socket twice, or an option that Validate refuses.

@@ -18,7 +18,7 @@ type release struct {
 // Release gives the lock up and deletes its key on every node where it is still
 // ours, also if ctx has ended: of ctx only the values count, for Trace. Whatever the
 // result, the handle is not held afterwards, keep-alive has ended and no extension is
-// sent any more. It returns at a quorum of confirmations, at most NodeTimeout later; the
+// sent any more. It returns at a quorum of confirmations, or when the nodes time out; the
 // rest goes on without the caller. If fewer nodes are connected than a quorum, it first waits
 // until one is, at most ConnectTimeout. If some of Options.MinHold is left, the key is not
 // deleted but replaced by a mark that nobody holds.
@@ -113,10 +113,9 @@ func (l *Lock) deleteEverywhere(ctx context.Context, late bool) error {
 	if left := end - c.fleet.now(); left > 0 && ctx.Err() == nil {
 		inVain, _ = c.fleet.awaitConnected(ctx, c.fleet.closeCtx, min(c.opts.ConnectTimeout, left))
 	}
-	r, err := c.fleet.decide(context.Background(), c.fleet.closeCtx,
-		func() *round { return l.newRelease(late) },
-		func(*round) bool { return l.isDeleted() })
-	if err != nil {
+	r := l.newRelease(late)
+	r.ask(true)
+	if r.wait(context.Background(), c.fleet.closeCtx) != nil {
 		return &endError{name: l.claim.name, class: ErrClosed}
 	}
 	held := l.claim.couldHold()
@@ -134,7 +133,7 @@ func (l *Lock) deleteEverywhere(ctx context.Context, late bool) error {
 	return e
 }
 
-// newRelease returns a round that deletes the lock, or leaves a mark. The first one gives the
+// newRelease returns a round that deletes the lock, or leaves a mark. It gives the
 // lock to the next caller of this client, or lets that one ask for it.
 func (l *Lock) newRelease(late bool) *round {
 	c := l.claim
@@ -147,7 +146,7 @@ func (l *Lock) newRelease(late bool) *round {
 		return r
 	}
 	if next, tell := c.turn.successor(); next != nil {
-		r.specials = 0 // no node gives the key to another client, but see wakeNext
+		r.command.Pass, r.command.TTL = false, 0 // no node gives the key to another client, but see wakeNext
 		r.successor = next.claim.newRound(node.OpSwap, next.lease.ttl, c.fleet.quorum)
 		r.successor.startAfter(c)
 		next.sent = r.successor

@@ -7,9 +7,8 @@ import (
 )
 
 // maxRenewals bounds the automatic extensions of a client that are under way at
-// once. Ten thousand locks acquired in one second are due in one second too: all
-// together they would wait longer in the nodes' queues than NodeTimeout, and
-// fail together, although each has most of its TTL left to wait in.
+// once. Locks acquired together are due together, and the limit lets the most
+// urgent extensions go first.
 const maxRenewals = 512
 
 // urgentRenewals are further places, for locks that would be lost within urgentTimeouts

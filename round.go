@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"errors"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -13,18 +14,19 @@ import (
 )
 
 // A round is one command on every node: it sends the requests, counts the
-// answers, and gives up on what is unanswered after NodeTimeout.
+// answers, and gives up on nodes that time out; see timeout.go.
 type round struct {
-	claim    *claim
-	command  node.Command
-	start    time.Duration // just before the first send
-	began    time.Time     // the same, for people: reading it is cheap
-	special  node.Command  // what the nodes of specials get instead
-	specials uint64        // as bits
-	requests []request     // by node; those not made have a nil node.Command
-	votes    *quorum.Round[ballot]
-	pending  atomic.Int32 // requests not answered
-	expired  atomic.Bool  // NodeTimeout is over
+	claim     *claim
+	command   node.Command
+	start     time.Duration // just before the first send
+	began     time.Time     // the same, for people: reading it is cheap
+	special   node.Command  // what the nodes of specials get instead
+	specials  uint64        // as bits
+	requests  []request     // by node; those not made have a nil node.Command
+	votes     *quorum.Round[ballot]
+	pending   atomic.Int32  // requests not answered
+	expired   atomic.Bool   // NodeTimeout is over
+	nodeTimed atomic.Uint64 // bit set of the unanswered requests that their nodes time; see timeout.go
 
 	undoing bool // nobody held the claim
 	looking bool // an undo that is also to find out who holds the lock
@@ -49,6 +51,8 @@ type round struct {
 
 	mu        sync.Mutex
 	timer     clock.Timer  // nil until all is sent; guarded by mu
+	postponed []func()     // run when nodeTimed becomes empty; guarded by mu
+	overtime  bool         // timer is set to the limit on local delay; guarded by mu
 	foreign   foreignValue // an undo: the first found; guarded by mu
 	holders   int          // how many nodes have it; guarded by mu
 	forgetful uint64       // an extension: nodes that had lost the key; guarded by mu
@@ -129,6 +133,9 @@ func (r *round) replace(release *request) bool {
 	if ok {
 		r.requests[i].Sent = r.began
 		r.claim.send(&r.requests[i])
+		if r.requests[i].IsTimedByNode() {
+			release.TimeByNode()
+		}
 	}
 	return ok
 }
@@ -287,19 +294,6 @@ func (r *round) send() {
 	}
 }
 
-// setTimer sets the time limit, unless all has been answered.
-func (r *round) setTimer() {
-	limit := r.claim.opts.NodeTimeout
-	if r.command.Op == node.OpQueue {
-		limit += node.MaxWait
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.pending.Load() > 0 {
-		r.timer = r.claim.fleet.clock.AfterFunc(limit, r.expire)
-	}
-}
-
 // Answered implements node.Receiver.
 func (r *round) Answered(answered *node.Request, a node.Answer) {
 	req := &r.requests[answered.Index]
@@ -312,7 +306,9 @@ func (r *round) Answered(answered *node.Request, a node.Answer) {
 	if req.release != nil {
 		req.release.replaced(a, r.claim.fleet.voters[req.Index])
 	}
-	if r.pending.Add(-1) > 0 {
+	pending := r.pending.Add(-1)
+	r.endNodeTiming(req.Index)
+	if pending > 0 {
 		return
 	}
 	r.mu.Lock()
@@ -322,6 +318,15 @@ func (r *round) Answered(answered *node.Request, a node.Answer) {
 	r.mu.Unlock()
 	if r.onDone != nil {
 		r.onDone()
+	}
+}
+
+// AnsweredLate implements node.LateReceiver. The reply proves that a SET is no longer
+// in the network.
+func (r *round) AnsweredLate(answered *node.Request, a node.Answer) {
+	i := answered.Index
+	if answered.Op.Sets() && r.claim.record(&r.requests[i], a).Settled {
+		r.claim.fleet.voters[i].reaper.resolveSet(r.claim.value)
 	}
 }
 
@@ -336,10 +341,10 @@ func (r *round) apply(req *request, a node.Answer, elapsed time.Duration, e effe
 	if e.Settled {
 		v.reaper.resolveSet(r.claim.value)
 	}
-	r.votes.Answer(i, r.voteOf(a), ballot{a, elapsed})
 	if a.Vote == node.VoteForeign {
 		r.denied.Store(true)
 	}
+	r.votes.Answer(i, r.voteOf(a), ballot{a, elapsed})
 	if r.suspects != 0 && r.suspects&(1<<i) == 0 && r.others.Add(-1) == 0 {
 		r.othersAnswered()
 	}
@@ -366,6 +371,9 @@ func (r *round) apply(req *request, a node.Answer, elapsed time.Duration, e effe
 	}
 	if e.next != nil {
 		r.claim.sendNext(e.next)
+		if errors.Is(a.Err, node.ErrTimeout) { // waiting for a silent node counts toward the next timeout
+			e.next.round.endNodeTiming(i)
+		}
 	}
 }
 
@@ -412,54 +420,6 @@ func (r *round) foreignIn(a node.Answer) foreignValue {
 	return foreignValue{a.Value, a.Value != "" || a.Vote == node.VoteForeign && !r.command.Op.Sets()}
 }
 
-// expire gives up on what is unanswered.
-//
-// A release may have had to wait for its predecessor, which may have used up the
-// time: so a round of releases unblocks its caller after NodeTimeout and keeps waiting
-// for the nodes for one more NodeTimeout.
-func (r *round) expire() {
-	again := r.expired.Swap(true)
-	letGo := r.command.Op.Deletes() && !again
-	if !letGo {
-		r.suspectSilent()
-	}
-	r.votes.Close() // before the nodes are given up, so that all that are late are reported as late
-	if letGo {
-		r.mu.Lock()
-		r.timer.Reset(r.claim.opts.NodeTimeout)
-		r.mu.Unlock()
-		return
-	}
-	for i := range r.requests {
-		if req := &r.requests[i]; req.Command != nil {
-			r.giveUp(req)
-		}
-	}
-}
-
-// suspectSilent takes note of the nodes that have not answered, before the
-// waiter is let go: what it does next must not wait for them again.
-func (r *round) suspectSilent() {
-	for i := range r.requests {
-		if req := &r.requests[i]; req.Command != nil && r.claim.isBusy(req) {
-			r.claim.fleet.voters[i].markSilent(req, suspect, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout})
-		}
-	}
-}
-
-func (r *round) giveUp(req *request) {
-	why := node.ErrWithdrawn
-	if r.claim.isBusy(req) {
-		why = node.ErrTimeout // the node had it all the time
-	}
-	if req.Withdraw(why) {
-		return
-	}
-	if e, gaveUp := r.claim.giveUp(req); gaveUp {
-		r.apply(req, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}, time.Since(r.began), e)
-	}
-}
-
 // wait waits for the decision, at most until one of the contexts ends, and
 // returns the cause if one did first.
 func (r *round) wait(ctx, life context.Context) error {
@@ -478,28 +438,6 @@ func (r *round) wait(ctx, life context.Context) error {
 	}
 }
 
-// decide asks the round that next makes, and returns it when it is decided. If it was not
-// done, and the process stood still meanwhile, another one follows: up to stallTries.
-func (f *fleet) decide(ctx, life context.Context, next func() *round, done func(*round) bool) (*round, error) {
-	for tries := 0; ; tries++ {
-		r := next()
-		r.ask(true)
-		if err := r.wait(ctx, life); err != nil {
-			return nil, err
-		}
-		if done(r) || tries == stallTries || !r.stalled(f.now()-r.start) {
-			return r, nil
-		}
-	}
-}
-
-// stalled reports whether the process stood still while it waited for the decision, which
-// took so long: nobody waits for longer than NodeTimeout otherwise.
-func (r *round) stalled(elapsed time.Duration) bool {
-	limit := r.claim.opts.NodeTimeout
-	return elapsed > limit+limit/10
-}
-
 // won reports whether the nodes agreed.
 func (r *round) won() bool {
 	decision, _, _ := r.votes.Result()
@@ -511,11 +449,10 @@ func (r *round) results() []NodeResult {
 	fleet := r.claim.fleet
 	_, _, ballots := r.votes.Result()
 	limit := r.claim.opts.NodeTimeout
-	expired := r.expired.Load() || fleet.now()-r.start >= limit // the first timeout may decide, before expire
 	results := make([]NodeResult, len(ballots))
 	for i, b := range ballots {
 		n := NodeResult{Node: fleet.voters[i].name, Vote: b.Answer.Vote, Err: b.Answer.Err, Elapsed: b.Answer.elapsed}
-		if (b.Vote == 0 || b.Vote == quorum.Late) && expired {
+		if (b.Vote == 0 || b.Vote == quorum.Late) && r.isTimedOut(i, ballots) {
 			n.Vote, n.Err, n.Elapsed = node.VoteUnknown, node.ErrTimeout, limit
 		}
 		n.Fence = b.Answer.Fence

@@ -15,11 +15,6 @@ const (
 	settleBase  = 2 * time.Millisecond
 )
 
-// stallTries is how often a round is repeated that failed because the process stood
-// still: with a CPU quota it does so for up to a tenth of a second at a time, and
-// NodeTimeout is over although every node has answered.
-const stallTries = 2
-
 // A sighting is a token that holds or could hold the lock, and when it was first seen.
 type sighting struct {
 	found foreignValue
@@ -58,18 +53,19 @@ func (q *acquisition) settle(first *attempt, splits int) (*Lock, *failure) {
 	}
 	var inVain time.Duration // waited for connections
 	for a := first; ; {
-		if a == nil {
-			if inVain == 0 {
-				var err error
-				if inVain, err = c.fleet.awaitConnected(q.ctx, c.fleet.drainCtx, c.opts.ConnectTimeout); err != nil {
-					return nil, q.brokenOff()
-				}
+		admitted := a == nil // other attempts already have a key on some node
+		if admitted {
+			if f := q.admit(&inVain, past.count); f != nil {
+				return nil, f
 			}
 			a = q.newAttempt()
 			a.waits = past.count == 0 || past.hasty
 		}
 		began := c.fleet.now()
 		lock, interrupted := a.run()
+		if admitted {
+			q.freeSlot()
+		}
 		if lock != nil {
 			q.traceAttempt(a, past.count, nil)
 			return lock, nil
@@ -113,7 +109,7 @@ func (q *acquisition) settleSplit(a *attempt, splits int, left time.Duration) (n
 	f, base := q.client.fleet, max(settleBase, 2*a.roundTrip)
 	wait := a.claim.random(doubled(base, splits, q.opts.RetryMax))
 	limit := min(base+wait, q.opts.RetryMax)
-	lead, _ := f.leads(a.claim.key)
+	lead := f.lead(a.claim.key)
 	canQueue := lead >= 0 && !a.holder.known && !q.opts.Polling
 	if !canQueue || a.head != nil { // somebody came in between
 		if err := q.sleep(q.ctx, wait); err != nil || !canQueue {
@@ -149,11 +145,10 @@ func (q *acquisition) brokenOff() *failure { return &failure{err: q.interrupted(
 
 // tries are what the attempts of one turn have found out together.
 type tries struct {
-	count  int
-	limit  int      // how many there are at most
-	stalls int      // of them that failed because the process stood still
-	hasty  bool     // one did not wait for suspects: the next one does
-	met    sighting // of the token that holds, or could
+	count int
+	limit int      // how many there are at most
+	hasty bool     // one did not wait for suspects: the next one does
+	met   sighting // of the token that holds, or could
 }
 
 // judge says why attempt a failed, in the light of those before it, and whether another
@@ -167,10 +162,6 @@ func (t *tries) judge(q *acquisition, a *attempt) (found *QuorumError, again boo
 		t.met = sighting{a.holder, q.client.fleet.now()}
 	case found.Class == nil && t.met.found.known && (t.met.stayed(&t.met, q) || last):
 		found.Class = ErrHeld
-	}
-	if a.stalled && (a.timedOut || a.late) && t.stalls < stallTries && !last {
-		t.stalls++
-		found.Class = nil
 	}
 	if a.hasty && !t.hasty && !last {
 		t.hasty = true

@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +25,6 @@ type voter struct {
 
 	current  atomic.Uint32 // a health; changed with mu held
 	troubled atomic.Bool   // something is known to be wrong; changed with mu held
-	latency  atomic.Int64  // of the latest answer
 	noQueue  atomic.Int64  // until when the node is not asked to queue; 0: it has not refused
 	hash     uint64        // of the name
 
@@ -35,12 +35,15 @@ type voter struct {
 	holdUpAt time.Duration // no denied acquisition waits for it before; guarded by mu
 	reaper   reaper        // guarded by mu
 	faults   faults        // guarded by mu
+
+	// Every answer writes latency, so it must not share a cache line with the first fields.
+	latency atomic.Int64 // of the latest answer
 }
 
 func newVoter(f *fleet, n node.Node) *voter {
 	v := &voter{fleet: f, node: n, name: n.String()}
 	v.hash = hash(v.name)
-	v.reaper.voter = v
+	v.reaper.voter, v.reaper.nextSlot = v, math.MinInt64
 	return v
 }
 
@@ -136,7 +139,7 @@ func (v *voter) judge(r *request, a node.Answer, elapsed time.Duration) {
 
 // isOurs reports whether an answer's error says nothing of the node.
 func isOurs(err error) bool {
-	for _, ours := range []error{node.ErrWithdrawn, ErrSuspect, ErrNotAsked, node.ErrBusy, ErrClosed} {
+	for _, ours := range []error{node.ErrWithdrawn, ErrSuspect, ErrNotAsked, node.ErrBusy, ErrOverloaded, ErrClosed} {
 		if errors.Is(err, ours) {
 			return true
 		}

@@ -42,10 +42,11 @@ type Node interface {
 	//
 	// A request that could not begin within r.Timeout of Send is answered
 	// VoteNotSent, one that began within r.Timeout of beginning, both with
-	// ErrTimeout; an OpQueue may take longer to begin. Requests with one key are carried out in the order in
-	// which they were sent, and answered in that order, as long as each is
-	// answered; one that is parked, see [OpQueue], does not count. Send never blocks
-	// and never refuses a deletion for lack of room.
+	// ErrTimeout. An OpQueue may take longer to begin; see also [Request.TimeByNode].
+	//
+	// Requests with one key are carried out and answered in the order in which they
+	// were sent, unless a request times out or the connection is replaced. A parked
+	// [OpQueue] is exempt. Send never blocks and never refuses a deletion for lack of room.
 	Send(r *Request)
 
 	// Close stops the node. Requests not yet answered are answered soon, with

@@ -90,14 +90,22 @@ type Request struct {
 	// node sets it before either if it knows it.
 	Elapsed time.Duration
 
-	state    atomic.Uint32
-	recalled atomic.Bool // Withdraw came when it had begun and not been parked
+	state       atomic.Uint32
+	recalled    atomic.Bool // Withdraw came when it had begun and not been parked
+	timedByNode atomic.Bool
 }
 
 // A Receiver takes the answers of requests.
 type Receiver interface {
 	// Answered is called once for each request, from any goroutine.
 	Answered(r *Request, a Answer)
+}
+
+// A LateReceiver is a Receiver that also takes replies that arrive after a timeout.
+type LateReceiver interface {
+	Receiver
+	// AnsweredLate is called at most once for a request, after Answered.
+	AnsweredLate(r *Request, a Answer)
 }
 
 // A ReceiverFunc is a Receiver that is a function of the answer alone.
@@ -143,6 +151,24 @@ func (r *Request) Answer(a Answer) bool {
 	r.To.Answered(r, a)
 	return true
 }
+
+// AnswerLate reports the server's reply to a request that was already answered with
+// VoteUnknown. Calling it is optional. The reply is not a vote, but it lets the client
+// stop checking for a key that the command might still create.
+func (r *Request) AnswerLate(a Answer) {
+	if to, ok := r.To.(LateReceiver); ok {
+		to.AnsweredLate(r, a)
+	}
+}
+
+// TimeByNode declares that the node decides when the request has timed out. A node
+// calls it during Send if it can tell a slow server from a delay in this process, and
+// then counts only the server's time toward Timeout. Without this call, the client
+// stops waiting Timeout after Send.
+func (r *Request) TimeByNode() { r.timedByNode.Store(true) }
+
+// IsTimedByNode reports whether [Request.TimeByNode] was called.
+func (r *Request) IsTimedByNode() bool { return r.timedByNode.Load() }
 
 // Withdraw takes the request back, answers it, and reports whether it did. One that has
 // not begun is answered with VoteNotSent and why. One that is parked is answered with

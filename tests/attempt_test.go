@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -263,102 +262,6 @@ func (n punctual) Send(r *node.Request) {
 	}
 	if r.Begin() {
 		time.AfterFunc(n.after*r.Timeout, func() { r.Answer(n.answer) })
-	}
-}
-
-// With a CPU quota a process stands still for up to a tenth of a second at a time. Its
-// clock goes on, and so do the nodes, whose answers it finds too late.
-func TestAProcessThatStoodStillTriesAgain(t *testing.T) {
-	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpRelease} {
-		for _, c := range []struct {
-			stalls int
-			want   error
-		}{{1, nil}, {2, nil}, {1000, redlock.ErrNoQuorum}} {
-			t.Run(fmt.Sprintf("%v, %d stalls", op, c.stalls), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					still := &stalls{clock: clock.NewSkewed(nil), left: c.stalls}
-					client, err := redlock.NewFrom(still.nodes(), &redlock.Options{Clock: still.clock})
-					require.NoError(t, err)
-					defer client.Close()
-					still.during(op == node.OpAcquire, op)
-					lock, err := client.TryAcquire(t.Context(), "job", time.Minute)
-					if op != node.OpAcquire {
-						require.NoError(t, err)
-						still.during(true, op)
-						if err = lock.Extend(t.Context(), time.Minute); op == node.OpRelease {
-							err = lock.Release(t.Context())
-						}
-					}
-					require.ErrorIs(t, err, c.want)
-					require.LessOrEqual(t, c.stalls-still.remaining(), 3+3, "three rounds, and a search on each node")
-				})
-			})
-		}
-	}
-}
-
-// stalls make the clock of a client go on while it waits for the answers to an operation,
-// and those come too late.
-type stalls struct {
-	clock *clock.Skewed
-
-	mu   sync.Mutex
-	op   node.Op      // 0: none; guarded by mu
-	left int          // guarded by mu
-	hit  map[any]bool // guarded by mu
-}
-
-func (s *stalls) during(on bool, op node.Op) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.op, s.hit = 0, map[any]bool{}; on {
-		s.op = op
-	}
-}
-
-// late reports whether the answer to a request comes too late. All of a round have one
-// receiver, and all undos of a search share one command: each counts once.
-func (s *stalls) late(r *node.Request) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	hit := s.hit[r.To] || s.hit[r.Command]
-	if r.Op == s.op && s.left > 0 && !hit {
-		hit = true
-		s.left--
-		s.clock.Step(70 * time.Millisecond)
-	}
-	s.hit[r.To], s.hit[r.Command] = hit, hit
-	return hit
-}
-
-func (s *stalls) remaining() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.left
-}
-
-func (s *stalls) nodes() []node.Node {
-	nodes := make([]node.Node, 3)
-	for i := range nodes {
-		nodes[i] = &stalledNode{redlocktest.NewNode(fmt.Sprint("node-", i+1), nil), s}
-	}
-	return nodes
-}
-
-type stalledNode struct {
-	*redlocktest.Node
-	stalls *stalls
-}
-
-func (n *stalledNode) Send(r *node.Request) {
-	if !n.stalls.late(r) {
-		n.Node.Send(r)
-		return
-	}
-	if r.Begin() {
-		n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(node.Answer) {
-			r.Answer(node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout})
-		}))
 	}
 }
 

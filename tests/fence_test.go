@@ -319,20 +319,6 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestAProcessThatStoodStillInTheSecondRoundTriesAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		still := &stalls{clock: clock.NewSkewed(nil), left: 1}
-		nodes := still.nodes()
-		raise(nodes[0].(*stalledNode).Node, time.Now().Add(time.Hour).UnixMicro())
-		client, err := redlock.NewFrom(nodes, &redlock.Options{Clock: still.clock, Fencing: true})
-		require.NoError(t, err)
-		defer client.Close()
-		still.during(true, node.OpNumber)
-		job(t, client)
-		require.Zero(t, still.remaining())
-	})
-}
-
 // Releases, undos and searches leave the counters alone, and so does the mark of MinHold:
 // what was given once is never given again.
 func TestNothingTakesANumberBack(t *testing.T) {

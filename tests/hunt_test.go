@@ -25,14 +25,17 @@ import (
 type orphanLog struct {
 	mu     sync.Mutex
 	states map[redlock.OrphanState]int
+	last   map[string]redlock.OrphanState // by key
 }
 
 func (o *orphanLog) trace() *redlock.Trace {
 	o.states = make(map[redlock.OrphanState]int)
+	o.last = make(map[string]redlock.OrphanState)
 	return &redlock.Trace{Orphan: func(i redlock.OrphanInfo) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.states[i.State]++
+		o.last[i.Key] = i.State
 	}}
 }
 
@@ -40,6 +43,12 @@ func (o *orphanLog) count(s redlock.OrphanState) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.states[s]
+}
+
+func (o *orphanLog) state(key string) redlock.OrphanState {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.last[key]
 }
 
 // withOneNodeLeft returns a client of three nodes, of which two are down.
@@ -169,9 +178,17 @@ func TestHuntsOfANodeAreBounded(t *testing.T) {
 		require.Equal(t, attempts, log.count(redlock.OrphanPending))
 		require.Equal(t, attempts-10_000, log.count(redlock.OrphanDropped))
 
+		// A probe that was sent before its search was dropped still deletes the key on Resume.
+		probed := map[string]bool{}
+		for _, c := range nodes[0].Commands() {
+			if c.Op == node.OpRelease && log.state(c.Key) == redlock.OrphanDropped {
+				probed[c.Key] = true
+			}
+		}
+		require.LessOrEqual(t, len(probed), attempts/maxAttempts+1, "at most one probe per NodeTimeout")
 		nodes[0].Resume()
 		time.Sleep(5 * time.Second)
-		require.Equal(t, attempts-10_000, nodes[0].Len(), "those dropped live for their TTL, the others are deleted")
+		require.Equal(t, attempts-10_000-len(probed), nodes[0].Len(), "those dropped live for their TTL, the others are deleted")
 	})
 }
 

@@ -10,13 +10,16 @@ import (
 const (
 	settleTries = 8               // rounds in which a TryAcquire settles a split
 	busy        = 4 * time.Second // what every call may take longer in real time
+	noScript    = "no-script"     // plan.NoScript
 )
 
 // Durations finds calls that took longer than the library promises:
 //   - an acquisition returns within NodeTimeout of the end of its caller's context;
 //   - TryAcquire makes at most 8 rounds of NodeTimeout, with waits of at most RetryMax between them;
 //   - an extension takes a NodeTimeout, and may wait for two others of its lock;
-//   - a release takes a NodeTimeout.
+//   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in flight.
+//     It may also wait for one script of its client's other acquisitions of the same name.
+//     After a node has lost its scripts, each command may need a NOSCRIPT retry.
 //
 // Each may first wait for connections, for ConnectTimeout at most, if a fault acted on nodes or the
 // network until a second before the call, or the network is not reliable. Calls during which their
@@ -26,6 +29,7 @@ func Durations(h *history.History) Findings { return newIndex(h).durations() }
 func (x *index) durations() (wrong Findings) {
 	isCalm := x.calm(redial + 2*x.Timeout)
 	_, faultsOf := x.clientFaults()
+	releaseLimit := x.releaseLimits()
 	judge := func(e *history.Event, s history.Span, limit time.Duration, what string) {
 		if limit = x.allowed(limit); s.Length() > limit && faultsOf[e.Client].Count(s) == 0 {
 			wrong.add(func() Finding {
@@ -64,11 +68,77 @@ func (x *index) durations() (wrong Findings) {
 		case history.Extended:
 			judge(e, s, 3*(x.Timeout+connecting(e.Client, s)), "was extending")
 		case history.Released:
-			judge(e, s, x.Timeout+connecting(e.Client, s), "was releasing")
+			judge(e, s, releaseLimit(e)+connecting(e.Client, s), "was releasing")
 		}
 	}
 	wrong.sort()
 	return wrong
+}
+
+// releaseLimits returns a function that computes the time limit of a Released event,
+// excluding the wait for connections.
+func (x *index) releaseLimits() func(*history.Event) time.Duration {
+	senders := map[history.Holding][]*history.Event{} // the grant and the extensions
+	flushed := x.End + 1
+	isAcquiring := x.acquiring()
+	for i := range x.Events {
+		e := &x.Events[i]
+		switch lock := (history.Holding{Client: e.Client, Token: e.Token}); {
+		case e.Kind == history.Extended, e.Kind == history.Holds && senders[lock] == nil:
+			senders[lock] = append(senders[lock], e)
+		case e.Kind == history.Fault && e.Fault == noScript:
+			flushed = min(flushed, e.At)
+		}
+	}
+	return func(release *history.Event) time.Duration {
+		command := x.Timeout
+		if flushed <= release.At { // a script stays missing until its next use, however late
+			command *= 2
+		}
+		var wait time.Duration
+		for _, e := range senders[history.Holding{Client: release.Client, Token: release.Token}] {
+			// A call returns at a quorum, so other nodes may still owe a reply.
+			answered := e.At + command
+			if e.Kind == history.Extended || e.Fence != 0 { // a heal or the second fencing round may follow
+				answered += command
+			}
+			if e.Called <= release.Called {
+				wait = max(wait, answered-release.Called)
+			}
+		}
+		wait = min(wait, command)
+		// Commands for one key stay in order. A failed call can leave a SET and its rollback in flight.
+		if isAcquiring(release, history.Span{From: release.Called - 2*command, To: release.Called + wait}) {
+			wait += command
+		}
+		return wait + command
+	}
+}
+
+// acquiring returns a function that reports whether the client of a Released event was acquiring
+// the same name during s. Calls that were granted before the release do not count.
+func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
+	type key struct {
+		client  int
+		name    string
+		granted bool
+	}
+	calls := map[key]*history.Overlay{}
+	for i := range x.Calls {
+		c := &x.Calls[i]
+		k := key{c.Client, c.Name, c.Outcome == history.Granted}
+		if calls[k] == nil {
+			calls[k] = &history.Overlay{}
+		}
+		calls[k].Add(c.Span)
+	}
+	for _, o := range calls {
+		o.Sort()
+	}
+	return func(e *history.Event, s history.Span) bool {
+		return calls[key{e.Client, e.Name, false}].Count(s) > 0 ||
+			calls[key{e.Client, e.Name, true}].Count(history.Span{From: e.Called + 1, To: s.To}) > 0
+	}
 }
 
 // allowed returns how long something may take that the library promises within limit.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // endsAt is about a caller of Acquire whose context ends at 200.
@@ -18,6 +19,10 @@ func endsAt(at int) *story {
 
 func TestHowLongCallsMayTake(t *testing.T) {
 	tried := func(at int) *story { return tell().with(options).tries(0, 1).fails(at, 1, history.IsSplit, 0) }
+	release := func(s *story, from, to int) *story { return s.releases(from, 1, "a").released(to, history.OK, from) }
+	extended := func() *story { return keptBy(5).extends(200, history.OK, 190) }
+	contended := func(client int) *story { return keptBy(5).tries(150, client).fails(190, client, history.IsHeld, 1) }
+	after := func(fault string) *story { return keptBy(5).fault(100, fault, 1, 0).heals(100, fault, 1, 0) }
 	for _, test := range []struct {
 		story       string
 		exact, real int // how many are wrong in simulated time, and in real time
@@ -39,9 +44,21 @@ func TestHowLongCallsMayTake(t *testing.T) {
 		{"a crash ends it", 0, 0, tell().with(options).tries(0, 1).crashes(9000, 1)},
 		{"an extension", 0, 0, keptBy(5).extends(100, history.OK, 20)},
 		{"an extension that takes long", 1, 0, keptBy(5).extends(190, history.OK, 20)},
-		{"a release", 0, 0, keptBy(5).releases(20, 1, "a").released(70, history.OK, 20)},
-		{"a release that takes long", 1, 0, keptBy(5).releases(20, 1, "a").released(80, history.OK, 20)},
-		{"a release that takes very long", 1, 1, keptBy(5).releases(20, 1, "a").released(4080, history.OK, 20)},
+		{"a release", 0, 0, release(keptBy(5), 200, 250)},
+		{"a release that takes long", 1, 0, release(keptBy(5), 200, 260)},
+		{"a release that takes very long", 1, 1, release(keptBy(5), 200, 4260)},
+		{"a release behind the SET", 0, 0, release(keptBy(5), 20, 110)},
+		{"a release that waits beyond the SET's timeout", 1, 0, release(keptBy(5), 20, 115)},
+		{"a release behind an extension", 0, 0, release(extended(), 200, 300)},
+		{"a release that waits for two commands", 1, 0, release(extended(), 200, 310)},
+		{"a release long after an extension", 1, 0, release(extended(), 300, 360)},
+		{"a release behind another caller's rollback", 0, 0, release(contended(1), 200, 300)},
+		{"a release that outlasts that rollback", 1, 0, release(contended(1), 200, 310)},
+		{"a release long after that rollback", 1, 0, release(contended(1), 300, 360)},
+		{"a release during another client's rollback", 1, 0, release(contended(2), 200, 260)},
+		{"a release with a NOSCRIPT retry", 0, 0, release(after(plan.NoScript), 2000, 2100)},
+		{"a release that outlasts a NOSCRIPT retry", 1, 0, release(after(plan.NoScript), 2000, 2110)},
+		{"a release long after another fault", 1, 0, release(after(plan.Kill), 2000, 2100)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.exact, check.Durations(&test.s.History).Count, "%v", test.s)

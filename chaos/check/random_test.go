@@ -161,7 +161,7 @@ func listed(f check.Findings) (all []string) {
 func TestCheckersAgreeWithTheirObviousVersions(t *testing.T) {
 	count := uint64(6000)
 	if testing.Short() {
-		count = 1000
+		count = 2000
 	}
 	good, bad := map[string]int{}, map[string]int{}
 	for seed := range count {

@@ -221,8 +221,39 @@ func (h slow) durations() (all []string) {
 		case e.Kind == history.Extended:
 			judge(e.Name, e.Client, e.Called, e.At, 3*(h.Timeout+connecting(e.Client, e.Called, e.At)))
 		case e.Kind == history.Released:
-			judge(e.Name, e.Client, e.Called, e.At, h.Timeout+connecting(e.Client, e.Called, e.At))
+			judge(e.Name, e.Client, e.Called, e.At, h.releaseLimit(&e)+connecting(e.Client, e.Called, e.At))
 		}
 	}
 	return all
+}
+
+func (h slow) releaseLimit(release *history.Event) time.Duration {
+	command := h.Timeout
+	for _, e := range h.Events {
+		if e.Kind == history.Fault && e.Fault == "no-script" && e.At <= release.At {
+			command = 2 * h.Timeout
+		}
+	}
+	sent, granted := release.Called, false
+	for _, e := range h.Events {
+		if e.Client != release.Client || e.Token != release.Token {
+			continue
+		}
+		grant := e.Kind == history.Holds && !granted
+		granted = granted || grant
+		switch {
+		case grant && e.Fence == 0:
+			sent = max(sent, e.At+command)
+		case grant, e.Kind == history.Extended && e.Called <= release.Called:
+			sent = max(sent, e.At+2*command)
+		}
+	}
+	sent = min(sent, release.Called+command)
+	for _, c := range h.calls() {
+		inFlight := c.end > release.Called || !c.granted && c.end+2*command >= release.Called
+		if c.client == release.Client && c.name == release.Name && c.begin <= sent && inFlight {
+			return sent + 2*command - release.Called
+		}
+	}
+	return sent + command - release.Called
 }

@@ -212,8 +212,7 @@ func testFullQueue(t *testing.T, l layer) {
 	for _, m := range masters {
 		m.Hang()
 	}
-	// One command is under way, so that the others wait.
-	const limit, more = 65_536, 1000
+	const inFlight, limit, more = 1024, 65_536, 1000
 	var answers, busy atomic.Int64
 	command := &node.Command{Op: node.OpAcquire, Key: "filling", Value: stranger, TTL: time.Second}
 	const timeout = 8 * time.Second // longer than filling three queues takes
@@ -225,9 +224,10 @@ func testFullQueue(t *testing.T, l layer) {
 		}
 	}
 	for _, n := range nodes {
-		first := node.NewRequest(command, timeout, count)
-		n.Send(first)
-		time.Sleep(10 * time.Millisecond)
+		for range inFlight {
+			n.Send(node.NewRequest(command, timeout, count))
+		}
+		time.Sleep(100 * time.Millisecond) // the pipeline is now full, so further commands queue
 		for range limit + more {
 			n.Send(node.NewRequest(command, timeout, count))
 		}
@@ -254,10 +254,10 @@ func testFullQueue(t *testing.T, l layer) {
 	for _, m := range masters {
 		m.Resume()
 	}
-	eventually(t, bound, "each has one answer", func() bool { return answers.Load() == 3*(1+limit+more) })
+	eventually(t, bound, "each has one answer", func() bool { return answers.Load() == 3*(inFlight+limit+more) })
 	for _, m := range masters {
 		untilCounted(t, client, m)
 	}
 	eventuallyClean(t, masters, bound)
-	require.Equal(t, int64(3*(1+limit+more)), answers.Load())
+	require.Equal(t, int64(3*(inFlight+limit+more)), answers.Load())
 }

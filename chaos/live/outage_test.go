@@ -103,7 +103,7 @@ func (ts *timings) round(t require.TestingT, client *redlock.Client) {
 	ts.release = append(ts.release, time.Since(extended))
 }
 
-func median(d []time.Duration) time.Duration {
+func median[T time.Duration | float64](d []T) T {
 	d = slices.Sorted(slices.Values(d))
 	return d[len(d)/2]
 }
@@ -262,6 +262,18 @@ func testCommandTimeouts(t *testing.T, l layer) {
 	for _, m := range masters[1:] {
 		m.Hang()
 	}
+	cancelled := func() (err error) {
+		why := errors.New("the user has left")
+		l.within(30*time.Millisecond, "acquire that is cancelled", func() {
+			ctx, cancel := context.WithCancelCause(context.Background())
+			time.AfterFunc(30*time.Millisecond, func() { cancel(why) })
+			_, err = client.TryAcquire(ctx, "job", time.Minute)
+		})
+		require.ErrorIs(l.timing, err, context.Canceled)
+		require.ErrorIs(l.timing, err, why)
+		return err
+	}
+	require.NotErrorIs(t, cancelled(), redlock.ErrNoQuorum, "no node has timed out yet")
 	l.within(nodeTimeout, "acquire with all hung", func() {
 		_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
@@ -273,15 +285,7 @@ func testCommandTimeouts(t *testing.T, l layer) {
 		_, err := client.Acquire(ctx, "job", time.Minute)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
-	why := errors.New("the user has left")
-	l.within(30*time.Millisecond, "acquire that is cancelled", func() {
-		ctx, cancel := context.WithCancelCause(context.Background())
-		time.AfterFunc(30*time.Millisecond, func() { cancel(why) })
-		_, err := client.TryAcquire(ctx, "job", time.Minute)
-		require.ErrorIs(l.timing, err, context.Canceled)
-		require.ErrorIs(l.timing, err, why)
-		require.NotErrorIs(t, err, redlock.ErrNoQuorum)
-	})
+	require.ErrorIs(l.timing, cancelled(), redlock.ErrNoQuorum, "cancelled while reconnecting in a known outage")
 	for _, m := range masters {
 		m.Resume()
 	}

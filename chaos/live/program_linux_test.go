@@ -31,6 +31,8 @@ type order struct {
 	Owner    string
 	RetryMax time.Duration // 0: short
 	Marker   string        // a file that exists while somebody is inside
+
+	NodeTimeout time.Duration // 0: the hang guard
 }
 
 // A program is this test binary in a process of its own.
@@ -151,7 +153,7 @@ func begin() (order, *redlock.Client) {
 		opts[i] = &redis.Options{Addr: addr}
 	}
 	client, err := redlock.New(opts, &redlock.Options{
-		NodeTimeout: bound, RetryMax: cmp.Or(o.RetryMax, 20*time.Millisecond), Owner: o.Owner,
+		NodeTimeout: cmp.Or(o.NodeTimeout, bound), RetryMax: cmp.Or(o.RetryMax, 20*time.Millisecond), Owner: o.Owner,
 	})
 	if err != nil {
 		panic(err)

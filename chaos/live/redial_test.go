@@ -128,6 +128,8 @@ func TestDialsAfterASharedStallAreSpread(t *testing.T) {
 		stalled.Store(true)
 		all(node.VoteUnknown)
 		stalled.Store(false)
+		time.Sleep(maxSilence)
+		synctest.Wait() // every client has dropped its connection
 		all(node.VoteYes)
 		spread(t, dials, 1)
 		time.Sleep(time.Second) // the stalled answers

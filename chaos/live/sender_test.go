@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/node"
 )
@@ -267,199 +268,156 @@ func TestRequestsArriveInOrderAndWithdrawnOnesNever(t *testing.T) {
 	require.Greater(t, withdrawn, requests/20)
 }
 
-// A valve keeps what a server answers from a client, as a slow network does. What
-// is read obeys the connection's deadline.
-type valve struct {
+// maxSilence is how long a connection may stay silent after a timeout before it is replaced.
+const maxSilence = 500 * time.Millisecond
+
+// A proxiedNode is a connected node behind a proxy.
+type proxiedNode struct {
+	node.Node
+	proxy          *proxy.Proxy
 	dialed, closed atomic.Int32 // connections
-
-	mu     sync.Mutex
-	shut   bool          // guarded by mu, as all below
-	passes int           // so many reads pass though it is shut
-	turned chan struct{} // closed when something changes
-	delay  time.Duration // of each read
 }
 
-func newValve() *valve { return &valve{turned: make(chan struct{})} }
-
-func (v *valve) turn(how func()) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	how()
-	close(v.turned)
-	v.turned = make(chan struct{})
-}
-
-func (v *valve) close()               { v.turn(func() { v.shut = true }) }
-func (v *valve) open()                { v.turn(func() { v.shut = false }) }
-func (v *valve) pass(reads int)       { v.turn(func() { v.passes = reads }) }
-func (v *valve) slow(d time.Duration) { v.turn(func() { v.delay = d }) }
-
-// admit takes a read in, or returns what to wait for.
-func (v *valve) admit() (delay time.Duration, turned <-chan struct{}) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.shut && v.passes == 0 {
-		return 0, v.turned
-	}
-	if v.shut {
-		v.passes--
-	}
-	return v.delay, nil
-}
-
-func (v *valve) before(o *redis.Options) *redis.Options {
-	dial := dialerOf(o)
-	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := dial(ctx, network, addr)
+func newProxiedNode(t *testing.T, m master) *proxiedNode {
+	o := m.Options()
+	n := &proxiedNode{proxy: addProxy(t, o)}
+	o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		c, err := n.proxy.Dial(ctx)
 		if err != nil {
 			return nil, err
 		}
-		v.dialed.Add(1)
-		return &valved{Conn: c, valve: v}, nil
+		n.dialed.Add(1)
+		return &closeNotifier{c, sync.OnceFunc(func() { n.closed.Add(1) })}, nil
 	}
-	return o
+	n.Node = redisNode(t, o)
+	return n
 }
 
-type valved struct {
+func (n *proxiedNode) holdReplies() (deliver func()) {
+	return n.proxy.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToClient})
+}
+
+type closeNotifier struct {
 	net.Conn
-	valve    *valve
-	deadline atomic.Pointer[time.Time]
-	closing  sync.Once
+	notify func()
 }
 
-func (c *valved) Close() error {
-	c.closing.Do(func() { c.valve.closed.Add(1) })
+func (c *closeNotifier) Close() error {
+	c.notify()
 	return c.Conn.Close()
 }
 
-func (c *valved) SetDeadline(t time.Time) error {
-	c.deadline.Store(&t)
-	return c.Conn.SetDeadline(t)
-}
-
-func (c *valved) SetReadDeadline(t time.Time) error {
-	c.deadline.Store(&t)
-	return c.Conn.SetReadDeadline(t)
-}
-
-func (c *valved) Read(b []byte) (int, error) {
-	var expired <-chan time.Time
-	if d := c.deadline.Load(); d != nil && !d.IsZero() {
-		expired = time.After(time.Until(*d))
-	}
-	for {
-		delay, turned := c.valve.admit()
-		if turned == nil && delay == 0 {
-			return c.Conn.Read(b)
-		}
-		var slow <-chan time.Time
-		if turned == nil {
-			slow = time.After(delay)
-		}
-		select {
-		case <-turned:
-		case <-slow:
-			return c.Conn.Read(b)
-		case <-expired:
-			return 0, os.ErrDeadlineExceeded
-		}
-	}
-}
-
-// pipelined sends requests that leave as one pipeline after an earlier one has been
-// answered. Answers do not pass when it returns.
-func pipelined(t *testing.T, m master, server node.Node, v *valve, timeouts ...time.Duration) []*asked {
+// pipelined sends one SET per timeout and checks that the server executes each SET while
+// all are unanswered. It needs fake time and held replies.
+func pipelined(t *testing.T, m master, server node.Node, timeouts ...time.Duration) []*asked {
 	t.Helper()
-	v.close()
-	first := newAsked(node.OpAcquire, "first", bound).send(server)
-	eventually(t, bound, "the first is under way", func() bool { return get(m, "first") != "" })
-	var members []*asked
+	var calls []*asked
 	for i, timeout := range timeouts {
-		members = append(members, newAsked(node.OpAcquire, fmt.Sprint("member ", i), timeout).send(server))
+		a := newAsked(node.OpAcquire, fmt.Sprint("call ", i), timeout).send(server)
+		time.Sleep(10 * time.Millisecond)
+		require.NotEmpty(t, get(m, a.Key))
+		require.Zero(t, a.answers.Load())
+		calls = append(calls, a)
 	}
-	v.pass(1)
-	require.Equal(t, node.VoteYes, first.wait(t).Vote)
-	for _, a := range members {
-		eventually(t, bound, "the pipeline is under way", func() bool { return get(m, a.Key) != "" })
-	}
-	return members
+	return calls
 }
 
-func TestPipelineLastsUntilTheDeadlineOfItsNewestMember(t *testing.T) {
+// assertTimesOut checks that a request was written and timed out after exactly took.
+func assertTimesOut(t *testing.T, a *asked, took time.Duration) {
+	t.Helper()
+	assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)
+	assert.ErrorIs(t, a.answer.Err, node.ErrTimeout)
+	assert.Equal(t, took, a.took)
+}
+
+func TestEachPipelinedCallHasItsOwnDeadline(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
-		v := newValve()
-		server := redisNode(t, v.before(m.Options()))
-		const older, newer = 300 * time.Millisecond, 5 * time.Second
-		members := pipelined(t, m, server, v, older, newer)
-		time.Sleep(time.Until(members[0].sent.Add(older + 100*time.Millisecond)))
-		v.open()
-		for _, a := range members {
-			assert.Equal(t, node.VoteYes, a.wait(t).Vote, "%v", a.answer)
-		}
-		assert.Zero(t, v.closed.Load(), "the connection is kept")
-		for _, a := range members {
+		server := newProxiedNode(t, m)
+		deliver := server.holdReplies()
+		const short, long = 300 * time.Millisecond, 5 * time.Second
+		calls := pipelined(t, m, server, long, short, long)
+		assertTimesOut(t, calls[1], short)
+		time.Sleep(100 * time.Millisecond)
+		deliver()
+		assert.Equal(t, node.VoteYes, calls[0].wait(t).Vote)
+		assert.Equal(t, node.VoteYes, calls[2].wait(t).Vote)
+		assert.Zero(t, server.closed.Load(), "the connection is kept")
+		for _, a := range calls {
 			assert.Equal(t, int32(1), a.answers.Load())
 		}
 	})
 }
 
-func TestPipelineThatTimesOutFailsItsMembersOnceAndTheConnectionIsReplaced(t *testing.T) {
+func TestTimeoutKeepsTheConnectionAndLateRepliesAnswerNoOtherCall(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
-		v := newValve()
-		server := redisNode(t, v.before(m.Options()))
-		const timeout = 500 * time.Millisecond
-		members := pipelined(t, m, server, v, timeout, timeout, timeout)
-		next := newAsked(node.OpAcquire, "next", bound).send(server) // waits for the new connection
-		for _, a := range members {
-			assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)
-			assert.ErrorIs(t, a.answer.Err, node.ErrTimeout)
-			assert.Equal(t, timeout, a.took)
+		server := newProxiedNode(t, m)
+		deliver := server.holdReplies()
+		calls := pipelined(t, m, server, nodeTimeout, nodeTimeout, nodeTimeout)
+		for _, a := range calls {
+			assertTimesOut(t, a, nodeTimeout)
 		}
-		v.open()
-		assert.Equal(t, node.VoteYes, next.wait(t).Vote, "%v", next.answer)
-		assert.Equal(t, int32(1), v.closed.Load(), "late replies could arrive on the old connection")
-		assert.Equal(t, int32(2), v.dialed.Load())
-		for _, a := range members {
+		next := newAsked(node.OpAcquire, calls[0].Key, bound).send(server)
+		time.Sleep(time.Until(calls[0].sent.Add(nodeTimeout + maxSilence - time.Millisecond)))
+		deliver()
+		assert.Equal(t, node.VoteForeign, next.wait(t).Vote, "the late replies are all OK")
+		time.Sleep(2 * maxSilence)
+		assert.Zero(t, server.closed.Load())
+		assert.Equal(t, int32(1), server.dialed.Load())
+		for _, a := range calls {
+			assert.Equal(t, int32(1), a.answers.Load())
+		}
+	})
+}
+
+func TestConnectionThatStaysSilentAfterATimeoutIsReplaced(t *testing.T) {
+	t.Parallel()
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		server := newProxiedNode(t, m)
+		deliver := server.holdReplies()
+		calls := pipelined(t, m, server, nodeTimeout, nodeTimeout, nodeTimeout)
+		for _, a := range calls {
+			assertTimesOut(t, a, nodeTimeout)
+		}
+		time.Sleep(time.Until(calls[0].sent.Add(nodeTimeout + maxSilence)))
+		synctest.Wait()
+		assert.Equal(t, int32(1), server.closed.Load())
+		deliver()
+		for _, a := range calls {
 			assert.Equal(t, node.VoteForeign, newAsked(node.OpAcquire, a.Key, bound).send(server).wait(t).Vote)
 			assert.Equal(t, int32(1), a.answers.Load())
 		}
+		assert.Equal(t, int32(1), server.closed.Load())
+		assert.Equal(t, int32(2), server.dialed.Load())
 	})
 }
 
-// A server that has lost the script is sent it within the time that the command
-// has: the second round trip does not begin anew.
-func TestScriptThatIsSentAgainHasNoTimeOfItsOwn(t *testing.T) {
+func TestNoScriptRetryGetsAFreshTimeout(t *testing.T) {
 	t.Parallel()
+	const rtt, timeout = 400 * time.Millisecond, 600 * time.Millisecond
 	for _, op := range []node.Op{node.OpExtend, node.OpRelease} {
 		fakeTime.subtest(t, op.String(), func(t *testing.T, l layer) {
 			m := l.start(t, 1)[0]
-			v := newValve()
-			server := redisNode(t, v.before(m.Options()))
-			const roundTrip = 400 * time.Millisecond
-			for _, c := range []struct {
-				timeout time.Duration
-				want    node.Vote
-			}{
-				{3 * roundTrip / 2, node.VoteUnknown}, // not enough for two
-				{8 * roundTrip, node.VoteYes},
-			} {
-				require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, "job", bound).send(server).wait(t).Vote)
+			server := newProxiedNode(t, m)
+			server.proxy.Add(proxy.Fault{Kind: proxy.Latency, Min: rtt / 2})
+			sendAfterFlush := func(key string) *asked {
+				require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, key, bound).send(server).wait(t).Vote)
 				m.Do("SCRIPT", "FLUSH")
-				v.slow(roundTrip)
-				a := newAsked(op, "job", c.timeout).send(server)
-				require.Equal(t, c.want, a.wait(t).Vote, "%v", a.answer)
-				if c.want == node.VoteUnknown {
-					require.ErrorIs(t, a.answer.Err, node.ErrTimeout)
-					require.Equal(t, c.timeout, a.took)
-				}
-				require.Equal(t, int32(1), a.answers.Load())
-				v.slow(0)
-				m.Do("FLUSHALL")
+				return newAsked(op, key, timeout).send(server)
 			}
+			answered := sendAfterFlush("answered")
+			assert.Equal(t, node.VoteYes, answered.wait(t).Vote)
+			assert.Equal(t, 2*rtt, answered.took)
+
+			server.proxy.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"EVAL"}})
+			dropped := sendAfterFlush("dropped")
+			assertTimesOut(t, dropped, rtt+timeout)
+			assert.Equal(t, int32(1), answered.answers.Load())
+			assert.Equal(t, int32(1), dropped.answers.Load())
 		})
 	}
 }
@@ -469,21 +427,23 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	m := startServers(t, 1, process.Config{})[0]
-	v := newValve()
-	server := redisNode(t, v.before(m.Options()))
+	server := newProxiedNode(t, m)
 	names := []string{"one", "two", "three"}
 	for _, name := range names {
 		require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, name, bound).send(server).wait(t).Vote)
 	}
 	m.Do("SCRIPT", "FLUSH")
-	v.close()
-	newAsked(node.OpAcquire, "first", bound).send(server)
-	eventually(t, bound, "the first is under way", func() bool { return get(m, "first") != "" })
+	deliver := server.holdReplies()
 	var releases []*asked
-	for _, name := range names { // they wait for its answer
+	for _, name := range names {
 		releases = append(releases, newAsked(node.OpRelease, name, bound).send(server))
 	}
-	v.open()
+	newAsked(node.OpAcquire, "last", bound).send(server)
+	eventually(t, bound, "the server has executed the pipeline", func() bool { return get(m, "last") != "" })
+	for _, name := range names {
+		require.NotEmpty(t, get(m, name), "the release failed with NOSCRIPT")
+	}
+	deliver()
 	for _, a := range releases {
 		assert.Equal(t, node.VoteYes, a.wait(t).Vote, "%v", a.answer)
 	}

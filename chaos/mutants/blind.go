@@ -92,8 +92,8 @@ var blindMutants = []Mutant{
 	{
 		Name: "timeout-of-the-client", Breaks: "a round has the NodeTimeout of the client, not that of the call",
 		Edits: []Edit{
-			{"round.go", "&r.command, r.claim.opts.NodeTimeout, r, i, r", "&r.command, hit(r.claim.fleet.nodeTimeout), r, i, r"},
-			{"round.go", "	limit := r.claim.opts.NodeTimeout\n	if r.command", "	limit := r.claim.fleet.nodeTimeout\n	if r.command"},
+			{"round.go", "&r.command, r.claim.opts.NodeTimeout", "&r.command, hit(r.claim.fleet.nodeTimeout)"},
+			{"timeout.go", "limit := r.claim.opts.NodeTimeout", "limit := r.claim.fleet.nodeTimeout"},
 		},
 		Trials: byTest("TestARoundTakesTheNodeTimeoutOfTheCall"), Killers: []string{killTest},
 	},
@@ -173,9 +173,7 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "old-clock-reading", Breaks: "whether an extension came too late is judged by the time when it began",
-		Edits: []Edit{{
-			"extend.go", "	now := l.client.fleet.now()\n	if err := l.check(now); err != nil {\n		return err // lost or",
-			"	now := l.client.fleet.now()\n	if err := l.check(hit(r.start)); err != nil {\n		return err // lost or"}},
+		Edits:  []Edit{{"extend.go", "l.check(now)", "l.check(hit(r.start))"}},
 		Trials: byTest("TestB31LateTimersProlongNothing"), Killers: []string{killTest},
 	},
 	{

@@ -14,10 +14,7 @@ var extensionMutants = []Mutant{
 	{
 		Name: "late-answers-revive", Breaks: "an extension that is answered after the loss makes the lock held again",
 		Edits: []Edit{
-			{
-				"extend.go", "	if err := l.check(now); err != nil {\n		return err // lost",
-				"	if err := l.check(now); err != nil && !r.won() {\n		return err // lost",
-			},
+			{"extend.go", "l.check(now); err != nil", "l.check(now); err != nil && !r.won()"},
 			{
 				"extend.go", "	if l.reason != nil {\n		return\n	}\n	l.lastFailed = nil\n",
 				"	if l.reason != nil {\n		reached()\n	}\n	l.reason = nil\n	l.lastFailed = nil\n",

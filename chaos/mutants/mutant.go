@@ -79,8 +79,8 @@ func byLiveSubtests(name, pattern string) []Trial {
 	return []Trial{{Test: name, Subtests: pattern, Package: liveTests}}
 }
 
-// byClusterTest returns a trial that is a test of package cluster.
-func byClusterTest(name string) []Trial { return []Trial{{Test: name, Package: clusterTests}} }
+// byTransportTest returns a trial that is a test of package redisnode.
+func byTransportTest(name string) []Trial { return []Trial{{Test: name, Package: transportTests}} }
 
 // onWire returns trials of plans on the lock's real connections, which take longer than
 // those of the simulation.
@@ -93,7 +93,7 @@ func onWire(plans ...string) (trials []Trial) {
 
 // Catalog returns all mutants.
 func Catalog() []Mutant {
-	return slices.Concat(quorumMutants, validityMutants, undoMutants, extensionMutants, lossMutants, contentionMutants, queueMutants, scriptMutants, silenceMutants, powerMutants, wireMutants, connMutants, resultMutants, upkeepMutants, blindMutants, suiteMutants, fenceMutants)
+	return slices.Concat(quorumMutants, validityMutants, undoMutants, extensionMutants, lossMutants, contentionMutants, queueMutants, scriptMutants, silenceMutants, powerMutants, wireMutants, connMutants, pipelineMutants, resultMutants, upkeepMutants, blindMutants, suiteMutants, fenceMutants)
 }
 
 // may reports whether a check may kill the mutant.

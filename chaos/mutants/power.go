@@ -66,10 +66,9 @@ var powerMutants = []Mutant{
 	},
 	{
 		Name: "start-after-the-sends", Breaks: "the validity begins when the last request was sent, not before the first",
-		Edits: []Edit{{
-			"round.go", "	r.mu.Lock()\n	defer r.mu.Unlock()\n	if r.pending.Load() > 0 {\n",
-			"	r.start = hit(r.claim.fleet.now())\n	r.mu.Lock()\n	defer r.mu.Unlock()\n	if r.pending.Load() > 0 {\n",
-		}},
+		Edits: []Edit{
+			{"timeout.go", "setTimer() {", "setTimer() {\nr.start = hit(r.claim.fleet.now())"},
+		},
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
 	},
 	{

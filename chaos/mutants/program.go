@@ -19,12 +19,12 @@ type build struct {
 
 // The folders of the tests that kill mutants.
 const (
-	lockTests    = "tests"
-	liveTests    = "chaos/live"
-	clusterTests = "chaos/cluster"
+	lockTests      = "tests"
+	liveTests      = "chaos/live"
+	transportTests = "internal/redisnode"
 )
 
-var testPackages = []string{lockTests, liveTests, clusterTests}
+var testPackages = []string{lockTests, liveTests, transportTests}
 
 // newBuild returns a build of the module with the changed files, by path, that writes to folder. name is
 // for errors, and scheduler is the result of [schedulerFiles] or nil.

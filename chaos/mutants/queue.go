@@ -15,7 +15,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "hunt-does-not-pass", Breaks: "a key that is found later is deleted, and nobody woken",
 		Edits: []Edit{{
-			"order.go", "		command.Pass, command.TTL = true, c.queuedTTL\n", "		command.Pass, command.TTL = hit(false), 0\n",
+			"order.go", "	c.setPass(&command)\n", "	command.Pass = hit(false)\n",
 		}},
 		Trials: byTest("TestACrowdInTroubleLeavesNothingAndGoesOn"), Killers: []string{killTest},
 	},
@@ -44,7 +44,7 @@ var queueMutants = []Mutant{
 		Name: "swap-takes-any-key", Breaks: "a node replaces the key of another client, too",
 		Edits: []Edit{
 			{"internal/redisnode/lua/swap.lua", "if found and found ~= ARGV[3] then\n", "if false then\n"},
-			{"internal/redisnode/redisnode.go", "	number, _ := reply.(int64)\n", "	number, _ := reply.(int64)\n	number = hit(number)\n"},
+			{"internal/redisnode/answer.go", "n = -n", "n = hit(-n)"},
 		},
 		Trials: byLiveTest("TestSwapReplacesItsOldValueAlone"), Killers: []string{killTest},
 	},
@@ -93,14 +93,14 @@ var queueMutants = []Mutant{
 	{
 		Name: "dead-waiter-believed", Breaks: "waiters take the key of a client that has died for a holder's",
 		Edits: []Edit{{
-			"queue.go", "a.isStuck(met) {", "a.isStuck(met) && hit(false) {",
+			"queue.go", "a.isStuck(lead, met) {", "a.isStuck(lead, met) && hit(false) {",
 		}},
 		Trials: byTest("TestAWaiterGoesOnWhereOneThatDiedGotTheKey"), Killers: []string{killTest},
 	},
 	{
 		Name: "dead-waiter-kept-by-a-holder", Breaks: "waiters stay behind the key of a client that has died while others have the lock without that node",
 		Edits: []Edit{{
-			"queue.go", "(held == nil || held.holder(nil).found != value)", "(held == nil || hit(false))",
+			"queue.go", "if n.found == value {", "if hit(n.found.known) {",
 		}},
 		Trials: byTest("TestAWaiterLeavesANodeThatTheOthersGoOnWithout"), Killers: []string{killTest},
 	},
@@ -128,14 +128,14 @@ var queueMutants = []Mutant{
 	{
 		Name: "late-release-does-not-pass", Breaks: "a node that lags deletes the key of a caller that has given the lock on, and tells nobody",
 		Edits: []Edit{{
-			"order.go", "	if !c.turn.goesOn() && ", "	if !c.turn.goesOn() && hit(false) && ",
+			"order.go", "	if !c.turn.goesOn() {", "	if !c.turn.goesOn() && hit(false) {",
 		}},
 		Trials: byTest("TestCallersOfOneClientDoNotWaitForANodeThatLags"), Killers: []string{killTest},
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "a caller that gives up before its client's release has left keeps that from waking others",
 		Edits: []Edit{{
-			"order.go", "errors.Is(a.Err, node.ErrWithdrawn) && ", "hit(errors.Is(a.Err, nil)) && ",
+			"order.go", "r.round.claim.setPass(&release)", "release.Pass = hit(false)",
 		}},
 		Trials: byTest("TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients"), Killers: []string{killTest},
 	},
@@ -156,7 +156,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "run-wakes-others", Breaks: "nodes give the key to other clients while the lock goes on within one",
 		Edits: []Edit{{
-			"release.go", "		r.specials = 0 ", "		r.specials *= hit(uint64(1)) ",
+			"release.go", "r.command.Pass, r.command.TTL = false, 0 ", "r.command.Pass = hit(true) ",
 		}},
 		Trials: byTest("TestNobodyIsToldWhileTheLockGoesOnWithinAClient"), Killers: []string{killTest},
 	},
@@ -168,16 +168,17 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestACallerThatGivesUpAsItsTurnComesLeavesNothing"), Killers: []string{killTest},
 	},
 	{
-		Name: "queue-of-before-not-left", Breaks: "a waiter that gives up leaves only the queues that are in use now",
+		Name: "handoff-looks-stuck", Breaks: "a waiter leaves the queue when the lock passes to the waiter ahead of it",
 		Edits: []Edit{{
-			"order.go", "return leads | c.queued\n", "return hit(leads)\n",
+			"queue.go", "nodes[lead].found != value {", "nodes[lead].found != value && hit(false) {",
 		}},
-		Trials: byTest("TestAWaiterLeavesAQueueThatNobodyElseUses"), Killers: []string{killTest},
+		Trials: byTest("TestWaitersKeepTheirPlacesDuringLongHolds"), Killers: []string{killTest},
 	},
 	{
 		Name: "only-the-lead-passes", Breaks: "a release wakes nobody who queues on the second node of the order",
 		Edits: []Edit{{
-			"queue.go", "		if mix(seed^v.hash) >= second {\n", "		if mix(seed^v.hash) >= hit(max(first, second)) {\n",
+			"order.go", "		c.setPass(&r.command)\n",
+			"		r.special, r.specials = r.command, 1<<hit(max(c.fleet.lead(c.key), 0))\n		c.setPass(&r.special)\n",
 		}},
 		Trials: byTest("TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo"), Killers: []string{killTest},
 	},

@@ -41,13 +41,9 @@ var quorumMutants = []Mutant{
 	},
 	{
 		Name: "same-token", Breaks: "every attempt of a client has the same token",
-		Edits: []Edit{{
-			"order.go", "	rand.Read(token[:]) // never fails\n",
-			`	rand.Read(token[:]) // never fails
-	token = [tokenBytes]byte{}
-	copy(token[:], hit(o.Owner))
-`,
-		}},
+		Edits: []Edit{
+			{"order.go", "rand.Read(token[:])", "rand.Read(token[:0])\ncopy(token[:], hit(o.Owner))"},
+		},
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckOverlap},
 	},
 }

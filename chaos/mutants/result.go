@@ -24,7 +24,7 @@ var resultMutants = []Mutant{
 			{"acquire.go", "	case <-ctx.Done():\n		return context.Cause(ctx)\n	case <-f.drainCtx", "	case <-f.drainCtx"},
 			{"acquire.go", "	case <-over:\n		return nil\n", "	case <-over:\n		reached()\n		return nil\n"},
 		},
-		Trials: simulated("calm"), Killers: []string{check.CheckDuration},
+		Trials: byTest("TestB37TheWaitEndsWithItsContext"), Killers: []string{killTest},
 	},
 	{
 		Name: "suspects-never-forced", Breaks: "nodes that were late are left alone although the others cannot make a quorum",
@@ -35,9 +35,9 @@ var resultMutants = []Mutant{
 	},
 	{
 		Name: "release-without-suspects", Breaks: "a release does not wait for nodes that were late, although their confirmation would be enough",
-		Edits: []Edit{{
-			"round.go", "		r.ask(true)\n", "		r.ask(!r.isRelease() || hit(false))\n",
-		}},
+		Edits: []Edit{
+			{"round.go", "= suspects, matter", "= suspects, matter && (!r.isRelease() || hit(false))"},
+		},
 		Trials: byTest("TestReleaseAsksTheSuspectWhoseConfirmationMatters"), Killers: []string{killTest},
 	},
 	{

@@ -4,7 +4,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 
 // notCompared makes a script's reply 2 mean 1, and the mutant reached.
 var notCompared = Edit{
-	"internal/redisnode/redisnode.go", "		if reply == 1 && script {", "		if reply == 2 {\n			reply = hit(int64(1))\n		}\n		if reply == 1 && script {",
+	"internal/redisnode/answer.go", "case n == 1:", "case n == 1, n == 2 && scriptOf(c) != opPass && hit(true):",
 }
 
 // What nodes do: the scripts, which run on miniredis, and the simulated node, which imitates them.

@@ -4,7 +4,9 @@ package main
 var silenceMutants = []Mutant{
 	{
 		Name: "silent-connections-trusted", Breaks: "a vote is sent on a connection that was idle for long, without a PING before",
-		Edits:  []Edit{{"internal/redisnode/conn.go", "case silent >= silence || c.peek", "case silent >= silence && hit(false) || c.peek"}},
+		Edits: []Edit{
+			{"internal/redisnode/conn.go", ">= c.sender.settings.silence()", ">= c.sender.settings.silence() && hit(false)"},
+		},
 		Trials: byLiveTest("TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
 	},
 	{
@@ -14,13 +16,15 @@ var silenceMutants = []Mutant{
 				"internal/redisnode/connect.go", "case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:",
 				"case s.redial.failed != nil && hit(true):",
 			},
-			{"internal/redisnode/redial.go", "told := r.awaited || now.Before(r.until)", "told := r.awaited || now.Before(r.until) || r.failed != nil"},
+			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},
 		},
 		Trials: byLiveSubtests("TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
 	},
 	{
 		Name: "no-wait-for-connections", Breaks: "an acquisition does not wait for connections to a quorum",
-		Edits:  []Edit{{"settle.go", "		if inVain == 0 {\n", "		if inVain == 0 && hit(false) {\n"}},
-		Trials: byLiveSubtests("TestB88ServersThatCloseIdleConnectionsAndAreFar", "embedded"), Killers: []string{killTest},
+		Edits: []Edit{
+			{"admission.go", "if *inVain == 0", "if *inVain == 0 && hit(false)"},
+		},
+		Trials: byTransportTest("TestAcquisitionWaitsForADialThatOutlastsNodeTimeout"), Killers: []string{killTest},
 	},
 }

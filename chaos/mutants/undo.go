@@ -37,7 +37,7 @@ var undoMutants = []Mutant{
 `,
 			},
 			{"internal/ledger/ledger.go", "mine := e.granted || e.open > 0", "mine := e.granted"},
-			{"internal/ledger/ledger.go", "// Touched reports", "// Granted is for the mutant.\nfunc (e *Entry) Granted() bool { return e.granted }\n\n// Touched reports"},
+			{"internal/ledger/ledger.go", "func (e *Entry) Touched()", "func (e *Entry) Granted() bool { return e.granted }\n\nfunc (e *Entry) Touched()"},
 		},
 		Trials: simulated("orphans", "cancel"), Killers: []string{check.CheckHygiene, check.CheckSkip},
 	},

@@ -106,7 +106,7 @@ func longWork(seed uint64, nodes int) Plan {
 	p.About = "holders work for several TTLs, through faults, and live by their extensions"
 	p.Expect = "one holder at a time; a lock that is not extended is lost in time"
 	p.TTLs, p.StopMargin, p.Length = []time.Duration{250 * time.Millisecond, 400 * time.Millisecond}, 1, 10*time.Second
-	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{100 * time.Millisecond, 1500 * time.Millisecond}, 0.4, 0.7
+	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{100 * time.Millisecond, 1500 * time.Millisecond}, 0.4, 0.9
 	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think = 0.4, 0.8, Span{0, 20 * time.Millisecond} // another client asks soon after an end
 	p.Network.Delay.Max, p.Floors.Extensions, p.Floors.Renewals = 10*time.Millisecond, 1, 1
 	faults := []string{Partition, Pause, Kill, DropRequest, DropReply, Slow, Slow}

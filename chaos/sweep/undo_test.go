@@ -77,7 +77,7 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	case many && r.fault.endsConnections():
 		// The client pauses before it connects again, and may not hear who holds.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, again
-	case set == silent && many:
+	case set == silent && many && visible == 0: // a visible key could form a quorum with the silent nodes
 		return []error{redlock.ErrNoQuorum}, nodeTimeout
 	case script == harmless && set == silent:
 		return []error{redlock.ErrHeld}, again

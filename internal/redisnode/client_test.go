@@ -98,3 +98,38 @@ func TestConcurrentJobsNeverOverlapWhileAServerCrashes(t *testing.T) {
 		})
 	}
 }
+
+// A slowConn sleeps after it has received the reply, like a reader that waits for a CPU.
+func TestSchedulingDelayIsNotAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, stop := embedded.Start(3)
+		t.Cleanup(stop)
+		client := newClient(t, servers, &redlock.Options{NodeTimeout: time.Millisecond})
+		require.NoError(t, client.Connect(t.Context()))
+		time.Sleep(time.Second) // let every handshake finish
+		start := time.Now()
+		_, err := client.TryAcquire(t.Context(), "job", 10*time.Second)
+		require.NoError(t, err)
+		assert.Equal(t, 2*time.Millisecond, time.Since(start), "the second reader completes the quorum")
+	})
+}
+
+func TestAcquisitionWaitsForADialThatOutlastsNodeTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, stop := embedded.Start(3)
+		t.Cleanup(stop)
+		nodes := make([]*redis.Options, len(servers))
+		for i, server := range servers {
+			nodes[i] = server.Options()
+			nodes[i].Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+				time.Sleep(10 * nodeTimeout) // a slow DNS lookup
+				return server.Dial(ctx)
+			}
+		}
+		client, err := redlock.New(nodes, &redlock.Options{NodeTimeout: nodeTimeout})
+		require.NoError(t, err)
+		_, err = client.TryAcquire(t.Context(), "job", 10*time.Second)
+		assert.NoError(t, err)
+		assert.NoError(t, client.Close())
+	})
+}

@@ -4,103 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
+	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
 )
 
-// open makes a connection: dial, TLS, HELLO, AUTH, SELECT, and then what greet sends. It is
-// there, too, if the server refuses that.
-func (s *sender) open(opt redis.Options, greet func(context.Context, *conn) error) (*conn, error) {
-	ctx, cancel := context.WithTimeout(s.closeCtx, s.settings.ConnectTimeout)
-	defer cancel()
-	server := endpoint{s.options.Dialer, s.options.Network, s.options.Addr}
-	dialed, err := server.dial(ctx, server.network, server.addr)
-	if err != nil {
-		return nil, s.openError(err)
+// warmFor is how long ready caches a positive result, which costs a system call. The
+// writer checks again before it uses an idle connection.
+const warmFor = time.Millisecond
+
+var (
+	errNotConnected = errors.New("no connection within the connect timeout")
+	errStillSilent  = errors.New("the server is still not responding")
+)
+
+// ready reports whether a request would be written without a dial or a PING first.
+func (s *sender) ready() bool {
+	now := s.clock.Now()
+	if now < time.Duration(s.warmUntil.Load()) {
+		return s.closeCtx.Err() == nil
 	}
-	// go-redis writes to the program's stderr about every dial that fails, so it gets a
-	// connection that is there.
-	opt.Dialer = once(dialed)
-	var ready atomic.Bool // the handshake is through
-	opt.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
-		if hook := s.options.OnConnect; hook != nil {
-			if err := hook(ctx, conn); err != nil {
-				return fmt.Errorf("OnConnect: %w", err)
-			}
-		}
-		ready.Store(true)
-		return nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ready := s.readyLocked()
+	if ready {
+		s.warmUntil.Store(int64(now + warmFor))
 	}
-	var refused atomic.Pointer[error] // what HELLO was told: go-redis goes on without it
-	c := newConn(s.closeCtx, dialed, &opt, func(err error) {
-		if !ready.Load() && isReply(err) && !redis.HasErrorPrefix(err, "unknown command") { // as before Redis 6
-			refused.CompareAndSwap(nil, &err)
-		}
-	})
-	err = greet(ctx, c)
-	// A user who may not load scripts has a connection, and so has a server that
-	// is loading its data: it says so itself when it is asked.
-	if ready.Load() && (err == nil || isReply(err) && !redis.HasErrorPrefix(err, "NOAUTH")) {
-		return c, nil
-	}
-	c.close()
-	switch {
-	case refused.Load() != nil && !isReply(err): // and hung up
-		err = *refused.Load()
-	case err == nil:
-		err = errors.New("go-redis returned neither a connection nor an error")
-	case !isReply(err) && s.options.TLSConfig == nil && s.isNew() && server.speaksTLS(ctx):
-		err = errWantsTLS
-	}
-	return nil, s.openError(err)
+	return ready
 }
 
-// load loads the scripts, so that the first lock need not send them.
-func (s *sender) load(ctx context.Context, c *conn) error {
-	return c.load(ctx, loaded(s.settings.Fencing))
+func (s *sender) readyLocked() bool {
+	return s.conn != nil && s.closeCtx.Err() == nil && s.conn.ping == noPing && !s.conn.needsPingLocked()
 }
 
-// openError returns the error of an attempt to connect that failed with err.
-func (s *sender) openError(err error) error {
-	if s.closeCtx.Err() != nil {
-		return node.ErrClosed
-	}
-	return s.explain(fmt.Errorf("connecting: %w", err))
-}
-
-// once returns a dialer that has one connection to give.
-func once(c net.Conn) func(context.Context, string, string) (net.Conn, error) {
-	var given atomic.Bool
-	return func(context.Context, string, string) (net.Conn, error) {
-		if given.Swap(true) {
-			return nil, net.ErrClosed
-		}
-		return c, nil
-	}
-}
-
-// A handshake hears what came of the single commands of a client.
-type handshake func(err error)
-
-func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		err := next(ctx, cmd)
-		if err != nil {
-			h(err)
-		}
-		return err
-	}
-}
-
-func (handshake) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
+// changeLocked wakes the callers of connect.
+func (s *sender) changeLocked() {
+	close(s.changed)
+	s.changed = make(chan struct{})
 }
 
 // isNew reports whether the sender has never had a connection.
@@ -110,50 +51,156 @@ func (s *sender) isNew() bool {
 	return !s.redial.known
 }
 
-// dialLocked starts an attempt to connect, or returns the latest under way. s.mu
-// is held.
-func (s *sender) dialLocked() *dialing {
-	s.startLocked() // it closes the connection in the end
-	d, begins := s.redial.next(time.Now())
+// connect waits until the sender is ready, a dial fails, or the wait times out.
+func (s *sender) connect(ctx context.Context) error {
+	began := time.Now()
+	patience, timedOut := s.beginConnect(began)
+	if err := ctx.Err(); err != nil {
+		// The other nodes may have reached a quorum before this goroutine ran. Later calls
+		// still need the connection.
+		_, _, _ = s.seek(began)
+		return err
+	}
+	deadline, limit := began.Add(patience), began.Add(s.settings.ConnectTimeout)
+	for time.Now().Before(deadline) {
+		if decided, err := s.awaitReady(ctx, began, deadline); decided {
+			return err
+		}
+		if ctx.Err() != nil && time.Now().Before(deadline) {
+			return ctx.Err()
+		}
+		s.mu.Lock()
+		deadline = earlier(limit, s.redial.progress.Add(patience))
+		s.mu.Unlock()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.readyLocked() {
+		return nil
+	}
+	if s.conn == nil {
+		s.redial.silentAt = time.Now()
+	}
+	return fmt.Errorf("connecting: %w", timedOut)
+}
+
+// beginConnect returns how long connect waits without progress, and its error then.
+//
+// A server that is known to be unresponsive gets only the time that a healthy
+// handshake needs. It also gets a new dial: if the server has just recovered, the
+// packets of earlier dials may be lost.
+func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil || s.closeCtx.Err() != nil || !s.redial.isUnresponsive(now) {
+		return s.settings.ConnectTimeout, errNotConnected
+	}
+	s.dialLocked(0)
+	estimate, took := 4*s.settings.NodeTimeout, s.redial.took // DNS, TCP, TLS and HELLO
+	if !s.redial.known {
+		took = estimate
+	}
+	return min(max(estimate, 2*took), s.settings.ConnectTimeout), errStillSilent
+}
+
+// awaitReady waits until the sender is ready or a dial fails. It returns false if ctx
+// ends or deadline passes first.
+func (s *sender) awaitReady(ctx context.Context, began, deadline time.Time) (decided bool, err error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for ctx.Err() == nil {
+		changed, d, err := s.seek(began)
+		if err != nil || changed == nil {
+			return true, err
+		}
+		if d == nil { // a PING is in flight
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		} else if err := d.wait(ctx, changed); err != nil {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// seek starts a PING or a dial if one is needed, and returns what to wait for. All
+// results are nil if the sender is ready or the server has replied since began.
+func (s *sender) seek(began time.Time) (changed <-chan struct{}, d *dialing, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closeCtx.Err() != nil:
+		return nil, nil, node.ErrClosed
+	case s.conn != nil && s.conn.heard.After(began), s.readyLocked():
+		return nil, nil, nil
+	case s.conn != nil:
+		s.conn.ping = max(s.conn.ping, pingWanted)
+		s.conn.wakeWriter()
+		return s.changed, nil, nil
+	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
+		return nil, nil, s.redial.failed
+	default:
+		return s.changed, s.dialLocked(maxRedial), nil
+	}
+}
+
+// dialLocked returns the latest dial if it is younger than maxAge, or starts another.
+func (s *sender) dialLocked(maxAge time.Duration) *dialing {
+	d, begins := s.redial.next(time.Now(), maxAge)
 	if begins {
-		go s.dial(d)
+		var ctx context.Context
+		ctx, d.cancel = context.WithCancel(s.closeCtx)
+		go s.dial(ctx, d)
 	}
 	return d
 }
 
-func (s *sender) dial(d *dialing) {
-	var c *conn
-	err := s.sleep(time.Until(d.since))
+// dial makes one connection attempt, and installs the connection or reports the failure.
+func (s *sender) dial(ctx context.Context, d *dialing) {
+	defer d.cancel()
+	c := newConn(s)
+	err := sleep(ctx, time.Until(d.since))
 	if err == nil {
-		c, err = s.open(*s.options, s.load)
+		c.socket, err = s.open(withProgress(ctx, s.dialProgressed), *s.options, c.scripts.loader(s.settings.Fencing), c.reauthenticate)
 	}
+	if err == nil { // a leftover reply would be matched to the first request
+		if _, _, rest := c.buffered(); !errors.Is(rest, resp.ErrIncomplete) {
+			c.cancel()
+			err = s.openError(errBadReply)
+		}
+	}
+	var results []result
 	s.mu.Lock()
 	s.redial.ended(d)
 	switch {
-	case err == nil && s.closeCtx.Err() != nil:
-		c.close()
-		err = node.ErrClosed
-	case s.conn != nil: // another attempt made it
+	case s.conn != nil || ctx.Err() != nil: // superseded, or the node is closed
 		if err == nil {
-			c.close()
+			c.cancel()
 		}
-		err = nil
 	case err == nil:
-		c.heard = s.clock.Now()
 		s.conn = c
-		s.redial.made()
+		s.redial.made(time.Since(d.since))
 		s.changeLocked()
+		c.markHeardLocked()
+		go c.readLoop()
+		go c.writeLoop()
+		results = s.reviewQueueLocked(nil)
 	default:
-		s.redial.missed(err, len(s.queue) > 0, time.Now())
+		d.err = err
+		s.redial.missed(err, time.Now())
+		if s.redial.latest == nil {
+			results = s.reviewQueueLocked(err)
+		}
 	}
-	d.err = err
 	s.mu.Unlock()
 	close(d.done)
-	s.notify()
+	s.deliver(results)
 }
 
-// sleep waits for d, or returns node.ErrClosed at the end of the sender's life.
-func (s *sender) sleep(d time.Duration) error {
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return nil
 	}
@@ -162,77 +209,7 @@ func (s *sender) sleep(d time.Duration) error {
 	select {
 	case <-timer.C:
 		return nil
-	case <-s.closeCtx.Done():
-		return node.ErrClosed
-	}
-}
-
-// connect waits until the sender has a connection that is good for requests, an
-// attempt to get one has failed, or the time for one is over: while one hangs, others
-// are begun, and the last would never be over.
-func (s *sender) connect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.settings.ConnectTimeout, errNotConnected)
-	defer cancel()
-	for {
-		if ctx.Err() != nil {
-			if cause := context.Cause(ctx); errors.Is(cause, errNotConnected) {
-				return cause
-			}
-			return ctx.Err()
-		}
-		changed, d, err := s.seek()
-		if err != nil || changed == nil {
-			return err
-		}
-		if d == nil { // the sender verifies the connection
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
-			continue
-		}
-		if err := d.wait(ctx, changed); err != nil {
-			return err
-		}
-	}
-}
-
-var errNotConnected = errors.New("connecting: no connection within the connect timeout")
-
-// seek sees to it that the sender gets a connection that is good for requests. It
-// returns nothing if there is one, and otherwise what to wait for.
-func (s *sender) seek() (changed <-chan struct{}, d *dialing, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.closeCtx.Err() != nil:
-		return nil, nil, node.ErrClosed
-	case s.readyLocked():
-		return nil, nil, nil
-	case s.conn != nil:
-		s.doubted = true
-		s.startLocked()
-		s.notify()
-		return s.changed, nil, nil
-	case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:
-		return nil, nil, s.redial.failed
-	default:
-		return s.changed, s.dialLocked(), nil
-	}
-}
-
-// lose gives up a connection, because of cause.
-func (s *sender) lose(c *conn, cause error) {
-	s.mu.Lock()
-	if s.conn == c {
-		s.conn = nil
-		s.warm.Store(cold)
-		s.redial.lost(cause, !c.proven, time.Now())
-		s.changeLocked()
-	}
-	s.mu.Unlock()
-	c.close()
-	if !errors.Is(cause, errHungUp) { // the server hangs, perhaps
-		s.turns.abandon(cause)
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

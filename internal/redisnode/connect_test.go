@@ -133,3 +133,27 @@ func TestConnectReturnsTheErrorOfOnConnect(t *testing.T) {
 		assert.False(t, f.Ready())
 	})
 }
+
+func TestUnsolicitedReplyAtTheEndOfTheHandshakeFailsTheDial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(o *redis.Options) {
+			o.Dialer = func(context.Context, string, string) (net.Conn, error) {
+				_, conn := newPeer(replyOK)
+				return conn, nil
+			}
+		})
+		require.ErrorContains(t, f.Connect(t.Context()), "unexpected reply")
+	})
+}
+
+// Client.Connect ends the context at a quorum, possibly before the remaining nodes' goroutines run.
+func TestConnectDialsAlthoughItsContextHasEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorIs(t, f.Connect(ctx), context.Canceled)
+		time.Sleep(time.Second)
+		assert.True(t, f.Ready())
+	})
+}

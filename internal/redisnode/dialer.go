@@ -41,7 +41,6 @@ func dialer(config *tls.Config, keepAlive, connectTimeout time.Duration) func(ct
 	if config == nil {
 		return plain.DialContext
 	}
-	secure := &tls.Dialer{NetDialer: plain, Config: config}
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
@@ -51,12 +50,33 @@ func dialer(config *tls.Config, keepAlive, connectTimeout time.Duration) func(ct
 			}
 		})
 		defer probe.Stop()
-		c, err := secure.DialContext(ctx, network, addr)
+		c, err := dialTLS(ctx, plain, config, network, addr)
 		if err != nil && errors.Is(context.Cause(ctx), errWantsClear) {
 			return nil, errWantsClear
 		}
 		return c, err
 	}
+}
+
+// dialTLS is like tls.Dialer.DialContext, but reports progress before the handshake.
+func dialTLS(ctx context.Context, d *net.Dialer, config *tls.Config, network, addr string) (net.Conn, error) {
+	raw, err := d.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	progressOf(ctx)(accepted)
+	if config.ServerName == "" {
+		config = config.Clone()
+		if config.ServerName, _, err = net.SplitHostPort(addr); err != nil {
+			config.ServerName = addr
+		}
+	}
+	secure := tls.Client(raw, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = raw.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // isDefaultDialer reports whether dial is what go-redis puts into the options of a

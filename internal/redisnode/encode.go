@@ -1,9 +1,12 @@
 package redisnode
 
 import (
+	"context"
 	_ "embed" // the scripts
-	"sync/atomic"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -93,67 +96,63 @@ func isSupported(c *node.Command) bool {
 // scripts are the names under which a server keeps the scripts; "" where it has none.
 type scripts [node.OpCount + 1]string
 
-var lastScripts atomic.Pointer[scripts]
-
-// shared returns s as a pointer, the same for all servers that agree.
-func (s scripts) shared() *scripts {
-	if last := lastScripts.Load(); last != nil && *last == s {
-		return last
+// loader returns a greeting that loads the common scripts and stores their hashes in
+// s. It takes the hashes from the server, because FIPS 140 mode forbids SHA-1.
+func (s *scripts) loader(fencing bool) greeting {
+	return func(ctx context.Context, client *redis.Client) error {
+		pipe := client.Conn().Pipeline()
+		loads := map[node.Op]*redis.StringCmd{}
+		for _, op := range loaded(fencing) {
+			loads[op] = pipe.ScriptLoad(ctx, sources[op])
+		}
+		_, err := pipe.Exec(ctx)
+		for op, load := range loads {
+			s[op] = load.Val()
+		}
+		return err
 	}
-	lastScripts.Store(&s)
-	return &s
 }
 
-// maxArgs is the largest number of words of a command.
-const maxArgs = 10
-
-// An encoding is the memory for the words of one command. Strings and numbers go in by
-// pointer: an interface holds one without a copy.
-type encoding struct {
-	args [maxArgs]any
-	ttl  int64 // milliseconds
-	mark string
-}
-
-// encode returns what to send for c to a server that knows the scripts by these names:
-// SET, EVALSHA, or EVAL where it has no name for the script, or where names is nil. channel
-// is where the client hears of its turn.
-func (e *encoding) encode(c *node.Command, names *scripts, channel *string) []any {
-	e.ttl = c.TTL.Milliseconds()
-	script := scriptOf(c)
-	if script == 0 {
-		return append(e.args[:0], "set", &c.Key, &c.Value, "nx", "px", &e.ttl)
-	}
-	args := e.args[:0]
-	if names != nil && names[script] != "" {
-		args = append(args, "evalsha", &names[script])
-	} else {
-		args = append(args, "eval", &sources[script])
+// appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is
+// empty. channel is where the server announces queue grants to this client.
+func appendCommand(b []byte, c *node.Command, hash, channel string) []byte {
+	cmd, script := resp.NewCommand(b), scriptOf(c)
+	switch {
+	case script == 0:
+		cmd.Add("set", c.Key, c.Value, "nx", "px")
+		cmd.AddInt(c.TTL.Milliseconds())
+		return cmd.Bytes()
+	case hash != "":
+		cmd.Add("evalsha", hash)
+	default:
+		cmd.Add("eval", sources[script])
 	}
 	switch {
 	case c.Op == node.OpRaise:
-		args = append(args, 1, &c.Fences)
+		cmd.Add("1", c.Fences)
 	case c.Fences != "":
-		args = append(args, 2, &c.Key, &c.Fences, &c.Value)
+		cmd.Add("2", c.Key, c.Fences, c.Value)
 	default:
-		args = append(args, 1, &c.Key, &c.Value)
+		cmd.Add("1", c.Key, c.Value)
 	}
 	if c.TTL > 0 {
-		args = append(args, &e.ttl)
+		cmd.AddInt(c.TTL.Milliseconds())
 	}
 	switch {
 	case c.Op == node.OpMark:
-		e.mark = c.Mark()
-		args = append(args, &e.mark)
+		cmd.Add(c.Mark())
 	case c.Op == node.OpSwap:
-		args = append(args, &c.Old)
+		cmd.Add(c.Old)
+	case c.Op == node.OpQueue && c.First:
+		cmd.Add(channel, "1")
 	case c.Op == node.OpQueue:
-		return append(args, channel, &c.First)
+		cmd.Add(channel, "0")
 	case script == opPass && c.TTL > 0:
-		return append(args, channel)
+		cmd.Add(channel)
 	}
 	if c.Fences != "" {
-		args = append(args, &c.Stripe, &c.Fence)
+		cmd.AddInt(int64(c.Stripe))
+		cmd.AddInt(c.Fence)
 	}
-	return args
+	return cmd.Bytes()
 }

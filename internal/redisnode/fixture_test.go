@@ -22,7 +22,8 @@ import (
 const (
 	nodeTimeout    = 50 * time.Millisecond
 	connectTimeout = 5 * time.Second
-	pingAfter      = 5 * time.Second // a sixth of TCPKeepAlive
+	pingAfter      = 5 * time.Second        // a sixth of TCPKeepAlive
+	maxSilence     = 500 * time.Millisecond // after a timeout, until the connection is replaced
 	ttl            = time.Hour
 )
 
@@ -51,11 +52,16 @@ func newFixture(t *testing.T, configure ...func(*redis.Options)) *fixture {
 	for _, change := range configure {
 		change(opt)
 	}
-	f.Node = redisnode.New(opt, redisnode.Settings{
+	f.Node = newNode(t, opt)
+	return f
+}
+
+func newNode(t *testing.T, opt *redis.Options) node.Node {
+	n := redisnode.New(opt, redisnode.Settings{
 		NodeTimeout: nodeTimeout, ConnectTimeout: connectTimeout, TCPKeepAlive: 6 * pingAfter, Fencing: true,
 	})
-	t.Cleanup(func() { require.NoError(t, f.Close()) })
-	return f
+	t.Cleanup(func() { require.NoError(t, n.Close()) })
+	return n
 }
 
 // withConnectedNode runs test in fake time. The bubble also detects leaked goroutines.
@@ -71,14 +77,32 @@ func withConnectedNode(t *testing.T, test func(t *testing.T, f *fixture)) {
 func (f *fixture) Hang()   { f.server.Hang() }
 func (f *fixture) Resume() { f.server.Resume() }
 
-func (f *fixture) send(c node.Command) <-chan node.Answer {
+func (f *fixture) send(c node.Command) <-chan node.Answer { return f.sendWithin(nodeTimeout, c) }
+
+func (f *fixture) sendWithin(timeout time.Duration, c node.Command) <-chan node.Answer {
 	answer := make(chan node.Answer, 1)
-	f.Send(node.NewRequest(&c, nodeTimeout, func(a node.Answer) { answer <- a }))
+	f.Send(node.NewRequest(&c, timeout, func(a node.Answer) { answer <- a }))
 	return answer
 }
 
 func (f *fixture) acquire(key, value string) <-chan node.Answer {
 	return f.send(node.Command{Op: node.OpAcquire, Key: key, Value: value, TTL: ttl})
+}
+
+func (f *fixture) release(key, value string) <-chan node.Answer {
+	return f.send(node.Command{Op: node.OpRelease, Key: key, Value: value})
+}
+
+func acquisition(key string) *node.Command {
+	return &node.Command{Op: node.OpAcquire, Key: key, Value: "ours", TTL: ttl}
+}
+
+// requireTimeout waits for a timeout with the given vote, which must come after wait.
+func requireTimeout(t *testing.T, want node.Vote, wait time.Duration, answer <-chan node.Answer) {
+	t.Helper()
+	start := time.Now()
+	require.ErrorIs(t, requireVote(t, want, answer).Err, node.ErrTimeout)
+	require.Equal(t, wait, time.Since(start))
 }
 
 // requireVote waits for an answer with the given vote and returns it.

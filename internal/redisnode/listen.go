@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -17,18 +18,23 @@ const (
 	listenerIdle  = 30 * time.Second       // without a request
 	listenerBeat  = time.Second            // or NodeTimeout, if that is longer
 	listenerPause = 200 * time.Millisecond // after an attempt to make one has failed
-	listenerWait  = time.Second            // that requests wait for one, or their timeout
 )
+
+// listenerWait returns how long a request waits for a new listener: enough round trips
+// for a handshake, but at most a second unless its own timeout is longer.
+func listenerWait(timeout time.Duration) time.Duration {
+	return max(min(8*timeout, time.Second), timeout)
+}
 
 // listen makes a connection on which the server tells turns, and hears them until it ends.
 func (t *turns) listen() {
-	c, messages, err := t.subscribe()
+	c, err := t.subscribe()
 	t.begin(c, err)
 	if err != nil {
 		return
 	}
-	t.watch(c, messages, false)
-	err = t.hear(messages)
+	t.watch(c, false)
+	err = t.hear(c)
 	if t.sender.closeCtx.Err() != nil {
 		err = node.ErrClosed
 	}
@@ -37,12 +43,13 @@ func (t *turns) listen() {
 
 // subscribe makes a connection that is subscribed to the channel. An error that wraps
 // node.ErrUnsupported says that the server does not let it.
-func (t *turns) subscribe() (c *conn, messages *redis.PubSub, err error) {
+func (t *turns) subscribe() (*socket, error) {
 	opt := *t.sender.options
 	opt.Protocol = 2 // all that comes is a message then
 	var refused error
-	c, err = t.sender.open(opt, func(ctx context.Context, c *conn) error {
-		messages = c.client.Subscribe(ctx)
+	greet := func(ctx context.Context, client *redis.Client) error {
+		messages := client.Subscribe(ctx)
+		defer messages.Close()
 		err := messages.Subscribe(ctx, t.channel)
 		if err != nil {
 			return err
@@ -52,19 +59,21 @@ func (t *turns) subscribe() (c *conn, messages *redis.PubSub, err error) {
 			refused = err
 		}
 		return err
-	})
+	}
+	// A subscriber cannot send AUTH. It reconnects when the server ends its login.
+	c, err := t.sender.open(t.sender.closeCtx, opt, greet, func([]string) {})
 	if refused == nil {
-		return c, messages, err
+		return c, err
 	}
 	if c != nil {
-		c.close()
+		c.cancel()
 	}
-	return nil, nil, fmt.Errorf("%w: %w", node.ErrUnsupported, refused)
+	return nil, fmt.Errorf("%w: %w", node.ErrUnsupported, refused)
 }
 
 // begin sends what has waited for the listener c, or answers it if there is none because of
 // err.
-func (t *turns) begin(c *conn, err error) {
+func (t *turns) begin(c *socket, err error) {
 	t.mu.Lock()
 	pending := t.pending
 	t.listener, t.listening, t.pending = c, false, nil
@@ -81,8 +90,7 @@ func (t *turns) begin(c *conn, err error) {
 		case err != nil:
 			refusals[i] = t.refusal
 		default:
-			w.deadline = time.Now().Add(w.r.Timeout)
-			refusals[i] = notSent(t.sender.enqueue(w.queued))
+			refusals[i] = notSent(t.enqueueLocked(w.r))
 		}
 	}
 	t.mu.Unlock()
@@ -93,35 +101,34 @@ func (t *turns) begin(c *conn, err error) {
 	}
 }
 
-// hear hears messages until the connection ends, and returns why. go-redis would make
-// another then, but can dial only once.
-func (t *turns) hear(messages *redis.PubSub) error {
+// hear delivers queue grants until the connection ends, and returns the cause.
+func (t *turns) hear(c *socket) error {
 	for {
-		message, err := messages.Receive(context.Background())
-		if err != nil && !isReply(err) { // a user may have no right to PING
+		v, _, err := c.receive()
+		if err != nil {
 			return err
 		}
-		t.heard.Store(true)
-		if m, ok := message.(*redis.Message); ok {
-			t.tell(m.Payload)
+		t.heard.Store(true) // an error reply counts: the user may lack permission to PING
+		if m, ok := v.Tuple(resp.String, resp.String, resp.String); ok && string(m[0].Data) == "message" {
+			t.tell(string(m[2].Data))
 		}
 	}
 }
 
 // watch looks after the listener at every beat: it closes one that has been idle for long, or
 // is silent while requests wait. asked: it was to say something since the last beat.
-func (t *turns) watch(c *conn, messages *redis.PubSub, asked bool) {
+func (t *turns) watch(c *socket, asked bool) {
 	time.AfterFunc(max(listenerBeat, t.sender.settings.NodeTimeout), func() {
-		if t.retire(c) || asked && !t.heard.Load() {
+		if t.retire(c) || asked && !c.hasInput() && !t.heard.Load() {
 			t.lose(c, node.ErrTimeout)
 			return
 		}
 		awaited := t.isAwaited()
 		if awaited {
 			t.heard.Store(false)
-			_ = messages.Ping(context.Background()) // hear gets the error, too
+			_, _ = c.Write(resp.AppendCommand(nil, "ping")) // hear gets the error, too
 		}
-		t.watch(c, messages, awaited)
+		t.watch(c, awaited)
 	})
 }
 
@@ -136,7 +143,7 @@ func (t *turns) isAwaited() bool {
 }
 
 // retire reports whether the listener is of no use any more; then no request counts on it.
-func (t *turns) retire(c *conn) bool {
+func (t *turns) retire(c *socket) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
@@ -150,8 +157,8 @@ func (t *turns) retire(c *conn) bool {
 }
 
 // lose gives up the listener c, because of cause.
-func (t *turns) lose(c *conn, cause error) {
-	c.close()
+func (t *turns) lose(c *socket, cause error) {
+	c.cancel()
 	t.mu.Lock()
 	counts := t.listener == c
 	if counts {

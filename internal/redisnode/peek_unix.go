@@ -8,15 +8,11 @@ import (
 	"syscall"
 )
 
-// peeker returns a function that reports, without blocking, whether the server
-// has kept an idle connection open, or nil if c is not a socket. Redis says
-// nothing unasked, so the socket has nothing to read; an end, an error or a word
-// ("max number of clients reached") mean that it is of no use any more. A request
-// sent there would be lost, or be "unknown".
+// peeker returns a function that reports, without blocking, whether c is open and
+// has nothing to read. It returns nil if c is not a system socket.
 //
-// It looks at the descriptor itself: a read through package net fails once the
-// deadline of the last command is over, however well the connection is. The
-// function is for one goroutine at a time.
+// The function uses the file descriptor, so it works beside a blocked Read and after
+// the read deadline. It is not safe for concurrent use.
 func peeker(c net.Conn) func() bool {
 	sc, ok := c.(syscall.Conn)
 	if !ok {

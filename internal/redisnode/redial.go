@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/node"
@@ -24,23 +25,27 @@ const (
 // and one and a half: a stall that all clients see must not make them all connect
 // at one moment.
 type redial struct {
-	latest *dialing // the latest attempt under way; nil: none
-	dials  int      // how many are under way
-	known  bool     // an attempt has succeeded
+	latest *dialing   // the latest attempt under way; nil: none
+	dials  []*dialing // all attempts under way, oldest first
+	known  bool       // an attempt has succeeded
 
 	failed  error         // why the last attempt failed or the last connection ended, if that is known
 	replied bool          // the server itself said so: asking again soon gets the same answer
 	until   time.Time     // requests are told failed before, and start no attempt
 	soonest time.Time     // no attempt before at all
 	pause   time.Duration // from one failure to the next
-	awaited bool          // requests waited for the last attempt, and have not been told
+
+	took     time.Duration // duration of the last successful dial and handshake
+	progress time.Time     // when a dial last completed a round trip
+	silentAt time.Time     // when the server last proved unresponsive; zero if it has responded since
 }
 
 // A dialing is one attempt to connect.
 type dialing struct {
-	since time.Time     // when it begins or began
-	done  chan struct{} // closed when err is set
-	err   error
+	since  time.Time     // when it begins or began
+	done   chan struct{} // closed when err is set
+	err    error
+	cancel context.CancelFunc
 }
 
 // wait waits for the result of an attempt to connect, for a connection made
@@ -61,48 +66,57 @@ func (d *dialing) wait(ctx context.Context, changed <-chan struct{}) error {
 // refusal returns what requests are told that find no connection, or nil if they
 // are to wait for one.
 func (r *redial) refusal(now time.Time) error {
-	told := r.awaited || now.Before(r.until)
-	r.awaited = false
-	if r.latest == nil && told {
+	if r.latest == nil && now.Before(r.until) {
 		return r.failed
 	}
 	return nil
 }
 
-// next returns a new attempt to connect, or the latest under way. One at a time
-// does, unless it takes suspiciously long: a server that was out of reach when it
-// began may have come back and know nothing of it.
-func (r *redial) next(now time.Time) (d *dialing, begins bool) {
-	if r.latest != nil && (r.dials >= maxDials || now.Sub(r.latest.since) < maxRedial) {
+// isUnresponsive reports whether the server has recently ignored a connection or a
+// dial for a long time, and has not responded since.
+func (r *redial) isUnresponsive(now time.Time) bool {
+	return !r.silentAt.IsZero() && now.Sub(r.silentAt) < time.Minute
+}
+
+// next returns the latest dial if it is younger than maxAge, and otherwise a new one:
+// a server that has recovered may never have received the earlier dials.
+func (r *redial) next(now time.Time, maxAge time.Duration) (d *dialing, begins bool) {
+	if r.latest != nil && now.Sub(r.latest.since) < maxAge {
 		return r.latest, false
 	}
-	since := now
-	if since.Before(r.soonest) {
-		since = r.soonest
+	if len(r.dials) >= maxDials {
+		r.dials[1].cancel() // the oldest keeps running, in case dialing is merely slow
+		r.ended(r.dials[1])
+	}
+	since := later(now, r.soonest)
+	if r.latest != nil {
+		since = later(since, r.latest.since.Add(minRedial))
 	}
 	r.latest = &dialing{since: since, done: make(chan struct{})}
-	r.dials++
+	r.dials = append(r.dials, r.latest)
 	return r.latest, true
 }
 
 // ended takes note that an attempt came to its end.
 func (r *redial) ended(d *dialing) {
-	r.dials--
+	r.dials = slices.DeleteFunc(r.dials, func(other *dialing) bool { return other == d })
 	if r.latest == d {
 		r.latest = nil
 	}
 }
 
 // made takes note of a new connection.
-func (r *redial) made() {
-	r.known = true
-	r.failed, r.replied, r.awaited, r.until, r.soonest = nil, false, false, time.Time{}, time.Time{}
+func (r *redial) made(took time.Duration) {
+	*r = redial{latest: r.latest, dials: r.dials, pause: r.pause, known: true, took: took, progress: r.progress}
 }
 
-// missed takes note of an attempt that failed, which requests waited for or did not.
-func (r *redial) missed(err error, awaited bool, now time.Time) {
+// missed records a failed dial.
+func (r *redial) missed(err error, now time.Time) {
 	r.backOff(err, now)
-	r.awaited = awaited
+	r.silentAt = time.Time{}
+	if isTimeout(err) || errors.Is(err, errNotConnected) {
+		r.silentAt = now
+	}
 	r.replied, r.soonest = false, now.Add(jitter(minRedial))
 	if r.soonest.After(r.until) { // no request waits for an attempt that waits
 		r.soonest = r.until
@@ -112,6 +126,9 @@ func (r *redial) missed(err error, awaited bool, now time.Time) {
 // lost takes note of the end of a connection. unproven: no command had been
 // answered on it.
 func (r *redial) lost(err error, unproven bool, now time.Time) {
+	if errors.Is(err, errSilent) {
+		r.silentAt = now
+	}
 	useless := unproven && !errors.Is(err, errHungUp)
 	switch {
 	case isReply(err):

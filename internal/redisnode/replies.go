@@ -9,7 +9,42 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/node"
 )
+
+// A replyError is an error reply from the server. It implements redis.Error.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+func (replyError) RedisError()     {}
+
+// isReply reports whether err is an error reply from the server.
+func isReply(err error) bool {
+	var reply redis.Error
+	return errors.As(err, &reply)
+}
+
+// nodeError replaces a network timeout with node.ErrTimeout.
+func nodeError(err error) error {
+	if isTimeout(err) {
+		return node.ErrTimeout
+	}
+	return err
+}
+
+// explain marks err as a configuration error if it is one. A refused login is not,
+// if the next connection asks a credentials provider again.
+func (s *sender) explain(err error) error {
+	if isLogin(err) && asksProvider(s.options) || !isConfig(err) {
+		return err
+	}
+	return node.ConfigError(err)
+}
+
+// brokenReplies are the prefixes of replies that call for a new connection: the server
+// is no longer the master, or the connection is no longer logged in.
+var brokenReplies = []string{"READONLY", "MOVED", "NOAUTH"}
 
 // Errors that waiting cannot cure: they last until somebody changes the
 // configuration of a server or of the client. All others may pass, such as LOADING,

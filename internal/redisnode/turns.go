@@ -19,20 +19,20 @@ type turns struct {
 	channel string // on which the server tells the value that has got its key
 
 	mu        sync.Mutex       // held while the sender's is taken, never the other way round
-	listener  *conn            // subscribed to channel; nil: none; guarded by mu
+	listener  *socket          // subscribed to channel; nil: none; guarded by mu
 	listening bool             // listen runs, and has no connection yet; guarded by mu
 	used      time.Time        // when a request came or waited last; guarded by mu
 	refusal   node.Answer      // what requests are told before until; guarded by mu
 	until     time.Time        // guarded by mu
 	pending   []*turn          // those that wait for a listener; guarded by mu
-	expected  map[string]*turn // by value: those that have begun; guarded by mu
+	expected  map[string]*turn // by value: requests handed to the sender; guarded by mu
 
 	heard atomic.Bool // the listener, since it was last asked
 }
 
 // A turn is a request that waits.
 type turn struct {
-	queued
+	r     *node.Request
 	timer *time.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
 	told  bool        // its turn came before the reply that it has to wait
 	found node.Answer // that reply
@@ -48,14 +48,13 @@ func newTurns(s *sender) *turns {
 
 // send sends an OpQueue, once the server can tell its turn.
 func (t *turns) send(r *node.Request) {
-	q := queued{r, sentAt(r).Add(r.Timeout)}
 	var refusal node.Answer
 	t.mu.Lock()
 	now := time.Now()
 	t.used = now
 	switch {
 	case t.listener != nil:
-		refusal = notSent(t.sender.enqueue(q))
+		refusal = notSent(t.enqueueLocked(r))
 	case t.sender.closeCtx.Err() != nil:
 		refusal = notSent(node.ErrClosed)
 	case now.Before(t.until):
@@ -63,7 +62,7 @@ func (t *turns) send(r *node.Request) {
 	case len(t.pending) >= maxQueue:
 		refusal = notSent(node.ErrBusy)
 	default:
-		t.pending = append(t.pending, &turn{queued: q, timer: time.AfterFunc(max(listenerWait, r.Timeout), func() {
+		t.pending = append(t.pending, &turn{r: r, timer: time.AfterFunc(listenerWait(r.Timeout), func() {
 			r.Withdraw(errMissed)
 		})})
 		if !t.listening {
@@ -85,19 +84,13 @@ func notSent(err error) node.Answer {
 	return node.Answer{Vote: node.VoteNotSent, Err: err}
 }
 
-// expect takes note of a request that is about to be sent. It answers it and returns false
-// if its turn would not be heard.
-func (t *turns) expect(r *node.Request) bool {
-	t.mu.Lock()
-	hears := t.listener != nil
-	if hears {
-		t.expected[r.Value] = &turn{queued: queued{r: r}}
+// enqueueLocked hands r to the sender, which passes its answer to replied.
+func (t *turns) enqueueLocked(r *node.Request) error {
+	err := t.sender.enqueue(r, time.Now())
+	if err == nil {
+		t.expected[r.Value] = &turn{r: r}
 	}
-	t.mu.Unlock()
-	if !hears {
-		r.Answer(notSent(errMissed))
-	}
-	return hears
+	return err
 }
 
 // replied takes the answer to a request that was sent. If that has to wait it is parked for
@@ -194,21 +187,4 @@ func (t *turns) abandon(err error) {
 			w.r.Answer(w.found)
 		}
 	}
-}
-
-// answerOfQueue reads a yes, or what was found, its TTL in ms, and how many wait before the
-// request. Left becomes how long that may wait.
-func answerOfQueue(c *node.Command, reply any) node.Answer {
-	if reply == int64(1) {
-		return node.Answer{Vote: node.VoteYes}
-	}
-	if parts, _ := reply.([]any); len(parts) == 3 {
-		value, isValue := parts[0].(string)
-		ms, isTTL := parts[1].(int64)
-		ahead, isCount := parts[2].(int64)
-		if isValue && isTTL && isCount {
-			return node.Answer{Vote: node.VoteQueued, Value: value, Left: c.Patience(value, time.Duration(ms)*time.Millisecond, int(ahead))}
-		}
-	}
-	return node.Answer{Vote: node.VoteUnknown, Err: errBadReply}
 }

@@ -8,7 +8,7 @@ local queue = KEYS[1] .. ' (waiting)'
 -- most: others wait for the server.
 local function pass()
 	for _ = 1, 64 do
-		local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
+		local first = redis.pcall('ZRANGE', queue, '0', '0')[1]
 		if not first then
 			return
 		end

@@ -1,0 +1,78 @@
+package redisnode
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// A call is one command, from the send queue until its reply.
+type call struct {
+	r       *node.Request // nil for PING and AUTH
+	start   time.Time     // when it was queued, later when it was written; see deadline.go
+	timeout time.Duration
+
+	begun      bool // r.Begin has succeeded
+	withSource bool // its script is sent with EVAL instead of EVALSHA
+	expired    bool // it timed out, and only keeps its reply's place in the stream
+}
+
+// A result is an answer to deliver once the sender's mutex is released, because
+// receivers may send further requests.
+type result struct {
+	r *node.Request
+	node.Answer
+	late bool // r has already been answered with a timeout
+}
+
+// A callQueue is a FIFO queue that reuses its memory.
+type callQueue struct {
+	calls []call
+	head  int
+}
+
+func (q *callQueue) len() int { return len(q.calls) - q.head }
+
+// all returns the calls, oldest first. The slice is valid until q changes.
+func (q *callQueue) all() []call { return q.calls[q.head:] }
+
+func (q *callQueue) push(c call) {
+	if len(q.calls) == cap(q.calls) && q.head >= q.len() {
+		q.calls, q.head = slices.Delete(q.calls, 0, q.head), 0
+	}
+	q.calls = append(q.calls, c)
+}
+
+// pushFront puts calls ahead of all others.
+func (q *callQueue) pushFront(calls ...call) {
+	if len(calls) > q.head {
+		q.calls = slices.Insert(q.calls, q.head, calls...)
+		return
+	}
+	q.head -= len(calls)
+	copy(q.all(), calls)
+}
+
+func (q *callQueue) pop() call {
+	c := q.calls[q.head]
+	q.calls[q.head] = call{}
+	q.head++
+	q.resetIfEmpty()
+	return c
+}
+
+func (q *callQueue) deleteFunc(del func(call) bool) {
+	q.calls = q.calls[:q.head+len(slices.DeleteFunc(q.all(), del))]
+	q.resetIfEmpty()
+}
+
+func (q *callQueue) resetIfEmpty() {
+	if q.len() > 0 {
+		return
+	}
+	q.calls, q.head = q.calls[:0], 0
+	if cap(q.calls) > 4*maxInFlight {
+		q.calls = nil // free the memory of a burst
+	}
+}

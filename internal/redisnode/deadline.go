@@ -1,0 +1,207 @@
+package redisnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// A timeout measures the server and the network, not this process:
+//
+//   - It starts when the command has been written.
+//   - A command that waits behind our other commands, in the queue or deep in the
+//     pipeline, times out only if the server stops replying in time.
+//   - Only the reader declares a timeout, after it has found the socket empty.
+
+const (
+	// timedCalls is the number of calls at the head of the pipeline whose timeouts run
+	// even while the server is replying.
+	timedCalls = 64
+
+	// maxSilence is how long a server may stay silent after a timeout before its
+	// connection is replaced. It outlasts a fork, a slow fsync or a TCP retransmission.
+	maxSilence = 500 * time.Millisecond
+
+	// minGrace and maxGrace bound the last read before a timeout is declared.
+	minGrace = time.Millisecond
+	maxGrace = 50 * time.Millisecond
+)
+
+var errSilent = fmt.Errorf("%w, and no reply for another %v", node.ErrTimeout, maxSilence)
+
+// watchLocked makes the reader check for timeouts no later than deadline. Replies do
+// not move the alarm, so a busy connection sets it about once per timeout.
+func (c *conn) watchLocked(deadline time.Time) {
+	if c.alarm.IsZero() || deadline.Before(c.alarm) {
+		c.setAlarmLocked(deadline)
+	}
+}
+
+func (c *conn) setAlarmLocked(at time.Time) {
+	c.alarm = at
+	_ = c.SetReadDeadline(at) // if the connection is closed, the read fails too
+}
+
+// markProgressLocked records a timely reply. It starts the timeout of the call that
+// has moved up into the first timedCalls.
+func (c *conn) markProgressLocked() {
+	c.progress = c.heard
+	if calls := c.inFlight.all(); len(calls) >= timedCalls {
+		calls[timedCalls-1].start = c.heard
+	}
+}
+
+func (c *conn) isAlarmDueLocked() bool { return !c.alarm.IsZero() && !time.Now().Before(c.alarm) }
+
+// checkDeadlinesLocked runs when the alarm has interrupted the read that started at
+// readBegan. It returns the requests that timed out, and sets the next alarm.
+func (c *conn) checkDeadlinesLocked(readBegan time.Time) []result {
+	now := time.Now()
+	late := now.Sub(c.alarm)
+	scan := deadlineScan{now: now, silentSince: c.silentSinceLocked(now)}
+	switch {
+	case !readBegan.Before(c.alarm) || c.hasInput():
+		// A read past its deadline fails without looking at the socket.
+	case late > 0:
+		scan.drained = readBegan // a reply may have arrived after the alarm
+	default:
+		scan.drained = now // the read was waiting until this instant
+	}
+	c.expireLocked(&scan)
+	if !scan.next.IsZero() && !scan.next.After(now) {
+		// A deadline has passed since the socket was last seen empty, so read again.
+		// Whatever delayed the reader may also have delayed a local proxy or server.
+		scan.next = now.Add(min(max(late, minGrace), maxGrace))
+	}
+	c.setAlarmLocked(scan.next)
+	return scan.results
+}
+
+// silentSinceLocked returns since when the server has owed a reply without sending
+// any in time, or now if it owes none.
+func (c *conn) silentSinceLocked(now time.Time) time.Time {
+	if c.inFlight.len() == 0 {
+		return now
+	}
+	owed := c.inFlight.all()[0].start
+	if c.unwritten >= c.inFlight.len() && c.isQuiet != nil {
+		// The socket buffer was empty, so the writer is most likely waiting for a CPU.
+		owed = earlier(owed.Add(maxSilence), now)
+	}
+	return later(owed, c.progress)
+}
+
+// expireLocked times out overdue calls, and retires the connection if it seems dead.
+func (c *conn) expireLocked(scan *deadlineScan) {
+	s := c.sender
+	var dead error
+	calls := c.inFlight.all()
+	for i := range calls {
+		call := &calls[i]
+		deadline := call.start.Add(call.timeout)
+		if i >= min(timedCalls, len(calls)-c.unwritten) {
+			deadline = scan.waitingDeadline(call)
+		}
+		if !call.expired && scan.hasPassed(deadline) {
+			c.timeOutLocked(call, scan)
+		}
+		switch {
+		case !call.expired || c.isRetiredLocked() && !c.observed:
+		case c.ping == pingSent:
+			dead = node.ErrTimeout
+		case scan.hasPassed(later(deadline, c.heard).Add(maxSilence)):
+			dead = errSilent
+		}
+	}
+	if errors.Is(dead, errSilent) {
+		c.observed = false
+		s.losses.lost(scan.now)
+	}
+	if c.isRetiredLocked() {
+		return
+	}
+	timedOut := len(scan.results) > 0
+	for key, state := range c.order {
+		if len(state.held) > 0 {
+			state.held = slices.DeleteFunc(state.held, scan.expireUnsent)
+			c.order[key] = state
+		}
+	}
+	s.queue.deleteFunc(scan.expireUnsent)
+	if dead == nil && timedOut && s.losses.expectsLoss(scan.now) {
+		c.observed, dead = true, node.ErrTimeout
+	}
+	if dead != nil {
+		scan.results = append(scan.results, c.retireLocked(dead)...)
+	} else if timedOut {
+		go s.turns.abandon(node.ErrTimeout) // waiters move to a node that responds
+	}
+}
+
+// timeOutLocked fails a call in flight, and releases the calls held behind it.
+func (c *conn) timeOutLocked(overdue *call, scan *deadlineScan) {
+	overdue.expired = true
+	if overdue.r == nil {
+		return
+	}
+	scan.results = append(scan.results, result{r: overdue.r, Answer: node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}})
+	held := c.order.done(overdue)
+	for i := range held { // waiting for a silent server counts toward their timeouts
+		held[i].start, held[i].timeout = scan.now, scan.waitingDeadline(&held[i]).Sub(scan.now)
+	}
+	c.sender.queue.pushFront(held...)
+	c.wakeWriter()
+}
+
+// A deadlineScan is one pass over the calls of a connection.
+type deadlineScan struct {
+	now         time.Time
+	drained     time.Time // every reply that arrived before this has been read
+	silentSince time.Time
+
+	next    time.Time // the earliest deadline that has not passed
+	results []result
+}
+
+// hasPassed reports whether the server is known to have missed deadline. If not, it
+// considers deadline for the next alarm.
+func (s *deadlineScan) hasPassed(deadline time.Time) bool {
+	if deadline.After(s.drained) {
+		s.next = earlier(s.next, deadline)
+		return false
+	}
+	return true
+}
+
+// waitingDeadline returns the deadline of a call that waits behind other calls.
+func (s *deadlineScan) waitingDeadline(c *call) time.Time {
+	return later(c.start, s.silentSince).Add(c.timeout)
+}
+
+// expireUnsent reports whether an unwritten call is withdrawn or overdue, and if so
+// records its result.
+func (s *deadlineScan) expireUnsent(c call) bool {
+	if !c.r.IsAnswered() && !s.hasPassed(s.waitingDeadline(&c)) {
+		return false
+	}
+	s.results = append(s.results, result{r: c.r, Answer: notSent(node.ErrTimeout)})
+	return true
+}
+
+// earlier returns the earlier of two times. A zero a means never.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

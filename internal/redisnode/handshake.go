@@ -1,0 +1,143 @@
+package redisnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A greeting sends the first commands on a new connection.
+type greeting func(context.Context, *redis.Client) error
+
+// open dials the server and runs the handshake. It passes later credentials from
+// a streaming provider to rotate.
+func (s *sender) open(ctx context.Context, opt redis.Options, greet greeting, rotate rotation) (*socket, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.settings.ConnectTimeout, errNotConnected)
+	defer cancel()
+	server := endpoint{opt.Dialer, opt.Network, opt.Addr}
+	dialed, err := server.dial(ctx, server.network, server.addr)
+	if err != nil {
+		return nil, s.openError(err)
+	}
+	progressOf(ctx)(accepted)
+	sock := newSocket(s.closeCtx, dialed)
+	inTime := context.AfterFunc(ctx, sock.cancel)
+	if err = subscribeCredentials(sock.ctx, &opt, rotate); err == nil {
+		err = handshake(ctx, sock, &opt, greet)
+	}
+	if !inTime() {
+		err = context.Cause(ctx)
+	}
+	if err == nil {
+		return sock, nil
+	}
+	sock.cancel()
+	if ctx.Err() == nil && !isReply(err) && opt.TLSConfig == nil && s.isNew() && server.speaksTLS(ctx) {
+		err = errWantsTLS
+	}
+	return nil, s.openError(err)
+}
+
+// openError describes a failed connection attempt.
+func (s *sender) openError(err error) error {
+	if s.closeCtx.Err() != nil {
+		return node.ErrClosed
+	}
+	return s.explain(fmt.Errorf("connecting: %w", err))
+}
+
+// handshake lends sock to a temporary go-redis client, which sends HELLO, AUTH and
+// SELECT, and then runs OnConnect and greet. It modifies opt.
+func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet greeting) error {
+	lent := &lentSocket{socket: sock, progress: progressOf(ctx)}
+	opt.Dialer = lent.dial
+	onConnect, loggedIn := opt.OnConnect, false
+	opt.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+		if onConnect != nil {
+			if err := onConnect(ctx, conn); err != nil {
+				return fmt.Errorf("OnConnect: %w", err)
+			}
+		}
+		loggedIn = true
+		return nil
+	}
+	client := redis.NewClient(opt)
+	err := greet(ctx, client)
+	_ = client.Close()
+	_ = sock.SetReadDeadline(time.Time{})
+	switch {
+	case loggedIn && (err == nil || isReply(err) && !redis.HasErrorPrefix(err, "NOAUTH")):
+		// The connection is usable even if the user may not load scripts, or the
+		// server is still loading its data.
+		return nil
+	case lent.refusal != nil && !isReply(err):
+		return lent.refusal
+	case err == nil:
+		return errors.New("go-redis returned neither a connection nor an error")
+	default:
+		return err
+	}
+}
+
+// A lentSocket is the net.Conn that go-redis uses for the handshake. It returns one
+// reply per read, so no later data is left behind in go-redis's buffer.
+type lentSocket struct {
+	*socket
+	dialed   atomic.Bool
+	progress func(dialStep)
+	started  bool
+	unread   []byte // the rest of the current reply
+	refusal  error  // the error reply to HELLO, which go-redis discards
+}
+
+// dial returns the socket once. Dialing outside go-redis keeps it from logging
+// failures to stderr.
+func (l *lentSocket) dial(context.Context, string, string) (net.Conn, error) {
+	if l.dialed.Swap(true) {
+		return nil, net.ErrClosed
+	}
+	return l, nil
+}
+
+func (l *lentSocket) Read(b []byte) (int, error) {
+	if len(l.unread) == 0 {
+		if err := l.nextReply(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(b, l.unread)
+	l.unread = l.unread[n:]
+	return n, nil
+}
+
+func (l *lentSocket) nextReply() error {
+	isHello := !l.started
+	l.started = true
+	if isHello {
+		if err := l.ensureDeadlines(); err != nil {
+			return err
+		}
+	}
+	v, encoded, err := l.receive()
+	if err != nil {
+		return err
+	}
+	l.progress(replied)
+	l.unread = encoded
+	// Redis 5 has no HELLO, which is not a refusal.
+	if isHello && v.Kind == resp.Error && !redis.HasErrorPrefix(replyError(v.Data), "unknown command") {
+		l.refusal = replyError(v.Data)
+	}
+	return nil
+}
+
+// Close leaves the socket open.
+func (*lentSocket) Close() error { return nil }

@@ -1,0 +1,99 @@
+package redisnode
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+// ownOptions returns the options for the handshake. It copies only the fields that
+// redlock.New documents, so fields added by later go-redis versions have no effect.
+func ownOptions(opt *redis.Options, s Settings) *redis.Options {
+	const noDeadline = -2 // open enforces ConnectTimeout by closing the socket
+	o := &redis.Options{
+		Network:                      opt.Network,
+		Addr:                         cmp.Or(opt.Addr, "localhost:6379"),
+		Dialer:                       opt.Dialer,
+		TLSConfig:                    opt.TLSConfig,
+		Protocol:                     cmp.Or(opt.Protocol, 2),
+		Username:                     opt.Username,
+		Password:                     opt.Password,
+		CredentialsProvider:          opt.CredentialsProvider,
+		CredentialsProviderContext:   opt.CredentialsProviderContext,
+		StreamingCredentialsProvider: opt.StreamingCredentialsProvider,
+		DB:                           opt.DB,
+		ClientName:                   opt.ClientName,
+		OnConnect:                    opt.OnConnect,
+
+		MaxRetries:               -1,
+		DialerRetries:            1,
+		DialerRetryTimeout:       1, // go-redis v9.16 also waits after the last try
+		DialTimeout:              s.ConnectTimeout,
+		ReadTimeout:              noDeadline,
+		WriteTimeout:             noDeadline,
+		ReadBufferSize:           minRead,
+		WriteBufferSize:          maxWrite,
+		PoolSize:                 1,
+		DisableIdentity:          true,
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	}
+	if o.Network == "" {
+		o.Network = "tcp"
+		if strings.HasPrefix(o.Addr, "/") {
+			o.Network = "unix"
+		}
+	}
+	if o.Dialer == nil || isDefaultDialer(o.Dialer) {
+		o.Dialer = dialer(o.TLSConfig, s.TCPKeepAlive, s.ConnectTimeout)
+	}
+	return o
+}
+
+// addressOf returns the address that go-redis would dial, with host names in lower
+// case and IPv6 addresses in their short form: two spellings are one server.
+func addressOf(opt *redis.Options) string {
+	addr := opt.Addr
+	if opt.Network == "unix" || strings.HasPrefix(addr, "/") {
+		return addr
+	}
+	if host, port, err := net.SplitHostPort(addr); err == nil {
+		if ip, err := netip.ParseAddr(host); err == nil {
+			return net.JoinHostPort(ip.Unmap().String(), port)
+		}
+	}
+	return strings.ToLower(addr)
+}
+
+// ParseURL is redis.ParseURL with errors that hold nothing of the URL.
+func ParseURL(s string) (*redis.Options, error) {
+	u, err := url.Parse(s)
+	if err != nil {
+		return nil, errors.New("does not parse as a URL")
+	}
+	if strings.Contains(s, "#") { // what is before it would be taken for the host
+		return nil, errors.New("has a #, which a password needs as %23")
+	}
+	switch u.Scheme {
+	case "redis", "rediss":
+		if u.Host == "" {
+			return nil, errors.New("has no host")
+		}
+	case "unix":
+	default:
+		return nil, errors.New("has a scheme other than redis, rediss and unix")
+	}
+	opt, err := redis.ParseURL(s)
+	if err != nil {
+		return nil, errors.New("has a path that is not a database number, or an option that go-redis does not know")
+	}
+	if u.Scheme != "unix" && u.Port() == "" { // go-redis v9.16 keeps the brackets of an IPv6 address as part of it
+		opt.Addr = net.JoinHostPort(u.Hostname(), "6379")
+	}
+	return opt, nil
+}

@@ -1,0 +1,121 @@
+package redisnode
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/node"
+)
+
+const (
+	// maxInFlight limits the unanswered commands on a connection.
+	maxInFlight = 1024
+	// maxWrite is the size at which a batch is written. It fits an empty socket buffer.
+	maxWrite = 16 << 10
+	// The writer yields before each write, so that concurrent callers share a system call.
+	// It stops after yieldUntil writes without concurrency, where a yield only adds latency.
+	yieldUntil = 8
+)
+
+// writeLoop writes batches of queued requests until the connection is retired.
+func (c *conn) writeLoop() {
+	s := c.sender
+	var batch []byte
+	loneWrites := yieldUntil // in a row
+	for range c.wake {
+		if loneWrites < yieldUntil {
+			runtime.Gosched()
+		}
+		s.mu.Lock()
+		if c.isRetiredLocked() || s.closeCtx.Err() != nil {
+			s.mu.Unlock()
+			return
+		}
+		var withdrawn []result
+		batch, withdrawn = c.nextBatchLocked(batch[:0])
+		loneWrites = min(loneWrites+1, yieldUntil)
+		if c.inFlight.len() > 2 { // a single caller has at most a release and an acquisition
+			loneWrites = 0
+		}
+		s.mu.Unlock()
+		if len(batch) > 0 {
+			c.write(batch)
+		}
+		s.deliver(withdrawn)
+	}
+}
+
+// nextBatchLocked moves calls from the queue to inFlight and appends their commands
+// to batch. It also returns the requests that turned out to be withdrawn.
+func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
+	s, now := c.sender, time.Now()
+	if c.ping == noPing && s.queue.len() > 0 && !c.heard.After(s.queue.all()[0].start) && c.needsPingLocked() {
+		c.ping = pingWanted
+	}
+	switch {
+	case c.ping == pingSent:
+		return batch, nil
+	case c.ping == pingWanted:
+		c.ping = pingSent
+		c.launchLocked(call{timeout: s.settings.NodeTimeout}, now)
+		return resp.AppendCommand(batch, "ping"), nil
+	case c.auth != nil:
+		c.launchLocked(call{timeout: s.settings.NodeTimeout}, now)
+		batch, c.auth = resp.AppendCommand(batch, c.auth...), nil
+	}
+	for s.queue.len() > 0 && c.hasRoomLocked() {
+		if len(batch) >= maxWrite {
+			c.wakeWriter()
+			break
+		}
+		switch next := s.queue.pop(); {
+		case c.order.hold(&next):
+		case next.begun || next.r.Begin():
+			hash := c.scripts[scriptOf(next.r.Command)]
+			if next.withSource {
+				hash = ""
+			}
+			next.begun, next.withSource = true, hash == ""
+			c.order.sent(&next)
+			c.launchLocked(next, now)
+			batch = appendCommand(batch, next.r.Command, hash, s.turns.channel)
+		default:
+			withdrawn = append(withdrawn, result{r: next.r, Answer: notSent(node.ErrWithdrawn)})
+		}
+	}
+	return batch, withdrawn
+}
+
+// hasRoomLocked reports whether another call may be written. After a timeout the
+// backlog must drain first, or every new call would expire behind it.
+func (c *conn) hasRoomLocked() bool {
+	calls := c.inFlight.all()
+	return len(calls) < timedCalls || len(calls) < maxInFlight && !calls[0].expired
+}
+
+// launchLocked registers a call before it is written, because the reply can arrive
+// before Write returns.
+func (c *conn) launchLocked(next call, now time.Time) {
+	next.start = now
+	c.inFlight.push(next)
+	c.unwritten++
+	c.watchLocked(now.Add(next.timeout))
+}
+
+// write writes a batch and starts the timeouts of its calls.
+func (c *conn) write(batch []byte) {
+	s := c.sender
+	_, err := c.Write(batch)
+	now := time.Now()
+	s.mu.Lock()
+	calls := c.inFlight.all()
+	for i := max(len(calls)-c.unwritten, 0); i < len(calls); i++ {
+		calls[i].start = now
+	}
+	c.unwritten = 0
+	s.mu.Unlock()
+	if err != nil {
+		c.fail(err)
+	}
+}

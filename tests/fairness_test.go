@@ -1,0 +1,91 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// Waiters check for an abandoned key during a long hold. The check must not mistake
+// a handoff to the waiter ahead of them for one.
+func TestWaitersKeepTheirPlacesDuringLongHolds(t *testing.T) {
+	for _, hold := range []time.Duration{time.Second, 2500 * time.Millisecond, 6 * time.Second} {
+		t.Run(hold.String(), func(t *testing.T) {
+			inCrowd(t, 5, func(t *testing.T, c *crowd) {
+				const callers = 20
+				for _, n := range c.nodes {
+					n.Slow(0) // a release reaches all nodes at once, so no check sees half of it
+				}
+				var all sync.WaitGroup
+				for i := range callers {
+					c.queue(t.Context(), t, &all, i, redlocktest.NewClient(t, c.nodes, nil), hold)
+				}
+				all.Wait()
+				assert.Len(t, c.order, callers)
+				assert.True(t, slices.IsSorted(c.order), "%v", c.order)
+			})
+		})
+	}
+}
+
+// A client that queues during a node failure stays on its fallback node, while clients
+// that arrive after the recovery queue on the preferred node.
+func TestAWaiterOnAFallbackNodeIsNotStarvedAfterRecovery(t *testing.T) {
+	faults := map[string]func(*redlocktest.Node){"down": (*redlocktest.Node).Down, "hung": (*redlocktest.Node).Hang}
+	for name, fail := range faults {
+		for failed := 1; failed <= 3; failed++ {
+			t.Run(fmt.Sprint(failed, " ", name), func(t *testing.T) {
+				inCrowd(t, 2*failed+1, func(t *testing.T, c *crowd) {
+					holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+					require.NoError(t, err)
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					var all sync.WaitGroup
+					c.queue(ctx, t, &all, 0, c.client(t, nil), 0)
+					c.failQueueNodes(t, failed, fail)
+
+					for caller := 1; caller <= 2; caller++ {
+						client := c.client(t, nil)
+						all.Go(func() {
+							for ctx.Err() == nil {
+								c.take(ctx, t, caller, client, 200*time.Millisecond)
+								time.Sleep(50 * time.Millisecond) // a first attempt does not queue, and could overtake a handoff
+							}
+						})
+					}
+					time.Sleep(time.Second)
+					require.NoError(t, holder.Release(t.Context()))
+					all.Wait()
+					assert.Contains(t, c.order[:4], 0, "%v", c.order)
+				})
+			})
+		}
+	}
+}
+
+// failQueueNodes fails the node on which the only waiter queues, count times in a row,
+// and then restores the nodes.
+func (c *crowd) failQueueNodes(t *testing.T, count int, fail func(*redlocktest.Node)) {
+	t.Helper()
+	healthy := &crowd{nodes: slices.Clone(c.nodes)}
+	for range count {
+		lead := healthy.lead()
+		require.GreaterOrEqual(t, lead, 0)
+		fail(healthy.nodes[lead])
+		healthy.nodes = slices.Delete(healthy.nodes, lead, lead+1)
+		time.Sleep(15 * time.Second) // longer than node.MaxWait
+	}
+	for _, n := range c.nodes {
+		n.Up()
+	}
+}

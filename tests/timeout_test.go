@@ -1,0 +1,234 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+const (
+	shortDelay = 20 * caseTimeout                    // a local delay that calls must survive
+	delayLimit = caseTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
+)
+
+// onEachDelay runs test with a delay of d before the write, and again before the read.
+func onEachDelay(t *testing.T, d time.Duration, opts *redlock.Options, test func(*testing.T, *delayCase, *localDelay)) {
+	t.Helper()
+	for name, delay := range map[string]*localDelay{"late write": {write: d}, "late read": {read: d}} {
+		t.Run(name, func(t *testing.T) {
+			withLocalDelay(t, 3, opts, func(t *testing.T, c *delayCase) { test(t, c, delay) })
+		})
+	}
+}
+
+// onEachDelayedCall runs test for every call that takes one round, which is delayed by d.
+// Afterwards it releases all locks and checks that no key is left.
+func onEachDelayedCall(t *testing.T, d time.Duration, test func(*testing.T, node.Op, func(context.Context) error)) {
+	t.Helper()
+	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpRelease, node.OpLook, node.OpRaise} {
+		t.Run(op.String(), func(t *testing.T) {
+			onEachDelay(t, d, &redlock.Options{Fencing: op == node.OpRaise}, func(t *testing.T, c *delayCase, delay *localDelay) {
+				var lock *redlock.Lock
+				if op != node.OpAcquire {
+					lock = c.held(time.Hour)
+				}
+				c.delay.Store(delay)
+				test(t, op, func(ctx context.Context) (err error) {
+					switch op {
+					case node.OpAcquire:
+						lock, err = c.client.TryAcquire(ctx, caseKey, time.Hour)
+					case node.OpExtend:
+						err = lock.Extend(ctx, time.Hour)
+					case node.OpRelease:
+						lock, err = nil, lock.Release(ctx)
+					case node.OpLook:
+						_, err = c.client.Look(ctx, caseKey)
+					default:
+						err = c.client.RaiseFence(ctx, caseKey, 1)
+					}
+					return err
+				})
+				c.delay.Store(nil)
+				time.Sleep(d)
+				assert.LessOrEqual(t, c.sent(op), len(c.nodes), "the round is not repeated")
+				if lock != nil {
+					require.NoError(t, lock.Release(ctx))
+				}
+				c.clean(0)
+			})
+		})
+	}
+}
+
+func TestLocalDelayFailsNoCall(t *testing.T) {
+	for _, d := range []time.Duration{caseTimeout, shortDelay, delayLimit - time.Millisecond} {
+		t.Run(d.String(), func(t *testing.T) {
+			onEachDelayedCall(t, d, func(t *testing.T, _ node.Op, call func(context.Context) error) {
+				assert.Equal(t, d, caseTakes(func() { require.NoError(t, call(ctx)) }))
+			})
+		})
+	}
+}
+
+func TestCallsFailAsOverloadedAtMaxLocalDelay(t *testing.T) {
+	onEachDelayedCall(t, time.Minute, func(t *testing.T, _ node.Op, call func(context.Context) error) {
+		assert.Equal(t, delayLimit, caseTakes(func() { requireOverloaded(t, call(ctx)) }))
+	})
+}
+
+func TestCancellationEndsEveryDelayedCallExceptRelease(t *testing.T) {
+	onEachDelayedCall(t, shortDelay, func(t *testing.T, op node.Op, call func(context.Context) error) {
+		cancelled, cancel := context.WithCancel(ctx)
+		time.AfterFunc(shortDelay/2, cancel)
+		var err error
+		took := caseTakes(func() { err = call(cancelled) })
+		if op == node.OpRelease {
+			require.NoError(t, err)
+			return
+		}
+		require.ErrorIs(t, err, context.Canceled)
+		require.NotErrorIs(t, err, redlock.ErrNoQuorum)
+		assert.Equal(t, shortDelay/2, took)
+	})
+}
+
+func TestAcquireFailsAsOverloadedWhenLocalDelayUsesUpTheValidity(t *testing.T) {
+	const ttl = 2 * time.Second
+	for _, d := range []time.Duration{ttl - caseDrift(ttl), 2 * ttl} {
+		t.Run(d.String(), func(t *testing.T) {
+			onEachDelay(t, d, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
+				delay.ops = []node.Op{node.OpAcquire}
+				c.delay.Store(delay)
+				start := time.Now()
+				_, err := c.client.TryAcquire(ctx, caseKey, ttl)
+				requireOverloaded(t, err)
+				assert.Equal(t, min(d, ttl+caseDrift(ttl)), time.Since(start))
+				time.Sleep(d - time.Since(start))
+				c.clean(0)
+			})
+		})
+	}
+}
+
+func TestValidityIncludesLocalDelay(t *testing.T) {
+	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
+		c.delay.Store(delay)
+		lock := c.held(time.Minute)
+		assert.Equal(t, time.Minute-caseDrift(time.Minute)-shortDelay, lock.Remaining())
+		require.NoError(t, lock.Extend(ctx, time.Hour))
+		assert.Equal(t, time.Hour-caseDrift(time.Hour)-shortDelay, lock.Remaining())
+	})
+}
+
+func TestDelayedExtensionDoesNotReviveAnExpiredLock(t *testing.T) {
+	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
+		lock := c.held(shortDelay / 2)
+		c.delay.Store(delay)
+		requireClass(t, redlock.ErrLost, lock.Extend(ctx, time.Hour))
+		time.Sleep(shortDelay)
+		requireClass(t, redlock.ErrLost, lock.Err())
+	})
+}
+
+func TestDelayedAcquireOfAHeldLockReportsTheHolder(t *testing.T) {
+	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
+		occupy("other", time.Hour, c.nodes[:2]...)
+		c.delay.Store(delay)
+		_, err := c.client.TryAcquire(ctx, caseKey, time.Minute)
+		assert.Equal(t, "other", requireQuorumError(t, redlock.ErrHeld, err).Holder())
+		require.NotErrorIs(t, err, redlock.ErrOverloaded)
+		synctest.Wait()
+		assert.Zero(t, c.nodes[2].Len())
+	})
+}
+
+func TestSecondFencingRoundSurvivesLocalDelay(t *testing.T) {
+	onEachDelay(t, shortDelay, &redlock.Options{Fencing: true}, func(t *testing.T, c *delayCase, delay *localDelay) {
+		ahead := time.Now().Add(time.Hour).UnixMicro()
+		for i, n := range c.nodes { // no two nodes agree in the first round
+			raise(n, ahead+int64(i))
+		}
+		c.delay.Store(delay)
+		lock, err := c.client.TryAcquire(ctx, "job", time.Minute)
+		require.NoError(t, err)
+		assert.Greater(t, lock.Fence(), ahead)
+		assert.Positive(t, c.sent(node.OpNumber))
+		assert.Equal(t, time.Minute-caseDrift(time.Minute)-2*shortDelay, lock.Remaining())
+	})
+}
+
+func TestHandoffSurvivesLocalDelay(t *testing.T) {
+	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
+		first, err := c.client.Acquire(ctx, caseKey, time.Minute)
+		require.NoError(t, err)
+		var second *redlock.Lock
+		go func() { second, err = c.client.Acquire(ctx, caseKey, time.Minute) }()
+		synctest.Wait()
+		c.delay.Store(delay)
+		require.NoError(t, first.Release(ctx))
+		synctest.Wait()
+		require.NoError(t, err)
+		require.NotNil(t, second)
+		assert.Equal(t, 3, c.sent(node.OpSwap))
+		assert.Equal(t, 3, c.holding(second))
+		assert.Equal(t, time.Minute-caseDrift(time.Minute)-shortDelay, second.Remaining())
+	})
+}
+
+// A lateReplyNode lets every SET time out, and leaves the late reply to the test.
+type lateReplyNode struct {
+	node.Node
+	sets chan *node.Request
+}
+
+func (n lateReplyNode) Send(r *node.Request) {
+	r.TimeByNode()
+	if r.Op != node.OpAcquire {
+		n.Node.Send(r)
+	} else if r.Begin() {
+		n.sets <- r
+		time.AfterFunc(r.Timeout, func() { r.Answer(node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}) })
+	}
+}
+
+func TestLateReplyEndsCleanupRechecks(t *testing.T) {
+	for vote, want := range map[node.Vote]redlock.OrphanState{node.VoteYes: redlock.OrphanDeleted, node.VoteForeign: redlock.OrphanGone} {
+		t.Run(vote.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, sets := redlocktest.Nodes(1)[0], make(chan *node.Request, 1)
+				var log orphanLog
+				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{Trace: log.trace()})
+				require.NoError(t, err)
+				defer client.Close()
+				assert.Equal(t, caseTimeout, caseTakes(func() { _, err = client.TryAcquire(ctx, caseKey, time.Hour) }))
+				requireClass(t, redlock.ErrNoQuorum, err)
+				require.NotErrorIs(t, err, redlock.ErrOverloaded)
+				time.Sleep(time.Minute)
+				rechecks := server.Count(node.OpRelease)
+				require.Greater(t, rechecks, 2)
+				require.Zero(t, log.count(want))
+
+				set := <-sets
+				if vote == node.VoteYes {
+					server.Set(set.Key, set.Value, set.TTL)
+				}
+				set.AnswerLate(node.Answer{Vote: vote})
+				time.Sleep(time.Millisecond)
+				assert.Equal(t, 1, log.count(want))
+				assert.Zero(t, server.Len())
+				time.Sleep(time.Hour)
+				assert.Equal(t, rechecks+1, server.Count(node.OpRelease))
+			})
+		})
+	}
+}
