@@ -148,11 +148,11 @@ func TestAPlanThatASimulationCannotDoIsRefused(t *testing.T) {
 }
 
 func TestPlansOfConnectionsNeedConnections(t *testing.T) {
-	for _, name := range []string{"idle", "connections"} {
+	for _, name := range []string{"idle", "connections", "high-rtt"} {
 		for _, schedules := range []string{"0", "5"} {
 			status, out := chaos(t, "-backend", "sim", "-plan", name, "-schedules", schedules)
 			require.Equal(t, exitCannotRun, status, out)
-			require.Contains(t, out, "plan "+name+": not possible on this backend: it is about connections that end while nobody uses them, and sim has none; -backend wire has")
+			require.Contains(t, out, "plan "+name+": not possible on this backend: it needs real connections, and sim has none; -backend wire has")
 		}
 	}
 	status, out := chaos(t, "-backend", "wire", "-plan", "idle", "-schedules", "3")
@@ -195,6 +195,7 @@ func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 	status, out := chaos(t, "-duration", "5s", "-out", folder, "-metrics", "127.0.0.1:0")
 	requireAsPromised(t, status, out)
 	require.Contains(t, out, "AS PROMISED: plan attack")
+	require.Contains(t, out, "AS PROMISED: plan high-rtt")
 	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan clock-jump")
 	require.Contains(t, out, "clock of")
 	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)

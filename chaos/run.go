@@ -82,7 +82,7 @@ func readPlan(path string) (*plan.Plan, uint64, error) {
 	return &p, seed, p.Validate()
 }
 
-// runAttack runs the default attack, and then a plan that breaks an assumption.
+// runAttack runs the default attack, the check for false outages, and then a plan that breaks an assumption.
 func (s *settings) runAttack(ctx context.Context) (int, error) {
 	fmt.Fprintf(s.out, "The claim: as long as the assumptions of docs/guarantees.md hold, no two clients believe at one time\n"+
 		"that they hold the same lock. The attack: %v on %d %s nodes with %d clients, seed %d.\n\n",
@@ -106,8 +106,16 @@ func (s *settings) runAttack(ctx context.Context) (int, error) {
 		return s.runSoak(ctx, can)
 	}
 	status, err := s.runPlan(ctx, &attack, s.seed)
-	if err != nil || status != exitAsPromised {
+	if err != nil || status == exitViolation {
 		return status, err
+	}
+	// Simulated time gives a verdict even if a stall made the attack inconclusive.
+	if status, err := s.runHighRTT(ctx); err != nil || status != exitAsPromised {
+		return status, err
+	}
+	if status != exitAsPromised {
+		fmt.Fprintf(s.out, "\n%s: plan %s, see above\n", check.ProvedNothing, attack.Name)
+		return status, nil
 	}
 	broken := maker.Make(s.seed, s.nodes)
 	fmt.Fprintf(s.out, "\nThe same checks where assumption %s does not hold: %s.\n\n", broken.Breaks, broken.About)
@@ -170,7 +178,7 @@ func pictures(run report.Run) report.Pictures {
 }
 
 // path returns the folder for the plan's report: the folder of the flag, or one within it, since the
-// default attack makes two reports. It is never the folder of the history that is replayed.
+// default attack makes three reports. It is never the folder of the history that is replayed.
 func (s *settings) path(p *plan.Plan) (string, error) {
 	if s.chosen["out"] && (s.plan != "" || s.replay != "" || isSimulated(s.backend)) {
 		if s.hasReplayed(s.folder) {

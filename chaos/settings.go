@@ -56,8 +56,8 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.SetOutput(errs)
 	flags.Usage = func() {
 		fmt.Fprint(errs, "Attacks the lock and judges the result: go run ./chaos [flags]\n\n"+
-			"Without flags it attacks nodes inside the process for half a minute, and then breaks an assumption to\n"+
-			"show that the same checks find two holders.\n\n")
+			"Without flags it attacks nodes inside the process for half a minute, checks for false outages at high\n"+
+			"round-trip times, and then breaks an assumption to show that the same checks find two holders.\n\n")
 		flags.PrintDefaults()
 		fmt.Fprint(errs, "\nExit status: 0 as promised, 1 violation, 2 could not run, 3 proved nothing.\n")
 	}
@@ -75,7 +75,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.BoolVar(&s.matrix, "matrix", false, "run plans that keep and that break each assumption, in simulated time unless -backend is given")
 	flags.BoolVar(&s.list, "list", false, "list faults and plans, and where they can run")
 	flags.StringVar(&s.replay, "replay", "", "run the plan in this `file` again: a history.jsonl, or a plan as JSON")
-	flags.StringVar(&s.folder, "out", "", "`folder` for the report (default: chaos-report); the default attack creates two folders in it")
+	flags.StringVar(&s.folder, "out", "", "`folder` for the report (default: chaos-report); the default attack creates three folders in it")
 	flags.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server programs, which the nodes run in turn")
 	flags.BoolVar(&s.apart, "client-processes", false, "run every client as a process of its own, which faults kill and stop with signals; not in simulated time")
 	flags.StringVar(&images, "image", "redis:8", "with -backend docker: comma-separated images, which the nodes run in turn")

@@ -70,7 +70,7 @@ type Header struct {
 	Watched  bool            `json:"watched,omitempty"`   // Kept and Deleted are recorded
 	Reliable bool            `json:"reliable,omitempty"`  // only a Fault loses, duplicates or delays messages
 	Prompt   bool            `json:"prompt,omitempty"`    // a message arrives at most once, and within a TTL
-	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer well within Timeout
+	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer within 0.9 of Timeout
 	Margin   time.Duration   `json:"margin,omitempty"`    // how long before its end a lock counts as lost, at least
 	Connect  time.Duration   `json:"connect_timeout"`     // ConnectTimeout
 	RetryMax time.Duration   `json:"retry_max"`           // RetryMax

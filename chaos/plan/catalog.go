@@ -32,6 +32,7 @@ var Catalog = []Maker{
 	{"short-pause", shortPause},
 	{"cancel", cancel},
 	{"far-away", farAway},
+	{"high-rtt", highRTT},
 	{"orphans", orphans},
 	{"late-sets", lateSets},
 	{"together", together},

@@ -60,8 +60,8 @@ type Plan struct {
 
 	Steps []Step `json:"steps,omitempty"`
 
-	// Connected plans are about connections that nobody uses at the moment, so they prove nothing
-	// on a backend that has none.
+	// Connected plans test the real transport, so they prove nothing on a backend that only
+	// models connections.
 	Connected bool `json:"connected,omitempty"`
 
 	// MaxCost is how many commands a node may get for each lock, once all clients know of each
@@ -163,15 +163,15 @@ func (p *Plan) IsPrompt() bool {
 	return !hasMarks && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
 }
 
-// IsQuick reports whether nodes on which no fault acts answer well within the timeout, also if
-// a request waits for the one before, and so early that every lock is valid when it is granted.
+// IsQuick reports whether healthy nodes reply within 0.9 of the timeout, and early enough that
+// every lock is valid when it is granted. The false-outage check applies only to such plans.
 func (p *Plan) IsQuick(timeout time.Duration) bool {
 	if p.Traffic.Options > 0 {
-		timeout /= 2 // some calls have a shorter one, and more of them share a connection
+		timeout = timeout * 3 / 4 // the shortest per-call NodeTimeout
 	}
-	const ways = 6 // a round trip of the request before, its own, and that of its undo
-	most := ways * p.Network.Delay.Max
-	return p.Network.IsReliable() && most < timeout && 2*most < slices.Min(p.TTLs)
+	const rounds = 3 // rollback of the previous attempt, acquisition and fencing
+	rtt := 2 * p.Network.Delay.Max
+	return p.Network.IsReliable() && rtt <= timeout*9/10 && rounds*rtt < slices.Min(p.TTLs)/2
 }
 
 // Margin returns how long before its end, in true time, a client takes a lock as lost at least.

@@ -23,6 +23,8 @@ func Run(t *testing.T, p *plan.Plan, seed uint64) *history.History {
 	h := run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) { return New(s), nil })
 	if h != nil {
 		h.Backend, h.Watched = "sim", true
+		// A link has one batch in flight, so a request can take two round trips.
+		h.Quick = p.IsQuick(h.Timeout / 2)
 	}
 	return h
 }
