@@ -3,8 +3,8 @@
 // predicts by formula what can be predicted, and says where the servers counted
 // something else.
 //
-//	go run ./bench -quick    under a minute, to see that all is as predicted
-//	go run ./bench           under fifteen, for figures worth quoting
+//	go run ./bench -quick    about two minutes, to see that all is as predicted
+//	go run ./bench           about twenty, for figures worth quoting
 //	go run ./bench -only contention -before PROGRAM
 //	                         beside an earlier build of this command
 //	go run ./bench -render docs

@@ -1,8 +1,8 @@
 // Command peers measures this module's lock beside other Go clients for locks on
 // Redis, each configured as well as it can be, in one run, taking turns.
 //
-//	cd bench/peers && GOWORK=off go run . -quick    a minute or two
-//	cd bench/peers && GOWORK=off go run .           about twenty
+//	cd bench/peers && GOWORK=off go run . -quick    a few minutes
+//	cd bench/peers && GOWORK=off go run .           over half an hour
 //
 // It is a module of its own, so that nobody who uses the lock downloads the
 // others.
@@ -28,6 +28,9 @@ var (
 	single  = []contender.Contender{rueidisLock, bsmLock}
 	peers   = slices.Concat(quorums, single)
 )
+
+// tuned has the best configuration of redsync for each of its two drivers.
+var tuned = []contender.Contender{redsyncPooled, redsyncRueidis}
 
 func init() { crowd.Serve(peers...) }
 
@@ -65,13 +68,18 @@ func scenarios() []scenario.Scenario {
 	return []scenario.Scenario{
 		scenario.Price(list(patient)(quorums, single)),
 		scenario.Wire(list(patient)(quorums, single)...),
-		scenario.Throughput(list(limit, patient)(quorums, single), []scenario.Comparison{
+		scenario.Throughput(list(limit, ours)(quorums, single), []scenario.Comparison{
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"16": 5, "128": 10}},
-			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"16": 3, "128": 4}},
-			{Of: ours.Name, To: limit.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"128": 0.75}},
+			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"1": 1, "16": 3, "128": 4}},
+			{Of: ours.Name, To: limit.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"16": 0.8, "128": 0.8}},
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Aims: map[string]float64{"1": 0.7}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Aims: map[string]float64{"1": 1.1}},
 		}),
+		scenario.RTT(list(limit, ours)(tuned)),
+		scenario.Busy(list(limit, ours)(tuned)),
+		scenario.BusyJob,
+		scenario.Overload(list(limit, ours)(tuned)),
+		scenario.ServerPause(list(ours)(tuned)),
 		scenario.Faults(list(limit, ours)(quorums), []int{16}),
 		scenario.Outage(list(ours)(quorums)),
 		scenario.Contention([]contender.Contender{patient, redsyncDefault}, peers[1:]),

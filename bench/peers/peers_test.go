@@ -68,7 +68,7 @@ func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	for _, c := range peers {
+	for _, c := range append([]contender.Contender{redsyncPooled}, peers...) {
 		t.Run(c.Name, func(t *testing.T) { testPeer(t, soak.Begin(t), c) })
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"math/rand/v2"
 	"time"
@@ -33,6 +34,17 @@ var redsyncFailFast = contender.Contender{
 	},
 }
 
+// redsyncPooled has a connection for each of 128 callers. With go-redis's default of 10
+// connections per CPU, callers would spend several round trips waiting for the pool.
+// The timeout is raised so that thousands of callers can queue without failing.
+var redsyncPooled = contender.Contender{
+	Name: "redsync, fail-fast, pool of 128", Slow: true,
+}.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	return openRedsync(addrs, overGoRedis(func(o *redis.Options) {
+		o.PoolSize, o.TLSConfig = 128, config
+	}), redsync.WithFailFast(true), redsync.WithTimeoutFactor(0.5), briskly), nil
+})
+
 // redsyncShort waits for no node longer than the Redlock page proposes.
 var redsyncShort = contender.Contender{
 	Name: "redsync, 10 ms timeouts",
@@ -53,33 +65,33 @@ const shortTimeout = 10 * time.Millisecond
 // what many goroutines want as pipelines.
 var redsyncRueidis = contender.Contender{
 	Name: "redsync, rueidis, fail-fast", Slow: true,
-	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
-		var clients []rueidis.Client
-		var pools []redsyncredis.Pool
-		for _, addr := range addrs {
-			c, err := rueidis.NewClient(rueidis.ClientOption{
-				InitAddress:       []string{addr},
-				DisableCache:      true, // nothing is read that could be cached
-				ForceSingleClient: true, // do not look for a cluster
-				PipelineMultiplex: -1,   // one connection: larger pipelines, faster here than its four
-			})
-			if err != nil {
-				for _, c := range clients {
-					c.Close()
-				}
-				return nil, err
-			}
-			clients = append(clients, c)
-			pools = append(pools, redsyncrueidis.NewPool(rueidiscompat.NewAdapter(c)))
-		}
-		return &redsyncClient{redsync.New(pools...), []redsync.Option{redsync.WithFailFast(true), briskly}, func() error {
+}.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	var clients []rueidis.Client
+	var pools []redsyncredis.Pool
+	for _, addr := range addrs {
+		c, err := rueidis.NewClient(rueidis.ClientOption{
+			InitAddress:       []string{addr},
+			TLSConfig:         config,
+			DisableCache:      true, // nothing is read that could be cached
+			ForceSingleClient: true, // do not look for a cluster
+			PipelineMultiplex: -1,   // one connection: larger pipelines, faster here than its four
+		})
+		if err != nil {
 			for _, c := range clients {
 				c.Close()
 			}
-			return nil
-		}}, nil
-	},
-}
+			return nil, err
+		}
+		clients = append(clients, c)
+		pools = append(pools, redsyncrueidis.NewPool(rueidiscompat.NewAdapter(c)))
+	}
+	return &redsyncClient{redsync.New(pools...), []redsync.Option{redsync.WithFailFast(true), briskly}, func() error {
+		for _, c := range clients {
+			c.Close()
+		}
+		return nil
+	}}, nil
+})
 
 // briskly makes waiting callers look again as soon as this module's client
 // does at first; redsync's own pause is 50 to 250 ms.

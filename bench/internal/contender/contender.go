@@ -4,6 +4,7 @@ package contender
 
 import (
 	"context"
+	"crypto/tls"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -43,6 +44,9 @@ type Contender struct {
 	// Open returns a client of the servers at addrs, connected to them all.
 	Open func(ctx context.Context, addrs []string) (Client, error)
 
+	// OpenTLS is like Open but connects with TLS. It is nil if the adapter has no TLS support.
+	OpenTLS func(ctx context.Context, addrs []string, config *tls.Config) (Client, error)
+
 	// Nodes is how many of the servers it uses; 0: all.
 	Nodes int
 
@@ -63,15 +67,27 @@ type Contender struct {
 	Program string
 }
 
+// WithTLS returns c with OpenTLS set to open, and with an Open that calls open with a
+// nil configuration.
+func (c Contender) WithTLS(open func(context.Context, []string, *tls.Config) (Client, error)) Contender {
+	c.OpenTLS = open
+	c.Open = func(ctx context.Context, addrs []string) (Client, error) { return open(ctx, addrs, nil) }
+	return c
+}
+
 // Redlock is this module's client, with nodeTimeout; 0 means its default.
 func Redlock(name string, nodeTimeout time.Duration) Contender {
-	return Contender{Name: name, Ours: true, Connections: 1, Open: func(ctx context.Context, addrs []string) (Client, error) {
-		client, err := redlock.New(fleet.Options(addrs), &redlock.Options{NodeTimeout: nodeTimeout})
+	return Contender{Name: name, Ours: true, Connections: 1}.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (Client, error) {
+		nodes := fleet.Options(addrs)
+		for _, node := range nodes {
+			node.TLSConfig = config
+		}
+		client, err := redlock.New(nodes, &redlock.Options{NodeTimeout: nodeTimeout})
 		if err != nil {
 			return nil, err
 		}
 		return ours{client}, client.Connect(ctx)
-	}}
+	})
 }
 
 // Before is this module's client as it was in an earlier build of this program. It can only

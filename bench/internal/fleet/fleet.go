@@ -76,9 +76,14 @@ func Start(ctx context.Context, kind Kind, n int) (*Fleet, error) {
 	if kind == Embedded {
 		return startEmbedded(n)
 	}
+	return startProcesses(ctx, n, nil)
+}
+
+// startProcesses starts n servers, which also accept TLS if authority is not nil.
+func startProcesses(ctx context.Context, n int, authority *process.Authority) (*Fleet, error) {
 	f := &Fleet{Kind: Process}
 	for range n {
-		s, err := process.Start(ctx, process.Config{Args: []string{"--maxmemory", "512mb"}})
+		s, err := process.Start(ctx, process.Config{TLS: authority, Args: []string{"--maxmemory", "512mb"}})
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("fleet: %w", err), f.Close())
 		}

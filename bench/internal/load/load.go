@@ -4,7 +4,9 @@ package load
 
 import (
 	"context"
+	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -21,6 +23,10 @@ type Load struct {
 	Steps      int           // of a turn
 	Names      string        // the first letters of the names
 
+	// Jitter is the upper bound of a random, untimed delay before each turn. Without
+	// it, workers that receive their replies together stay in lockstep.
+	Jitter time.Duration
+
 	// Work is one turn. It calls Lap after each step. A turn that fails is
 	// counted, and the steps that it made are measured all the same.
 	Work func(ctx context.Context, w *Worker) error
@@ -28,7 +34,8 @@ type Load struct {
 
 // A Worker is one of the goroutines.
 type Worker struct {
-	Name string // of this turn, different from all others
+	Name  string // of this turn, different from all others
+	Index int    // from 0 to Goroutines-1
 
 	names []byte
 	turn  int64
@@ -36,6 +43,8 @@ type Worker struct {
 	step  int
 	times [][]time.Duration // by step; while measuring
 	on    bool
+
+	failed []int // indexes of the measured turns that failed, ascending
 }
 
 // Lap ends a step of the turn.
@@ -63,30 +72,45 @@ type Result struct {
 	Allocs uint64
 	Steps  []*hdrhistogram.Histogram // times in ns
 	Whole  *hdrhistogram.Histogram   // of turns
+
+	Succeeded    *hdrhistogram.Histogram // like Whole, but without failed turns
+	WarmUpFailed int                     // turns that failed during the warm-up; not included in Failed
 }
 
 // longest is the longest time that a histogram can hold.
 const longest = 5 * time.Minute
 
+// preallocated limits the samples per step that all workers together allocate in
+// advance, so that the harness does not dominate the heap of a large load.
+const preallocated = 128 << 10
+
 // Run runs the load. Its error is ctx's.
 func Run(ctx context.Context, l Load) (Result, error) {
 	var measuring, over atomic.Bool
-	var failed, turns atomic.Int64
+	var failed, warmUpFailed, turns atomic.Int64
 	var firstError atomic.Pointer[error]
 	workers := make([]*Worker, l.Goroutines)
+	start := make(chan struct{})
 	var all sync.WaitGroup
 	for i := range workers {
-		w := &Worker{names: append([]byte(l.Names), strconv.Itoa(i)+"-"...), times: make([][]time.Duration, l.Steps+1)}
+		w := &Worker{Index: i, names: append([]byte(l.Names), strconv.Itoa(i)+"-"...), times: make([][]time.Duration, l.Steps+1)}
 		for s := range w.times {
-			w.times[s] = make([]time.Duration, 0, 1024)
+			w.times[s] = make([]time.Duration, 0, min(1024, preallocated/l.Goroutines))
 		}
 		workers[i] = w
 		all.Go(func() {
+			<-start
 			measured := false // every worker has at least one turn that counts
 			for ctx.Err() == nil && (!over.Load() || !measured) {
+				if l.Jitter > 0 {
+					wait(ctx, rand.N(l.Jitter))
+				}
 				w.on = measuring.Load()
 				err := w.do(ctx, l.Work)
 				if !w.on {
+					if err != nil {
+						warmUpFailed.Add(1)
+					}
 					continue
 				}
 				measured = true
@@ -98,23 +122,38 @@ func Run(ctx context.Context, l Load) (Result, error) {
 			}
 		})
 	}
-	wait(ctx, l.WarmUp)
 	before := now()
-	measuring.Store(true)
+	measuring.Store(l.WarmUp == 0)
+	close(start)
+	if l.WarmUp != 0 {
+		wait(ctx, l.WarmUp)
+		before = now()
+		measuring.Store(true)
+	}
 	wait(ctx, l.For)
 	over.Store(true)
 	all.Wait()
 	after := now()
 
 	r := Result{
-		Turns: int(turns.Load()), Failed: int(failed.Load()),
+		Turns: int(turns.Load()), Failed: int(failed.Load()), WarmUpFailed: int(warmUpFailed.Load()),
 		Took: after.at.Sub(before.at), CPU: after.cpu - before.cpu, Allocs: after.allocs - before.allocs,
 	}
 	if err := firstError.Load(); err != nil {
 		r.Error = *err
 	}
-	for s := range l.Steps + 1 {
-		h := hdrhistogram.New(int64(time.Microsecond), int64(longest), 3)
+	r.collect(workers, l.Steps)
+	return r, ctx.Err()
+}
+
+func newHistogram() *hdrhistogram.Histogram {
+	return hdrhistogram.New(int64(time.Microsecond), int64(longest), 3)
+}
+
+// collect builds the histograms from the workers' samples.
+func (r *Result) collect(workers []*Worker, steps int) {
+	for s := range steps + 1 {
+		h := newHistogram()
 		for _, w := range workers {
 			for _, d := range w.times[s] {
 				_ = h.RecordValue(int64(min(d, longest))) // fits
@@ -122,8 +161,15 @@ func Run(ctx context.Context, l Load) (Result, error) {
 		}
 		r.Steps = append(r.Steps, h)
 	}
-	r.Whole, r.Steps = r.Steps[l.Steps], r.Steps[:l.Steps]
-	return r, ctx.Err()
+	r.Whole, r.Steps = r.Steps[steps], r.Steps[:steps]
+	r.Succeeded = newHistogram()
+	for _, w := range workers {
+		for turn, d := range w.times[steps] {
+			if _, failed := slices.BinarySearch(w.failed, turn); !failed {
+				_ = r.Succeeded.RecordValue(int64(min(d, longest))) // fits
+			}
+		}
+	}
 }
 
 // do makes one turn.
@@ -135,6 +181,9 @@ func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) err
 	err := work(ctx, w)
 	if w.on {
 		whole := len(w.times) - 1
+		if err != nil {
+			w.failed = append(w.failed, len(w.times[whole]))
+		}
 		w.times[whole] = append(w.times[whole], time.Since(began))
 	}
 	return err

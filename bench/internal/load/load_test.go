@@ -3,6 +3,7 @@ package load_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -92,5 +93,66 @@ func TestLoadEndsWithItsContext(t *testing.T) {
 			},
 		})
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+}
+
+func TestJitterSeparatesWorkersAndIsNotTimed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		arrivals := make([]time.Time, 2)
+		r, err := load.Run(t.Context(), load.Load{
+			Goroutines: 2, For: time.Hour, Jitter: time.Minute,
+			Work: func(_ context.Context, w *load.Worker) error {
+				arrivals[w.Index] = time.Now()
+				time.Sleep(time.Second)
+				return nil
+			},
+		})
+		require.NoError(t, err)
+		assert.NotContains(t, arrivals, time.Time{})
+		assert.NotEqual(t, arrivals[0], arrivals[1])
+		assert.InEpsilon(t, time.Second, time.Duration(r.Whole.Max()), 0.01)
+	})
+}
+
+func TestEveryFailureIsCountedAndExcludedFromSucceeded(t *testing.T) {
+	for warmUp, early := range map[time.Duration]int{0: 0, 2500 * time.Microsecond: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			calls := 0
+			r, err := load.Run(t.Context(), load.Load{
+				Goroutines: 1, WarmUp: warmUp, For: time.Second,
+				Work: func(context.Context, *load.Worker) error {
+					if calls++; calls <= 5 {
+						time.Sleep(time.Millisecond)
+						return errors.New("failed")
+					}
+					time.Sleep(time.Second)
+					return nil
+				},
+			})
+			require.NoError(t, err)
+			assert.Equal(t, early, r.WarmUpFailed)
+			assert.Equal(t, 5-early, r.Failed)
+			assert.InEpsilon(t, time.Second, time.Duration(r.Succeeded.Min()), 0.01)
+		})
+	}
+}
+
+func TestSpinRestoresGOMAXPROCS(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3))
+	stop := load.Spin(1)
+	assert.Equal(t, 2, runtime.GOMAXPROCS(0))
+	stop()
+	assert.Equal(t, 3, runtime.GOMAXPROCS(0))
+}
+
+func TestWatchMemoryReportsAPeakThatWasFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 32 << 20
+		stop := load.WatchMemory()
+		block := make([]byte, size)
+		time.Sleep(time.Second)
+		runtime.KeepAlive(block)
+		runtime.GC()
+		assert.InEpsilon(t, size, stop(), 0.1)
 	})
 }

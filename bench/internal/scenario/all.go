@@ -8,9 +8,9 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Ours is the client with its defaults. Where hundreds of goroutines work at
-// once, it is patient: two cores cannot answer for them within the default node
-// timeout. Limit is what no client can beat.
+// Ours is the client with its defaults. PatientOurs has a long node timeout, for
+// scenarios whose command counts a single timeout would change.
+// Limit is what no client can beat.
 var (
 	Ours        = contender.Redlock(report.Ours, 0)
 	PatientOurs = contender.Redlock(report.Ours, time.Second)
@@ -24,10 +24,15 @@ var All = []Scenario{
 	Commands,
 	Bounds,
 	Wire(PatientOurs),
-	Throughput([]contender.Contender{Limit, PatientOurs}, []Comparison{
-		{Of: Ours.Name, To: Limit.Name, Quantity: "pairs/s", Relation: report.AtLeast, Aims: map[string]float64{"128": 0.75}},
+	Throughput([]contender.Contender{Limit, Ours}, []Comparison{
+		{Of: Ours.Name, To: Limit.Name, Quantity: "pairs/s", Relation: report.AtLeast, Aims: map[string]float64{"16": 0.8, "128": 0.8}},
 		{Of: Ours.Name, To: Limit.Name, Quantity: "p50"},
 	}),
+	RTT([]contender.Contender{Limit, Ours}),
+	Busy([]contender.Contender{Limit, Ours}),
+	BusyJob,
+	Overload([]contender.Contender{Limit, Ours}),
+	ServerPause([]contender.Contender{Ours}),
 	Seldom([]contender.Contender{Limit, Ours}),
 	Faults([]contender.Contender{Ours}, []int{1, 16, 128}),
 	Outage([]contender.Contender{Ours}),

@@ -20,7 +20,7 @@ func Outage(clients []contender.Contender) Scenario {
 		Name:  "outage",
 		Title: "Three of five nodes in trouble: time to the error, and until a lock can be had again",
 		About: "One goroutine tries to get a lock while three nodes refuse connections or hang. Then, with two of them still down, " +
-			"the third comes back: the time from its first answer, as a program beside sees it, to the first lock. The outage lasts for a second and a half, and for one attempt at least. redlock's later attempts wait for connections, at most 5 s. At most ten seconds are waited for the lock.",
+			"the third comes back: the time from its first answer, as a program beside sees it, to the first lock. The outage lasts for a second and a half, and for one attempt at least. Later redlock attempts also wait briefly for a new connection. At most ten seconds are waited for the lock.",
 		Run: func(ctx context.Context, e *Env) error {
 			t := newTable(nil)
 			for round := range e.Rounds {

@@ -15,6 +15,19 @@ import (
 // ttl is of locks that are released long before.
 const ttl = 30 * time.Second
 
+// openAll opens one client of each kind and registers its Close with ends.
+func openAll(ctx context.Context, kinds []contender.Contender, addrs []string, ends *cleanup) ([]contender.Client, error) {
+	clients := make([]contender.Client, len(kinds))
+	for i, c := range kinds {
+		var err error
+		if clients[i], err = c.Open(ctx, addrs); err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Name, err)
+		}
+		ends.add(clients[i].Close)
+	}
+	return clients, nil
+}
+
 // runPairs acquires and releases so many locks, each with a name of its own, in
 // so many goroutines. It fails if all do: some may on a machine that has much
 // else to do.

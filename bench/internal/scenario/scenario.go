@@ -70,6 +70,22 @@ func (e *Env) Add(samples ...report.Sample) {
 	now.Samples = append(now.Samples, samples...)
 }
 
+// onProcesses returns a Run function that calls run with five redis-server processes.
+func onProcesses(run func(context.Context, *Env, *fleet.Fleet) error) func(context.Context, *Env) error {
+	return func(ctx context.Context, e *Env) error {
+		if e.Kind == fleet.Embedded {
+			e.Say("skipped: embedded nodes share the client's scheduler")
+			return nil
+		}
+		f, err := fleet.Start(ctx, e.Kind, 5)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return run(ctx, e, f)
+	}
+}
+
 // or returns quick if the run is quick, else full.
 func or[T any](e *Env, full, quick T) T {
 	if e.Quick {

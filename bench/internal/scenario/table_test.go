@@ -48,3 +48,40 @@ func TestFaultsAreComparedWithHealthyNodesOfTheSameClientAndStep(t *testing.T) {
 	assert.Equal(t, report.Aim(report.AtMost, 1.3), ratios[0].Want)
 	assert.Nil(t, ratios[2].Want)
 }
+
+func TestOneFailingRoundMissesTheAim(t *testing.T) {
+	table := newTable(nil)
+	for _, failed := range []float64{0, 1, 0} {
+		table.add(report.Ours, nil, failedCalls, report.Number, failed, nil)
+		table.add("other", nil, failedCalls, report.Number, failed, nil)
+	}
+	totals := table.totals(failedCalls)
+	require.Len(t, totals, 2)
+	assert.False(t, totals[0].Met())
+	assert.Nil(t, totals[1].Want)
+}
+
+func TestRoundWithoutASuccessfulPairHasNoLatencyRatio(t *testing.T) {
+	table := newTable([]Comparison{{Of: report.Ours, To: report.Limit, Quantity: "p50"}})
+	params := []report.Param{report.P("RTT", "30ms"), report.P("goroutines", 16)}
+	for _, p50 := range []float64{0, 90, 0} {
+		table.add(report.Ours, params, "p50", report.Time, p50, nil)
+		table.add(report.Limit, params, "p50", report.Time, 60, nil)
+	}
+	ratios := table.latencyRatios()
+	require.Len(t, ratios, 1)
+	assert.Equal(t, []float64{1.5}, ratios[0].Rounds)
+	assert.False(t, ratios[0].Met())
+}
+
+func TestOverloadIsComparedWithThePeakOfTheSameClientAndRound(t *testing.T) {
+	table := newTable(nil)
+	for goroutines, rates := range map[int][]float64{128: {100, 10, 10}, 1280: {50, 200, 10}, overloadCallers: {50, 50, 50}} {
+		params := []report.Param{report.P("goroutines", goroutines)}
+		for _, rate := range rates {
+			table.add(report.Ours, params, pairsPerSecond, report.Rate, rate, nil)
+			table.add("other", params, pairsPerSecond, report.Rate, 1000, nil)
+		}
+	}
+	assert.Equal(t, []float64{0.5, 0.25, 1}, table.againstPeak(report.Ours).Rounds)
+}

@@ -42,13 +42,11 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 // throughputOf opens the clients anew, so that none has more connections than
 // so many goroutines need.
 func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int, t *table) error {
-	clients := make([]contender.Client, len(kinds))
-	for i, c := range kinds {
-		var err error
-		if clients[i], err = c.Open(ctx, f.Addrs()); err != nil {
-			return fmt.Errorf("%s: %w", c.Name, err)
-		}
-		defer clients[i].Close()
+	var ends cleanup
+	defer ends.run()
+	clients, err := openAll(ctx, kinds, f.Addrs(), &ends)
+	if err != nil {
+		return err
 	}
 	for round := range e.Rounds {
 		for i, c := range kinds {

@@ -1,0 +1,78 @@
+package relay
+
+import (
+	"bytes"
+	"io"
+	"sync"
+	"time"
+)
+
+// queueLimit is far more chunks than one thread can read during a round trip.
+const queueLimit = 1 << 16
+
+// A queue delays the data of all connections. The delay is constant, so arrival order is
+// also deadline order and one timer is enough.
+type queue struct {
+	delay  time.Duration
+	chunks chan chunk
+
+	mu     sync.Mutex
+	maxLag time.Duration // guarded by mu
+}
+
+type chunk struct {
+	dst  io.WriteCloser
+	data []byte // nil closes dst
+	due  time.Time
+}
+
+func newQueue(delay time.Duration) *queue {
+	return &queue{delay: delay, chunks: make(chan chunk, queueLimit)}
+}
+
+// forward queues everything read from src for dst, followed by the closing of dst.
+func (q *queue) forward(dst io.WriteCloser, src io.Reader) {
+	buf := make([]byte, 32<<10)
+	for {
+		n, err := src.Read(buf)
+		due := time.Now().Add(q.delay)
+		if n > 0 {
+			q.chunks <- chunk{dst, bytes.Clone(buf[:n]), due}
+		}
+		if err != nil {
+			q.chunks <- chunk{dst, nil, due}
+			return
+		}
+	}
+}
+
+// deliver writes each chunk when it is due, until q.chunks is closed or sleep fails.
+func (q *queue) deliver(sleep func(time.Duration) error) error {
+	for c := range q.chunks {
+		if d := time.Until(c.due); d > 0 {
+			if err := sleep(d); err != nil {
+				return err
+			}
+		}
+		if c.data == nil {
+			_ = c.dst.Close()
+			continue
+		}
+		q.mu.Lock()
+		q.maxLag = max(q.maxLag, time.Since(c.due))
+		q.mu.Unlock()
+		if _, err := c.dst.Write(c.data); err != nil {
+			_ = c.dst.Close()
+		}
+	}
+	return nil
+}
+
+// takeMaxLag returns the maximum lag and resets it.
+func (q *queue) takeMaxLag() time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	lag := q.maxLag
+	q.maxLag = 0
+	return lag
+}
