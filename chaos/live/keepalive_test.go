@@ -229,7 +229,7 @@ func testReleaseStopsKeepAlive(t *testing.T, l layer) {
 	time.Sleep(100 * time.Millisecond) // ten more extensions would be due
 	total := 0
 	for i, log := range logs {
-		seen := replay(t, masters[i], log.read(), false)
+		seen := replay(t, masters[i].String(), log.read(), false)
 		total += seen.extensions
 	}
 	eventuallyClean(t, masters, 0)

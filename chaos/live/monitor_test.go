@@ -73,20 +73,21 @@ type seen struct{ sets, handovers, extensions, deletes, late int }
 //   - a script writes only to the key that it was called for, and its queue: it deletes,
 //     extends or replaces only the value of its caller, and what it sets is its caller's, or
 //     that of somebody who waits in the queue, with the TTL wanted there;
-//   - after the release of a token nothing sets, extends or queues it.
+//   - once a client has sent the release of a token, it never sets, extends or queues it;
+//   - once the release has run, no other client hands the key to that token. MONITOR also
+//     reports an EVALSHA that failed with NOSCRIPT, which leaves the token in the queue.
 //
 // On a server that hung, what was sent to it before may come on its old connection
 // after what was sent later on a new one: with late, such commands are counted, and
 // must have been undone in the end.
-func replay(t *testing.T, m master, record []process.Command, late bool) seen {
-	t.Helper()
+func replay(t require.TestingT, server string, record []process.Command, late bool) seen {
 	r := &replayed{
 		t:    struct{ require.TestingT }{t}, // hides Helper, which would dominate the run time
 		late: late, state: map[string]key{}, queues: map[string]map[string]place{},
-		released: map[string]bool{}, undone: map[string]bool{},
+		releaseSent: map[string]bool{}, released: map[string]bool{}, undone: map[string]bool{},
 	}
 	for i, c := range record {
-		r.where = fmt.Sprintf("command %d of %v: %q", i, m, c.Args)
+		r.where = fmt.Sprintf("command %d of %v: %q", i, server, c.Args)
 		if c.Client == "lua" {
 			r.now.latest = c.Time
 			r.inScript(c)
@@ -97,7 +98,7 @@ func replay(t *testing.T, m master, record []process.Command, late bool) seen {
 	}
 	if late {
 		for token := range r.released {
-			require.True(t, r.undone[token], "%v: set again after its release, and left: %s", m, token)
+			require.True(t, r.undone[token], "%v: set again after its release, and left: %s", server, token)
 		}
 	}
 	return r.seen
@@ -111,11 +112,12 @@ type replayed struct {
 	late  bool
 	seen
 
-	state    map[string]key
-	queues   map[string]map[string]place // those that wait for a key, by value
-	released map[string]bool             // tokens that were released
-	undone   map[string]bool             // tokens of which nothing was left after their last release
-	script   script                      // the one that runs, or ran last
+	state       map[string]key
+	queues      map[string]map[string]place // those that wait for a key, by value
+	releaseSent map[string]bool             // tokens whose release reached the server
+	released    map[string]bool             // tokens whose release has run
+	undone      map[string]bool             // tokens of which nothing was left after their last release
+	script      script                      // the one that runs, or ran last
 }
 
 // A place in a queue is what a client has left there.
@@ -126,6 +128,7 @@ type script struct {
 	key   string
 	own   place
 	kind  string          // release, extend, queue or swap
+	ends  string          // the token that it releases, until its first command runs
 	mine  map[string]bool // the values that it may replace: its caller's, and those it has set
 	added bool            // to the queue, which still needs its expiry
 }
@@ -162,7 +165,7 @@ func (r *replayed) byClient(c process.Command) {
 	case "set":
 		require.Len(r.t, c.Args, 6, r.where)
 		require.Equal(r.t, []string{"nx", "px"}, lower(c.Args[3:5]), r.where)
-		r.comes(c.Args[2])
+		r.comes(c.Args[2], r.releaseSent)
 		r.sets++
 		r.state[c.Args[1]] = r.state[c.Args[1]].put(r.now, c.Args[2], r.ttl(c.Args[5]))
 	case "evalsha", "eval":
@@ -170,14 +173,14 @@ func (r *replayed) byClient(c process.Command) {
 		require.Equal(r.t, "1", c.Args[2], r.where)
 		r.script = scriptOf(c.Args)
 		switch r.script.kind {
-		case "release": // NOSCRIPT is recorded too, and then the source again
-			r.goes(r.script.own.value)
+		case "release":
+			r.beginRelease(r.script.own.value)
 		case "swap":
 			if old := c.Args[6]; old != r.script.own.value {
-				r.goes(old)
+				r.beginRelease(old)
 			}
 		case "extend":
-			r.isCurrent(r.script.own.value)
+			r.isCurrent(r.script.own.value, r.releaseSent)
 		}
 	case "subscribe":
 		require.True(r.t, strings.HasPrefix(c.Args[1], wakeChannel), r.where)
@@ -190,6 +193,10 @@ func (r *replayed) byClient(c process.Command) {
 // inScript judges a command of a script.
 func (r *replayed) inScript(c process.Command) {
 	s, verb := &r.script, strings.ToLower(c.Args[0])
+	if s.ends != "" {
+		r.goes(s.ends)
+		s.ends = ""
+	}
 	if verb == "publish" {
 		require.Contains(r.t, r.queues[s.key], c.Args[2], "it does not wait: %s", r.where)
 		require.Equal(r.t, r.queues[s.key][c.Args[2]].channel, c.Args[1], r.where)
@@ -225,14 +232,14 @@ func (r *replayed) setInScript(c process.Command) {
 	require.Len(r.t, c.Args, 5, r.where)
 	require.Equal(r.t, "px", strings.ToLower(c.Args[3]), r.where)
 	r.takes()
-	want := s.own
+	want, ended := s.own, r.releaseSent
 	if value != want.value || s.kind == "release" {
 		require.Contains(r.t, r.queues[s.key], value, "it does not wait: %s", r.where)
-		want = r.queues[s.key][value]
+		want, ended = r.queues[s.key][value], r.released
 		r.handovers++
 	}
 	require.Equal(r.t, want.ttl, c.Args[4], r.where)
-	r.comes(value)
+	r.comes(value, ended)
 	r.sets++
 	s.mine[value] = true
 	r.state[s.key] = key{value: r.now.expiry(r.ttl(c.Args[4]))}
@@ -246,7 +253,7 @@ func (r *replayed) inQueue(verb string, args []string) {
 	case "zadd":
 		require.Equal(r.t, "queue", s.kind, r.where)
 		require.Equal(r.t, s.own.String(), args[1], r.where)
-		r.comes(s.own.value)
+		r.comes(s.own.value, r.releaseSent)
 		if r.queues[s.key] == nil {
 			r.queues[s.key] = map[string]place{}
 		}
@@ -290,17 +297,20 @@ func (r *replayed) takes() {
 }
 
 // comes notes that a server may have a token from now on.
-func (r *replayed) comes(value string) {
-	r.isCurrent(value)
+func (r *replayed) comes(value string, ended map[string]bool) {
+	r.isCurrent(value, ended)
 	r.undone[value] = false
 }
+
+// beginRelease records that the current script releases a token, if the script runs.
+func (r *replayed) beginRelease(value string) { r.releaseSent[value], r.script.ends = true, value }
 
 // goes notes the release of a token.
 func (r *replayed) goes(value string) { r.released[value], r.undone[value] = true, true }
 
-// isCurrent checks that a token was not released.
-func (r *replayed) isCurrent(value string) {
-	if r.released[value] {
+// isCurrent checks that a token is not among the ended tokens.
+func (r *replayed) isCurrent(value string, ended map[string]bool) {
+	if ended[value] {
 		require.True(r.t, r.late, "after its release: %s", r.where)
 		r.seen.late++
 	}
@@ -417,7 +427,7 @@ func testRecordedRun(t *testing.T, l layer) {
 	var total seen
 	for i, log := range logs {
 		_, isLate := late.Load(masters[i].String())
-		s := replay(t, masters[i], log.read(), isLate)
+		s := replay(t, masters[i].String(), log.read(), isLate)
 		t.Logf("%v: %+v", masters[i], s)
 		total.sets += s.sets
 		total.extensions += s.extensions
@@ -495,7 +505,7 @@ func TestB66EveryKeyHasItsClientsPrefix(t *testing.T) {
 	}
 	eventuallyClean(t, masters, bound)
 	for i, log := range logs {
-		replay(t, masters[i], log.read(), false)
+		replay(t, masters[i].String(), log.read(), false)
 		keys := map[string]bool{}
 		for _, c := range log.read() {
 			switch strings.ToLower(c.Args[0]) {

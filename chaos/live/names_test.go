@@ -50,7 +50,7 @@ func TestB83NamesLeaveNothingOnAServer(t *testing.T) {
 		return !strings.Contains(masters[0].Do("INFO", "keyspace").(string), "db")
 	})
 
-	total := replay(t, masters[0], record, false)
+	total := replay(t, masters[0].String(), record, false)
 	assert.Equal(t, names, total.sets)
 	for _, c := range record {
 		if strings.EqualFold(c.Args[0], "set") {

@@ -345,7 +345,7 @@ func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	}
 	for i, log := range logs {
 		m := append(roles.steady, roles.hanging...)[i]
-		seen := replay(t, m, log.read(), true)
+		seen := replay(t, m.String(), log.read(), true)
 		t.Logf("%v: %+v", m, seen)
 		assert.Positive(t, seen.deletes)
 		if i == 0 && l.timed {
