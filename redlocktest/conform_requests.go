@@ -149,24 +149,25 @@ func answersReenter(s *subject) {
 	key, mine := s.key(), newValue()
 	acquire := command(node.OpAcquire, key, mine, long)
 	release := command(node.OpRelease, key, mine, 0)
-	var failed node.Answer
-	done := make(chan struct{})
+	answers := make(chan node.Answer, 2*rounds)
 	var next func(left int, c, after *node.Command)
 	next = func(left int, c, after *node.Command) {
 		s.node.Send(node.NewRequest(c, patience/2, func(a node.Answer) {
-			if a.Vote != node.VoteYes || left == 0 {
-				failed = a
-				close(done)
-				return
+			answers <- a
+			if a.Vote == node.VoteYes && left > 0 {
+				next(left-1, after, c)
 			}
-			next(left-1, after, c)
 		}))
 	}
-	s.returns("a Send within an answer", func() {
-		next(2*rounds-1, acquire, release)
-		<-done
-	})
-	s.expect("the last request", failed, node.VoteYes)
+	go next(2*rounds-1, acquire, release)
+	for i := range 2 * rounds { // each request has its own time limit, so that latency does not add up
+		select {
+		case a := <-answers:
+			s.expect(fmt.Sprint("request ", i+1), a, node.VoteYes)
+		case <-time.After(patience):
+			s.Fatalf("request %d of a chain sent from within answers: no answer after %v", i+1, patience)
+		}
+	}
 	s.expectFree(key)
 }
 

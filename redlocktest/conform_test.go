@@ -23,13 +23,17 @@ func TestNodeConforms(t *testing.T) {
 
 func TestConnectionsToASlowNodeConform(t *testing.T) {
 	t.Parallel()
-	redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
-		server := redlocktest.NewNode("node-1", nil)
-		server.Slow(time.Millisecond)
-		conn := server.Conn()
-		t.Cleanup(func() { conn.Close() })
-		return connection{conn, server}
-	})
+	for _, latency := range []time.Duration{time.Millisecond, 60 * time.Millisecond} {
+		t.Run(latency.String(), func(t *testing.T) {
+			redlocktest.ConformSynctest(t, func(t *testing.T) node.Node {
+				server := redlocktest.NewNode("node-1", nil)
+				server.Slow(latency)
+				conn := server.Conn()
+				t.Cleanup(func() { conn.Close() })
+				return connection{conn, server}
+			})
+		})
+	}
 }
 
 // A connection can make its server silent.
