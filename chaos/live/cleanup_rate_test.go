@@ -41,7 +41,6 @@ func loseSets(t *testing.T, server *redis.Options, n int64, ttl time.Duration) {
 }
 
 func TestCleanupOfUnansweredSetsIsRateLimitedAndDecays(t *testing.T) {
-	t.Parallel()
 	const sets, maxRate, ttl = 2000, 200, 10 * time.Minute
 	fakeTime.run(t, func(t *testing.T, l layer) {
 		// The server is scripted because miniredis is too slow for this many Lua calls.

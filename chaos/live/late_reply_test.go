@@ -18,7 +18,6 @@ import (
 const shortPause = 90 * time.Millisecond
 
 func TestShortPauseKeepsConnections(t *testing.T) {
-	t.Parallel()
 	const rtt = 2 * time.Millisecond
 	for _, paused := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint("paused=", paused), func(t *testing.T) {

@@ -36,7 +36,8 @@ type layer struct {
 }
 
 var (
-	// fakeTime checks time limits exactly.
+	// fakeTime checks time limits exactly. A top-level test with many callers must not call
+	// t.Parallel: it would starve the tests in this process that wait for real servers.
 	fakeTime = layer{name: "embedded", fake: true, timed: true}
 	// functional checks results on real servers, however long they take.
 	functional = layer{name: "process"}

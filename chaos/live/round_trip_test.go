@@ -18,6 +18,7 @@ import (
 const longRTT = defaultNodeTimeout * 9 / 10
 
 // onEachLoad runs test in fake time for each number of callers, with and without fencing.
+// The calling test must not be parallel; see fakeTime.
 func onEachLoad(t *testing.T, callers []int, test func(t *testing.T, callers int, opts *redlock.Options)) {
 	for _, n := range callers {
 		for _, fencing := range []bool{false, true} {
@@ -66,7 +67,6 @@ func checkDuration(op string, took, want time.Duration) error {
 }
 
 func TestConcurrentCallsTakeOneRoundTrip(t *testing.T) {
-	t.Parallel()
 	for _, rtt := range []time.Duration{10 * time.Millisecond, 30 * time.Millisecond, longRTT} {
 		t.Run(rtt.String(), func(t *testing.T) {
 			onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
@@ -78,7 +78,6 @@ func TestConcurrentCallsTakeOneRoundTrip(t *testing.T) {
 }
 
 func TestConcurrentCallsTakeOneRoundTripAfterIdlePeriods(t *testing.T) {
-	t.Parallel()
 	onEachLoad(t, []int{1, 2, 16}, func(t *testing.T, callers int, opts *redlock.Options) {
 		client := settledClient(t, withRTT(t, startEmbedded(t, 5), longRTT), opts)
 		for _, idle := range []time.Duration{100 * time.Millisecond, time.Second, 4 * time.Second} {
@@ -90,7 +89,6 @@ func TestConcurrentCallsTakeOneRoundTripAfterIdlePeriods(t *testing.T) {
 
 // Options.TCPKeepAlive documents one PING before reusing a connection that was idle for 5 s.
 func TestConcurrentCallsShareOnePingAfterALongIdlePeriod(t *testing.T) {
-	t.Parallel()
 	onEachLoad(t, []int{1, 2, 16}, func(t *testing.T, callers int, opts *redlock.Options) {
 		client := settledClient(t, withRTT(t, startEmbedded(t, 5), longRTT), opts)
 		for _, idle := range []time.Duration{6 * time.Second, 10 * time.Minute} {
@@ -109,7 +107,6 @@ func TestConcurrentCallsShareOnePingAfterALongIdlePeriod(t *testing.T) {
 }
 
 func TestConcurrentCallsTakeOneRoundTripWithAHungMinority(t *testing.T) {
-	t.Parallel()
 	onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
 		masters := startEmbedded(t, 5)
 		client := settledClient(t, withRTT(t, masters, longRTT), opts)
@@ -123,7 +120,6 @@ func TestConcurrentCallsTakeOneRoundTripWithAHungMinority(t *testing.T) {
 }
 
 func TestConcurrentCallsTakeTheMedianOfUnequalRoundTrips(t *testing.T) {
-	t.Parallel()
 	const ms = time.Millisecond
 	onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
 		nodes := withRTT(t, startEmbedded(t, 5), longRTT, 2*ms, 30*ms, 40*ms, 10*ms)
@@ -132,7 +128,6 @@ func TestConcurrentCallsTakeTheMedianOfUnequalRoundTrips(t *testing.T) {
 }
 
 func TestConcurrentCallsForContendedNamesGetTheLockOrErrHeld(t *testing.T) {
-	t.Parallel()
 	onEachLoad(t, []int{2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
 		nodes := withRTT(t, startEmbedded(t, 5), longRTT)
 		clients := []*redlock.Client{settledClient(t, nodes, opts), settledClient(t, nodes, opts)}
@@ -161,7 +156,6 @@ func TestConcurrentCallsForContendedNamesGetTheLockOrErrHeld(t *testing.T) {
 
 // The wait for the lock's previous command is local queueing and must not count as node time.
 func TestReleaseSucceedsWhileACancelledExtensionIsInFlight(t *testing.T) {
-	t.Parallel()
 	onEachLoad(t, []int{1}, func(t *testing.T, _ int, opts *redlock.Options) {
 		client := settledClient(t, withRTT(t, startEmbedded(t, 5), longRTT), opts)
 		lock := acquire(t, client, "job", time.Minute)

@@ -28,7 +28,6 @@ func throttledClient(t *testing.T, n, slow, rate int) (*redlock.Client, []*proxy
 }
 
 func TestTricklingMajorityIsReportedPromptlyAndNotAsOverload(t *testing.T) {
-	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, _ layer) {
 		client, _ := throttledClient(t, 3, 2, 4000) // one SET per 30 ms
 		failed := make(chan error, 300)
@@ -51,7 +50,6 @@ func TestTricklingMajorityIsReportedPromptlyAndNotAsOverload(t *testing.T) {
 // Without a smaller window after a timeout, callers that retry keep the pipeline full
 // of expired commands, and every later command expires behind them.
 func TestSaturatedNodeRecoversFromAPauseUnderLoad(t *testing.T) {
-	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, _ layer) {
 		client, links := throttledClient(t, 1, 1, 300_000)
 		time.AfterFunc(90*time.Millisecond, links[0].Add(proxy.Fault{Kind: proxy.Hold}))
@@ -67,7 +65,6 @@ func TestSaturatedNodeRecoversFromAPauseUnderLoad(t *testing.T) {
 }
 
 func TestSlowMinorityDoesNotAccumulateABacklog(t *testing.T) {
-	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, _ layer) {
 		client, _ := throttledClient(t, 3, 1, 300_000) // 1,024 commands take about 450 ms
 		concurrently(32, func(i int) {
