@@ -261,7 +261,7 @@ func (n punctual) Send(r *node.Request) {
 		return
 	}
 	if r.Begin() {
-		time.AfterFunc(n.after*r.Timeout, func() { r.Answer(n.answer) })
+		afterFunc(n.after*r.Timeout, func() { r.Answer(n.answer) })
 	}
 }
 

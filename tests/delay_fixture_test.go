@@ -30,6 +30,15 @@ type selfTimedNode struct {
 	delay *atomic.Pointer[localDelay]
 }
 
+// afterFunc is like time.AfterFunc, but sets no timer if d is zero.
+func afterFunc(d time.Duration, f func()) {
+	if d == 0 {
+		go f()
+		return
+	}
+	time.AfterFunc(d, f)
+}
+
 func (n selfTimedNode) Send(r *node.Request) {
 	r.TimeByNode()
 	d := n.delay.Load()
@@ -40,7 +49,7 @@ func (n selfTimedNode) Send(r *node.Request) {
 	write := func() {
 		if r.Begin() {
 			n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
-				time.AfterFunc(d.read, func() { r.Answer(a) })
+				afterFunc(d.read, func() { r.Answer(a) })
 			}))
 		}
 	}

@@ -321,13 +321,7 @@ func TestHuntsOfLongLivedKeysPauseLonger(t *testing.T) {
 }
 
 // A node that comes back gets the undos that have piled up a few at a time.
-// raced: with the race detector.
-var raced bool
-
 func TestUndosUnderWayAreBounded(t *testing.T) {
-	if raced {
-		t.Skip("the race detector crashes when hundreds of timers end at one moment")
-	}
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		counted := &underWay{Node: nodes[2].Conn()}

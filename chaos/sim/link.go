@@ -74,7 +74,7 @@ func (l *link) String() string { return l.server.store.String() }
 func (l *link) Connect(ctx context.Context) error {
 	dice := l.sim.dice.For(uint64(l.number)).ForText("connect")
 	select {
-	case <-time.After(dice.In(l.sim.Plan.Network.Delay.Ends())):
+	case <-time.After(max(dice.In(l.sim.Plan.Network.Delay.Ends()), 1)):
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -31,7 +31,7 @@ func newEventQueue() *eventQueue {
 func (q *eventQueue) close() {
 	q.mu.Lock()
 	q.closed = true
-	q.timer.Reset(0)
+	q.wakeAfter(0)
 	q.mu.Unlock()
 	<-q.ended
 }
@@ -44,9 +44,13 @@ func (q *eventQueue) after(d time.Duration, f func()) {
 	e := &event{bubble{}.Now() + d, q.last, f}
 	heap.Push(&q.events, e)
 	if q.events[0] == e {
-		q.timer.Reset(d)
+		q.wakeAfter(d)
 	}
 }
+
+// wakeAfter sets the timer to at least 1 ns: in a synctest bubble, a timer that is already
+// due can crash the race detector.
+func (q *eventQueue) wakeAfter(d time.Duration) { q.timer.Reset(max(d, 1)) }
 
 func (q *eventQueue) run() {
 	defer close(q.ended)

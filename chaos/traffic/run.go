@@ -209,6 +209,9 @@ func (r *run) header() history.Header {
 
 // wait returns nil after d, or why ctx ended before.
 func wait(ctx context.Context, d time.Duration) error {
+	if d <= 0 { // in a synctest bubble, a timer that is already due can crash the race detector
+		return context.Cause(ctx)
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

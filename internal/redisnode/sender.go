@@ -37,7 +37,7 @@ type sender struct {
 	changed chan struct{} // closed when conn is established, verified or retired
 	redial  redial
 	losses  lossHistory
-	timer   *time.Timer // expires queued requests while conn is nil
+	timer   clock.Timer // expires queued requests while conn is nil
 	timerAt time.Time   // when timer fires; zero if it is not set
 }
 
@@ -96,8 +96,7 @@ func (s *sender) scheduleLocked(deadline time.Time) {
 	s.dialLocked(maxRedial)
 	if s.timerAt.IsZero() || deadline.Before(s.timerAt) {
 		s.stopTimerLocked()
-		// In a synctest bubble, a timer of zero would run on this goroutine.
-		s.timer, s.timerAt = time.AfterFunc(max(time.Until(deadline), 1), s.reviewQueue), deadline
+		s.timer, s.timerAt = s.clock.AfterFunc(time.Until(deadline), s.reviewQueue), deadline
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -33,7 +34,7 @@ type turns struct {
 // A turn is a request that waits.
 type turn struct {
 	r     *node.Request
-	timer *time.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
+	timer clock.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
 	told  bool        // its turn came before the reply that it has to wait
 	found node.Answer // that reply
 }
@@ -117,7 +118,7 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		a = node.Answer{Vote: node.VoteYes}
 	default:
 		w.found = a
-		w.timer = time.AfterFunc(wait, func() {
+		w.timer = t.sender.clock.AfterFunc(wait, func() {
 			t.drop(w)
 			r.Answer(a)
 		})

@@ -53,7 +53,7 @@ func (p *parcel) wait(done <-chan struct{}) bool {
 
 // sleepUntil returns at the time t, or false when done is closed.
 func sleepUntil(t time.Time, done <-chan struct{}) bool {
-	if t.IsZero() {
+	if !t.After(time.Now()) { // in a synctest bubble, a timer that is already due can crash the race detector
 		return true
 	}
 	timer := time.NewTimer(time.Until(t))

@@ -31,7 +31,7 @@ type link struct {
 }
 
 func (l link) Send(r *node.Request) {
-	time.AfterFunc(l.latency, func() {
+	clock.System().AfterFunc(l.latency, func() {
 		switch {
 		case !l.cut.Load():
 			l.Node.Send(r)

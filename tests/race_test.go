@@ -1,5 +1,0 @@
-//go:build race && go1.25
-
-package tests
-
-func init() { raced = true }
