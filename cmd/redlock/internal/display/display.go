@@ -1,0 +1,30 @@
+// Package display formats untrusted text for terminals and logs.
+package display
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Text returns s unchanged if it is printable, and as a quoted Go string otherwise, so that
+// s cannot forge a line or send escape codes to a terminal. Text that already starts with a
+// quote is quoted too, which keeps the two forms distinct.
+func Text(s string) string {
+	hidden := strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	if hidden || !utf8.ValidString(s) || strings.HasPrefix(s, `"`) {
+		return strconv.Quote(s)
+	}
+	return s
+}
+
+// credentials is greedy, because a malformed password may contain any character.
+var credentials = regexp.MustCompile(`(?s)(\w+://).*@|[^\s:]*:.*@`)
+
+// Value quotes a rejected argument for an error message. It hides anything that looks like
+// the credentials of a URL, because a misplaced node list may contain passwords.
+func Value(s string) string {
+	return strconv.Quote(credentials.ReplaceAllString(s, "$1***@"))
+}
