@@ -14,6 +14,9 @@ type reading struct {
 	least, most time.Duration
 }
 
+// sent returns the local time at which the request was sent.
+func (r reading) sent() time.Duration { return r.at - (r.most - r.least) }
+
 // moved returns by how much the clock has moved against ours from one reading to the next,
 // as far as that is certain: 0 if it may have stood still.
 func moved(from, to reading) time.Duration {
@@ -34,28 +37,34 @@ const (
 	apart       = time.Second
 )
 
-// step returns the greatest jump between two readings, or 0 if the clock went evenly: one that
-// goes at another rate moves everywhere, and more between readings that are far apart.
+// step returns the largest jump between consecutive readings, or 0 if a constant rate explains
+// the readings. It uses upper bounds for the rate and for each interval, so that a delayed reply
+// cannot make a wrong rate look like a jump.
 func step(readings []reading) time.Duration {
-	if len(readings) == 0 {
-		return 0
-	}
-	first, last := readings[0], readings[len(readings)-1]
-	pace := float64(moved(first, last)) / float64(last.at-first.at)
-	var greatest time.Duration
-	for i, to := range readings[1:] {
-		from := readings[i]
+	tolerance := max(driftFactor, 2*maxDrift(readings))
+	var largest time.Duration
+	for i := 1; i < len(readings); i++ {
+		from, to := readings[i-1], readings[i]
 		d := moved(from, to)
-		evenly := time.Duration(pace * float64(to.at-from.at))
-		if d.Abs() > max(allowed(from, to), 2*evenly.Abs(), greatest.Abs()) {
-			greatest = d
+		if float64(d.Abs()) > tolerance*float64(to.at-from.sent()) && d.Abs() > largest.Abs() {
+			largest = d
 		}
 	}
-	return greatest
+	return largest
 }
 
-func allowed(from, to reading) time.Duration {
-	return time.Duration(driftFactor * float64(to.at-from.at))
+// maxDrift returns the tightest upper bound that a pair of readings puts on the magnitude of a
+// constant rate error, or +Inf if no pair gives a bound.
+func maxDrift(readings []reading) float64 {
+	bound := math.Inf(1)
+	for i, from := range readings {
+		for _, to := range readings[i+1:] {
+			if shortest := to.sent() - from.at; shortest > 0 {
+				bound = min(bound, float64(max(to.most-from.least, from.most-to.least))/float64(shortest))
+			}
+		}
+	}
+	return bound
 }
 
 // rate returns by which part a clock is faster than ours, at least and at most; below 0 it is
