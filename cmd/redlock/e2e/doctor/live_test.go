@@ -177,7 +177,7 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"one server has two names, and its INFO is not to be read", func(f *fleet) {
 			f.urls[1] = url(f.servers[0].Addr())
 			f.all("ACL SETUSER doctor -info")
-		}, failed, []string{"fail shared alone", "fail shared alone", "unknown unread +info"}},
+		}, failed, []string{"fail shared only", "fail shared only", "unknown unread +info"}},
 		{"a balancer stands before two servers", balance, failed, []string{"fail balancer 2"}},
 		{"two servers share a machine", func(f *fleet) { f.urls[0], f.urls[1] = url(f.servers[0].Addr()), url(f.servers[1].Addr()) }, 0, []string{"warn hosts 127.0.0.1"}},
 		{"there are two nodes", func(f *fleet) { f.urls = f.urls[:2] }, 0, []string{"warn count 1"}},
@@ -262,13 +262,13 @@ func TestAMissingRightIsNamed(t *testing.T) {
 func TestAServerThatForgetsIsNamedWhileItIsYoungAndAfterwards(t *testing.T) {
 	t.Parallel()
 	f := start(t, process.Config{})
-	f.yields(t, 78, "fail restart empty")
+	f.yields(t, 78, "fail restart append-only")
 	f.flags = append(f.flags, "-ttl", "1s")
 	require.Eventually(t, func() bool {
 		info, err := f.servers[0].Do("INFO", "server")
 		return err == nil && !strings.Contains(info.(string), "uptime_in_seconds:0")
 	}, limit, 10*time.Millisecond)
-	f.yields(t, 0, "note persistence forgets")
+	f.yields(t, 0, "note persistence loses")
 }
 
 func TestAServerOfAClusterIsNoNode(t *testing.T) {

@@ -7,56 +7,59 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
 // checks are all of them. A name is part of what -json prints: keep it.
 var checks = []check{
-	{id: "reach", see: "Errors and alerts", all: reach, fix: "Start it, or fix what its error names."},
+	{id: "reach", see: "Errors and alerts", all: reach, fix: "Start the node, or fix the cause that the error names."},
 	{id: "twins", assumption: "A0", see: "Changing the set of nodes", needs: []string{"run_id"}, all: twins,
-		fix: "Name servers that have nothing in common."},
+		fix: "List only independent servers, each once."},
 	{id: "shared", assumption: "A0", see: "Changing the set of nodes", needs: []string{"probes"}, each: shared,
-		fix: "Name servers that have nothing in common."},
+		fix: "List only independent servers, each once."},
 	{id: "balancer", assumption: "A0", see: "Changing the set of nodes", needs: []string{"run_id"}, each: balancer,
-		fix: "Name the servers behind it."},
-	{id: "hosts", assumption: "A0", see: "Settings of a node", all: hosts, fix: "Give each master a machine of its own."},
-	{id: "secret", see: "An ACL", all: secret, fix: "Put them into REDLOCK_NODES, or into a file that only its owner may read."},
+		fix: "List the address of each server instead of the load balancer."},
+	{id: "hosts", assumption: "A0", see: "Settings of a node", all: hosts, fix: "Run each node on a separate host."},
+	{id: "secret", see: "An ACL", all: secret, fix: "Put the URLs in REDLOCK_NODES, or in a file that only its owner can read."},
 	{id: "count", see: "Changing the set of nodes", all: count, fix: "Use three or five nodes."},
 	{id: "role", assumption: "A2", see: "Settings of a node", needs: []string{"role", "connected_slaves"}, each: role,
-		fix: "Use masters, and no replica that takes over."},
+		fix: "Use only masters, and disable automatic failover."},
 	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, each: mode,
-		fix: "Use independent masters."},
-	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Use a newer server."},
-	{id: "refused", see: "Errors and alerts", each: refused, fix: "The runbook's table says what the line means."},
+		fix: "Use standalone servers, not Redis Cluster or Sentinel."},
+	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Upgrade the server."},
+	{id: "refused", see: "Errors and alerts", each: refused, fix: "Look up the error in the runbook's table of node errors."},
 	{id: "eviction", assumption: "A2", see: "Settings of a node", needs: []string{"maxmemory_policy", "maxmemory"}, each: eviction,
-		fix: "CONFIG SET maxmemory-policy noeviction, and in its configuration file."},
+		fix: "Set maxmemory-policy to noeviction, in the server's configuration or the provider's console."},
 	{id: "evicted", assumption: "A2", see: "Settings of a node", needs: []string{"evicted_keys"}, each: evicted,
-		fix: "See maxmemory-policy. CONFIG RESETSTAT begins to count anew."},
+		fix: "Set maxmemory-policy to noeviction. CONFIG RESETSTAT, where available, resets the counter."},
 	{id: "memory", see: "Settings of a node", needs: []string{"used_memory", "maxmemory"}, each: memory,
-		fix: "Give it more memory, or find out what else is in it."},
+		fix: "Raise maxmemory, or move other data off the node."},
 	{id: "restart", assumption: "A2", see: "A node that restarts", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: restart,
-		fix: "Stop it until then, unless it is new and so are all locks."},
+		fix: "Keep the node out of service for that time, unless no lock was held when it started."},
 	{id: "persistence", assumption: "A2", see: "Settings of a node", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: persistence,
-		fix: "Set appendonly yes, or keep it away for the longest TTL after every restart."},
+		fix: "Set appendonly yes, or delay every restart by the longest TTL."},
 	{id: "fsync", assumption: "A2", see: "Settings of a node",
 		needs: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync,
 		fix: "Set appendfsync always and no-appendfsync-on-rewrite no."},
-	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Look at each with GET. If no program needs it, delete it."},
+	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
-		fix: "Nothing, if a restart or a flush explains it: extensions and new locks bring them back."},
+		fix: "No action is needed after a restart or a flush: extensions and new locks restore the counters."},
 	{id: "offset", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, all: offset,
-		fix: "Make NTP work there, before somebody sets the clock: that ends locks early."},
+		fix: "Synchronize the clocks with NTP by slewing: stepping a clock forward expires locks early."},
 	{id: "step", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, each: stepped,
-		fix: "Find out who sets it, and let NTP slew."},
+		fix: "Find what steps the clock, and configure NTP to slew instead."},
 	{id: "rate", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, each: uneven,
-		fix: "Look at its NTP and its virtual machine."},
-	{id: "rights", see: "An ACL", needs: []string{"rights"}, each: mayLock, fix: "ACL SETUSER with what is missing."},
-	{id: "queues", see: "An ACL", needs: []string{"rights"}, each: mayQueue, fix: "ACL SETUSER with what is missing."},
-	{id: "fencing", see: "An ACL", needs: []string{"rights", "counters"}, each: mayFence, fix: "ACL SETUSER with what is missing."},
-	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Set a password, and a user for locks alone."},
-	{id: "power", see: "An ACL", needs: []string{"power"}, each: power, fix: "Give locks a user of their own."},
-	{id: "latency", see: "Errors and alerts", needs: []string{"writes"}, all: latency, fix: "Set -node-timeout and Options.NodeTimeout as redlock plan says, or find out why."},
+		fix: "Check NTP on the host and the clock source of its virtual machine."},
+	{id: "rights", see: "An ACL", needs: []string{"rights"}, each: mayLock, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "queues", see: "An ACL", needs: []string{"rights"}, each: mayQueue, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "fencing", see: "An ACL", needs: []string{"rights", "counters"}, each: mayFence, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Require a password, and create a dedicated user for locks."},
+	{id: "power", see: "An ACL", needs: []string{"power"}, each: power, fix: "Create a dedicated user with only the permissions that locks need."},
+	{id: "latency", see: "Errors and alerts", needs: []string{"writes"}, all: latency,
+		fix: "Reduce the latency, or raise -node-timeout and Options.NodeTimeout to the value from redlock plan."},
 	{id: "slow", see: "Errors and alerts", needs: []string{"latest_fork_usec", "latencystats"}, each: slow,
-		fix: "Give locks servers that have nothing else to do. CONFIG RESETSTAT begins to count anew."},
+		fix: "Use dedicated servers for locks. CONFIG RESETSTAT, where available, resets the statistics."},
 }
 
 func reach(f *fleet, known []*master) []finding {
@@ -67,7 +70,7 @@ func reach(f *fleet, known []*master) []finding {
 	var found []finding
 	for _, m := range f.masters {
 		if m.down != "" {
-			found = append(found, finding{Level: level, Nodes: []string{m.name}, Text: "no connection: " + m.down})
+			found = append(found, finding{Level: level, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)})
 		}
 	}
 	return found
@@ -83,7 +86,8 @@ func twins(f *fleet, known []*master) []finding {
 		for _, b := range known[:i] {
 			if isTwin(a, b) {
 				found = append(found, finding{Level: fail, Nodes: []string{b.name, a.name},
-					Text: fmt.Sprintf("they are one server (run_id %.8s): %d nodes are really %d at most", a.facts["run_id"], len(f.masters), len(f.masters)-1)})
+					Text: fmt.Sprintf("both addresses reach the same server (run_id %s): at most %d of the %d nodes are independent",
+						display.Text(fmt.Sprintf("%.8s", a.facts["run_id"])), len(f.masters)-1, len(f.masters))})
 			}
 		}
 	}
@@ -97,7 +101,7 @@ func shared(f *fleet, m *master) (level, text string) {
 	}
 	for _, other := range f.answering() {
 		if slices.Contains(m.seen, other.name) && !isTwin(m, other) && other.facts["role"] != "slave" {
-			return fail, "has a key that was written to " + other.name + " alone"
+			return fail, "shares data with another node: it has a key that was written only to " + display.Text(other.name)
 		}
 	}
 	return "", ""
@@ -107,7 +111,7 @@ func balancer(_ *fleet, m *master) (level, text string) {
 	if len(m.runs) < 2 {
 		return "", ""
 	}
-	return fail, fmt.Sprintf("the address leads to %d servers by turns: one has a lock's key, and the next connection asks another", len(m.runs))
+	return fail, fmt.Sprintf("the address is load-balanced across %d servers: a new connection can miss an existing lock key", len(m.runs))
 }
 
 func hosts(_ *fleet, known []*master) []finding {
@@ -122,7 +126,7 @@ func hosts(_ *fleet, known []*master) []finding {
 	var found []finding
 	for _, ip := range slices.Sorted(maps.Keys(on)) {
 		if len(on[ip]) > 1 {
-			found = append(found, finding{Level: warn, Nodes: names(on[ip]), Text: "on one machine, " + ip + ": what takes one takes all"})
+			found = append(found, finding{Level: warn, Nodes: names(on[ip]), Text: "these nodes share the host " + ip + ": one host failure takes down all of them"})
 		}
 	}
 	return found
@@ -140,18 +144,18 @@ func secret(f *fleet, _ []*master) []finding {
 	if f.exposed == "" {
 		return nil
 	}
-	return []finding{{Level: warn, Text: f.exposed}}
+	return []finding{{Level: warn, Text: display.Text(f.exposed)}}
 }
 
 func count(f *fleet, _ []*master) []finding {
 	text, n := "", len(f.masters)
 	switch {
 	case n == 1:
-		text = "one node survives no failure"
+		text = "a single node tolerates no failure"
 	case n%2 == 0:
-		text = fmt.Sprintf("%d nodes survive no more failures than %d", n, n-1)
+		text = fmt.Sprintf("%d nodes tolerate no more failures than %d", n, n-1)
 	case n > 7:
-		text = fmt.Sprintf("%d nodes cost %d commands a lock: what takes four of seven takes more as well", n, 2*n)
+		text = fmt.Sprintf("%d nodes cost %d commands per lock, and more than 7 nodes add little availability", n, 2*n)
 	default:
 		return nil
 	}
@@ -161,9 +165,9 @@ func count(f *fleet, _ []*master) []finding {
 func role(_ *fleet, m *master) (level, text string) {
 	switch {
 	case m.facts["role"] != "master":
-		return fail, "a replica, which forgets what it has not heard of yet"
+		return fail, "the node is a replica: asynchronous replication can lose recent locks"
 	case m.number("connected_slaves") > 0:
-		return warn, "has a replica: one that takes over lacks the last locks"
+		return warn, "the node has a replica: a failover can lose recent locks"
 	default:
 		return "", ""
 	}
@@ -177,38 +181,38 @@ func version(_ *fleet, m *master) (level, text string) {
 	if n, err := strconv.Atoi(major); err != nil || n >= oldest {
 		return "", ""
 	}
-	return warn, fmt.Sprintf("version %s: nobody has tested locks on less than %d.0", m.facts["redis_version"], oldest)
+	return warn, fmt.Sprintf("version %s is untested: the oldest tested version is %d.0", display.Text(m.facts["redis_version"]), oldest)
 }
 
 func mode(_ *fleet, m *master) (level, text string) {
 	if mode := m.facts["redis_mode"]; mode != "standalone" {
-		return fail, "runs in the mode " + mode
+		return fail, "the server runs in " + display.Text(mode) + " mode"
 	}
 	return "", ""
 }
 
 func refused(_ *fleet, m *master) (level, text string) {
 	if m.refused == "" || m.facts["role"] == "slave" || m.facts["redis_mode"] == "cluster" {
-		return "", "" // which other checks say
+		return "", "" // reported by the role and mode checks
 	}
-	return fail, "takes no locks: " + m.refused
+	return fail, "the node rejects writes: " + display.Text(m.refused)
 }
 
 func eviction(_ *fleet, m *master) (level, text string) {
-	policy := m.facts["maxmemory_policy"]
+	policy := display.Text(m.facts["maxmemory_policy"])
 	switch {
 	case policy == "noeviction":
 		return "", ""
 	case m.number("maxmemory") == 0:
-		return warn, "maxmemory-policy is " + policy + ": with a maxmemory, locks that are held would be deleted"
+		return warn, "maxmemory-policy is " + policy + ": held locks can be evicted if maxmemory is ever set"
 	default:
-		return fail, "maxmemory-policy is " + policy + ": a full server deletes locks that are held"
+		return fail, "maxmemory-policy is " + policy + ": the server evicts held locks when its memory is full"
 	}
 }
 
 func evicted(_ *fleet, m *master) (level, text string) {
 	if n := m.number("evicted_keys"); n > 0 {
-		return fail, fmt.Sprintf("deleted %d keys to make room since the start", n)
+		return fail, fmt.Sprintf("evicted_keys is %d: the server may have evicted held locks", n)
 	}
 	return "", ""
 }
@@ -218,7 +222,7 @@ func memory(_ *fleet, m *master) (level, text string) {
 	if m.refused != "" || most == 0 || used*5 <= most*4 {
 		return "", ""
 	}
-	return warn, fmt.Sprintf("%d %% of the memory are in use: a full server takes no locks", 100*used/most)
+	return warn, fmt.Sprintf("%d%% of maxmemory is in use: a full server rejects new locks", 100*used/most)
 }
 
 func restart(f *fleet, m *master) (level, text string) {
@@ -226,7 +230,7 @@ func restart(f *fleet, m *master) (level, text string) {
 		return "", ""
 	}
 	up := time.Duration(m.number("uptime_in_seconds")) * time.Second
-	return fail, fmt.Sprintf("started %v ago with an empty memory: for %v more, it may vote for a second holder", up, f.ttl-up)
+	return fail, fmt.Sprintf("started %v ago without an append-only file: for another %v it can grant a lock that is already held", up, f.ttl-up)
 }
 
 func isForgetful(m *master) bool { return m.facts["aof_enabled"] == "0" }
@@ -239,7 +243,7 @@ func persistence(f *fleet, m *master) (level, text string) {
 	if !isForgetful(m) || isYoung(f, m) {
 		return "", ""
 	}
-	return note, fmt.Sprintf("forgets all locks in a restart: keep it away for %v then", f.ttl)
+	return note, fmt.Sprintf("appendonly is off, so the node loses its locks on restart and must then stay down for %v", f.ttl)
 }
 
 func fsync(_ *fleet, m *master) (level, text string) {
@@ -247,9 +251,9 @@ func fsync(_ *fleet, m *master) (level, text string) {
 	case isForgetful(m):
 		return "", ""
 	case m.facts["config appendfsync"] != "always":
-		return warn, "appendfsync is " + m.facts["config appendfsync"] + ": after a power failure the last locks are gone"
+		return warn, "appendfsync is " + display.Text(m.facts["config appendfsync"]) + ": a power failure loses recent locks"
 	case m.facts["config no-appendfsync-on-rewrite"] != "no":
-		return warn, "no-appendfsync-on-rewrite is on: after a power failure the last locks may be gone"
+		return warn, "no-appendfsync-on-rewrite is on: a power failure during a rewrite can lose recent locks"
 	default:
 		return "", ""
 	}
@@ -259,7 +263,7 @@ func endless(_ *fleet, m *master) (level, text string) {
 	if len(m.endless) == 0 {
 		return "", ""
 	}
-	return fail, fmt.Sprintf("keys that never expire, so that locks of these names are never free: %q", m.endless)
+	return fail, fmt.Sprintf("keys without an expiry permanently block the locks of the same name: %q", m.endless)
 }
 
 // counters compares how many counters for fences the masters have.
@@ -277,5 +281,5 @@ func counters(_ *fleet, known []*master) []finding {
 	if lost == nil {
 		return nil
 	}
-	return []finding{{Level: note, Nodes: lost, Text: fmt.Sprintf("less than half of the counters for fences that others have, %d", most)}}
+	return []finding{{Level: note, Nodes: lost, Text: fmt.Sprintf("the node has fewer than half as many fencing counters as another node, which has %d", most)}}
 }

@@ -107,26 +107,26 @@ func offset(_ *fleet, known []*master) []finding {
 		return nil
 	}
 	return []finding{{Level: warn, Nodes: []string{behind.name, ahead.name},
-		Text: fmt.Sprintf("clocks %v apart", d.Round(time.Millisecond))}}
+		Text: fmt.Sprintf("the clocks are %v apart", d.Round(time.Millisecond))}}
 }
 
 func stepped(_ *fleet, m *master) (level, text string) {
 	if d := step(m.clock); d != 0 {
-		return fail, fmt.Sprintf("the clock jumped by %v while we looked: keys run out early or late", d.Round(time.Millisecond))
+		return fail, fmt.Sprintf("the clock jumped by %v during the check: keys expire early or late", d.Round(time.Millisecond))
 	}
 	return "", ""
 }
 
 func uneven(_ *fleet, m *master) (level, text string) {
 	least, most := rate(m.clock)
-	text = fmt.Sprintf("the clock runs %.2f %% off ours", 50*(least+most))
+	text = fmt.Sprintf("the clock rate differs from this host's by %+.2f%%", 50*(least+most))
 	switch {
 	case step(m.clock) != 0:
 		return "", ""
 	case !isJudged(m.clock):
-		return unknown, "answers take too long to tell so soon whether the clock runs evenly: use a longer -watch"
+		return unknown, "replies are too slow to measure the clock rate in this time: use a longer -watch"
 	case least > driftFactor || most < -driftFactor:
-		return fail, text + ", more than the lock allows for"
+		return fail, text + ", more than the 1% drift that the lock allows"
 	case least > crystal || most < -crystal:
 		return warn, text
 	default:

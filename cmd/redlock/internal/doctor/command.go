@@ -2,17 +2,14 @@ package doctor
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
@@ -31,38 +28,37 @@ func Command() *cli.Command {
 	s := &settings{ttl: 30 * time.Second, watch: 2 * time.Second}
 	return &cli.Command{
 		Name:      "doctor",
-		Usage:     "find out whether the masters are fit for locks",
+		Usage:     "check that the nodes are configured safely for locking",
 		UsageText: "redlock doctor [flags]",
-		Description: `Reads settings, clocks, rights and speed of each master, and says what is
-wrong, what to do, and which section of docs/runbook.md has more. On each it
-writes one key under the prefix, redlock-doctor:..., and deletes it. What it
-may not read is "unknown".
+		Description: `Checks the configuration, clock, permissions and latency of each node. Each
+finding states the problem, the fix, and the section of docs/runbook.md to read.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
    redlock doctor -ttl 1m
 
+Doctor writes one probe key, PREFIXredlock-doctor:..., to each node and then
+deletes it. A check that cannot run, for example for lack of a permission, is
+reported as UNKNOWN.
+
 EXIT STATUS:
-   0    nothing worse than a warning
-   64   flags or arguments that cannot be used
-   69   fewer masters answer than a quorum
-   78   a check has failed, or is unknown`,
+   0    no finding is worse than a warning
+   64   invalid flags or arguments
+   69   fewer than a quorum of nodes are reachable
+   78   a check failed, or its result is UNKNOWN`,
 		Flags: append(s.masters.Flags(),
-			&cli.DurationFlag{Name: "ttl", Destination: &s.ttl, Value: s.ttl, Sources: cli.EnvVars("REDLOCK_TTL"), Usage: "the longest TTL in use"},
-			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "for how long to watch the clocks"},
-			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` that may read more than the locks' user"},
-			&cli.BoolFlag{Name: "scan", Destination: &s.scan, Usage: "look at all keys under the prefix for some that never expire"},
-			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print one JSON document"},
+			&cli.DurationFlag{Name: "ttl", Destination: &s.ttl, Value: s.ttl, Sources: cli.EnvVars("REDLOCK_TTL"), Usage: "longest lock TTL that any client uses"},
+			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "how long to sample each node's clock"},
+			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` for reading settings (default: the user in the node URL)"},
+			&cli.BoolFlag{Name: "scan", Destination: &s.scan, Usage: "scan the prefix for keys without an expiry"},
+			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the report as JSON"},
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },
 	}
 }
 
 func (s *settings) run(ctx context.Context, c *cli.Command) error {
-	switch {
-	case c.Args().Present():
-		return exit.Errorf(exit.Usage, "doctor takes no arguments, got %q", c.Args().First())
-	case s.ttl <= 0 || s.watch <= 0:
-		return exit.Errorf(exit.Usage, "-ttl %v and -watch %v: want more than 0", s.ttl, s.watch)
+	if err := s.validate(c.Args().Slice()); err != nil {
+		return err
 	}
 	nodes, err := s.masters.Nodes()
 	if err != nil {
@@ -81,7 +77,29 @@ func (s *settings) run(ctx context.Context, c *cli.Command) error {
 	return verdict(f, found)
 }
 
-// verdict returns an error without a text: all has been said.
+// validate checks the flags and arguments. Its errors never contain the value of -doctor-user.
+func (s *settings) validate(args []string) error {
+	user, password, _ := strings.Cut(s.user, ":")
+	switch {
+	case password == "" && user != "" && user != "default":
+		// Without a password go-redis does not authenticate, and would read as the default user.
+		return exit.Errorf(exit.Usage, "-doctor-user (REDLOCK_DOCTOR_USER) needs a colon and a password: use USER:PASSWORD, or :PASSWORD for the default user")
+	case len(args) > 0:
+		arg := args[0]
+		if name, _, ok := strings.Cut(arg, ":"); ok && !strings.Contains(arg, "://") {
+			arg = name + ":***" // possibly a misplaced USER:PASSWORD
+		}
+		return exit.Errorf(exit.Usage, "doctor takes no arguments, got %s: pass node URLs with -nodes", display.Value(arg))
+	case s.ttl <= 0:
+		return exit.Errorf(exit.Usage, "-ttl must be positive, got %v", s.ttl)
+	case s.watch <= 0:
+		return exit.Errorf(exit.Usage, "-watch must be positive, got %v", s.watch)
+	default:
+		return nil
+	}
+}
+
+// verdict returns the exit status as an error with no message, because the report is already printed.
 func verdict(f *fleet, found []finding) error {
 	grave := func(x finding) bool { return x.Level == fail || x.Level == unknown }
 	switch {
@@ -92,73 +110,4 @@ func verdict(f *fleet, found []finding) error {
 	default:
 		return nil
 	}
-}
-
-func printText(w io.Writer, f *fleet, found []finding) error {
-	var b strings.Builder
-	for _, x := range found {
-		fmt.Fprintf(&b, "%-7s %-2s %s", strings.ToUpper(x.Level), x.Assumption, x.ID)
-		if len(x.Nodes) > 0 {
-			fmt.Fprintf(&b, "  %s", strings.Join(x.Nodes, ", "))
-		}
-		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", x.Text, x.Fix, x.See)
-	}
-	answering := len(f.answering())
-	fmt.Fprintf(&b, "%d of %d masters answer", answering, len(f.masters))
-	if spare := answering - f.quorum(); spare >= 0 {
-		fmt.Fprintf(&b, ", failures that locks survive: %d", spare)
-	}
-	fmt.Fprintf(&b, "; fingerprint %s, the same wherever nodes and prefix are\n", f.fingerprint())
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// fingerprint is the same for clients that share their locks (A0).
-func (f *fleet) fingerprint() string {
-	names := []string{f.prefix}
-	for _, m := range f.masters {
-		names = append(names, m.name)
-	}
-	slices.Sort(names[1:])
-	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(names, "\x00"))))[:12]
-}
-
-// A document is what -json prints.
-type document struct {
-	Version     int       `json:"v"`
-	Fingerprint string    `json:"fingerprint"`
-	Quorum      int       `json:"quorum"`
-	Nodes       []node    `json:"nodes"`
-	Findings    []finding `json:"findings"`
-}
-
-type node struct {
-	Name  string            `json:"node"`
-	Error string            `json:"error,omitempty"`
-	P50   float64           `json:"write_p50_ms"`
-	P99   float64           `json:"write_p99_ms"`
-	Facts map[string]string `json:"facts"`
-}
-
-func printJSON(w io.Writer, f *fleet, found []finding) error {
-	d := document{Version: 1, Fingerprint: f.fingerprint(), Quorum: f.quorum(), Findings: append([]finding{}, found...)}
-	for _, m := range f.masters {
-		d.Nodes = append(d.Nodes, node{m.name, m.down, ms(m.percentile(0.5)), ms(m.percentile(0.99)), m.used()})
-	}
-	return json.NewEncoder(w).Encode(d)
-}
-
-func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-
-// used returns the facts that checks need, and the version.
-func (m *master) used() map[string]string {
-	facts := map[string]string{"redis_version": m.facts["redis_version"]}
-	for _, c := range checks {
-		for _, fact := range c.needs {
-			if value, ok := m.facts[fact]; ok && value != told {
-				facts[fact] = value
-			}
-		}
-	}
-	return facts
 }

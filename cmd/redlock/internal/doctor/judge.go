@@ -1,10 +1,11 @@
 package doctor
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
 // Levels of findings, the gravest first.
@@ -109,8 +110,8 @@ func unchecked(f *fleet) []finding {
 		g := gaps[why]
 		found = append(found, finding{
 			ID: "unread", Level: unknown, Nodes: unique(g.nodes), See: "An ACL",
-			Text: why + ", so nobody has checked " + strings.Join(unique(g.checks), ", "),
-			Fix:  "Give the right to this user, or name another with -doctor-user.",
+			Text: why + "; not checked: " + strings.Join(unique(g.checks), ", "),
+			Fix:  "Grant the permission, or pass a user that has it with -doctor-user.",
 		})
 	}
 	return found
@@ -124,11 +125,11 @@ func (m *master) whyUnread(fact string) (why string, denied bool) {
 	}
 	switch {
 	case !ok:
-		return "does not say what its " + fact + " is", false
+		return "the server does not report " + fact, false
 	case isDenial(gap.err):
-		return "the right " + gap.right + " is missing", true
+		return "the user lacks the permission " + gap.right, true
 	default:
-		return fmt.Sprintf("does not tell (%v)", gap.err), false
+		return "a read failed (" + display.Text(gap.err.Error()) + ")", false
 	}
 }
 

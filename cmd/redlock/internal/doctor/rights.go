@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
 // What rights are for.
@@ -69,7 +71,7 @@ func (m *master) lacking(use string) string {
 	var missing []string
 	for right, of := range m.denied {
 		if of == use {
-			missing = append(missing, right)
+			missing = append(missing, display.Text(right))
 		}
 	}
 	slices.Sort(missing)
@@ -78,14 +80,14 @@ func (m *master) lacking(use string) string {
 
 func mayLock(_ *fleet, m *master) (level, text string) {
 	if missing := m.lacking(toLock); missing != "" {
-		return fail, "locks need rights that their user lacks: " + missing
+		return fail, "the lock user lacks permissions that locks need: " + missing
 	}
 	return "", ""
 }
 
 func mayQueue(_ *fleet, m *master) (level, text string) {
 	if missing := m.lacking(toQueue); missing != "" {
-		return note, "callers that wait for a lock ask again and again, for want of the rights " + missing
+		return note, "waiters poll instead of queueing, because the lock user lacks the permissions " + missing
 	}
 	return "", ""
 }
@@ -96,15 +98,15 @@ func mayFence(_ *fleet, m *master) (level, text string) {
 	case missing == "":
 		return "", ""
 	case m.number("counters") > 0:
-		return fail, "fences are in use, and need rights that the locks' user lacks: " + missing
+		return fail, "fencing tokens are in use, but the lock user lacks the permissions " + missing
 	default:
-		return note, "no lock can be had with Options.Fencing, for want of the rights " + missing
+		return note, "Options.Fencing cannot be used, because the lock user lacks the permissions " + missing
 	}
 }
 
 func open(_ *fleet, m *master) (level, text string) {
 	if m.open {
-		return warn, "no password is needed: anybody can delete locks"
+		return warn, "the node requires no password: any client can delete locks"
 	}
 	return "", ""
 }
@@ -113,7 +115,7 @@ func power(_ *fleet, m *master) (level, text string) {
 	if m.open || len(m.power) == 0 {
 		return "", ""
 	}
-	return warn, "the locks' user may " + strings.Join(m.power, " and ") + ", which no lock needs"
+	return warn, "the lock user can run " + strings.Join(m.power, " and ") + ", which locks do not need"
 }
 
 func (r *reader) readPower(ctx context.Context) {

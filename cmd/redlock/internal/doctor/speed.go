@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
 // latency judges writes against the node timeout: by the slowest that a quorum needs.
@@ -18,14 +20,14 @@ func latency(f *fleet, known []*master) []finding {
 	}
 	spare := len(f.masters) - f.quorum()
 	slow, nearly := slowerThan(f.nodeTimeout), slowerThan(f.nodeTimeout/2)
-	const text = "one write in a hundred takes longer than "
+	const text = "p99 write latency exceeds "
 	switch {
 	case len(slow) > spare:
-		return []finding{{Level: fail, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout, %v", text, f.nodeTimeout)}}
+		return []finding{{Level: fail, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
 	case len(slow) > 0:
-		return []finding{{Level: warn, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout, %v", text, f.nodeTimeout)}}
+		return []finding{{Level: warn, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
 	case len(nearly) > spare:
-		return []finding{{Level: warn, Nodes: nearly, Text: fmt.Sprintf("%shalf of the node timeout, %v", text, f.nodeTimeout)}}
+		return []finding{{Level: warn, Nodes: nearly, Text: fmt.Sprintf("%shalf the node timeout of %v", text, f.nodeTimeout)}}
 	default:
 		return nil
 	}
@@ -59,11 +61,11 @@ func slow(f *fleet, m *master) (level, text string) {
 	fork := time.Duration(m.number("latest_fork_usec")) * time.Microsecond
 	switch stalls := m.number("aof_delayed_fsync"); {
 	case m.slowest.took > f.nodeTimeout:
-		return warn, fmt.Sprintf("a command took %v, in which no lock was answered: %s", m.slowest.took.Round(time.Millisecond), m.slowest.name)
+		return warn, fmt.Sprintf("the command %s blocked the server for %v", display.Text(m.slowest.name), m.slowest.took.Round(time.Millisecond))
 	case fork > f.nodeTimeout:
-		return warn, fmt.Sprintf("it stood still for %v when it last saved its data", fork.Round(time.Millisecond))
+		return warn, fmt.Sprintf("the last fork blocked the server for %v", fork.Round(time.Millisecond))
 	case stalls > 0:
-		return warn, fmt.Sprintf("its disk has held it up %d times since the start", stalls)
+		return warn, fmt.Sprintf("aof_delayed_fsync is %d: a slow disk has delayed writes", stalls)
 	default:
 		return "", ""
 	}

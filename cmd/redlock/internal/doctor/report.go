@@ -1,0 +1,84 @@
+package doctor
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+)
+
+func printText(w io.Writer, f *fleet, found []finding) error {
+	var b strings.Builder
+	for _, x := range found {
+		fmt.Fprintf(&b, "%-7s %-2s %s", strings.ToUpper(x.Level), x.Assumption, x.ID)
+		separator := "  "
+		for _, name := range x.Nodes {
+			b.WriteString(separator + display.Text(name))
+			separator = ", "
+		}
+		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", x.Text, x.Fix, x.See)
+	}
+	answering := len(f.answering())
+	fmt.Fprintf(&b, "%d of %d nodes reachable", answering, len(f.masters))
+	if spare := answering - f.quorum(); spare >= 0 {
+		fmt.Fprintf(&b, "; further node failures tolerated: %d", spare)
+	}
+	fmt.Fprintf(&b, "; fingerprint %s (must match on every client)\n", f.fingerprint())
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// fingerprint is the same for clients that share their locks (A0).
+func (f *fleet) fingerprint() string {
+	names := []string{f.prefix}
+	for _, m := range f.masters {
+		names = append(names, m.name)
+	}
+	slices.Sort(names[1:])
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(names, "\x00"))))[:12]
+}
+
+// A document is what -json prints.
+type document struct {
+	Version     int       `json:"v"`
+	Fingerprint string    `json:"fingerprint"`
+	Quorum      int       `json:"quorum"`
+	Nodes       []node    `json:"nodes"`
+	Findings    []finding `json:"findings"`
+}
+
+type node struct {
+	Name  string            `json:"node"`
+	Error string            `json:"error,omitempty"`
+	P50   float64           `json:"write_p50_ms"`
+	P99   float64           `json:"write_p99_ms"`
+	Facts map[string]string `json:"facts"`
+}
+
+func printJSON(w io.Writer, f *fleet, found []finding) error {
+	d := document{Version: 1, Fingerprint: f.fingerprint(), Quorum: f.quorum(), Findings: append([]finding{}, found...)}
+	for _, m := range f.masters {
+		d.Nodes = append(d.Nodes, node{m.name, m.down, ms(m.percentile(0.5)), ms(m.percentile(0.99)), m.used()})
+	}
+	return json.NewEncoder(w).Encode(d)
+}
+
+func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// used returns the facts that checks need, and the version.
+func (m *master) used() map[string]string {
+	facts := map[string]string{"redis_version": m.facts["redis_version"]}
+	for _, c := range checks {
+		for _, fact := range c.needs {
+			if value, ok := m.facts[fact]; ok && value != told {
+				facts[fact] = value
+			}
+		}
+	}
+	return facts
+}
