@@ -12,13 +12,13 @@ import (
 )
 
 // startSkewed returns a fleet and the control of its first server's clock.
-func startSkewed(t *testing.T) (*fleet, *skew.Control) {
+func startSkewed(t *testing.T, args ...string) (*fleet, *skew.Control) {
 	t.Helper()
 	skew.Need(t)
 	clock, err := skew.New(t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = clock.Close() })
-	return start(t, process.Config{AppendOnly: true, Env: clock.Env()}), clock
+	return start(t, process.Config{AppendOnly: true, Env: clock.Env(), Args: args}), clock
 }
 
 func TestAClockThatIsWrongIsNamed(t *testing.T) {

@@ -102,8 +102,8 @@ func (f *fleet) write(s *process.Server, command ...string) {
 }
 
 type finding struct {
-	ID, Level, Text string
-	Nodes           []string
+	ID, Level, Text, Fix  string
+	Nodes, Checks, Hidden []string
 }
 
 // examine runs the command and returns what it finds.

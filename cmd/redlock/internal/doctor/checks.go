@@ -18,18 +18,18 @@ var checks = []check{
 		fix: "List only independent servers, each once."},
 	{id: "shared", assumption: "A0", see: "Changing the set of nodes", needs: []string{"probes"}, each: shared,
 		fix: "List only independent servers, each once."},
-	{id: "balancer", assumption: "A0", see: "Changing the set of nodes", needs: []string{"run_id"}, each: balancer,
+	{id: "balancer", assumption: "A0", see: "Changing the set of nodes", wants: []string{"runs"}, each: balancer,
 		fix: "List the address of each server instead of the load balancer."},
 	{id: "hosts", assumption: "A0", see: "Settings of a node", all: hosts, fix: "Run each node on a separate host."},
 	{id: "secret", see: "An ACL", all: secret, fix: "Put the URLs in REDLOCK_NODES, or in a file that only its owner can read."},
 	{id: "count", see: "Changing the set of nodes", all: count, fix: "Use three or five nodes."},
-	{id: "role", assumption: "A2", see: "Settings of a node", needs: []string{"role", "connected_slaves"}, each: role,
+	{id: "role", assumption: "A2", see: "Settings of a node", wants: []string{"role", "connected_slaves"}, each: role,
 		fix: "Use only masters, and disable automatic failover."},
 	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, each: mode,
 		fix: "Use standalone servers, not Redis Cluster or Sentinel."},
 	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Upgrade the server."},
 	{id: "refused", see: "Errors and alerts", each: refused, fix: "Look up the error in the runbook's table of node errors."},
-	{id: "eviction", assumption: "A2", see: "Settings of a node", needs: []string{"maxmemory_policy", "maxmemory"}, each: eviction,
+	{id: "eviction", assumption: "A2", see: "Settings of a node", needs: []string{"maxmemory_policy"}, wants: []string{"maxmemory"}, each: eviction,
 		fix: "Set maxmemory-policy to noeviction, in the server's configuration or the provider's console."},
 	{id: "evicted", assumption: "A2", see: "Settings of a node", needs: []string{"evicted_keys"}, each: evicted,
 		fix: "Set maxmemory-policy to noeviction. CONFIG RESETSTAT, where available, resets the counter."},
@@ -37,10 +37,10 @@ var checks = []check{
 		fix: "Raise maxmemory, or move other data off the node."},
 	{id: "restart", assumption: "A2", see: "A node that restarts", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: restart,
 		fix: "Keep the node out of service for that time, unless no lock was held when it started."},
-	{id: "persistence", assumption: "A2", see: "Settings of a node", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: persistence,
+	{id: "persistence", assumption: "A2", see: "Settings of a node", needs: []string{"aof_enabled"}, each: persistence,
 		fix: "Set appendonly yes, or delay every restart by the longest TTL."},
 	{id: "fsync", assumption: "A2", see: "Settings of a node",
-		needs: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync,
+		wants: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync,
 		fix: "Set appendfsync always and no-appendfsync-on-rewrite no."},
 	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
@@ -53,12 +53,14 @@ var checks = []check{
 		fix: "Check NTP on the host and the clock source of its virtual machine."},
 	{id: "rights", see: "An ACL", needs: []string{"rights"}, each: mayLock, fix: "Grant the missing permissions with ACL SETUSER."},
 	{id: "queues", see: "An ACL", needs: []string{"rights"}, each: mayQueue, fix: "Grant the missing permissions with ACL SETUSER."},
-	{id: "fencing", see: "An ACL", needs: []string{"rights", "counters"}, each: mayFence, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "fencing", see: "An ACL", needs: []string{"rights"}, wants: []string{"counters"}, each: mayFence, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "commands", see: "An ACL", needs: []string{"rights"}, each: disabledCommands,
+		fix: "Enable the commands in the server's configuration or the provider's console, or use another server."},
 	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Require a password, and create a dedicated user for locks."},
 	{id: "power", see: "An ACL", needs: []string{"power"}, each: power, fix: "Create a dedicated user with only the permissions that locks need."},
 	{id: "latency", see: "Errors and alerts", needs: []string{"writes"}, all: latency,
 		fix: "Reduce the latency, or raise -node-timeout and Options.NodeTimeout to the value from redlock plan."},
-	{id: "slow", see: "Errors and alerts", needs: []string{"latest_fork_usec", "latencystats"}, each: slow,
+	{id: "slow", see: "Errors and alerts", wants: []string{"latest_fork_usec", "latencystats"}, each: slow,
 		fix: "Use dedicated servers for locks. CONFIG RESETSTAT, where available, resets the statistics."},
 }
 
@@ -164,7 +166,7 @@ func count(f *fleet, _ []*master) []finding {
 
 func role(_ *fleet, m *master) (level, text string) {
 	switch {
-	case m.facts["role"] != "master":
+	case m.has("role") && m.facts["role"] != "master":
 		return fail, "the node is a replica: asynchronous replication can lose recent locks"
 	case m.number("connected_slaves") > 0:
 		return warn, "the node has a replica: a failover can lose recent locks"
@@ -203,7 +205,7 @@ func eviction(_ *fleet, m *master) (level, text string) {
 	switch {
 	case policy == "noeviction":
 		return "", ""
-	case m.number("maxmemory") == 0:
+	case m.facts["maxmemory"] == "0":
 		return warn, "maxmemory-policy is " + policy + ": held locks can be evicted if maxmemory is ever set"
 	default:
 		return fail, "maxmemory-policy is " + policy + ": the server evicts held locks when its memory is full"
@@ -236,7 +238,7 @@ func restart(f *fleet, m *master) (level, text string) {
 func isForgetful(m *master) bool { return m.facts["aof_enabled"] == "0" }
 
 func isYoung(f *fleet, m *master) bool {
-	return time.Duration(m.number("uptime_in_seconds"))*time.Second < f.ttl
+	return m.has("uptime_in_seconds") && time.Duration(m.number("uptime_in_seconds"))*time.Second < f.ttl
 }
 
 func persistence(f *fleet, m *master) (level, text string) {
@@ -250,9 +252,9 @@ func fsync(_ *fleet, m *master) (level, text string) {
 	switch {
 	case isForgetful(m):
 		return "", ""
-	case m.facts["config appendfsync"] != "always":
+	case m.has("config appendfsync") && m.facts["config appendfsync"] != "always":
 		return warn, "appendfsync is " + display.Text(m.facts["config appendfsync"]) + ": a power failure loses recent locks"
-	case m.facts["config no-appendfsync-on-rewrite"] != "no":
+	case m.has("config no-appendfsync-on-rewrite") && m.facts["config no-appendfsync-on-rewrite"] != "no":
 		return warn, "no-appendfsync-on-rewrite is on: a power failure during a rewrite can lose recent locks"
 	default:
 		return "", ""

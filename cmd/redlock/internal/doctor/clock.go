@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strconv"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // A reading says how far a master's clock was ahead of ours: from least to most, since the
@@ -134,19 +137,36 @@ func uneven(_ *fleet, m *master) (level, text string) {
 	}
 }
 
+// infoTime reads the clock from INFO, for servers that have disabled TIME.
+func infoTime(ctx context.Context, conn *redis.Conn) (time.Time, error) {
+	text, err := conn.Info(ctx, "server").Result()
+	if err != nil {
+		return time.Time{}, err
+	}
+	micros, err := strconv.ParseInt(parseInfo(text)["server_time_usec"], 10, 64)
+	if err != nil {
+		return time.Time{}, errOmitted
+	}
+	return time.UnixMicro(micros), nil
+}
+
 func (r *reader) readClock(ctx context.Context) {
 	conn := r.reads.Conn()
 	defer conn.Close()
-	conn.Time(ctx) // connects
+	right, now := "+time", func() (time.Time, error) { return conn.Time(ctx).Result() }
+	if _, err := now(); isDisabled(err) { // this call also connects, before the measurement starts
+		right, now = "+info", func() (time.Time, error) { return infoTime(ctx, conn) }
+	}
 	start := time.Now()
 	for i := 0; i < readings || time.Since(start) < patience*r.watch && !isJudged(r.clock); i++ {
 		if !sleep(ctx, time.Until(start.Add(r.watch*time.Duration(i)/(readings-1)))) {
+			r.unread["clock"] = gap{right, ctx.Err()}
 			return
 		}
 		sent := time.Since(start)
-		theirs, err := conn.Time(ctx).Result()
+		theirs, err := now()
 		if err != nil {
-			r.unread["clock"] = gap{"+time", err}
+			r.unread["clock"] = gap{right, err}
 			return
 		}
 		heard, ahead := time.Since(start), theirs.Sub(start.Round(0))

@@ -37,8 +37,11 @@ finding states the problem, the fix, and the section of docs/runbook.md to read.
    redlock doctor -ttl 1m
 
 Doctor writes one probe key, PREFIXredlock-doctor:..., to each node and then
-deletes it. A check that cannot run, for example for lack of a permission, is
-reported as UNKNOWN.
+deletes it.
+
+A check that cannot run, for example for lack of a permission, is UNKNOWN. A
+setting that the server hides from every user, as managed services do, is a
+warning: check that setting in the provider's console.
 
 EXIT STATUS:
    0    no finding is worse than a warning

@@ -31,26 +31,23 @@ type master struct {
 	ips  []string
 	down string // why there is no connection
 
-	facts  map[string]string // INFO's and CONFIG GET's by name, and our own
-	unread map[string]gap    // facts that the server did not tell; "info" are all of INFO
+	passwords []string // removed from error replies
 
-	refused string            // what it said to SET, if that has nothing to do with rights
-	denied  map[string]string // rights to lock that are missing, and what they are for
-	seen    []string          // other masters whose probe was found here
-	runs    []string          // the run_id of several connections
-	open    bool              // it lets in users without a password
-	power   []string          // what the locks' user may do and no lock needs
+	facts  map[string]string // INFO's and CONFIG GET's by name, and our own
+	unread map[string]gap    // facts that could not be read
+
+	refused  string            // what it said to SET, if that has nothing to do with rights
+	denied   map[string]string // rights to lock that are missing, and what they are for
+	disabled map[string]string // commands that the server does not offer, and what they are for
+	seen     []string          // other masters whose probe was found here
+	runs     []string          // the run_id of several connections
+	open     bool              // it lets in users without a password
+	power    []string          // what the locks' user may do and no lock needs
 
 	rounds  []time.Duration // of writes, in order of length
 	slowest command
 	clock   []reading
 	endless []string // keys that never expire
-}
-
-// A gap is why a fact is unknown.
-type gap struct {
-	right string // that it takes
-	err   error
 }
 
 // number returns a fact as a number, 0 if it is none.

@@ -24,7 +24,7 @@ func healthy(n int) *fleet {
 				"maxmemory_policy": "noeviction", "maxmemory": "1000", "used_memory": "100", "evicted_keys": "0",
 				"uptime_in_seconds": "86400", "aof_enabled": "1", "config appendfsync": "always", "config no-appendfsync-on-rewrite": "no",
 				"redis_version": "7.0.15", "latest_fork_usec": "200", "latencystats": told, "counters": "0", "clock": told, "power": told, "keys": told,
-				"probes": told, "rights": told, "door": told, "writes": told,
+				"runs": told, "probes": told, "rights": told, "door": told, "writes": told,
 			},
 			unread: map[string]gap{},
 			rounds: []time.Duration{time.Millisecond},
@@ -60,7 +60,7 @@ func TestAnUnknownFactIsNeverFine(t *testing.T) {
 		assert.Equal(t, []string{"redis-1:6379"}, found[0].Nodes)
 		assert.Contains(t, found[0].Text, "+right")
 		for _, c := range checks {
-			if slices.Contains(c.needs, fact) {
+			if slices.Contains(c.facts(), fact) {
 				assert.Contains(t, found[0].Text, c.id)
 			}
 		}
@@ -124,7 +124,7 @@ func TestFactsAreJudged(t *testing.T) {
 		{"a server is old", 3, func(f *fleet) { f.masters[0].facts["redis_version"] = "5.0.14" }, "warn version"},
 		{"others can read the passwords", 3, func(f *fleet) { f.exposed = "ps shows them" }, "warn secret"},
 		{"data is shared", 3, func(f *fleet) { f.masters[0].seen = []string{"redis-1:6379"} }, "fail shared"},
-		{"a server does not say its policy", 3, func(f *fleet) { delete(f.masters[0].facts, "maxmemory_policy") }, "unknown unread"},
+		{"the policy is missing for no recorded reason", 3, func(f *fleet) { delete(f.masters[0].facts, "maxmemory_policy") }, "unknown unread"},
 	} {
 		f := healthy(c.nodes)
 		c.plant(f)

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"bufio"
 	"context"
 	"crypto/rand"
 	"encoding/base32"
@@ -79,7 +78,10 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 	probes := map[string]string{}
 	var all readers
 	for i, opt := range nodes {
-		m := &master{name: name(opt), facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}}
+		m := &master{
+			name: name(opt), passwords: []string{opt.Password},
+			facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}, disabled: map[string]string{},
+		}
 		r := &reader{
 			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout, watch: s.watch, scan: s.scan,
 			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
@@ -90,6 +92,7 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 			own := *opt
 			own.Username, own.Password, _ = strings.Cut(s.user, ":")
 			r.reads = r.client(&own)
+			m.passwords = append(m.passwords, own.Password)
 		}
 		probes[r.probe] = m.name
 		all = append(all, r)
@@ -134,13 +137,13 @@ func (r *reader) client(opt *redis.Options) *redis.Client {
 func (r *reader) connect(ctx context.Context) {
 	r.ips = addresses(ctx, r.options)
 	err := r.locks.Ping(ctx).Err()
-	if err != nil && (!isReply(err) || !isDenial(err)) {
-		r.down = err.Error()
+	if err != nil && !isDenial(err) && !isDisabled(err) {
+		r.down = r.errorText(err)
 		return
 	}
 	err = r.locks.Do(ctx, "SET", r.probe, r.name, "NX", "PX", probeLife.Milliseconds()).Err()
 	if err != nil && !isDenial(err) {
-		r.refused = err.Error()
+		r.refused = r.errorText(err)
 	}
 }
 
@@ -177,33 +180,6 @@ func (r *reader) read(ctx context.Context) {
 	r.readClock(ctx)
 }
 
-func (r *reader) readInfo(ctx context.Context) {
-	text, err := r.reads.Info(ctx).Result()
-	if err != nil {
-		r.unread["info"] = gap{"+info", err}
-		return
-	}
-	for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); {
-		if name, value, ok := strings.Cut(lines.Text(), ":"); ok {
-			r.facts[name] = value
-		}
-	}
-	if mode, ok := r.facts["server_mode"]; ok { // Valkey
-		r.facts["redis_mode"] = mode
-	}
-}
-
-func (r *reader) readConfig(ctx context.Context) {
-	for _, name := range []string{"appendfsync", "no-appendfsync-on-rewrite"} {
-		found, err := r.reads.ConfigGet(ctx, name).Result()
-		if err != nil {
-			r.unread["config "+name] = gap{"+config|get", err}
-		} else if value, ok := found[name]; ok {
-			r.facts["config "+name] = value
-		}
-	}
-}
-
 func (r *reader) readCounters(ctx context.Context) {
 	n, err := r.reads.HLen(ctx, r.prefix+fences).Result()
 	if err != nil {
@@ -211,23 +187,6 @@ func (r *reader) readCounters(ctx context.Context) {
 		return
 	}
 	r.facts["counters"] = strconv.FormatInt(n, 10)
-}
-
-// readRuns compares what several connections at the same time lead to.
-func (r *reader) readRuns(ctx context.Context) {
-	for range connections {
-		conn := r.reads.Conn()
-		defer conn.Close()
-		text, err := conn.Info(ctx, "server").Result()
-		if err != nil {
-			return // as in readInfo
-		}
-		_, rest, _ := strings.Cut(text, "run_id:")
-		run, _, _ := strings.Cut(rest, "\r\n")
-		if run != "" && !slices.Contains(r.runs, run) {
-			r.runs = append(r.runs, run)
-		}
-	}
 }
 
 // readProbes looks for what was written to other masters.
@@ -241,9 +200,9 @@ func (r *reader) readProbes(ctx context.Context) {
 	slices.Sort(r.seen)
 }
 
-// know notes a fact as known if the server has replied, with an error or not.
+// know marks a fact as known if the server offers the command and replied, even with an error.
 func (r *reader) know(fact, right string, err error) bool {
-	if err != nil && !isReply(err) {
+	if err != nil && !isReply(err) || isDisabled(err) {
 		r.unread[fact] = gap{right, err}
 	}
 	if _, ok := r.unread[fact]; ok {
@@ -265,7 +224,7 @@ func (r *reader) readDoor(ctx context.Context) {
 	anybody := r.client(&o)
 	defer anybody.Close()
 	err := anybody.Get(ctx, r.probe).Err()
-	r.open = r.know("door", "", err) && (err == nil || errors.Is(err, redis.Nil))
+	r.open = r.know("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil))
 }
 
 // maxEndless is how many keys are named.
@@ -295,11 +254,3 @@ func (r *reader) readKeys(ctx context.Context) {
 }
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
-
-func isReply(err error) bool {
-	var reply redis.Error
-	return errors.As(err, &reply)
-}
-
-// isDenial reports whether the server refused the user a command, a key or a channel.
-func isDenial(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }

@@ -74,7 +74,7 @@ func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 func (m *master) used() map[string]string {
 	facts := map[string]string{"redis_version": m.facts["redis_version"]}
 	for _, c := range checks {
-		for _, fact := range c.needs {
+		for _, fact := range c.facts() {
 			if value, ok := m.facts[fact]; ok && value != told {
 				facts[fact] = value
 			}

@@ -1,18 +1,21 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
 // What rights are for.
 const (
-	toLock  = "to lock"
-	toQueue = "to queue"
-	toFence = "to fence"
+	toLock  = "locking"
+	toQueue = "queueing"
+	toFence = "fencing"
 )
 
 // rights are tried with commands that change nothing, or only the probe. KEY stands for it.
@@ -50,9 +53,12 @@ func (r *reader) readRights(ctx context.Context) {
 	r.note("+subscribe", toQueue, err)
 }
 
-// note keeps the right that is missing if err says so.
+// note records a missing permission or a disabled command if err reports one.
 func (r *reader) note(right, use string, err error) {
-	if !r.know("rights", right, err) || err == nil || !isDenial(err) {
+	if isDisabled(err) {
+		r.disabled[commandName(right)], err = use, nil
+	}
+	if !r.know("rights", right, err) || !isDenial(err) {
 		return
 	}
 	switch text := err.Error(); {
@@ -66,16 +72,38 @@ func (r *reader) note(right, use string, err error) {
 	}
 }
 
-// lacking returns the missing rights for a use, in order.
-func (m *master) lacking(use string) string {
-	var missing []string
-	for right, of := range m.denied {
+// neededFor returns the sorted keys of missing that a use needs, separated by sep.
+func neededFor(use string, missing map[string]string, sep string) string {
+	var names []string
+	for name, of := range missing {
 		if of == use {
-			missing = append(missing, display.Text(right))
+			names = append(names, display.Text(name))
 		}
 	}
-	slices.Sort(missing)
-	return strings.Join(missing, " ")
+	slices.Sort(names)
+	return strings.Join(names, sep)
+}
+
+// lacking returns the missing permissions for a use.
+func (m *master) lacking(use string) string { return neededFor(use, m.denied, " ") }
+
+// disabledCommands reports commands that the library needs and no ACL rule can enable.
+func disabledCommands(_ *fleet, m *master) (level, text string) {
+	var parts []string
+	for _, use := range []string{toLock, toQueue, toFence} {
+		names := neededFor(use, m.disabled, ", ")
+		if names == "" {
+			continue
+		}
+		parts = append(parts, names+" (needed for "+use+")")
+		if use == toLock || use == toFence && m.number("counters") > 0 {
+			level = fail
+		}
+	}
+	if parts == nil {
+		return "", ""
+	}
+	return cmp.Or(level, note), "the server has disabled " + strings.Join(parts, "; ")
 }
 
 func mayLock(_ *fleet, m *master) (level, text string) {
@@ -118,9 +146,11 @@ func power(_ *fleet, m *master) (level, text string) {
 	return warn, "the lock user can run " + strings.Join(m.power, " and ") + ", which locks do not need"
 }
 
+// readPower asks whether the lock user could run dangerous commands. ACL DRYRUN, which does not
+// execute them, exists since Redis 7.
 func (r *reader) readPower(ctx context.Context) {
 	user := r.options.Username
-	if user == "" {
+	if user == "" || r.options.Password == "" { // go-redis authenticates only with a password
 		user = "default"
 	}
 	for _, command := range []string{"FLUSHALL", "CONFIG SET maxmemory 0"} {
@@ -130,13 +160,17 @@ func (r *reader) readPower(ctx context.Context) {
 		}
 		said, err := r.reads.Do(ctx, args...).Text()
 		switch {
-		case err != nil && isDenial(err):
+		case redis.HasErrorPrefix(err, "Command '") && strings.HasSuffix(err.Error(), "not found"):
+			// The server has removed the command, so no user can run it.
+		case redis.HasErrorPrefix(err, "User '"): // authenticated outside the server's ACL
+			r.unread["power"] = gap{"+acl|dryrun", errOmitted}
+			return
+		case err != nil:
 			r.unread["power"] = gap{"+acl|dryrun", err}
-		case err == nil && said == "OK":
+			return
+		case said == "OK":
 			r.power = append(r.power, strings.TrimSuffix(command, " maxmemory 0"))
 		}
-		if err == nil || !isDenial(err) { // before Redis 7 nobody can tell
-			r.facts["power"] = told
-		}
 	}
+	r.facts["power"] = told
 }

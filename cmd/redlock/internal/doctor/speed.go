@@ -39,11 +39,11 @@ type command struct {
 	took time.Duration
 }
 
-// readCommands finds the slowest command. Servers before Redis 7 do not tell.
+// readCommands finds the slowest command. The statistics need Redis 7 and latency-tracking.
 func (r *reader) readCommands(ctx context.Context) {
 	text, err := r.reads.Info(ctx, "latencystats").Result()
-	if err != nil {
-		r.unread["latencystats"] = gap{"+info", err}
+	if err != nil || !strings.Contains(text, "p99.9=") {
+		r.record("latencystats", "", "+info", err)
 		return
 	}
 	r.facts["latencystats"] = told
@@ -78,7 +78,7 @@ func (r *reader) readWrites(ctx context.Context) {
 	for begun := time.Now(); len(r.rounds) < writes && time.Since(begun) < writing; {
 		start := time.Now()
 		err := conn.Do(ctx, "SET", r.probe, r.name, "XX", "PX", probeLife.Milliseconds()).Err()
-		if !r.know("writes", "", err) {
+		if !r.know("writes", "+set", err) {
 			break
 		}
 		r.rounds = append(r.rounds, time.Since(start))

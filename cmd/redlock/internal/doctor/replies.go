@@ -1,0 +1,61 @@
+package doctor
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// errOmitted means that a command succeeded but its reply lacks the fact.
+var errOmitted = errors.New("not in the reply")
+
+// isReply reports whether err is an error reply, as opposed to a network error.
+func isReply(err error) bool {
+	var reply redis.Error
+	return errors.As(err, &reply)
+}
+
+// isDenial reports whether the user's ACL forbids a command, a key or a channel.
+func isDenial(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
+
+var (
+	// disabledReply matches how Redis, proxies and managed services reject a command that they
+	// do not offer. Any other error may be temporary, so it leaves the check unknown.
+	disabledReply = regexp.MustCompile(`(?i)^ERR .*(unknown (sub)?command|unsupported|not (support|allowed|available)|disabled)`)
+
+	// handshakeReply matches errors from connection setup, which go-redis returns as the error
+	// of the first command.
+	handshakeReply = regexp.MustCompile(`(?i)auth|\bselect\b`)
+)
+
+// isDisabled reports whether the server does not offer a command, whatever the user's ACL.
+func isDisabled(err error) bool {
+	if !isReply(err) {
+		return false
+	}
+	text := withoutArguments(err.Error())
+	return disabledReply.MatchString(text) && !handshakeReply.MatchString(text)
+}
+
+// withoutArguments removes the arguments that Redis echoes for an unknown command. If that
+// command is AUTH, they include the password.
+func withoutArguments(reply string) string {
+	text, _, _ := strings.Cut(reply, ", with args beginning with")
+	return text
+}
+
+// errorText returns the message of err without passwords.
+func (m *master) errorText(err error) string {
+	if !isReply(err) {
+		return err.Error()
+	}
+	text := withoutArguments(err.Error())
+	for _, password := range m.passwords {
+		if password != "" {
+			text = strings.ReplaceAll(text, password, "***")
+		}
+	}
+	return text
+}
