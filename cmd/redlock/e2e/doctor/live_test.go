@@ -106,13 +106,18 @@ type finding struct {
 	Nodes, Checks, Hidden []string
 }
 
-// examine runs the command and returns what it finds.
-func (f *fleet) examine() (status int, found []finding) {
+// run runs doctor on the fleet with additional flags.
+func (f *fleet) run(flags ...string) (status int, stdout, stderr string) {
 	f.Helper()
 	nodes := filepath.Join(f.TempDir(), "nodes")
 	require.NoError(f, os.WriteFile(nodes, []byte(strings.Join(f.urls, "\n")), f.mode))
-	args := slices.Concat([]string{"doctor", "-json", "-nodes-file", nodes}, f.flags)
-	status, out, errs := apptest.Run(args...)
+	return apptest.Run(slices.Concat([]string{"doctor", "-nodes-file", nodes}, f.flags, flags)...)
+}
+
+// examine runs the command and returns what it finds.
+func (f *fleet) examine() (status int, found []finding) {
+	f.Helper()
+	status, out, errs := f.run("-json")
 	var said struct{ Findings []finding }
 	require.NoError(f, json.Unmarshal([]byte(out), &said), "%s%s", out, errs)
 	// The system may just be slewing this machine's own clock.

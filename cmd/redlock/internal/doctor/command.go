@@ -21,6 +21,8 @@ type settings struct {
 	user    string
 	scan    bool
 	json    bool
+
+	readOnly bool
 }
 
 // Command returns redlock doctor.
@@ -37,7 +39,7 @@ finding states the problem, the fix, and the section of docs/runbook.md to read.
    redlock doctor -ttl 1m
 
 Doctor writes one probe key, PREFIXredlock-doctor:..., to each node and then
-deletes it.
+deletes it. With -read-only it writes nothing and lists the checks it skipped.
 
 A check that cannot run, for example for lack of a permission, is UNKNOWN. A
 setting that the server hides from every user, as managed services do, is a
@@ -53,6 +55,7 @@ EXIT STATUS:
 			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "how long to sample each node's clock"},
 			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` for reading settings (default: the user in the node URL)"},
 			&cli.BoolFlag{Name: "scan", Destination: &s.scan, Usage: "scan the prefix for keys without an expiry"},
+			&cli.BoolFlag{Name: "read-only", Destination: &s.readOnly, Usage: "send no writes, and skip the checks that need them"},
 			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the report as JSON"},
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },

@@ -16,6 +16,7 @@ type fleet struct {
 	ttl         time.Duration // the longest in use
 	nodeTimeout time.Duration
 	exposed     string // how others can learn the passwords
+	readOnly    bool   // checks that write are skipped
 }
 
 func (f *fleet) quorum() int { return len(f.masters)/2 + 1 }

@@ -40,16 +40,16 @@ var factLabels = map[string]string{
 func unchecked(f *fleet) []finding {
 	var found []finding
 	for _, m := range f.answering() {
-		for _, x := range m.gapFindings() {
+		for _, x := range m.gapFindings(f.enabled()) {
 			found = addNode(found, x, m.name)
 		}
 	}
 	return found
 }
 
-func (m *master) gapFindings() []finding {
+func (m *master) gapFindings(enabled []check) []finding {
 	var found []finding
-	for _, c := range checks {
+	for _, c := range enabled {
 		for _, fact := range m.missing(c.facts()) {
 			x, ok := m.explain(fact)
 			if !ok {

@@ -32,15 +32,32 @@ type check struct {
 	see            string
 	needs          []string // facts without which the check cannot run
 	wants          []string // facts without which the check runs in part
+	writes         bool     // the check needs a command that changes the server
 	fix            string
 	each           func(*fleet, *master) (level, text string)
 	all            func(*fleet, []*master) []finding
 }
 
+// enabled returns the checks to run.
+func (f *fleet) enabled() []check { return slices.DeleteFunc(slices.Clone(checks), f.skips) }
+
+func (f *fleet) skips(c check) bool { return f.readOnly && c.writes }
+
+// skipped returns the ids of the checks that -read-only leaves out.
+func (f *fleet) skipped() []string {
+	ids := []string{}
+	for _, c := range checks {
+		if f.skips(c) {
+			ids = append(ids, c.id)
+		}
+	}
+	return ids
+}
+
 // judge returns the findings, the gravest first.
 func judge(f *fleet) []finding {
 	var found []finding
-	for _, c := range checks {
+	for _, c := range f.enabled() {
 		for _, x := range c.judge(f) {
 			x.ID, x.Assumption, x.See = c.id, c.assumption, c.see
 			if x.Fix == "" {

@@ -33,10 +33,11 @@ const (
 // A reader reads the facts of one master.
 type reader struct {
 	*master
-	timeout time.Duration
-	prefix  string
-	watch   time.Duration
-	scan    bool
+	timeout  time.Duration
+	prefix   string
+	watch    time.Duration
+	scan     bool
+	readOnly bool
 
 	options *redis.Options // of the user that locks
 	locks   *redis.Client
@@ -45,9 +46,9 @@ type reader struct {
 	others  map[string]string
 }
 
-// read connects to all masters, leaves a key on each, and reads each once.
+// read collects the facts of every node. All probe keys are written before any is looked up.
 func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
-	f := &fleet{prefix: s.masters.Prefix, ttl: s.ttl, nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed()}
+	f := &fleet{prefix: s.masters.Prefix, ttl: s.ttl, nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly}
 	readers := newReaders(s, nodes)
 	for _, r := range readers {
 		f.masters = append(f.masters, r.master)
@@ -83,7 +84,7 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 			facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}, disabled: map[string]string{},
 		}
 		r := &reader{
-			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout, watch: s.watch, scan: s.scan,
+			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout, watch: s.watch, scan: s.scan, readOnly: s.readOnly,
 			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
 		}
 		r.locks = r.client(opt)
@@ -133,12 +134,15 @@ func (r *reader) client(opt *redis.Options) *redis.Client {
 	return redis.NewClient(&o)
 }
 
-// connect leaves the probe.
+// connect checks that the node is reachable and, unless readOnly is set, writes the probe key.
 func (r *reader) connect(ctx context.Context) {
 	r.ips = addresses(ctx, r.options)
 	err := r.locks.Ping(ctx).Err()
 	if err != nil && !isDenial(err) && !isDisabled(err) {
 		r.down = r.errorText(err)
+		return
+	}
+	if r.readOnly {
 		return
 	}
 	err = r.locks.Do(ctx, "SET", r.probe, r.name, "NX", "PX", probeLife.Milliseconds()).Err()
@@ -157,7 +161,9 @@ func addresses(ctx context.Context, opt *redis.Options) []string {
 }
 
 func (r *reader) end(ctx context.Context) {
-	r.locks.Del(ctx, r.probe)
+	if !r.readOnly {
+		r.locks.Del(ctx, r.probe)
+	}
 	_ = r.locks.Close()
 	_ = r.reads.Close()
 }
@@ -170,13 +176,17 @@ func (r *reader) read(ctx context.Context) {
 	r.readCommands(ctx)
 	r.readConfig(ctx)
 	r.readCounters(ctx)
-	r.readRights(ctx)
+	if !r.readOnly {
+		r.readRights(ctx)
+		r.readProbes(ctx)
+	}
 	r.readPower(ctx)
 	r.readRuns(ctx)
-	r.readProbes(ctx)
 	r.readDoor(ctx)
 	r.readKeys(ctx)
-	r.readWrites(ctx)
+	if !r.readOnly {
+		r.readWrites(ctx)
+	}
 	r.readClock(ctx)
 }
 

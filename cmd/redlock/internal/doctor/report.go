@@ -23,6 +23,9 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 		}
 		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", x.Text, x.Fix, x.See)
 	}
+	if f.readOnly {
+		fmt.Fprintf(&b, "checks skipped by -read-only: %s\n", strings.Join(f.skipped(), ", "))
+	}
 	answering := len(f.answering())
 	fmt.Fprintf(&b, "%d of %d nodes reachable", answering, len(f.masters))
 	if spare := answering - f.quorum(); spare >= 0 {
@@ -50,6 +53,8 @@ type document struct {
 	Quorum      int       `json:"quorum"`
 	Nodes       []node    `json:"nodes"`
 	Findings    []finding `json:"findings"`
+	ReadOnly    bool      `json:"read_only"`
+	Skipped     []string  `json:"skipped"` // ids of the checks that -read-only left out
 }
 
 type node struct {
@@ -62,6 +67,7 @@ type node struct {
 
 func printJSON(w io.Writer, f *fleet, found []finding) error {
 	d := document{Version: 1, Fingerprint: f.fingerprint(), Quorum: f.quorum(), Findings: append([]finding{}, found...)}
+	d.ReadOnly, d.Skipped = f.readOnly, f.skipped()
 	for _, m := range f.masters {
 		d.Nodes = append(d.Nodes, node{m.name, m.down, ms(m.percentile(0.5)), ms(m.percentile(0.99)), m.used()})
 	}
