@@ -4,17 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/doctor"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
@@ -46,29 +42,30 @@ func Command() *cli.Command {
 	}
 	return &cli.Command{
 		Name:      "plan",
-		Usage:     "work out TTL and node timeout from what a lock has to survive",
+		Usage:     "calculate the TTL and node timeout for a job",
 		UsageText: "redlock plan [flags]",
-		Description: `Prints the TTL and the node timeout to use, what they cost, and how many
-masters give which availability.
+		Description: `Prints the recommended TTL and node timeout, the number of Redis commands
+that a job needs, and the expected downtime with 1, 3 and 5 nodes.
 
    redlock plan -rtt 2ms/15ms -job 1m/15m -outage 10s -crash-wait 1m
 
-Without -rtt it measures the masters that -nodes names: writes of one key on
-each, under the prefix, redlock-doctor:..., which it deletes.
+Without -rtt, plan measures the write latency of the nodes in -nodes. It
+writes a probe key (the prefix plus "redlock-doctor:...") to each node and
+then deletes it.
 
 EXIT STATUS:
-   0    there is a plan
-   64   flags that cannot be used, or wishes that no TTL fulfils
-   69   fewer masters answer than a quorum`,
+   0    a plan was printed
+   64   invalid flags, or no TTL meets the requirements
+   69   fewer than a quorum of nodes could be measured`,
 		Flags: append(s.masters.Flags(),
-			&cli.GenericFlag{Name: "rtt", Value: &s.rtt, Usage: "`P50/P99.9` of a write, in place of measuring"},
-			&cli.GenericFlag{Name: "job", Value: &s.job, Usage: "`P50/P99` of how long the job takes"},
-			duration(&s.outage, "outage", "how long all masters may be away without a lock being lost"),
-			duration(&s.crashWait, "crash-wait", "how long a holder that crashed may keep others out"),
-			duration(&s.grace, "grace", "redlock run: how long the job may take to stop"),
-			duration(&s.period, "period", "from one start of the job to the next"),
-			&cli.GenericFlag{Name: "down", Value: &s.down, Usage: "for which part of the time a master is down"},
-			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print one JSON document"},
+			&cli.GenericFlag{Name: "rtt", Value: &s.rtt, Usage: "write latency as `P50/P99.9` (default: measured)"},
+			&cli.GenericFlag{Name: "job", Value: &s.job, Usage: "job duration as `P50/P99`"},
+			duration(&s.outage, "outage", "outage of all nodes that a lock survives"),
+			duration(&s.crashWait, "crash-wait", "longest wait after a holder crashes"),
+			duration(&s.grace, "grace", "time redlock run gives the job to stop"),
+			duration(&s.period, "period", "interval between job starts"),
+			&cli.GenericFlag{Name: "down", Value: &s.down, Usage: "downtime of each node in `PERCENT`"},
+			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the plan as JSON"},
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },
 	}
@@ -76,10 +73,15 @@ EXIT STATUS:
 
 func (s *settings) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Present() {
-		return exit.Errorf(exit.Usage, "plan takes no arguments, got %q", c.Args().First())
+		return exit.Errorf(exit.Usage, "plan takes no arguments, got %s: see redlock plan -h for its flags", display.Value(c.Args().First()))
 	}
-	if s.outage <= 0 || s.crashWait <= 0 || s.grace <= 0 || s.period <= 0 {
-		return exit.Errorf(exit.Usage, "-outage, -crash-wait, -grace and -period: want more than 0")
+	for _, flag := range []struct {
+		name  string
+		value time.Duration
+	}{{"outage", s.outage}, {"crash-wait", s.crashWait}, {"grace", s.grace}, {"period", s.period}} {
+		if flag.value <= 0 {
+			return exit.Errorf(exit.Usage, "-%s must be positive, got %v", flag.name, flag.value)
+		}
 	}
 	if s.rtt == (span{}) {
 		if err := s.measure(ctx); err != nil {
@@ -100,7 +102,7 @@ func (s *settings) run(ctx context.Context, c *cli.Command) error {
 func (s *settings) measure(ctx context.Context) error {
 	nodes, err := s.masters.Nodes()
 	if err != nil {
-		return fmt.Errorf("without -rtt the masters are measured: %w", err)
+		return fmt.Errorf("plan needs -rtt, or nodes to measure: %w", err)
 	}
 	var usual, slowest []time.Duration
 	for _, took := range doctor.Writes(ctx, &s.masters, nodes) {
@@ -110,7 +112,7 @@ func (s *settings) measure(ctx context.Context) error {
 	}
 	quorum := len(nodes)/2 + 1
 	if len(usual) < quorum {
-		return exit.Errorf(exit.NoQuorum, "%d of %d masters answer, want %d: redlock doctor says more", len(usual), len(nodes), quorum)
+		return exit.Errorf(exit.NoQuorum, "only %d of %d nodes could be measured, and a quorum is %d: run redlock doctor to find the cause, or pass -rtt", len(usual), len(nodes), quorum)
 	}
 	slices.Sort(usual)
 	slices.Sort(slowest)
@@ -172,9 +174,7 @@ func (s *settings) plan() (*plan, error) {
 func (s *settings) lease(u User) (lease, error) {
 	ttl := u.LeastTTL(s.outage, s.crashWait, step)
 	if ttl == 0 {
-		longest := s.crashWait.Truncate(step)
-		return lease{}, exit.Errorf(exit.Usage, "no TTL of up to -crash-wait %v survives -outage %v: bear a longer block after a crash, or an outage of %v",
-			s.crashWait, s.outage, max(0, u.Survives(longest)).Truncate(100*time.Millisecond))
+		return lease{}, s.infeasible(u.NodeTimeout)
 	}
 	validity, err := redlock.Validity(ttl, s.rtt.usual, redlock.DefaultDrift())
 	return lease{
@@ -183,115 +183,16 @@ func (s *settings) lease(u User) (lease, error) {
 	}, err
 }
 
-func (p *plan) print(w io.Writer) error {
-	s, t := p.settings, tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "node timeout %v: three times what a slow write takes, %v", p.NodeTimeout, s.rtt.most)
-	if p.NodeTimeout > millis(50*time.Millisecond) {
-		fmt.Fprint(t, "; 5ms to 50ms are usual")
+// infeasible returns the error for requirements that no TTL meets. It suggests a shorter outage
+// only if that would give a plan for both the library and redlock run.
+func (s *settings) infeasible(nodeTimeout time.Duration) error {
+	library, run := User{NodeTimeout: nodeTimeout}, User{NodeTimeout: nodeTimeout, Grace: s.grace}
+	longest := s.crashWait.Truncate(step)
+	outage := min(library.Survives(longest), run.Survives(longest)).Truncate(100 * time.Millisecond)
+	if outage <= 0 || library.LeastTTL(outage, longest, step) == 0 || run.LeastTTL(outage, longest, step) == 0 {
+		return exit.Errorf(exit.Usage, "-crash-wait %s is too short for any TTL (a multiple of %v) with -grace %s and a node timeout of %v: raise -crash-wait",
+			short(s.crashWait), step, short(s.grace), nodeTimeout)
 	}
-	fmt.Fprint(t, "\n\n\ta program\tredlock run\n")
-	row := func(what string, value func(lease) any) {
-		fmt.Fprintf(t, "%s\t%v\t%v\n", what, value(p.Library), value(p.Run))
-	}
-	row("TTL, for which a crash keeps others out", func(l lease) any { return l.TTL })
-	row("outage of all masters that it survives", func(l lease) any { return millis(time.Duration(l.Survives).Truncate(100 * time.Millisecond)) })
-	row("extensions in "+short(s.job.usual), func(l lease) any { return l.Extensions })
-	if s.job.most > s.job.usual {
-		row("extensions in "+short(s.job.most), func(l lease) any { return l.Longest })
-	}
-	if p.Fixed > 0 {
-		fmt.Fprintf(t, "TTL without extensions\t%v\n", p.Fixed)
-	}
-	fmt.Fprintf(t, "\nmasters\tminutes a year without locks\tcommands in %s\ta day\n", short(s.job.usual))
-	for _, f := range p.Fleets {
-		fmt.Fprintf(t, "%d\t%.4g\t%d\t%d\n", f.Nodes, f.Down, f.Commands, f.Daily)
-	}
-	fmt.Fprintf(t, `
-options := &redlock.Options{NodeTimeout: %s}
-err = client.Do(ctx, "NAME", %s, work)
-
-redlock run -ttl %v -grace %s -node-timeout %v NAME COMMAND
-`, inGo(p.NodeTimeout), inGo(p.Library.TTL), p.Run.TTL, short(s.grace), p.NodeTimeout)
-	return t.Flush()
+	return exit.Errorf(exit.Usage, "no TTL up to -crash-wait %s survives -outage %s: raise -crash-wait, or lower -outage to %s",
+		short(s.crashWait), short(s.outage), short(outage))
 }
-
-// short returns a duration without the zeros at its end.
-func short(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
-
-// inGo returns a duration as a Go expression.
-func inGo(m millis) string {
-	if d := time.Duration(m); d%time.Second == 0 {
-		return fmt.Sprintf("%d*time.Second", d/time.Second)
-	}
-	return fmt.Sprintf("%d*time.Millisecond", time.Duration(m).Milliseconds())
-}
-
-// millis is a duration that is a number of milliseconds in JSON.
-type millis time.Duration
-
-func (m millis) String() string { return short(time.Duration(m)) }
-
-// MarshalJSON implements json.Marshaler.
-func (m millis) MarshalJSON() ([]byte, error) {
-	return strconv.AppendInt(nil, time.Duration(m).Milliseconds(), 10), nil
-}
-
-// A span is a usual and a long duration, written 1m/15m, or one for both.
-type span struct{ usual, most time.Duration }
-
-// Set implements cli.Value.
-func (s *span) Set(text string) error {
-	usual, most, both := strings.Cut(text, "/")
-	if !both {
-		most = usual
-	}
-	var err error
-	if s.usual, err = time.ParseDuration(usual); err != nil {
-		return err
-	}
-	if s.most, err = time.ParseDuration(most); err != nil {
-		return err
-	}
-	if s.usual <= 0 || s.most < s.usual {
-		return fmt.Errorf("%q, want two durations such as 1m/15m, the second no less", text)
-	}
-	return nil
-}
-
-// Get implements flag.Getter.
-func (s *span) Get() any { return *s }
-
-func (s *span) String() string {
-	if s.most == 0 {
-		return ""
-	}
-	return s.usual.String() + "/" + s.most.String()
-}
-
-// percent is a part of one, written 0.1%.
-type percent float64
-
-// Set implements cli.Value.
-func (p *percent) Set(text string) error {
-	number, ok := strings.CutSuffix(text, "%")
-	f, err := strconv.ParseFloat(number, 64)
-	if !ok || err != nil || math.IsNaN(f) || f < 0 || f > 100 {
-		return fmt.Errorf("%q, want a percentage such as 0.1%%", text)
-	}
-	*p = percent(f / 100)
-	return nil
-}
-
-// Get implements flag.Getter.
-func (p *percent) Get() any { return *p }
-
-func (p *percent) String() string { return strconv.FormatFloat(100*float64(*p), 'g', 4, 64) + "%" }

@@ -20,14 +20,16 @@ func TestTheExampleInTheDocsIsWhatThePlanSays(t *testing.T) {
 	assert.Contains(t, string(docs), "$ redlock plan "+command+"\n"+out)
 }
 
-func TestWishesThatNoTTLFulfils(t *testing.T) {
+func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"-rtt 2ms -outage 1m -crash-wait 1m", "outage of 3"},
+		{"-rtt 2ms -outage 1m -crash-wait 1m", "lower -outage to 34.1s"},
 		{"-rtt 2", "unit"},
-		{"-rtt 3ms/2ms", "no less"},
+		{"-rtt 3ms/2ms", "median first"},
 		{"-rtt 2ms -down 5", "0.1%"},
-		{"-rtt 2ms -outage 0s", "more than 0"},
+		{"-rtt 2ms -outage 0s", "-outage must be positive"},
 		{"-rtt 2ms 5s", "no arguments"},
+		{"-rtt 2ms redis://locks:hunter2@a", `"redis://***@a"`},
+		{"-rtt 2ms -crash-wait 4s", "-crash-wait 4s is too short"},
 		{"", "-rtt"},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)
@@ -35,4 +37,21 @@ func TestWishesThatNoTTLFulfils(t *testing.T) {
 		assert.Contains(t, errs, c.want, c.args)
 		assert.Empty(t, out, c.args)
 	}
+}
+
+func TestTheSuggestedOutageGivesAPlan(t *testing.T) {
+	suggestions := 0
+	for _, grace := range []string{"100ms", "5s", "20s", "45s"} {
+		for _, crashWait := range []string{"5s", "12s", "1m"} {
+			args := []string{"plan", "-rtt", "2ms/15ms", "-grace", grace, "-crash-wait", crashWait, "-outage"}
+			_, _, errs := apptest.Run(append(args, "1m")...)
+			assert.Contains(t, errs, "raise -crash-wait", args)
+			if _, outage, ok := strings.Cut(errs, "lower -outage to "); ok {
+				suggestions++
+				status, _, errs := apptest.Run(append(args, strings.TrimSpace(outage))...)
+				assert.Zero(t, status, errs)
+			}
+		}
+	}
+	assert.NotZero(t, suggestions)
 }
