@@ -85,9 +85,15 @@ func (f *fleet) count(value string) (n int) {
 // put sets the value on all servers that run.
 func (f *fleet) put(value string, ttl time.Duration) {
 	f.Helper()
+	f.putKey("p:"+name, value, ttl)
+}
+
+// putKey is like put, for any key.
+func (f *fleet) putKey(key, value string, ttl time.Duration) {
+	f.Helper()
 	for _, s := range f.servers {
 		if s.Alive() {
-			_, err := s.Do("SET", "p:"+name, value, "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
+			_, err := s.Do("SET", key, value, "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
 			require.NoError(f, err)
 		}
 	}
@@ -168,8 +174,8 @@ func TestUnlockTellsAHolderThatLivesFromOneThatIsGone(t *testing.T) {
 	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Second}))
 	status, _, errs := f.run(append(forced, value)...)
 	assert.Equal(t, 75, status)
-	assert.Contains(t, errs, "server-2:4711 lives")
-	assert.Regexp(t, "watching for (19|20)m", errs, "a third of the TTL")
+	assert.Contains(t, errs, "server-2:4711 is alive")
+	assert.Regexp(t, "Watching for (19|20)m", errs, "a third of the TTL")
 	assert.Equal(t, 3, f.count(value))
 	require.NoError(t, lock.Release(t.Context()))
 
@@ -209,14 +215,21 @@ func TestUnlockOfWhatIsGoneOrSoonFreeChangesNothing(t *testing.T) {
 	value := f.crashed(35 * time.Second)
 	status, _, errs := f.run("unlock", name, "-token", value, "-yes", "-reason", "a test", "-watch", "1ms", "-delay", "1h")
 	assert.Equal(t, 75, status)
-	assert.Regexp(t, `free in \d+(\.\d)?s by itself: wait`, errs)
+	assert.Regexp(t, `expires in \d+(\.\d)?s, before the delay would end`, errs)
 	assert.Equal(t, 3, f.count(value))
 
 	other := strings.Repeat("0", 40) + "/gone"
-	status, out, _ := f.unlock(other, "-json")
-	assert.Zero(t, status)
+	status, out, errs := f.unlock(other, "-json")
+	assert.Equal(t, 75, status, "the token is wrong, and the lock is still held")
 	assert.Contains(t, out, `"outcome": "gone"`)
+	assert.Contains(t, errs, value)
 	assert.Equal(t, 3, f.count(value))
+
+	for range 2 { // the second unlock finds the lock free
+		status, out, _ = f.unlock(value, "-json")
+		assert.Zero(t, status)
+	}
+	assert.Contains(t, out, `"outcome": "gone"`)
 }
 
 func TestUnlockNeedsAQuorum(t *testing.T) {
@@ -253,7 +266,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 		if flag == "-even-if-alive" {
 			status, _, errs := f.run("unlock", name, "-token", value, "-yes", "-reason", "run it again")
 			assert.Equal(t, 75, status)
-			assert.Contains(t, errs, "on purpose")
+			assert.Contains(t, errs, "minimum hold time")
 			assert.Equal(t, 3, f.count(value))
 		}
 		status, _, _ := f.run("unlock", name, "-token", value, "-yes", "-reason", "run it again", flag)
@@ -267,9 +280,12 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	require.NoError(t, f.servers[0].Stop())
 	value := strings.Repeat("a", 40) + "/done server-1:812"
 	f.put(value, time.Hour)
-	status, _, errs := f.unlock(value)
-	assert.Zero(t, status)
-	assert.Contains(t, errs, "unlock again when all answer")
+	for range 2 { // the stopped node may have the record, whatever the others have
+		status, _, errs := f.unlock(value)
+		assert.Equal(t, 69, status)
+		assert.Contains(t, errs, "rerun unlock when all nodes are available")
+		assert.Zero(t, f.count(value))
+	}
 }
 
 // The rights are those of docs/runbook.md; -all needs one more.
@@ -338,7 +354,7 @@ func TestUnlockLetsTheNextInAfterTheDelay(t *testing.T) {
 	began := time.Now()
 	status, out, errs := f.unlock(value, "-delay", "1s")
 	assert.Zero(t, status)
-	assert.Contains(t, errs, "TWO JOBS MAY RUN from then on if it lives\n", "the delay is too short to exclude it")
+	assert.Contains(t, errs, "TWO JOBS MAY RUN from then on if the holder is alive.\n", "the delay is too short to exclude it")
 	assert.Equal(t, 5, strings.Count(out, ": taken\n"))
 	assert.GreaterOrEqual(t, (<-got).Sub(began), time.Second, "the delay")
 }

@@ -3,7 +3,6 @@ package holder
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -23,19 +22,36 @@ func newClaim(g *group, key, value string) *claim {
 	return &claim{group: g, key: key, value: value, found: make(map[string]reply)}
 }
 
-// owner returns who holds, fit to be shown.
-func (c *claim) owner() string { return ownerOf(c.value) }
+// owner returns the holder's name, safe to print.
+func (c *claim) owner() string { return shownOwner(c.value) }
 
-// isRecord reports whether nobody holds: the value only keeps others out.
-func (c *claim) isRecord() bool {
-	return strings.HasPrefix(c.owner(), doneOwner) || c.isMark()
+// hasHolder reports whether the value is a held lock, rather than a mark or a record.
+func (c *claim) hasHolder() bool { return !isRecord(c.value) && !isMark(c.value) }
+
+// mark returns the value that take writes.
+func (c *claim) mark() string { return forcedMark(c.value) }
+
+// count returns how many nodes had value in their last reply.
+func (c *claim) count(value string) (n int) {
+	for _, r := range c.replies {
+		if r.Vote == node.VoteForeign && r.Value == value {
+			n++
+		}
+	}
+	return n
 }
 
-// isMark reports whether a release or a take-over has left the value.
-func (c *claim) isMark() bool { return strings.HasSuffix(c.value, node.MarkSuffix) }
-
-// mark is what take leaves in place of the value.
-func (c *claim) mark() string { return (&node.Command{Value: c.value}).Mark() }
+// blocker returns the most common value in the last replies, and whether the lock is unavailable:
+// there is a value and fewer than a quorum of nodes are empty, or the value is a record.
+func (c *claim) blocker() (value string, blocked bool) {
+	most := 0
+	for _, r := range c.replies {
+		if n := c.count(r.Value); r.Vote == node.VoteForeign && n > most {
+			value, most = r.Value, n
+		}
+	}
+	return value, most > 0 && (count(c.replies, node.VoteAbsent) < c.quorum() || isRecord(value))
+}
 
 // look asks where the value is, and reports whether somebody has extended its life since the
 // last look.
@@ -108,33 +124,39 @@ func (c *claim) lefts() []time.Duration {
 	return lefts
 }
 
-// take replaces the value by a mark that keeps everybody out for the delay, where it still
-// is, and touches nothing else. The holder, if it lives, learns of that when it extends its
-// lock. VoteYes: the mark is there.
+// take atomically replaces the value with a mark that expires after delay, on each node that
+// still has the value. A live holder notices at its next extension. In the replies, VoteYes
+// means that the node has the mark.
 func (c *claim) take(delay time.Duration) []reply {
-	command := &node.Command{Op: node.OpMark, Key: c.key, Value: c.value, TTL: delay}
-	replies := c.ask(command)
-	for range 2 { // a mark whose answer was lost is found, not set again
-		if !slices.ContainsFunc(replies, func(r reply) bool { return r.Vote.Failed() }) {
-			break
-		}
-		for i, again := range c.ask(command) {
-			if replies[i].Vote.Failed() {
-				replies[i] = again
-			}
+	replies := c.askWithRetries(&node.Command{Op: node.OpSwap, Key: c.key, Old: c.value, Value: c.mark(), TTL: delay})
+	// OpSwap also sets a missing key. Those marks are rolled back: they would block a lock that
+	// is free, or take nodes from a later holder.
+	created := &group{timeout: c.timeout}
+	for i, r := range replies {
+		// The mark is already there after a lost reply, or after an earlier, partial unlock.
+		present := r.Vote == node.VoteForeign && r.Value == c.mark()
+		switch {
+		case r.Vote == node.VoteYes && !r.Replaced, present && c.replies[i].Vote == node.VoteAbsent:
+			created.nodes = append(created.nodes, c.nodes[i])
+			replies[i].Vote = node.VoteAbsent
+		case present:
+			replies[i].Vote = node.VoteYes
 		}
 	}
-	for i, r := range replies {
-		if r.Vote == node.VoteForeign && r.Value == c.mark() {
-			replies[i].Vote = node.VoteYes
+	undone := created.askWithRetries(c.release(c.mark()))
+	for _, r := range undone {
+		if r.Vote.Failed() { // the node may keep the mark, so it must not count as empty
+			replies[slices.IndexFunc(replies, func(a reply) bool { return a.node == r.node })] = r
 		}
 	}
 	return replies
 }
 
-// free deletes value where it still is, and gives the lock to the next that waits for it.
-func (c *claim) free(value string) []reply {
-	return c.ask(&node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true})
+// free deletes value from the nodes that still have it, and passes the lock to the next waiter.
+func (c *claim) free(value string) []reply { return c.askWithRetries(c.release(value)) }
+
+func (c *claim) release(value string) *node.Command {
+	return &node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true}
 }
 
 // pass ends a take-over whose replies are given when its delay is over: the next gets the lock.

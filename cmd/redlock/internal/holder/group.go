@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/node"
@@ -70,6 +69,18 @@ func (g *group) ask(c *node.Command) []reply {
 	return replies
 }
 
+// askWithRetries is like ask, but resends c up to twice to the nodes that failed.
+func (g *group) askWithRetries(c *node.Command) []reply {
+	replies := g.ask(c)
+	parallel.Each(g.nodes, func(i int, n node.Node) {
+		single := &group{nodes: []node.Node{n}, timeout: g.timeout}
+		for retries := 2; retries > 0 && replies[i].Vote.Failed(); retries-- {
+			replies[i] = single.ask(c)[0]
+		}
+	})
+	return replies
+}
+
 // count returns how many nodes have answered with the vote.
 func count(replies []reply, v node.Vote) (n int) {
 	for _, r := range replies {
@@ -80,9 +91,9 @@ func count(replies []reply, v node.Vote) (n int) {
 	return n
 }
 
-// enough returns an error if fewer nodes than a quorum replied.
-func (g *group) enough(name string, replies []reply) error {
-	failed := &redlock.QuorumError{Op: "unlock", Name: name, Need: g.quorum(), Class: redlock.ErrNoQuorum}
+// enough returns an error if fewer nodes than a quorum replied to a request for op.
+func (g *group) enough(op, name string, replies []reply) error {
+	failed := &redlock.QuorumError{Op: op, Name: name, Need: g.quorum(), Class: redlock.ErrNoQuorum}
 	answered := 0
 	for _, r := range replies {
 		if r.Vote.Replied() && r.Vote != node.VoteError {
@@ -95,5 +106,5 @@ func (g *group) enough(name string, replies []reply) error {
 	if answered >= failed.Need {
 		return nil
 	}
-	return &exit.Error{Code: exit.CodeOf(failed), Err: failed}
+	return failed
 }

@@ -4,7 +4,6 @@ package holder
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"slices"
@@ -20,29 +19,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-const inspectHelp = `A look changes nothing, and may be out of date when you read it.
-
-   redlock inspect settle:2026-06
-   NAME            STATE  HOLDER         NODES  FREE AT THE LATEST  WAITING
-   settle:2026-06  held   server-2:4711  5/5    18.6s (02:04:11)    2, next server-1:812
-
-STATES:
-   held      a quorum of the masters has it for one holder
-   free      nobody has it
-   done      nobody holds it, but a mark keeps others out
-   maybe     held, if the masters that do not answer have it too
-   split     several have some masters each, and none holds it
-   leftover  on too few masters to be held
-   foreign   another program's
-   stuck     it has no expiry, and never ends by itself
-
-EXIT STATUS:
-   0    with -q: free
-   64   flags or arguments that cannot be used
-   69   too few masters answer
-   75   with -q: held
-   77   the masters refuse the user`
-
 type inspection struct {
 	masters.Settings
 	all, json bool
@@ -55,15 +31,15 @@ func Inspect() *cli.Command {
 	i := &inspection{match: "*"}
 	return &cli.Command{
 		Name:            "inspect",
-		Usage:           "show who holds a lock, until when, and who waits for it",
+		Usage:           "show a lock's holder, expiry and waiters",
 		ArgsUsage:       "NAME...",
 		Description:     inspectHelp,
 		HideHelpCommand: true,
 		Flags: append(i.Flags(),
-			&cli.BoolFlag{Name: "all", Destination: &i.all, Usage: "all locks under -prefix, in place of names"},
-			&cli.StringFlag{Name: "match", Destination: &i.match, Value: i.match, Usage: "with -all: those whose names match the `pattern`"},
-			&cli.DurationFlag{Name: "watch", Destination: &i.watch, Usage: "look for so long whether the holders extend their locks", HideDefault: true},
-			&cli.BoolFlag{Name: "json", Destination: &i.json, Usage: "print one JSON document"},
+			&cli.BoolFlag{Name: "all", Destination: &i.all, Usage: "show all locks under -prefix instead of named locks"},
+			&cli.StringFlag{Name: "match", Destination: &i.match, Value: i.match, Usage: "with -all, show only names that match this glob `pattern`"},
+			&cli.DurationFlag{Name: "watch", Destination: &i.watch, Usage: "time to watch for an extension by each holder", HideDefault: true},
+			&cli.BoolFlag{Name: "json", Destination: &i.json, Usage: "print the result as JSON"},
 		),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			return i.run(ctx, c.Args().Slice(), c.Root().Writer)
@@ -72,8 +48,11 @@ func Inspect() *cli.Command {
 }
 
 func (i *inspection) run(ctx context.Context, names []string, out io.Writer) error {
-	if i.all == (len(names) > 0) {
-		return exit.Errorf(exit.Usage, "inspect: want names, or -all")
+	switch {
+	case i.all == (len(names) > 0):
+		return exit.Errorf(exit.Usage, "inspect takes either lock names or -all")
+	case i.watch < 0:
+		return exit.Errorf(exit.Usage, "-watch must not be negative")
 	}
 	client, err := i.Client(redlock.Options{})
 	if err != nil {
@@ -127,14 +106,25 @@ func (i *inspection) watchAll(ctx context.Context, locks []*lock) error {
 	}
 	defer g.close()
 	parallel.Each(locks, func(_ int, l *lock) {
-		if l.State != held && l.State != maybe {
-			return
-		}
-		if extended, err := newClaim(g, i.Prefix+l.Name, l.Value).watch(ctx, i.watch); err == nil {
-			l.Extended = &extended
+		if l.State == held || l.State == maybe {
+			i.watchLock(ctx, g, l)
 		}
 	})
 	return nil
+}
+
+// watchLock records in l whether its holder extends it, or why that is unknown.
+func (i *inspection) watchLock(ctx context.Context, g *group, l *lock) {
+	c := newClaim(g, i.Prefix+l.Name, l.Value)
+	extended, err := c.watch(ctx, i.watch)
+	if err == nil && !extended { // without a quorum, an extension could have gone unseen
+		err = g.enough("watch", l.Name, c.replies)
+	}
+	if err != nil {
+		l.Error, l.err = err.Error(), err
+		return
+	}
+	l.Extended = &extended
 }
 
 func (i *inspection) print(out io.Writer, locks []*lock) error {
@@ -147,23 +137,16 @@ func (i *inspection) print(out io.Writer, locks []*lock) error {
 	}{1, locks})
 }
 
-func printJSON(out io.Writer, document any) error {
-	e := json.NewEncoder(out)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	return e.Encode(document)
-}
-
-// status returns the errors of the looks, or what -q tells.
+// status returns the errors of the reads or, with -q, whether any lock is blocked.
 func (i *inspection) status(locks []*lock) error {
 	var failed []error
 	for _, l := range locks {
-		failed = append(failed, l.err)
+		failed = append(failed, nodeError(l.err))
 	}
 	if err := errors.Join(failed...); err != nil {
 		return err
 	}
-	if i.Quiet && slices.ContainsFunc(locks, func(l *lock) bool { return l.State.blocks() }) {
+	if i.Quiet && slices.ContainsFunc(locks, func(l *lock) bool { return l.blocked }) {
 		return &exit.Error{Code: exit.Held, Err: errors.New("")}
 	}
 	return nil

@@ -18,7 +18,7 @@ func countForced(file string) error {
 			if value, ok := strings.CutPrefix(line, forced+" "); ok {
 				var err error
 				if count, err = strconv.ParseUint(strings.TrimSpace(value), 10, 64); err != nil {
-					return "", fmt.Errorf("%s: %w", file, err)
+					return "", fmt.Errorf("%s has an invalid counter; correct or delete the file: %w", file, err)
 				}
 			}
 		}

@@ -67,7 +67,7 @@ func (s servers) names(ctx context.Context, prefix, match string) ([]string, err
 		if redis.HasErrorPrefix(last, "NOPERM") {
 			code = exit.NoRights
 		}
-		return nil, exit.Errorf(code, "-all: %d of %d masters list their keys: %w", answered, len(s), last)
+		return nil, nodeError(exit.Errorf(code, "-all needs SCAN on a quorum of nodes, but it succeeded on %d of %d: %w", answered, len(s), last))
 	}
 	names := slices.Concat(found...)
 	slices.Sort(names)
@@ -94,7 +94,7 @@ func (s servers) addWaiting(ctx context.Context, prefix string, locks []*lock) {
 	for _, queue := range queues {
 		for i, l := range locks {
 			if waiting := queue[i].Val(); len(waiting) > l.Waiting {
-				l.Waiting, l.Next = len(waiting), ownerOf(waiting[0])
+				l.setWaiters(len(waiting), ownerOf(waiting[0]))
 			}
 		}
 	}

@@ -3,11 +3,13 @@ package holder
 import (
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -15,6 +17,7 @@ import (
 type lock struct {
 	Name     string   `json:"name"`
 	State    state    `json:"state"`
+	Failed   bool     `json:"failed,omitempty"` // with done: the record is of a failed job
 	Holder   string   `json:"holder,omitempty"` // fit to be shown
 	Value    string   `json:"value,omitempty"`
 	Nodes    []string `json:"nodes"`              // that have the value
@@ -23,8 +26,11 @@ type lock struct {
 	Extended *bool    `json:"extended,omitempty"` // with -watch: whether the holder extends it
 	Waiting  int      `json:"waiting"`            // clients
 	Next     string   `json:"next,omitempty"`     // the owner of the one that gets it next
-	Error    string   `json:"error,omitempty"`    // with unknown: why
-	err      error
+	Error    string   `json:"error,omitempty"`    // why the read or the watch failed
+
+	err     error
+	blocked bool   // an acquisition would fail
+	next    string // Next, unquoted
 }
 
 // A state is what the nodes' answers mean.
@@ -40,13 +46,23 @@ const (
 	foreign  state = "foreign"  // another program's value
 	stuck    state = "stuck"    // it has no expiry
 	unknown  state = "unknown"
+
+	forcedOut state = "unlocking" // the mark of a forced unlock blocks the lock
 )
 
-// blocks reports whether an acquisition would be told that the lock is held.
-func (s state) blocks() bool { return s != free && s != leftover && s != split && s != unknown }
-
-// doneOwner begins the owner of the record that redlock once leaves. One master is enough.
-const doneOwner = "done "
+// blocks reports whether an acquisition would fail, given the state that r shows.
+func (s state) blocks(r *redlock.LookResult) bool {
+	if s != leftover && s != split {
+		return s != free
+	}
+	empty := 0
+	for _, n := range r.Nodes {
+		if n.Vote == node.VoteAbsent {
+			empty++
+		}
+	}
+	return empty < r.Need
+}
 
 // stateOf returns what the nodes' answers mean.
 func stateOf(r *redlock.LookResult) state {
@@ -65,7 +81,9 @@ func stateOf(r *redlock.LookResult) state {
 		return stuck
 	case first.Token == "":
 		return foreign
-	case strings.HasPrefix(first.Owner, doneOwner), have >= r.Need && first.Finished:
+	case isForcedMark(first.Value) && have+silent >= r.Need:
+		return forcedOut
+	case strings.HasPrefix(first.Owner, recordPrefix), have >= r.Need && first.Finished: // one copy of a record counts
 		return done
 	case have >= r.Need:
 		return held
@@ -86,6 +104,7 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 		return l
 	}
 	l.State, l.Of = stateOf(r), len(r.Nodes)
+	l.blocked = l.State.blocks(r)
 	zero := int64(0)
 	l.FreeInMS = &zero
 	if l.State == free {
@@ -93,14 +112,26 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 	}
 	first := r.Holdings[0]
 	l.Holder, l.Value, l.Nodes = first.Owner, first.Value, first.Nodes
-	if first.Token == "" {
+	switch {
+	case first.Token == "":
 		l.Holder = fmt.Sprintf("(%.40q)", first.Value)
+	case isForcedMark(first.Value):
+		l.Holder = shownOwner(first.Value)
 	}
+	l.Failed = l.State == done && isRecord(first.Value) && strings.HasSuffix(first.Value, failedSuffix)
 	ms := first.Left.Milliseconds()
 	if l.FreeInMS = &ms; first.Left < 0 {
 		l.FreeInMS = nil
 	}
 	return l
+}
+
+// setWaiters records the length of the queue and the owner at its head.
+func (l *lock) setWaiters(n int, next string) {
+	l.Waiting, l.next, l.Next = n, next, display.Text(next)
+	if strings.ContainsAny(next, `"\`) { // version 1 of the JSON format quotes these too
+		l.Next = strconv.Quote(next)
+	}
 }
 
 // free returns when the lock is free at the latest, for people.
@@ -131,7 +162,7 @@ func (l *lock) queue() string {
 	if l.Waiting == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%d, next %s", l.Waiting, l.Next)
+	return fmt.Sprintf("%d, next %s", l.Waiting, display.Text(l.next))
 }
 
 func (l *lock) alive() string {
@@ -157,25 +188,17 @@ func table(w io.Writer, locks []*lock, watched bool) error {
 	row("EXTENDED", "NAME", "STATE", "HOLDER", "NODES", "FREE AT THE LATEST", "WAITING")
 	now := time.Now()
 	for _, l := range locks {
-		holder := l.Holder
+		status, holder := string(l.State), l.Holder // Look has quoted an unprintable owner
+		if l.Failed {
+			status = "failed"
+		}
+		if isOurs(l.Value) {
+			holder = shownOwner(l.Value)
+		}
 		if holder == "" {
 			holder = "-"
 		}
-		row(l.alive(), l.Name, string(l.State), holder, fmt.Sprintf("%d/%d", len(l.Nodes), l.Of), l.free(now), l.queue())
+		row(l.alive(), display.Text(l.Name), status, holder, fmt.Sprintf("%d/%d", len(l.Nodes), l.Of), l.free(now), l.queue())
 	}
 	return t.Flush()
-}
-
-// ownerOf returns the owner in a value, fit to be shown.
-func ownerOf(value string) string {
-	_, owner, _ := strings.Cut(value, "/")
-	return strings.TrimSuffix(printable(owner), node.MarkSuffix)
-}
-
-// printable returns s, in quotes if it has what could forge a line.
-func printable(s string) string {
-	if quoted := fmt.Sprintf("%q", s); quoted != `"`+s+`"` {
-		return quoted
-	}
-	return s
 }

@@ -1,0 +1,71 @@
+package holder
+
+const inspectHelp = `Inspect reads each lock from all nodes and changes nothing. The result is a
+snapshot: a lock can change hands right after it is read.
+
+   redlock inspect settle:2026-06
+   NAME            STATE  HOLDER         NODES  FREE AT THE LATEST  WAITING
+   settle:2026-06  held   server-2:4711  5/5    18.6s (02:04:11)    2, next server-1:812
+
+FREE AT THE LATEST is when the lock expires unless its holder extends it.
+WAITING shows "-" if the Redis user may not run ZRANGE. Names and owners that
+contain unprintable characters are shown as quoted Go strings.
+
+STATES:
+   free       no node that replied has the key
+   held       a quorum of nodes has the same holder's value
+   maybe      held only if the nodes that did not reply have the value too
+   done       no holder; a minimum hold time or a record of "once" blocks it
+   failed     a record of "once -keep-failed"; in JSON, "done" with "failed"
+   unlocking  "unlock" removed the holder and its delay has not ended
+   split      the nodes have different values, and no value has a quorum
+   leftover   too few nodes have the value for the lock to be held
+   foreign    another program wrote the value
+   stuck      the key has no TTL and never expires
+   unknown    the lock could not be read
+
+EXIT STATUS:
+   0    every lock was read; with -q, every lock can also be acquired
+   64   invalid flags or arguments
+   69   fewer than a quorum of nodes replied
+   75   with -q: a lock is held or otherwise blocked
+   77   the nodes rejected the credentials or denied permission`
+
+const unlockHelp = `Unlock frees the lock of a dead holder when the TTL is too long to wait for.
+Run it with only the name to see the holder and the full command:
+
+   redlock unlock settle:2026-06
+   redlock unlock settle:2026-06 -token 50c45abe77a7b3b5a2a376971d95120b8224bdda/server-2:4711
+
+Unlock first watches the lock for a third of its remaining TTL, and stops if
+the holder extends it. After you confirm, unlock atomically replaces the
+value with a mark on each node that still has the value. The mark blocks all
+clients for a delay, so that a live holder can notice the loss and stop. Then
+the next waiter gets the lock. If you interrupt the delay, the mark expires
+by itself.
+
+For a lock with 1h left, the watch and the delay take about 40m. If you are
+certain that the holder is dead, add these flags to finish in a second. They
+also shorten the delay of an earlier unlock. If the holder is alive after
+all, two jobs can run concurrently.
+
+   ` + fastFlags + `
+
+Unlock also deletes a record of "once", without a watch or a delay, so that
+the job can run again. The record is named NAME#done, or NAME#done:PERIOD if
+the job uses -period:
+
+   redlock unlock 'settle#done:2026-12-25'
+
+EXIT STATUS:
+   0    the lock was freed, or was already free; a waiter may hold it by now
+   64   invalid flags or arguments, no -token, or not confirmed
+   69   fewer than a quorum of nodes replied; for a record, any node failed
+   75   the lock was not freed: the holder is alive, the lock expires soon, a
+        mark blocks it, or it has a different value than -token
+   77   the nodes rejected the credentials or denied permission
+
+LIMITS:
+   A live holder that cannot reach the nodes, or that never extends its lock,
+   does not notice the unlock. It can run concurrently with the next holder
+   until its lease expires. Unlock prints that time before it asks you.`

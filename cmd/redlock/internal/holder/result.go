@@ -1,0 +1,64 @@
+package holder
+
+import (
+	"fmt"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A result is the JSON document of an unlock.
+type result struct {
+	V       int          `json:"v"`
+	Name    string       `json:"name"`
+	Value   string       `json:"value"`
+	Outcome string       `json:"outcome"`
+	By      string       `json:"by"`
+	Reason  string       `json:"reason,omitempty"`
+	DelayMS int64        `json:"delay_ms"`
+	Nodes   []nodeResult `json:"nodes"`
+}
+
+// The values of result.Outcome.
+const (
+	outcomeUnlocked = "unlocked"
+	outcomeGone     = "gone" // no node that replied has the value
+	outcomeAlive    = "alive"
+	outcomeSoonFree = "soon_free"
+	outcomeNoQuorum = "no_quorum"
+)
+
+type nodeResult struct {
+	Node  string `json:"node"`
+	Found string `json:"found"` // taken, absent, other value or failed
+	Error string `json:"error,omitempty"`
+}
+
+// report adds each node's reply to r, and prints it unless -json or -q is set.
+func (u *unlocking) report(r *result, replies []reply) {
+	for _, a := range replies {
+		n := nodeResult{Node: a.node}
+		switch a.Vote {
+		case node.VoteYes:
+			n.Found = "taken"
+		case node.VoteAbsent:
+			n.Found = "absent"
+		case node.VoteForeign:
+			n.Found = "other value"
+		default:
+			n.Found, n.Error = "failed", a.Err.Error()
+		}
+		r.Nodes = append(r.Nodes, n)
+		if !u.json && !u.Quiet {
+			fmt.Fprintln(u.out, n)
+		}
+	}
+}
+
+func (n nodeResult) String() string {
+	line := display.Text(n.Node) + ": " + n.Found
+	if n.Error != "" {
+		line += ": " + display.Text(n.Error)
+	}
+	return line
+}

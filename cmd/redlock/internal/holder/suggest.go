@@ -1,0 +1,60 @@
+package holder
+
+import (
+	"context"
+	"strings"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+)
+
+// suggest handles an unlock without -token: it shows the lock and the command that frees it.
+// It returns nil only if the lock is free.
+func (u *unlocking) suggest(ctx context.Context, name string) error {
+	client, err := u.Client(redlock.Options{})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	seen, err := client.Look(ctx, name)
+	if err != nil {
+		return nodeError(err)
+	}
+	l := newLock(name, seen, nil)
+	if err := table(u.errs, []*lock{l}, false); err != nil {
+		return err
+	}
+	var purpose string
+	switch {
+	case l.State == free:
+		return nil
+	case !isOurs(l.Value):
+		return exit.Errorf(exit.Usage, "another program wrote this value, and unlock frees only redlock's own locks; release it with that program")
+	case isForcedMark(l.Value):
+		purpose = "To end the delay of the earlier unlock, if you are certain that the holder is dead"
+	case isMark(l.Value):
+		purpose = "To end the minimum hold time and let the job run again"
+	case isRecord(l.Value):
+		purpose = "To delete the record and let the job run again"
+	default:
+		purpose = "To free the lock, if this holder is dead"
+	}
+	return exit.Errorf(exit.Usage, "nothing was changed: unlock needs -token so that it cannot free a later holder's lock.\n"+
+		"%s, run this with the same connection settings:\n%s", purpose, u.commandLine(name, l.Value))
+}
+
+// commandLine returns the bash command that frees value. It omits -nodes, which may contain
+// passwords.
+func (u *unlocking) commandLine(name, value string) string {
+	flags := "-token " + shellWord(value)
+	if u.Prefix != "" || u.prefixSet { // an empty -prefix overrides the environment
+		flags += " -prefix " + shellWord(u.Prefix)
+	}
+	if isMark(value) {
+		flags += " -even-if-alive"
+	}
+	if strings.HasPrefix(strings.TrimSpace(name), "-") { // the flag parser ignores leading space
+		return "redlock unlock " + flags + " -- " + shellWord(name)
+	}
+	return "redlock unlock " + shellWord(name) + " " + flags
+}

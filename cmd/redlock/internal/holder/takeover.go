@@ -1,0 +1,173 @@
+package holder
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/node"
+)
+
+// unlock checks the claim, asks for confirmation and frees the lock. It records the outcome in r.
+func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.Logger) error {
+	if err := u.survey(ctx, c, r); err != nil || r.Outcome != "" {
+		return err
+	}
+	var delay time.Duration
+	if c.hasHolder() || isForcedMark(c.value) && u.delay > 0 {
+		delay = u.delayOf(c.lefts()[0])
+	}
+	u.warn(c, delay)
+	if err := u.confirm(r.Name); err != nil {
+		return err
+	}
+	if c.look() && !u.evenIfAlive { // the confirmation may have taken a long time
+		return alive(c, r)
+	}
+	if len(c.lefts()) == 0 && c.enough("unlock", r.Name, c.replies) == nil {
+		u.report(r, c.replies)
+		return u.gone(c, r)
+	}
+	replies, err := u.remove(c, r, delay, log)
+	if err != nil || r.Outcome == outcomeGone {
+		return err
+	}
+	if delay == 0 {
+		return checkRecordDeleted(c, replies)
+	}
+	fmt.Fprintf(u.errs, "The lock will be free in %v.\n", short(delay))
+	if err := c.pass(ctx, delay, replies); err != nil {
+		return err
+	}
+	return verify(c, r)
+}
+
+// survey decides whether to go ahead. It sets the outcome if there is nothing to do, and returns
+// an error if the lock must not or cannot be freed.
+func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
+	c.look()
+	if len(c.lefts()) == 0 && c.count(c.mark()) > 0 {
+		c.value = c.mark() // an earlier unlock has replaced the value
+	}
+	watched := c.hasHolder() && !u.evenIfAlive
+	if watched && len(c.lefts()) > 0 && c.enough("unlock", r.Name, c.replies) == nil {
+		watch := max(u.watch, watchFor(c.lefts()))
+		u.announceWatch(c, watch)
+		extended, err := c.watch(ctx, watch)
+		if err != nil {
+			return err
+		}
+		if extended {
+			return alive(c, r)
+		}
+	}
+	if err := needQuorum(c, r, c.replies); err != nil {
+		return err
+	}
+	lefts := c.lefts()
+	if len(lefts) == 0 {
+		return u.gone(c, r)
+	}
+	left := lefts[min(c.quorum(), len(lefts))-1]
+	switch {
+	// Repeating the command that set a forced mark must not cut its default delay short.
+	case isForcedMark(c.value) && (!u.evenIfAlive || u.delay == 0 && u.value != c.value):
+		r.Outcome = outcomeSoonFree
+		return exit.Errorf(exit.Held, "an earlier unlock removed %s, and its mark still blocks the lock; %s.\n%s", c.owner(), expiry(left), fastPath)
+	case isMark(c.value) && !u.evenIfAlive:
+		r.Outcome = outcomeSoonFree
+		return exit.Errorf(exit.Held, "%s released the lock, but its minimum hold time still blocks it; %s. Wait, or add -even-if-alive", c.owner(), expiry(left))
+	case watched && left <= u.delayOf(lefts[0]):
+		r.Outcome = outcomeSoonFree
+		return exit.Errorf(exit.Held, "the lock expires in %v, before the delay would end; wait for it to expire", short(left))
+	}
+	return nil
+}
+
+// remove replaces the value with a mark that lasts for delay, or deletes it if delay is zero.
+func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.Logger) ([]reply, error) {
+	var replies []reply
+	if delay == 0 {
+		replies = c.free(c.value)
+	} else {
+		replies = c.take(delay)
+	}
+	r.DelayMS = delay.Milliseconds()
+	taken := count(replies, node.VoteYes)
+	// The slog handlers leave DEL raw, and the JSON handler also C1 controls.
+	log.Warn("forced unlock", "name", display.Text(r.Name), "value", display.Text(c.value),
+		"by", display.Text(r.By), "reason", display.Text(r.Reason), "delay", delay, "nodes", taken)
+	u.report(r, replies)
+	if err := needQuorum(c, r, replies); err != nil {
+		return nil, fmt.Errorf("%w. Some nodes may have been changed; rerun unlock when a quorum is available", err)
+	}
+	if taken == 0 {
+		c.replies = replies
+		return nil, u.gone(c, r)
+	}
+	r.Outcome = outcomeUnlocked
+	if u.metrics != "" && !isForcedMark(c.value) { // the unlock that set the mark was counted
+		if err := countForced(u.metrics); err != nil {
+			log.Warn("cannot update -metrics-file", "err", display.Text(err.Error()))
+		}
+	}
+	return replies, nil
+}
+
+// gone handles a value that no node has. That is success if the lock is free, or if it passed
+// to the next holder while the command ran. It is a failure if -token never matched.
+func (u *unlocking) gone(c *claim, r *result) error {
+	r.Outcome = outcomeGone
+	other, blocked := c.blocker()
+	if blocked && (len(c.found) == 0 || other == c.mark() || other == c.value+node.MarkSuffix) {
+		return exit.Errorf(exit.Held, "no node has the -token value, and the lock is not free: its value is %s. "+
+			"Run unlock without -token to see the current state", display.Text(other))
+	}
+	if err := checkRecordDeleted(c, c.replies); err != nil {
+		return err
+	}
+	fmt.Fprintln(u.errs, "Nothing to unlock: no node has this value.")
+	return nil
+}
+
+// checkRecordDeleted returns an error if a node may still have a record of redlock once. A single
+// copy is enough to make once skip the job.
+func checkRecordDeleted(c *claim, replies []reply) error {
+	i := slices.IndexFunc(replies, func(a reply) bool { return a.Vote.Failed() })
+	if !isRecord(c.value) || i < 0 {
+		return nil
+	}
+	return exit.Errorf(exit.NoQuorum, "node %s failed and may still have the record, which makes redlock once skip the job; "+
+		"rerun unlock when all nodes are available", display.Text(replies[i].node))
+}
+
+// verify checks that the old holder does not have the lock after the delay.
+func verify(c *claim, r *result) error {
+	c.replies = c.askWithRetries(&node.Command{Op: node.OpLook, Key: c.key})
+	if err := needQuorum(c, r, c.replies); err != nil {
+		return fmt.Errorf("cannot verify that the lock is free after the delay: %w", err)
+	}
+	if c.count(c.value)+c.count(c.mark()) >= c.quorum() {
+		r.Outcome = outcomeAlive
+		return exit.Errorf(exit.Held, "the lock of %s is still on a quorum of nodes after the delay; "+
+			"stop that process if it is running, and rerun unlock", c.owner())
+	}
+	return nil
+}
+
+func needQuorum(c *claim, r *result, replies []reply) error {
+	err := c.enough("unlock", r.Name, replies)
+	if err != nil {
+		r.Outcome = outcomeNoQuorum
+	}
+	return nodeError(err)
+}
+
+func alive(c *claim, r *result) error {
+	r.Outcome = outcomeAlive
+	return exit.Errorf(exit.Held, "%s is alive: it has just extended the lock. Stop that process first", c.owner())
+}

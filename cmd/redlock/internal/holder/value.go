@@ -1,0 +1,72 @@
+package holder
+
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/node"
+)
+
+// The values that a lock's key can have:
+//
+//	TOKEN/OWNER                             a held lock
+//	TOKEN/OWNER (finished)                  the mark of a MinHold release
+//	TOKEN/OWNER (forced unlock) (finished)  the mark of a forced unlock
+//	TOKEN/done BY TIME                      the record of redlock once
+//	TOKEN/done BY TIME failed               the record of redlock once -keep-failed
+const (
+	tokenLength  = 40
+	recordPrefix = "done "
+	failedSuffix = " failed"
+	forcedLabel  = " (forced unlock)"
+
+	// forcedSuffix ends in MarkSuffix, so clients that do not know the label still see a mark.
+	forcedSuffix = forcedLabel + node.MarkSuffix
+)
+
+var valueFormat = regexp.MustCompile(`^[0-9a-f]{40}/[^\x00]*$`)
+
+// isOurs reports whether a redlock client can have written value. Nodes truncate longer values
+// in their replies, and a command line cannot contain NUL.
+func isOurs(value string) bool {
+	return len(value) <= tokenLength+1+redlock.MaxOwner+len(node.MarkSuffix) && valueFormat.MatchString(value)
+}
+
+// isMark reports whether a MinHold release or a forced unlock wrote value.
+func isMark(value string) bool { return strings.HasSuffix(value, node.MarkSuffix) }
+
+// isForcedMark reports whether a forced unlock wrote value.
+func isForcedMark(value string) bool { return strings.HasSuffix(value, forcedSuffix) }
+
+// isRecord reports whether value is a record of redlock once.
+func isRecord(value string) bool {
+	return isOurs(value) && strings.HasPrefix(shownOwner(value), recordPrefix)
+}
+
+// forcedMark returns the mark that replaces value in a forced unlock. It shortens a long owner
+// to make room for the label, because clients do not recognize a mark whose owner exceeds MaxOwner.
+func forcedMark(value string) string {
+	if isForcedMark(value) {
+		return value
+	}
+	end := min(len(value), tokenLength+1+redlock.MaxOwner-len(forcedLabel))
+	for end < len(value) && !utf8.RuneStart(value[end]) {
+		end--
+	}
+	return value[:end] + forcedSuffix
+}
+
+// ownerOf returns the owner in a value or queue entry, unquoted and without a mark's suffix.
+func ownerOf(value string) string {
+	_, owner, _ := strings.Cut(value, "/")
+	if owner, ok := strings.CutSuffix(owner, forcedSuffix); ok {
+		return owner
+	}
+	return strings.TrimSuffix(owner, node.MarkSuffix)
+}
+
+// shownOwner returns the owner in value, safe to print.
+func shownOwner(value string) string { return display.Text(ownerOf(value)) }
