@@ -33,13 +33,15 @@ func Command() *cli.Command {
 		Usage:     "check that the nodes are configured safely for locking",
 		UsageText: "redlock doctor [flags]",
 		Description: `Checks the configuration, clock, permissions and latency of each node. Each
-finding states the problem, the fix, and the section of docs/runbook.md to read.
+finding states the problem, the fix, and the relevant section of
+docs/runbook.md.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
    redlock doctor -ttl 1m
 
-Doctor writes one probe key, PREFIXredlock-doctor:..., to each node and then
-deletes it. With -read-only it writes nothing and lists the checks it skipped.
+Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
+and then deletes it. With -read-only it writes nothing, and lists the checks
+that it skipped.
 
 A check that cannot run, for example for lack of a permission, is UNKNOWN. A
 setting that the server hides from every user, as managed services do, is a
@@ -51,11 +53,11 @@ EXIT STATUS:
    69   fewer than a quorum of nodes are reachable
    78   a check failed, or its result is UNKNOWN`,
 		Flags: append(s.masters.Flags(),
-			&cli.DurationFlag{Name: "ttl", Destination: &s.ttl, Value: s.ttl, Sources: cli.EnvVars("REDLOCK_TTL"), Usage: "longest lock TTL that any client uses"},
-			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "how long to sample each node's clock"},
-			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` for reading settings (default: the user in the node URL)"},
+			&cli.DurationFlag{Name: "ttl", Destination: &s.ttl, Value: s.ttl, Sources: cli.EnvVars("REDLOCK_TTL"), Usage: "longest TTL in use"},
+			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "how long to sample clocks"},
+			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` for reading settings"},
 			&cli.BoolFlag{Name: "scan", Destination: &s.scan, Usage: "scan the prefix for keys without an expiry"},
-			&cli.BoolFlag{Name: "read-only", Destination: &s.readOnly, Usage: "send no writes, and skip the checks that need them"},
+			&cli.BoolFlag{Name: "read-only", Destination: &s.readOnly, Usage: "send no writes; skip the checks that need them"},
 			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the report as JSON"},
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },

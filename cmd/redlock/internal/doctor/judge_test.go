@@ -206,7 +206,7 @@ func TestTheDocsHaveAllFindings(t *testing.T) {
 	docs, err := os.ReadFile("../../../../docs/command.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(docs), "| finding |")
-	for _, c := range checks {
+	for _, c := range append(slices.Clone(checks), check{id: "unread"}, check{id: "hidden"}) {
 		assert.Regexp(t, `(?m)^\|[^|]*\b`+c.id+`\b`, table)
 	}
 }
