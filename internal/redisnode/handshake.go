@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -83,8 +84,20 @@ func handshake(ctx context.Context, sock *socket, opt *redis.Options, greet gree
 	case err == nil:
 		return errors.New("go-redis returned neither a connection nor an error")
 	default:
-		return err
+		return WithoutArguments(err)
 	}
+}
+
+// WithoutArguments removes the arguments that Redis quotes in its reply to an unknown command.
+// If AUTH is disabled, they include the password.
+func WithoutArguments(err error) error {
+	var reply redis.Error
+	if errors.As(err, &reply) {
+		if text, _, quotes := strings.Cut(reply.Error(), ", with args beginning with"); quotes {
+			return replyError(text)
+		}
+	}
+	return err
 }
 
 // A lentSocket is the net.Conn that go-redis uses for the handshake. It returns one
