@@ -23,8 +23,9 @@ func Text(s string) string {
 // credentials is greedy, because a malformed password may contain any character.
 var credentials = regexp.MustCompile(`(?s)(\w+://).*@|[^\s:]*:.*@`)
 
-// Value quotes a rejected argument for an error message. It hides anything that looks like
-// the credentials of a URL, because a misplaced node list may contain passwords.
-func Value(s string) string {
-	return strconv.Quote(credentials.ReplaceAllString(s, "$1***@"))
-}
+// Redact hides anything in s that looks like the credentials of a URL.
+func Redact(s string) string { return credentials.ReplaceAllString(s, "$1***@") }
+
+// Value quotes a rejected argument for an error message. It redacts the argument, because a
+// misplaced node list may contain passwords.
+func Value(s string) string { return strconv.Quote(Redact(s)) }

@@ -1,0 +1,130 @@
+package input
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+)
+
+// Verbatim returns a flag that stores its last value unchanged, if check accepts it. A nil check
+// accepts every value.
+func Verbatim(to *string, check func(string) error, s Spec) *Flag {
+	s.Default = cmp.Or(s.Default, *to)
+	return Repeated(s, func(from Source, values []string) error {
+		value := values[len(values)-1]
+		if check != nil {
+			if err := check(value); err != nil {
+				return from.Errorf("%s %w", display.Value(value), err)
+			}
+		}
+		*to = value
+		return nil
+	})
+}
+
+// String returns a flag that stores its last value after [Clean].
+func String(to *string, s Spec) *Flag {
+	s.Default = cmp.Or(s.Default, *to)
+	return Repeated(s, func(_ Source, values []string) error {
+		*to = Clean(values[len(values)-1])
+		return nil
+	})
+}
+
+// trailingComment matches a comment that systemd and docker --env-file leave in a value.
+var trailingComment = regexp.MustCompile(`\s#.*`)
+
+// Var returns a flag that stores the result of parse, which gets the value after [Clean].
+// An error from parse continues a sentence whose subject is the value: "has no unit".
+func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
+	return Repeated(s, func(from Source, values []string) error {
+		for _, value := range values {
+			text := Clean(trailingComment.ReplaceAllString(value, ""))
+			if text == "" && !from.Flag {
+				continue // an empty variable in a file with CRLF line endings
+			}
+			parsed, err := parse(text)
+			if err != nil {
+				return from.Errorf("%s %w", display.Value(text), err)
+			}
+			*to = parsed
+		}
+		return nil
+	})
+}
+
+// Duration returns a flag for a duration that is not negative. See [ParseDuration].
+func Duration(to *time.Duration, s Spec) *Flag {
+	if s.Default == "" && *to != 0 {
+		s.Default = to.String()
+	}
+	return Var(to, ParseDuration, s)
+}
+
+// Bool returns a flag that takes no value.
+func Bool(to *bool, s Spec) *Flag {
+	f := Var(to, parseBool, s)
+	f.isSwitch = true
+	return f
+}
+
+func parseBool(text string) (bool, error) {
+	switch strings.ToLower(text) {
+	case "1", "t", "true", "y", "yes", "on":
+		return true, nil
+	case "0", "f", "false", "n", "no", "off":
+		return false, nil
+	default:
+		return false, errors.New("is not a boolean: use true or false")
+	}
+}
+
+// Int returns a flag for an integer from least to most.
+func Int(to *int, least, most int, s Spec) *Flag {
+	s.Default = cmp.Or(s.Default, strconv.Itoa(*to))
+	return Var(to, func(text string) (int, error) {
+		n, err := strconv.ParseInt(text, 0, 0)
+		if err != nil || int(n) < least || int(n) > most {
+			return 0, fmt.Errorf("is not an integer from %d to %d", least, most)
+		}
+		return int(n), nil
+	}, s)
+}
+
+// Choice returns a flag for one of several lowercase words. An empty value selects the first,
+// which is also the default.
+func Choice[T ~string](to *T, choices []T, s Spec) *Flag {
+	*to, s.Default = choices[0], string(choices[0])
+	return Var(to, func(text string) (T, error) {
+		choice := cmp.Or(T(strings.ToLower(text)), choices[0])
+		if !slices.Contains(choices, choice) {
+			return "", fmt.Errorf("is not one of %q", choices)
+		}
+		return choice, nil
+	}, s)
+}
+
+// Clean removes white space, invisible characters and one pair of quotes from around a value.
+func Clean(value string) string {
+	value = strings.TrimFunc(value, isInvisible)
+	if isQuoted(value) {
+		return strings.TrimFunc(value[1:len(value)-1], isInvisible)
+	}
+	return value
+}
+
+func isQuoted(s string) bool {
+	return len(s) >= 2 && s[0] == s[len(s)-1] && (s[0] == '"' || s[0] == '\'')
+}
+
+// isInvisible reports whether r is white space or a format character, such as a byte order
+// mark or a zero-width space.
+func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
