@@ -1,0 +1,173 @@
+package nodelist_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/nodelist"
+)
+
+var syntaxes = []nodelist.Syntax{nodelist.File, nodelist.Inline}
+
+// A node is what an address means.
+type node struct {
+	addr, password string
+	db             int
+	tls            bool
+}
+
+func parse(s nodelist.Syntax, text string) (nodes []node, err error) {
+	addresses, err := s.Parse(text)
+	for _, a := range addresses {
+		nodes = append(nodes, node{a.Addr, a.Password, a.DB, a.TLSConfig != nil})
+	}
+	return nodes, err
+}
+
+func TestListsAsPeopleWriteThem(t *testing.T) {
+	want := []node{{addr: "a:1"}, {addr: "b:2"}, {addr: "c:3"}}
+	for _, text := range []string{
+		"redis://a:1,redis://b:2,redis://c:3",
+		"redis://a:1, redis://b:2 ,redis://c:3,\r",
+		"a:1\nb:2\nc:3\n",
+		"a:1 b:2\tc:3",
+		"REDIS://a:1/;b:2/0;\u00a0c:3\u200b",
+		"# nodes\n\nredis://a:1  # zone a\nredis://b:2 # ask ops@example.com\n#redis://:secret@old:4\nc:3\t#c",
+		"a:1,b:2,c:3 #redis://:secret@old:4",
+		`"redis://a:1,redis://b:2,redis://c:3"`,
+		"[\n  \"redis://a:1\",\n  \"b:2\",\n  'c:3'\n]\n",
+		"- redis://a:1\n- b:2\n  - c:3",
+	} {
+		for _, s := range syntaxes {
+			got, err := parse(s, text)
+			require.NoError(t, err, text)
+			assert.Equal(t, want, got, text)
+		}
+	}
+}
+
+func TestSeparatorsThatArePartOfAnAddress(t *testing.T) {
+	for _, c := range []struct {
+		syntax nodelist.Syntax
+		text   string
+		want   []node
+	}{
+		{nodelist.File, "redis://u:x,y@a:1,redis://u:x,y@b:2", []node{{addr: "a:1", password: "x,y"}, {addr: "b:2", password: "x,y"}}},
+		{nodelist.Inline, "redis://:x;y'@a:1;b:2", []node{{addr: "a:1", password: "x;y'"}, {addr: "b:2"}}},
+		{nodelist.Inline, "redis://:x@y@a:1", []node{{addr: "a:1", password: "x@y"}}},
+		{nodelist.File, "a:1 # rack 1, b:2", []node{{addr: "a:1"}}},
+		{nodelist.Inline, "a:1,#old:4,b:2", []node{{addr: "a:1"}, {addr: "b:2"}}},
+		{nodelist.Inline, "unix:///my run/a@1 unix:///b , [::1]:3 # c", []node{{addr: "/my run/a@1"}, {addr: "/b"}, {addr: "[::1]:3"}}},
+	} {
+		got, err := parse(c.syntax, c.text)
+		require.NoError(t, err, c.text)
+		assert.Equal(t, c.want, got, c.text)
+	}
+}
+
+func TestErrorsGiveThePositionAndTheFix(t *testing.T) {
+	for text, want := range map[string]string{
+		"Lock servers\na:1":                     "line 1, entry 1: not an address",
+		"a:1\n\nb":                              "line 3: not an address: write redis://HOST:PORT",
+		"a:1,b:2,http://c":                      "line 1, entry 3: the address has a scheme other than",
+		"a:1\nredis://b:port":                   "line 2: the address does not parse",
+		"a:65536":                               "from 1 to 65535",
+		"redis://a:1#zone":                      "put a space before a comment",
+		"REDLOCK_NODES=redis://a:1":             "variable assignment",
+		"locks:secret@a:1":                      "must start with redis://",
+		"redis://a:1,locks:secret@b:2":          "one address or two",
+		"redis://locks:secret@a,locks:secret@b": "one address or two",
+		"redis://locks:12 #secret@a:1":          "percent-encode",
+		strings.Repeat("a:1\n", 65):             "line 65: too many nodes",
+	} {
+		_, err := nodelist.File.Parse(text)
+		require.ErrorContains(t, err, want, text)
+		assert.NotContains(t, err.Error(), "secret")
+	}
+	_, err := nodelist.Inline.Parse("a:1,b")
+	assert.ErrorContains(t, err, "address 2: not an address")
+}
+
+func TestUnencodedPasswordsAreExplainedAndNeverShown(t *testing.T) {
+	for _, special := range []string{"/", "#", ",", "%", "?", " ", "^", `"`, "ü", " #", ",#"} {
+		for _, start := range []string{"qqq", "123"} { // digits can be mistaken for a port
+			_, err := nodelist.Inline.Parse("redis://a:1,redis://locks:" + start + special + "zzz@b:2")
+			require.ErrorContains(t, err, "address 2: the password contains", "%q", start+special)
+			assert.ErrorContains(t, err, "percent-encode")
+			assert.ErrorContains(t, err, "-password-file")
+			assert.NotRegexp(t, "qqq|123|zzz", err.Error())
+		}
+	}
+}
+
+func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
+
+// randomPassword mixes special characters with "zq" and "77", which no error message contains.
+func randomPassword(random *rand.Rand) (password string) {
+	for range 1 + random.IntN(4) {
+		password += pick(random, "zq", "77", "") + pick(random, strings.Split(`/#,;%? @:"'[]\&=+-ü`, "")...)
+	}
+	return password + "zq"
+}
+
+// randomNode returns a node and one way to write its address.
+func randomNode(random *rand.Rand, port int) (node, string) {
+	n := node{addr: fmt.Sprintf("%s:%d", pick(random, "lock-a", "10.0.0.1", "[::1]", "a.example.com"), port)}
+	if random.IntN(3) == 0 {
+		return n, n.addr
+	}
+	n.db, n.tls = random.IntN(3), random.IntN(2) == 0
+	scheme, credentials := "redis://", ""
+	if n.tls {
+		scheme = "rediss://"
+	}
+	if random.IntN(2) == 0 {
+		n.password = randomPassword(random)
+		credentials = "locks:" + strings.ReplaceAll(url.QueryEscape(n.password), "+", "%20") + "@"
+	}
+	return n, fmt.Sprintf("%s%s%s/%d", scheme, credentials, n.addr, n.db)
+}
+
+func TestRandomFormattingNeverChangesTheNodes(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 2000 {
+		var want []node
+		text := pick(random, "", "\n", "# nodes\n", "  ", "\ufeff")
+		for port := range 1 + random.IntN(5) {
+			n, address := randomNode(random, 7000+port)
+			quote := pick(random, "", "", `"`, "'")
+			want = append(want, n)
+			text += quote + address + quote + pick(random, ",", ", ", " , ", ";", " ", "\t", "\n", "\r\n", ",\n\n", "  # zone a:1\n", "\n# redis://:x@old\n")
+		}
+		got, err := parse(pick(random, syntaxes...), text)
+		require.NoError(t, err, text)
+		require.Equal(t, want, got, text)
+	}
+}
+
+func TestRandomUnencodedPasswordsAreReadCorrectlyOrRejected(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	accepted := 0
+	for range 5000 {
+		password := randomPassword(random)
+		if strings.Contains(password, "%77") { // a valid escape
+			continue
+		}
+		text := "redis://a:1,redis://locks:" + password + "@b:2,redis://c:3"
+		got, err := parse(pick(random, syntaxes...), text)
+		if err != nil {
+			require.ErrorContains(t, err, "percent-encode", text)
+			require.NotRegexp(t, "zq|77", err.Error())
+			continue
+		}
+		accepted++
+		require.Equal(t, []node{{addr: "a:1"}, {addr: "b:2", password: password}, {addr: "c:3"}}, got, text)
+	}
+	assert.Greater(t, accepted, 500)
+}
