@@ -4,10 +4,12 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -34,6 +36,7 @@ var features = []struct {
 	{"guard table", 2, testGuardTable},
 	{"run", 2, testRun},
 	{"once records", 2, testOnceRecords},
+	{"switch to periods", 2, testSwitchToPeriods},
 }
 
 func TestReleasesShareDataWithTheCurrentVersion(t *testing.T) {
@@ -188,4 +191,22 @@ func testOnceRecords(t *testing.T, c *cluster, a, b version) {
 	once(a, 1, "bad", "false")
 	assert.Contains(t, once(b, 0, "bad", "touch", ranAgain), "failed")
 	assert.NoFileExists(t, ranAgain)
+}
+
+// The current version has -period, and the release has only -keep.
+func testSwitchToPeriods(t *testing.T, c *cluster, a, b version) {
+	// The next boundary is 12 hours away.
+	offset := time.Duration(time.Now().UTC().Hour()-12) * time.Hour
+	once := func(v version) (ran bool) {
+		marker := filepath.Join(t.TempDir(), "ran")
+		args := []string{"-keep", "23h", "-wait", "1m", "job", "touch", marker}
+		if v.name == "current" {
+			args = append([]string{"-period", "day", "-offset", offset.String()}, args...)
+		}
+		c.runCLI(v, 0, "once", args...)
+		_, err := os.Stat(marker)
+		return err == nil
+	}
+	assert.True(t, once(a))
+	assert.False(t, once(b))
 }

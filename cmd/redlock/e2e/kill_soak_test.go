@@ -160,7 +160,7 @@ func (k *killTable) String() string {
 		fmt.Fprintf(w, "%s\t%d of %d\t%v\t%v\n", name, inTime, len(margins),
 			margins[0].Round(time.Millisecond), margins[len(margins)/2].Round(time.Millisecond))
 	}
-	fmt.Fprintln(w, "\n\tdead in time\tbefore others can have the lock, at least\tas a rule")
+	fmt.Fprintln(w, "\n\tdead in time\tminimum margin\tmedian margin")
 	var all []time.Duration
 	for _, name := range slices.Sorted(maps.Keys(k.margins)) {
 		row(name, k.margins[name])

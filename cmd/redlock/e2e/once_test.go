@@ -1,8 +1,10 @@
 package e2e_test
 
 import (
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,14 +71,6 @@ func TestSuccessThatCannotBeRecorded(t *testing.T) {
 	masters.assertReleased(t)
 }
 
-func TestOnceNeedsAPeriod(t *testing.T) {
-	for _, keep := range []string{"", "-keep 0s", "-keep 1s"} {
-		c := fleet{}.command(t, strings.Fields("once "+keep+" lock true")...)
-		assert.Equal(t, 64, c.run(), keep)
-		assert.Contains(t, c.errors(), "want at least -ttl")
-	}
-}
-
 func TestFailureIsRecordedIfThatIsWanted(t *testing.T) {
 	masters := start(t)
 	once := func(script string) *call {
@@ -90,4 +84,59 @@ func TestFailureIsRecordedIfThatIsWanted(t *testing.T) {
 	assert.Empty(t, second.output())
 	assert.Contains(t, second.errors(), `"msg":"the job has failed`)
 	masters.assertReleased(t)
+}
+
+func TestTheJobIsToldItsPeriod(t *testing.T) {
+	masters, result := start(t), writeFile(t, "")
+	once := func() *call {
+		return masters.command(t, "once", "-period", "day", "-tz", "Europe/Berlin", "-offset", "2:30", "-for", "2025-03-29", "-result", result,
+			"lock", "sh", "-c", "echo $REDLOCK_PERIOD $REDLOCK_PERIOD_START $REDLOCK_PERIOD_END")
+	}
+	first := once()
+	assert.Zero(t, first.run())
+	assert.Equal(t, "2025-03-29 2025-03-29T02:30:00+01:00 2025-03-30T03:00:00+02:00\n", first.output())
+	assert.Contains(t, read(t, result), `"period": "2025-03-29"`)
+	assert.GreaterOrEqual(t, masters.holds(t, "lock#done:2025-03-29"), 2)
+
+	second := once()
+	assert.Zero(t, second.run())
+	assert.Empty(t, second.output())
+	assert.Contains(t, read(t, result), `"outcome": "skipped"`)
+}
+
+func TestAnInterruptedJobThatExitsZeroIsReported(t *testing.T) {
+	for flag, want := range map[string]struct {
+		status   int
+		recorded bool
+	}{
+		"-fail-interrupted=false": {0, true},
+		"-fail-interrupted":       {int(syscall.SIGTERM) - 256, false},
+	} {
+		masters, result := start(t), writeFile(t, "")
+		c := masters.command(t, "once", "-keep", "1h", "-result", result, flag, "lock", "sh", "-c", exitOnTerm).start()
+		c.awaitJob(t)
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+		assert.Equal(t, want.status, c.end(), flag)
+		assert.Contains(t, c.errors(), "interrupted")
+		assert.Contains(t, read(t, result), `"interrupted": "terminated"`)
+		assert.Equal(t, want.recorded, masters.holds(t, "lock#done") > 0, flag)
+	}
+}
+
+func TestASignalDuringTheWaitIsNotTheStatusOfAHeldLock(t *testing.T) {
+	masters := start(t)
+	masters.takeAway(t)
+	c := masters.command(t, "once", "-keep", "1h", "-wait", "forever", "-held-exit", "0", "lock", "true").start()
+	eventually(t, "it waits", func() bool { return scripts(t, masters[0])+scripts(t, masters[1])+scripts(t, masters[2]) > 0 })
+	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+	assert.Equal(t, int(syscall.SIGTERM)-256, c.end())
+}
+
+func TestAJobThatNeverStartedIsNotRecordedAsFailed(t *testing.T) {
+	masters, script := start(t), writeFile(t, "#!/bin/sh\r\ntrue\r\n")
+	require.NoError(t, os.Chmod(script, 0o700))
+	c := masters.command(t, "once", "-keep", "1h", "-keep-failed", "lock", script)
+	assert.Equal(t, 127, c.run())
+	assert.Contains(t, c.errors(), "CRLF")
+	assert.Zero(t, masters.holds(t, "lock#done"))
 }

@@ -110,7 +110,7 @@ func TestUsageErrors(t *testing.T) {
 	for flags, want := range map[string]string{
 		"":                            "name of a lock",
 		"lock":                        "name of a lock",
-		"-wait 5 lock true":           "REDLOCK_WAIT",
+		"-wait 5 lock true":           "-wait",
 		"-ttl 5 lock true":            "ttl",
 		"-ttl 5s -grace 5s lock true": "want at least 8.31s",
 		"-grace 1m lock true":         "-ttl 30s is too short",

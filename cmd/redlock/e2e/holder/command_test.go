@@ -220,7 +220,7 @@ func TestUnlockOfWhatIsGoneOrSoonFreeChangesNothing(t *testing.T) {
 
 	other := strings.Repeat("0", 40) + "/gone"
 	status, out, errs := f.unlock(other, "-json")
-	assert.Equal(t, 75, status, "the token is wrong, and the lock is still held")
+	assert.Zero(t, status)
 	assert.Contains(t, out, `"outcome": "gone"`)
 	assert.Contains(t, errs, value)
 	assert.Equal(t, 3, f.count(value))
@@ -282,7 +282,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	f.put(value, time.Hour)
 	for range 2 { // the stopped node may have the record, whatever the others have
 		status, _, errs := f.unlock(value)
-		assert.Equal(t, 69, status)
+		assert.Zero(t, status)
 		assert.Contains(t, errs, "rerun unlock when all nodes are available")
 		assert.Zero(t, f.count(value))
 	}

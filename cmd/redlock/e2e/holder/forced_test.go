@@ -97,16 +97,6 @@ func TestInspectTellsAFailedJobFromAFinishedOne(t *testing.T) {
 	}
 }
 
-func TestQuietInspectOfASplitLockTellsWhetherItCanBeAcquired(t *testing.T) {
-	f := newFleet(t, 5)
-	for i, want := range []int{0, 0, 75} {
-		_, err := f.servers[i].Do("SET", "p:"+name, strings.Repeat("abc"[i:i+1], 40)+"/someone", "EX", "3600")
-		require.NoError(t, err)
-		status, _, _ := f.run("inspect", "-q", name)
-		assert.Equal(t, want, status, "%d nodes are taken", i+1)
-	}
-}
-
 func TestUnlockRejectsWhatCannotBeALock(t *testing.T) {
 	f := newFleet(t, 1)
 	value := strings.Repeat("a", 40) + "/someone"

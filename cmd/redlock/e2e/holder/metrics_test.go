@@ -25,6 +25,6 @@ func TestForcedUnlocksAreCounted(t *testing.T) {
 	}
 	before := counted()
 	status, _, _ := f.unlock(f.crashed(time.Hour)[:40]+"/somebody", "-metrics-file", file)
-	assert.Equal(t, 75, status, "the token does not match")
+	assert.Zero(t, status, "already gone")
 	assert.Equal(t, before, counted())
 }

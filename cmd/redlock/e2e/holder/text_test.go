@@ -17,7 +17,7 @@ import (
 
 // hostile has a forged line, a tab, C0 and C1 escapes, DEL, a bidirectional override and an
 // unprintable character that JSON encodes as a surrogate pair.
-const hostile = "a\nFORGED\tb\x1b[2J\u009b\x7f\u202e\U000e0001"
+const hostile = "a\nFORGED\tb\x1b[2J\u009b\x7f\u202e\U000e0001z"
 
 func assertPlainText(t *testing.T, output string) {
 	t.Helper()
@@ -69,9 +69,10 @@ func TestUnlockQuotesTextInItsMessagesLogAndJSON(t *testing.T) {
 	}
 
 	f.put(value, time.Hour)
-	for _, token := range []string{hostile, value + "x"} {
+	for token, want := range map[string]int{hostile: 64, value + "x": 0} {
 		status, out, errs := f.unlock(token)
-		assert.NotZero(t, status)
+		assert.Equal(t, want, status)
+		assert.Contains(t, errs, "FORGED")
 		assertPlainText(t, out+errs)
 	}
 }
@@ -83,7 +84,7 @@ func TestTheSuggestedCommandWorksInBash(t *testing.T) {
 	f := newFleet(t, 1)
 	for _, c := range []struct{ prefix, name, owner string }{
 		{"p:", `it's $HOME \ "größe" *`, "server-1:812"},
-		{"it's\t", hostile + "\xff'\\n\n", hostile},
+		{"it's\u202e:", hostile + "\xff'\\n\n", hostile},
 		{"p:", "-yes", "server-1:812 (finished)"},
 		{"", " -yes", "server-1:812"},
 	} {

@@ -1,4 +1,4 @@
-// Package app puts the commands together.
+// Package app assembles the commands and reports their errors.
 package app
 
 import (
@@ -15,11 +15,13 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/doctor"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/holder"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/plan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/run"
 )
 
-// commands are all of them, in the order in which help shows them.
+// commands returns the commands in the order of the help page.
 func commands() []*cli.Command {
 	return []*cli.Command{
 		run.Command(),
@@ -29,71 +31,110 @@ func commands() []*cli.Command {
 		doctor.Command(),
 		plan.Command(),
 		man(),
+		{Name: "version", Usage: "print the version", Action: printVersion, HideHelpCommand: true},
 	}
 }
 
 func init() {
-	logging.Disable() // the errors of nodes are in our own
+	logging.Disable() // our own errors include those of the nodes
 	flagText := cli.FlagStringer
 	cli.FlagStringer = func(f cli.Flag) string { // with one hyphen, as in all examples
-		return "-" + strings.TrimLeft(flagText(f), "-")
+		names, usage, _ := strings.Cut(flagText(f), "\t")
+		return strings.ReplaceAll(names, "--", "-") + "\t" + usage
 	}
 }
 
-const help = `Programs in Go use the library, github.com/quorumlock/redlock. This is for all
-others, and for the people who run the masters.
+const help = `Runs jobs under a distributed lock, and inspects the Redis nodes that store it.
+Go programs can use the library instead: github.com/quorumlock/redlock.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
-   redlock doctor                          are the masters fit for locks?
-   redlock run nightly /opt/settle --all   run a job on one of several machines
-   redlock inspect nightly                 who runs it?
+   redlock doctor                                 check the nodes
+   redlock run nightly /opt/settle                run on one host at a time
+   redlock once -period day nightly /opt/settle   run once per day
+   redlock inspect nightly                        show the holder
 
-To have flags and commands completed, put this into .bashrc; zsh, fish and
-pwsh do as well:
+Durations need a unit: 500ms, 90s, 15m, 6h, 7d or 2w. A flag overrides its
+environment variable.
+
+For shell completion, add this line to .bashrc (zsh, fish and pwsh also work):
 
    source <(redlock completion bash)`
 
-// Run runs the command with its arguments, the program's name first, and returns the exit
-// status.
+// Run runs the command line, which starts with the program's name, and returns the exit status.
 func Run(args []string, in io.Reader, out, errs io.Writer) int {
-	understood := false
 	root := &cli.Command{
 		Name:                  "redlock",
-		Usage:                 "a distributed lock over several independent Redis masters",
+		Usage:                 "a distributed lock over several independent Redis nodes",
 		Description:           help,
 		Version:               version(),
 		Commands:              commands(),
 		EnableShellCompletion: true,
 		Reader:                in, Writer: out, ErrWriter: errs,
-		Before: func(ctx context.Context, _ *cli.Command) (context.Context, error) {
-			understood = true // flags and environment
-			return ctx, nil
+
+		// The built-in version flag would ignore the rest of "redlock -v run ...".
+		HideVersion: true,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "version", Local: true, Usage: "print the version"},
+			&cli.BoolFlag{Name: "v", Aliases: []string{"verbose"}, Local: true, Hidden: true},
 		},
-		Action: func(_ context.Context, c *cli.Command) error {
-			if c.Args().Present() {
-				return exit.Errorf(exit.Usage, "no command %q, see redlock -h", c.Args().First())
-			}
-			return cli.ShowRootCommandHelp(c)
-		},
-		ExitErrHandler: func(context.Context, *cli.Command, error) {}, // Run says it
-		OnUsageError: func(_ context.Context, _ *cli.Command, err error, _ bool) error {
-			return &exit.Error{Code: exit.Usage, Err: err}
-		},
+		Action:         rootAction,
+		ExitErrHandler: func(context.Context, *cli.Command, error) {}, // errors are printed below
 	}
+	root.OnUsageError = withHints(nil)
+	acted := false
 	for _, c := range root.Commands {
-		c.OnUsageError = root.OnUsageError // which is not handed down
+		action := c.Action
+		c.OnUsageError = withHints(c.OnUsageError)
+		c.Action = func(ctx context.Context, c *cli.Command) error {
+			acted = true
+			if err := prepare(c); err != nil {
+				return c.OnUsageError(ctx, c, err, true)
+			}
+			return action(ctx, c)
+		}
 	}
 	err := root.Run(context.Background(), args)
-	if own := (*exit.Error)(nil); err != nil && !understood && !errors.As(err, &own) {
-		err = &exit.Error{Code: exit.Usage, Err: err} // a variable of the environment
+	if !acted {
+		err = checkNoJobIgnored(root, args, err)
 	}
 	if err != nil && err.Error() != "" {
-		fmt.Fprintln(errs, "redlock:", strings.TrimPrefix(err.Error(), "redlock: ")) // as the library's begin
+		fmt.Fprintln(errs, "redlock:", strings.TrimPrefix(err.Error(), "redlock: ")) // the library's errors have the prefix
 	}
 	return int(exit.CodeOf(err))
 }
 
-// version returns that of the module, or of the commit that this was built from.
+// prepare converts the flags of a command, including those given before its name.
+func prepare(c *cli.Command) error {
+	if c.Root().Bool("v") {
+		_ = c.Set("v", "true") // man and version have no such flag
+	}
+	if err := input.Parse(c); err != nil {
+		return err
+	}
+	if c.Root().Bool("version") {
+		return exit.Errorf(exit.Usage, "-version cannot be combined with a command")
+	}
+	return masters.CheckArguments(c)
+}
+
+func rootAction(ctx context.Context, c *cli.Command) error {
+	switch {
+	case c.Args().Present():
+		return unknownCommand(c)
+	case c.Bool("version"), c.Bool("v"):
+		return printVersion(ctx, c)
+	default:
+		// A container whose arguments are missing must not look like a job that succeeded.
+		return errors.Join(cli.ShowRootCommandHelp(c), exit.Errorf(exit.Usage, "no command given"))
+	}
+}
+
+func printVersion(_ context.Context, c *cli.Command) error {
+	_, err := fmt.Fprintln(c.Root().Writer, "redlock version", c.Root().Version)
+	return err
+}
+
+// version returns the version of the module, or of the commit that this was built from.
 func version() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
 		return info.Main.Version

@@ -41,7 +41,7 @@ func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 	status, manual, _ := apptest.Run("man")
 	assert.Zero(t, status)
 	manual = strings.ReplaceAll(manual, `\-`, "-")
-	_, shared, found := strings.Cut(manual, ".SH \"THE MASTERS\"\n")
+	_, shared, found := strings.Cut(manual, ".SH \"CONNECTION FLAGS\"\n")
 	require.True(t, found)
 	for _, command := range commands {
 		_, help, _ := apptest.Run(command, "-h")

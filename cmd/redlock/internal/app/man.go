@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
 // man returns the command that prints the manual page. It is made of the same texts as help.
@@ -15,7 +17,7 @@ func man() *cli.Command {
 	return &cli.Command{
 		Name:  "man",
 		Usage: "print the manual page",
-		Description: `To read it, and to install it:
+		Description: `Prints the manual page in man(7) format. To read or install it:
 
    redlock man | man -l -
    redlock man >/usr/local/share/man/man1/redlock.1`,
@@ -38,10 +40,10 @@ func manual(root *cli.Command) string {
 	for _, c := range commands {
 		fmt.Fprintf(&b, ".SH \"REDLOCK %s\"\n%s.\n", escape(strings.ToUpper(c.Name)), escape(c.Usage))
 		fmt.Fprintf(&b, ".PP\n.B redlock %s\n[FLAG]... %s\n%s", escape(c.Name), escape(c.ArgsUsage), paragraphs(c.Description))
-		writeFlags(&b, c, func(category string) bool { return category == "" })
+		writeFlags(&b, c, func(category string) bool { return category != masters.Category })
 	}
-	fmt.Fprint(&b, ".SH \"THE MASTERS\"\nEach command that asks them has these flags.\n")
-	writeFlags(&b, commands[0], func(category string) bool { return category != "" })
+	fmt.Fprint(&b, ".SH \"CONNECTION FLAGS\"\nEvery command that connects to the nodes accepts these flags.\n")
+	writeFlags(&b, commands[0], func(category string) bool { return category == masters.Category })
 	return b.String()
 }
 

@@ -11,11 +11,12 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
 type settings struct {
-	masters masters.Settings
+	masters *masters.Settings
 	ttl     time.Duration
 	watch   time.Duration
 	user    string
@@ -27,7 +28,7 @@ type settings struct {
 
 // Command returns redlock doctor.
 func Command() *cli.Command {
-	s := &settings{ttl: 30 * time.Second, watch: 2 * time.Second}
+	s := &settings{masters: &masters.Settings{}, ttl: 30 * time.Second, watch: 2 * time.Second}
 	return &cli.Command{
 		Name:      "doctor",
 		Usage:     "check that the nodes are configured safely for locking",
@@ -53,12 +54,12 @@ EXIT STATUS:
    69   fewer than a quorum of nodes are reachable
    78   a check failed, or its result is UNKNOWN`,
 		Flags: append(s.masters.Flags(),
-			&cli.DurationFlag{Name: "ttl", Destination: &s.ttl, Value: s.ttl, Sources: cli.EnvVars("REDLOCK_TTL"), Usage: "longest TTL in use"},
-			&cli.DurationFlag{Name: "watch", Destination: &s.watch, Value: s.watch, Usage: "how long to sample clocks"},
-			&cli.StringFlag{Name: "doctor-user", Destination: &s.user, Sources: cli.EnvVars("REDLOCK_DOCTOR_USER"), Usage: "`USER:PASSWORD` for reading settings"},
-			&cli.BoolFlag{Name: "scan", Destination: &s.scan, Usage: "scan the prefix for keys without an expiry"},
-			&cli.BoolFlag{Name: "read-only", Destination: &s.readOnly, Usage: "send no writes; skip the checks that need them"},
-			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the report as JSON"},
+			input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "`duration` of the longest TTL in use"}),
+			input.Duration(&s.watch, input.Spec{Name: "watch", Usage: "`duration` to sample the clocks"}),
+			input.String(&s.user, input.Spec{Name: "doctor-user", Env: "REDLOCK_DOCTOR_USER", Usage: "`USER:PASSWORD` for reading settings"}),
+			input.Bool(&s.scan, input.Spec{Name: "scan", Usage: "scan the prefix for keys without an expiry"}),
+			input.Bool(&s.readOnly, input.Spec{Name: "read-only", Usage: "send no writes; skip the checks that need them"}),
+			input.Bool(&s.json, input.Spec{Name: "json", Usage: "print the report as JSON"}),
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },
 	}

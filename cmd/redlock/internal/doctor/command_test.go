@@ -20,7 +20,7 @@ func TestUsageErrorsNameTheCauseAndHidePasswords(t *testing.T) {
 		{"redis://locks:hunter2@a:6379", `"redis://***@a:6379"`},
 		{"\x1b[2J", `"\x1b[2J"`},
 		{"-ttl 0s", "-ttl must be positive"},
-		{"-watch -1s", "-watch must be positive"},
+		{"-watch -1s", "is negative"},
 		// These users are valid, so the missing node list is the first error.
 		{"-doctor-user :hunter2", "-nodes"},
 		{"-doctor-user default", "-nodes"},

@@ -62,7 +62,7 @@ func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
 // Writes returns how long writes took on each master, in order of length; nil for one that
 // does not answer.
 func Writes(ctx context.Context, m *masters.Settings, nodes []*redis.Options) [][]time.Duration {
-	readers := newReaders(&settings{masters: *m}, nodes)
+	readers := newReaders(&settings{masters: m}, nodes)
 	readers.all(ctx, (*reader).connect)
 	readers.all(ctx, (*reader).readWrites)
 	readers.all(ctx, (*reader).end)
@@ -84,7 +84,7 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 			facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}, disabled: map[string]string{},
 		}
 		r := &reader{
-			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout, watch: s.watch, scan: s.scan, readOnly: s.readOnly,
+			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout(), watch: s.watch, scan: s.scan, readOnly: s.readOnly,
 			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
 		}
 		r.locks = r.client(opt)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // errOmitted means that a command succeeded but its reply lacks the fact.
@@ -35,15 +37,8 @@ func isDisabled(err error) bool {
 	if !isReply(err) {
 		return false
 	}
-	text := withoutArguments(err.Error())
+	text := redisnode.WithoutArguments(err).Error()
 	return disabledReply.MatchString(text) && !handshakeReply.MatchString(text)
-}
-
-// withoutArguments removes the arguments that Redis echoes for an unknown command. If that
-// command is AUTH, they include the password.
-func withoutArguments(reply string) string {
-	text, _, _ := strings.Cut(reply, ", with args beginning with")
-	return text
 }
 
 // errorText returns the message of err without passwords.
@@ -51,7 +46,7 @@ func (m *master) errorText(err error) string {
 	if !isReply(err) {
 		return err.Error()
 	}
-	text := withoutArguments(err.Error())
+	text := redisnode.WithoutArguments(err).Error()
 	for _, password := range m.passwords {
 		if password != "" {
 			text = strings.ReplaceAll(text, password, "***")

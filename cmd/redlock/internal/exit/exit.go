@@ -15,19 +15,20 @@ type Code int
 
 // The exit statuses.
 const (
-	OK          Code = 0
-	Usage       Code = 64  // flags or arguments that cannot be used; nothing was done
-	NoQuorum    Code = 69  // too many nodes failed or were late
-	Internal    Code = 70  // a fault of the command itself
-	CannotFork  Code = 71  // the system started no process
-	NotRecorded Code = 73  // once: the job succeeded, and too few nodes have the record of that
-	Held        Code = 75  // another has the lock
-	Lost        Code = 76  // the lock was lost before the job had ended
-	NoRights    Code = 77  // so many nodes refuse the user that no quorum is left
-	Finding     Code = 78  // doctor: a check has failed
-	TimedOut    Code = 124 // the job ran for longer than -timeout
-	NoExec      Code = 126 // the job cannot be executed
-	NotFound    Code = 127 // there is no such job
+	OK              Code = 0
+	Usage           Code = 64  // flags or arguments that cannot be used; nothing was done
+	RecordedFailure Code = 65  // once: the job was skipped, because it is recorded as failed
+	NoQuorum        Code = 69  // too many nodes failed or were late
+	Internal        Code = 70  // a fault of the command itself
+	CannotFork      Code = 71  // the system started no process
+	NotRecorded     Code = 73  // once: the job succeeded, and too few nodes have the record of that
+	Held            Code = 75  // another has the lock
+	Lost            Code = 76  // the lock was lost before the job had ended
+	NoRights        Code = 77  // so many nodes refuse the user that no quorum is left
+	Finding         Code = 78  // doctor: a check has failed
+	TimedOut        Code = 124 // the job ran for longer than -timeout
+	NoExec          Code = 126 // the job cannot be executed
+	NotFound        Code = 127 // there is no such job
 )
 
 // An Error is an error that says with which status the command ends.

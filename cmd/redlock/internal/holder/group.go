@@ -19,20 +19,12 @@ type group struct {
 
 // newGroup connects to the masters. One that cannot be reached says so in its answers.
 func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
-	options, err := s.Nodes()
+	nodes, err := s.Open(false)
 	if err != nil {
 		return nil, err
 	}
-	g := &group{timeout: s.NodeTimeout}
-	for _, o := range options {
-		n, err := redlock.RedisNode(o, &redlock.Options{NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout})
-		if err != nil {
-			g.close()
-			return nil, err
-		}
-		g.nodes = append(g.nodes, n)
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout)
+	g := &group{nodes: nodes, timeout: s.NodeTimeout}
+	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout())
 	defer cancel()
 	parallel.Each(g.nodes, func(_ int, n node.Node) { _ = n.Connect(ctx) })
 	return g, nil

@@ -25,7 +25,7 @@ STATES:
    unknown    the lock could not be read
 
 EXIT STATUS:
-   0    every lock was read; with -q, every lock can also be acquired
+   0    every lock was read; with -q, none is held
    64   invalid flags or arguments
    69   fewer than a quorum of nodes replied
    75   with -q: a lock is held or otherwise blocked
@@ -58,11 +58,11 @@ the job uses -period:
    redlock unlock 'settle#done:2026-12-25'
 
 EXIT STATUS:
-   0    the lock was freed, or was already free; a waiter may hold it by now
+   0    the -token value was removed, or no node that replied has it
    64   invalid flags or arguments, no -token, or not confirmed
-   69   fewer than a quorum of nodes replied; for a record, any node failed
-   75   the lock was not freed: the holder is alive, the lock expires soon, a
-        mark blocks it, or it has a different value than -token
+   69   fewer than a quorum of nodes replied
+   75   the lock was not freed: the holder is alive, the lock expires soon,
+        or a mark blocks it
    77   the nodes rejected the credentials or denied permission
 
 LIMITS:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/node"
@@ -36,10 +37,10 @@ func Inspect() *cli.Command {
 		Description:     inspectHelp,
 		HideHelpCommand: true,
 		Flags: append(i.Flags(),
-			&cli.BoolFlag{Name: "all", Destination: &i.all, Usage: "show all locks under -prefix instead of named locks"},
-			&cli.StringFlag{Name: "match", Destination: &i.match, Value: i.match, Usage: "with -all, show only names that match this glob `pattern`"},
-			&cli.DurationFlag{Name: "watch", Destination: &i.watch, Usage: "time to watch for an extension by each holder", HideDefault: true},
-			&cli.BoolFlag{Name: "json", Destination: &i.json, Usage: "print the result as JSON"},
+			input.Bool(&i.all, input.Spec{Name: "all", Usage: "show all locks under -prefix instead of named locks"}),
+			input.Verbatim(&i.match, nil, input.Spec{Name: "match", Usage: "with -all, show only names that match this glob `pattern`"}),
+			input.Duration(&i.watch, input.Spec{Name: "watch", Usage: "`duration` to watch for an extension by each holder"}),
+			input.Bool(&i.json, input.Spec{Name: "json", Usage: "print the result as JSON"}),
 		),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			return i.run(ctx, c.Args().Slice(), c.Root().Writer)
@@ -48,11 +49,8 @@ func Inspect() *cli.Command {
 }
 
 func (i *inspection) run(ctx context.Context, names []string, out io.Writer) error {
-	switch {
-	case i.all == (len(names) > 0):
+	if i.all == (len(names) > 0) {
 		return exit.Errorf(exit.Usage, "inspect takes either lock names or -all")
-	case i.watch < 0:
-		return exit.Errorf(exit.Usage, "-watch must not be negative")
 	}
 	client, err := i.Client(redlock.Options{})
 	if err != nil {
@@ -69,7 +67,7 @@ func (i *inspection) run(ctx context.Context, names []string, out io.Writer) err
 			return err
 		}
 	}
-	locks := lookAll(ctx, client, names)
+	locks := lookAll(ctx, client.Client, names)
 	servers.addWaiting(ctx, i.Prefix, locks)
 	if err := i.watchAll(ctx, locks); err != nil {
 		return err
@@ -146,7 +144,7 @@ func (i *inspection) status(locks []*lock) error {
 	if err := errors.Join(failed...); err != nil {
 		return err
 	}
-	if i.Quiet && slices.ContainsFunc(locks, func(l *lock) bool { return l.blocked }) {
+	if i.Quiet && slices.ContainsFunc(locks, func(l *lock) bool { return l.State.blocks() }) {
 		return &exit.Error{Code: exit.Held, Err: errors.New("")}
 	}
 	return nil

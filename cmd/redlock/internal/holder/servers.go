@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -27,7 +28,7 @@ func newServers(s *masters.Settings) (servers, error) {
 	}
 	var all servers
 	for _, o := range options {
-		o.DialTimeout, o.ReadTimeout = min(s.ConnectTimeout, patience), max(s.NodeTimeout, patience)
+		o.DialTimeout, o.ReadTimeout = min(s.ConnectTimeout(), patience), max(s.NodeTimeout, patience)
 		o.MaxRetries, o.DisableIdentity = -1, true
 		all = append(all, redis.NewClient(o))
 	}
@@ -59,7 +60,7 @@ func (s servers) names(ctx context.Context, prefix, match string) ([]string, err
 		if err == nil {
 			answered++
 		} else {
-			last = err
+			last = redisnode.WithoutArguments(err)
 		}
 	}
 	if answered <= len(s)/2 {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/node"
 )
 
 // A lock is what is known of one lock, and how -json shows it.
@@ -28,9 +27,8 @@ type lock struct {
 	Next     string   `json:"next,omitempty"`     // the owner of the one that gets it next
 	Error    string   `json:"error,omitempty"`    // why the read or the watch failed
 
-	err     error
-	blocked bool   // an acquisition would fail
-	next    string // Next, unquoted
+	err  error
+	next string // Next, unquoted
 }
 
 // A state is what the nodes' answers mean.
@@ -50,19 +48,8 @@ const (
 	forcedOut state = "unlocking" // the mark of a forced unlock blocks the lock
 )
 
-// blocks reports whether an acquisition would fail, given the state that r shows.
-func (s state) blocks(r *redlock.LookResult) bool {
-	if s != leftover && s != split {
-		return s != free
-	}
-	empty := 0
-	for _, n := range r.Nodes {
-		if n.Vote == node.VoteAbsent {
-			empty++
-		}
-	}
-	return empty < r.Need
-}
+// blocks reports whether an acquisition would be told that the lock is held.
+func (s state) blocks() bool { return s != free && s != leftover && s != split && s != unknown }
 
 // stateOf returns what the nodes' answers mean.
 func stateOf(r *redlock.LookResult) state {
@@ -104,7 +91,6 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 		return l
 	}
 	l.State, l.Of = stateOf(r), len(r.Nodes)
-	l.blocked = l.State.blocks(r)
 	zero := int64(0)
 	l.FreeInMS = &zero
 	if l.State == free {

@@ -37,7 +37,8 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 		return err
 	}
 	if delay == 0 {
-		return checkRecordDeleted(c, replies)
+		u.warnIfRecordRemains(c, replies)
+		return nil
 	}
 	fmt.Fprintf(u.errs, "The lock will be free in %v.\n", short(delay))
 	if err := c.pass(ctx, delay, replies); err != nil {
@@ -118,31 +119,24 @@ func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.L
 	return replies, nil
 }
 
-// gone handles a value that no node has. That is success if the lock is free, or if it passed
-// to the next holder while the command ran. It is a failure if -token never matched.
+// gone handles a value that no node has. That is success, so that a script can repeat an unlock.
 func (u *unlocking) gone(c *claim, r *result) error {
 	r.Outcome = outcomeGone
-	other, blocked := c.blocker()
-	if blocked && (len(c.found) == 0 || other == c.mark() || other == c.value+node.MarkSuffix) {
-		return exit.Errorf(exit.Held, "no node has the -token value, and the lock is not free: its value is %s. "+
-			"Run unlock without -token to see the current state", display.Text(other))
-	}
-	if err := checkRecordDeleted(c, c.replies); err != nil {
-		return err
-	}
 	fmt.Fprintln(u.errs, "Nothing to unlock: no node has this value.")
+	if other, blocked := c.blocker(); blocked {
+		fmt.Fprintf(u.errs, "The lock is not free: its value is %s.\n", display.Text(other))
+	}
+	u.warnIfRecordRemains(c, c.replies)
 	return nil
 }
 
-// checkRecordDeleted returns an error if a node may still have a record of redlock once. A single
-// copy is enough to make once skip the job.
-func checkRecordDeleted(c *claim, replies []reply) error {
-	i := slices.IndexFunc(replies, func(a reply) bool { return a.Vote.Failed() })
-	if !isRecord(c.value) || i < 0 {
-		return nil
+// warnIfRecordRemains warns if a node may still have a record of redlock once. A single copy is
+// enough to make once skip the job.
+func (u *unlocking) warnIfRecordRemains(c *claim, replies []reply) {
+	if i := slices.IndexFunc(replies, func(a reply) bool { return a.Vote.Failed() }); i >= 0 && isRecord(c.value) {
+		fmt.Fprintf(u.errs, "Node %s failed and may still have the record, which makes redlock once skip the job; "+
+			"rerun unlock when all nodes are available.\n", display.Text(replies[i].node))
 	}
-	return exit.Errorf(exit.NoQuorum, "node %s failed and may still have the record, which makes redlock once skip the job; "+
-		"rerun unlock when all nodes are available", display.Text(replies[i].node))
 }
 
 // verify checks that the old holder does not have the lock after the delay.

@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/node"
 )
@@ -44,14 +45,14 @@ func Unlock() *cli.Command {
 		Description:     unlockHelp,
 		HideHelpCommand: true,
 		Flags: append(u.Flags(),
-			&cli.StringFlag{Name: "token", Destination: &u.value, Usage: "the lock's full `value`; omit it to print the command to run"},
-			&cli.DurationFlag{Name: "watch", Destination: &u.watch, Value: u.watch, Usage: "minimum time to watch for an extension by the holder"},
-			&cli.DurationFlag{Name: "delay", Destination: &u.delay, Usage: "time to block all clients (default half the remaining TTL plus 6s, at least 15s)", HideDefault: true},
-			&cli.BoolFlag{Name: "even-if-alive", Destination: &u.evenIfAlive, Usage: "skip the watch and unlock even if the holder is alive"},
-			&cli.BoolFlag{Name: "yes", Destination: &u.yes, Usage: "skip the confirmation; requires -reason"},
-			&cli.StringFlag{Name: "reason", Destination: &u.reason, Usage: "reason for the unlock, written to the log"},
-			&cli.BoolFlag{Name: "json", Destination: &u.json, Usage: "print the result as JSON"},
-			&cli.StringFlag{Name: "metrics-file", Destination: &u.metrics, Sources: cli.EnvVars("REDLOCK_UNLOCK_METRICS_FILE"), Usage: "count forced unlocks in this node_exporter textfile collector `file`"},
+			input.Verbatim(&u.value, nil, input.Spec{Name: "token", Usage: "the lock's full `value`; omit it to print the command to run"}),
+			input.Duration(&u.watch, input.Spec{Name: "watch", Usage: "minimum `duration` to watch for an extension by the holder"}),
+			input.Duration(&u.delay, input.Spec{Name: "delay", Usage: "`duration` to block all clients", Default: "half the remaining TTL plus 6s, at least 15s"}),
+			input.Bool(&u.evenIfAlive, input.Spec{Name: "even-if-alive", Usage: "skip the watch and unlock even if the holder is alive"}),
+			input.Bool(&u.yes, input.Spec{Name: "yes", Usage: "skip the confirmation; requires -reason"}),
+			input.Verbatim(&u.reason, nil, input.Spec{Name: "reason", Usage: "`text` for the log"}),
+			input.Bool(&u.json, input.Spec{Name: "json", Usage: "print the result as JSON"}),
+			input.String(&u.metrics, input.Spec{Name: "metrics-file", Env: "REDLOCK_UNLOCK_METRICS_FILE", Usage: "count forced unlocks in this node_exporter textfile collector `file` (at most 32 MiB)"}),
 		),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			u.in, u.out, u.errs = c.Root().Reader, c.Root().Writer, c.Root().ErrWriter
@@ -112,8 +113,6 @@ func (u *unlocking) validate(name string) error {
 		return exit.Errorf(exit.Usage, "-yes needs -reason, which is written to the log")
 	case !u.yes && !u.terminal:
 		return exit.Errorf(exit.Usage, "cannot ask for confirmation without a terminal; pass -yes and -reason")
-	case u.delay < 0 || u.watch < 0:
-		return exit.Errorf(exit.Usage, "-delay and -watch must not be negative")
 	}
 	return nil
 }

@@ -77,11 +77,11 @@ type Process struct {
 }
 
 // ErrNoGuard is the error of a command whose guard has died. What it had started is killed.
-var ErrNoGuard = errors.New("the process that guards the job has died")
+var ErrNoGuard = errors.New("the job's guard process died")
 
 // ErrLate is the error of a command that was not started, because the deadline did not leave
 // more than the grace.
-var ErrLate = errors.New("no time is left to start the job")
+var ErrLate = errors.New("the lock was about to expire, so the job was not started")
 
 // A StartError says why the system did not start a command.
 type StartError struct {
@@ -89,7 +89,7 @@ type StartError struct {
 	Err  syscall.Errno
 }
 
-func (e *StartError) Error() string { return fmt.Sprintf("%s: %v", e.Path, e.Err) }
+func (e *StartError) Error() string { return fmt.Sprintf("cannot start %q: %v", e.Path, e.Err) }
 
 // Unwrap returns the system's error.
 func (e *StartError) Unwrap() error { return e.Err }

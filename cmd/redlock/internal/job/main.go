@@ -88,7 +88,7 @@ func watch(program *os.File) {
 	r.watch(orders)
 	_ = reports.Encode(report{Result: r.result})
 	if r.result.Stopped == Orphaned {
-		fmt.Fprintf(os.Stderr, "%s: %s is ended, because what had started it is gone\n", guardName, r.Path)
+		fmt.Fprintf(os.Stderr, "%s: stopped %q, because redlock died\n", guardName, r.Path)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // Missing says what a guard does not do on this system.
-const Missing = "processes that leave the process group of the job are not ended with it; the deadline of the job follows the time of day; and if both redlock and the guard are killed the job goes on"
+const Missing = "processes that leave the job's process group are not stopped, the deadline follows the wall clock, and the job keeps running if both redlock and its guard are killed"
 
 // Now returns the time of day: no other clock of package time is that of all processes.
 func Now() time.Duration { return time.Duration(time.Now().UnixNano()) }

@@ -1,146 +1,136 @@
-// Package masters has what all commands need to know of the Redis masters, from flags, the
-// environment, or a file.
+// Package masters holds the flags that all commands share, and connects to the Redis nodes
+// that they name.
 package masters
 
 import (
-	"crypto/tls"
-	"crypto/x509"
+	"cmp"
 	"io"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
-	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/nodelist"
 )
 
-// Settings are the flags that all commands have. Make them with New.
+// Settings are the values of the shared flags.
 type Settings struct {
-	URLs           string
-	File           string
 	Prefix         string
 	Owner          string
 	NodeTimeout    time.Duration
-	ConnectTimeout time.Duration
-	CA, Cert, Key  string
 	Log            string
 	Verbose, Quiet bool
+
+	// Stderr receives the log. Nil means os.Stderr.
+	Stderr io.Writer
+
+	connectTimeout time.Duration // 0 selects the default
+
+	inline, file, password, ca, cert, key setting
+
+	// Files are read once, because they may be pipes.
+	load      sync.Once
+	addresses []nodelist.Address
+	loadErr   error
+	exposed   string
 }
+
+// A setting is a flag whose values are interpreted together with those of other flags.
+type setting struct {
+	input.Source
+	values []string // cleaned; the last is not empty
+}
+
+func (s *setting) flag(spec input.Spec) cli.Flag {
+	spec.Category = Category
+	return input.Repeated(spec, func(from input.Source, values []string) error {
+		s.Source, s.values = from, nil
+		for _, value := range values {
+			s.values = append(s.values, input.Clean(value))
+		}
+		if s.last() == "" {
+			s.values = nil
+		}
+		return nil
+	})
+}
+
+func (s *setting) isSet() bool { return len(s.values) > 0 }
+
+func (s *setting) last() string { return s.values[len(s.values)-1] }
+
+// Category is the heading of the connection flags in help.
+const Category = "connection"
+
+const (
+	defaultNodeTimeout    = 50 * time.Millisecond
+	defaultConnectTimeout = 5 * time.Second
+)
 
 // Flags returns the flags that fill s.
 func (s *Settings) Flags() []cli.Flag {
-	text := func(to *string, name, env, usage string) *cli.StringFlag {
-		return &cli.StringFlag{Name: name, Destination: to, Value: *to, Sources: cli.EnvVars(env), Usage: usage, Category: "masters"}
-	}
-	duration := func(to *time.Duration, name, env, usage string) *cli.DurationFlag {
-		return &cli.DurationFlag{Name: name, Destination: to, Value: *to, Sources: cli.EnvVars(env), Usage: usage, Category: "masters"}
-	}
-	s.NodeTimeout, s.ConnectTimeout, s.Log = 50*time.Millisecond, 5*time.Second, "text"
+	s.NodeTimeout = defaultNodeTimeout
 	return []cli.Flag{
-		text(&s.URLs, "nodes", nodesVariable, "`URLs` of the masters, such as redis://user:password@host:6379/0, with commas between"),
-		text(&s.File, "nodes-file", fileVariable, "`file` with one URL a line, in place of -nodes; # begins a comment"),
-		text(&s.Prefix, "prefix", "REDLOCK_PREFIX", "put before every name to make the key"),
-		text(&s.Owner, "owner", "REDLOCK_OWNER", "who holds, for people (default host:pid)"),
-		duration(&s.NodeTimeout, "node-timeout", "REDLOCK_NODE_TIMEOUT", "the wait for a master's answer"),
-		duration(&s.ConnectTimeout, "connect-timeout", "REDLOCK_CONNECT_TIMEOUT", "the wait for a connection"),
-		text(&s.CA, "ca", "REDLOCK_CA", "PEM `file` with the authorities for rediss:// (default the system's)"),
-		text(&s.Cert, "cert", "REDLOCK_CERT", "PEM `file` with our certificate"),
-		text(&s.Key, "key", "REDLOCK_KEY", "PEM `file` with its key"),
-		&cli.StringFlag{Name: "log", Destination: &s.Log, Value: s.Log, Sources: cli.EnvVars("REDLOCK_LOG"), Usage: "text, json or none, on standard error"},
-		&cli.BoolFlag{Name: "v", Destination: &s.Verbose, Usage: "say more"},
-		&cli.BoolFlag{Name: "q", Destination: &s.Quiet, Usage: "say nothing but errors"},
+		s.inline.flag(input.Spec{Name: "nodes", Env: "REDLOCK_NODES", Usage: "comma-separated `addresses`: redis://user:password@host:6379/0 or host:port"}),
+		s.file.flag(input.Spec{Name: "nodes-file", Env: "REDLOCK_NODES_FILE", Usage: "read the addresses from this `file` (at most 1 MiB); # starts a comment"}),
+		s.password.flag(input.Spec{Name: "password-file", Env: "REDLOCK_PASSWORD_FILE", Usage: "`file` with the password for addresses that have none (at most 1 MiB)"}),
+		s.ca.flag(input.Spec{Name: "ca", Env: "REDLOCK_CA", Usage: "PEM `file` with CA certificates for rediss:// (at most 1 MiB)", Default: "the system's"}),
+		s.cert.flag(input.Spec{Name: "cert", Env: "REDLOCK_CERT", Usage: "PEM `file` with a client certificate (at most 1 MiB)"}),
+		s.key.flag(input.Spec{Name: "key", Env: "REDLOCK_KEY", Usage: "PEM `file` with the private key for -cert (at most 1 MiB)"}),
+		input.Verbatim(&s.Prefix, input.CheckPrefix, input.Spec{Name: "prefix", Env: "REDLOCK_PREFIX", Usage: "key `prefix`; must match on every client", Category: Category}),
+		input.String(&s.Owner, input.Spec{Name: "owner", Env: "REDLOCK_OWNER", Usage: "`name` that others see as the holder", Default: "host:pid", Category: Category}),
+		input.Var(&s.NodeTimeout, parseNodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node", Default: defaultNodeTimeout.String(), Category: Category}),
+		input.Duration(&s.connectTimeout, input.Spec{Name: "connect-timeout", Env: "REDLOCK_CONNECT_TIMEOUT", Usage: "maximum `duration` of connecting to a node", Default: "5s, or -node-timeout if longer", Category: Category}),
+		input.Choice(&s.Log, []string{"text", "json", "none"}, input.Spec{Name: "log", Env: "REDLOCK_LOG", Usage: "log `format` on standard error: text, json or none"}),
+		input.Bool(&s.Verbose, input.Spec{Name: "v", Alias: "verbose", Usage: "also log informational messages"}),
+		input.Bool(&s.Quiet, input.Spec{Name: "q", Alias: "quiet", Usage: "log only errors"}),
 	}
 }
 
-// Logger returns what -log, -v and -q ask for: warnings and errors by default.
+// parseNodeTimeout maps 0 to the default, as the library does.
+func parseNodeTimeout(text string) (time.Duration, error) {
+	d, err := input.ParseDuration(text)
+	return cmp.Or(d, defaultNodeTimeout), err
+}
+
+// ConnectTimeout returns the value of -connect-timeout, or its default.
+func (s *Settings) ConnectTimeout() time.Duration {
+	if s.connectTimeout > 0 {
+		return s.connectTimeout
+	}
+	return max(defaultConnectTimeout, s.NodeTimeout)
+}
+
+// Logger returns the logger that -log, -v and -q select.
 func (s *Settings) Logger() (*slog.Logger, error) {
-	level := slog.LevelWarn
+	if s.Verbose && s.Quiet {
+		return nil, exit.Errorf(exit.Usage, "-v and -q cannot be used together")
+	}
+	return s.logger(), nil
+}
+
+func (s *Settings) logger() *slog.Logger {
+	opts := &slog.HandlerOptions{Level: slog.LevelWarn}
 	switch {
-	case s.Verbose && s.Quiet:
-		return nil, exit.Errorf(exit.Usage, "-v and -q: want one of them")
 	case s.Verbose:
-		level = slog.LevelInfo
+		opts.Level = slog.LevelInfo
 	case s.Quiet:
-		level = slog.LevelError
+		opts.Level = slog.LevelError
 	}
-	opts := &slog.HandlerOptions{Level: level}
+	to := s.Stderr
+	if to == nil {
+		to = os.Stderr
+	}
 	switch s.Log {
-	case "text", "":
-		return slog.New(slog.NewTextHandler(os.Stderr, opts)), nil
 	case "json":
-		return slog.New(slog.NewJSONHandler(os.Stderr, opts)), nil
+		return slog.New(slog.NewJSONHandler(to, opts))
 	case "none":
-		return slog.New(slog.NewTextHandler(io.Discard, opts)), nil
+		return slog.New(slog.NewTextHandler(io.Discard, opts))
 	default:
-		return nil, exit.Errorf(exit.Usage, "-log or REDLOCK_LOG is %q, want text, json or none", s.Log)
+		return slog.New(slog.NewTextHandler(to, opts))
 	}
-}
-
-// Nodes returns the options of the masters. Errors never show a URL, which may hold a
-// password.
-func (s *Settings) Nodes() ([]*redis.Options, error) {
-	urls, err := s.urls()
-	if err != nil {
-		return nil, err
-	}
-	config, err := s.tls()
-	if err != nil {
-		return nil, err
-	}
-	nodes := make([]*redis.Options, len(urls))
-	for i, u := range urls {
-		if nodes[i], err = redisnode.ParseURL(u); err != nil {
-			return nil, exit.Errorf(exit.Usage, "URL %d of %d (not shown, it may hold a password): %w", i+1, len(urls), err)
-		}
-		if nodes[i].TLSConfig != nil && config != nil {
-			config := config.Clone()
-			config.ServerName = nodes[i].TLSConfig.ServerName
-			nodes[i].TLSConfig = config
-		}
-	}
-	return nodes, nil
-}
-
-// Client returns a client of the masters. What opts has beyond the flags stays.
-func (s *Settings) Client(opts redlock.Options) (*redlock.Client, error) {
-	nodes, err := s.Nodes()
-	if err != nil {
-		return nil, err
-	}
-	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout
-	if opts.Owner == "" {
-		opts.Owner = s.Owner
-	}
-	return redlock.New(nodes, &opts)
-}
-
-// tls returns the configuration that the files make, or nil if there are none.
-func (s *Settings) tls() (*tls.Config, error) {
-	if s.CA == "" && s.Cert == "" && s.Key == "" {
-		return nil, nil
-	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if s.CA != "" {
-		pem, err := os.ReadFile(s.CA)
-		if err != nil {
-			return nil, exit.Errorf(exit.Usage, "-ca: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, exit.Errorf(exit.Usage, "-ca: %s has no certificate in PEM", s.CA)
-		}
-	}
-	if s.Cert == "" && s.Key == "" {
-		return config, nil
-	}
-	pair, err := tls.LoadX509KeyPair(s.Cert, s.Key)
-	if err != nil {
-		return nil, exit.Errorf(exit.Usage, "-cert and -key: %w", err)
-	}
-	config.Certificates = []tls.Certificate{pair}
-	return config, nil
 }

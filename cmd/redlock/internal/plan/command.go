@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/doctor"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
@@ -38,7 +39,7 @@ func Command() *cli.Command {
 		grace: 5 * time.Second, period: 24 * time.Hour, down: 0.001,
 	}
 	duration := func(to *time.Duration, name, usage string) cli.Flag {
-		return &cli.DurationFlag{Name: name, Destination: to, Value: *to, Usage: usage}
+		return input.Duration(to, input.Spec{Name: name, Usage: usage})
 	}
 	return &cli.Command{
 		Name:      "plan",
@@ -58,14 +59,14 @@ EXIT STATUS:
    64   invalid flags, or no TTL meets the requirements
    69   fewer than a quorum of nodes could be measured`,
 		Flags: append(s.masters.Flags(),
-			&cli.GenericFlag{Name: "rtt", Value: &s.rtt, Usage: "write latency as `P50/P99.9` (default: measured)"},
-			&cli.GenericFlag{Name: "job", Value: &s.job, Usage: "job duration as `P50/P99`"},
-			duration(&s.outage, "outage", "outage of all nodes that a lock survives"),
-			duration(&s.crashWait, "crash-wait", "longest wait after a holder crashes"),
-			duration(&s.grace, "grace", "time redlock run gives the job to stop"),
-			duration(&s.period, "period", "interval between job starts"),
-			&cli.GenericFlag{Name: "down", Value: &s.down, Usage: "downtime of each node in `PERCENT`"},
-			&cli.BoolFlag{Name: "json", Destination: &s.json, Usage: "print the plan as JSON"},
+			input.Var(&s.rtt, parseSpan, input.Spec{Name: "rtt", Usage: "write latency as `P50/P99.9`", Default: "measured"}),
+			input.Var(&s.job, parseSpan, input.Spec{Name: "job", Usage: "job duration as `P50/P99`", Default: s.job.String()}),
+			duration(&s.outage, "outage", "`duration` of an outage of all nodes that a lock survives"),
+			duration(&s.crashWait, "crash-wait", "longest `duration` to wait after a holder crashes"),
+			duration(&s.grace, "grace", "`duration` that redlock run gives the job to stop"),
+			duration(&s.period, "period", "`duration` between job starts"),
+			input.Var(&s.down, parsePercent, input.Spec{Name: "down", Usage: "downtime of each node in `percent`", Default: s.down.String()}),
+			input.Bool(&s.json, input.Spec{Name: "json", Usage: "print the plan as JSON"}),
 		),
 		Action: func(ctx context.Context, c *cli.Command) error { return s.run(ctx, c) },
 	}

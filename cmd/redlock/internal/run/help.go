@@ -1,70 +1,81 @@
 package run
 
-const runHelp = `Runs JOB while it holds the lock NAME. Start it on as many machines as you
-like: one of them runs the job, the others end with status 75 and, from
-cron, without a word.
+const runHelp = `Runs JOB while holding the lock NAME. Start the same command on several
+hosts: one runs the job, and the others exit with status 75. They print
+nothing unless standard error is a terminal, so cron sends no mail.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
    redlock run nightly /opt/settle --all
 
-What follows NAME is the job, started without a shell. Its standard input,
-output, files and terminal are the caller's. It finds REDLOCK_NAME,
-REDLOCK_TOKEN and REDLOCK_TTL_MS in its environment.
+Flags go before NAME. Everything after NAME is the job, which runs without a
+shell and inherits the caller's files and terminal. Its environment has
+REDLOCK_NAME, REDLOCK_TOKEN and REDLOCK_TTL_MS.
 
-The lock is extended until the job has ended. If that fails for so long that
-another could get it, the job is ended before: SIGTERM, -grace, then SIGKILL,
-for all processes that come from it. A process of its own sees to that, also
-if this one is stopped or killed.
+The lock is extended until the job exits. If extensions keep failing, the job
+and its child processes get SIGTERM, and SIGKILL after -grace, before the
+lock expires. A separate guard process does this even if redlock is killed.
 
-Signals are passed on to the job, and the lock is held until it has ended.
+Signals are forwarded to the job, and the lock is held until the job exits.
 
 EXIT STATUS:
-   that of the job, 128 + n if signal n has ended it, or
-   64   flags or arguments that cannot be used
-   69   too many masters are out of reach
-   70   a fault of redlock, or its guard was killed; the job was killed
-   71   the system starts no processes
-   75   another holds the lock; see -held-exit
-   76   the lock was lost before the job had ended, and the job was killed
-   77   the masters refuse the user
-   124  -timeout
-   126  the job cannot be executed
-   127  there is no such job
+   the job's own, 128 + n if signal n ended it, or
+   64   invalid flags or arguments
+   69   fewer than a quorum of nodes are reachable
+   70   internal error, or the guard process died and the job was killed
+   71   cannot create a process
+   75   the lock is held; see -held-exit
+   76   the lock was lost while the job ran, and the job was stopped
+   77   the nodes reject the credentials or deny a permission
+   124  the job exceeded -timeout
+   126  the job is not executable
+   127  the job was not found
 
--result tells these apart from a job's own.
+Use -result to tell these from the job's own status.
 
 LIMITS:
-   A job that starts after the first has ended runs again: see redlock once.
+   A host that starts after the job has finished runs it again. To prevent
+   that, use redlock once.
 
-   If the whole machine stands still, such as a paused virtual machine, and
-   goes on when others have the lock, the job is killed within 0.1 s. What
-   it writes until then its store can refuse: see -fencing.
+   If the whole host pauses until the lock expires, the job is killed within
+   0.1 s of resuming. Use -fencing to reject its writes in that interval.
 
-   Processes of another user may not be killed, and what a job has asked
-   others to do goes on, such as a query in a database.`
+   redlock may be unable to kill another user's processes, and it cannot stop
+   work that the job started elsewhere, such as a database query.`
 
-const onceHelp = `Runs JOB as redlock run does, unless a machine has done it with success within
-the time -keep. That counts from the job's start: for a job that starts every
-24 h, 23h leaves room.
+const onceHelp = `Runs JOB as redlock run does, unless it is recorded as done for the current
+period. A successful run writes that record. A late run or a retry counts for
+the period in which it was started, and never suppresses the next one.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
-   redlock once -keep 23h nightly /opt/settle
+   redlock once -period day -tz Europe/Berlin -wait 6h nightly /opt/settle
+   redlock once -period day -tz Europe/Berlin -for 2026-06-30 nightly /opt/settle
 
-A job that fails, or loses its lock, may be run by the next machine that
-tries, unless -keep-failed is given. To have a job done again, remove its
-record, which redlock inspect NAME#done shows: redlock unlock NAME#done.
+The job's environment has REDLOCK_PERIOD (an ID such as 2026-06-30, 2026-W27
+or 2026-06), REDLOCK_PERIOD_START and REDLOCK_PERIOD_END. Weeks start on
+Monday. Every host needs the same -period, -tz and -offset.
+
+With -wait, the other hosts wait for the result, and one of them takes over
+if the job fails or its host crashes. If the holder is not running the same
+period, once waits for it even without -wait, for up to the length of the
+period.
+
+Without -period, -keep skips the job for a fixed duration after the start of
+a successful run, so a late run can suppress the next scheduled one.
+
+To run a job again, remove its record: redlock unlock 'NAME#done:ID' for
+-period, or redlock unlock 'NAME#done' for -keep.
 
 EXIT STATUS:
-   0    the job has succeeded, now or before; with -keep-failed also if it
-        has failed before
-   73   the job has succeeded, but too few masters have the record: it may
-        be run again
-   75   another is running it; see -held-exit
+   0    the job succeeded, here or in a recorded run; -keep with -keep-failed
+        and without -period also exits 0 for a recorded failure
+   65   the job is recorded as failed; see -keep-failed
+   73   the job succeeded but could not be recorded, so it may run again
+   75   the lock is held; see -held-exit
 
-All others are those of redlock run.
+The other statuses are those of redlock run.
 
 LIMITS:
-   It is no promise that a job never runs twice. The record is in the memory
-   of the masters: if a quorum of them loses its data, or redlock is killed
-   between the job's end and the record, the job is run again. Where that
-   does harm, the job's store must know what is done.`
+   One reachable copy of a record is enough. The job runs again if every node
+   that has the record loses it or is unreachable, or if redlock is killed
+   between the end of the job and writing the record. If a second run does
+   harm, also store REDLOCK_PERIOD in the job's own transaction.`

@@ -22,9 +22,9 @@ const (
 const keepMetrics = 30 * 24 * time.Hour
 
 // sample matches a line of the file: its metric, lock, other labels and value.
-var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\]|\\.)*)"(.*)\} (\S+)$`)
+var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFFD")
 
 // metrics returns the metrics of this call. What old ones say of other locks, and of calls that
 // ended in another way, stays: so there is always the time of the last success.
@@ -51,18 +51,18 @@ func (o *outcome) metrics(old string) string {
 		name, help, labels string
 		value              float64
 	}{
-		{endedMetric, "When the last call with this outcome ended.", fmt.Sprintf(",outcome=%q", o.Outcome), ended[lock]},
-		{sinceMetric, "Since when there are metrics of the lock.", "", since},
-		{"redlock_run_exit_status", "Exit status of the last call.", "", float64(o.Exit)},
-		{"redlock_run_duration_seconds", "How long the last call took.", "", o.Ended.Sub(o.Began).Seconds()},
-		{"redlock_run_extensions", "How often the last call has extended its lock.", "", float64(o.Extensions)},
-		{"redlock_run_least_remaining_seconds", "The least that was left of the lock's validity during the last call.", "", least},
+		{endedMetric, "End time of the last invocation with this outcome.", fmt.Sprintf(",outcome=%q", o.Outcome), ended[lock]},
+		{sinceMetric, "Start time of the first recorded invocation.", "", since},
+		{"redlock_run_exit_status", "Exit status of the last invocation.", "", float64(o.Exit)},
+		{"redlock_run_duration_seconds", "Duration of the last invocation.", "", o.Ended.Sub(o.Began).Seconds()},
+		{"redlock_run_extensions", "Number of lock extensions in the last invocation.", "", float64(o.Extensions)},
+		{"redlock_run_least_remaining_seconds", "Lowest remaining lock validity in the last invocation.", "", least},
 	} {
 		fmt.Fprintf(b, "# HELP %s %s\n# TYPE %[1]s gauge\n%[1]s{lock=\"%[3]s\"%[4]s} %[5]s\n", m.name, m.help, lock, m.labels, strconv.FormatFloat(m.value, 'f', -1, 64))
 		for _, line := range known {
 			isOld := line[2] == lock && line[3] == m.labels || ended[lock]-ended[line[2]] > keepMetrics.Seconds()
 			if line[1] == m.name && !isOld {
-				b.WriteString(line[0] + "\n")
+				b.WriteString(strings.TrimSpace(line[0]) + "\n")
 			}
 		}
 	}

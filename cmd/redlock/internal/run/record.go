@@ -4,74 +4,145 @@ package run
 
 import (
 	"context"
-	"fmt"
-	"os"
+	"errors"
 	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 )
 
-// The record that a job is done is a lock beside the job's own, which nobody releases. Only
-// the holder of the job's lock reads or writes it.
+// A record is a lock that nobody releases. Only the holder of the job's lock writes one, and
+// only after the job has ended. Its name is NAME#done for -keep and NAME#done:ID for -period,
+// and its owner is "done OWNER TIME", followed by " failed" if the job failed.
 const (
-	recordSuffix = "#done"   // of its name
-	recordOwner  = "done "   // begins its owner
-	recordFailed = " failed" // ends the owner of a job that has failed
+	recordSuffix = "#done"
+	recordOwner  = "done "
+	recordFailed = " failed"
 )
 
-// isDone reports whether any master has the record, which is written after the job's end alone: a
-// minority that was restarted without its data does not matter.
-func (k *keeper) isDone(ctx context.Context) (bool, error) {
-	if k.keep == 0 {
-		return false, nil
-	}
-	found, err := k.client.Look(ctx, k.name+recordSuffix)
-	if err != nil {
-		return false, err
-	}
-	for _, h := range found.Holdings {
-		if by, ok := strings.CutPrefix(h.Owner, recordOwner); ok {
-			k.outcome.Outcome, k.outcome.Holder = "skipped", by
-			what := "the job is done already"
-			if strings.HasSuffix(by, recordFailed) {
-				what = "the job has failed, and is not run again while there is a record of that"
-			}
-			k.say(what, "lock", k.name, "by", by)
-			return true, nil
-		}
-	}
-	return false, nil
+// A record holds the owner without recordOwner. The empty record means that there is none.
+type record string
+
+func (r record) failed() bool { return strings.HasSuffix(string(r), recordFailed) }
+
+// ended returns when the job ended, or the zero time if the record is malformed.
+func (r record) ended() time.Time {
+	text := strings.TrimSuffix(string(r), recordFailed)
+	t, _ := time.Parse(time.RFC3339, text[strings.LastIndexByte(text, ' ')+1:])
+	return t
 }
 
-// record writes that the job, which began at a time on the clock of job.Now, is over.
-func (k *keeper) record(began time.Duration, failed bool) error {
-	left := k.keep - (job.Now() - began)
-	if k.keep == 0 || left <= 0 {
-		return nil
+func (v *invocation) keepRecordName() string { return v.name + recordSuffix }
+
+func (v *invocation) periodRecordName() string { return v.name + recordSuffix + ":" + v.period.ID }
+
+// skipIfRecorded reports whether a record rules out running the job. If so, the error carries
+// the exit status.
+func (v *invocation) skipIfRecorded(ctx context.Context) (skipped bool, err error) {
+	r, err := v.findRecord(ctx)
+	if r == "" || err != nil {
+		return false, err
 	}
-	_, err := k.client.TryAcquire(context.Background(), k.name+recordSuffix, left, func(o *redlock.Options) {
-		o.Owner, o.StopMargin = k.doneBy(failed), time.Millisecond
-	})
+	v.outcome.Outcome, v.outcome.Holder = "skipped", string(r)
+	if !r.failed() {
+		v.notice("the job is already done", "lock", v.name, "by", r)
+		return true, nil
+	}
+	v.outcome.RecordedFailure = true
+	const text = "the job has failed before, and is skipped until its record is removed with redlock unlock"
+	if v.keepFailed && v.period == nil { // -keep with -keep-failed is documented to exit 0
+		v.log.Warn(text, "lock", v.name, "by", r)
+		return true, nil
+	}
+	return true, exit.Errorf(exit.RecordedFailure, "lock %q: %s: %s", v.name, text, r)
+}
+
+func (v *invocation) findRecord(ctx context.Context) (record, error) {
+	switch {
+	case v.period != nil:
+		if r, err := v.readRecord(ctx, v.periodRecordName()); r != "" || err != nil {
+			return r, err
+		}
+		return v.findKeepRecordOfPeriod(ctx)
+	case v.keep > 0:
+		return v.readRecord(ctx, v.keepRecordName())
+	default:
+		return "", nil
+	}
+}
+
+// findKeepRecordOfPeriod returns the record of a run with only -keep that ended in this period,
+// so that switching to -period does not repeat that run.
+func (v *invocation) findKeepRecordOfPeriod(ctx context.Context) (record, error) {
+	r, err := v.readRecord(ctx, v.keepRecordName())
+	if r == "" || strings.Contains(string(r), periodTag) || v.calendar.At(r.ended()).ID != v.period.ID {
+		return "", err
+	}
+	v.log.Warn("counting a run with -keep for this period, because it ended in it", "lock", v.name, "period", v.period.ID, "by", r)
+	return r, nil
+}
+
+// readRecord accepts a copy on any one node, so that a record survives the loss of the others.
+func (v *invocation) readRecord(ctx context.Context, name string) (record, error) {
+	found, err := v.look(ctx, name)
+	for _, h := range found {
+		if r, ok := strings.CutPrefix(h.Owner, recordOwner); ok {
+			return record(r), nil
+		}
+	}
+	return "", err
+}
+
+func (v *invocation) look(ctx context.Context, name string) ([]redlock.Holding, error) {
+	found, err := v.client.Look(ctx, name)
 	if err != nil {
-		return exit.Errorf(exit.NotRecorded, "the job has succeeded, but may run again before its time, since there is no record of that: %w", err)
+		return nil, err
+	}
+	return found.Holdings, nil
+}
+
+// record stores the result of a job that started at began.
+func (v *invocation) record(began time.Time, failed bool) error {
+	keepFor := v.keep - time.Since(began)
+	if v.period == nil {
+		if v.keep > 0 && keepFor <= 0 {
+			v.log.Warn("the job ran longer than -keep, so the next host runs it again", "lock", v.name, "keep", v.keep)
+		}
+		return v.writeRecord(v.keepRecordName(), keepFor, failed)
+	}
+	if err := v.writeRecord(v.periodRecordName(), v.retention(), failed); err != nil {
+		return err
+	}
+	// Hosts that use only -keep read this record. It must not suppress their next period.
+	keepFor = min(keepFor, time.Until(v.period.End)-v.skew)
+	if err := v.writeRecord(v.keepRecordName(), keepFor, failed); !errors.Is(err, redlock.ErrHeld) {
+		return err
 	}
 	return nil
 }
 
-// doneBy returns the owner of a record, which says who has done the job and when, and whether it
-// has failed.
-func (k *keeper) doneBy(failed bool) string {
-	by := k.masters.Owner
-	if by == "" {
-		host, _ := os.Hostname()
-		by = fmt.Sprintf("%s:%d", host, os.Getpid())
+// minRecordTTL is just above the shortest TTL that the library accepts.
+const minRecordTTL = 10 * time.Millisecond
+
+// writeRecord retries through an outage for as long as the job's lock keeps other hosts out,
+// because a missing record repeats the job.
+func (v *invocation) writeRecord(name string, ttl time.Duration, failed bool) error {
+	if ttl < minRecordTTL {
+		return nil
 	}
-	at := time.Now().UTC().Format(" 2006-01-02T15:04:05Z")
+	now := time.Now()
+	suffix := " " + now.UTC().Format(time.RFC3339)
 	if failed {
-		at += recordFailed
+		suffix += recordFailed
 	}
-	return recordOwner + by[:min(len(by), redlock.MaxOwner-len(recordOwner+at))] + at
+	_, err := v.client.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
+		o.Owner = recordOwner + v.owner(redlock.MaxOwner-len(recordOwner+suffix)) + suffix
+		o.StopMargin, o.SkipHeld = time.Millisecond, true
+		o.WaitLimit = min(ttl, max(v.lock.Remaining(), v.masters.ConnectTimeout()))
+	})
+	if time.Since(now) >= ttl {
+		return nil // the record would have expired by now
+	}
+	return err
 }

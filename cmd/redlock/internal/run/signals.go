@@ -23,6 +23,10 @@ type signals struct {
 	terminal *os.File // ours, whose signals and input the job shares; nil: we have none
 	group    int      // our process group, if we have a terminal: then the job is in it; else 0
 
+	// interrupts has the first signal that asked for the end. Unlike got, it can be read
+	// without a race against the goroutine that forwards signals.
+	interrupts chan os.Signal
+
 	mu    sync.Mutex
 	guard *job.Guard // nil: the job does not run
 	got   []syscall.Signal
@@ -38,7 +42,7 @@ var (
 
 // listen starts to handle signals. cancel ends the wait for the lock.
 func listen(cancel func()) *signals {
-	s := &signals{cancel: cancel}
+	s := &signals{cancel: cancel, interrupts: make(chan os.Signal, 1)}
 	if terminal, err := os.OpenFile("/dev/tty", os.O_RDWR|syscall.O_NOCTTY, 0); err == nil {
 		s.terminal, s.group = terminal, syscall.Getpgrp()
 	}
@@ -46,6 +50,9 @@ func listen(cancel func()) *signals {
 	for _, sig := range slices.Concat(ending, others) {
 		if !signal.Ignored(sig) { // as nohup has it: the job inherits that
 			signal.Notify(all, sig)
+			if slices.Contains(ending, sig) {
+				signal.Notify(s.interrupts, sig)
+			}
 		}
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // who reads our log may be gone
@@ -96,6 +103,19 @@ func (s *signals) start(g *job.Guard, c job.Command) error {
 	_, err := g.Start(c)
 	s.guard = g
 	return err
+}
+
+// interruption returns the first signal that asked for the end, or 0. It is called once, after
+// the job has exited. A signal sent to a whole process group can end the job before this
+// process handles it; Stop waits for such a signal to be delivered.
+func (s *signals) interruption() syscall.Signal {
+	signal.Stop(s.interrupts)
+	select {
+	case sig := <-s.interrupts:
+		return sig.(syscall.Signal)
+	default:
+		return 0
+	}
 }
 
 // last returns the latest signal that asked for the end, or 0.

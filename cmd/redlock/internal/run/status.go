@@ -5,28 +5,57 @@ package run
 import (
 	"cmp"
 	"errors"
+	"io/fs"
+	"os/exec"
+	"strings"
 	"syscall"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 )
 
-// judge returns the error that has the exit status for the end of the job, nil for success.
+// judge returns an error with the job's exit status, or nil if the job succeeded.
 func (k *keeper) judge(result job.Result, err error, timedOut bool) error {
 	k.outcome.Leftovers = result.Left
+	interruption := k.signals.interruption()
+	if interruption != 0 {
+		k.outcome.Interrupted = interruption.String()
+	}
 	status := error(nil)
 	if err == nil {
 		status = k.outcome.ended(result.Status)
 	}
 	switch {
 	case result.Stopped == job.Told && timedOut:
-		return exit.Errorf(exit.TimedOut, "the job was ended: it has run for longer than -timeout %v", k.timeout)
+		return exit.Errorf(exit.TimedOut, "the job was stopped, because it exceeded -timeout %v", k.timeout)
 	case result.Stopped != job.ByItself, err != nil && k.lock.Err() != nil:
 		return k.lostError()
+	case err == nil && status == nil && interruption != 0 && k.failInterrupted:
+		return signalled(interruption)
 	default:
 		return cmp.Or(err, status)
 	}
+}
+
+// lookPath returns the path of the job's program.
+func lookPath(name string) (string, error) {
+	path, err := exec.LookPath(name)
+	switch {
+	case err == nil:
+		return path, nil
+	case errors.Is(err, fs.ErrPermission):
+		return "", exit.Errorf(exit.NoExec, "cannot start %s: permission denied", display.Value(name))
+	}
+	for errors.Unwrap(err) != nil { // the outer errors repeat the name, unquoted
+		err = errors.Unwrap(err)
+	}
+	hint := ""
+	if strings.Contains(name, " ") {
+		hint = "; the job runs without a shell, so pass its arguments separately or use sh -c"
+	}
+	return "", exit.Errorf(exit.NotFound, "cannot start %s: %w%s", display.Value(name), err, hint)
 }
 
 // startError returns the error of a job that was not started, with its exit status.
@@ -37,8 +66,8 @@ func startError(err error) error {
 		return &exit.Error{Code: exit.Lost, Err: err}
 	case !errors.As(err, &failed):
 		return err
-	case errors.Is(err, syscall.ENOENT): // its interpreter
-		return &exit.Error{Code: exit.NotFound, Err: err}
+	case errors.Is(err, syscall.ENOENT): // lookPath found the program itself
+		return exit.Errorf(exit.NotFound, "%w: check the interpreter on its #! line, and that the line does not end in CRLF", err)
 	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.ENOMEM):
 		return &exit.Error{Code: exit.CannotFork, Err: err}
 	default:
@@ -51,5 +80,5 @@ func (k *keeper) lostError() error {
 	if why == nil {
 		why = redlock.ErrLost // an extension came too late for the guard
 	}
-	return exit.Errorf(exit.Lost, "the job was ended: %w", why)
+	return exit.Errorf(exit.Lost, "the job was stopped: %w", why)
 }

@@ -15,3 +15,5 @@ import (
 func (*settings) action(_ context.Context, c *cli.Command) error {
 	return exit.Errorf(exit.Usage, "%s is not supported on %s: it needs Unix signals and process groups to stop the job", c.Name, runtime.GOOS)
 }
+
+func (*settings) onUsageError(_ context.Context, _ *cli.Command, err error, _ bool) error { return err }

@@ -6,11 +6,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
+
+// maxSize limits a file that Update reads. It holds the metrics of about 50,000 lock names.
+const maxSize = 32 << 20
 
 // Write puts a file in its place with all of its content, readable for all. What is no file, such
 // as /dev/stderr or a pipe, is written to.
 func Write(name, content string) error {
+	if own := ownOutput(name); own != nil { // a second descriptor would have its own offset
+		_, err := own.WriteString(content)
+		return err
+	}
 	if isStream(name) {
 		f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
 		if err != nil {
@@ -39,15 +48,21 @@ func Write(name, content string) error {
 // where this process writes its own output.
 func isStream(name string) bool {
 	info, err := os.Stat(name)
+	return err == nil && !info.Mode().IsRegular() || ownOutput(name) != nil
+}
+
+// ownOutput returns standard output or standard error if name is that file, and otherwise nil.
+func ownOutput(name string) *os.File {
+	info, err := os.Stat(name)
 	if err != nil {
-		return false
+		return nil
 	}
 	for _, own := range []*os.File{os.Stdout, os.Stderr} {
 		if to, err := own.Stat(); err == nil && os.SameFile(info, to) {
-			return true
+			return own
 		}
 	}
-	return !info.Mode().IsRegular()
+	return nil
 }
 
 // Update replaces the content of a file, "" if there is none, by what change makes of it. Others
@@ -63,11 +78,9 @@ func Update(name string, change func(old string) (string, error)) error {
 	}
 	old := ""
 	if !isStream(name) {
-		content, err := os.ReadFile(name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if old, err = input.ReadFile(name, maxSize); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		old = string(content)
 	}
 	text, err := change(old)
 	if err != nil {

@@ -1,0 +1,122 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+)
+
+// withHints returns a handler that rewrites the errors of package cli to say what to type,
+// and then calls next, if there is one.
+func withHints(next cli.OnUsageErrorFunc) cli.OnUsageErrorFunc {
+	return func(ctx context.Context, c *cli.Command, err error, isSubcommand bool) error {
+		if !hasStatus(err) {
+			_ = input.Parse(c) // next may need the flags that were read before the error
+			if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {
+				err = unknownFlag(c, name)
+			}
+			err = &exit.Error{Code: exit.Usage, Err: err}
+		}
+		if next == nil {
+			return err
+		}
+		return next(ctx, c, err, isSubcommand)
+	}
+}
+
+func hasStatus(err error) bool {
+	var own *exit.Error
+	return errors.As(err, &own)
+}
+
+func unknownFlag(c *cli.Command, name string) error {
+	shown := display.Value("-" + name)
+	if strings.Contains(name, " ") {
+		return fmt.Errorf("unknown flag %s: a flag and its value must be separate arguments, or joined by =", shown)
+	}
+	for _, command := range c.Commands {
+		if c == c.Root() && slices.Contains(flagNames(command), name) {
+			return fmt.Errorf("flag %s must come after the command, as in: redlock %s -%s", shown, command.Name, name)
+		}
+	}
+	return fmt.Errorf("unknown flag %s%s; see %s -h", shown, suggest("-", name, flagNames(c)), c.FullName())
+}
+
+func flagNames(c *cli.Command) (names []string) {
+	for _, f := range c.VisibleFlags() {
+		names = append(names, f.Names()...)
+	}
+	return names
+}
+
+func unknownCommand(root *cli.Command) error {
+	var names []string
+	for _, c := range root.VisibleCommands() {
+		names = append(names, c.Name)
+	}
+	name := root.Args().First()
+	return exit.Errorf(exit.Usage, "unknown command %s%s; see redlock -h", display.Value(name), suggest("", name, names))
+}
+
+// suggest names the candidate that is closest to typed, or returns "" if none is close.
+func suggest(prefix, typed string, candidates []string) string {
+	flags := make([]cli.Flag, len(candidates))
+	for i, name := range candidates {
+		flags[i] = &cli.BoolFlag{Name: name}
+	}
+	typed = strings.ToLower(typed)
+	closest := strings.TrimLeft(cli.SuggestFlag(flags, typed, true), "-")
+	// SuggestFlag returns its best match, however poor.
+	foreign := strings.Map(func(r rune) rune {
+		if strings.ContainsRune(closest, r) {
+			return -1
+		}
+		return r
+	}, typed)
+	if closest == "" || 3*len(foreign) > len(typed) {
+		return ""
+	}
+	return fmt.Sprintf(" (did you mean %s%s?)", prefix, closest)
+}
+
+// checkNoJobIgnored handles a command line for which no command ran, because package cli showed
+// help or completions or returned err. Package cli reports success for the first two even if
+// the line names a job, as in "redlock run -h HOST NAME JOB".
+func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
+	switch ignored := namesJob(root, args); {
+	case hasStatus(err):
+		return err
+	case ignored && args[len(args)-1] == completionFlag:
+		return exit.Errorf(exit.Usage, "") // zsh would show a message on every Tab
+	case ignored:
+		return exit.Errorf(exit.Usage, "the job was not run, because the command line asks for help")
+	case err != nil:
+		return exit.Errorf(exit.Usage, "%s", display.Text(display.Redact(err.Error())))
+	default:
+		return nil
+	}
+}
+
+// completionFlag ends the command lines that shell completion runs.
+const completionFlag = "--generate-shell-completion"
+
+func namesJob(root *cli.Command, args []string) bool {
+	at := 1 + slices.IndexFunc(args[1:], func(arg string) bool { return arg == "run" || arg == "once" })
+	if at == 0 || at == len(args)-1 {
+		return false
+	}
+	switch parsed := root.Command(args[at]).Args(); args[len(args)-1] {
+	case "-h", "--h", "-help", "--help", completionFlag:
+		return parsed != nil && parsed.Get(1) != ""
+	default:
+		return true
+	}
+}

@@ -1,0 +1,103 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/node"
+)
+
+// Open returns one node per address. The nodes connect on first use, and the caller closes them.
+func (s *Settings) Open(fencing bool) ([]node.Node, error) {
+	all, err := s.Nodes()
+	if err != nil {
+		return nil, err
+	}
+	if s.NodeTimeout < time.Millisecond || s.NodeTimeout > s.ConnectTimeout() {
+		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", s.NodeTimeout, s.ConnectTimeout())
+	}
+	opts := &redlock.Options{NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), Fencing: fencing}
+	nodes, positions := make([]node.Node, len(all)), map[string]string{}
+	for i, options := range all {
+		if nodes[i], err = redlock.RedisNode(options, opts); err != nil {
+			return nil, err
+		}
+		name, position := nodes[i].String(), s.addresses[i].Position
+		if first, repeated := positions[name]; repeated {
+			return nil, s.nodeSource().Errorf("%s: %s is the same server as %s: every node must be a different server", position, name, first)
+		}
+		positions[name] = position
+	}
+	return nodes, nil
+}
+
+// A Client is a lock client that warns about unusable nodes. A quorum hides their failures,
+// so the user would otherwise lose redundancy without noticing.
+type Client struct {
+	*redlock.Client
+
+	checked   chan struct{} // closed when every node has connected or has been reported
+	checkTime time.Duration // how long Close waits for that
+}
+
+// Client returns a client for the nodes. The flags override the key prefix and the timeouts in
+// opts, and supply the default owner.
+func (s *Settings) Client(opts redlock.Options) (*Client, error) {
+	nodes, err := s.Open(opts.Fencing)
+	if err != nil {
+		return nil, err
+	}
+	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
+	opts.Owner = cmp.Or(opts.Owner, s.Owner)
+	client, err := redlock.NewFrom(nodes, &opts)
+	if err != nil {
+		return nil, err
+	}
+	const handshakeRoundTrips = 4 // DNS, TCP, TLS and HELLO
+	c := &Client{client, make(chan struct{}), min(handshakeRoundTrips*s.NodeTimeout, time.Second)}
+	go func() {
+		defer close(c.checked)
+		s.warnAboutUnusable(nodes, client.Quorum())
+	}()
+	return c, nil
+}
+
+// warnAboutUnusable logs the nodes that fail to connect. It logs nothing without a quorum,
+// because the command then fails with an error that lists them.
+func (s *Settings) warnAboutUnusable(nodes []node.Node, quorum int) {
+	type result struct {
+		node string
+		err  error
+	}
+	results := make(chan result, len(nodes))
+	for _, n := range nodes {
+		go func() { results <- result{n.String(), n.Connect(context.Background())} }()
+	}
+	var failed []result
+	for range nodes {
+		if r := <-results; r.err == nil {
+			quorum--
+		} else if !errors.Is(r.err, node.ErrClosed) {
+			failed = append(failed, r)
+		}
+		for ; quorum <= 0 && len(failed) > 0; failed = failed[1:] {
+			s.logger().Warn("cannot use a node, so the lock has less redundancy", "node", failed[0].node, "err", failed[0].err)
+		}
+	}
+}
+
+// Close gives the client up to a second to finish deleting its keys, and closes it. It first
+// waits briefly for pending handshakes, so that a short job also reports a wrong password.
+func (c *Client) Close() {
+	select {
+	case <-c.checked:
+	case <-time.After(c.checkTime):
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = c.Shutdown(ctx) // keys that remain expire
+}

@@ -1,0 +1,151 @@
+package masters
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/nodelist"
+)
+
+// Nodes returns the connection options of the nodes, which the caller may modify. The first
+// call logs warnings about the configuration. Errors never show a password.
+func (s *Settings) Nodes() ([]*redis.Options, error) {
+	s.load.Do(func() {
+		for _, step := range []func() error{s.loadAddresses, s.loadPassword, s.loadTLS} {
+			if s.loadErr = step(); s.loadErr != nil {
+				return
+			}
+		}
+	})
+	if s.loadErr != nil {
+		return nil, s.loadErr
+	}
+	nodes := make([]*redis.Options, len(s.addresses))
+	for i, a := range s.addresses {
+		options := *a.Options
+		nodes[i] = &options
+	}
+	return nodes, nil
+}
+
+// nodeSource returns the setting that names the nodes. A flag overrides the environment.
+func (s *Settings) nodeSource() *setting {
+	if !s.inline.isSet() || s.file.isSet() && s.file.Flag {
+		return &s.file
+	}
+	return &s.inline
+}
+
+func (s *Settings) loadAddresses() (err error) {
+	from := s.nodeSource()
+	switch {
+	case !from.isSet():
+		return exit.Errorf(exit.Usage, "no nodes: set -nodes, REDLOCK_NODES or -nodes-file")
+	case s.inline.isSet() && s.file.isSet() && s.inline.Flag == s.file.Flag:
+		return exit.Errorf(exit.Usage, "%s and %s are both set: use only one", s.inline.Name, s.file.Name)
+	case from == &s.file:
+		s.addresses, err = s.readNodesFile()
+	default:
+		s.addresses, err = s.combineLists()
+	}
+	if err == nil && len(s.addresses) == 0 {
+		return from.Errorf("no nodes: the list has no address")
+	}
+	return err
+}
+
+func (s *Settings) readNodesFile() ([]nodelist.Address, error) {
+	if len(s.file.values) > 1 {
+		s.logger().Warn("-nodes-file is repeated; only the last file is used")
+	}
+	text, err := s.file.read()
+	if err != nil {
+		return nil, err
+	}
+	addresses, err := nodelist.File.Parse(text)
+	if err != nil {
+		return nil, s.file.Errorf("%s, %w", display.Value(s.file.last()), err)
+	}
+	if slices.ContainsFunc(addresses, hasPassword) {
+		s.noteIfWorldReadable(s.file.last())
+	}
+	return addresses, nil
+}
+
+// read returns the text of the file that the setting names.
+func (s *setting) read() (string, error) {
+	text, err := input.ReadFile(s.last(), input.MaxFileSize)
+	if err != nil {
+		return "", s.Errorf("%s: %w", display.Value(s.last()), err)
+	}
+	return text, nil
+}
+
+// emptyEntry matches what an unset shell variable leaves in a list. A trailing comma is too
+// common to count.
+var emptyEntry = regexp.MustCompile(`^$|(^|,)\s*,`)
+
+// combineLists interprets the values of -nodes. Single addresses accumulate, and a whole list
+// replaces earlier lists.
+func (s *Settings) combineLists() ([]nodelist.Address, error) {
+	var singles, lastList []nodelist.Address
+	lists := 0
+	for i, value := range s.inline.values {
+		if slices.Contains(s.inline.values[i+1:], value) {
+			continue
+		}
+		where := ""
+		if len(s.inline.values) > 1 {
+			where = fmt.Sprintf("value %d, ", i+1)
+		}
+		addresses, err := nodelist.Inline.Parse(value)
+		if err != nil {
+			return nil, s.inline.Errorf("%s%w", where, err)
+		}
+		if emptyEntry.MatchString(value) {
+			s.logger().Warn(s.inline.Name + " has an empty entry, so a node may be missing")
+		}
+		for j := range addresses {
+			addresses[j].Position = where + addresses[j].Position
+		}
+		if len(addresses) > 1 {
+			lists, lastList = lists+1, addresses
+		} else {
+			singles = append(singles, addresses...)
+		}
+	}
+	if lists > 0 && len(singles) > 0 {
+		return nil, s.inline.Errorf("a list and a single address are both given: pass one comma-separated list, or one address per -nodes")
+	}
+	if lists > 1 {
+		s.logger().Warn("-nodes is repeated with whole lists; only the last list is used")
+	}
+	addresses := slices.Concat(singles, lastList)
+	if s.inline.Flag && slices.ContainsFunc(addresses, hasPassword) {
+		s.exposed = "the command line contains passwords, which every local user can see with ps"
+	}
+	return addresses, nil
+}
+
+var redisURL = regexp.MustCompile(`^(?i:rediss?|unix)://`)
+
+// CheckArguments rejects "-nodes A B C", which would use one node and take B for a lock name.
+func CheckArguments(c *cli.Command) error {
+	from, values := input.Lookup(c, "nodes")
+	if !from.Flag || !redisURL.MatchString(c.Args().First()) {
+		return nil
+	}
+	list := values[len(values)-1]
+	if addresses, _ := nodelist.Inline.Parse(list); len(addresses) > 1 && !strings.HasSuffix(list, ",") {
+		return nil // the list is complete, so the URL is the name of a lock
+	}
+	return from.Errorf("a separate argument looks like another node: join the addresses with commas and no spaces")
+}

@@ -1,0 +1,87 @@
+//go:build unix
+
+package run
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
+)
+
+// newInvocation returns a usable invocation even with an error, so that the error can be reported.
+func (s *settings) newInvocation(c *cli.Command) (*invocation, error) {
+	v := &invocation{settings: s, log: slog.Default()}
+	v.outcome.Version, v.outcome.Name, v.outcome.Began = 1, c.Args().First(), time.Now()
+	log, err := s.masters.Logger()
+	if err != nil {
+		return v, err
+	}
+	v.log = log
+	if err := s.complete(c); err != nil {
+		return v, err
+	}
+	if s.period != nil {
+		v.outcome.Period = s.period.ID
+	}
+	return v, nil
+}
+
+// onUsageError reports an invalid flag in -result and -metrics-file, which would otherwise
+// still show the previous run.
+func (s *settings) onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
+	v, _ := s.newInvocation(c)
+	v.outcome.Name = display.Redact(v.outcome.Name) // it may be part of a node list
+	v.report(err)
+	return err
+}
+
+func (s *settings) action(ctx context.Context, c *cli.Command) error {
+	v, err := s.newInvocation(c)
+	if err != nil {
+		v.report(err)
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	signals := listen(cancel)
+	err = newKeeper(v, signals).hold(ctx)
+	v.report(err)
+	signals.dieOf(err)
+	if s.masters.Log == "json" && err != nil && err.Error() != "" {
+		v.log.Error(err.Error())
+		return &exit.Error{Code: exit.CodeOf(err), Err: errSilent}
+	}
+	return err
+}
+
+// report logs what the exit status cannot show, and writes -result and -metrics-file.
+func (v *invocation) report(err error) {
+	o := &v.outcome
+	o.conclude(err)
+	if o.Interrupted != "" && o.ChildExit != nil && *o.ChildExit == 0 {
+		text := "the job was interrupted but exited 0, which counts as success; see -fail-interrupted"
+		if err != nil {
+			text = "the job exited 0 after it was interrupted, and may be incomplete"
+		}
+		v.log.Warn(text, "lock", v.name, "signal", o.Interrupted)
+	}
+	for _, p := range o.Leftovers {
+		v.log.Warn("a process of the job is still running without the lock", "lock", v.name, "pid", p.Pid, "command", p.Command)
+	}
+	if v.result != "" {
+		if err := textfile.Write(v.result, o.json()); err != nil {
+			v.log.Warn("cannot write -result", "file", v.result, "err", err)
+		}
+	}
+	if v.metrics != "" && o.Name != "" {
+		if err := textfile.Update(v.metrics, func(old string) (string, error) { return o.metrics(old), nil }); err != nil {
+			v.log.Warn("cannot update -metrics-file", "file", v.metrics, "err", err)
+		}
+	}
+}

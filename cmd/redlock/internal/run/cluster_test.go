@@ -1,0 +1,147 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A cluster runs once in fake time, on three in-memory nodes. Only the job's process is
+// simulated: flags, periods, locking and records are the command's own.
+type cluster struct {
+	t     *testing.T
+	nodes []*redlocktest.Node
+
+	mu        sync.Mutex
+	running   bool
+	successes []success
+}
+
+type success struct {
+	period  string
+	started time.Time
+}
+
+// A fate is what happens to the job if it starts.
+type fate struct {
+	takes          time.Duration
+	fails, crashes bool
+	before         func() // is called just before the job ends
+}
+
+// A result describes one invocation.
+type result struct {
+	status exit.Code
+	ran    bool
+	said   string // the log and the error
+}
+
+const killed = exit.Code(128 + 9)
+
+// simulate runs test in fake time, starting at midnight UTC on January 1, 2026.
+func simulate(t *testing.T, test func(c *cluster)) {
+	t.Setenv(tokenVariable, "")
+	synctest.Test(t, func(t *testing.T) {
+		sleepUntil(january(1, "00:00:00"))
+		test(&cluster{t: t, nodes: redlocktest.Nodes(3)})
+	})
+}
+
+func january(day int, clock string) time.Time {
+	t, _ := time.Parse(time.DateTime, "2026-01-01 "+clock)
+	return t.AddDate(0, 0, day-1)
+}
+
+func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
+
+// once runs the command with the flags. Any goroutine may call it.
+func (c *cluster) once(flags string, f fate) (r result) {
+	var log strings.Builder
+	s := &settings{}
+	s.masters.Stderr = &log
+	command := s.onceCommand()
+	command.HideHelp = true // the help flag is shared between commands
+	command.ExitErrHandler = func(context.Context, *cli.Command, error) {}
+	command.Action = func(ctx context.Context, command *cli.Command) error {
+		if err := input.Parse(command); err != nil {
+			return err
+		}
+		v, err := s.newInvocation(command)
+		if err != nil {
+			return err
+		}
+		v.client = redlocktest.NewClient(c.t, c.nodes, nil)
+		defer v.client.Close()
+		err = v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v, f) })
+		if v.lock != nil && exit.CodeOf(err) != killed {
+			_ = v.lock.Release(ctx) // it fails during an outage
+		}
+		return err
+	}
+	err := command.Run(context.Background(), strings.Fields("once -ttl 5m "+flags+" settle job"))
+	r.status, r.said = exit.CodeOf(err), log.String()
+	if err != nil {
+		r.said += err.Error()
+	}
+	return r
+}
+
+func (c *cluster) job(v *invocation, f fate) error {
+	c.mu.Lock()
+	assert.False(c.t, c.running, "two jobs overlap")
+	c.running = true
+	c.mu.Unlock()
+	s := success{started: time.Now()}
+	time.Sleep(f.takes)
+	if f.before != nil {
+		f.before()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running = false
+	switch {
+	case f.crashes:
+		_ = v.client.Close() // leaves the keys to expire
+		return &exit.Error{Code: killed, Err: errSilent}
+	case f.fails:
+		return &exit.Error{Code: 1, Err: errSilent}
+	case v.period != nil:
+		s.period = v.period.ID
+	}
+	c.successes = append(c.successes, s)
+	return nil
+}
+
+// start runs once in the background at the given time.
+func (c *cluster) start(at time.Time, flags string, f fate) <-chan result {
+	done := make(chan result, 1)
+	go func() {
+		sleepUntil(at)
+		done <- c.once(flags, f)
+	}()
+	return done
+}
+
+func (c *cluster) at(at time.Time, flags string, f fate) result { return <-c.start(at, flags, f) }
+
+func (c *cluster) periods() (ids []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.successes {
+		ids = append(ids, s.period)
+	}
+	return ids
+}

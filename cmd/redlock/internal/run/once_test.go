@@ -1,0 +1,140 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+)
+
+func TestALateRunDoesNotSuppressTheNextPeriod(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.EqualValues(t, 1, c.at(january(1, "02:00:00"), "-period day", fate{fails: true}).status)
+		assert.Equal(t, result{ran: true}, c.at(january(1, "09:00:00"), "-period day", fate{}))
+		assert.False(t, c.at(january(1, "23:59:00"), "-period day", fate{}).ran)
+		assert.Equal(t, result{ran: true}, c.at(january(2, "02:00:00"), "-period day", fate{}))
+		assert.Equal(t, []string{"2026-01-01", "2026-01-02"}, c.periods())
+	})
+}
+
+func TestTimersOnEitherSideOfABoundaryRunTheSamePeriod(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.True(t, c.at(january(1, "23:59:56"), "-period day", fate{}).ran)
+		assert.False(t, c.at(january(2, "00:00:04"), "-period day", fate{}).ran)
+		assert.True(t, c.at(january(3, "23:59:56"), "-period day -skew 0", fate{}).ran)
+		assert.Equal(t, []string{"2026-01-02", "2026-01-03"}, c.periods())
+		assert.WithinDuration(t, january(2, "00:00:00"), c.successes[0].started, 0)
+	})
+}
+
+func TestTheNextPeriodWaitsForAJobThatOverruns(t *testing.T) {
+	for flags, wantRun := range map[string]bool{
+		"": true, "-skip-held -wait 2h": true, "-wait forever -skip-held": true,
+		"-wait 10m": false, "-wait 0 -held-exit 0": false,
+	} {
+		simulate(t, func(c *cluster) {
+			first := c.start(january(1, "23:00:00"), "-period day", fate{takes: 80 * time.Minute})
+			same := c.at(january(1, "23:30:00"), "-period day", fate{})
+			assert.Equal(t, exit.Held, same.status, "the holder is running this period")
+
+			next := c.at(january(2, "00:00:00"), "-period day "+flags, fate{})
+			assert.Equal(t, result{ran: true}, <-first)
+			assert.Equal(t, wantRun, next.ran, flags)
+			if !wantRun {
+				assert.Equal(t, exit.Held, next.status, flags)
+				assert.Contains(t, next.said, "retry with -for 2026-01-02")
+			}
+		})
+	}
+}
+
+func TestBackfillRunsOnlyThePeriodsThatAreNotDone(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.at(january(1, "02:00:00"), "-period day", fate{})
+		sleepUntil(january(31, "02:00:00"))
+		assert.False(t, c.once("-period day -for 2026-01-01", fate{}).ran)
+		assert.Equal(t, result{ran: true}, c.once("-period day -for 2026-01-02", fate{}))
+		assert.Equal(t, result{ran: true}, c.once("-period day", fate{}))
+
+		backfill := c.start(january(31, "03:00:00"), "-period day -for 2025-01-01", fate{takes: time.Hour})
+		assert.Equal(t, exit.OK, c.at(january(31, "03:10:00"), "-period day", fate{}).status)
+		assert.Empty(t, backfill, "a period that is done does not wait for the lock")
+		assert.Contains(t, (<-backfill).said, "older than records are kept")
+
+		assert.Contains(t, c.once("-period day -for 2026-02-01", fate{}).said, "has not started")
+		assert.Equal(t, []string{"2026-01-01", "2026-01-02", "2026-01-31", "2025-01-01"}, c.periods())
+	})
+}
+
+func TestHostsCanSwitchFromKeepToPeriodOneAtATime(t *testing.T) {
+	const old, both = "-keep 23h", "-keep 23h -period day"
+	simulate(t, func(c *cluster) {
+		assert.True(t, c.at(january(1, "02:00:00"), old, fate{}).ran)
+		switched := c.at(january(1, "02:00:05"), both, fate{})
+		assert.False(t, switched.ran)
+		assert.Contains(t, switched.said, "counting a run with -keep")
+
+		assert.True(t, c.at(january(2, "09:00:00"), both, fate{}).ran)
+		assert.False(t, c.at(january(2, "09:00:05"), old, fate{}).ran)
+
+		assert.True(t, c.at(january(3, "07:00:00"), old, fate{}).ran, "the late run of day 2 does not suppress day 3")
+		assert.True(t, c.at(january(4, "02:00:00"), both, fate{}).ran, "nor does that of day 3 suppress day 4")
+	})
+}
+
+func TestARecordedFailureIsNeverASilentSuccess(t *testing.T) {
+	for _, test := range []struct {
+		first, second string
+		want          exit.Code
+	}{
+		{"-period day -keep-failed", "-period day -keep-failed", exit.RecordedFailure},
+		{"-keep 1h -keep-failed", "-keep 1h", exit.RecordedFailure},
+		{"-keep 1h -keep-failed", "-keep 1h -keep-failed", exit.OK},
+	} {
+		simulate(t, func(c *cluster) {
+			assert.EqualValues(t, 1, c.once(test.first, fate{fails: true}).status)
+			r := c.once(test.second, fate{})
+			assert.False(t, r.ran)
+			assert.Equal(t, test.want, r.status, test)
+			assert.Contains(t, r.said, "has failed before")
+		})
+	}
+}
+
+func TestTheRecordIsRetriedThroughAnOutage(t *testing.T) {
+	for outage, want := range map[time.Duration]exit.Code{time.Minute: exit.OK, time.Hour: exit.NotRecorded} {
+		simulate(t, func(c *cluster) {
+			recovered := time.Now().Add(outage)
+			r := c.once("-period day", fate{before: func() {
+				for _, n := range c.nodes {
+					n.Down()
+					time.AfterFunc(outage, n.Up)
+				}
+			}})
+			assert.Equal(t, want, r.status, r.said)
+			assert.Equal(t, want != exit.OK, c.at(recovered.Add(time.Hour), "-period day", fate{}).ran)
+		})
+	}
+}
+
+func TestHeldExitZeroDoesNotApplyWhenNobodyHoldsTheLock(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		for i, n := range c.nodes {
+			n.Set("settle", strings.Repeat("abc"[i:i+1], 40)+"/contender", time.Hour)
+		}
+		r := c.once("-keep 1h -held-exit 0", fate{})
+		assert.Equal(t, exit.Held, r.status)
+		assert.Contains(t, r.said, "the job did not run")
+	})
+}
+
+func TestAJobThatOutlastsKeepIsReported(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.Contains(t, c.once("-keep 1h", fate{takes: 2 * time.Hour}).said, "ran longer than -keep")
+	})
+}

@@ -1,0 +1,98 @@
+package run
+
+import (
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/period"
+)
+
+// A schedule says how often once runs its job.
+type schedule struct {
+	calendar   period.Calendar
+	skew       time.Duration
+	backfill   string
+	keep       time.Duration
+	keepFailed bool
+
+	// period is the one that this invocation is for, or nil without -period. It is fixed at
+	// startup, so neither a wait nor a long job moves the run into the next period.
+	period *period.Period
+}
+
+func (s *schedule) flags() []cli.Flag {
+	const category = "schedule"
+	s.calendar.Zone = time.UTC
+	return []cli.Flag{
+		// REDLOCK_PERIOD is taken: it tells the job its period.
+		input.Var(&s.calendar.Length, period.ParseLength, input.Spec{Name: "period", Env: "REDLOCK_ONCE_PERIOD", Usage: "`length` of the period: hour, day, week, month or a duration", Category: category}),
+		input.Var(&s.calendar.Zone, period.ParseZone, input.Spec{Name: "tz", Env: "REDLOCK_TZ", Usage: "IANA time `zone` of the periods", Default: "UTC", Category: category}),
+		input.Var(&s.calendar.Offset, period.ParseOffset, input.Spec{Name: "offset", Env: "REDLOCK_OFFSET", Usage: "shift the start of every period by this `duration`, such as 2h or -1d", Category: category}),
+		input.Duration(&s.skew, input.Spec{Name: "skew", Env: "REDLOCK_SKEW", Usage: "if the next period starts within this `duration`, wait and run for it", Default: "30s, or -period/10 if shorter", Category: category}),
+		input.String(&s.backfill, input.Spec{Name: "for", Usage: "run for the earlier period with this `ID`, such as 2026-06-30", Category: category}),
+		input.Duration(&s.keep, input.Spec{Name: "keep", Env: "REDLOCK_KEEP", Usage: "without -period: skip the job for this `duration` after a successful run started", Category: category}),
+		input.Bool(&s.keepFailed, input.Spec{Name: "keep-failed", Env: "REDLOCK_KEEP_FAILED", Usage: "record a failed run too, so that it is not retried", Category: category}),
+	}
+}
+
+// complete validates the flags and selects the period.
+func (s *schedule) complete(c *cli.Command, ttl time.Duration) error {
+	if s.calendar.Length != 0 {
+		return s.selectPeriod(c)
+	}
+	for _, name := range []string{"tz", "offset", "skew", "for"} {
+		if from, _ := input.Lookup(c, name); from.Flag {
+			return from.Errorf("this flag needs -period")
+		}
+	}
+	switch {
+	case !c.IsSet("keep"):
+		return exit.Errorf(exit.Usage, "once needs -period (such as -period day) or -keep")
+	case s.keep < ttl:
+		return exit.Errorf(exit.Usage, "-keep %v is too short: want at least -ttl, which is %v", s.keep, ttl)
+	case s.keep > redlock.MaxTTL:
+		return exit.Errorf(exit.Usage, "-keep %v is too long: want at most %v", s.keep, redlock.MaxTTL)
+	}
+	return nil
+}
+
+func (s *schedule) selectPeriod(c *cli.Command) error {
+	length := s.calendar.Length.Shortest()
+	if !c.IsSet("skew") {
+		// Schedulers fire on whole minutes, so half a minute is the cutoff furthest from them.
+		s.skew = min(30*time.Second, length/10)
+	}
+	switch {
+	case s.calendar.Offset.Abs() >= length:
+		return exit.Errorf(exit.Usage, "-offset %v must be shorter than the period, which is %v", s.calendar.Offset, length)
+	case s.skew > length/2:
+		return exit.Errorf(exit.Usage, "-skew %v must be at most half of the period, which is %v", s.skew, length)
+	}
+	current := s.calendar.At(time.Now().Add(s.skew))
+	s.period = &current
+	if !c.IsSet("for") {
+		return nil
+	}
+	named, err := s.calendar.Named(s.backfill)
+	if err != nil {
+		return exit.Errorf(exit.Usage, "-for: %s %w", display.Value(s.backfill), err)
+	}
+	if named.Start.After(current.Start) {
+		return exit.Errorf(exit.Usage, "-for: period %s has not started: the current period is %s", named.ID, current.ID)
+	}
+	s.period = &named
+	return nil
+}
+
+// retention returns how long the record of a period lasts. Records outlive their period so
+// that a backfill skips the periods that are done.
+func (s *schedule) retention() time.Duration {
+	const periods = 100
+	length := min(s.calendar.Length.Shortest(), redlock.MaxTTL/periods)
+	return min(max(periods*length, time.Hour, s.keep), redlock.MaxTTL)
+}
