@@ -1,9 +1,11 @@
-# An image of a job that runs under a lock. redlock is process 1: it passes signals on and
-# collects what the job leaves behind.
+# An image for a job that runs under a lock. As process 1, redlock forwards signals and reaps
+# the job's orphans.
 FROM golang:1.26 AS redlock
 RUN CGO_ENABLED=0 go install github.com/quorumlock/redlock/cmd/redlock@latest
 
 FROM debian:stable-slim
+# The slim image has no CA certificates, which rediss:// needs to verify a public CA.
+COPY --from=redlock /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=redlock /go/bin/redlock /usr/local/bin/redlock
 COPY run /opt/settle/run
 ENTRYPOINT ["redlock"]

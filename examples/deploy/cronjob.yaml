@@ -1,5 +1,5 @@
-# A CronJob may start its job twice, or start the next while the last one still runs, and
-# several clusters may have the same one: redlock lets one of them run it.
+# Kubernetes may start a CronJob twice, and several clusters may share this one. The job still
+# runs once per day, from 02:00 UTC.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -7,23 +7,28 @@ metadata:
 spec:
   schedule: "0 2 * * *"
   timeZone: Etc/UTC
-  concurrencyPolicy: Allow # the lock decides
+  concurrencyPolicy: Allow # Forbid would drop a day's run while the previous one is still going
   jobTemplate:
     spec:
-      backoffLimit: 2
+      backoffLimit: 6
       podFailurePolicy:
         rules:
-          - action: Ignore # 76: the lock was lost; start anew
+          - action: Ignore # retry after an eviction, without counting it
+            onPodConditions: [{type: DisruptionTarget}]
+          - action: Ignore # 76: the lock was lost
             onExitCodes: {containerName: settle, operator: In, values: [76]}
+          - action: FailJob # 73: the job succeeded but was not recorded, so a retry would repeat it
+            onExitCodes: {containerName: settle, operator: In, values: [73]}
       template:
         spec:
           restartPolicy: Never
-          terminationGracePeriodSeconds: 300 # as long as the job may take to stop
+          terminationGracePeriodSeconds: 300 # as long as the job needs to stop
           containers:
             - name: settle
               image: settle:latest # see Dockerfile
-              # -held-exit 0: another has it, and this pod has nothing to do.
-              args: [once, -keep, 20h, -held-exit, "0", -wait, 1m, -skip-held, settle, /opt/settle/run]
+              # A retry waits for the lock of a crashed pod to expire. Do not add -held-exit 0,
+              # which would report success instead.
+              args: [once, -period, day, -offset, 2h, -wait, 12h, -fail-interrupted, settle, /opt/settle/run]
               env:
                 - name: REDLOCK_NODES
                   valueFrom:

@@ -4,8 +4,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,27 +18,130 @@ import (
 
 const deploy = "../../../examples/deploy/"
 
-// after returns the rest of the line that has the text.
-func after(t *testing.T, file, text string) string {
+// setting returns what the first group of pattern matches in a shipped file. Comments do not count.
+func setting(t *testing.T, file, pattern string) string {
 	t.Helper()
-	_, rest, found := strings.Cut(read(t, deploy+file), text)
-	require.True(t, found, file)
-	line, _, _ := strings.Cut(rest, "\n")
-	return line
+	match := regexp.MustCompile(`(?m)^\s*` + pattern).FindStringSubmatch(read(t, deploy+file))
+	require.NotNil(t, match, "%s has no %s", file, pattern)
+	return match[1]
 }
 
-// The examples name a job that is not there. All before that is right.
-func TestCommandsOfTheExamples(t *testing.T) {
-	unquote := strings.NewReplacer("[", "", "]", "", `"`, "", ",", "")
-	for file, text := range map[string]string{
-		"settle.service": "ExecStart=/usr/local/bin/redlock ",
-		"cronjob.yaml":   "args: ",
-		"Dockerfile":     "CMD ",
-	} {
-		c := fleet{}.command(t, strings.Fields(unquote.Replace(after(t, file, text)))...)
-		assert.Equal(t, 127, c.run(), file)
-		assert.Contains(t, c.errors(), "/opt/settle/run")
+// A scheduler is one deployment example, as read from its files.
+type scheduler struct {
+	args    []string
+	retries func(status int) bool // whether it starts redlock again on the same day
+}
+
+func schedulers(t *testing.T) map[string]scheduler {
+	t.Helper()
+	cronIsHourly := setting(t, "crontab", `\d+ (\S+) \* \* \* `) == "*"
+	timerIsHourly := setting(t, "settle.timer", `OnCalendar=(.*)`) == "hourly"
+	backoffLimit := setting(t, "cronjob.yaml", `backoffLimit: (\d+)`)
+	final := strings.Split(setting(t, "cronjob.yaml", `- action: FailJob.*\n.*values: \[(.*)\]`), ", ")
+	return map[string]scheduler{
+		"cron": {
+			strings.Fields(setting(t, "crontab", `\d[^/]* /usr/local/bin/redlock ([^%\n]*)$`)),
+			func(int) bool { return cronIsHourly },
+		},
+		"systemd": {
+			strings.Fields(setting(t, "settle.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
+			func(int) bool { return timerIsHourly },
+		},
+		"kubernetes": {
+			strings.Split(setting(t, "cronjob.yaml", `args: \[(.*)\]`), ", "),
+			func(status int) bool {
+				return status != 0 && backoffLimit != "0" && !slices.Contains(final, strconv.Itoa(status))
+			},
+		},
 	}
+}
+
+// A deployment runs an example against real nodes. Its job appends its period to a ledger.
+type deployment struct {
+	scheduler
+	t       *testing.T
+	masters fleet
+	ledger  string
+}
+
+func forEachScheduler(t *testing.T, test func(t *testing.T, d *deployment)) {
+	for name, s := range schedulers(t) {
+		t.Run(name, func(t *testing.T) {
+			ledger := filepath.Join(t.TempDir(), "ledger")
+			require.NoError(t, os.WriteFile(ledger, nil, 0o600))
+			test(t, &deployment{s, t, start(t), ledger})
+		})
+	}
+}
+
+// command returns the example's command with extra flags. The job runs script before it settles.
+func (d *deployment) command(script string, flags ...string) *call {
+	d.t.Helper()
+	last := len(d.args) - 1
+	require.Equal(d.t, "/opt/settle/run", d.args[last])
+	job := []string{"sh", "-c", script + "; echo $REDLOCK_PERIOD >>" + d.ledger}
+	return d.masters.command(d.t, slices.Concat(d.args[:1], flags, d.args[1:last], job)...)
+}
+
+func (d *deployment) settled() []string { return strings.Fields(read(d.t, d.ledger)) }
+
+// retry checks that the scheduler retries after the status, and that the retry runs the job.
+func (d *deployment) retry(status int) {
+	d.t.Helper()
+	assert.NotZero(d.t, status)
+	assert.Empty(d.t, d.settled())
+	require.True(d.t, d.retries(status))
+	assert.Zero(d.t, d.command("true").run())
+	assert.Len(d.t, d.settled(), 1)
+}
+
+func TestDeploymentsRetryAfterACrash(t *testing.T) {
+	forEachScheduler(t, func(t *testing.T, d *deployment) {
+		c := d.command("echo runs; exec sleep 600").start()
+		c.awaitJob(t)
+		guard := guardOf(c)
+		require.NoError(t, c.Pause()) // so that it cannot release the lock
+		require.NoError(t, syscall.Kill(guard, syscall.SIGKILL))
+		require.NoError(t, c.Kill())
+		require.GreaterOrEqual(t, d.masters.holds(t, "settle"), 2)
+		for _, s := range d.masters { // skip all but the end of the TTL
+			_, err := s.Do("PEXPIRE", "settle", "2000")
+			require.NoError(t, err)
+		}
+		d.retry(c.end())
+	})
+}
+
+func TestDeploymentsRetryAfterAnEviction(t *testing.T) {
+	forEachScheduler(t, func(t *testing.T, d *deployment) {
+		c := d.command(exitOnTerm).start()
+		c.awaitJob(t)
+		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
+		d.retry(c.end())
+	})
+}
+
+// -for stands in for the clock.
+func TestDeploymentsRunTheNextDayAfterALateBoot(t *testing.T) {
+	forEachScheduler(t, func(t *testing.T, d *deployment) {
+		first := time.Now().UTC().AddDate(0, 0, -3).Truncate(24 * time.Hour)
+		for _, hours := range []time.Duration{9, 10, 25, 26, 27} {
+			assert.Zero(t, d.command("true", "-for", first.Add(hours*time.Hour).Format(time.RFC3339)).run())
+		}
+		assert.Equal(t, []string{first.Format(time.DateOnly), first.AddDate(0, 0, 1).Format(time.DateOnly)}, d.settled())
+	})
+}
+
+func TestDeploymentsOnThreeHostsRunTheJobOnceEvenIfTheFirstRunFails(t *testing.T) {
+	forEachScheduler(t, func(t *testing.T, d *deployment) {
+		marker, day := filepath.Join(t.TempDir(), "tried"), time.Now().AddDate(0, 0, -3).Format(time.DateOnly)
+		var hosts []*call
+		for range 3 {
+			hosts = append(hosts, d.command("sleep 0.1; if mkdir "+marker+"; then exit 3; fi", "-for", day).start())
+		}
+		assert.ElementsMatch(t, []int{3, 0, 0}, []int{hosts[0].end(), hosts[1].end(), hosts[2].end()})
+		assert.Equal(t, []string{day}, d.settled())
+	})
 }
 
 func TestUnitsOfSystemd(t *testing.T) {

@@ -1,0 +1,60 @@
+package e2e_test
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+)
+
+func TestTheImageCommandRunsItsJob(t *testing.T) {
+	var args []string
+	require.NoError(t, json.Unmarshal([]byte(setting(t, "Dockerfile", `CMD (.*)`)), &args))
+	require.Equal(t, setting(t, "Dockerfile", `COPY run (.*)`), args[len(args)-1])
+	c := start(t).command(t, append(args[:len(args)-1], "echo", "runs")...)
+	assert.Zero(t, c.run())
+	assert.Equal(t, "runs\n", c.output())
+}
+
+// The test copies files into an empty root directory as the Dockerfile says. Its own CA stands
+// in for the public CAs of the golang image.
+func TestTheImageTrustsPublicCAsAndKnowsTimeZones(t *testing.T) {
+	testbed.Need(t, "process", exec.Command("chroot", "/", "true").Run())
+	authority, err := process.NewAuthority(t.TempDir())
+	require.NoError(t, err)
+	server := process.Nodes(t, 1, process.Config{TLS: authority})[0]
+
+	program := filepath.Join(t.TempDir(), "redlock")
+	compile := exec.Command("go", "build", "-trimpath", "-o", program, "..")
+	compile.Env = append(os.Environ(), "CGO_ENABLED=0")
+	out, err := compile.CombinedOutput()
+	require.NoError(t, err, string(out))
+
+	root := t.TempDir()
+	builder := map[string]string{"/go/bin/redlock": read(t, program), "/etc/ssl/certs/ca-certificates.crt": string(authority.PEM)}
+	for _, line := range regexp.MustCompile(`(?m)^COPY --from=redlock (\S+) (\S+)$`).FindAllStringSubmatch(read(t, deploy+"Dockerfile"), -1) {
+		require.Contains(t, builder, line[1])
+		require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(line[2])), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, line[2]), []byte(builder[line[1]]), 0o700))
+	}
+	inImage := func(args string) string {
+		cmd := exec.Command("chroot", append([]string{root, "/usr/local/bin/redlock"}, strings.Fields(args)...)...)
+		cmd.Env = []string{"REDLOCK_NODES=rediss://" + server.SecureAddr(), "REDLOCK_NODE_TIMEOUT=1m", "REDLOCK_TTL=10m"}
+		out, _ := cmd.CombinedOutput()
+		return string(out)
+	}
+	assert.Regexp(t, `settle +free`, inImage("inspect settle"))
+	assert.Contains(t, inImage("once -period day -tz Europe/Berlin settle /absent"), `cannot start "/absent"`)
+
+	require.NoError(t, os.RemoveAll(filepath.Join(root, "etc")))
+	assert.Contains(t, inImage("inspect settle"), "unknown authority")
+}
