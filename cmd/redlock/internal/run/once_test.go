@@ -72,18 +72,21 @@ func TestBackfillRunsOnlyThePeriodsThatAreNotDone(t *testing.T) {
 }
 
 func TestHostsCanSwitchFromKeepToPeriodOneAtATime(t *testing.T) {
-	const old, both = "-keep 23h", "-keep 23h -period day"
+	const old, both = "-keep 20h", "-keep 20h -period day"
 	simulate(t, func(c *cluster) {
 		assert.True(t, c.at(january(1, "02:00:00"), old, fate{}).ran)
 		switched := c.at(january(1, "02:00:05"), both, fate{})
 		assert.False(t, switched.ran)
 		assert.Contains(t, switched.said, "counting a run with -keep")
+		assert.Equal(t, result{}, c.at(january(1, "23:00:00"), "-period day", fate{}), "the -keep record has expired")
 
 		assert.True(t, c.at(january(2, "09:00:00"), both, fate{}).ran)
 		assert.False(t, c.at(january(2, "09:00:05"), old, fate{}).ran)
 
-		assert.True(t, c.at(january(3, "07:00:00"), old, fate{}).ran, "the late run of day 2 does not suppress day 3")
-		assert.True(t, c.at(january(4, "02:00:00"), both, fate{}).ran, "nor does that of day 3 suppress day 4")
+		assert.True(t, c.at(january(3, "02:00:00"), old, fate{}).ran, "the late run of day 2 does not suppress day 3")
+
+		assert.True(t, c.at(january(4, "09:00:00"), old, fate{}).ran)
+		assert.True(t, c.at(january(5, "02:00:00"), both, fate{}).ran, "nor does that of day 4 suppress day 5")
 	})
 }
 

@@ -35,7 +35,21 @@ func (r record) ended() time.Time {
 
 func (v *invocation) keepRecordName() string { return v.name + recordSuffix }
 
-func (v *invocation) periodRecordName() string { return v.name + recordSuffix + ":" + v.period.ID }
+func (v *invocation) recordName() string {
+	if v.period == nil {
+		return v.keepRecordName()
+	}
+	return v.keepRecordName() + ":" + v.period.ID
+}
+
+// newRecord returns the record of a job that has just ended.
+func (v *invocation) newRecord(failed bool) record {
+	suffix := " " + time.Now().UTC().Format(time.RFC3339)
+	if failed {
+		suffix += recordFailed
+	}
+	return record(v.owner(redlock.MaxOwner-len(recordOwner+suffix)) + suffix)
+}
 
 // skipIfRecorded reports whether a record rules out running the job. If so, the error carries
 // the exit status.
@@ -52,35 +66,35 @@ func (v *invocation) skipIfRecorded(ctx context.Context) (skipped bool, err erro
 	v.outcome.RecordedFailure = true
 	const text = "the job has failed before, and is skipped until its record is removed with redlock unlock"
 	if v.keepFailed && v.period == nil { // -keep with -keep-failed is documented to exit 0
-		v.log.Warn(text, "lock", v.name, "by", r)
+		v.log.Warn(text, "lock", v.name, "by", r, "record", v.recordName())
 		return true, nil
 	}
-	return true, exit.Errorf(exit.RecordedFailure, "lock %q: %s: %s", v.name, text, r)
+	return true, exit.Errorf(exit.RecordedFailure, "%s %q: %s", text, v.recordName(), r)
 }
 
 func (v *invocation) findRecord(ctx context.Context) (record, error) {
-	switch {
-	case v.period != nil:
-		if r, err := v.readRecord(ctx, v.periodRecordName()); r != "" || err != nil {
-			return r, err
-		}
-		return v.findKeepRecordOfPeriod(ctx)
-	case v.keep > 0:
-		return v.readRecord(ctx, v.keepRecordName())
-	default:
+	if v.period == nil && v.keep == 0 {
 		return "", nil
 	}
+	if r, err := v.readRecord(ctx, v.recordName()); r != "" || err != nil || v.period == nil {
+		return r, err
+	}
+	return v.adoptKeepRecord(ctx)
 }
 
-// findKeepRecordOfPeriod returns the record of a run with only -keep that ended in this period,
-// so that switching to -period does not repeat that run.
-func (v *invocation) findKeepRecordOfPeriod(ctx context.Context) (record, error) {
+// adoptKeepRecord returns the record of a run with only -keep that ended in this period, so
+// that switching to -period does not repeat that run. It copies the record, which may expire
+// before the period ends.
+func (v *invocation) adoptKeepRecord(ctx context.Context) (record, error) {
 	r, err := v.readRecord(ctx, v.keepRecordName())
 	if r == "" || strings.Contains(string(r), periodTag) || v.calendar.At(r.ended()).ID != v.period.ID {
 		return "", err
 	}
 	v.log.Warn("counting a run with -keep for this period, because it ended in it", "lock", v.name, "period", v.period.ID, "by", r)
-	return r, nil
+	if v.lock == nil {
+		return r, nil
+	}
+	return r, v.writeRecord(v.recordName(), r, v.retention())
 }
 
 // readRecord accepts a copy on any one node, so that a record survives the loss of the others.
@@ -104,19 +118,19 @@ func (v *invocation) look(ctx context.Context, name string) ([]redlock.Holding, 
 
 // record stores the result of a job that started at began.
 func (v *invocation) record(began time.Time, failed bool) error {
-	keepFor := v.keep - time.Since(began)
+	r, keepFor := v.newRecord(failed), v.keep-time.Since(began)
 	if v.period == nil {
 		if v.keep > 0 && keepFor <= 0 {
 			v.log.Warn("the job ran longer than -keep, so the next host runs it again", "lock", v.name, "keep", v.keep)
 		}
-		return v.writeRecord(v.keepRecordName(), keepFor, failed)
+		return v.writeRecord(v.keepRecordName(), r, keepFor)
 	}
-	if err := v.writeRecord(v.periodRecordName(), v.retention(), failed); err != nil {
+	if err := v.writeRecord(v.recordName(), r, v.retention()); err != nil {
 		return err
 	}
 	// Hosts that use only -keep read this record. It must not suppress their next period.
 	keepFor = min(keepFor, time.Until(v.period.End)-v.skew)
-	if err := v.writeRecord(v.keepRecordName(), keepFor, failed); !errors.Is(err, redlock.ErrHeld) {
+	if err := v.writeRecord(v.keepRecordName(), r, keepFor); !errors.Is(err, redlock.ErrHeld) {
 		return err
 	}
 	return nil
@@ -127,17 +141,13 @@ const minRecordTTL = 10 * time.Millisecond
 
 // writeRecord retries through an outage for as long as the job's lock keeps other hosts out,
 // because a missing record repeats the job.
-func (v *invocation) writeRecord(name string, ttl time.Duration, failed bool) error {
+func (v *invocation) writeRecord(name string, r record, ttl time.Duration) error {
 	if ttl < minRecordTTL {
 		return nil
 	}
 	now := time.Now()
-	suffix := " " + now.UTC().Format(time.RFC3339)
-	if failed {
-		suffix += recordFailed
-	}
 	_, err := v.client.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
-		o.Owner = recordOwner + v.owner(redlock.MaxOwner-len(recordOwner+suffix)) + suffix
+		o.Owner = recordOwner + string(r)
 		o.StopMargin, o.SkipHeld = time.Millisecond, true
 		o.WaitLimit = min(ttl, max(v.lock.Remaining(), v.masters.ConnectTimeout()))
 	})
