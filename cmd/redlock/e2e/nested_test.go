@@ -25,3 +25,15 @@ func TestANestedInvocationOfTheSameLockFailsInsteadOfDeadlocking(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStepsOfABackfillBelongToItsPeriod(t *testing.T) {
+	masters, program := start(t), build(t)
+	step := func(length string) string {
+		c := masters.command(t, "once", "-period", "day", "-for", "2025-06-30", "outer-"+length,
+			program, "once", "-period", length, "-skew", "0", "step", "printenv", "REDLOCK_PERIOD")
+		assert.Zero(t, c.run())
+		return c.output()
+	}
+	assert.Equal(t, "2025-06-30\n", step("day"))
+	assert.NotContains(t, step("month"), "2025-06", "another calendar uses its own current period")
+}

@@ -3,8 +3,6 @@ package period
 import (
 	"errors"
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // minimal container images have no time zone database
@@ -62,8 +60,7 @@ func ParseZone(text string) (*time.Location, error) {
 
 const monthLayout = "2006-01"
 
-// Named returns the period with the given ID. It also accepts a time with a UTC offset and, if
-// periods are whole days, any date in the period.
+// Named returns the period with the given ID, or the one that contains a time with a UTC offset.
 func (c Calendar) Named(text string) (Period, error) {
 	text = strings.ToUpper(strings.Replace(text, " ", "T", 1))
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
@@ -71,26 +68,22 @@ func (c Calendar) Named(text string) (Period, error) {
 			return c.At(t), nil
 		}
 	}
-	date, ok := c.parseDate(text)
-	if !ok {
-		return Period{}, fmt.Errorf("does not name one period: use an ID such as %s", c.id(0))
+	if date, ok := parseDate(text); ok {
+		if p := c.At(c.start(c.number(date))); p.ID == text {
+			return p, nil
+		}
 	}
-	return c.At(c.start(c.number(date))), nil
+	return Period{}, errors.New("does not name a period")
 }
 
-var isoWeek = regexp.MustCompile(`^(\d{4})-?W(\d\d?)$`)
-
-func (c Calendar) parseDate(text string) (time.Time, bool) {
-	if date, err := time.Parse(monthLayout, text); err == nil {
-		return date, c.Length == Month
+// parseDate returns a day of the month, week or date that id names.
+func parseDate(id string) (time.Time, bool) {
+	for _, layout := range []string{monthLayout, time.DateOnly} {
+		if date, err := time.Parse(layout, id); err == nil {
+			return date, true
+		}
 	}
-	if match := isoWeek.FindStringSubmatch(text); match != nil {
-		year, _ := strconv.Atoi(match[1])
-		week, _ := strconv.Atoi(match[2])
-		date := time.Date(year, time.January, 4+7*(week-1), 0, 0, 0, 0, time.UTC) // January 4 is in week 1
-		_, actual := date.ISOWeek()
-		return date, c.Length == Week && actual == week
-	}
-	date, err := time.Parse(time.DateOnly, text)
-	return date, err == nil && c.Length.isDays()
+	var year, week int
+	_, err := fmt.Sscanf(id, "%4d-W%2d", &year, &week)
+	return time.Date(year, time.January, 4+7*(week-1), 0, 0, 0, 0, time.UTC), err == nil // January 4 is in week 1
 }

@@ -29,9 +29,6 @@ func (l Length) Shortest() time.Duration {
 	return time.Duration(l)
 }
 
-// isDays reports whether periods of this length consist of whole days.
-func (l Length) isDays() bool { return l == Month || l%Day == 0 }
-
 // epoch starts period number 0. It is a Monday, so weeks start on Mondays.
 //
 // A reading of the local clock, called "wall" below, is held as a Time in UTC.
@@ -130,7 +127,7 @@ func (c Calendar) id(n int64) string {
 	case c.Length == Week:
 		year, week := nominal.ISOWeek()
 		return fmt.Sprintf("%d-W%02d", year, week)
-	case c.Length.isDays():
+	case c.Length%Day == 0:
 		return nominal.Format(time.DateOnly)
 	default:
 		return c.start(n).UTC().Format(time.RFC3339)

@@ -63,9 +63,9 @@ func TestNamedPeriods(t *testing.T) {
 	for _, c := range []struct{ length, text, want string }{
 		{"day", "2026-12-24", "2026-12-24"},
 		{"day", "2026-12-24 01:00+01:00", "2026-12-23"},
-		{"week", "2026-w1", "2026-W01"},
-		{"week", "2026-12-24", "2026-W52"},
-		{"month", "2026-12-24", "2026-12"},
+		{"week", "2026-w01", "2026-W01"},
+		{"week", "2026-12-24", ""},
+		{"month", "2026-12-24", ""},
 		{"day", "2026-12", ""},
 		{"day", "2026-W52", ""},
 		{"day", "2026-02-30", ""},
@@ -78,7 +78,7 @@ func TestNamedPeriods(t *testing.T) {
 	} {
 		p, err := calendar(t, c.length, "Europe/Berlin", "2h").Named(c.text)
 		if c.want == "" {
-			assert.ErrorContains(t, err, "use an ID such as 2024-", c)
+			assert.ErrorContains(t, err, "does not name a period", c)
 		}
 		assert.Equal(t, c.want, p.ID, c)
 	}

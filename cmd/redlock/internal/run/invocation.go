@@ -38,6 +38,9 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	if err := v.checkNesting(ctx); err != nil {
 		return err
 	}
+	if v.inherited {
+		v.log.Warn("using the period of the enclosing job, not the current one", "lock", v.name, "period", v.period.ID)
+	}
 	if err := v.awaitPeriod(ctx); err != nil {
 		return err
 	}

@@ -161,9 +161,9 @@ func (k *keeper) setEnvironment() {
 		variables["REDLOCK_FENCE"] = strconv.FormatInt(k.lock.Fence(), 10)
 	}
 	if k.period != nil {
-		variables["REDLOCK_PERIOD"] = k.period.ID
-		variables["REDLOCK_PERIOD_START"] = k.period.Start.Format(time.RFC3339)
-		variables["REDLOCK_PERIOD_END"] = k.period.End.Format(time.RFC3339)
+		variables[periodVariable] = k.period.ID
+		variables[startVariable] = k.period.Start.Format(time.RFC3339)
+		variables[endVariable] = k.period.End.Format(time.RFC3339)
 	}
 	for name, value := range variables {
 		_ = os.Unsetenv(name)

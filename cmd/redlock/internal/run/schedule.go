@@ -1,6 +1,7 @@
 package run
 
 import (
+	"os"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -23,14 +24,16 @@ type schedule struct {
 	// period is the one that this invocation is for, or nil without -period. It is fixed at
 	// startup, so neither a wait nor a long job moves the run into the next period.
 	period *period.Period
+
+	inherited bool // period is that of an enclosing job, and not the current one
 }
 
 func (s *schedule) flags() []cli.Flag {
 	const category = "schedule"
 	s.calendar.Zone = time.UTC
 	return []cli.Flag{
-		// REDLOCK_PERIOD is taken: it tells the job its period.
-		input.Var(&s.calendar.Length, period.ParseLength, input.Spec{Name: "period", Env: "REDLOCK_ONCE_PERIOD", Usage: "`length` of the period: hour, day, week, month or a duration", Category: category}),
+		// -period has no variable, because it would change the meaning of -keep in nested jobs.
+		input.Var(&s.calendar.Length, period.ParseLength, input.Spec{Name: "period", Usage: "`length` of the period: hour, day, week, month or a duration", Category: category}),
 		input.Var(&s.calendar.Zone, period.ParseZone, input.Spec{Name: "tz", Env: "REDLOCK_TZ", Usage: "IANA time `zone` of the periods", Default: "UTC", Category: category}),
 		input.Var(&s.calendar.Offset, period.ParseOffset, input.Spec{Name: "offset", Env: "REDLOCK_OFFSET", Usage: "shift the start of every period by this `duration`, such as 2h or -1d", Category: category}),
 		input.Duration(&s.skew, input.Spec{Name: "skew", Env: "REDLOCK_SKEW", Usage: "if the next period starts within this `duration`, wait and run for it", Default: "30s, or -period/10 if shorter", Category: category}),
@@ -76,17 +79,34 @@ func (s *schedule) selectPeriod(c *cli.Command) error {
 	current := s.calendar.At(time.Now().Add(s.skew))
 	s.period = &current
 	if !c.IsSet("for") {
+		if outer, ok := s.enclosingPeriod(); ok && outer.Start.Before(current.Start) {
+			s.period, s.inherited = &outer, true
+		}
 		return nil
 	}
 	named, err := s.calendar.Named(s.backfill)
 	if err != nil {
-		return exit.Errorf(exit.Usage, "-for: %s %w", display.Value(s.backfill), err)
+		return exit.Errorf(exit.Usage, "-for: %s %w: use an ID such as %s, or a time with a UTC offset", display.Value(s.backfill), err, current.ID)
 	}
 	if named.Start.After(current.Start) {
 		return exit.Errorf(exit.Usage, "-for: period %s has not started: the current period is %s", named.ID, current.ID)
 	}
 	s.period = &named
 	return nil
+}
+
+// The variables that describe the period to the job.
+const (
+	periodVariable = "REDLOCK_PERIOD"
+	startVariable  = "REDLOCK_PERIOD_START"
+	endVariable    = "REDLOCK_PERIOD_END"
+)
+
+// enclosingPeriod returns the period of the job that started this process, if it is also
+// a period of this calendar. The steps of a backfill or of a long job belong to that period.
+func (s *schedule) enclosingPeriod() (period.Period, bool) {
+	p, err := s.calendar.Named(os.Getenv(periodVariable))
+	return p, err == nil && p.End.Format(time.RFC3339) == os.Getenv(endVariable)
 }
 
 // retention returns how long the record of a period lasts. Records outlive their period so
