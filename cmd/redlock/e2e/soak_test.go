@@ -57,3 +57,14 @@ func TestSoakNoKeyIsLeftOnAnyNode(t *testing.T) {
 		require.Zero(timing, masters.holds(t, "lock"))
 	}
 }
+
+// Redlock waits only one second for its guard to exit.
+func TestSoakANestedInvocationLeavesNoGuardBehind(t *testing.T) {
+	soak.Only(t)
+	masters, program := start(t), build(t)
+	for range 20 {
+		c := masters.command(t, "run", "outer", program, "once", "-keep", "1h", "step", "true")
+		assert.Zero(t, c.run())
+		assert.Empty(t, c.errors())
+	}
+}

@@ -16,7 +16,9 @@ import (
 // A Guard is a process that runs one command. Make it with NewGuard.
 type Guard struct {
 	pid     int
-	conn    *os.File
+	socket  int
+	conn    *os.File // wraps socket
+	exited  chan struct{}
 	reports chan report // closed when the guard is gone
 	before  []int       // children that this process had already
 
@@ -59,7 +61,7 @@ func NewGuard() (*Guard, error) {
 	syscall.CloseOnExec(ends[0])
 	adoptOrphans()
 	conn := os.NewFile(uintptr(ends[0]), "guard")
-	g := &Guard{conn: conn, reports: make(chan report), before: children(os.Getpid()), orders: gob.NewEncoder(conn)}
+	g := &Guard{socket: ends[0], conn: conn, exited: make(chan struct{}), reports: make(chan report), before: children(os.Getpid()), orders: gob.NewEncoder(conn)}
 	// Its end keeps the number that it has: files of the caller's, which are for the command,
 	// may have the next ones.
 	g.pid, err = syscall.ForkExec(program, []string{guardName, strconv.Itoa(ends[1])}, &syscall.ProcAttr{
@@ -72,8 +74,13 @@ func NewGuard() (*Guard, error) {
 		_ = conn.Close()
 		return nil, fmt.Errorf("guard: %w", err)
 	}
-	comeFirst() // not before: the command would inherit it
-	go reap(func(int, syscall.WaitStatus) {})
+	comeFirst()                                         // not before: the command would inherit it
+	exited := sync.OnceFunc(func() { close(g.exited) }) // process IDs are reused
+	go reap(func(pid int, _ syscall.WaitStatus) {
+		if pid == g.pid {
+			exited()
+		}
+	})
 	go receive(conn, g.reports)
 	return g, nil
 }
@@ -119,8 +126,16 @@ func (g *Guard) Wait() (Result, error) {
 	return r.Result, nil
 }
 
-// Close lets the guard go. It ends a command that still runs.
-func (g *Guard) Close() { _ = g.conn.Close() }
+// Close tells the guard to stop a command that still runs, and to exit. It waits up to a second
+// for that, because an enclosing guard would report this one as a leftover process.
+func (g *Guard) Close() {
+	_ = syscall.Shutdown(g.socket, syscall.SHUT_RDWR) // conn.Close does not interrupt a blocking read
+	_ = g.conn.Close()
+	select {
+	case <-g.exited:
+	case <-time.After(time.Second):
+	}
+}
 
 // tell gives the guard an order, and returns the deadline.
 func (g *Guard) tell(o order) (until time.Duration) {
