@@ -2,6 +2,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +99,8 @@ func Run(args []string, in io.Reader, out, errs io.Writer) int {
 		err = checkNoJobIgnored(root, args, err)
 	}
 	if err != nil && err.Error() != "" {
-		fmt.Fprintln(errs, "redlock:", strings.TrimPrefix(err.Error(), "redlock: ")) // the library's errors have the prefix
+		// The library's errors have the same prefix.
+		fmt.Fprintln(errs, strings.Replace("redlock: "+err.Error(), ": redlock: ", ": ", 1))
 	}
 	return int(exit.CodeOf(err))
 }
@@ -114,7 +116,7 @@ func prepare(c *cli.Command) error {
 	if c.Root().Bool("version") {
 		return exit.Errorf(exit.Usage, "-version cannot be combined with a command")
 	}
-	return masters.CheckArguments(c)
+	return cmp.Or(input.CheckSwitches(c), masters.CheckArguments(c))
 }
 
 func rootAction(ctx context.Context, c *cli.Command) error {

@@ -42,9 +42,13 @@ func unknownFlag(c *cli.Command, name string) error {
 	if strings.Contains(name, " ") {
 		return fmt.Errorf("unknown flag %s: a flag and its value must be separate arguments, or joined by =", shown)
 	}
-	for _, command := range c.Commands {
-		if c == c.Root() && slices.Contains(flagNames(command), name) {
+	for _, command := range c.Root().Commands {
+		switch {
+		case !slices.Contains(flagNames(command), name):
+		case c == c.Root():
 			return fmt.Errorf("flag %s must come after the command, as in: redlock %s -%s", shown, command.Name, name)
+		default:
+			return fmt.Errorf("flag %s belongs to redlock %s; see %s -h", shown, command.Name, c.FullName())
 		}
 	}
 	return fmt.Errorf("unknown flag %s%s; see %s -h", shown, suggest("-", name, flagNames(c)), c.FullName())

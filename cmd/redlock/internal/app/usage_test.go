@@ -30,6 +30,8 @@ func TestUsageErrorsSayWhatToType(t *testing.T) {
 		"run --skip_held j true":               "must be separate arguments",
 		"run -skipheld j true":                 "did you mean -skip-held?",
 		"run -xyzzy j true":                    `unknown flag "-xyzzy"; see redlock run -h`,
+		"run -period day j true":               "belongs to redlock once",
+		"run -fencing true sync job":           "write -fencing or -fencing=false",
 		"run -ttl":                             "needs an argument",
 		"run -ttl 30 j true":                   "write 30s",
 		"run -wait never j true":               "forever is also accepted",

@@ -55,7 +55,7 @@ func ParseSignedDuration(text string) (time.Duration, error) {
 	case rest == "0":
 		return 0, nil
 	case isNumber(rest):
-		return 0, fmt.Errorf("has no unit: write %[1]ss for seconds, %[1]sm for minutes or %[1]sms for milliseconds", text)
+		return 0, fmt.Errorf("has no unit: write %[1]ss, %[1]sm, %[1]sh or %[1]sms", text)
 	}
 	var total time.Duration
 	for {

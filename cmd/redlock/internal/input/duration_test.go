@@ -26,7 +26,7 @@ func TestDurationsAsPeopleTypeThem(t *testing.T) {
 
 func TestAmbiguousDurationsAreRejectedWithAFix(t *testing.T) {
 	for text, want := range map[string]string{
-		"30": "write 30s for seconds", "1.5": "write 1.5s", "1M": "M can mean months", "-5s": "is negative",
+		"30": "write 30s, 30m", "1.5": "write 1.5s", "1M": "M can mean months", "-5s": "is negative",
 		"": "such as 90s", "s": "such as 90s", "1,5h": "1.5h", "1h30": "such as 90s", "00:30": "such as 90s",
 		"1month": "such as 90s", "1e3s": "such as 90s", "--5s": "such as 90s",
 		"200000d": "too long", "99999999999999999999s": "too long", "100000d 100000d": "too long",

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -43,6 +44,7 @@ type Flag struct {
 
 	env      string
 	isSwitch bool     // it takes no value
+	verbatim bool     // white space in its variable counts as a value
 	given    []string // the values on the command line
 	convert  func(from Source, values []string) error
 }
@@ -81,13 +83,24 @@ func Lookup(c *cli.Command, name string) (Source, []string) {
 	return Source{}, nil
 }
 
+// CheckSwitches rejects "-fencing true NAME JOB", in which "true" would be the first argument.
+func CheckSwitches(c *cli.Command) error {
+	first := strings.ToLower(c.Args().First())
+	for _, flag := range c.Flags {
+		if f, ok := flag.(*Flag); ok && f.isSwitch && len(f.given) > 0 && (first == "true" || first == "false") {
+			return exit.Errorf(exit.Usage, "-%s takes no separate value: write -%[1]s or -%[1]s=false", f.Name)
+		}
+	}
+	return nil
+}
+
 // lookup returns the values from the command line or, if there are none, from the environment.
-// An empty variable counts as unset.
+// An empty variable counts as unset, also if it comes from a file with CRLF line endings.
 func (f *Flag) lookup() (Source, []string) {
 	if len(f.given) > 0 {
 		return Source{Name: "-" + f.Name, Flag: true}, f.given
 	}
-	if value := os.Getenv(f.env); value != "" {
+	if value := os.Getenv(f.env); Clean(value) != "" || f.verbatim && value != "" {
 		return Source{Name: f.env}, []string{value}
 	}
 	return Source{}, nil

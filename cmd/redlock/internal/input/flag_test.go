@@ -63,6 +63,7 @@ func TestEmptyVariablesKeepTheDefaults(t *testing.T) {
 		got, err := parse()
 		require.NoError(t, err)
 		assert.Equal(t, settings{ttl: time.Second, log: "text"}, got)
+		assert.False(t, input.Duration(new(time.Duration), input.Spec{Env: "TEST_TTL"}).IsSet())
 	}
 }
 

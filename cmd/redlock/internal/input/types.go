@@ -18,7 +18,7 @@ import (
 // accepts every value.
 func Verbatim(to *string, check func(string) error, s Spec) *Flag {
 	s.Default = cmp.Or(s.Default, *to)
-	return Repeated(s, func(from Source, values []string) error {
+	f := Repeated(s, func(from Source, values []string) error {
 		value := values[len(values)-1]
 		if check != nil {
 			if err := check(value); err != nil {
@@ -28,6 +28,8 @@ func Verbatim(to *string, check func(string) error, s Spec) *Flag {
 		*to = value
 		return nil
 	})
+	f.verbatim = true
+	return f
 }
 
 // String returns a flag that stores its last value after [Clean].
@@ -48,9 +50,6 @@ func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
 		for _, value := range values {
 			text := Clean(trailingComment.ReplaceAllString(value, ""))
-			if text == "" && !from.Flag {
-				continue // an empty variable in a file with CRLF line endings
-			}
 			parsed, err := parse(text)
 			if err != nil {
 				return from.Errorf("%s %w", display.Value(text), err)

@@ -60,6 +60,7 @@ func TestAFlagOverridesTheEnvironment(t *testing.T) {
 		want, wantErr               string
 	}{
 		{"env:1\r", "", nil, "env:1", ""},
+		{"# was x:8,y:9\na:1\nb:2", "", nil, "a:1 b:2", ""},
 		{"", file + "\r", nil, "file:1 file:2", ""},
 		{"env:1", "", []string{"-nodes", "flag:1"}, "flag:1", ""},
 		{"env:1", "", []string{"-nodes-file", file}, "file:1 file:2", ""},
@@ -109,6 +110,26 @@ func TestRepeatedNodesFlags(t *testing.T) {
 		assert.Equal(t, c.want, got)
 		assert.Contains(t, log, c.wantLog)
 		assert.Equal(t, c.wantLog == "", log == "", log)
+	}
+}
+
+func TestACommentThatHidesAnAddressIsReported(t *testing.T) {
+	got, log, err := addresses(t, "-nodes", "a:1 #one b:2 #two c:3")
+	require.NoError(t, err)
+	assert.Equal(t, "a:1", got)
+	assert.Contains(t, log, "inside a comment")
+}
+
+func TestOnlyArgumentsThatContinueTheNodeListAreRejected(t *testing.T) {
+	for line, rejected := range map[string]bool{
+		"redis://a redis://b": true, "redis://a,redis://b, redis://c": true, "a:1,b:2 redis://:secret@c": true,
+		"a:6379 b:6379": true, "a:6379, b:6379,": true, "a:1 a:2": true,
+		"redis://a cache:6379": false, "a:1 settle": false, "a:1 settle:2026": false, "a:1,b:2, settle:2026": false, "a:1,b:2 redis://cache": false,
+	} {
+		s := &masters.Settings{}
+		c := &cli.Command{Flags: s.Flags(), Action: func(_ context.Context, c *cli.Command) error { return masters.CheckArguments(c) }}
+		err := c.Run(context.Background(), strings.Fields("test -nodes "+line))
+		assert.Equal(t, rejected, err != nil, line)
 	}
 }
 

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -89,9 +90,26 @@ func (s *setting) read() (string, error) {
 	return text, nil
 }
 
-// emptyEntry matches what an unset shell variable leaves in a list. A trailing comma is too
-// common to count.
-var emptyEntry = regexp.MustCompile(`^$|(^|,)\s*,`)
+var (
+	// emptyEntry matches what an unset shell variable leaves in a list. A trailing comma is too
+	// common to count.
+	emptyEntry = regexp.MustCompile(`^$|(^|,)\s*,`)
+
+	// hiddenAddress matches a comment that runs over a space-separated address.
+	hiddenAddress = regexp.MustCompile(`#[^,]*\s[^\s,]+:[/\d]`)
+)
+
+// parseList parses one value of -nodes. A value with several lines is the content of a file.
+func (s *Settings) parseList(value string) ([]nodelist.Address, error) {
+	if strings.Contains(value, "\n") {
+		return nodelist.File.Parse(value)
+	}
+	addresses, err := nodelist.Inline.Parse(value)
+	if err == nil && (emptyEntry.MatchString(value) || hiddenAddress.MatchString(value)) {
+		s.logger().Warn(s.inline.Name + " has an empty entry or an address inside a comment, so a node may be missing")
+	}
+	return addresses, err
+}
 
 // combineLists interprets the values of -nodes. Single addresses accumulate, and a whole list
 // replaces earlier lists.
@@ -106,12 +124,9 @@ func (s *Settings) combineLists() ([]nodelist.Address, error) {
 		if len(s.inline.values) > 1 {
 			where = fmt.Sprintf("value %d, ", i+1)
 		}
-		addresses, err := nodelist.Inline.Parse(value)
+		addresses, err := s.parseList(value)
 		if err != nil {
 			return nil, s.inline.Errorf("%s%w", where, err)
-		}
-		if emptyEntry.MatchString(value) {
-			s.logger().Warn(s.inline.Name + " has an empty entry, so a node may be missing")
 		}
 		for j := range addresses {
 			addresses[j].Position = where + addresses[j].Position
@@ -135,17 +150,28 @@ func (s *Settings) combineLists() ([]nodelist.Address, error) {
 	return addresses, nil
 }
 
-var redisURL = regexp.MustCompile(`^(?i:rediss?|unix)://`)
-
 // CheckArguments rejects "-nodes A B C", which would use one node and take B for a lock name.
 func CheckArguments(c *cli.Command) error {
 	from, values := input.Lookup(c, "nodes")
-	if !from.Flag || !redisURL.MatchString(c.Args().First()) {
-		return nil
+	if from.Flag && continuesList(values[len(values)-1], c.Args().First()) {
+		return from.Errorf("a separate argument looks like another node: join the addresses with commas and no spaces")
 	}
-	list := values[len(values)-1]
-	if addresses, _ := nodelist.Inline.Parse(list); len(addresses) > 1 && !strings.HasSuffix(list, ",") {
-		return nil // the list is complete, so the URL is the name of a lock
+	return nil
+}
+
+var redisURL = regexp.MustCompile(`^(?i:rediss?|unix)://`)
+
+// continuesList tells the rest of a node list from a lock name. A name can look like an
+// address too, as "settle:2026" does.
+func continuesList(list, argument string) bool {
+	listed, _ := nodelist.Inline.Parse(list)
+	isOpen := len(listed) < 2 || strings.HasSuffix(list, ",")
+	if redisURL.MatchString(argument) {
+		return isOpen || strings.Contains(argument, "@")
 	}
-	return from.Errorf("a separate argument looks like another node: join the addresses with commas and no spaces")
+	host, port, err := net.SplitHostPort(strings.TrimSuffix(argument, ","))
+	return err == nil && isOpen && slices.ContainsFunc(listed, func(a nodelist.Address) bool {
+		listedHost, listedPort, _ := net.SplitHostPort(a.Addr)
+		return a.Bare && (host == listedHost || port == listedPort)
+	})
 }

@@ -33,7 +33,7 @@ func (s *settings) newInvocation(c *cli.Command) (*invocation, error) {
 }
 
 // onUsageError reports an invalid flag in -result and -metrics-file, which would otherwise
-// still show the previous run.
+// still show the previous run. It cannot see those flags if they follow an unknown flag.
 func (s *settings) onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	v, _ := s.newInvocation(c)
 	v.outcome.Name = display.Redact(v.outcome.Name) // it may be part of a node list
