@@ -28,6 +28,7 @@ spec:
               image: settle:latest # see Dockerfile
               # A retry waits for the lock of a crashed pod to expire. Do not add -held-exit 0,
               # which would report success instead.
+              # Remove -fail-interrupted if the job completes its work after SIGTERM.
               args: [once, -period, day, -offset, 2h, -wait, 12h, -fail-interrupted, settle, /opt/settle/run]
               env:
                 - name: REDLOCK_NODES

@@ -80,7 +80,9 @@ func (d *deployment) command(script string, flags ...string) *call {
 	last := len(d.args) - 1
 	require.Equal(d.t, "/opt/settle/run", d.args[last])
 	job := []string{"sh", "-c", script + "; echo $REDLOCK_PERIOD >>" + d.ledger}
-	return d.masters.command(d.t, slices.Concat(d.args[:1], flags, d.args[1:last], job)...)
+	c := d.masters.command(d.t, slices.Concat(d.args[:1], flags, d.args[1:last], job)...)
+	c.cmd.Env = append(c.cmd.Env, "REDLOCK_SKEW=0") // do not wait for a boundary
+	return c
 }
 
 func (d *deployment) settled() []string { return strings.Fields(read(d.t, d.ledger)) }
