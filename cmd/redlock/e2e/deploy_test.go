@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
 const deploy = "../../../examples/deploy/"
@@ -87,15 +89,24 @@ func (d *deployment) command(script string, flags ...string) *call {
 
 func (d *deployment) settled() []string { return strings.Fields(read(d.t, d.ledger)) }
 
-// retry checks that the scheduler retries after the status, and that the retry runs the job.
-func (d *deployment) retry(status int) {
+// retry checks that the scheduler retries after the status, and starts the retry.
+func (d *deployment) retry(status int) *call {
 	d.t.Helper()
 	assert.NotZero(d.t, status)
 	assert.Empty(d.t, d.settled())
 	require.True(d.t, d.retries(status))
-	assert.Zero(d.t, d.command("true").run())
-	assert.Len(d.t, d.settled(), 1)
+	return d.command("true").start()
 }
+
+func (d *deployment) hasWaiter() bool {
+	return slices.ContainsFunc(d.masters, func(s *process.Server) bool {
+		waiters, err := s.Do("ZCARD", "settle (waiting)")
+		return assert.NoError(d.t, err) && waiters != int64(0)
+	})
+}
+
+// expireIfOwner spares the key of a waiter that has already been granted the lock.
+const expireIfOwner = `if string.find(redis.call('GET', KEYS[1]) or '', ARGV[1], 1, true) then redis.call('PEXPIRE', KEYS[1], 1) end`
 
 func TestDeploymentsRetryAfterACrash(t *testing.T) {
 	forEachScheduler(t, func(t *testing.T, d *deployment) {
@@ -106,11 +117,15 @@ func TestDeploymentsRetryAfterACrash(t *testing.T) {
 		require.NoError(t, syscall.Kill(guard, syscall.SIGKILL))
 		require.NoError(t, c.Kill())
 		require.GreaterOrEqual(t, d.masters.holds(t, "settle"), 2)
-		for _, s := range d.masters { // skip all but the end of the TTL
-			_, err := s.Do("PEXPIRE", "settle", "2000")
+
+		retry := d.retry(c.end())
+		eventually(t, "the retry finds the dead holder's lock", func() bool { return d.hasWaiter() || retry.hasEnded() })
+		for _, s := range d.masters { // skip the rest of the TTL
+			_, err := s.Do("EVAL", expireIfOwner, "1", "settle", ":"+strconv.Itoa(c.Pid())+" ")
 			require.NoError(t, err)
 		}
-		d.retry(c.end())
+		assert.Zero(t, retry.end())
+		assert.Len(t, d.settled(), 1)
 	})
 }
 
@@ -119,7 +134,8 @@ func TestDeploymentsRetryAfterAnEviction(t *testing.T) {
 		c := d.command(exitOnTerm).start()
 		c.awaitJob(t)
 		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
-		d.retry(c.end())
+		assert.Zero(t, d.retry(c.end()).end())
+		assert.Len(t, d.settled(), 1)
 	})
 }
 
