@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
 )
 
 // A reading says how far a master's clock was ahead of ours: from least to most, since the
@@ -159,7 +161,7 @@ func (r *reader) readClock(ctx context.Context) {
 	}
 	start := time.Now()
 	for i := 0; i < readings || time.Since(start) < patience*r.watch && !isJudged(r.clock); i++ {
-		if !sleep(ctx, time.Until(start.Add(r.watch*time.Duration(i)/(readings-1)))) {
+		if wait.For(ctx, time.Until(start.Add(r.watch*time.Duration(i)/(readings-1)))) != nil {
 			r.unread["clock"] = gap{right, ctx.Err()}
 			return
 		}
@@ -173,13 +175,4 @@ func (r *reader) readClock(ctx context.Context) {
 		r.clock = append(r.clock, reading{at: heard, least: ahead - heard, most: ahead - sent + time.Microsecond})
 	}
 	r.facts["clock"] = told
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

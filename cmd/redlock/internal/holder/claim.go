@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -88,18 +89,9 @@ func (c *claim) watch(ctx context.Context, d time.Duration) (extended bool, err 
 		if extended || left <= 0 || len(c.lefts()) == 0 {
 			return extended, nil
 		}
-		if err := sleep(ctx, min(left, pause)); err != nil {
+		if err := wait.For(ctx, min(left, pause)); err != nil {
 			return false, err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }
 
@@ -161,7 +153,7 @@ func (c *claim) release(value string) *node.Command {
 
 // pass ends a take-over whose replies are given when its delay is over: the next gets the lock.
 func (c *claim) pass(ctx context.Context, delay time.Duration, replies []reply) error {
-	if err := sleep(ctx, delay); err != nil {
+	if err := wait.For(ctx, delay); err != nil {
 		return err
 	}
 	c.free(c.mark())

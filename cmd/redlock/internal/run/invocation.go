@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
 )
 
 // An invocation decides whether the job runs, and keeps the record of once. It knows nothing
@@ -85,12 +86,7 @@ func (v *invocation) awaitPeriod(ctx context.Context) error {
 		return nil
 	}
 	v.notice("waiting for the period to start", "period", v.period.ID, "in", early.Round(time.Millisecond))
-	select {
-	case <-time.After(early):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.For(ctx, early)
 }
 
 // notice logs a routine event. It is a warning only at a terminal, because cron would mail it
