@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/stored"
 )
 
 // A lock is what is known of one lock, and how -json shows it.
@@ -70,7 +71,7 @@ func stateOf(r *redlock.LookResult) state {
 		return foreign
 	case isForcedMark(first.Value) && have+silent >= r.Need:
 		return forcedOut
-	case strings.HasPrefix(first.Owner, recordPrefix), have >= r.Need && first.Finished: // one copy of a record counts
+	case strings.HasPrefix(first.Owner, stored.RecordPrefix), have >= r.Need && first.Finished: // one copy of a record counts
 		return done
 	case have >= r.Need:
 		return held
@@ -104,7 +105,7 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 	case isForcedMark(first.Value):
 		l.Holder = shownOwner(first.Value)
 	}
-	l.Failed = l.State == done && isRecord(first.Value) && strings.HasSuffix(first.Value, failedSuffix)
+	l.Failed = l.State == done && isRecord(first.Value) && strings.HasSuffix(first.Value, stored.FailedSuffix)
 	ms := first.Left.Milliseconds()
 	if l.FreeInMS = &ms; first.Left < 0 {
 		l.FreeInMS = nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/stored"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -18,10 +19,8 @@ import (
 //	TOKEN/done BY TIME                      the record of redlock once
 //	TOKEN/done BY TIME failed               the record of redlock once -keep-failed
 const (
-	tokenLength  = 40
-	recordPrefix = "done "
-	failedSuffix = " failed"
-	forcedLabel  = " (forced unlock)"
+	tokenLength = 40
+	forcedLabel = " (forced unlock)"
 
 	// forcedSuffix ends in MarkSuffix, so clients that do not know the label still see a mark.
 	forcedSuffix = forcedLabel + node.MarkSuffix
@@ -43,7 +42,7 @@ func isForcedMark(value string) bool { return strings.HasSuffix(value, forcedSuf
 
 // isRecord reports whether value is a record of redlock once.
 func isRecord(value string) bool {
-	return isOurs(value) && strings.HasPrefix(shownOwner(value), recordPrefix)
+	return isOurs(value) && strings.HasPrefix(shownOwner(value), stored.RecordPrefix)
 }
 
 // forcedMark returns the mark that replaces value in a forced unlock. It shortens a long owner

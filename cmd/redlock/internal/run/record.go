@@ -10,25 +10,22 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/stored"
 )
 
 // A record is a lock that nobody releases. Only the holder of the job's lock writes one, and
 // only after the job has ended. Its name is NAME#done for -keep and NAME#done:ID for -period,
 // and its owner is "done OWNER TIME", followed by " failed" if the job failed.
-const (
-	recordSuffix = "#done"
-	recordOwner  = "done "
-	recordFailed = " failed"
-)
+const recordSuffix = "#done"
 
-// A record holds the owner without recordOwner. The empty record means that there is none.
+// A record holds the owner without stored.RecordPrefix. The empty record means that there is none.
 type record string
 
-func (r record) failed() bool { return strings.HasSuffix(string(r), recordFailed) }
+func (r record) failed() bool { return strings.HasSuffix(string(r), stored.FailedSuffix) }
 
 // ended returns when the job ended, or the zero time if the record is malformed.
 func (r record) ended() time.Time {
-	text := strings.TrimSuffix(string(r), recordFailed)
+	text := strings.TrimSuffix(string(r), stored.FailedSuffix)
 	t, _ := time.Parse(time.RFC3339, text[strings.LastIndexByte(text, ' ')+1:])
 	return t
 }
@@ -46,9 +43,9 @@ func (v *invocation) recordName() string {
 func (v *invocation) newRecord(failed bool) record {
 	suffix := " " + time.Now().UTC().Format(time.RFC3339)
 	if failed {
-		suffix += recordFailed
+		suffix += stored.FailedSuffix
 	}
-	return record(v.owner(redlock.MaxOwner-len(recordOwner+suffix)) + suffix)
+	return record(v.owner(redlock.MaxOwner-len(stored.RecordPrefix+suffix)) + suffix)
 }
 
 // skipIfRecorded reports whether a record rules out running the job. If so, the error carries
@@ -101,7 +98,7 @@ func (v *invocation) adoptKeepRecord(ctx context.Context) (record, error) {
 func (v *invocation) readRecord(ctx context.Context, name string) (record, error) {
 	found, err := v.look(ctx, name)
 	for _, h := range found {
-		if r, ok := strings.CutPrefix(h.Owner, recordOwner); ok {
+		if r, ok := strings.CutPrefix(h.Owner, stored.RecordPrefix); ok {
 			return record(r), nil
 		}
 	}
@@ -147,7 +144,7 @@ func (v *invocation) writeRecord(name string, r record, ttl time.Duration) error
 	}
 	now := time.Now()
 	_, err := v.client.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
-		o.Owner = recordOwner + string(r)
+		o.Owner = stored.RecordPrefix + string(r)
 		o.StopMargin, o.SkipHeld = time.Millisecond, true
 		o.WaitLimit = min(ttl, max(v.lock.Remaining(), v.masters.ConnectTimeout()))
 	})
