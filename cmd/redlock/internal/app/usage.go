@@ -91,9 +91,9 @@ func suggest(prefix, typed string, candidates []string) string {
 	return fmt.Sprintf(" (did you mean %s%s?)", prefix, closest)
 }
 
-// checkNoJobIgnored handles a command line for which no command ran, because package cli showed
-// help or completions or returned err. Package cli reports success for the first two even if
-// the line names a job, as in "redlock run -h HOST NAME JOB".
+// checkNoJobIgnored returns the final error when no command ran. Package cli reports success
+// after it prints help or completions, even if the command line names a job, as in
+// "redlock run -h HOST NAME JOB".
 func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
 	switch ignored := namesJob(root, args); {
 	case hasStatus(err):

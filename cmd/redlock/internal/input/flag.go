@@ -62,8 +62,8 @@ func Repeated(s Spec, convert func(from Source, values []string) error) *Flag {
 	return f
 }
 
-// Parse converts the flags of c. It converts all of them even if one fails, so that the caller
-// can still report the error where the other flags say. It returns the first error.
+// Parse converts the flags of c. It returns the first error, but converts the remaining flags
+// too, because flags such as -result say where to report that error.
 func Parse(c *cli.Command) (err error) {
 	for _, flag := range c.Flags {
 		if f, ok := flag.(*Flag); ok && f.IsSet() {
@@ -95,7 +95,7 @@ func CheckSwitches(c *cli.Command) error {
 }
 
 // lookup returns the values from the command line or, if there are none, from the environment.
-// An empty variable counts as unset, also if it comes from a file with CRLF line endings.
+// An empty variable counts as unset, even if a CRLF file has left a carriage return in it.
 func (f *Flag) lookup() (Source, []string) {
 	if len(f.given) > 0 {
 		return Source{Name: "-" + f.Name, Flag: true}, f.given

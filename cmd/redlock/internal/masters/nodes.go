@@ -95,7 +95,7 @@ var (
 	// common to count.
 	emptyEntry = regexp.MustCompile(`^$|(^|,)\s*,`)
 
-	// hiddenAddress matches a comment that runs over a space-separated address.
+	// hiddenAddress matches a comment that contains an address.
 	hiddenAddress = regexp.MustCompile(`#[^,]*\s[^\s,]+:[/\d]`)
 )
 
@@ -161,8 +161,8 @@ func CheckArguments(c *cli.Command) error {
 
 var redisURL = regexp.MustCompile(`^(?i:rediss?|unix)://`)
 
-// continuesList tells the rest of a node list from a lock name. A name can look like an
-// address too, as "settle:2026" does.
+// continuesList reports whether argument is another address for list rather than a lock name.
+// A name such as "settle:2026" also looks like an address.
 func continuesList(list, argument string) bool {
 	listed, _ := nodelist.Inline.Parse(list)
 	isOpen := len(listed) < 2 || strings.HasSuffix(list, ",")

@@ -108,8 +108,8 @@ func (s Syntax) split(line string) (entries []string) {
 	return entries
 }
 
-// endsPassword reports whether what looks like a comment may be the rest of a URL whose
-// password contains a separator and a "#".
+// endsPassword reports whether comment may really be the end of a URL whose password
+// contains a separator followed by "#".
 func endsPassword(comment string) bool {
 	beforeNextURL, _, _ := strings.Cut(comment, "://")
 	return atHostPort.MatchString(beforeNextURL)
@@ -126,8 +126,8 @@ func (s Syntax) entryLength(line string) int {
 	return len(line)
 }
 
-// parseEntry parses one entry. The entries that follow it on its line tell whether a separator
-// has cut its password in two.
+// parseEntry parses one entry. It checks the following entries on the line to detect
+// a password that was split at a separator.
 func (s Syntax) parseEntry(entry string, following []string) (Address, error) {
 	if match := s.credentials.FindStringSubmatch(entry); match != nil && twoAddresses.MatchString(match[1]) {
 		return Address{}, fmt.Errorf("this could be one address or two: start every address with redis://, or %w", errEncode)

@@ -52,8 +52,8 @@ func (v *invocation) acquireWithin(ctx context.Context, wait time.Duration, skip
 	return err
 }
 
-// isHeld reports whether other clients are the reason for err. A cancelled wait is not,
-// although its error also wraps the result of the last attempt.
+// isHeld reports whether err was caused by contention. It excludes a cancelled wait, whose
+// error also wraps the result of the last attempt.
 func isHeld(err error) bool {
 	return exit.CodeOf(err) == exit.Held && !errors.Is(err, context.Canceled)
 }
@@ -71,7 +71,7 @@ func holderOf(err error) string {
 	return ""
 }
 
-// waitForOtherWork returns the rest of -wait. Without that flag it returns the length of the
+// waitForOtherWork returns the time remaining from -wait. Without that flag it returns the length of the
 // period, which keeps waiters from piling up behind a job that hangs.
 func (v *invocation) waitForOtherWork(waited time.Duration) time.Duration {
 	switch {

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
 )
 
-// An invocation decides whether the job runs, and keeps the record of once. It knows nothing
-// about processes.
+// An invocation decides whether the job runs and records its result. A keeper manages the
+// job's processes.
 //
 // Its error is nil, or has exit status 0, in only three cases: the job succeeded here, the job
 // is recorded as done, or the user asked for 0 (see held and skipIfRecorded).
@@ -75,8 +75,8 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	}
 }
 
-// awaitPeriod waits for the period to start if the timer fired early, so that the job never
-// sees the previous date on its own clock.
+// awaitPeriod waits for the period to start if the timer fired early. Otherwise the job could
+// read the previous date from the clock.
 func (v *invocation) awaitPeriod(ctx context.Context) error {
 	if v.period == nil {
 		return nil

@@ -136,7 +136,7 @@ func (v *invocation) record(began time.Time, failed bool) error {
 // minRecordTTL is just above the shortest TTL that the library accepts.
 const minRecordTTL = 10 * time.Millisecond
 
-// writeRecord retries through an outage for as long as the job's lock keeps other hosts out,
+// writeRecord retries through an outage for as long as the job's lock is valid,
 // because a missing record repeats the job.
 func (v *invocation) writeRecord(name string, r record, ttl time.Duration) error {
 	if ttl < minRecordTTL {

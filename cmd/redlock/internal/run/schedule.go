@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/period"
 )
 
-// A schedule says how often once runs its job.
+// A schedule holds the flags that only the once command has.
 type schedule struct {
 	calendar   period.Calendar
 	skew       time.Duration
@@ -21,11 +21,11 @@ type schedule struct {
 	keep       time.Duration
 	keepFailed bool
 
-	// period is the one that this invocation is for, or nil without -period. It is fixed at
-	// startup, so neither a wait nor a long job moves the run into the next period.
+	// period is nil without -period. It is selected at startup, so neither a wait nor a long
+	// job moves the run into the next period.
 	period *period.Period
 
-	inherited bool // period is that of an enclosing job, and not the current one
+	inherited bool // period comes from an enclosing job and is already over
 }
 
 func (s *schedule) flags() []cli.Flag {

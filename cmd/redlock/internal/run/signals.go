@@ -23,8 +23,8 @@ type signals struct {
 	terminal *os.File // ours, whose signals and input the job shares; nil: we have none
 	group    int      // our process group, if we have a terminal: then the job is in it; else 0
 
-	// interrupts has the first signal that asked for the end. Unlike got, it can be read
-	// without a race against the goroutine that forwards signals.
+	// interrupts holds the first termination signal. Reading it does not race with the
+	// goroutine that forwards signals, as reading got would.
 	interrupts chan os.Signal
 
 	mu    sync.Mutex
@@ -105,7 +105,7 @@ func (s *signals) start(g *job.Guard, c job.Command) error {
 	return err
 }
 
-// interruption returns the first signal that asked for the end, or 0. It is called once, after
+// interruption returns the first termination signal, or 0. It is called once, after
 // the job has exited. A signal sent to a whole process group can end the job before this
 // process handles it; Stop waits for such a signal to be delivered.
 func (s *signals) interruption() syscall.Signal {
