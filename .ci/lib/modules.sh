@@ -13,6 +13,8 @@ use_private_cache() {
 	local cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-ci/mod
 	GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
 	export GOPROXY GOMODCACHE=$cache GOFLAGS=-modcacherw GOWORK=off GONOSUMDB=$module
+	# The go command caches each version's list of files, but every run reuses the same version.
+	export GODEBUG=goindex=0
 }
 
 # forget_own_modules removes this repository's modules from the private cache.
