@@ -222,9 +222,6 @@ func (c *Client) begin(ctx context.Context, name string, ttl time.Duration, call
 	if err != nil {
 		return nil, err
 	}
-	if opts.MinHold > l.ttl {
-		return nil, fmt.Errorf("redlock: %w: TTL %v, want at least MinHold, which is %v", ErrInvalid, ttl, opts.MinHold)
-	}
 	if err := c.checkHolds(ctx, name); err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ type Options struct {
 	// that may be over before another server's timer fires. The release succeeds as
 	// ever, and nothing is lost; it needs a quorum of nodes that carry it out, or
 	// others may get in sooner. A lock whose holder dies keeps them out for its TTL.
-	// At most the TTL, 0 by default. See [HoldAtLeast].
+	// It may exceed the TTL. Default 0. See [HoldAtLeast].
 	MinHold time.Duration
 
 	// RetryMin and RetryMax bound the random wait of Acquire between attempts:

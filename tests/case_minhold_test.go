@@ -122,19 +122,27 @@ func TestB95AFailedAttemptLeavesNoMark(t *testing.T) {
 	})
 }
 
-func TestB95AMinimumBeyondTheTTLIsRefused(t *testing.T) {
+func TestB95AnInvalidMinimumIsRefused(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		for _, hold := range []time.Duration{-1, time.Minute + time.Millisecond, math.MaxInt64} {
+		for _, hold := range []time.Duration{-1, math.MaxInt64} {
 			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(hold))
 			requireClass(t, redlock.ErrInvalid, err)
 			assert.ErrorContains(t, err, "MinHold")
 		}
 		assert.Zero(t, c.commands())
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(time.Minute))
+	})
+}
+
+func TestB95TheMinimumMayExceedTheTTL(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		const hold = 2700 * time.Millisecond
+		lock, err := c.client.TryAcquire(t.Context(), caseKey, 2*time.Second, redlock.HoldAtLeast(hold))
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
-		time.Sleep(time.Minute)
-		c.clean(0)
+		time.Sleep(hold - time.Millisecond)
+		_, err = c.contender("other").TryAcquire(t.Context(), caseKey, time.Second)
+		requireClass(t, redlock.ErrHeld, err)
+		c.clean(time.Millisecond)
 	})
 }
 
