@@ -20,6 +20,7 @@ type fleet struct {
 	voters  []*voter
 	quorum  int
 	clock   clock.Clock
+	origin  time.Duration // just before the first reading of clock
 	trace   *Trace
 	orphans *orphans
 	lines   *lines
@@ -46,7 +47,7 @@ type fleet struct {
 func newFleet(nodes []node.Node, o *Options) *fleet {
 	f := &fleet{
 		quorum: quorum.Majority(len(nodes)),
-		clock:  o.Clock, trace: o.Trace,
+		clock:  o.Clock, origin: o.Clock.Now() - 1, trace: o.Trace,
 		orphans:     newOrphans(2 * o.NodeTimeout), // an attempt has its answers within one
 		nodeTimeout: o.NodeTimeout, connectTimeout: o.ConnectTimeout,
 	}
@@ -64,7 +65,8 @@ func newFleet(nodes []node.Node, o *Options) *fleet {
 	return f
 }
 
-func (f *fleet) now() time.Duration { return f.clock.Now() }
+// now is always positive, so zero can stand for "never".
+func (f *fleet) now() time.Duration { return f.clock.Now() - f.origin }
 
 func (f *fleet) isClosed() bool { return f.closeCtx.Err() != nil }
 

@@ -28,7 +28,12 @@ func (f foreignValue) owner() string {
 	if !f.isOurs() {
 		return ""
 	}
-	return plain(f.value[2*tokenBytes+1:], MaxOwner+len(node.MarkSuffix))
+	return plain(f.value[2*tokenBytes+1:], MaxOwner+1+len(node.MarkSuffix))
+}
+
+// resemblesMark reports whether owner is stored with an extra space at its end.
+func resemblesMark(owner string) bool {
+	return strings.HasSuffix(strings.TrimRight(owner, " "), node.MarkSuffix)
 }
 
 // String shows the owner or, if the value has none, its beginning.

@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -70,6 +71,8 @@ func (c *Client) Health() []NodeHealth {
 type faults struct {
 	unreachable NodeState            // NodeSuspect, NodeDown, or zero: it answers
 	refused     [node.OpCount]string // kinds of errors; "" where there is none
+	permanent   [node.OpCount]bool
+	successes   int // replies since the last error
 
 	since time.Time
 	err   error
@@ -99,7 +102,14 @@ func (f *faults) answered(op node.Op, a node.Answer, now time.Time) (changed boo
 	before, kind := f.state(), ""
 	if a.Vote == node.VoteError {
 		kind = refusal(a.Err)
-		f.err, f.errAt = a.Err, now
+		f.err, f.errAt, f.successes = a.Err, now, 0
+		f.permanent[op] = errors.Is(a.Err, node.ErrConfig)
+	} else if f.successes++; f.successes == 8 {
+		for op, permanent := range f.permanent {
+			if !permanent {
+				f.refused[op] = ""
+			}
+		}
 	}
 	f.unreachable = 0
 	other := int(op) < len(f.refused) && f.refused[op] != kind

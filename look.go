@@ -117,7 +117,7 @@ func (f *fleet) look(ctx context.Context, key string, leftOut uint64, limit time
 		r.Request = node.Request{
 			Command: cmd, Timeout: f.nodeTimeout, Index: i, Sent: began,
 			To: node.ReceiverFunc(func(a node.Answer) {
-				elapsed := time.Since(began)
+				a, elapsed := checked(a), time.Since(began)
 				v.observe(r, a, elapsed)
 				answers <- answer{i, a, elapsed}
 			}),
@@ -185,8 +185,10 @@ func (c *Client) holding(found foreignValue) Holding {
 	h := Holding{Value: found.value, Own: c.fleet.orphans.has(found.value)}
 	if found.isOurs() {
 		h.Token = found.value[:2*tokenBytes]
-		h.Owner = found.owner()
-		h.Owner, h.Finished = strings.CutSuffix(h.Owner, node.MarkSuffix)
+		h.Owner, h.Finished = strings.CutSuffix(found.owner(), node.MarkSuffix)
+		if resemblesMark(h.Owner) {
+			h.Owner = strings.TrimSuffix(h.Owner, " ")
+		}
 	}
 	for _, l := range c.held() {
 		h.Own = h.Own || l.Token() == h.Token && h.Token != ""

@@ -78,11 +78,16 @@ const tokenBytes = 20
 
 func (f *fleet) newClaim(values context.Context, name string, ttl time.Duration, o *Options) *claim {
 	var token [tokenBytes]byte
-	rand.Read(token[:])                               // never fails
+	if _, err := rand.Read(token[:]); err != nil { // Go 1.24 and later crash by themselves
+		panic("redlock: cannot generate a token: " + err.Error())
+	}
 	value := make([]byte, 0, 2*tokenBytes+1+MaxOwner) // a constant size stays on the stack
 	value = hex.AppendEncode(value, token[:])
 	value = append(value, '/')
 	value = append(value, o.Owner...)
+	if resemblesMark(o.Owner) {
+		value = append(value, ' ')
+	}
 	c := &claim{
 		values: values,
 		fleet:  f,

@@ -316,6 +316,7 @@ func (u *undo) Answered(_ *node.Request, a node.Answer) {
 	r, s := u.reaper, u.search
 	v := r.voter
 	now := v.fleet.now()
+	a = checked(a)
 	v.observe(&u.request, a, time.Since(u.Sent))
 
 	v.mu.Lock()

@@ -301,6 +301,7 @@ func (r *round) Answered(answered *node.Request, a node.Answer) {
 	if elapsed == 0 {
 		elapsed = time.Since(r.began)
 	}
+	a = checked(a)
 	e := r.claim.record(req, a)
 	r.apply(req, r.withFence(a), elapsed, e)
 	if req.release != nil {

@@ -102,6 +102,17 @@ func (v *voter) mayHoldUp(patience time.Duration) bool {
 	return true
 }
 
+// checked repairs an answer that breaks the contract of package node.
+func checked(a node.Answer) node.Answer {
+	switch {
+	case a.Vote == 0 || a.Vote > node.VoteNotSent:
+		return node.Answer{Vote: node.VoteUnknown, Err: errors.New("the node returned an invalid vote")}
+	case a.Vote.Failed() && a.Err == nil:
+		a.Err = errors.New("the node gave no reason")
+	}
+	return a
+}
+
 // observe takes note of the result of a request, elapsed after it was sent.
 func (v *voter) observe(r *request, a node.Answer, elapsed time.Duration) {
 	v.tell(r, a, elapsed)

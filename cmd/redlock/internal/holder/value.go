@@ -22,6 +22,9 @@ const (
 	tokenLength = 40
 	forcedLabel = " (forced unlock)"
 
+	// maxValue includes the space that clients append to an owner that ends like a mark.
+	maxValue = tokenLength + 1 + redlock.MaxOwner + 1 + len(node.MarkSuffix)
+
 	// forcedSuffix ends in MarkSuffix, so clients that do not know the label still see a mark.
 	forcedSuffix = forcedLabel + node.MarkSuffix
 )
@@ -31,7 +34,7 @@ var valueFormat = regexp.MustCompile(`^[0-9a-f]{40}/[^\x00]*$`)
 // isOurs reports whether a redlock client can have written value. Nodes truncate longer values
 // in their replies, and a command line cannot contain NUL.
 func isOurs(value string) bool {
-	return len(value) <= tokenLength+1+redlock.MaxOwner+len(node.MarkSuffix) && valueFormat.MatchString(value)
+	return len(value) <= maxValue && valueFormat.MatchString(value)
 }
 
 // isMark reports whether a MinHold release or a forced unlock wrote value.
