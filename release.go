@@ -53,6 +53,8 @@ func (l *Lock) Release(ctx context.Context) error {
 }
 
 func (l *Lock) release(ctx context.Context) error {
+	l.client.fleet.enter() // before the lock stops being held, so that Shutdown sees one or the other
+	defer l.client.fleet.leave()
 	now := l.client.fleet.now()
 	_ = l.check(now) // what is over is lost, not released
 

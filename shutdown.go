@@ -68,14 +68,15 @@ func (c *Client) Shutdown(ctx context.Context) error {
 		}
 	}
 	var errs []error
-	select {
-	case <-c.fleet.whenIdle():
-	case <-ctx.Done():
-		errs = append(errs, fmt.Errorf("redlock: shutdown: %w", ctx.Err()))
-	}
+	drained := c.fleet.drain(ctx)
 	left := &LeftError{}
 	for _, l := range c.held() {
 		left.Names = append(left.Names, l.Name())
+	}
+	if !drained || !c.fleet.drain(ctx) { // a release may have begun in between
+		errs = append(errs, fmt.Errorf("redlock: shutdown: %w", ctx.Err()))
+	} else if keys := c.fleet.flush(ctx); len(keys) > 0 {
+		errs = append(errs, fmt.Errorf("redlock: shutdown: %w confirmed the deletion of %q", ErrNoQuorum, keys))
 	}
 	if len(left.Names) > 0 {
 		slices.Sort(left.Names)

@@ -1,0 +1,152 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A redialing node has no connection until a given time. Until then, requests time out unsent.
+type redialing struct {
+	node.Node
+	until atomic.Pointer[time.Time]
+}
+
+func (n *redialing) drop(redial time.Duration) {
+	until := time.Now().Add(redial)
+	n.until.Store(&until)
+}
+
+func (n *redialing) Ready() bool { return !time.Now().Before(*n.until.Load()) }
+
+func (n *redialing) Connect(ctx context.Context) error {
+	if n.Ready() {
+		return nil
+	}
+	select {
+	case <-time.After(time.Until(*n.until.Load())):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (n *redialing) Send(r *node.Request) {
+	if n.Ready() {
+		n.Node.Send(r)
+		return
+	}
+	time.AfterFunc(r.Timeout, func() { r.Withdraw(node.ErrTimeout) })
+}
+
+// disconnectedLock returns a held lock whose client needs the given times to reconnect.
+func disconnectedLock(t *testing.T, redials ...time.Duration) (*redlock.Client, *redlock.Lock, []*redlocktest.Node) {
+	nodes := redlocktest.Nodes(len(redials))
+	conns := make([]node.Node, len(nodes))
+	for i, n := range nodes {
+		conn := &redialing{Node: n.Conn()}
+		conn.drop(0)
+		defer conn.drop(redials[i])
+		conns[i] = conn
+	}
+	client, err := redlock.NewFrom(conns, nil)
+	require.NoError(t, err)
+	return client, caseLock(t, client, time.Hour), nodes
+}
+
+func TestShutdownDeletesKeysThatACancelledReleaseLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, lock, nodes := disconnectedLock(t, 300*time.Millisecond, 300*time.Millisecond, 500*time.Millisecond)
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		requireClass(t, redlock.ErrNoQuorum, lock.Release(cancelled))
+		assert.NoError(t, client.Shutdown(t.Context()))
+		assert.Zero(t, keys(nodes))
+	})
+}
+
+func TestShutdownWaitsForAReleaseThatIsReconnecting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, lock, nodes := disconnectedLock(t, 300*time.Millisecond, 300*time.Millisecond, 300*time.Millisecond)
+		var release sync.WaitGroup
+		release.Go(func() { assert.NoError(t, lock.Release(t.Context())) })
+		synctest.Wait()
+		assert.NoError(t, client.Shutdown(t.Context()))
+		assert.Zero(t, keys(nodes))
+		release.Wait()
+	})
+}
+
+func TestShutdownReportsKeysThatStillBlockALock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, lock, nodes := disconnectedLock(t, 0, time.Hour, time.Hour)
+		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
+		err := client.Shutdown(t.Context())
+		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
+		assert.ErrorContains(t, err, caseKey)
+		assert.Equal(t, 2, keys(nodes))
+	})
+}
+
+func TestShutdownGivesAnUnreachableMinorityOneSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, lock, _ := disconnectedLock(t, 0, 0, time.Hour)
+		require.NoError(t, lock.Release(t.Context()))
+		time.Sleep(time.Second)
+		assert.Equal(t, time.Second, caseTakes(func() { assert.NoError(t, client.Shutdown(t.Context())) }))
+	})
+}
+
+// The Ended hook runs after a lock has stopped being held and before its deletes are sent.
+func TestShutdownWaitsForAReleaseThatHasSentNothingYet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ended := make(chan struct{})
+		trace := &redlock.Trace{Ended: func(context.Context, redlock.EndedInfo) {
+			close(ended)
+			time.Sleep(time.Millisecond)
+		}}
+		nodes := redlocktest.Nodes(3)
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: trace})
+		go caseLock(t, client, time.Hour).Release(t.Context()) //nolint:errcheck // the keys tell
+		<-ended
+		assert.NoError(t, client.Shutdown(t.Context()))
+		assert.Zero(t, keys(nodes))
+	})
+}
+
+func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
+	for yields := range 1000 {
+		nodes := redlocktest.Nodes(3)
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{NodeTimeout: time.Minute})
+		var loop sync.WaitGroup
+		loop.Go(func() {
+			for {
+				lock, err := client.TryAcquire(ctx, caseKey, time.Hour)
+				if err != nil || lock.Release(ctx) != nil {
+					return
+				}
+			}
+		})
+		for range yields % 50 {
+			runtime.Gosched()
+		}
+		err := client.Shutdown(ctx)
+		loop.Wait()
+		if err == nil {
+			require.Zero(t, keys(nodes))
+		}
+	}
+}
