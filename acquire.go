@@ -62,7 +62,6 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 // Acquire waits until it has the lock, or ctx ends. Callers that wait for the same lock get
 // it in the order in which they came, as far as the nodes can be asked: those of one client
 // after each other, up to eight in a row, and clients by a queue that one of the nodes keeps.
-// Of the validity of a lock that was waited for up to an eighth of the TTL may be over.
 //
 // With Options.Polling, SkipHeld or Attempts, and where no node can queue, Acquire tries as
 // TryAcquire does until it has the lock, ctx ends, or Options.Attempts are used up. Between

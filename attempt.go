@@ -65,13 +65,8 @@ func (a *attempt) run() (*Lock, error) {
 	return nil, a.fail(r, now)
 }
 
-// longStart is the part of a TTL, as one of so many, that a lock's validity may lack because
-// a node had set its key before the others were asked.
-const longStart = 8
-
-// begin asks the nodes, if that has not been done. A node that has given the attempt its key
-// is asked once more only for a number, or if that was long ago. It returns when the first
-// node may have set the key.
+// begin asks the nodes, if that has not been done, and returns when the first node may have
+// set the key. A queue grant is not a vote: its node sets the key again, with the full TTL.
 func (a *attempt) begin() (r *round, start time.Duration) {
 	f := a.client.fleet
 	if a.sent != nil {
@@ -81,19 +76,12 @@ func (a *attempt) begin() (r *round, start time.Duration) {
 		a.claim.fence = f.floors.next() // the one before is as old as the wait
 	}
 	r = a.claim.newRound(node.OpAcquire, a.lease.ttl, f.quorum)
-	if a.head == nil {
-		r.ask(a.waits)
-		return r, r.start
-	}
-	if f.fences != "" || f.now()-a.head.since > a.lease.ttl/longStart {
+	if a.head != nil {
 		r.special, r.specials = r.command, 1<<a.head.lead
 		r.special.Op, r.special.Old = node.OpSwap, a.claim.value
-		r.ask(a.waits)
-		return r, r.start
 	}
-	r.grant(a.head.lead)
 	r.ask(a.waits)
-	return r, a.head.since
+	return r, r.start
 }
 
 // fail undoes the attempt, whose last round was r, and waits for what the nodes say to

@@ -61,9 +61,6 @@ func (r *request) replaced(a node.Answer, v *voter) {
 	case a.Vote == node.VoteYes && !a.Replaced:
 		a = node.Answer{Vote: node.VoteAbsent}
 	case a.Vote == node.VoteError, a.Vote == node.VoteNotSent:
-		if a.Vote == node.VoteError {
-			v.noteNoQueue(a.Vote)
-		}
 		release := *r.Command
 		if errors.Is(a.Err, node.ErrWithdrawn) { // the next caller has given up
 			r.round.claim.setPass(&release)

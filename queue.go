@@ -17,6 +17,9 @@ import (
 // To the algorithm the lead's yes is the answer to a SET that was long on its way. The
 // lock is held by a quorum, as ever: the queue only decides who tries.
 
+// grantTTL limits how long a stalled waiter can block the queue node.
+const grantTTL = time.Second
+
 // How long a node is not asked to queue again that cannot, and one that could not just now.
 const (
 	noQueueFor  = time.Minute
@@ -86,8 +89,7 @@ func (q *acquisition) canQueue() bool {
 
 // A headStart is the key that the lead has given an attempt before the others are asked.
 type headStart struct {
-	lead  int           // the node
-	since time.Duration // it set the key later than that
+	lead int // the node
 }
 
 // queue queues on a node until that gives us the key. It returns false if the node fails or
@@ -100,9 +102,8 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	c.queuedTTL = a.lease.ttl
+	c.queuedTTL = min(a.lease.ttl, grantTTL)
 	a.kept = nil
-	since := f.now()
 	var met foreignValue // on the lead
 	times := 0           // in a row
 	for {
@@ -116,7 +117,7 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 		}
 		said := r.results()[lead]
 		if said.Vote == node.VoteYes {
-			a.head = &headStart{lead, since}
+			a.head = &headStart{lead}
 			return true, nil
 		}
 		if said.found != met {
@@ -129,8 +130,8 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 			return a.leaveQueue()
 		}
 		a.queuedBehind(said, r.start)
-		first, since = false, r.start                // it did not have our value then
-		early := a.opts.RetryMin - (f.now() - since) // the node does not wait, or is in trouble
+		first = false
+		early := a.opts.RetryMin - (f.now() - r.start) // the node does not wait, or is in trouble
 		if early > 0 && a.sleep(ctx, early) != nil {
 			return a.leaveQueue()
 		}
@@ -141,7 +142,7 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 // says so at once.
 func (a *attempt) askLead(lead int, first bool, old string) *round {
 	f := a.client.fleet
-	r := a.claim.newRound(node.OpQueue, a.lease.ttl, 1)
+	r := a.claim.newRound(node.OpQueue, a.claim.queuedTTL, 1)
 	r.command.First, r.command.Wait, r.command.Old = first, a.claim.patience(), old
 	if t := f.trace; t.Wait != nil {
 		t.Wait(a.caller, WaitInfo{Name: a.name, Call: a.call, Node: f.voters[lead].name})

@@ -43,7 +43,6 @@ type round struct {
 	onSent func() // told when all requests are sent; nil: nobody is
 	onDone func() // told when all requests are answered; nil: nobody is
 
-	granted   uint64 // nodes that have said yes before, and are not asked, as bits
 	successor *round // a release: the round that gives its keys to the next caller; nil: none
 
 	agreed    atomic.Bool  // an extension: a quorum has agreed
@@ -75,15 +74,12 @@ func (r *round) ask(matter bool) {
 	f := r.claim.fleet
 	suspects, able := f.health()
 	r.force = able < f.quorum
-	suspects &^= r.granted
 	for i := range f.voters {
-		if r.granted&(1<<i) == 0 {
-			r.add(i)
-		}
+		r.add(i)
 	}
 	if !r.force {
 		r.suspects, r.matter = suspects, matter
-		r.others.Store(int32(len(f.voters) - bits.OnesCount64(suspects|r.granted)))
+		r.others.Store(int32(len(f.voters) - bits.OnesCount64(suspects)))
 		for i, v := range f.voters {
 			if matter && !r.isRelease() && suspects&(1<<i) != 0 && !v.admit(&r.requests[i]) {
 				r.reserve.Or(1 << i)
@@ -91,12 +87,6 @@ func (r *round) ask(matter bool) {
 		}
 	}
 	r.send()
-}
-
-// grant counts the yes of a node that has the key already, and is not asked.
-func (r *round) grant(i int) {
-	r.granted |= 1 << i
-	r.votes.Answer(i, quorum.Yes, ballot{Answer: node.Answer{Vote: node.VoteYes}})
 }
 
 // askOnly starts the round on one node, whose answer decides it.
@@ -341,6 +331,9 @@ func (r *round) apply(req *request, a node.Answer, elapsed time.Duration, e effe
 	v.judge(req, a, elapsed)
 	if e.Settled {
 		v.reaper.resolveSet(r.claim.value)
+	}
+	if req.Op == node.OpSwap && a.Vote == node.VoteError {
+		v.noteNoQueue(a.Vote)
 	}
 	if a.Vote == node.VoteForeign {
 		r.denied.Store(true)

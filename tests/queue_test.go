@@ -142,7 +142,7 @@ func TestClientsGetTheLockInTheOrderInWhichTheyCame(t *testing.T) {
 	}
 }
 
-// In the long run a lock that many want costs as much as one that nobody else wants.
+// A contended lock costs as much as an uncontended one, plus one command on the queue node.
 func TestALockThatManyWantCostsTwoCommandsANode(t *testing.T) {
 	inCrowd(t, 5, func(t *testing.T, c *crowd) {
 		const callers, rounds = 16, 20
@@ -163,7 +163,7 @@ func TestALockThatManyWantCostsTwoCommandsANode(t *testing.T) {
 		cancel()
 		all.Wait()
 		assert.Greater(t, grants, 100, "a round trip to hand it over, one to ask the others, and the work")
-		assert.LessOrEqual(t, commands/float64(grants), 2.1, "commands per lock and node")
+		assert.LessOrEqual(t, commands/float64(grants), 2.1+1.0/5, "commands per lock and node")
 		for caller := range callers {
 			got := 0
 			for _, other := range c.order[granted : granted+grants] {
@@ -196,7 +196,7 @@ func TestALongQueueCostsTwoCommandsANode(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		commands, grants = c.commands()-commands, c.grants()-grants
 		assert.Greater(t, grants, 200)
-		assert.Less(t, commands/float64(grants), 2.1)
+		assert.Less(t, commands/float64(grants), 2.1+1.0/5)
 		cancel()
 		all.Wait()
 	})
@@ -445,26 +445,6 @@ func TestAWaiterGoesOnWhereOneThatDiedGotTheKey(t *testing.T) {
 		require.NoError(t, holder.Release(t.Context()))
 		all.Wait()
 		assert.Less(t, c.longest, 3*time.Second, "the dead one's key lives for a minute")
-	})
-}
-
-// The node on which a waiter queued may have set its key long before the others are asked.
-func TestTheValidityCountsFromTheTimeBeforeTheTurn(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
-		require.NoError(t, err)
-		client := c.client(t, nil)
-		var all sync.WaitGroup
-		all.Go(func() {
-			lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
-			if assert.NoError(t, err) {
-				assert.Less(t, lock.Remaining(), time.Minute-time.Minute/100-200*time.Millisecond)
-				assert.NoError(t, lock.Release(t.Context()))
-			}
-		})
-		time.Sleep(220 * time.Millisecond) // before the waiter asks again
-		require.NoError(t, holder.Release(t.Context()))
-		all.Wait()
 	})
 }
 
