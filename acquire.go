@@ -199,6 +199,8 @@ type acquisition struct {
 	passedBy foreignValue // who got the lock instead the last time that it had its turn
 	passes   int          // how often in a row
 
+	watch queueWatch
+
 	throttled bool // it has waited for a slot; see admission.go
 }
 

@@ -36,6 +36,8 @@ type lines struct {
 // A line is the callers that want one lock. The mutex of lines guards it.
 type line struct {
 	key     string
+	skip    int           // how many queue nodes to pass over; only the caller whose turn it is uses it
+	doubted bool          // releases may bypass the queue; like skip
 	turn    *turn         // of the caller that asks the nodes, or holds the lock; nil: nobody does
 	waiting list.List     // of the others, each a *lineWaiter, in order
 	passed  time.Duration // when a release of ours last gave the lock to another client

@@ -28,11 +28,26 @@ const (
 
 // lead returns the node on which to queue for the key, or -1 if none is available. All
 // clients rank the nodes alike, and each picks the best node that it can use.
-func (f *fleet) lead(key string) int {
+func (f *fleet) lead(key string, skip int) int {
+	lead, below := -1, ^uint64(0)
+	for range skip + 1 {
+		next := f.leadBelow(key, below)
+		if next < 0 {
+			next = f.leadBelow(key, ^uint64(0))
+		}
+		if lead = next; lead < 0 {
+			break
+		}
+		below = mix(hash(key) ^ f.voters[lead].hash)
+	}
+	return lead
+}
+
+func (f *fleet) leadBelow(key string, below uint64) int {
 	seed := hash(key)
 	lead, best := -1, uint64(0)
 	for i, v := range f.voters {
-		if rank := mix(seed ^ v.hash); rank > best && v.queues() {
+		if rank := mix(seed ^ v.hash); rank > best && rank < below && v.queues() {
 			lead, best = i, rank
 		}
 	}
@@ -68,7 +83,7 @@ func (v *voter) queues() bool {
 // from there; nil if no node can queue. first: before all that wait there.
 func (q *acquisition) queue(first bool) (*attempt, error) {
 	for {
-		lead := q.client.fleet.lead(q.turn.line.key)
+		lead := q.client.fleet.lead(q.turn.line.key, q.turn.line.skip)
 		if lead < 0 {
 			return nil, nil
 		}
@@ -84,7 +99,7 @@ func (q *acquisition) queue(first bool) (*attempt, error) {
 
 // canQueue reports whether the caller queues, and there is a node that can.
 func (q *acquisition) canQueue() bool {
-	return q.turn != nil && q.client.fleet.lead(q.turn.line.key) >= 0
+	return q.turn != nil && q.client.fleet.lead(q.turn.line.key, 0) >= 0
 }
 
 // A headStart is the key that the lead has given an attempt before the others are asked.
@@ -106,12 +121,17 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 	a.kept = nil
 	var met foreignValue // on the lead
 	times := 0           // in a row
+	watch := &a.watch
+	watch.since, watch.last = f.now(), f.now() // time before a grant does not count
 	for {
-		old := ""
+		old, wait := "", c.patience()
 		if times == 1 {
 			old = met.value
 		}
-		r := a.askLead(lead, first, old)
+		if limit == 0 && times <= 1 && (watch.first || times == 0 && a.turn.line.doubted) {
+			wait = a.opts.RetryMin
+		}
+		r := a.askLead(lead, first, old, wait)
 		if r.wait(ctx, f.drainCtx) != nil {
 			return a.leaveQueue()
 		}
@@ -119,6 +139,15 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 		if said.Vote == node.VoteYes {
 			a.head = &headStart{lead}
 			return true, nil
+		}
+		_, _, ballots := r.votes.Result()
+		if watch.bypassed(ballots[lead].Answer.Position == 1, said.found, r.start) && limit == 0 {
+			*watch, a.turn.line.doubted = queueWatch{}, true
+			a.turn.line.skip = (a.turn.line.skip + 1) % len(f.voters)
+			return a.leaveQueue()
+		}
+		if limit == 0 {
+			a.turn.line.doubted = watch.first && (watch.changes > 0 || times == 0 && a.turn.line.doubted)
 		}
 		if said.found != met {
 			met, times = said.found, 0
@@ -138,12 +167,34 @@ func (a *attempt) queue(lead int, first bool, limit time.Duration) (got bool, er
 	}
 }
 
+// A queueWatch detects that releases bypass the queue: the first waiter sees the lock change
+// hands more often, or for longer, than local handoffs allow.
+type queueWatch struct {
+	first       bool
+	since, last time.Duration
+	holder      foreignValue
+	changes     int
+}
+
+func (w *queueWatch) bypassed(first bool, holder foreignValue, asked time.Duration) bool {
+	if !first || !w.first {
+		*w = queueWatch{first: first, holder: holder, since: asked, last: asked}
+		return false
+	}
+	changed, waited := holder != w.holder, w.last-w.since
+	w.holder, w.last = holder, asked
+	if changed {
+		w.changes++
+	}
+	return changed && (w.changes > maxRun || waited > maxRunTime)
+}
+
 // askLead asks a node for the key, or a place in its queue. If the node still has old it
 // says so at once.
-func (a *attempt) askLead(lead int, first bool, old string) *round {
+func (a *attempt) askLead(lead int, first bool, old string, wait time.Duration) *round {
 	f := a.client.fleet
 	r := a.claim.newRound(node.OpQueue, a.claim.queuedTTL, 1)
-	r.command.First, r.command.Wait, r.command.Old = first, a.claim.patience(), old
+	r.command.First, r.command.Wait, r.command.Old = first, wait, old
 	if t := f.trace; t.Wait != nil {
 		t.Wait(a.caller, WaitInfo{Name: a.name, Call: a.call, Node: f.voters[lead].name})
 	}

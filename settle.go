@@ -109,7 +109,7 @@ func (q *acquisition) settleSplit(a *attempt, splits int, left time.Duration) (n
 	f, base := q.client.fleet, max(settleBase, 2*a.roundTrip)
 	wait := a.claim.random(doubled(base, splits, q.opts.RetryMax))
 	limit := min(base+wait, q.opts.RetryMax)
-	lead := f.lead(a.claim.key)
+	lead := f.lead(a.claim.key, 0)
 	canQueue := lead >= 0 && !a.holder.known && !q.opts.Polling
 	if !canQueue || a.head != nil { // somebody came in between
 		if err := q.sleep(q.ctx, wait); err != nil || !canQueue {

@@ -41,7 +41,8 @@ const (
 	OpRaise
 	// OpQueue creates Key with Value and an expiry of TTL once there is no such key
 	// and nobody has waited for it longer: VoteYes, also if the key holds Value
-	// already. Until then the request waits in the node's queue for Key, see
+	// already, in which case the node must not shorten its expiry. Until then the
+	// request waits in the node's queue for Key, see
 	// [Request.Park], and holds up no other. After some time, see Command.Wait, the
 	// node answers VoteQueued with the value found. Value keeps its place then, whether
 	// it is asked for again or not, until an OpRelease with Pass or the end of the

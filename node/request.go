@@ -62,6 +62,10 @@ type Answer struct {
 	// VoteForeign; negative: it has no expiry.
 	Left time.Duration
 
+	// Position is the place of the value in the queue when the request arrived, with
+	// VoteQueued: 1 for the first waiter, or 0 if the node does not report it.
+	Position int
+
 	// Fence is the number that the node gave, with VoteYes to OpAcquire, OpHeal or
 	// OpNumber, if Command.Fences names counters; else zero.
 	Fence int64

@@ -179,7 +179,7 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 	case c.Op == node.OpQueue && found.value == c.Value:
 		return node.Answer{Vote: node.VoteYes}
 	case c.Op == node.OpQueue:
-		return node.Answer{Vote: node.VoteQueued, Value: found.value}
+		return node.Answer{Vote: node.VoteQueued, Value: found.value, Position: n.positionLocked(c)}
 	case c.Op.Sets() && (!ok || c.Op == node.OpSwap && found.value == c.Old):
 		answer := n.numberLocked(c)
 		if answer.Vote == node.VoteYes {

@@ -42,6 +42,11 @@ func (n *Node) enqueueLocked(m *message) {
 	}
 }
 
+// positionLocked returns the place of c's value in its queue, counted from 1.
+func (n *Node) positionLocked(c *Record) int {
+	return 1 + slices.IndexFunc(n.queues[c.Key], func(m *message) bool { return m.command.Value == c.Value })
+}
+
 // dequeueLocked carries out the part of an OpRelease that is about the queue.
 func (n *Node) dequeueLocked(c *Record) {
 	n.setQueueLocked(c.Key, slices.DeleteFunc(n.queues[c.Key], func(m *message) bool {

@@ -20,10 +20,8 @@ func crowd(seed uint64, nodes int) Plan {
 	if seed%2 == 0 {
 		p.Traffic.Callers = []int{4, 8, 2}
 	}
-	p.Fencing, p.MaxCost, p.Floors.Faults = seed%4 < 2, 2.2, 0
-	if p.Fencing { // the node that has given a waiter its key is asked for a number, too
-		p.MaxCost += 1 / float64(nodes)
-	}
+	p.Fencing, p.Floors.Faults = seed%4 < 2, 0
+	p.MaxCost = 2.2 + 1/float64(nodes) // a woken waiter sets its key on the queue node again
 	return p
 }
 

@@ -83,5 +83,5 @@ func answerOfQueue(c *node.Command, reply resp.Value) node.Answer {
 		return badReply
 	}
 	value, ttl, ahead := string(parts[0].Data), time.Duration(parts[1].Int)*time.Millisecond, int(parts[2].Int)
-	return node.Answer{Vote: node.VoteQueued, Value: value, Left: c.Patience(value, ttl, ahead)}
+	return node.Answer{Vote: node.VoteQueued, Value: value, Position: ahead + 1, Left: c.Patience(value, ttl, ahead)}
 }

@@ -80,3 +80,13 @@ func TestExhaustedFenceCounterLeavesTheKeyUnset(t *testing.T) {
 		}
 	})
 }
+
+// A waiter queues with a short TTL and then sets its full TTL. The network may repeat the first command.
+func TestQueueDoesNotShortenItsOwnKey(t *testing.T) {
+	withConnectedNode(t, func(t *testing.T, f *fixture) {
+		requireVote(t, node.VoteYes, f.acquire("job", "ours"))
+		requireVote(t, node.VoteYes, f.send(node.Command{Op: node.OpQueue, Key: "job", Value: "ours", TTL: ttl / 2}))
+		left, _ := f.server.PTTL("job")
+		assert.Equal(t, ttl, left)
+	})
+}

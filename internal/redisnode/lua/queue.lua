@@ -7,8 +7,10 @@ local found = redis.call('GET', KEYS[1])
 if not found and ARGV[4] ~= '1' then
 	found = pass()
 end
-if not found or found == ARGV[1] then -- set anew also if we were given it: the TTL counts from now
-	redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+if not found or found == ARGV[1] then
+	if not found then -- a duplicate of this command must not shorten a held lock
+		redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+	end
 	redis.pcall('ZREM', queue, place)
 	return 1
 end

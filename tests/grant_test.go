@@ -1,0 +1,158 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A freezable node drops all requests once frozen is set, but keeps its connection, as the
+// nodes of a process do that is stopped with SIGSTOP.
+type freezable struct {
+	node.Node
+	frozen *atomic.Bool
+}
+
+func (f freezable) Send(r *node.Request) {
+	if !f.frozen.Load() {
+		f.Node.Send(r)
+	}
+}
+
+// A renamed node is the same server under another host name.
+type renamed struct {
+	node.Node
+	name string
+}
+
+func (r renamed) String() string { return r.name }
+
+// A nonPassing node deletes keys without granting them to a waiter. Clients of release 2e577bd
+// do that on all nodes but the first two of their own ranking.
+type nonPassing struct{ node.Node }
+
+func (n nonPassing) Send(r *node.Request) {
+	if r.Pass {
+		command := *r.Command
+		command.Pass, command.TTL = false, 0
+		r.Command = &command
+	}
+	n.Node.Send(r)
+}
+
+// wrappedClient is like crowd.client, but passes the connection to each node through wrap.
+func (c *crowd) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
+	conns := make([]node.Node, len(c.nodes))
+	for i, n := range c.nodes {
+		conns[i] = far{wrap(i, n.Conn()), way}
+	}
+	client, err := redlock.NewFrom(conns, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// queueNode returns the node on which clients with the nodes' own names wait.
+func (c *crowd) queueNode(t *testing.T) int {
+	holder := caseLock(t, c.client(t, nil), time.Minute)
+	var waiter sync.WaitGroup
+	c.queue(t.Context(), t, &waiter, 0, c.client(t, nil), 0)
+	i := c.lead()
+	require.NoError(t, holder.Release(t.Context()))
+	waiter.Wait()
+	c.order = nil
+	return i
+}
+
+func TestAFrozenWaiterBlocksAFreeLockOnlyBriefly(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		c.nodes[(c.queueNode(t)+1)%3].Down()
+		holder := caseLock(t, c.client(t, nil), time.Minute)
+		var frozen atomic.Bool
+		waiter := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return freezable{conn, &frozen} })
+		go waiter.Acquire(t.Context(), caseKey, 10*time.Minute) //nolint:errcheck // it never wakes up
+		time.Sleep(100 * time.Millisecond)
+		require.GreaterOrEqual(t, c.lead(), 0)
+		frozen.Store(true)
+		require.NoError(t, holder.Release(t.Context()))
+
+		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(2*time.Second))
+		assert.NoError(t, err)
+	})
+}
+
+func TestAQueuedLockHasItsFullTTLOnEveryNode(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		holder := caseLock(t, c.client(t, nil), time.Minute)
+		time.AfterFunc(220*time.Millisecond, func() { assert.NoError(t, holder.Release(t.Context())) })
+		lock, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		assert.Equal(t, time.Minute-caseDrift(time.Minute)-2*way, lock.Remaining())
+		for _, n := range c.nodes {
+			_, left, _ := n.Get(caseKey)
+			assert.Greater(t, left, lock.Remaining(), "on %s", n)
+		}
+	})
+}
+
+// The host names decide where a client queues. Each spelling is tried beside current clients,
+// and beside clients that wake the waiters of their own queue node only.
+func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
+	for _, legacy := range []bool{false, true} {
+		for _, others := range []int{1, 3} {
+			for spelling := range 6 {
+				t.Run(fmt.Sprint("legacy ", legacy, " others ", others, " spelling ", spelling), func(t *testing.T) {
+					inCrowd(t, 5, func(t *testing.T, c *crowd) {
+						shares := c.contendWithOtherNames(t, legacy, others, spelling)
+						t.Log("locks per client:", shares)
+						assert.Greater(t, slices.Min(shares), slices.Max(shares)/4)
+					})
+				})
+			}
+		}
+	}
+}
+
+// contendWithOtherNames returns how many locks each client gets in five seconds. Client 0
+// has its own names for the nodes.
+func (c *crowd) contendWithOtherNames(t *testing.T, legacy bool, others, spelling int) []int {
+	queueNode := c.queueNode(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	var all sync.WaitGroup
+	for caller := others; caller >= 0; caller-- {
+		client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
+			switch {
+			case caller == 0:
+				return renamed{conn, fmt.Sprintf("redis-%d.zone-%d", i, spelling)}
+			case legacy && i != queueNode:
+				return nonPassing{conn}
+			}
+			return conn
+		})
+		all.Go(func() {
+			for ctx.Err() == nil {
+				c.take(ctx, t, caller, client, 5*time.Millisecond)
+			}
+		})
+		time.Sleep(10 * way)
+	}
+	all.Wait()
+	shares := make([]int, others+1)
+	for _, caller := range c.order {
+		shares[caller]++
+	}
+	return shares
+}
