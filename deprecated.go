@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/quorumlock/redlock/node"
@@ -96,18 +95,4 @@ func NodeFunc(name string, do func(ctx context.Context, c *Command) Answer) Node
 // Deprecated: Use [node.NewRequest].
 func NewRequest(c *Command, timeout time.Duration, answer func(Answer)) *Request {
 	return node.NewRequest(c, timeout, answer)
-}
-
-// reportLost calls t.Lost if reason says that the lock was lost rather than released.
-func (t *Trace) reportLost(name string, reason error) {
-	if t.Lost != nil && errors.Is(reason, ErrLost) {
-		t.Lost(name, reason)
-	}
-}
-
-// reportSuspect calls t.Suspect if the named node entered or left the suspect state.
-func (t *Trace) reportSuspect(name string, from, to health) {
-	if t.Suspect != nil && (from == suspect) != (to == suspect) {
-		t.Suspect(name, to == suspect)
-	}
 }

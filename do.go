@@ -3,82 +3,183 @@ package redlock
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
-// Do acquires the lock as Acquire does, keeps it alive as Options.KeepAlive
-// says, runs fn and releases the lock, also if fn panics. fn's context ends,
-// with the reason as its cause, when the lock is lost, ctx ends, or the client
-// shuts down. fn never runs without the lock.
+// Do runs fn while holding the named lock. It waits for the lock as [Client.Acquire] does,
+// keeps it alive according to [Options].KeepAlive, and releases it when fn returns or panics.
+// The context of fn is cancelled if the lock is lost, ctx ends or the client shuts down.
 //
-// The error tells whether fn ran, see [Ran]. If it did not, the error is the
-// acquisition's. If it ran, the error is nil or a [RunError] with fn's error, and with
-// ErrLost if the lock ended before fn returned. A release that a quorum did not confirm
-// is reported only through Trace.Released: fn's work was done under the lock, and the
-// keys run out.
+// If the lock was not acquired, Do returns the error of the acquisition. If fn failed or the
+// lock was lost before fn returned, it returns a [RunError]. [Ran] tells the two apart. An
+// unconfirmed release is reported only to [Trace].Released.
 //
-// In fn, with its context or one that descends from it, the same client's lock of the
-// same name is refused with ErrInvalid: it would wait for itself. Functions that need
-// several locks must all take them in the same order, or they wait for each other until
-// their contexts end.
-//
-// A lock stops overlap, not repetition: a server that waited for the lock runs fn
-// after the other has finished. See TryDo, [SkipHeld] and Options.MinHold.
+// A lock prevents overlap, not repetition: a caller that waited runs fn after the previous
+// holder has finished. See [Client.TryDo], [SkipHeld] and [HoldAtLeast]. Functions that nest
+// several locks must acquire them in the same order.
 func (c *Client) Do(ctx context.Context, name string, ttl time.Duration, fn func(ctx context.Context, lock *Lock) error, call ...CallOption) error {
-	return c.do(ctx, name, ttl, fn, call, (*Client).Acquire)
+	return c.do(ctx, name, ttl, fn, call, true)
 }
 
-// TryDo is Do with TryAcquire: it does not wait for a holder. This is what a job
-// wants that several servers start at the same time: one runs it, the others
-// have ErrHeld.
+// TryDo is like [Client.Do], but returns [ErrHeld] instead of waiting for another holder.
+// Use it for a job that several servers start at the same time.
 func (c *Client) TryDo(ctx context.Context, name string, ttl time.Duration, fn func(ctx context.Context, lock *Lock) error, call ...CallOption) error {
-	return c.do(ctx, name, ttl, fn, call, (*Client).TryAcquire)
+	return c.do(ctx, name, ttl, fn, call, false)
 }
-
-type acquireFunc func(c *Client, ctx context.Context, name string, ttl time.Duration, call ...CallOption) (*Lock, error)
 
 func (c *Client) do(
 	ctx context.Context, name string, ttl time.Duration,
-	fn func(context.Context, *Lock) error, call []CallOption, acquire acquireFunc,
+	fn func(context.Context, *Lock) error, call []CallOption, wait bool,
 ) error {
 	if fn == nil {
 		return fmt.Errorf("redlock: %w: nil function", ErrInvalid)
 	}
+	if err := c.checkKeepAlive(ttl, call); err != nil {
+		return err
+	}
+	if !c.nodes.Activity.TryEnter() {
+		return acquireClosedError(name)
+	}
+	defer c.nodes.Activity.Leave()
+	lock, err := c.acquire(ctx, name, ttl, call, wait)
+	if err != nil {
+		return err
+	}
+	lock.setInDo()
+	defer lock.Release(ctx) //nolint:errcheck // the trace reports it
+	keepAliveErr := lock.KeepAlive(KeepAliveOptions{})
+	work, cancel := lock.Context(ctx)
+	defer cancel()
+	work, stop := c.untilDraining(work)
+	defer stop()
+	if c.nodes.Activity.IsDraining() {
+		return acquireClosedError(name)
+	}
+	if err := cmp.Or(keepAliveErr, lock.Err()); err != nil {
+		return err
+	}
+	return runError(lock, fn(work, lock))
+}
+
+// checkKeepAlive returns an error if a lock with these arguments could not be kept alive.
+func (c *Client) checkKeepAlive(ttl time.Duration, call []CallOption) error {
 	if !c.valid() {
-		return invalidClient()
+		return errInvalidClient
 	}
 	opts, err := c.opts.with(call)
 	if err != nil {
 		return err
 	}
-	if l, err := opts.lease(ttl); err == nil { // if not, acquire says so
-		if err := opts.KeepAlive.fits(l); err != nil {
-			return err
-		}
-	}
-	if !c.fleet.enterAcquisition() {
-		return closedError(name)
-	}
-	defer c.fleet.leave()
-	lock, err := acquire(c, ctx, name, ttl, call...)
+	terms, err := opts.terms(ttl)
 	if err != nil {
 		return err
 	}
-	lock.setRun()
-	// Deferred, so that a panic or runtime.Goexit in fn releases as well.
-	defer lock.Release(ctx) //nolint:errcheck // Trace has it
-	kept := lock.KeepAlive(KeepAliveOptions{})
-	work, cancel := lock.Context(ctx)
-	defer cancel()
-	work, stop := context.WithCancelCause(work)
-	defer stop(nil)
-	defer context.AfterFunc(c.fleet.drainCtx, func() { stop(ErrClosed) })()
-	if c.fleet.errIfClosed() != nil {
-		return closedError(name)
+	return opts.KeepAlive.fits(terms)
+}
+
+func (l *Lock) setInDo() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.inDo = true
+}
+
+func (l *Lock) isInDo() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inDo
+}
+
+// A scope lists the locks from whose contexts a context descends, innermost first. It lets
+// the client refuse calls that would wait for their own caller.
+type scope struct {
+	lock  *Lock
+	outer *scope
+}
+
+type scopeKey struct{}
+
+func scopeOf(ctx context.Context) *scope {
+	s, _ := ctx.Value(scopeKey{}).(*scope)
+	return s
+}
+
+func withLock(ctx context.Context, l *Lock) context.Context {
+	return context.WithValue(ctx, scopeKey{}, &scope{lock: l, outer: scopeOf(ctx)})
+}
+
+// checkNotHeld returns an error if ctx descends from the context of the named lock.
+func (c *Client) checkNotHeld(ctx context.Context, name string) error {
+	for s := scopeOf(ctx); s != nil; s = s.outer {
+		if s.lock.client == c && s.lock.Name() == name && s.lock.Err() == nil {
+			return fmt.Errorf("redlock: %w: acquire %s under a context of that very lock, which is held: it would wait for itself", ErrInvalid, quote.Name(name))
+		}
 	}
-	if err := cmp.Or(kept, lock.Err()); err != nil {
-		return err
+	return nil
+}
+
+// enclosingDo returns the lock of this client's Do from whose function ctx descends, or nil.
+func (c *Client) enclosingDo(ctx context.Context) *Lock {
+	for s := scopeOf(ctx); s != nil; s = s.outer {
+		if s.lock.client == c && s.lock.isInDo() {
+			return s.lock
+		}
 	}
-	return runError(lock, fn(work, lock))
+	return nil
+}
+
+// A RunError reports that the function of [Client.Do] or [Client.TryDo] ran, and either
+// failed or outlived its lock.
+//
+// errors.Is does not match redlock errors returned by the function, so the [ErrHeld] of a
+// nested lock is never mistaken for a skipped run. Inspect Err for those.
+type RunError struct {
+	Name string // of the lock
+	Err  error  // the function's result
+	Lost error  // wraps ErrLost if the lock ended before the function returned, or is nil
+}
+
+func (e *RunError) Error() string {
+	s := "redlock: run under " + quote.Name(e.Name)
+	if e.Err != nil {
+		s += ": " + e.Err.Error()
+	}
+	if e.Lost != nil {
+		s += ": " + e.Lost.Error()
+	}
+	return s
+}
+
+// Unwrap returns Err and Lost, without the redlock errors that are not about this run.
+func (e *RunError) Unwrap() []error {
+	var all []error
+	if e.Err != nil {
+		all = append(all, &maskedError{error: e.Err})
+	}
+	if e.Lost != nil {
+		all = append(all, &maskedError{error: e.Lost, shown: endings})
+	}
+	return all
+}
+
+// Ran reports whether err, a result of [Client.Do] or [Client.TryDo], says that the
+// function ran: err is nil or a [RunError].
+func Ran(err error) bool {
+	var run *RunError
+	return err == nil || errors.As(err, &run)
+}
+
+// runError returns the result of a run, or nil.
+func runError(l *Lock, err error) error {
+	lost := l.Err()
+	if !errors.Is(lost, ErrLost) {
+		lost = nil
+	}
+	if err == nil && lost == nil {
+		return nil
+	}
+	return &RunError{Name: l.Name(), Err: err, Lost: lost}
 }

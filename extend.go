@@ -4,31 +4,23 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/node"
 )
 
-// Extend makes the lock last for ttl from now, if it does not last longer
-// already: it never shortens. A quorum of nodes must still hold the lock and
-// say so before the lock is lost. Extensions of one lock run one after another.
+// Extend makes the lock last for ttl from now. It never shortens the lock. A quorum of nodes
+// must confirm the extension before the lock is lost. Nodes that are missing the key then
+// get it again.
 //
-// Nodes that had lost the key are given it again once a quorum has agreed; they
-// count from the next extension on.
-//
-// A failure leaves the lock as it was, to be extended again while it is held.
-// The error wraps
-//   - ErrNoQuorum if too many nodes failed or were late;
-//   - ErrLost if the lock is lost, or so many nodes say that it is not ours that
-//     no quorum is left: then it is lost from now on;
-//   - ErrReleased after Release; ErrClosed after Close, with ErrLost;
-//   - ErrInvalid for a ttl as in TryAcquire; nothing was sent;
-//   - the context's error and cause if ctx ended first. The nodes may have
-//     extended the key all the same, which harms nobody: the handle does not
-//     count on it.
+// If the error wraps [ErrNoQuorum] or the error of ctx, the lock is unchanged and Extend can
+// be retried. If it wraps [ErrLost] or [ErrReleased], the lock is no longer held. An invalid
+// ttl gives [ErrInvalid]. Concurrent extensions of one lock run one after the other.
 func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
-	if !l.ok() {
-		return errNilLock("Extend")
+	if !l.valid() {
+		return invalidLock("Extend")
 	}
-	lease, err := l.claim.opts.lease(ttl)
+	terms, err := l.opts.terms(ttl)
 	if err != nil {
 		return err
 	}
@@ -36,28 +28,19 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 		return err
 	}
 	if ctx.Err() != nil {
-		return l.extendEnded(ctx, nil)
+		return l.extendInterrupted(ctx, nil)
 	}
-	turn := l.turn()
+	semaphore := l.extendSemaphore()
 	select {
-	case turn <- struct{}{}:
+	case semaphore <- struct{}{}:
 	case <-ctx.Done():
-		return l.extendEnded(ctx, nil)
+		return l.extendInterrupted(ctx, nil)
 	}
-	defer func() { <-turn }()
-	return l.extend(ctx, lease, false)
+	defer func() { <-semaphore }()
+	return l.tracedExtend(ctx, terms, false)
 }
 
-// extendEnded returns the error of an extension whose context has ended. connectErr is
-// the error of awaitConnected, if any.
-func (l *Lock) extendEnded(ctx context.Context, connectErr error) error {
-	e := &QuorumError{Op: node.OpExtend.String(), Name: l.claim.name, Need: l.client.fleet.quorum}
-	e.addOutage(connectErr)
-	return e.withContext(ctx)
-}
-
-// turn returns the semaphore held by the goroutine that is extending.
-func (l *Lock) turn() chan struct{} {
+func (l *Lock) extendSemaphore() chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.extending == nil {
@@ -66,115 +49,90 @@ func (l *Lock) turn() chan struct{} {
 	return l.extending
 }
 
-// extend is Extend with its turn.
-func (l *Lock) extend(ctx context.Context, to lease, automatic bool) error {
-	t := l.client.fleet.trace
-	if t.Extended == nil {
-		return l.extendRound(ctx, to)
-	}
-	start := time.Now()
-	err := l.extendRound(ctx, to)
-	t.Extended(ctx, ExtendedInfo{
-		LockInfo: l.info(), Automatic: automatic, Elapsed: time.Since(start), Remaining: l.Remaining(), Err: err,
-	})
-	return err
-}
-
-// extendRound is one round of an extension.
-func (l *Lock) extendRound(ctx context.Context, to lease) error {
+// extend runs one extension. The caller holds the semaphore.
+func (l *Lock) extend(ctx context.Context, terms lease.Terms) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	inVain, err := l.awaitConnected(ctx)
+	nodes := l.client.nodes
+	connectWait, err := nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, l.state().LostAt-l.now()))
 	if err != nil {
+		return l.extendInterrupted(ctx, err)
+	}
+
+	start := l.now()
+	if err := l.check(start); err != nil {
 		return err
 	}
-	if now := l.client.fleet.now(); to.until > 0 && now+to.ttl > to.until { // it has waited
-		if to, err = l.claim.opts.until(to, to.until, now); err != nil {
-			return &endError{name: l.claim.name, class: ErrKeepAliveLimit}
-		}
+	terms, ok := terms.Clamp(start, l.opts.terms) // connecting may have taken a while
+	if !ok {
+		return l.endError(ErrKeepAliveLimit)
 	}
-	if err := l.asks(to); err != nil {
+	if err := l.recordRequest(terms, start); err != nil {
 		return err
 	}
-	r := l.claim.extension(to.ttl)
-	r.ask(true)
-	if err := r.wait(ctx, l.client.fleet.closeCtx); err != nil {
-		if ctx.Err() != nil {
-			return l.extendEnded(ctx, nil)
-		}
-		l.mu.Lock()
-		return l.endAndUnlock(ErrLost, ErrClosed) // Close is about to
+	extension := l.key.Extend(terms)
+	votes := extension.Wait(ctx)
+	if votes.Err != nil {
+		return l.extendInterrupted(ctx, votes.Err)
 	}
-	now := l.client.fleet.now()
+
+	now := l.now()
 	if err := l.check(now); err != nil {
-		return err // lost or released meanwhile; a late yes counts for nothing
+		return err // late votes must not revive the lock
 	}
-	if r.won() {
-		l.prolong(to, r.start, now)
-		r.healForgetful()
-		return l.Err()
+	if !votes.Won {
+		return l.extendFailed(votes.Replies(), connectWait)
 	}
-
-	results := r.results()
-	e := &QuorumError{Op: node.OpExtend.String(), Name: l.claim.name, Need: l.client.fleet.quorum, Nodes: results, Connecting: inVain, Class: ErrNoQuorum}
-	denied := 0
-	for _, n := range results {
-		if n.Vote.Denies() {
-			denied++
-		}
-	}
-	isLost := denied > len(results)-l.client.fleet.quorum
-	l.mu.Lock()
-	if !isLost {
-		defer l.mu.Unlock()
-		l.lastFailed = e
-		return e
-	}
-	e.Class = ErrLost
-	l.denied = true
-	return l.endAndUnlock(ErrLost, e)
+	l.prolong(terms, start, now)
+	extension.Repair()
+	return l.Err()
 }
 
-// awaitConnected waits for connections as long as the lock is held.
-func (l *Lock) awaitConnected(ctx context.Context) (inVain time.Duration, err error) {
-	c := l.client
-	inVain, err = c.fleet.awaitConnected(ctx, c.fleet.closeCtx, min(c.opts.ConnectTimeout, l.lossTime()-c.fleet.now()))
-	switch {
-	case err == nil:
-		return inVain, l.Err()
-	case ctx.Err() != nil:
-		return 0, l.extendEnded(ctx, err)
-	default:
-		l.mu.Lock()
-		return 0, l.endAndUnlock(ErrLost, ErrClosed) // Close is about to
-	}
-}
-
-// asks takes note that an extension is about to be sent, whatever comes of it, unless the lock
-// has ended.
-func (l *Lock) asks(to lease) error {
-	now := l.client.fleet.now()
+// recordRequest records that an extension is about to be sent, unless the lock has ended.
+func (l *Lock) recordRequest(terms lease.Terms, start time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.asked = max(l.asked, now+to.ttl-to.drift)
+	l.lease.Request(terms, start)
 	return l.reason
 }
 
-// prolong moves the end after an extension whose round started at start and was decided
-// at now.
-func (l *Lock) prolong(to lease, start, now time.Duration) {
+func (l *Lock) prolong(terms lease.Terms, start, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.reason != nil {
-		return
+	if l.reason == nil {
+		l.extendErr = nil
+		l.lease.Extend(terms, start, now) // the timer finds out when it fires
 	}
-	l.lastFailed = nil
-	l.least = min(l.least, l.end-now)
-	end := start + to.ttl - to.drift
-	if end <= l.end {
-		return
+}
+
+// extendFailed records a lost vote. It ends the lock if no quorum can still have the key.
+func (l *Lock) extendFailed(replies []nodeset.Reply, connectWait time.Duration) error {
+	err := l.client.noQuorumError(node.OpExtend, l.Name(), replies, connectWait)
+	l.mu.Lock()
+	if countDenials(replies) > l.client.nodes.Spare() {
+		err.Class, l.denied = ErrLost, true
+		return l.endAndUnlock(ErrLost, err)
 	}
-	l.end, l.ttl = end, to.asked
-	l.lostAt = max(l.lostAt, end-to.margin) // the timer finds out when it fires
+	defer l.mu.Unlock()
+	l.extendErr = err
+	return err
+}
+
+// countDenials returns how many nodes replied that they do not hold the command's value.
+func countDenials(replies []nodeset.Reply) (n int) {
+	for _, r := range replies {
+		if r.Vote.Denies() {
+			n++
+		}
+	}
+	return n
+}
+
+// extendInterrupted returns the error of an extension that ctx or Close has interrupted.
+func (l *Lock) extendInterrupted(ctx context.Context, cause error) error {
+	if ctx.Err() == nil {
+		return l.loseToClose()
+	}
+	return l.client.interruptedError(ctx, node.OpExtend, l.Name(), cause)
 }

@@ -1,27 +1,26 @@
 package redlock
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/lease"
 )
 
-// KeepAliveOptions say how a lock is extended automatically.
+// KeepAliveOptions configure the automatic extension of a lock.
 type KeepAliveOptions struct {
-	// Every is the time from one extension to the next. It must leave room
-	// before the loss: less than TTL - drift - StopMargin. At least 1 ms.
-	// Default TTL/3, or half of that room if that is less.
-	// A failed extension is tried again sooner.
+	// Every is the interval between extensions. It must be at least 1 ms, and less than
+	// TTL - drift - StopMargin. The default is a third of the TTL, or half of that limit if
+	// that is less. A failed extension is retried sooner.
 	Every time.Duration
 
-	// MaxHold bounds the whole time from the acquisition to the lock's end; 0
-	// or less: no bound. It caps automatic extension only: it does not cut what the
-	// acquisition or Extend granted.
+	// MaxHold limits the time from the acquisition to the end of the lock, if it is positive.
+	// It does not shorten the validity from the acquisition or from [Lock.Extend].
 	MaxHold time.Duration
 
-	// MaxCount bounds the number of automatic extensions; 0 or less: no bound.
+	// MaxCount limits the number of automatic extensions, if it is positive.
 	MaxCount int
 }
 
@@ -37,68 +36,40 @@ func (k KeepAliveOptions) check() error {
 
 // or returns k with its zero fields taken from other.
 func (k KeepAliveOptions) or(other KeepAliveOptions) KeepAliveOptions {
-	if k.Every == 0 {
-		k.Every = other.Every
-	}
-	if k.MaxHold == 0 {
-		k.MaxHold = other.MaxHold
-	}
-	if k.MaxCount == 0 {
-		k.MaxCount = other.MaxCount
-	}
-	return k
+	return KeepAliveOptions{cmp.Or(k.Every, other.Every), cmp.Or(k.MaxHold, other.MaxHold), cmp.Or(k.MaxCount, other.MaxCount)}
 }
 
-// room returns how much later than the last one an extension must begin.
-func (l lease) room() time.Duration { return l.ttl - l.drift - l.margin }
-
-// minRoom is the least room that extensions can do with.
-const minRoom = 2 * time.Millisecond
-
-// every returns the interval for a lease: Every or, if that is 0 or leaves no room (a
-// shorter TTL was asked for since), the default.
-func (k KeepAliveOptions) every(l lease) time.Duration {
-	if k.Every > 0 && k.Every < l.room() {
-		return k.Every
-	}
-	return min(l.ttl/3, l.room()/2)
-}
-
-// fits returns an error if an extension would come too late for the lease.
-func (k KeepAliveOptions) fits(l lease) error {
-	if l.room() < minRoom {
+// fits returns an error if extensions would come too late for a lock with terms t.
+func (k KeepAliveOptions) fits(t lease.Terms) error {
+	if t.Window() < lease.MinWindow {
 		return fmt.Errorf("redlock: %w: no room to keep the lock alive: TTL %v - drift %v - StopMargin %v is %v, want at least %v",
-			ErrInvalid, l.ttl, l.drift, l.margin, l.room(), minRoom)
+			ErrInvalid, t.TTL, t.Drift, t.Margin, t.Window(), lease.MinWindow)
 	}
-	if k.Every >= l.room() {
+	if k.Every >= t.Window() {
 		return fmt.Errorf("redlock: %w: KeepAlive.Every %v, want less than %v: TTL %v - drift %v - StopMargin %v",
-			ErrInvalid, k.Every, l.room(), l.ttl, l.drift, l.margin)
+			ErrInvalid, k.Every, t.Window(), t.TTL, t.Drift, t.Margin)
 	}
 	return nil
 }
 
-// A renewer extends one lock automatically. It has a timer and, only during an
-// extension, a goroutine: see renewals. The lock's mutex guards it.
-type renewer struct {
-	settings KeepAliveOptions
-	timer    clock.Timer
-	count    int  // extensions so far
-	capped   bool // a cap was reached: the lock is left to run out
+// keepAlive is the state of a lock's automatic extension. It uses a goroutine only during
+// an extension. The lock's mutex guards it.
+type keepAlive struct {
+	lease.Schedule
+	timer clock.Timer
 }
 
-// KeepAlive extends the lock automatically, each time to the TTL of its last
-// grant, until it is released or lost, a cap is reached, or the client closes.
-// Zero fields of k are taken from Options.KeepAlive, and then mean the default
-// interval and no limits; a negative MaxHold or MaxCount lifts the limit of the options
-// for this lock. A failed extension is tried again well before the lock
-// is lost. At a cap the lock is left to run out: then it is lost with the cause
-// ErrKeepAliveLimit. Calling it again replaces the settings and keeps the counts.
+// KeepAlive extends the lock automatically until it is released or lost. Each extension uses
+// the TTL of the last grant. When MaxHold or MaxCount is reached, the lock expires and
+// [Lock.Err] wraps [ErrKeepAliveLimit].
 //
-// The error wraps ErrInvalid, ErrLost, ErrReleased or ErrClosed; keep-alive is
-// then as it was.
+// Zero fields of k are taken from [Options].KeepAlive; a negative limit overrides that with
+// no limit. Calling KeepAlive again replaces the settings and keeps the count.
+//
+// If k is invalid or the lock is not held, KeepAlive returns an error and changes nothing.
 func (l *Lock) KeepAlive(k KeepAliveOptions) error {
-	if !l.ok() {
-		return errNilLock("KeepAlive")
+	if !l.valid() {
+		return invalidLock("KeepAlive")
 	}
 	if err := k.check(); err != nil {
 		return err
@@ -106,110 +77,73 @@ func (l *Lock) KeepAlive(k KeepAliveOptions) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	k = k.or(l.claim.opts.KeepAlive)
-	now := l.client.fleet.now()
+	k = k.or(l.opts.KeepAlive)
+	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.reason != nil {
 		return l.reason
 	}
-	lease, err := l.claim.opts.lease(l.ttl)
+	terms, err := l.opts.terms(l.lease.TTL)
 	if err != nil {
 		return err
 	}
-	if err := k.fits(lease); err != nil {
+	if err := k.fits(terms); err != nil {
 		return err
 	}
-	// The next extension comes Every after the last grant.
-	every, granted := k.every(lease), l.end-lease.ttl+lease.drift
-	wait := min(max(granted+every-now, 0), every)
-	if l.renewer == nil {
-		l.renewer = &renewer{timer: l.client.fleet.clock.AfterFunc(wait, l.renew)}
-	} else {
-		l.renewer.timer.Reset(wait)
+	if l.keepAlive == nil {
+		l.keepAlive = &keepAlive{}
 	}
-	l.renewer.settings, l.renewer.capped = k, false
+	delay := l.keepAlive.Start(lease.Limits(k), &l.lease, terms, now)
+	if l.keepAlive.timer == nil {
+		l.keepAlive.timer = l.client.nodes.Clock.AfterFunc(delay, l.onRenewalDue)
+	} else {
+		l.keepAlive.timer.Reset(delay)
+	}
 	return nil
 }
 
-// renew runs when the next automatic extension is due.
+// onRenewalDue renews l, and then the locks that queued up meanwhile. If too many renewals
+// are running, it leaves l to one of them.
+func (l *Lock) onRenewalDue() {
+	limiter := &l.client.renewals
+	for next, ok := l, limiter.Begin(l, l.state().LostAt, l.now(), l.client.opts.NodeTimeout); ok; next, ok = limiter.End() {
+		next.renew()
+	}
+}
+
+// renew makes one automatic extension and schedules the next.
 func (l *Lock) renew() {
-	k := &l.client.renewals
-	if !k.begin(l) {
-		return
-	}
-	for due := l; due != nil; due = k.end() {
-		due.extendDue()
-	}
-}
-
-// lossTime returns when the lock will be lost unless it is extended.
-func (l *Lock) lossTime() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lostAt
-}
-
-// extendDue makes one automatic extension and sets the time of the next.
-func (l *Lock) extendDue() {
-	turn := l.turn()
-	turn <- struct{}{}
-	defer func() { <-turn }()
+	semaphore := l.extendSemaphore()
+	semaphore <- struct{}{}
+	defer func() { <-semaphore }()
 	if l.Err() != nil {
 		return
 	}
-	used, to, last, ok := l.next()
+	renewal, ok := l.nextRenewal()
 	if !ok {
 		return
 	}
-	err := l.extend(context.WithoutCancel(l.claim.values), to, true)
+	err := l.tracedExtend(l.key.Context(), renewal.Terms, true)
 
-	now := l.client.fleet.now()
+	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.reason != nil {
 		return
 	}
-	k := l.renewer
-	lease, _ := l.claim.opts.lease(l.ttl) // checked when it was asked for
-	every := k.settings.every(lease)
-	switch {
-	case err != nil:
-		// A quarter of what is left: some tries more, the closer the sooner,
-		// and never in a hurry that would hurt nodes in trouble.
-		k.timer.Reset(min(every, max((l.lostAt-now)/4, minExtendPause)))
-	case last && k.settings == used: // else the caps were changed meanwhile
-		k.count++
-		k.capped = true
-	default:
-		k.count++
-		k.timer.Reset(every)
+	k := l.keepAlive
+	terms, _ := l.opts.terms(l.lease.TTL) // checked when that TTL was requested
+	if err != nil {
+		k.timer.Reset(k.Failed(&l.lease, terms, now))
+	} else if delay, ok := k.Succeeded(renewal, terms); ok {
+		k.timer.Reset(delay)
 	}
 }
 
-// minExtendPause is the least pause before a failed extension is tried again.
-const minExtendPause = 5 * time.Millisecond
-
-// next returns what to extend the lock to by which settings, and whether the caps allow
-// no other extension after it, or false if they do not allow this one.
-func (l *Lock) next() (used KeepAliveOptions, to lease, last, ok bool) {
-	now := l.client.fleet.now()
+func (l *Lock) nextRenewal() (lease.Renewal, bool) {
+	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k := l.renewer
-	last = k.settings.MaxCount > 0 && k.count+1 >= k.settings.MaxCount
-	to, err := l.claim.opts.lease(l.ttl)
-	left := k.settings.MaxHold - (now - l.since)
-	if k.settings.MaxHold > 0 {
-		to.until = now + min(left, MaxTTL) // no extension lasts for longer
-	}
-	if k.settings.MaxHold > 0 && left <= l.ttl {
-		last = true
-		to, err = l.claim.opts.until(to, to.until, now)
-		k.capped = err != nil || now+to.ttl-to.drift <= l.end
-	}
-	if k.settings.MaxCount > 0 && k.count >= k.settings.MaxCount {
-		k.capped = true
-	}
-	return k.settings, to, last, err == nil && !k.capped
+	return l.keepAlive.Next(&l.lease, now, l.opts.terms)
 }

@@ -3,6 +3,8 @@ package redlock
 import (
 	"context"
 	"log/slog"
+
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
 // LogTrace returns a Trace that logs what happens; a nil logger is slog.Default. The levels
@@ -134,13 +136,15 @@ func (l traceLogger) orphan(i OrphanInfo) {
 		level = slog.LevelWarn
 	}
 	l.log.LogAttrs(context.Background(), level, "orphan "+i.State.String(), slog.String("node", i.Node),
-		slog.String("key", shorten(i.Key)), tokenAttr(i.Token))
+		slog.String("key", quote.Shorten(i.Key)), tokenAttr(i.Token))
 }
 
-func nameAttr(name string) slog.Attr { return slog.String("lock", shorten(name)) }
+func nameAttr(name string) slog.Attr { return slog.String("lock", quote.Shorten(name)) }
 
-// tokenAttr shows as much of a token as tells locks apart: all of it belongs in no log.
-func tokenAttr(token string) slog.Attr { return slog.String("token", prefix(token, 8)) }
+func tokenAttr(token string) slog.Attr { return slog.String("token", shortToken(token)) }
+
+// shortToken returns enough of a token to tell locks apart. A full token can release the lock.
+func shortToken(token string) string { return token[:min(len(token), 8)] }
 
 // fenceAttr returns an empty attribute, which handlers leave out, if there is no fence.
 func fenceAttr(fence int64) slog.Attr {

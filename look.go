@@ -3,38 +3,40 @@ package redlock
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
-// A LookResult is what [Client.Look] has found.
+// A LookResult is the result of [Client.Look].
 type LookResult struct {
 	Name     string
-	Need     int          // how many nodes make a quorum
-	Holdings []Holding    // the values found, that of most nodes first
-	Nodes    []NodeResult // what each node said: VoteForeign is a value, VoteAbsent is none
+	Need     int          // the quorum
+	Holdings []Holding    // the distinct values, most common first
+	Nodes    []NodeResult // VoteForeign means that the node has a value, VoteAbsent that it has none
 }
 
-// A Holding is a value that nodes keep under the key of a lock.
+// A Holding is a value that nodes store under a lock's key.
 type Holding struct {
-	Owner    string   // as the holder's Options.Owner, fit to be shown; "" if another program wrote the value
-	Token    string   // as Lock.Token of the holder; "" if another program wrote the value
-	Value    string   // the value, or its first 256 bytes: any bytes
-	Finished bool     // it is the mark of [Options.MinHold], which nobody holds
-	Own      bool     // it is of a lock that this client holds, or of what an attempt of it has left
-	Nodes    []string // that have it
+	Owner    string   // the holder's Options.Owner, safe to print; "" if another library wrote the value
+	Token    string   // the holder's Lock.Token; "" if another library wrote the value
+	Value    string   // the first 256 bytes of the raw value
+	Finished bool     // the value is a MinHold marker, which nobody holds
+	Own      bool     // this client holds the lock, or is deleting the value
+	Nodes    []string // the nodes that store the value
 
-	// Left is the time until fewer than a quorum of nodes have the value, unless it
-	// is extended; if fewer have it already, until the last has lost it. Negative: it
-	// has no expiry.
+	// Left is the time until fewer than a quorum of nodes store the value. If that is already
+	// so, it is the time until the last copy expires. It is negative if there is no expiry.
 	Left time.Duration
 }
 
-// Holder returns the holding that a quorum of nodes has, or false. It is a lock that is
-// held, one whose holder has just crashed or given up, or a mark.
+// Holder returns the value that a quorum of nodes stores, if there is one. It may also be a
+// marker, or belong to a holder that has crashed.
 func (r *LookResult) Holder() (Holding, bool) {
 	if len(r.Holdings) > 0 && len(r.Holdings[0].Nodes) >= r.Need {
 		return r.Holdings[0], true
@@ -42,177 +44,79 @@ func (r *LookResult) Holder() (Holding, bool) {
 	return Holding{}, false
 }
 
-// Look asks all nodes what they keep under the lock's key, and changes nothing. It is
-// for people and dashboards: what it says may have changed when it returns, so nothing
-// that must not overlap may depend on it.
+// Look reports what each node stores under the named lock's key, without changing anything.
+// It is meant for diagnostics: the result may be outdated by the time Look returns.
 //
-// It waits for all nodes to answer or time out, and before that for connections as an
-// acquisition does. The error wraps
-//   - ErrNoQuorum if fewer nodes than a quorum answered, as a *QuorumError;
-//   - ErrInvalid if name has not 1 to MaxName bytes; nothing was sent;
-//   - ErrClosed after Close or Shutdown;
-//   - the context's error and cause if ctx ended first.
+// Look waits until every node has answered or timed out. The error wraps [ErrNoQuorum] if
+// fewer than a quorum answered, [ErrInvalid], [ErrClosed], or the error and cause of ctx.
 func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
-	if !c.valid() {
-		return nil, invalidClient()
-	}
-	if err := c.opts.checkName(name); err != nil {
+	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
-	f := c.fleet
-	failed := &QuorumError{Op: node.OpLook.String(), Name: name, Need: f.quorum}
-	switch {
-	case f.errIfClosed() != nil:
-		return nil, f.errIfClosed()
-	case ctx.Err() != nil:
-		return nil, failed.withContext(ctx)
-	}
-	inVain, err := f.awaitConnected(ctx, f.drainCtx, f.connectTimeout)
-	if err == nil {
-		failed.Nodes, err = f.look(ctx, c.opts.key(name), 0, f.nodeTimeout)
-	}
-	switch {
-	case err != nil && ctx.Err() != nil:
-		failed.addOutage(err)
-		return nil, failed.withContext(ctx)
-	case err != nil:
+	connectWait, err := c.connectFor(ctx, node.OpLook, name)
+	if err != nil {
 		return nil, err
 	}
-	failed.Connecting = inVain
-	answered := 0
-	for _, n := range failed.Nodes {
-		if n.Vote.Denies() {
-			answered++
-		}
+	replies, err := c.keys.Inspect(ctx, c.opts.key(name), 0, c.opts.NodeTimeout)
+	if err != nil {
+		return nil, c.interruptedError(ctx, node.OpLook, name, err)
 	}
-	if answered < f.quorum {
-		failed.Class = ErrNoQuorum
-		return nil, failed
+	if countDenials(replies) < c.nodes.Quorum {
+		return nil, c.noQuorumError(node.OpLook, name, replies, connectWait)
 	}
-	return &LookResult{Name: name, Need: f.quorum, Holdings: c.holdings(failed.Nodes), Nodes: failed.Nodes}, nil
+	return &LookResult{Name: name, Need: c.nodes.Quorum, Holdings: c.holdings(replies), Nodes: nodeResults(replies)}, nil
 }
 
-// look asks the nodes what they keep under the key, but for those that are left out, as bits,
-// and returns what they said within limit. Unless limit is shorter than NodeTimeout, it also
-// waits out local delay, as a round does.
-func (f *fleet) look(ctx context.Context, key string, leftOut uint64, limit time.Duration) ([]NodeResult, error) {
-	type answer struct {
-		index int
-		node.Answer
-		elapsed time.Duration
-	}
-	cmd := &node.Command{Op: node.OpLook, Key: key}
-	answers := make(chan answer, len(f.voters))
-	results := make([]NodeResult, len(f.voters))
-	began, asked := time.Now(), 0
-	var nodeTimed uint64 // bit set of the unanswered requests that their nodes time
-	for i, v := range f.voters {
-		if leftOut&(1<<i) != 0 {
-			results[i] = NodeResult{Node: v.name, Vote: node.VoteNotSent, Err: ErrSuspect}
-			continue
-		}
-		results[i] = NodeResult{Node: v.name, Vote: node.VoteUnknown, Err: node.ErrTimeout, Elapsed: limit}
-		asked++
-		r := &request{}
-		r.Request = node.Request{
-			Command: cmd, Timeout: f.nodeTimeout, Index: i, Sent: began,
-			To: node.ReceiverFunc(func(a node.Answer) {
-				a, elapsed := checked(a), time.Since(began)
-				v.observe(r, a, elapsed)
-				answers <- answer{i, a, elapsed}
-			}),
-		}
-		v.node.Send(&r.Request)
-		if r.IsTimedByNode() && limit >= f.nodeTimeout {
-			nodeTimed |= 1 << i
-			results[i].Err = ErrOverloaded
-		}
-	}
-	over, overtime := make(chan struct{}, 1), false
-	timer := f.clock.AfterFunc(limit, func() { over <- struct{}{} })
-	defer timer.Stop()
-	for asked > 0 && (!overtime || nodeTimed != 0) {
-		select {
-		case a := <-answers:
-			asked--
-			nodeTimed &^= 1 << a.index
-			n := NodeResult{Node: f.voters[a.index].name, Vote: a.Vote, Err: a.Err, Elapsed: a.elapsed, left: a.Left}
-			if a.Vote == node.VoteForeign {
-				n.setFound(foreignValue{value: a.Value, known: true})
-			}
-			results[a.index] = n
-		case <-over:
-			if overtime || nodeTimed == 0 {
-				return results, nil
-			}
-			overtime = true
-			timer.Reset(MaxLocalDelay)
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-f.drainCtx.Done():
-			return nil, f.errIfClosed()
-		}
-	}
-	return results, nil
-}
-
-// holdings returns the values that nodes hold.
-func (c *Client) holdings(nodes []NodeResult) []Holding {
+// holdings groups replies by value.
+func (c *Client) holdings(replies []nodeset.Reply) []Holding {
 	var all []Holding
-	lefts := map[string][]time.Duration{}
-	for _, n := range nodes {
-		if !n.found.known {
+	ttls := map[string][]time.Duration{}
+	for _, r := range replies {
+		if !r.Found.Known {
 			continue
 		}
-		value := n.found.value
+		value := string(r.Found.Value)
 		i := slices.IndexFunc(all, func(h Holding) bool { return h.Value == value })
 		if i < 0 {
 			i = len(all)
-			all = append(all, c.holding(n.found))
+			all = append(all, c.newHolding(r.Found.Value))
 		}
-		all[i].Nodes = append(all[i].Nodes, n.Node)
-		lefts[value] = append(lefts[value], n.left)
+		all[i].Nodes = append(all[i].Nodes, r.Node)
+		ttls[value] = append(ttls[value], r.Left)
 	}
 	for i := range all {
-		all[i].Left = timeLeft(lefts[all[i].Value], c.fleet.quorum)
+		all[i].Left = timeLeft(ttls[all[i].Value], c.nodes.Quorum)
 	}
 	slices.SortStableFunc(all, func(a, b Holding) int { return cmp.Compare(len(b.Nodes), len(a.Nodes)) })
 	return all
 }
 
-// holding returns what a value says of itself.
-func (c *Client) holding(found foreignValue) Holding {
-	h := Holding{Value: found.value, Own: c.fleet.orphans.has(found.value)}
-	if found.isOurs() {
-		h.Token = found.value[:2*tokenBytes]
-		h.Owner, h.Finished = strings.CutSuffix(found.owner(), node.MarkSuffix)
-		if resemblesMark(h.Owner) {
-			h.Owner = strings.TrimSuffix(h.Owner, " ")
-		}
+func (c *Client) newHolding(value token.Value) Holding {
+	h := Holding{Value: string(value)}
+	if !value.Valid() {
+		return h
 	}
-	for _, l := range c.held() {
-		h.Own = h.Own || l.Token() == h.Token && h.Token != ""
-	}
+	owner, marker := value.Owner()
+	h.Token, h.Owner, h.Finished = value.Token(), quote.IfNeeded(owner, MaxOwner+len(node.MarkSuffix)), marker
+	h.Own = c.nodes.Orphans.Has(value) || slices.ContainsFunc(c.held(), func(l *Lock) bool { return l.Token() == h.Token })
 	return h
 }
 
-// timeLeft returns when fewer than need of the keys with such TTLs are left, or all are
-// gone if they are fewer. Negative: never.
-func timeLeft(lefts []time.Duration, need int) time.Duration {
-	const never = time.Duration(1<<63 - 1)
-	sorted := slices.Clone(lefts)
-	for i, left := range sorted {
-		if left < 0 {
-			sorted[i] = never
+// timeLeft computes Holding.Left from the TTLs of a value's copies, which it reorders.
+func timeLeft(ttls []time.Duration, quorum int) time.Duration {
+	const never = math.MaxInt64
+	for i, ttl := range ttls {
+		if ttl < 0 {
+			ttls[i] = never
 		}
 	}
-	slices.SortFunc(sorted, func(a, b time.Duration) int { return cmp.Compare(b, a) })
-	at := 0
-	if len(sorted) >= need {
-		at = need - 1
+	slices.Sort(ttls)
+	left := ttls[len(ttls)-1]
+	if len(ttls) >= quorum {
+		left = ttls[len(ttls)-quorum]
 	}
-	if sorted[at] == never {
+	if left == never {
 		return -1
 	}
-	return sorted[at]
+	return left
 }

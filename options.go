@@ -1,15 +1,19 @@
 package redlock
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/retry"
+	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -18,9 +22,14 @@ import (
 const (
 	MaxName  = 1024                      // bytes of a lock's name, without KeyPrefix; it must not end in " (waiting)"
 	MaxTTL   = 10 * 365 * 24 * time.Hour // of a TTL
-	MaxOwner = 200                       // bytes of an owner
+	MaxOwner = token.MaxOwner            // bytes of an owner
 	MaxNodes = 64                        // nodes of a client
 )
+
+// MaxLocalDelay limits how long a busy client waits beyond Options.NodeTimeout, both
+// to start an acquisition attempt and to complete a round. After that the call fails
+// with [ErrOverloaded].
+const MaxLocalDelay = 10 * time.Second
 
 // Options tune a [Client]. The zero value, like nil, means all defaults. The
 // client copies them.
@@ -288,11 +297,11 @@ func (o *Options) check() error {
 	case o.Attempts < 0:
 		return invalidOption("Attempts", o.Attempts, "at least 0")
 	case len(o.KeyPrefix) > MaxName:
-		return invalidOption("KeyPrefix", quoteName(o.KeyPrefix), fmt.Sprintf("at most %d bytes", MaxName))
+		return invalidOption("KeyPrefix", quote.Name(o.KeyPrefix), fmt.Sprintf("at most %d bytes", MaxName))
 	case len(o.Owner) > MaxOwner:
-		return invalidOption("Owner", quoteName(o.Owner), fmt.Sprintf("at most %d bytes", MaxOwner))
-	case !printable(o.Owner):
-		return invalidOption("Owner", quoteName(o.Owner), "printable UTF-8 text")
+		return invalidOption("Owner", quote.Name(o.Owner), fmt.Sprintf("at most %d bytes", MaxOwner))
+	case !quote.Printable(o.Owner):
+		return invalidOption("Owner", quote.Name(o.Owner), "printable UTF-8 text")
 	}
 	if err := o.Drift.Validate(); err != nil {
 		return fmt.Errorf("redlock: %w", err)
@@ -304,68 +313,44 @@ func invalidOption(field string, value any, rule string) error {
 	return fmt.Errorf("redlock: %w: Options.%s is %v, want %s", ErrInvalid, field, value, rule)
 }
 
-func printable(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
-}
-
-// margin returns the StopMargin for a TTL.
-func (o *Options) margin(ttl time.Duration) time.Duration {
-	if o.StopMargin > 0 {
-		return o.StopMargin
-	}
-	return min(ttl/10, time.Second)
-}
-
-// A lease is a checked TTL: what is sent and what is kept back.
-type lease struct {
-	ttl    time.Duration // as sent: whole milliseconds
-	asked  time.Duration // what keep-alive goes on with: ttl, unless a cap cut it
-	drift  time.Duration
-	margin time.Duration
-	until  time.Duration // the lock must have ended by then, whatever the TTL; 0: no such limit
-}
-
-// lease checks a TTL and rounds it down to whole milliseconds, which is all
-// that a node takes: rounding up would promise time that the caller did not ask
-// the nodes for.
-func (o *Options) lease(ttl time.Duration) (lease, error) {
+// terms checks a TTL and rounds it down to milliseconds, the resolution of the nodes.
+// Rounding up would promise time that the nodes were not asked for.
+func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 	if ttl < time.Millisecond || ttl > MaxTTL {
 		hint := ""
 		if ttl > 0 && ttl < time.Microsecond {
 			hint = "; a bare number is nanoseconds: write 30*time.Second"
 		}
-		return lease{}, fmt.Errorf("redlock: %w: TTL %v, want 1ms to %v%s", ErrInvalid, ttl, MaxTTL, hint)
+		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want 1ms to %v%s", ErrInvalid, ttl, MaxTTL, hint)
 	}
-	l := lease{ttl: ttl.Truncate(time.Millisecond)}
-	l.asked = l.ttl
-	var err error
-	if l.drift, err = o.Drift.For(l.ttl); err != nil {
-		return lease{}, fmt.Errorf("redlock: %w", err)
+	sent := ttl.Truncate(time.Millisecond)
+	drift, err := o.Drift.For(sent)
+	if err != nil {
+		return lease.Terms{}, fmt.Errorf("redlock: %w", err)
 	}
-	l.margin = o.margin(l.ttl)
-	if l.ttl-l.drift <= l.margin {
-		return lease{}, fmt.Errorf("redlock: %w: TTL %v, want more than drift %v plus StopMargin %v", ErrInvalid, ttl, l.drift, l.margin)
+	t := lease.Terms{TTL: sent, RenewTTL: sent, Drift: drift, Margin: cmp.Or(o.StopMargin, min(sent/10, time.Second))}
+	if t.Window() <= 0 {
+		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want more than drift %v plus StopMargin %v", ErrInvalid, ttl, t.Drift, t.Margin)
 	}
-	return l, nil
+	return t, nil
 }
 
-// until returns l for a lock that must have ended by a time. The margin stays: its holder
-// needs as long to stop.
-func (o *Options) until(l lease, end, now time.Duration) (lease, error) {
-	cut, err := o.lease(end - now)
-	cut.asked, cut.margin, cut.until = l.asked, l.margin, end
-	return cut, err
+func (o *Options) retryPolicy(wait bool) retry.Policy {
+	return retry.Policy{
+		Wait: wait, Polling: o.Polling, SkipHeld: o.SkipHeld, Attempts: o.Attempts,
+		RetryMin: o.RetryMin, RetryMax: o.RetryMax, NodeTimeout: o.NodeTimeout,
+	}
 }
 
 // key returns the key of a lock on the nodes.
 func (o *Options) key(name string) string { return o.KeyPrefix + name }
 
 func (o *Options) checkName(name string) error {
-	if o.Fencing && name == fencesName {
+	if o.Fencing && name == lockkey.CountersName {
 		return fmt.Errorf("redlock: %w: name %q, which Options.Fencing needs for itself", ErrInvalid, name)
 	}
 	if strings.HasSuffix(name, node.QueueSuffix) {
-		return fmt.Errorf("redlock: %w: name %s ends in %q, which is kept for those that wait for another lock", ErrInvalid, quoteName(name), node.QueueSuffix)
+		return fmt.Errorf("redlock: %w: name %s ends in %q, which is kept for those that wait for another lock", ErrInvalid, quote.Name(name), node.QueueSuffix)
 	}
 	if name == "" || len(name) > MaxName {
 		return fmt.Errorf("redlock: %w: name of %d bytes, want 1 to %d", ErrInvalid, len(name), MaxName)

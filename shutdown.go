@@ -7,97 +7,126 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/quorumlock/redlock/internal/quote"
 )
 
-// A LeftError says which locks were still held when [Client.Shutdown] closed the
-// client. They are lost; their keys keep others out until the TTL is over. It wraps
-// [ErrLost].
+// A LeftError lists the locks that were still held when [Client.Shutdown] closed the client.
+// They are lost, and their keys block other clients until they expire.
 type LeftError struct {
-	Names []string // in order
+	Names []string // sorted
 }
 
 func (e *LeftError) Error() string {
-	const show = 10
-	quoted := make([]string, 0, show)
-	for _, name := range e.Names[:min(len(e.Names), show)] {
-		quoted = append(quoted, quoteName(name))
-	}
-	s := fmt.Sprintf("redlock: shutdown: %d locks were held, whose keys run out with their TTL: %s", len(e.Names), strings.Join(quoted, ", "))
-	if len(e.Names) > show {
-		s += ", ..."
-	}
-	return s
+	return fmt.Sprintf("redlock: shutdown: %d locks were held, whose keys run out with their TTL: %s", len(e.Names), listNames(e.Names))
 }
 
 // Unwrap returns [ErrLost].
 func (*LeftError) Unwrap() error { return ErrLost }
 
-// Shutdown ends the client in good order. From now on nothing is acquired:
-// acquisitions under way are broken off with ErrClosed, and what they sent is
-// deleted. The contexts of Do are cancelled. Locks with Options.ReleaseOnShutdown are
-// released. Shutdown waits until every Do has released its lock and the deletes are
-// answered or given up, or ctx ends; then it closes the client, which ends searches for
-// keys that no node has confirmed as deleted.
+// listNames quotes the first ten names.
+func listNames(names []string) string {
+	const limit = 10
+	var quoted []string
+	for _, name := range names[:min(len(names), limit)] {
+		quoted = append(quoted, quote.Name(name))
+	}
+	if len(names) > limit {
+		quoted = append(quoted, "...")
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// Shutdown closes the client gracefully. It interrupts acquisitions, cancels the functions
+// of [Client.Do], and releases locks that have [Options].ReleaseOnShutdown. It then waits for
+// those functions and for all pending deletes, reconnecting if necessary, until ctx ends.
 //
-// Locks that were acquired without Do and without ReleaseOnShutdown may still be
-// worked under, which only the caller can know: to release them here could let a
-// second holder in. They are lost with ErrClosed, their keys run out with their TTL,
-// and the error names them: it is, or wraps, a [LeftError]. It also wraps ctx's
-// error, if that came first, and what Close returns.
+// A nil result means that no key of this client blocks a lock. Only a minority of failed
+// nodes, which get one more second, may still have keys. Otherwise the error wraps:
+//   - a [LeftError], if other locks are still held. Shutdown does not release them, because
+//     their work may still be running.
+//   - [ErrNoQuorum], if too few nodes confirmed a delete within ConnectTimeout.
+//   - the error of ctx, if ctx ended first, or the error of [Client.Close].
 //
-// Called with a context that descends from a function of Do, Shutdown would wait for
-// its caller: it returns ErrInvalid and does nothing. With another context there it
-// waits until ctx ends.
+// If ctx descends from the context of a function of Do, Shutdown would wait for its own
+// caller. It returns [ErrInvalid] and does nothing.
 func (c *Client) Shutdown(ctx context.Context) error {
 	if !c.valid() {
-		return invalidClient()
+		return errInvalidClient
 	}
-	if l := c.runOf(ctx); l != nil {
-		return fmt.Errorf("redlock: %w: Shutdown under the context of Do's function for %s, which it would wait for", ErrInvalid, quoteName(l.Name()))
+	if l := c.enclosingDo(ctx); l != nil {
+		return fmt.Errorf("redlock: %w: Shutdown under the context of Do's function for %s, which it would wait for", ErrInvalid, quote.Name(l.Name()))
 	}
-	c.fleet.stopAcquiring()
-	var releases errgroup.Group
+	activity := &c.nodes.Activity
+	activity.Drain()
 	for _, l := range c.held() {
-		if l.claim.opts.ReleaseOnShutdown && !l.isRun() {
-			c.fleet.enter()
-			releases.Go(func() error {
-				defer c.fleet.leave()
-				return l.Release(context.WithoutCancel(ctx)) // Trace has the error
-			})
+		if l.opts.ReleaseOnShutdown && !l.isInDo() {
+			activity.Enter()
+			go func() {
+				defer activity.Leave()
+				_ = l.Release(context.WithoutCancel(ctx)) // flush reports the keys that remain
+			}()
 		}
 	}
-	var errs []error
-	drained := c.fleet.drain(ctx)
-	left := &LeftError{}
-	for _, l := range c.held() {
-		left.Names = append(left.Names, l.Name())
-	}
-	if !drained || !c.fleet.drain(ctx) { // a release may have begun in between
-		errs = append(errs, fmt.Errorf("redlock: shutdown: %w", ctx.Err()))
-	} else if keys := c.fleet.flush(ctx); len(keys) > 0 {
-		errs = append(errs, fmt.Errorf("redlock: shutdown: %w confirmed the deletion of %q", ErrNoQuorum, keys))
-	}
-	if len(left.Names) > 0 {
-		slices.Sort(left.Names)
-		errs = append(errs, left)
-	}
-	if err := c.Close(); err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) == 1 {
+
+	// A lock that is missing from held has begun its release, so the second wait covers it.
+	_ = activity.Wait(ctx)
+	held := c.held()
+	errs := []error{c.flush(ctx), leftError(held), c.Close()}
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) == 1 {
 		return errs[0]
 	}
 	return errors.Join(errs...)
 }
 
-// held returns the locks that are held.
-func (c *Client) held() []*Lock {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	all := make([]*Lock, 0, len(c.locks))
-	for l := range c.locks {
-		all = append(all, l)
+// flush waits for the operations in progress, and then deletes the keys that they have left.
+func (c *Client) flush(ctx context.Context) error {
+	if err := c.nodes.Activity.Wait(ctx); err != nil {
+		return fmt.Errorf("redlock: shutdown: %w", err)
 	}
-	return all
+	blocked := c.nodes.Flush(ctx)
+	if len(blocked) == 0 {
+		return nil
+	}
+	err := fmt.Errorf("redlock: shutdown: %w confirmed the deletion of %s", ErrNoQuorum, listNames(blocked))
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", err, ctx.Err())
+	}
+	return err
+}
+
+func leftError(held []*Lock) error {
+	if len(held) == 0 {
+		return nil
+	}
+	left := &LeftError{}
+	for _, l := range held {
+		left.Names = append(left.Names, l.Name())
+	}
+	slices.Sort(left.Names)
+	return left
+}
+
+// Close closes the client immediately. Waiting calls return [ErrClosed], and held locks are
+// lost. Keys that have not been deleted remain until they expire; see [Client.Shutdown].
+// All goroutines of the client exit within NodeTimeout plus a second.
+//
+// Close returns the first error from closing a node, or ErrClosed if it was called before.
+func (c *Client) Close() error {
+	if !c.valid() {
+		return errInvalidClient
+	}
+	c.mu.Lock()
+	wasClosed := c.nodes.Activity.IsClosed()
+	c.nodes.Activity.Close()
+	c.mu.Unlock()
+	if wasClosed {
+		return fmt.Errorf("redlock: close: %w", ErrClosed)
+	}
+	for _, l := range c.held() {
+		_ = l.loseToClose()
+	}
+	if err := c.nodes.Close(); err != nil {
+		return fmt.Errorf("redlock: close: %w", err)
+	}
+	return nil
 }

@@ -1,0 +1,258 @@
+package redlock
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/retry"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A Client acquires locks on a fixed set of nodes. It is safe for concurrent use, and one
+// per process is enough. Create it with [New], [Open] or [NewFrom], and end it with
+// [Client.Shutdown] or [Client.Close].
+type Client struct {
+	opts      Options
+	nodes     *nodeset.Set
+	keys      lockkey.Env
+	scheduler *retry.Scheduler
+	renewals  lease.Limiter[*Lock]
+
+	mu    sync.Mutex
+	locks map[*Lock]struct{} // held; guarded by mu
+}
+
+// New returns a client for the given Redis masters. opts may be nil. New does no I/O, so it
+// succeeds even if every node is down.
+//
+// The nodes must be independent servers. Redis Cluster, Sentinel and proxies do not qualify,
+// and New cannot detect two names for one server.
+//
+// New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
+// (0 means RESP2), Username, Password, the three credentials providers, DB, ClientName and
+// OnConnect. The result of (*redis.Client).Options is accepted.
+//
+// The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
+// number of nodes is not between 1 and [MaxNodes].
+func New(nodes []*redis.Options, opts *Options) (*Client, error) {
+	o, err := opts.complete()
+	if err != nil {
+		return nil, err
+	}
+	made := make([]node.Node, len(nodes))
+	for i, n := range nodes {
+		if n == nil {
+			return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
+		}
+		made[i] = newRedisNode(n, &o)
+	}
+	return newClient(made, o)
+}
+
+// Open is like [New], but takes URLs such as redis://user:password@host:6379/0, rediss://host
+// or unix:///path, as redis.ParseURL does. Errors identify a URL by its position, because
+// the URL may contain a password.
+func Open(urls []string, opts *Options) (*Client, error) {
+	nodes := make([]*redis.Options, len(urls))
+	for i, u := range urls {
+		n, err := redisnode.ParseURL(u)
+		if err != nil {
+			return nil, fmt.Errorf("redlock: %w: URL %d of %d (not shown, it may hold a password): %w", ErrInvalid, i+1, len(urls), err)
+		}
+		nodes[i] = n
+	}
+	return New(nodes, opts)
+}
+
+// RedisNode returns the node that [New] would create for opt, so that a program can wrap it
+// and pass it to [NewFrom]. It does no I/O. It uses NodeTimeout, ConnectTimeout, TCPKeepAlive
+// and Fencing from opts, which may be nil. The error wraps [ErrInvalid].
+func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
+	o, err := opts.complete()
+	if err != nil {
+		return nil, err
+	}
+	if opt == nil {
+		return nil, fmt.Errorf("redlock: %w: RedisNode of nil options", ErrInvalid)
+	}
+	return newRedisNode(opt, &o), nil
+}
+
+func newRedisNode(opt *redis.Options, o *Options) node.Node {
+	return redisnode.New(opt, redisnode.Settings{
+		NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, TCPKeepAlive: o.TCPKeepAlive, Fencing: o.Fencing,
+	})
+}
+
+// NewFrom is like [New], but takes nodes of any kind. Their names must differ. The client
+// owns the nodes and closes them. Package redlocktest has an example of a custom node.
+func NewFrom(nodes []node.Node, opts *Options) (*Client, error) {
+	o, err := opts.complete()
+	if err != nil {
+		return nil, err
+	}
+	return newClient(slices.Clone(nodes), o)
+}
+
+func newClient(nodes []node.Node, o Options) (*Client, error) {
+	if len(nodes) == 0 || len(nodes) > MaxNodes {
+		return nil, fmt.Errorf("redlock: %w: %d nodes, want 1 to %d", ErrInvalid, len(nodes), MaxNodes)
+	}
+	seen := make(map[string]int, len(nodes))
+	for i, n := range nodes {
+		if n == nil {
+			return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
+		}
+		name := n.String()
+		if before, twice := seen[name]; twice {
+			return nil, fmt.Errorf("redlock: %w: nodes %d and %d are both %s, want different servers", ErrInvalid, before+1, i+1, name)
+		}
+		seen[name] = i
+	}
+	trace := *o.Trace // the caller may change it
+	o.Trace = &trace
+
+	c := &Client{opts: o, locks: make(map[*Lock]struct{})}
+	c.nodes = nodeset.New(nodes, nodeset.Config{
+		Clock: o.Clock, NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, MaxLocalDelay: MaxLocalDelay,
+		Errors: nodeset.Errors{Suspect: ErrSuspect, NotAsked: ErrNotAsked, Overloaded: ErrOverloaded},
+		Hooks:  trace.nodeHooks(),
+	})
+	c.scheduler = retry.New(c.nodes, trace.retryHooks(c.nodes.Quorum))
+	c.keys.Nodes, c.keys.Hooks = c.nodes, trace.keyHooks(c.scheduler.Passed)
+	if o.Fencing {
+		c.keys.Counters = o.key(lockkey.CountersName)
+	}
+	return c, nil
+}
+
+// valid reports whether c came from a constructor.
+func (c *Client) valid() bool { return c != nil && c.nodes != nil }
+
+var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one made by New, Open or NewFrom", ErrInvalid)
+
+// checkName checks both the client and a lock name.
+func (c *Client) checkName(name string) error {
+	if !c.valid() {
+		return errInvalidClient
+	}
+	return c.opts.checkName(name)
+}
+
+// Nodes returns the names of the nodes in their configured order.
+func (c *Client) Nodes() []string {
+	if !c.valid() {
+		return nil
+	}
+	names := make([]string, len(c.nodes.Members))
+	for i, m := range c.nodes.Members {
+		names[i] = m.Name
+	}
+	return names
+}
+
+// Quorum returns how many nodes must agree, N/2 + 1. It returns 0 for a nil or zero Client.
+func (c *Client) Quorum() int {
+	if !c.valid() {
+		return 0
+	}
+	return c.nodes.Quorum
+}
+
+// String lists the client's nodes.
+func (c *Client) String() string {
+	return "redlock(" + strings.Join(c.Nodes(), " ") + ")"
+}
+
+// Connect waits until a quorum of nodes is connected. Calling it is optional: it finds
+// configuration errors early and makes the first acquisition as fast as later ones.
+//
+// The error wraps [ErrNoQuorum], [ErrClosed] or the error of ctx. Dialing continues in the
+// background after Connect returns.
+func (c *Client) Connect(ctx context.Context) error {
+	if !c.valid() {
+		return errInvalidClient
+	}
+	if c.nodes.Activity.IsDraining() {
+		return errClosed
+	}
+	ctx, cancel := c.untilDraining(ctx)
+	defer cancel()
+	connected, replies := c.nodes.Connect(ctx)
+	err := &QuorumError{Op: "connect", Need: c.nodes.Quorum, Nodes: nodeResults(replies)}
+	switch {
+	case connected:
+		return nil
+	case c.nodes.Activity.IsDraining():
+		return errClosed
+	case ctx.Err() != nil:
+		return err.withContext(ctx)
+	default:
+		err.Class = ErrNoQuorum
+		return err
+	}
+}
+
+// untilDraining returns a copy of ctx that Shutdown and Close cancel with ErrClosed.
+func (c *Client) untilDraining(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(c.nodes.Activity.Draining, func() { cancel(ErrClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// connectFor waits for connections before an operation that is not retried. See
+// nodeset.Set.AwaitQuorum for the results.
+func (c *Client) connectFor(ctx context.Context, op node.Op, name string) (time.Duration, error) {
+	switch {
+	case c.nodes.Activity.IsDraining():
+		return 0, errClosed
+	case ctx.Err() != nil:
+		return 0, c.interruptedError(ctx, op, name, nil)
+	}
+	wasted, err := c.nodes.AwaitQuorum(ctx, c.nodes.Activity.Draining, c.opts.ConnectTimeout)
+	if err != nil {
+		return 0, c.interruptedError(ctx, op, name, err)
+	}
+	return wasted, nil
+}
+
+// register adds a held lock, unless the client is shutting down or closed.
+func (c *Client) register(l *Lock) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.nodes.Activity.IsDraining() {
+		return false
+	}
+	c.locks[l] = struct{}{}
+	return true
+}
+
+func (c *Client) unregister(l *Lock) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.locks, l)
+}
+
+// held returns the locks that are held.
+func (c *Client) held() []*Lock {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := make([]*Lock, 0, len(c.locks))
+	for l := range c.locks {
+		all = append(all, l)
+	}
+	return all
+}

@@ -1,0 +1,48 @@
+package lockkey
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/node"
+)
+
+// grantTTL is the TTL of a key that a queue grants. It limits how long a stalled waiter can
+// block the queue node.
+const grantTTL = time.Second
+
+// A QueueRequest says where and how to wait for a key.
+type QueueRequest struct {
+	Node  int
+	Front bool          // go before all other waiters
+	Wait  time.Duration // see node.Command
+}
+
+// Enqueue waits in one node's queue. If the vote is VoteYes, that node has granted the key
+// and the caller should call Set. If it is VoteQueued, the token keeps its place and the
+// caller may ask again. To leave the queue, call Discard.
+func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error) {
+	t := &k.tracker
+	if t.queueTTL == 0 {
+		t.queueTTL = min(k.ttl, grantTTL)
+	}
+	r := newRound(t, t.command(node.OpQueue, t.queueTTL), 1)
+	r.command.First, r.command.Wait = q.Front, q.Wait
+	r.add(q.Node)
+	for i := range r.requests {
+		if i != q.Node {
+			r.votes.Doubt(i)
+		}
+	}
+	r.launch(0)
+	result := r.wait(ctx, k.nodes().Activity.Draining)
+	if result.Err != nil {
+		return nodeset.Reply{}, result.Err
+	}
+	k.granted, k.grantedBy = result.Won, uint8(q.Node)
+	return result.Replies()[q.Node], nil
+}
+
+// Granted reports whether a node's queue granted the key.
+func (k *Key) Granted() bool { return k.granted }

@@ -1,0 +1,77 @@
+package lockkey
+
+import (
+	"context"
+	"sync"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/node"
+)
+
+// An Extension is a round that extends a held key. It never creates the key.
+type Extension struct {
+	round
+	key *Key
+
+	mu        sync.Mutex
+	missing   nodeset.Mask // nodes without the key that await repair; guarded by mu
+	repairing bool         // Repair was called; guarded by mu
+}
+
+// Extend starts to extend the key on all nodes that hold it.
+func (k *Key) Extend(terms lease.Terms) *Extension {
+	t := &k.tracker
+	t.raiseKeyLife(terms.KeyLife())
+	x := &Extension{key: k}
+	x.init(t, x, t.fencedCommand(node.OpExtend, terms.TTL, k.fence), k.nodes().Quorum)
+	x.addAll()
+	x.broadcast(true)
+	return x
+}
+
+// Wait waits until the vote is decided, ctx ends or the client is closed.
+func (x *Extension) Wait(ctx context.Context) Result { return x.wait(ctx, x.nodes().Activity.Closed) }
+
+// Repair sets the key on the nodes that report it missing, now or later. Call it only
+// after a quorum has confirmed the extension in time.
+func (x *Extension) Repair() { x.repair(0, true) }
+
+func (x *Extension) answered(i int, a node.Answer, _ effect) {
+	if a.Vote == node.VoteAbsent {
+		x.repair(nodeset.Bit(i), false)
+	}
+}
+
+func (x *Extension) repair(missing nodeset.Mask, confirmed bool) {
+	x.mu.Lock()
+	x.repairing = x.repairing || confirmed
+	missing, x.missing = missing|x.missing, 0
+	if !x.repairing {
+		missing, x.missing = 0, missing
+	}
+	x.mu.Unlock()
+	if missing == 0 {
+		return
+	}
+	r := &repair{key: x.key}
+	r.init(x.tracker, r, x.tracker.fencedCommand(node.OpHeal, x.command.TTL, x.key.fence), 1)
+	for i := range r.requests {
+		if missing.Has(i) {
+			r.add(i)
+		}
+	}
+	r.launch(0)
+}
+
+// A repair sets a held key on nodes that are missing it. Nobody waits for it.
+type repair struct {
+	round
+	key *Key
+}
+
+func (r *repair) answered(i int, a node.Answer, e effect) {
+	if hook := r.tracker.env.Hooks.Repaired; hook != nil && a.Vote == node.VoteYes {
+		hook(r.key.Context(), r.nodes().Members[i].Name, r.key.name, r.tracker.value.Token(), e.Again)
+	}
+}

@@ -1,0 +1,96 @@
+// Package lockkey manages one token's key across all nodes, from its first SET until nothing
+// of it is left.
+//
+// A [Key] has one method for each operation of the protocol. Each sends a round of requests
+// in parallel and counts the answers. The package decides whether a quorum agreed; the
+// caller decides what that means for the lock.
+//
+// No mutex in this package is held while a request is sent or answered, or a hook runs.
+package lockkey
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+)
+
+// Env is what all keys of a client share.
+type Env struct {
+	Nodes    *nodeset.Set
+	Counters string // the key of the nodes' fencing counters, or "" without fencing
+	Hooks    Hooks
+
+	bounds lowerBounds
+}
+
+// Hooks report events. All but Passed may be nil.
+type Hooks struct {
+	// Passed reports that a node granted key to a queued client after one of our deletes.
+	Passed func(key string)
+	// Repaired reports that a node was given a held lock's key. lost means that the node
+	// had the key before.
+	Repaired func(ctx context.Context, node, name, token string, lost bool)
+	// Fenced reports the fencing token of an attempt, or 0 if no quorum agreed on one.
+	Fenced func(ctx context.Context, name, token string, fence int64, rounds int)
+}
+
+// A Spec describes the keys of one acquisition.
+type Spec struct {
+	Env         *Env
+	Context     context.Context // passed to hooks for its values
+	Name, Key   string
+	Owner       string
+	Terms       lease.Terms
+	NodeTimeout time.Duration
+}
+
+// A Key is one attempt's key and, if the attempt succeeds, the lock's. One goroutine calls
+// Enqueue, Start, Set and Rollback. The methods for a held lock are safe for concurrent use.
+type Key struct {
+	tracker tracker
+	ctx     context.Context
+	name    string
+	ttl     time.Duration
+	fence   int64
+
+	handoff      *round // the first round, if the previous holder's release has sent it
+	grantedBy    uint8  // the node whose queue has granted the key, if granted is set
+	granted      bool
+	skipSuspects bool
+}
+
+// New returns a key with a new token. It sends nothing.
+func New(spec *Spec) *Key {
+	k := &Key{ctx: spec.Context, name: spec.Name, ttl: spec.Terms.TTL}
+	k.tracker.init(spec.Env, spec.Key, token.New(spec.Owner), spec.NodeTimeout, spec.Terms.KeyLife())
+	return k
+}
+
+// Name returns the lock's name.
+func (k *Key) Name() string { return k.name }
+
+// Value returns the value that the nodes store.
+func (k *Key) Value() token.Value { return k.tracker.value }
+
+// Fence returns the fencing token after a successful Set, or 0 without fencing.
+func (k *Key) Fence() int64 { return k.fence }
+
+// Context returns a context with the values of the acquisition's. It is never cancelled.
+func (k *Key) Context() context.Context { return context.WithoutCancel(k.ctx) }
+
+func (k *Key) nodes() *nodeset.Set { return k.tracker.env.Nodes }
+
+// A Result is the outcome of an operation.
+type Result struct {
+	Won bool  // a quorum agreed
+	Err error // why the operation was interrupted, if it was
+
+	fenceConflict bool // a quorum set the key, but with different fencing tokens
+	round         *round
+}
+
+// Replies returns each node's reply as of the decision.
+func (r Result) Replies() []nodeset.Reply { return r.round.replies() }

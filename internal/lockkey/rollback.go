@@ -1,0 +1,108 @@
+package lockkey
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A Report describes a failed attempt.
+type Report struct {
+	Err error // why the attempt was interrupted; if it is set, the other fields are not
+
+	Set       []nodeset.Reply
+	Rollback  []nodeset.Reply // nil if there was no time to wait for them
+	RoundTrip time.Duration   // the longest among Set
+
+	Late          bool // a quorum set the key, but too slowly
+	FenceConflict bool // a quorum set the key, but with different fencing tokens
+}
+
+// Rollback deletes the key from all nodes after a failed attempt, even if ctx has ended.
+// SET NX does not say whose key is in the way, but the deletes do. Rollback therefore waits
+// for them, for about as long as the attempt has left of its node timeout.
+func (k *Key) Rollback(ctx context.Context, set Result) Report {
+	nodes, timeout := k.nodes(), k.tracker.timeout
+	if set.Err == nil {
+		set.Err = context.Cause(nodes.Activity.Draining)
+	}
+	if set.Err != nil {
+		k.Discard()
+		return Report{Err: set.Err}
+	}
+	left := set.round.start + timeout - nodes.Now()
+	r := k.sendRollback(true)
+	report := Report{Set: set.Replies(), Late: set.Won, FenceConflict: set.fenceConflict}
+	var failed nodeset.Mask
+	for i, reply := range report.Set {
+		if reply.Vote.Replied() {
+			report.RoundTrip = max(report.RoundTrip, min(reply.Elapsed, timeout)) // Elapsed includes local delay
+		}
+		if reply.Vote.Failed() {
+			failed |= nodeset.Bit(i)
+		}
+	}
+	if set.round.denied.Load() && left < report.RoundTrip*3/2 {
+		left = timeout // distant nodes need another round trip to name the holder
+	}
+	if left <= 0 {
+		return report
+	}
+	defer r.closeAfter(left, failed).Stop()
+	if err := r.wait(ctx, nodes.Activity.Draining).Err; err != nil {
+		return Report{Err: err}
+	}
+	report.Rollback = r.replies()
+	return report
+}
+
+// Discard starts to delete the key wherever it may be, and returns at once. It does nothing
+// if the key was already rolled back or released.
+func (k *Key) Discard() { k.sendRollback(false) }
+
+// A rollback deletes a key that nobody holds. It is decided when all nodes but the suspects
+// have answered, or when a quorum has named the same holder.
+type rollback struct {
+	deletion
+	findHolder bool // also ask the nodes that never received the key
+
+	mu      sync.Mutex
+	holders token.Tally // guarded by mu
+}
+
+func (k *Key) sendRollback(findHolder bool) *rollback {
+	if !k.tracker.close() {
+		return nil
+	}
+	r := &rollback{findHolder: findHolder}
+	r.begin(&k.tracker, r, k.tracker.deleteCommand())
+	suspects, _ := k.nodes().Suspects()
+	r.skip(suspects)
+	r.launch(0)
+	return r
+}
+
+func (r *rollback) send(req *node.Request, touched bool) error {
+	if !touched && !r.findHolder {
+		return r.nodes().Errors.NotAsked
+	}
+	return r.round.send(req, touched)
+}
+
+func (r *rollback) answered(_ int, a node.Answer, _ effect) {
+	found := r.found(a)
+	if !found.Known || r.nodes().Orphans.Has(found.Value) {
+		return
+	}
+	r.mu.Lock()
+	r.holders.Add(found)
+	held := r.holders.Count >= r.nodes().Quorum
+	r.mu.Unlock()
+	if held {
+		r.votes.Close()
+	}
+}

@@ -1,0 +1,61 @@
+package lockkey
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// Start returns the time from which the lock's validity counts. Call it before Set.
+//
+// Safety depends on the result being no later than any write that Set counts toward the
+// quorum. After a handoff it is in the past, because the writes have already been sent.
+func (k *Key) Start() time.Duration {
+	if k.handoff != nil {
+		return k.handoff.start
+	}
+	return k.nodes().Now()
+}
+
+// SkipSuspects makes Set fail rather than wait for a suspect node.
+func (k *Key) SkipSuspects() { k.skipSuspects = true }
+
+// Set creates the key on all nodes in parallel, and returns as soon as the vote is decided.
+// With fencing, the quorum must also agree on a fencing token. Unless the caller keeps the
+// lock, it must call Rollback.
+func (k *Key) Set(ctx context.Context) Result {
+	r := k.handoff
+	if r == nil {
+		r = k.sendSet()
+	}
+	k.handoff = nil // a held lock must not retain the round
+	result := r.wait(ctx, k.nodes().Activity.Draining)
+	if result.Won && k.tracker.env.Counters != "" {
+		return k.agreeOnFence(ctx, result)
+	}
+	return result
+}
+
+func (k *Key) sendSet() *round {
+	r := newRound(&k.tracker, k.setCommand(), k.nodes().Quorum)
+	r.addAll()
+	if k.granted {
+		// A queue grant is not a vote: it has a short TTL and an unknown age. The queue
+		// node sets the key again, replacing the grant.
+		swap := r.command
+		swap.Op, swap.Old = node.OpSwap, swap.Value
+		r.requests[k.grantedBy].Command = &swap
+	}
+	r.broadcast(!k.skipSuspects)
+	return r
+}
+
+// setCommand returns the command that creates the key.
+func (k *Key) setCommand() node.Command {
+	env := k.tracker.env
+	if env.Counters != "" {
+		k.fence = env.bounds.next(env.Nodes.Clock)
+	}
+	return k.tracker.fencedCommand(node.OpAcquire, k.ttl, k.fence)
+}

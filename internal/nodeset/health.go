@@ -1,0 +1,125 @@
+package nodeset
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// State is the state of a node as users see it. Its values are those of redlock.NodeState.
+type State uint8
+
+// The states of a node.
+const (
+	Up State = iota + 1
+	Faulty
+	Suspect
+	Down
+)
+
+// Status is a snapshot of a node's health; see redlock.NodeHealth.
+type Status struct {
+	Node      string
+	State     State
+	Since     time.Time
+	Connected bool
+	Err       error
+	ErrAt     time.Time
+	Latency   time.Duration
+}
+
+// reach is what a request to a node is expected to do, judging by the last one.
+type reach uint32
+
+const (
+	reachable reach = iota // get a reply
+	silent                 // time out, so operations avoid waiting for the node
+	refusing               // fail at once, so asking the node costs nothing
+)
+
+// forgetErrorsAfter is the number of consecutive successful replies after which transient
+// errors no longer count. The operation that met the error may never be sent again.
+const forgetErrorsAfter = 8
+
+// health is the record of a node's recent behavior. The zero value is a healthy node.
+type health struct {
+	reach reach
+	down  bool // a connection failed, and no request has reached the node since
+
+	rejections [node.OpCount]rejection // by operation
+	successes  int                     // consecutive replies without an error
+
+	since time.Time // of the current state
+	err   error
+	errAt time.Time
+}
+
+// A rejection is the error with which a node last answered an operation.
+type rejection struct {
+	kind      string // the first words of the message, or "" if there was no error
+	permanent bool
+}
+
+func rejectionOf(err error) rejection {
+	words := strings.Fields(err.Error())
+	return rejection{strings.Join(words[:min(len(words), 3)], " "), errors.Is(err, node.ErrConfig)}
+}
+
+func (h *health) state() State {
+	switch {
+	case h.down:
+		return Down
+	case h.reach == silent:
+		return Suspect
+	case slices.ContainsFunc(h.rejections[:], func(r rejection) bool { return r.kind != "" }):
+		return Faulty
+	default:
+		return Up
+	}
+}
+
+// replied records a reply to op. It reports whether the state, or the reason for being
+// faulty, has changed.
+func (h *health) replied(op node.Op, a node.Answer, now time.Time) bool {
+	state, previous := h.state(), h.rejections[op]
+	h.reach, h.down = reachable, false
+	if a.Vote == node.VoteError {
+		h.rejections[op], h.successes = rejectionOf(a.Err), 0
+		h.err, h.errAt = a.Err, now
+	} else {
+		h.rejections[op] = rejection{}
+		h.successes++
+	}
+	if h.successes == forgetErrorsAfter {
+		for op, r := range h.rejections {
+			if !r.permanent {
+				h.rejections[op] = rejection{}
+			}
+		}
+	}
+	return h.changedFrom(state, now) || state == Faulty && h.rejections[op] != previous
+}
+
+// failed records a request that got no reply, and reports whether the state has changed.
+func (h *health) failed(a node.Answer, now time.Time) bool {
+	state := h.state()
+	h.err, h.errAt = a.Err, now
+	if errors.Is(a.Err, node.ErrTimeout) {
+		// A request that timed out unsent is no evidence that the node is back.
+		h.reach, h.down = silent, h.down && a.Vote != node.VoteUnknown
+	} else {
+		h.reach, h.down = refusing, true
+	}
+	return h.changedFrom(state, now)
+}
+
+func (h *health) changedFrom(state State, now time.Time) bool {
+	if h.state() == state {
+		return false
+	}
+	h.since = now
+	return true
+}

@@ -1,0 +1,195 @@
+package nodeset
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// Contended acquisitions spend at most 1/waitShare of the time waiting for a given suspect.
+const waitShare = 20
+
+// A Member is a node and the client's knowledge of it.
+//
+// A node is suspect from the time a request to it times out until it replies again.
+// Operations decide without a suspect when they can, and send it one request at a time,
+// the probe.
+type Member struct {
+	Name string
+
+	set  *shared
+	node node.Node
+	hash uint64 // of Name
+
+	// These fields let requests to a healthy node avoid the mutex.
+	cachedReach  atomic.Uint32 // health.reach; written with mu held
+	troubled     atomic.Bool   // the state is not Up; written with mu held
+	noQueueUntil atomic.Int64
+
+	mu          sync.Mutex
+	health      health        // guarded by mu, like the following fields
+	probe       probeSlot     // shared by operations and cleanup
+	noWaitUntil time.Duration // see MayWait
+	cleanup     cleanupQueue
+	timer       clock.Timer // sends the cleanup's deletes; created on demand
+
+	// Every reply writes latency, so it must not share a cache line with the first fields.
+	latency atomic.Int64
+}
+
+func newMember(set *shared, n node.Node) *Member {
+	name := n.String()
+	return &Member{Name: name, set: set, node: n, hash: hash(name)}
+}
+
+func (m *Member) reach() reach { return reach(m.cachedReach.Load()) }
+
+// Responsive reports whether the node is neither suspect nor down.
+func (m *Member) Responsive() bool { return m.reach() == reachable }
+
+// Latency returns the round-trip time of the latest reply.
+func (m *Member) Latency() time.Duration { return time.Duration(m.latency.Load()) }
+
+// Status returns the node's health. It sends nothing.
+func (m *Member) Status() Status {
+	m.mu.Lock()
+	status := m.statusLocked()
+	m.mu.Unlock()
+	status.Connected = m.node.Ready()
+	return status
+}
+
+func (m *Member) statusLocked() Status {
+	h := &m.health
+	return Status{Node: m.Name, State: h.state(), Since: h.since, Err: h.err, ErrAt: h.errAt, Latency: m.Latency()}
+}
+
+// Send passes r to the node.
+func (m *Member) Send(r *node.Request) { m.node.Send(r) }
+
+// Admit reports whether an optional request may be sent. It may unless the node is suspect,
+// in which case r becomes the probe if one is due. The caller must then Observe r's answer.
+func (m *Member) Admit(r *node.Request) bool {
+	if m.reach() != silent {
+		return true
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.health.reach != silent {
+		return true
+	}
+	if m.probe.isFree(m.set.Now()) && !r.IsAnswered() { // an answered request would never free the slot
+		m.probe.request = r
+	}
+	return m.probe.request == r
+}
+
+// MayWait reports whether a contended acquisition may wait d for this suspect, and charges
+// the wait if so.
+func (m *Member) MayWait(d time.Duration) bool {
+	now := m.set.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now < m.noWaitUntil {
+		return false
+	}
+	m.noWaitUntil = now + waitShare*d
+	return true
+}
+
+// An Observation is the result of one request.
+type Observation struct {
+	node.Answer
+	Elapsed time.Duration
+	Delayed bool // Elapsed includes waiting for an earlier request
+	Repeat  bool // the hook has been, or will be, told of this result separately
+}
+
+// Observe updates the node's health with the result of r.
+func (m *Member) Observe(r *node.Request, o Observation) {
+	if hook := m.set.Hooks.Answered; hook != nil && !o.Repeat {
+		hook(m.Name, r.Op, o.Answer, o.Elapsed)
+	}
+	switch {
+	case m.isInconclusive(r.Op, o.Answer):
+		m.releaseProbe(r)
+	case o.Vote.Replied():
+		if !o.Delayed && r.Op != node.OpQueue {
+			m.latency.Store(int64(o.Elapsed))
+		}
+		if o.Vote == node.VoteError || m.troubled.Load() {
+			m.record(r, o.Answer)
+		}
+	default:
+		m.record(r, o.Answer)
+	}
+}
+
+// isInconclusive reports whether an answer says nothing about the node's ability to vote.
+func (m *Member) isInconclusive(op node.Op, a node.Answer) bool {
+	switch {
+	case op == node.OpQueue && (a.Vote == node.VoteNotSent || a.Vote == node.VoteQueued && a.Err != nil):
+		return true // only the notification channel may have failed
+	case a.Vote.Replied() || errors.Is(a.Err, node.ErrTimeout):
+		return false
+	}
+	own := m.set.Errors
+	for _, local := range []error{node.ErrWithdrawn, node.ErrBusy, node.ErrClosed, own.Suspect, own.NotAsked, own.Overloaded} {
+		if errors.Is(a.Err, local) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Member) releaseProbe(r *node.Request) {
+	now := m.set.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.probe.release(r) {
+		m.scheduleLocked(now) // the cleanup may have been waiting for the slot
+	}
+}
+
+// record applies an answer to the health record and reports any change to the hooks.
+func (m *Member) record(r *node.Request, a node.Answer) {
+	m.mu.Lock()
+	before := m.health.reach
+	changed := m.recordLocked(r, a)
+	after, status := m.health.reach, m.statusLocked()
+	m.cachedReach.Store(uint32(after))
+	m.troubled.Store(status.State != Up)
+	m.mu.Unlock()
+
+	if hook := m.set.Hooks.Suspect; hook != nil && (before == silent) != (after == silent) {
+		hook(m.Name, after == silent)
+	}
+	if hook := m.set.Hooks.Changed; hook != nil && changed {
+		status.Connected = m.node.Ready()
+		hook(status)
+	}
+}
+
+func (m *Member) recordLocked(r *node.Request, a node.Answer) (changed bool) {
+	now, before := m.set.Now(), m.health.reach
+	if a.Vote.Replied() {
+		changed = m.health.replied(r.Op, a, time.Now())
+		if before == reachable {
+			return changed
+		}
+		m.probe, m.noWaitUntil = probeSlot{}, 0
+		m.cleanup.expedite(now)
+	} else {
+		changed = m.health.failed(a, time.Now())
+		if m.health.reach != before {
+			m.probe.backoff, m.probe.due = 0, now
+		}
+		m.probe.failed(r, now)
+	}
+	m.scheduleLocked(now)
+	return changed
+}

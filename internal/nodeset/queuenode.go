@@ -1,0 +1,71 @@
+package nodeset
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// How long a node is not used for queueing after it failed to queue a request.
+const (
+	noQueueAfterError   = time.Minute // it probably lacks a command or a permission
+	noQueueAfterFailure = time.Second
+)
+
+// QueueNode returns the index of the node on which to wait for key, or false if no node can
+// queue. It ranks the nodes by rendezvous hashing, so clients with the same node names
+// agree. It skips the first skip usable nodes, wrapping around.
+//
+// The ranking must stay compatible with released clients.
+func (s *Set) QueueNode(key string, skip int) (int, bool) {
+	usable := make([]int, 0, quorum.MaxVoters)
+	for i, m := range s.Members {
+		if m.CanQueue() {
+			usable = append(usable, i)
+		}
+	}
+	if len(usable) == 0 {
+		return 0, false
+	}
+	seed := hash(key)
+	slices.SortFunc(usable, func(a, b int) int {
+		return cmp.Compare(mix(seed^s.Members[b].hash), mix(seed^s.Members[a].hash))
+	})
+	return usable[skip%len(usable)], true
+}
+
+// CanQueue reports whether the node is believed to support OpQueue and OpSwap right now.
+func (m *Member) CanQueue() bool {
+	until := m.noQueueUntil.Load()
+	return m.Responsive() && (until == 0 || int64(m.set.Now()) >= until)
+}
+
+// AvoidQueueing makes CanQueue return false for a while. vote is the node's last answer.
+func (m *Member) AvoidQueueing(vote node.Vote) {
+	d := noQueueAfterFailure
+	if vote == node.VoteError {
+		d = noQueueAfterError
+	}
+	if m.Responsive() { // otherwise it is avoided until it recovers
+		m.noQueueUntil.Store(int64(m.set.Now() + d))
+	}
+}
+
+// hash returns the FNV-1a hash of s. Unlike hash/fnv, it does not allocate.
+func hash(s string) uint64 {
+	h := uint64(14695981039346656037)
+	for i := range len(s) {
+		h = (h ^ uint64(s[i])) * 1099511628211
+	}
+	return h
+}
+
+// mix is the finalizer of SplitMix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}

@@ -1,0 +1,114 @@
+// Package nodeset tracks the nodes of one client: their health, their connections, and the
+// keys that the client may have left on them. It knows nothing about acquiring locks.
+//
+// No mutex in this package is held while a hook runs or a request is sent.
+package nodeset
+
+import (
+	"math/bits"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// Config configures a [Set].
+type Config struct {
+	Clock          clock.Clock
+	NodeTimeout    time.Duration
+	ConnectTimeout time.Duration
+	MaxLocalDelay  time.Duration // see redlock.MaxLocalDelay
+	Errors         Errors
+	Hooks          Hooks
+}
+
+// Errors are the public errors with which the client answers a request itself.
+type Errors struct {
+	Suspect    error // the node is suspect and its vote is not needed
+	NotAsked   error // there is nothing to delete on the node
+	Overloaded error // the client was too slow
+}
+
+// Hooks report events. Any of them may be nil.
+type Hooks struct {
+	Answered func(name string, op node.Op, a node.Answer, elapsed time.Duration)
+	Changed  func(Status)
+	Suspect  func(name string, suspect bool)
+	Cleanup  func(name string, delete *node.Command, state CleanupState)
+}
+
+// shared is the part of a set that its members use too.
+type shared struct {
+	Config
+	Activity Activity
+	Orphans  Orphans
+
+	origin time.Duration // just before the clock's first reading
+}
+
+// Now returns the time since the set was created. The result is positive whatever the
+// clock's origin, so zero can stand for "never".
+func (s *shared) Now() time.Duration { return s.Clock.Now() - s.origin }
+
+// A Set is a fixed group of nodes. It is safe for concurrent use.
+type Set struct {
+	shared
+	Members []*Member
+	Quorum  int
+
+	connector connector
+}
+
+// New returns a set that owns nodes. It does no I/O.
+func New(nodes []node.Node, config Config) *Set {
+	s := &Set{Quorum: quorum.Majority(len(nodes))}
+	s.Config, s.origin = config, config.Clock.Now()-1
+	s.Activity.init()
+	s.Orphans.linger = 2 * config.NodeTimeout // an attempt has its answers within one
+	for _, n := range nodes {
+		s.Members = append(s.Members, newMember(&s.shared, n))
+	}
+	return s
+}
+
+// Spare returns how many nodes can fail while a quorum remains.
+func (s *Set) Spare() int { return len(s.Members) - s.Quorum }
+
+// Suspects returns the suspect members, and whether a quorum of the others is responsive.
+func (s *Set) Suspects() (suspects Mask, quorumLeft bool) {
+	responsive := 0
+	for i, m := range s.Members {
+		switch m.reach() {
+		case reachable:
+			responsive++
+		case silent:
+			suspects |= Bit(i)
+		}
+	}
+	return suspects, responsive >= s.Quorum
+}
+
+// Close abandons all cleanup and closes the nodes. It returns the first error.
+func (s *Set) Close() error {
+	var g errgroup.Group
+	for _, m := range s.Members {
+		m.stopCleanup()
+		g.Go(m.node.Close)
+	}
+	return g.Wait()
+}
+
+// A Mask is a subset of the members, with one bit for each index.
+type Mask uint64
+
+// Bit returns the mask of member i alone.
+func Bit(i int) Mask { return 1 << i }
+
+// Has reports whether m contains member i.
+func (m Mask) Has(i int) bool { return m&Bit(i) != 0 }
+
+// Len returns the number of members in m.
+func (m Mask) Len() int { return bits.OnesCount64(uint64(m)) }

@@ -1,0 +1,68 @@
+// Package quote makes untrusted text safe to put in errors and logs. Lock names, stored
+// values and server errors can be long and can contain any bytes.
+package quote
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Limits, in bytes, on the text that is shown.
+const (
+	MaxValue = 80  // a lock name or a stored value
+	MaxError = 400 // a node's error
+)
+
+// Printable reports whether s is valid UTF-8 without control characters.
+func Printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+// IfNeeded returns s if it is printable and at most limit bytes long, and Always(s, limit)
+// otherwise.
+func IfNeeded(s string, limit int) string {
+	if len(s) <= limit && Printable(s) {
+		return s
+	}
+	return Always(s, limit)
+}
+
+// Always quotes the first limit bytes of s. If it truncates s, it appends the full length.
+func Always(s string, limit int) string {
+	short := prefix(s, limit)
+	if short == s {
+		return strconv.Quote(s)
+	}
+	return fmt.Sprintf("%q... (%d bytes)", short, len(s))
+}
+
+// Name quotes a lock name. If it truncates the name, it appends the full length.
+func Name(name string) string {
+	if short := Shorten(name); short != name {
+		return fmt.Sprintf("%q (%d bytes)", short, len(name))
+	}
+	return strconv.Quote(name)
+}
+
+// Shorten truncates a lock name to MaxValue bytes and an ellipsis, without quoting it.
+func Shorten(name string) string {
+	if len(name) <= MaxValue {
+		return name
+	}
+	return prefix(name, MaxValue) + "..."
+}
+
+// prefix returns at most limit bytes of s, without splitting a rune.
+func prefix(s string, limit int) string {
+	if len(s) <= limit {
+		return s
+	}
+	end := limit
+	for end > limit-utf8.UTFMax && end > 0 && !utf8.RuneStart(s[end]) {
+		end--
+	}
+	return s[:end]
+}

@@ -1,0 +1,109 @@
+package retry
+
+import (
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A Class says why an acquisition failed.
+type Class uint8
+
+// The classes correspond to the errors of package redlock.
+const (
+	Undecided Class = iota // another attempt can tell
+	Held
+	Split
+	NoQuorum
+)
+
+// A Failure describes a failed attempt; see redlock.QuorumError. It is immutable once it
+// has been shared.
+type Failure struct {
+	Class         Class
+	Replies       []nodeset.Reply
+	Late          bool
+	FenceConflict bool
+	Overloaded    bool          // the client spent the available time outside the rounds
+	ConnectWait   time.Duration // spent waiting for connections without success
+
+	holder          token.Found // the token that has, or could have, a quorum
+	permanent       bool        // configuration errors rule out a quorum
+	timedOut        bool        // timeouts left no quorum
+	skippedSuspects bool        // suspects whose votes mattered were not asked
+	holderUnknown   bool        // a holder could be hiding on the nodes that did not answer
+}
+
+// A classifier explains failed attempts.
+type classifier struct {
+	quorum     int
+	errSuspect error
+	isOrphan   func(token.Value) bool
+}
+
+// classify explains one attempt. The class is Undecided if contenders split the nodes, or
+// if a token could have a quorum together with the nodes that did not answer.
+func (c classifier) classify(report lockkey.Report) *Failure {
+	f := &Failure{Replies: report.Set, Late: report.Late, FenceConflict: report.FenceConflict}
+	if report.Late {
+		f.Class = NoQuorum
+		return f
+	}
+	var holders token.Tally
+	var failed, timeouts, skipped, misconfigured, unknown int
+	for i := range f.Replies {
+		r, rollback := &f.Replies[i], nodeset.Reply{}
+		if report.Rollback != nil {
+			rollback = report.Rollback[i]
+		}
+		if known := merge(r, rollback); !known {
+			unknown++
+		}
+		if r.Vote.Failed() {
+			failed++
+		}
+		switch {
+		case errors.Is(r.Err, node.ErrConfig):
+			misconfigured++
+		case errors.Is(r.Err, node.ErrTimeout):
+			timeouts++
+		case errors.Is(r.Err, c.errSuspect):
+			skipped++
+		}
+		if r.Found.Known && !c.isOrphan(r.Found.Value) {
+			holders.Add(r.Found)
+		}
+	}
+
+	spare := len(f.Replies) - c.quorum
+	f.holderUnknown = unknown >= c.quorum
+	switch {
+	case misconfigured > spare: // even if the lock is held: waiting cannot help
+		f.Class, f.permanent = NoQuorum, true
+	case holders.Count >= c.quorum:
+		f.Class, f.holder = Held, holders.Top
+	case holders.Count > 0 && holders.Count+unknown >= c.quorum:
+		f.holder = holders.Top
+	case failed > spare:
+		f.Class = NoQuorum
+		f.timedOut = failed-timeouts-skipped <= spare
+		f.skippedSuspects = failed-skipped <= spare
+	}
+	return f
+}
+
+// merge adds what a node's rollback revealed to its reply to the SET: whose key is there,
+// or why the node fails. It reports whether the node's content is known.
+func merge(set *nodeset.Reply, rollback nodeset.Reply) (known bool) {
+	switch {
+	case rollback.Found.Known || rollback.Vote == node.VoteAbsent:
+		set.Found = rollback.Found
+	case rollback.Vote.Failed() && (set.Vote == 0 || set.Vote == node.VoteForeign && !set.Found.Known):
+		set.Vote, set.Err = rollback.Vote, rollback.Err
+	}
+	return rollback.Vote != 0 && !rollback.Vote.Failed() || set.Vote == node.VoteYes || set.Found.Known
+}

@@ -1,0 +1,197 @@
+package retry
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lockkey"
+)
+
+// A Loop paces the attempts of one acquisition. Follow each successful call of Next with
+// Acquired or Failed. A Loop is not safe for concurrent use.
+type Loop struct {
+	scheduler *Scheduler
+	ctx       context.Context
+	id        uint64
+	waiter    waiter
+	ticket    Ticket
+	planner   planner
+	watch     queueWatch
+
+	key         *lockkey.Key  // of the current attempt, or nil before the first
+	step        step          // what precedes the next attempt
+	last        *Failure      // the latest failure with a class, or nil
+	interrupted bool          // ctx ended or the client is draining
+	slot        chan struct{} // the semaphore that the current attempt holds, or nil
+	throttled   bool          // an attempt had to wait for a slot
+	connectWait time.Duration // wasted in the current series
+}
+
+// NewLoop returns the loop for one acquisition, which ends with ctx. id is passed to the hooks.
+func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, policy Policy) *Loop {
+	return &Loop{scheduler: s, ctx: ctx, id: id, waiter: waiter{spec: spec}, planner: planner{Policy: policy}}
+}
+
+// Next waits until the next attempt is due, and returns its key. It returns false if the
+// acquisition is over; see Result.
+func (l *Loop) Next() (*lockkey.Key, bool) {
+	if l.key == nil {
+		if l.key = l.awaitTurn(); l.key != nil {
+			return l.key, true
+		}
+	}
+	for !l.interrupted && !l.step.stop && l.delay() {
+		if l.step.queue && l.awaitGrant() {
+			return l.key, true
+		}
+		if !l.interrupted && l.admit() {
+			return l.key, true
+		}
+	}
+	l.ticket.Done()
+	return nil, false
+}
+
+// Ticket returns the ticket that the lock must end when it is released or lost.
+func (l *Loop) Ticket() Ticket { return l.ticket }
+
+// Acquired records that the current attempt succeeded.
+func (l *Loop) Acquired(elapsed time.Duration) {
+	l.freeSlot()
+	l.reportAttempt(l.planner.tries+1, elapsed, nil)
+	if l.ticket.entry != nil {
+		l.ticket.entry.Hold()
+	}
+}
+
+// Failed records that the current attempt, which began at start, failed after elapsed.
+func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
+	l.freeSlot()
+	if report.Err != nil {
+		l.interrupted = true
+		return
+	}
+	f := l.scheduler.classifier.classify(report)
+	f.Overloaded = report.Late && elapsed > 2*l.planner.NodeTimeout // longer than the nodes may take for two rounds
+	f.ConnectWait = l.connectWait
+	l.plan(f, report.RoundTrip, start, elapsed)
+}
+
+// Result returns why Next returned false. If the loop was interrupted, the failure is the
+// latest that had a class, or an Undecided one.
+func (l *Loop) Result() (f *Failure, interrupted bool) {
+	if l.last == nil {
+		return &Failure{Overloaded: l.isOverloaded()}, l.interrupted
+	}
+	return l.last, l.interrupted
+}
+
+// plan chooses the step that follows failure f.
+func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
+	nodes, try := l.scheduler.nodes, l.planner.tries+1
+	_, queueNode := nodes.QueueNode(l.waiter.spec.Key, 0)
+	l.step = l.planner.next(f, attempt{
+		now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter,
+	})
+	l.reportAttempt(try, elapsed, f)
+	if f.Class != Undecided {
+		l.record(f, start)
+		l.connectWait = 0
+		l.interrupted = l.planner.Wait && l.ctx.Err() != nil
+	}
+}
+
+// record keeps the latest failure and shares it with local waiters. asked is when the
+// underlying requests began.
+func (l *Loop) record(f *Failure, asked time.Duration) {
+	l.last = f
+	if l.ticket.entry != nil {
+		l.ticket.entry.Fail(f, asked)
+	}
+}
+
+// awaitTurn prepares the first step. A caller that queues first waits behind the other
+// callers of its client. awaitTurn returns a key if the last of them handed the lock over.
+func (l *Loop) awaitTurn() *lockkey.Key {
+	s, key := l.scheduler, l.waiter.spec.Key
+	if !l.planner.Wait {
+		if at, ok := s.waiters.PassedAt(key); ok { // do not overtake the client that was just woken
+			l.step.delay = at + l.planner.RetryMin - s.nodes.Now()
+		}
+	}
+	if !l.planner.queues() {
+		return nil
+	}
+	entry := s.waiters.Join(key, &l.waiter)
+	l.ticket.entry, l.step.queue = entry, entry.Contended()
+	if ready := entry.Ready(); ready == nil || l.await(l.ctx, ready, nil) {
+		return l.waiter.key
+	}
+
+	// A holder that was seen before this caller arrived may be gone, so it is not named.
+	held, failure, stale := entry.Obstacle()
+	if held || failure != nil && failure.Class == Held && stale {
+		failure = &Failure{Class: Held}
+	}
+	l.last = failure
+	if !entry.Cancel() {
+		<-entry.Ready()
+		if l.waiter.key != nil {
+			l.waiter.key.Discard()
+		}
+	}
+	return nil
+}
+
+// delay sleeps for the step's delay, and returns false if the loop was interrupted. A new
+// local waiter ends a backoff after RetryMin, because the last failure may not apply to it.
+func (l *Loop) delay() bool {
+	d := l.step.delay
+	if d <= 0 {
+		return true
+	}
+	l.reportWait(d, "")
+	if entry := l.ticket.entry; entry != nil && l.step.backoff {
+		return l.sleep(l.ctx, l.planner.RetryMin, nil) && l.sleep(l.ctx, d-l.planner.RetryMin, entry.Joined())
+	}
+	return l.sleep(l.ctx, d, nil)
+}
+
+// sleep waits for d or for wake. Its result is that of await.
+func (l *Loop) sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	over := make(chan struct{})
+	defer l.scheduler.nodes.Clock.AfterFunc(d, func() { close(over) }).Stop()
+	return l.await(ctx, over, wake)
+}
+
+// await waits for either channel. It returns false if ctx ends or the client starts draining.
+func (l *Loop) await(ctx context.Context, a, b <-chan struct{}) bool {
+	select {
+	case <-a:
+		return true
+	case <-b:
+		return true
+	case <-ctx.Done():
+	case <-l.scheduler.nodes.Activity.Draining.Done():
+	}
+	l.checkInterrupted()
+	return false
+}
+
+func (l *Loop) checkInterrupted() {
+	l.interrupted = l.ctx.Err() != nil || l.scheduler.nodes.Activity.IsDraining()
+}
+
+func (l *Loop) call() Call { return Call{l.waiter.spec.Context, l.waiter.spec.Name, l.id} }
+
+func (l *Loop) reportAttempt(try int, elapsed time.Duration, f *Failure) {
+	if hook := l.scheduler.hooks.Attempt; hook != nil {
+		hook(l.call(), l.key.Value().Token(), try, elapsed, f)
+	}
+}
+
+func (l *Loop) reportWait(d time.Duration, node string) {
+	if hook := l.scheduler.hooks.Wait; hook != nil {
+		hook(l.call(), d, node)
+	}
+}

@@ -1,0 +1,113 @@
+package retry
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/waitlist"
+	"github.com/quorumlock/redlock/node"
+)
+
+// Clients that wait for the same lock queue on one node. When a release deletes the key
+// there, the node grants it to the first waiter and notifies that waiter, which then makes
+// an ordinary attempt. Waiters also poll, in case a notification is lost or the holder dies.
+
+// awaitGrant waits in a node's queue until l.key is granted. It returns false if the loop
+// is interrupted, the step's time is up, or no node can queue.
+func (l *Loop) awaitGrant() bool {
+	ctx, route := l.ctx, &waitlist.Route{}
+	if l.ticket.entry != nil {
+		route = l.ticket.entry.Route()
+	}
+	limited := l.step.queueFor > 0
+	if limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, l.step.queueFor)
+		defer cancel()
+	}
+	for {
+		i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key, route.Skip)
+		if !ok {
+			return false
+		}
+		l.key = lockkey.New(&l.waiter.spec)
+		if l.waitOn(ctx, i, route) {
+			return true
+		}
+		l.key.Discard()
+		if l.checkInterrupted(); l.interrupted || limited {
+			return false
+		}
+	}
+}
+
+// waitOn polls the queue of node i. It returns false if ctx ends or that queue is of no use.
+func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
+	nodes, member := l.scheduler.nodes, l.scheduler.nodes.Members[i]
+	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
+	l.watch.join(nodes.Now())
+	for {
+		asked := nodes.Now()
+		request.Wait = l.pollInterval(route)
+		l.reportWait(0, member.Name)
+		reply, err := l.key.Enqueue(ctx, request)
+		if err != nil || reply.Vote == node.VoteYes {
+			return err == nil
+		}
+		if reply.Vote != node.VoteQueued || !member.Responsive() {
+			member.AvoidQueueing(reply.Vote)
+			return false
+		}
+		switch l.watch.observe(reply, asked, route) {
+		case bypassed:
+			return false
+		case unchanged:
+			if l.isStuck(ctx, i, reply.Found) {
+				member.AvoidQueueing(reply.Vote)
+				return false
+			}
+		}
+		l.record(&Failure{Class: Held, Replies: []nodeset.Reply{reply}}, asked)
+		request.Front = false
+		if early := asked + l.planner.RetryMin - nodes.Now(); early > 0 { // the node did not wait
+			l.reportWait(early, "")
+			if !l.sleep(ctx, early, nil) {
+				return false
+			}
+		}
+	}
+}
+
+// pollInterval returns how long the first waiter waits for a grant before it asks again.
+func (l *Loop) pollInterval(route *waitlist.Route) time.Duration {
+	if l.watch.isEager(route) {
+		return l.planner.RetryMin
+	}
+	least := l.planner.RetryMax / 4
+	return least + l.key.Value().Jitter(least)
+}
+
+// isStuck reports whether node i still stores value although no quorum does, as when a
+// client dies in the middle of an attempt. The node reported value before the last wait, so
+// a different value there only means that the queue has advanced.
+func (l *Loop) isStuck(ctx context.Context, i int, value token.Found) bool {
+	nodes, spec := l.scheduler.nodes, &l.waiter.spec
+	suspects, quorumLeft := nodes.Suspects()
+	if !quorumLeft {
+		return true
+	}
+	replies, err := spec.Env.Inspect(ctx, spec.Key, suspects, spec.NodeTimeout)
+	if err != nil || replies[i].Found != value {
+		return false
+	}
+	copies := 0
+	for _, r := range replies {
+		if r.Found == value {
+			copies++
+		}
+	}
+	return copies < nodes.Quorum
+}

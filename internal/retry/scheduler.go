@@ -1,0 +1,96 @@
+// Package retry decides when an acquisition makes its next attempt, and why the last one
+// failed. Between attempts a caller waits behind other callers of its client, waits in a
+// node's queue, or backs off.
+//
+// Nothing here affects safety. Waiting only decides who tries; a quorum decides who holds.
+package retry
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/waitlist"
+)
+
+// maxAttempts limits the concurrent attempts of a client. Further callers wait before they
+// send anything, so the wait costs no validity, and extensions and releases never queue
+// behind them.
+const maxAttempts = 512
+
+// Hooks report events. Any of them may be nil.
+type Hooks struct {
+	// Attempt reports a decided attempt. failure is nil if the attempt succeeded.
+	Attempt func(call Call, token string, try int, elapsed time.Duration, failure *Failure)
+	// Wait reports a sleep of d, or a wait in the queue of the named node.
+	Wait func(call Call, d time.Duration, node string)
+}
+
+// A Call identifies an acquisition to the hooks.
+type Call struct {
+	Context context.Context
+	Name    string
+	ID      uint64
+}
+
+// A Scheduler coordinates the acquisitions of one client. It is safe for concurrent use.
+type Scheduler struct {
+	nodes      *nodeset.Set
+	hooks      Hooks
+	classifier classifier
+	waiters    *waitlist.Table[waiter, Failure]
+
+	// These semaphores admit attempts in FIFO order. Calls that raise NodeTimeout have
+	// their own, so that they cannot delay other calls during an outage.
+	slots, slowSlots chan struct{}
+}
+
+// New returns a scheduler for the acquisitions on nodes.
+func New(nodes *nodeset.Set, hooks Hooks) *Scheduler {
+	return &Scheduler{
+		nodes:      nodes,
+		hooks:      hooks,
+		classifier: classifier{quorum: nodes.Quorum, errSuspect: nodes.Errors.Suspect, isOrphan: nodes.Orphans.Has},
+		waiters:    waitlist.NewTable[waiter, Failure](nodes.Now),
+		slots:      make(chan struct{}, maxAttempts),
+		slowSlots:  make(chan struct{}, maxAttempts),
+	}
+}
+
+// Passed implements lockkey.Hooks.Passed. For a while, this client's callers then let the
+// queued clients go first.
+func (s *Scheduler) Passed(key string) { s.waiters.Passed(key) }
+
+// A waiter is what a caller leaves in the wait list for a handoff.
+type waiter struct {
+	spec lockkey.Spec
+	key  *lockkey.Key // set by the previous holder before it wakes the caller
+}
+
+// A Ticket is a holder's place at the front of its client's wait list. The next caller
+// proceeds when the ticket is done. The zero Ticket belongs to no list.
+type Ticket struct {
+	entry *waitlist.Entry[waiter, Failure]
+}
+
+// Done lets the next caller proceed. Further calls do nothing.
+func (t Ticket) Done() {
+	if t.entry != nil {
+		t.entry.Done()
+	}
+}
+
+// Release starts to release the holder's key, and ends the ticket. It hands the key directly
+// to the next caller if one is waiting and other clients have not waited too long.
+func (t Ticket) Release(key *lockkey.Key) *lockkey.Release {
+	if t.entry != nil {
+		if next, wake := t.entry.Handoff(); next != nil {
+			defer wake()
+			next.key = lockkey.New(&next.spec)
+			return key.HandOff(next.key, t.entry.HandingOff)
+		}
+	}
+	defer t.Done()
+	return key.Release(0)
+}

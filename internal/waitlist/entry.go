@@ -1,0 +1,144 @@
+package waitlist
+
+import (
+	"container/list"
+	"time"
+)
+
+// Limits on consecutive handoffs within one client. After that, other clients get their turn.
+const (
+	MaxHandoffs    = 8
+	MaxHandoffTime = time.Second
+)
+
+// An Entry is one caller's place in a wait list.
+type Entry[W, F any] struct {
+	table     *Table[W, F]
+	list      *keyList[W, F]
+	joinedAt  time.Duration
+	contended bool
+	ready     chan struct{} // nil if the entry was first when it joined
+
+	// The table's mutex guards the rest.
+	waiter   *W
+	element  *list.Element // nil once the entry is first
+	handoffs int           // consecutive handoffs that led to this entry
+	since    time.Duration // when the first holder in that sequence acquired the lock
+}
+
+// A Route is what successive callers have learned about where to queue for a key.
+type Route struct {
+	Skip    int  // how many of the preferred queue nodes to skip
+	Doubted bool // releases may be bypassing the queue
+}
+
+// Ready returns a channel that is closed when e becomes first, or nil if e joined an empty list.
+func (e *Entry[W, F]) Ready() <-chan struct{} { return e.ready }
+
+// Contended reports whether other callers or clients wanted the lock when e joined.
+func (e *Entry[W, F]) Contended() bool { return e.contended }
+
+// Joined returns a channel that signals the first entry when another entry joins.
+func (e *Entry[W, F]) Joined() <-chan struct{} { return e.list.joined }
+
+// Route returns the list's route. Only the first entry may use it, while it acquires.
+func (e *Entry[W, F]) Route() *Route { return &e.list.route }
+
+// Cancel removes a waiting entry. It returns false if e has just become first, in which
+// case the caller must wait for Ready and call Done.
+func (e *Entry[W, F]) Cancel() bool {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if e.element == nil {
+		return false
+	}
+	e.list.waiting.Remove(e.element)
+	return true
+}
+
+// Fail shares the first entry's latest failure with the others. asked is when the underlying
+// requests began.
+func (e *Entry[W, F]) Fail(failure *F, asked time.Duration) {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	e.list.failure, e.list.failedAt = failure, asked
+}
+
+// Obstacle returns why a waiting entry does not have the lock: the first entry holds it, or
+// has met failure. stale reports that the failure predates e.
+func (e *Entry[W, F]) Obstacle() (held bool, failure *F, stale bool) {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.list.held, e.list.failure, e.list.failedAt < e.joinedAt
+}
+
+// Hold records that the first entry has acquired the lock.
+func (e *Entry[W, F]) Hold() {
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if e.handoffs == 0 {
+		e.since = now
+	}
+	e.waiter = nil
+	e.list.lastWait = now - e.joinedAt
+	e.list.held = e.list.first == e
+}
+
+// Done removes e and wakes the next entry. It does nothing unless e is first.
+func (e *Entry[W, F]) Done() {
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if next := e.advanceLocked(now); next != nil {
+		close(next.ready)
+	}
+}
+
+// Handoff is like Done, but returns the next waiter and leaves waking it to the caller. It
+// returns nil if nobody waits or a limit on handoffs is reached. Call Done in that case.
+func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if e.list.first != e || e.list.waiting.Len() == 0 {
+		return nil, nil
+	}
+	if e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime {
+		return nil, nil
+	}
+	next := e.advanceLocked(now)
+	next.handoffs, next.since = e.handoffs+1, e.since
+	e.list.handingOff = true
+	return next.waiter, func() { close(next.ready) }
+}
+
+// HandingOff reports whether the lock is still moving between the callers of this client.
+func (e *Entry[W, F]) HandingOff() bool {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.list.handingOff
+}
+
+// advanceLocked removes e if it is first, and returns the new first entry, if any.
+func (e *Entry[W, F]) advanceLocked(now time.Duration) *Entry[W, F] {
+	l := e.list
+	if l.first != e {
+		return nil
+	}
+	l.held, l.handingOff = false, false
+	select {
+	case <-l.joined: // it was meant for e
+	default:
+	}
+	if l.waiting.Len() == 0 {
+		l.first, l.failure = nil, nil
+		if !l.isContended(now) {
+			delete(e.table.lists, l.key)
+		}
+		return nil
+	}
+	l.first = l.waiting.Remove(l.waiting.Front()).(*Entry[W, F])
+	l.first.element = nil
+	return l.first
+}

@@ -1,0 +1,113 @@
+// Package waitlist orders the callers of one client that wait for the same lock.
+//
+// Only the first caller of a list talks to the nodes. It stays first until it gives up or
+// its lock ends. The others wait in memory, in arrival order.
+package waitlist
+
+import (
+	"container/list"
+	"sync"
+	"time"
+)
+
+// contendedFor is the least time for which a lock counts as contended after this client
+// passed it to another client.
+const contendedFor = time.Second
+
+// A Table holds one wait list for each key. W is what a waiter leaves for the caller that
+// hands the lock to it, and F describes a failed attempt. A Table is safe for concurrent use.
+type Table[W, F any] struct {
+	now func() time.Duration // always positive
+
+	mu      sync.Mutex
+	lists   map[string]*keyList[W, F] // those in use or contended; guarded by mu
+	sweepAt int                       // the size of lists that triggers a sweep; guarded by mu
+}
+
+// A keyList is the wait list of one key. The table's mutex guards it.
+type keyList[W, F any] struct {
+	key     string
+	first   *Entry[W, F]  // nil if the list is empty
+	waiting list.List     // the other entries
+	joined  chan struct{} // signals first that another entry has joined
+	route   Route
+
+	held       bool // first holds the lock
+	handingOff bool // first received the lock from its predecessor, or is about to
+	failure    *F   // why first does not have the lock, or nil
+	failedAt   time.Duration
+
+	passedAt time.Duration // when this client last passed the lock to another, or 0
+	lastWait time.Duration // how long the last holder waited
+}
+
+// NewTable returns an empty table. now must return positive times.
+func NewTable[W, F any](now func() time.Duration) *Table[W, F] {
+	return &Table[W, F]{now: now, lists: make(map[string]*keyList[W, F])}
+}
+
+// Join appends a waiter to the list for key.
+func (t *Table[W, F]) Join(key string, waiter *W) *Entry[W, F] {
+	now := t.now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.listLocked(key, now)
+	e := &Entry[W, F]{table: t, list: l, waiter: waiter, joinedAt: now}
+	if l.first == nil {
+		l.first, e.contended = e, l.isContended(now)
+		return e
+	}
+	e.ready, e.element, e.contended = make(chan struct{}), l.waiting.PushBack(e), true
+	select {
+	case l.joined <- struct{}{}:
+	default:
+	}
+	return e
+}
+
+// Passed records that a release by this client granted key to another client.
+func (t *Table[W, F]) Passed(key string) {
+	now := t.now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.listLocked(key, now).passedAt = now
+}
+
+// PassedAt returns the time of a recent call of Passed, if there was one.
+func (t *Table[W, F]) PassedAt(key string) (time.Duration, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l := t.lists[key]; l != nil && l.passedAt != 0 {
+		return l.passedAt, true
+	}
+	return 0, false
+}
+
+// isContended reports whether this client passed the lock to a queued client within
+// contendedFor or twice the last wait, whichever is longer.
+func (l *keyList[W, F]) isContended(now time.Duration) bool {
+	return l.passedAt != 0 && now-l.passedAt < max(contendedFor, 2*l.lastWait)
+}
+
+func (t *Table[W, F]) listLocked(key string, now time.Duration) *keyList[W, F] {
+	l := t.lists[key]
+	if l == nil {
+		t.sweepLocked(now)
+		l = &keyList[W, F]{key: key, joined: make(chan struct{}, 1)}
+		t.lists[key] = l
+	}
+	return l
+}
+
+// sweepLocked deletes unused lists each time the table has doubled.
+func (t *Table[W, F]) sweepLocked(now time.Duration) {
+	if len(t.lists) < t.sweepAt {
+		return
+	}
+	for key, l := range t.lists {
+		if l.first == nil && !l.isContended(now) {
+			delete(t.lists, key)
+		}
+	}
+	t.sweepAt = 2*len(t.lists) + 100
+}
