@@ -11,8 +11,7 @@ import (
 	"unsafe"
 )
 
-// equal: these tests do without testify, which would be listed in the go.sum of all
-// programs that import the package.
+// equal stops the test unless got equals want.
 func equal[T comparable](t *testing.T, want, got T) {
 	t.Helper()
 	if got != want {
