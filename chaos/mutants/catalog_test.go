@@ -2,44 +2,15 @@ package main
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
-
-func TestAMutantWhoseOldTextIsNotThereOnceIsStale(t *testing.T) {
-	module := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(module, "a.go"), []byte("x y y"), 0o666))
-	for old, want := range map[string]int{"x": 1, "y": 2, "z": 0} {
-		m := Mutant{Name: "m", Edits: []Edit{{"a.go", old, "new"}}}
-		changed, err := m.apply(module)
-		if want == 1 {
-			require.NoError(t, err)
-			require.Equal(t, map[string]string{"a.go": "new y y"}, changed)
-			continue
-		}
-		var stale *staleError
-		require.ErrorAs(t, err, &stale)
-		require.Equal(t, want, stale.count)
-	}
-}
-
-func TestASecondEditSeesTheFirst(t *testing.T) {
-	module := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(module, "a.go"), []byte("one two"), 0o666))
-	m := Mutant{Edits: []Edit{{"a.go", "one", "1"}, {"a.go", "1 two", "12"}}}
-	changed, err := m.apply(module)
-	require.NoError(t, err)
-	require.Equal(t, "12", changed["a.go"])
-}
 
 func TestWhatAnOutputSaysOfACrash(t *testing.T) {
 	require.Equal(t, killLeak, crash("panic: deadlock: main bubble goroutine has exited but blocked goroutines remain"))
@@ -51,14 +22,13 @@ func TestWhatAnOutputSaysOfACrash(t *testing.T) {
 func TestEveryMutantFitsTheSource(t *testing.T) {
 	module, err := moduleFolder(t.Context())
 	require.NoError(t, err)
-	for _, m := range Catalog() {
-		_, err := m.apply(module)
-		assert.NoError(t, err)
+	if err := verify(t.Context(), newLibrary(module), Catalog()); err != nil {
+		t.Fatal(err)
 	}
 }
 
 func TestTheSchedulerOverlayFitsThisVersionOfGo(t *testing.T) {
-	_, err := schedulerFiles(t.Context(), ".")
+	_, err := schedulerFiles(t.Context(), ".", nil)
 	if errors.Is(err, errDownloadedToolchain) {
 		t.Skip(err)
 	}
@@ -77,7 +47,7 @@ func TestEveryMutantIsToldApartAndHasAChance(t *testing.T) {
 		for _, trial := range m.Trials {
 			if trial.Test != "" { // go run ./chaos/mutants runs it
 				require.Empty(t, trial.Plan, m.Name)
-				require.Contains(t, testPackages, trial.Package, m.Name)
+				require.NotEmpty(t, trial.Package, m.Name)
 				continue
 			}
 			maker, ok := plan.Named(trial.Plan)

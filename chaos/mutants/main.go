@@ -3,6 +3,7 @@
 //
 //	go run ./chaos/mutants              all of them
 //	go run ./chaos/mutants -list        what they break, and which checks may find it
+//	go run ./chaos/mutants -check       report those that are stale or do not compile
 //	go run ./chaos/mutants -run undo    those whose name matches
 //
 // It does not change the repository's files: mutants are built with go build -overlay. The exit status is

@@ -1,9 +1,6 @@
 package main
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // A Mutant is a bug, as data.
 type Mutant struct {
@@ -14,17 +11,12 @@ type Mutant struct {
 	Killers []string // the checks that may kill it: names of package check, or those below
 }
 
-// An Edit changes one place of a file, in which Old occurs exactly once. Where New does something else
-// than Old it calls reached(), or hit(v), which returns v: a mutant that is never reached was not
-// tested.
-type Edit struct{ File, Old, New string }
-
 // A Trial is a plan that is run with a mutant, with many seeds, or a test.
 type Trial struct {
 	Plan     string
 	Test     string // for what no plan shows; there is no plan then
 	Subtests string // a -test.run pattern for the subtests of Test; empty: all
-	Package  string // the folder of Test, one of testPackages
+	Package  string // the directory of Test, relative to the module root; "." for the root package
 	Wire     bool   // in simulated time, but on the lock's real connections
 	Seeds    int    // at most; 0: as many as the flag says
 }
@@ -68,11 +60,21 @@ func simulated(plans ...string) (trials []Trial) {
 	return trials
 }
 
+// Directories of the tests that kill most mutants.
+const (
+	lockTests      = "tests"
+	liveTests      = "chaos/live"
+	transportTests = "internal/redisnode"
+)
+
+// byTestIn returns a trial that runs a test of the package in dir, such as "internal/ledger".
+func byTestIn(dir, name string) []Trial { return []Trial{{Test: name, Package: dir}} }
+
 // byTest returns a trial that is a test of the lock.
-func byTest(name string) []Trial { return []Trial{{Test: name, Package: lockTests}} }
+func byTest(name string) []Trial { return byTestIn(lockTests, name) }
 
 // byLiveTest returns a trial that is a test of the lock's connections.
-func byLiveTest(name string) []Trial { return []Trial{{Test: name, Package: liveTests}} }
+func byLiveTest(name string) []Trial { return byTestIn(liveTests, name) }
 
 // byLiveSubtests is like byLiveTest, but runs only the subtests that match pattern.
 func byLiveSubtests(name, pattern string) []Trial {
@@ -80,7 +82,7 @@ func byLiveSubtests(name, pattern string) []Trial {
 }
 
 // byTransportTest returns a trial that is a test of package redisnode.
-func byTransportTest(name string) []Trial { return []Trial{{Test: name, Package: transportTests}} }
+func byTransportTest(name string) []Trial { return byTestIn(transportTests, name) }
 
 // onWire returns trials of plans on the lock's real connections, which take longer than
 // those of the simulation.
@@ -99,12 +101,15 @@ func Catalog() []Mutant {
 // may reports whether a check may kill the mutant.
 func (m *Mutant) may(check string) bool { return slices.Contains(m.Killers, check) }
 
-// A staleError says that an edit does not fit the source any more.
-type staleError struct {
-	mutant, file string
-	count        int
-}
-
-func (e *staleError) Error() string {
-	return fmt.Sprintf("mutant %s is stale: its old text occurs %d times in %s, want once", e.mutant, e.count, e.file)
+// testPackages returns the sorted directories of the tests that the mutants' trials name.
+func testPackages(mutants []Mutant) (dirs []string) {
+	for _, m := range mutants {
+		for _, t := range m.Trials {
+			if t.Test != "" {
+				dirs = append(dirs, t.Package)
+			}
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
 }

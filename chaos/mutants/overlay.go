@@ -3,10 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"go/parser"
+	"go/token"
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 )
 
 // What a process with a mutant is told by its environment.
@@ -14,6 +15,9 @@ const (
 	reachedVariable = "REDLOCK_MUTANT_REACHED" // the file that it makes when the mutant is reached
 	numberVariable  = "REDLOCK_MUTANT"         // which of the mutants of its program it has; none: 0
 )
+
+// reachedFile is the name of the file that holds reachedSource.
+const reachedFile = "mutant_reached.go"
 
 // reachedSource has what mutants call. It is added to each package that a mutant changes.
 const reachedSource = `package %s
@@ -43,26 +47,6 @@ func hit[T any](v T) T {
 }
 `
 
-// apply returns the changed text of the files that the mutant changes, by path in the module.
-func (m *Mutant) apply(module string) (map[string]string, error) {
-	changed := map[string]string{}
-	for _, e := range m.Edits {
-		text, ok := changed[e.File]
-		if !ok {
-			data, err := os.ReadFile(filepath.Join(module, e.File))
-			if err != nil {
-				return nil, fmt.Errorf("mutant %s: %w", m.Name, err)
-			}
-			text = string(data)
-		}
-		if n := strings.Count(text, e.Old); n != 1 {
-			return nil, &staleError{m.Name, e.File, n}
-		}
-		changed[e.File] = strings.Replace(text, e.Old, e.New, 1)
-	}
-	return changed, nil
-}
-
 // writeOverlay writes what go build -overlay wants to have the changed files, by path in the module, to
 // folder, and returns the path. The overlay also includes scheduler, whose paths are absolute.
 func writeOverlay(module, folder string, files, scheduler map[string]string) (string, error) {
@@ -84,15 +68,15 @@ func writeOverlay(module, folder string, files, scheduler map[string]string) (st
 		if err := write(filepath.Join(module, file), text); err != nil {
 			return "", err
 		}
-		dir := path.Dir(file)
-		name := path.Base(dir)
-		if dir == "." {
-			name = "redlock"
+		if path.Ext(file) != ".go" {
+			continue
 		}
-		if path.Ext(file) == ".go" {
-			if err := write(filepath.Join(module, dir, "mutant_reached.go"), fmt.Sprintf(reachedSource, name)); err != nil {
-				return "", err
-			}
+		clause, err := parser.ParseFile(token.NewFileSet(), file, text, parser.PackageClauseOnly)
+		if err != nil {
+			return "", err
+		}
+		if err := write(filepath.Join(module, path.Dir(file), reachedFile), fmt.Sprintf(reachedSource, clause.Name.Name)); err != nil {
+			return "", err
 		}
 	}
 	data, err := json.Marshal(map[string]any{"Replace": replace})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,18 +14,9 @@ import (
 
 // A build is the source with mutants in it, and the programs that are made of it when they are wanted.
 type build struct {
-	chaos func() (path string, err error)            // the chaos program
-	tests map[string]func() (path string, err error) // the test binaries, by folder
+	chaos func() (path string, err error)           // the chaos program
+	tests func(dir string) (path string, err error) // the test binary of the package in dir
 }
-
-// The folders of the tests that kill mutants.
-const (
-	lockTests      = "tests"
-	liveTests      = "chaos/live"
-	transportTests = "internal/redisnode"
-)
-
-var testPackages = []string{lockTests, liveTests, transportTests}
 
 // newBuild returns a build of the module with the changed files, by path, that writes to folder. name is
 // for errors, and scheduler is the result of [schedulerFiles] or nil.
@@ -36,9 +28,9 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 	if err != nil {
 		return nil, err
 	}
-	makes := func(source string, args ...string) func() (string, error) {
+	makes := func(output, source string, args ...string) func() (string, error) {
 		return sync.OnceValues(func() (string, error) {
-			program := filepath.Join(folder, filepath.Base(source))
+			program := filepath.Join(folder, output)
 			cmd := exec.CommandContext(ctx, "go", append(args, "-o", program, "-overlay", overlay, "-ldflags=-s -w")...)
 			cmd.Args = append(cmd.Args, source)
 			cmd.Dir, cmd.Env = module, append(os.Environ(), "CGO_ENABLED=0")
@@ -48,11 +40,18 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 			return program, nil
 		})
 	}
-	b := &build{chaos: makes("./chaos", "build", "-buildvcs=false"), tests: map[string]func() (string, error){}}
-	for _, pkg := range testPackages {
-		b.tests[pkg] = makes("./"+pkg, "test", "-c", "-vet=off")
+	var mu sync.Mutex
+	binaries := map[string]func() (string, error){} // by directory; guarded by mu
+	tests := func(dir string) (string, error) {
+		mu.Lock()
+		if binaries[dir] == nil {
+			binaries[dir] = makes(url.PathEscape(dir)+".test", "./"+dir, "test", "-c", "-vet=off")
+		}
+		binary := binaries[dir]
+		mu.Unlock()
+		return binary()
 	}
-	return b, nil
+	return &build{chaos: makes("chaos", "./chaos", "build", "-buildvcs=false"), tests: tests}, nil
 }
 
 // A program is a build whose processes have one of its mutants, or none.

@@ -32,16 +32,24 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	lib := newLibrary(module)
+	if err := verify(ctx, lib, s.mutants); err != nil {
+		return 0, err
+	}
+	if s.check {
+		fmt.Fprintf(s.out, "%d mutants apply and compile\n", len(s.mutants))
+		return exitAllKilled, nil
+	}
 	folder, err := os.MkdirTemp("", "redlock-mutants-*")
 	if err != nil {
 		return 0, err
 	}
 	defer os.RemoveAll(folder)
-	scheduler, err := schedulerFiles(ctx, module)
+	scheduler, err := schedulerFiles(ctx, module, s.mutants)
 	if err != nil {
 		fmt.Fprintln(s.err, "mutants: warning: results may differ between runs:", err)
 	}
-	programs, err := programs(ctx, module, folder, s.mutants, scheduler)
+	programs, err := programs(ctx, lib, folder, s.mutants, scheduler)
 	if err != nil {
 		return 0, err
 	}
@@ -58,41 +66,35 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 }
 
 // programs returns the unchanged program and one for each mutant.
-func programs(ctx context.Context, module, folder string, mutants []Mutant, scheduler map[string]string) ([]*program, error) {
-	files, shared, err := share(module, mutants)
+func programs(ctx context.Context, lib *library, folder string, mutants []Mutant, scheduler map[string]string) ([]*program, error) {
+	files, shared, err := share(lib, mutants)
 	if err != nil {
 		return nil, err
 	}
-	common, err := newBuild(ctx, module, filepath.Join(folder, "shared"), "the program with many mutants", files, scheduler)
+	common, err := newBuild(ctx, lib.dir, filepath.Join(folder, "shared"), "the program with many mutants", files, scheduler)
 	if err != nil {
 		return nil, err
 	}
-	_, failed := common.chaos()
-	all := []*program{{build: common, module: module}}
+	all := []*program{{build: common, module: lib.dir}}
 	for i := range mutants {
-		p := &program{build: common, module: module, number: i + 1, mark: filepath.Join(folder, "reached-"+strconv.Itoa(i+1))}
-		if !shared[i] || failed != nil {
-			if p.build, err = mutants[i].alone(ctx, module, filepath.Join(folder, strconv.Itoa(i+1)), scheduler); err != nil {
-				return nil, err
-			}
-		}
-		if failed != nil { // one of them is to blame
-			if _, err := p.chaos(); err != nil {
+		p := &program{build: common, module: lib.dir, number: i + 1, mark: filepath.Join(folder, "reached-"+strconv.Itoa(i+1))}
+		if !shared[i] {
+			if p.build, err = mutants[i].alone(ctx, lib, filepath.Join(folder, strconv.Itoa(i+1)), scheduler); err != nil {
 				return nil, err
 			}
 		}
 		all = append(all, p)
 	}
-	return all, failed
+	return all, nil
 }
 
 // alone returns a build that has only this mutant.
-func (m *Mutant) alone(ctx context.Context, module, folder string, scheduler map[string]string) (*build, error) {
-	files, err := m.apply(module)
+func (m *Mutant) alone(ctx context.Context, lib *library, folder string, scheduler map[string]string) (*build, error) {
+	files, err := m.apply(lib)
 	if err != nil {
 		return nil, err
 	}
-	return newBuild(ctx, module, folder, fmt.Sprintf("mutant %q", m.Name), files, scheduler)
+	return newBuild(ctx, lib.dir, folder, fmt.Sprintf("mutant %q", m.Name), files, scheduler)
 }
 
 // tryAll tries all mutants, and prints them in order. The first program is the unchanged one.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	gobuild "go/build"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -63,9 +64,10 @@ var schedulerEdits = []Edit{
 `},
 }
 
-// seededTokensSource is added to the lock's package. It makes tokens, and the retry jitter
-// derived from them, follow the bubble's random sequence in tests.
-const seededTokensSource = `package redlock
+// seededTokensSource makes tokens, and the retry jitter derived from them, follow the bubble's
+// random sequence. It is added to the root package and to the tests that trials name, which may
+// not import the root package.
+const seededTokensSource = `package %s
 
 import (
 	cryptorand "crypto/rand"
@@ -88,7 +90,7 @@ var errDownloadedToolchain = errors.New("go build cannot overlay a toolchain in 
 
 // schedulerFiles returns the files that make trials reproducible, by absolute path. It
 // returns an error if the Go installation does not support the overlay.
-func schedulerFiles(ctx context.Context, module string) (map[string]string, error) {
+func schedulerFiles(ctx context.Context, module string, mutants []Mutant) (map[string]string, error) {
 	cmd := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOMODCACHE")
 	cmd.Dir = module
 	out, err := cmd.Output()
@@ -100,11 +102,18 @@ func schedulerFiles(ctx context.Context, module string) (map[string]string, erro
 		return nil, errDownloadedToolchain
 	}
 	source := filepath.Join(goroot, "src")
-	changed, err := (&Mutant{Name: "scheduler", Edits: schedulerEdits}).apply(source)
+	changed, err := (&Mutant{Name: "scheduler", Edits: schedulerEdits}).apply(newLibrary(source))
 	if err != nil {
 		return nil, fmt.Errorf("the scheduler overlay does not fit this version of Go: %w", err)
 	}
-	files := map[string]string{filepath.Join(module, "mutant_tokens.go"): seededTokensSource}
+	files := map[string]string{filepath.Join(module, "mutant_tokens.go"): fmt.Sprintf(seededTokensSource, "redlock")}
+	for _, dir := range testPackages(mutants) {
+		pkg, err := gobuild.ImportDir(filepath.Join(module, dir), 0)
+		if err != nil {
+			return nil, err
+		}
+		files[filepath.Join(pkg.Dir, "mutant_tokens_test.go")] = fmt.Sprintf(seededTokensSource, pkg.Name+"_test")
+	}
 	for name, text := range changed {
 		files[filepath.Join(source, name)] = text
 	}

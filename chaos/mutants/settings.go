@@ -21,6 +21,7 @@ type settings struct {
 	minSeeds int
 	parallel int
 	list     bool
+	check    bool
 }
 
 // parse reads the command line. If done, the program is over with the status.
@@ -41,6 +42,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.IntVar(&s.minSeeds, "min-seeds", 1, "number of seeds to run even after a kill, to see how many of them find the mutant")
 	flags.IntVar(&s.parallel, "parallel", min(runtime.GOMAXPROCS(0), 4), "number of mutants to run at a time")
 	flags.BoolVar(&s.list, "list", false, "list the mutants")
+	flags.BoolVar(&s.check, "check", false, "report all mutants that are stale or do not compile, and run none")
 	err := flags.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
 		return nil, exitAllKilled, true

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -35,11 +33,11 @@ type sharedFile struct {
 
 // share returns the changed files of a program that has many mutants, by path in the module, and which of
 // mutants those are: the number of a mutant is its index and 1.
-func share(module string, mutants []Mutant) (files map[string]string, shared []bool, err error) {
+func share(lib *library, mutants []Mutant) (files map[string]string, shared []bool, err error) {
 	all, declares := map[string]*sharedFile{}, map[string]bool{}
 	shared = make([]bool, len(mutants))
 	for i := range mutants {
-		if shared[i], err = mutants[i].addTo(all, declares, module, i+1); err != nil {
+		if shared[i], err = mutants[i].addTo(all, declares, lib, i+1); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -51,8 +49,8 @@ func share(module string, mutants []Mutant) (files map[string]string, shared []b
 }
 
 // addTo adds the mutant to files, unless it cannot share them. declares has what other mutants declare.
-func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, module string, number int) (added bool, err error) {
-	texts, err := m.apply(module)
+func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, lib *library, number int) (added bool, err error) {
+	texts, err := m.apply(lib)
 	if err != nil {
 		return false, err
 	}
@@ -62,18 +60,14 @@ func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, m
 			return false, nil
 		}
 		if files[name] == nil {
-			text, err := os.ReadFile(filepath.Join(module, name))
-			if err != nil {
-				return false, err
-			}
-			original, err := newSource(name, string(text))
+			original, err := lib.parse(name)
 			if err != nil {
 				return false, err
 			}
 			files[name] = &sharedFile{source: original, forms: map[string][]int{}}
 		}
 		if sources[name], err = newSource(name, texts[name]); err != nil {
-			return false, fmt.Errorf("mutant %s: %w", m.Name, err)
+			return false, fmt.Errorf("mutant %s does not compile: %w", m.Name, err)
 		}
 		c, ok := files[name].changeTo(sources[name])
 		if !ok || slices.ContainsFunc(c.declares, func(what string) bool { return declares[path.Dir(name)+"."+what] }) {

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,18 +55,11 @@ func All() string {
 `
 
 // inModule writes a module whose program prints what All returns.
-func inModule(t *testing.T) (module string) {
-	module = t.TempDir()
-	for name, text := range map[string]string{
-		"go.mod":           "module m\n\ngo 1.23\n",
+func inModule(t *testing.T) *library {
+	return writeLibrary(t, map[string]string{
 		"chaos/main.go":    "package main\n\nimport \"m/shapes\"\n\nfunc main() { print(shapes.All()) }\n",
 		"shapes/shapes.go": shapes,
-	} {
-		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(module, name)), 0o777))
-		require.NoError(t, os.WriteFile(filepath.Join(module, name), []byte(text), 0o666))
-	}
-	t.Setenv("GOWORK", "off")
-	return module
+	})
 }
 
 func edit(old, changed string) Mutant {
@@ -81,9 +72,9 @@ func TestProcessesOfOneProgramHaveOneMutantEach(t *testing.T) {
 		want string
 	}{
 		{Mutant{}, "{2 1} 1 3 6 3 caught: oh {0}"},
-		{edit("p.one, p.other = p.other, p.one", "p.one = hit(p.other)"), "{2 2} 1 3 6 3 caught: oh {0}"},
+		{mutant("swap", Edit{"pair.swap", "p.one, p.other = p.other, p.one", "p.one = hit(p.other)"}), "{2 2} 1 3 6 3 caught: oh {0}"},
 		{edit("(n int) { return 1 }", "(n int) { n = hit(7); return }"), "{2 1} 7 3 6 3 caught: oh {0}"},
-		{edit("A { return a }", "A { reached(); var b A; return b }"), "{2 1} 1 0 6 3 caught: oh {0}"},
+		{mutant("first", Edit{"first", "return a", "reached(); var b A; return b"}), "{2 1} 1 0 6 3 caught: oh {0}"},
 		{edit("s += n", "s = max(s, hit(n))"), "{2 1} 1 3 3 3 caught: oh {0}"},
 		{edit("1 + count(n-1)", "hit(2) + count(n-1)"), "{2 1} 1 3 6 6 caught: oh {0}"}, // calls itself, not the original
 		{edit("	panic(\"oh\")\n}\n", "	reached()\n	return eof()\n}\n\nfunc eof() error { return io.EOF }\n"), "{2 1} 1 3 6 3 EOF {0}"},
@@ -109,25 +100,20 @@ func TestProcessesOfOneProgramHaveOneMutantEach(t *testing.T) {
 }
 
 func TestMutantsThatChangeMoreThanFunctionsAreBuiltAlone(t *testing.T) {
-	module := inModule(t)
+	lib := inModule(t)
 	for _, m := range []Mutant{
 		edit("length int", "length int64"),
 		edit("func count(n int)", "func count(n, _ int)"),
-		edit("caught: %v", "not caught: %v"), // recover does nothing in a function that the deferred one calls
+		edit(`"caught: %v"`, `"not caught: %v"`), // recover does nothing in a function that the deferred one calls
 		edit("func All()", "func Every()"),
-		{Edits: []Edit{{"go.mod", "1.23", "1.24"}}},
+		{Edits: []Edit{{"./go.mod", "1.23", "1.24"}}},
 	} {
-		_, shared, err := share(module, []Mutant{m})
+		_, shared, err := share(lib, []Mutant{m})
 		require.NoError(t, err)
 		require.Equal(t, []bool{false}, shared, m.Name)
 	}
 	twice := edit("type size", "type other int\n\ntype size")
-	_, shared, err := share(module, []Mutant{twice, twice})
+	_, shared, err := share(lib, []Mutant{twice, twice})
 	require.NoError(t, err)
 	require.Equal(t, []bool{true, false}, shared, "both declare the same")
-}
-
-func TestAProgramThatDoesNotBuildNamesTheMutant(t *testing.T) {
-	_, err := programs(t.Context(), inModule(t), t.TempDir(), []Mutant{edit("s += n", "s += unknown")}, nil)
-	require.ErrorContains(t, err, fmt.Sprintf("%q", "s += n"))
 }

@@ -42,12 +42,13 @@ func newSource(path, text string) (*source, error) {
 	return s, nil
 }
 
-// keyOf returns what tells a function of a package from all others.
+// keyOf returns the name of a function, or "T.name" for a method of T, *T or T[P].
 func keyOf(f *ast.FuncDecl) string {
-	if f.Recv == nil {
+	if f.Recv.NumFields() == 0 {
 		return f.Name.Name
 	}
-	return types.ExprString(f.Recv.List[0].Type) + "." + f.Name.Name
+	receiver, _, _ := strings.Cut(types.ExprString(f.Recv.List[0].Type), "[")
+	return strings.Trim(receiver, "(*)") + "." + f.Name.Name
 }
 
 func (s *source) offset(p token.Pos) int { return int(p - s.file.FileStart) }
@@ -78,7 +79,7 @@ func (s *source) changeTo(changed *source) (c change, ok bool) {
 	}
 	same := 0
 	for _, d := range changed.rest {
-		if same < len(s.rest) && changed.of(d) == s.of(s.rest[same]) {
+		if same < len(s.rest) && sameTokens(changed.of(d), s.of(s.rest[same])) {
 			same++
 			continue
 		}
@@ -95,12 +96,22 @@ func (s *source) changeTo(changed *source) (c change, ok bool) {
 		if changed.of(f) == s.of(old) {
 			continue
 		}
-		if !hasForms(f) || changed.header(f) != s.header(old) {
+		if !hasForms(f) || !sameTokens(changed.header(f), s.header(old)) {
 			return c, false
 		}
 		c.funcs = append(c.funcs, key)
 	}
 	return c, same == len(s.rest) && kept == len(s.funcs)
+}
+
+// sameTokens reports whether two parts of parsed files differ only in whitespace and comments.
+func sameTokens(a, b string) bool {
+	if a == b {
+		return true
+	}
+	first, _, _ := tokenize(a) // code that parses has no invalid tokens
+	second, _, _ := tokenize(b)
+	return slices.Equal(first, second)
 }
 
 // hasForms reports whether a function can call another form of itself that does the same: recover
@@ -120,13 +131,19 @@ func hasForms(f *ast.FuncDecl) bool {
 // declared returns the names that a declaration other than of a function declares.
 func declared(d ast.Decl) (names []string) {
 	for _, spec := range d.(*ast.GenDecl).Specs {
-		switch spec := spec.(type) {
-		case *ast.TypeSpec:
-			names = append(names, spec.Name.Name)
-		case *ast.ValueSpec:
-			for _, n := range spec.Names {
-				names = append(names, n.Name)
-			}
+		names = append(names, specNames(spec)...)
+	}
+	return names
+}
+
+// specNames returns the names of the types, variables or constants that spec declares.
+func specNames(spec ast.Spec) (names []string) {
+	switch spec := spec.(type) {
+	case *ast.TypeSpec:
+		names = append(names, spec.Name.Name)
+	case *ast.ValueSpec:
+		for _, n := range spec.Names {
+			names = append(names, n.Name)
 		}
 	}
 	return names

@@ -144,10 +144,10 @@ func crash(output string) string {
 	return ""
 }
 
-// test runs a test of the lock.
+// test runs the trial's test.
 func (p *program) test(ctx context.Context, r *result, counts judge) error {
 	name, folder := r.trial.Test, r.trial.Package
-	path, err := p.tests[folder]()
+	path, err := p.tests(folder)
 	if err != nil {
 		return err
 	}
