@@ -12,7 +12,9 @@
 // faults added in the same order do the same to the same messages.
 //
 // After SUBSCRIBE, MONITOR, SYNC or CLIENT REPLY, replies cannot be told apart,
-// and only the faults of the network act on the connection.
+// and only the faults of the network act on the connection. The same holds for
+// TLS that the proxy does not terminate: it forwards each read as one message, so
+// that network faults also affect the TLS handshake.
 package proxy
 
 import (
@@ -20,7 +22,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -49,6 +53,8 @@ type Proxy struct {
 	counts map[Kind]*atomic.Int64  // the map does not change
 	kept   atomic.Int64            // see Kept
 	work   sync.WaitGroup          // every goroutine of the proxy
+
+	serverCloses atomic.Int64 // see Connections.ClosedByServer
 
 	mu       sync.Mutex
 	open     bool                  // guarded by mu: clients can connect
@@ -168,17 +174,52 @@ func (p *Proxy) Kept() int { return int(p.kept.Load()) }
 // Sever resets every open connection (RST, to the client and to the server), as
 // the death of a server does. Requests that LateDeliver keeps are delivered.
 func (p *Proxy) Sever() {
-	p.mu.Lock()
-	sessions := make([]*session, 0, len(p.sessions))
-	for s := range p.sessions {
-		sessions = append(sessions, s)
-	}
-	p.mu.Unlock()
-	for _, s := range sessions {
+	for _, s := range p.snapshot() {
 		if s.end(true) {
 			p.count(Reset)
 		}
 	}
+}
+
+// Silence makes every open connection drop all further messages in both directions,
+// as a NAT does after it has lost its state. Neither side is notified, except that
+// the server still sees a client close its connection. New connections work.
+func (p *Proxy) Silence() {
+	for _, s := range p.snapshot() {
+		s.mu.Lock()
+		s.silenced, s.mute = true, true
+		s.mu.Unlock()
+	}
+}
+
+// Connections counts the client connections of a [Proxy].
+type Connections struct {
+	Accepted       int // since the proxy started
+	Open           int // not yet closed by the client or by the proxy
+	ClosedByServer int // closed or reset by the server while the client was connected
+}
+
+// Connections returns the current connection counts.
+func (p *Proxy) Connections() Connections {
+	c := Connections{ClosedByServer: int(p.serverCloses.Load())}
+	for _, s := range p.snapshot() {
+		s.mu.Lock()
+		if s.connectedLocked() {
+			c.Open++
+		}
+		s.mu.Unlock()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.Accepted = int(p.accepted)
+	return c
+}
+
+// snapshot returns the current sessions.
+func (p *Proxy) snapshot() []*session {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Keys(p.sessions))
 }
 
 // Close ends the proxy and its connections, and returns when nothing of it is

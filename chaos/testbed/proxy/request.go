@@ -18,6 +18,14 @@ func (s *session) readRequests() {
 		s.toServer.put(parcel{operation: connect, effect: e})
 	}
 	r := bufio.NewReaderSize(source{s.client, s}, s.proxy.buffer)
+	defer s.clientEnded()
+	switch encrypted, err := startsWithTLS(r); {
+	case err != nil:
+		return
+	case encrypted:
+		s.passRequests(r)
+		return
+	}
 	for s.toServer.room(s.done) {
 		q, err := readRequest(r)
 		if err == nil {
@@ -27,11 +35,16 @@ func (s *session) readRequests() {
 		if errors.Is(err, errMalformed) {
 			s.streams = true
 			s.request(&request{raw: q.raw})
-			_ = pass(r, s.toServer, s.done, func(raw []byte) { s.request(&request{raw: raw}) })
+			s.passRequests(r)
 		}
-		break
+		return
 	}
-	s.clientEnded()
+}
+
+// passRequests forwards the rest of the client's bytes without parsing them.
+func (s *session) passRequests(r *bufio.Reader) {
+	s.streams = true
+	_ = pass(r, s.toServer, s.done, func(raw []byte) { s.request(&request{raw: raw}) })
 }
 
 // clientEnded passes on that the client has ended the connection, behind all that
@@ -53,6 +66,7 @@ func (s *session) clientEnded() {
 func (s *session) request(q *request) {
 	s.mu.Lock()
 	over := s.hungUp || s.ended
+	s.deaf = s.deaf || s.silenced
 	s.mu.Unlock()
 	if over {
 		s.end(false)

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -33,6 +34,7 @@ type session struct {
 	upstream   net.Conn // guarded by mu; nil before it is connected
 	slots      []slot   // guarded by mu: replies to come, in order
 	mute       bool     // guarded by mu: what the server sends is lost
+	silenced   bool     // guarded by mu: what the client sends is lost, by Proxy.Silence
 	hungUp     bool     // guarded by mu: the client was told that nothing follows
 	clientGone bool     // guarded by mu
 	serverGone bool     // guarded by mu
@@ -85,6 +87,10 @@ func (s *session) end(reset bool) bool {
 	}
 	return true
 }
+
+// connectedLocked reports whether neither the client nor the proxy has closed the
+// client's connection.
+func (s *session) connectedLocked() bool { return !s.clientGone && !s.hungUp && !s.ended }
 
 // cutLocked stops the writer of requests.
 func (s *session) cutLocked() {
@@ -230,6 +236,14 @@ func (s source) Read(b []byte) (int, error) {
 // readReplies reads what the server sends until it ends the connection.
 func (s *session) readReplies(conn net.Conn) {
 	r := bufio.NewReaderSize(source{conn, s}, s.proxy.buffer)
+	switch encrypted, err := startsWithTLS(r); {
+	case err != nil:
+		s.serverEnded(err)
+		return
+	case encrypted:
+		s.serverEnded(pass(r, s.toClient, s.done, s.tell))
+		return
+	}
 	for s.toClient.room(s.done) {
 		raw, err := readReply(r, nil, 0)
 		if err == nil {
@@ -245,13 +259,21 @@ func (s *session) readReplies(conn net.Conn) {
 	}
 }
 
+// startsWithTLS waits for the first byte of a connection and reports whether it begins
+// a TLS alert or handshake record. Neither byte starts a RESP message.
+func startsWithTLS(r *bufio.Reader) (bool, error) {
+	const alert, handshake = 21, 22
+	first, err := r.Peek(1)
+	return err == nil && (first[0] == alert || first[0] == handshake), err
+}
+
 // pass takes bytes as they come until there are no more.
 func pass(r *bufio.Reader, l *lane, done <-chan struct{}, take func([]byte)) error {
+	raw := make([]byte, bufferSize)
 	for l.room(done) {
-		raw := make([]byte, bufferSize)
 		n, err := r.Read(raw)
 		if n > 0 {
-			take(raw[:n])
+			take(bytes.Clone(raw[:n]))
 		}
 		if err != nil {
 			return err
@@ -263,6 +285,9 @@ func pass(r *bufio.Reader, l *lane, done <-chan struct{}, take func([]byte)) err
 // serverEnded passes on that the server has ended the connection.
 func (s *session) serverEnded(err error) {
 	s.mu.Lock()
+	if s.connectedLocked() {
+		s.proxy.serverCloses.Add(1)
+	}
 	s.cutLocked()
 	op := finish
 	if errors.Is(err, syscall.ECONNRESET) {
