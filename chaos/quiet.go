@@ -39,7 +39,7 @@ func (s *settings) validateQuiet() error {
 func (s *settings) runQuiet(ctx context.Context) (int, error) {
 	fmt.Fprintf(s.out, "The claim: the first command after a silence works, whatever happened to connections and nodes meanwhile.\n"+
 		"The attack: %d jobs that three servers try to run, on redis-servers that close idle connections and behind\n"+
-		"relays that forget them, near and 26 ms away, in plain text and with TLS; restarts and outages during the\n"+
+		"proxies that forget them, near and 26 ms away, in plain text and with TLS; restarts and outages during the\n"+
 		"silences. NodeTimeout %v, seed %d.\n\n", s.jobs, quietTimeout, s.seed)
 	started, printed := time.Now(), time.Now()
 	progress := make(chan int, 1)
@@ -128,7 +128,7 @@ func (s *settings) printQuiet(h *quiet.History) error {
 		{"failed otherwise", outcomes[quiet.Failed]},
 		{"from the call to the job, p50, p99, longest", fmt.Sprint(at(0.5), ", ", at(0.99), ", ", at(1))},
 		{"extensions and releases after a silence", fmt.Sprint(first["extend"], ", ", first["release"])},
-		{"idle connections closed by servers, forgotten by relays", fmt.Sprint(h.Closed, ", ", h.Forgotten)},
+		{"idle connections closed by servers, forgotten by proxies", fmt.Sprint(h.Closed, ", ", h.Forgotten)},
 		{"restarts, silences with all nodes down, jobs with one away", fmt.Sprint(h.Restarts, ", ", h.Blackouts, ", ", h.Short)},
 		{"connections made", h.Dials},
 	} {

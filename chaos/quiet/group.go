@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 // Nodes are Redis masters; servers are programs that try to run the same jobs.
@@ -20,10 +21,10 @@ const (
 	groupServers = 3
 )
 
-// A node is a redis-server behind a relay.
+// A node is a redis-server behind a proxy.
 type node struct {
 	server *process.Server
-	relay  *relay
+	proxy  *proxy.Proxy
 }
 
 // A group has nodes and the servers that use them, all at the same distance.
@@ -35,7 +36,7 @@ type group struct {
 }
 
 // newGroup starts nodes and creates clients. In each group some servers close idle connections, and
-// some relays forget them.
+// some proxies forget them.
 func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Duration, a *process.Authority, o *redlock.Options) (*group, error) {
 	g := &group{name: fmt.Sprintf("group %d, %s, %v", number, map[bool]string{false: "clear", true: "TLS"}[secure], 2*delay)}
 	if secure {
@@ -50,7 +51,7 @@ func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Dur
 	for range groupServers {
 		var addrs []*redis.Options
 		for _, n := range g.nodes {
-			addrs = append(addrs, &redis.Options{Addr: n.relay.addr(), TLSConfig: g.config})
+			addrs = append(addrs, &redis.Options{Addr: n.proxy.Addr(), TLSConfig: g.config})
 		}
 		c, err := redlock.New(addrs, o)
 		if err != nil {
@@ -61,13 +62,12 @@ func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Dur
 	return g, nil
 }
 
-// addNode starts a node whose server closes idle connections, or whose relay forgets
+// addNode starts a node whose server closes idle connections, or whose proxy forgets
 // them.
 func (g *group) addNode(ctx context.Context, a *process.Authority, closes bool, delay, idle time.Duration) error {
-	config, forgets := process.Config{AppendOnly: true}, idle
+	config := process.Config{AppendOnly: true}
 	if closes {
 		config.Args = append(config.Args, "--timeout", fmt.Sprint(idle.Seconds()))
-		forgets = 0
 	}
 	if g.config != nil {
 		config.TLS = a
@@ -76,12 +76,17 @@ func (g *group) addNode(ctx context.Context, a *process.Authority, closes bool, 
 	if err != nil {
 		return err
 	}
-	addr := cmp.Or(s.SecureAddr(), s.Addr())
-	r, err := newRelay(addr, delay, forgets)
+	p, err := proxy.Start(cmp.Or(s.SecureAddr(), s.Addr()), 1) // the faults are not random
 	if err != nil {
 		return errors.Join(err, s.Stop())
 	}
-	g.nodes = append(g.nodes, node{s, r})
+	if delay > 0 {
+		p.Add(proxy.Fault{Kind: proxy.Latency, Min: delay})
+	}
+	if !closes {
+		p.Add(proxy.Fault{Kind: proxy.Forget, Min: idle})
+	}
+	g.nodes = append(g.nodes, node{s, p})
 	return nil
 }
 
@@ -91,8 +96,7 @@ func (g *group) close() error {
 		errs = append(errs, c.Close())
 	}
 	for _, n := range g.nodes {
-		n.relay.close()
-		errs = append(errs, n.server.Stop())
+		errs = append(errs, n.proxy.Close(), n.server.Stop())
 	}
 	return errors.Join(errs...)
 }

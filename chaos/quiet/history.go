@@ -45,7 +45,7 @@ type History struct {
 	Outages []Outage
 
 	Closed    int // idle connections that servers ended
-	Forgotten int // idle flows that a relay forgot
+	Forgotten int // idle flows that a proxy forgot
 	Restarts  int // of single nodes or minorities during silences
 	Blackouts int // silences in which all nodes of a group were down
 	Short     int // jobs with a minority away

@@ -13,11 +13,12 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/internal/stall"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 // Times of a soak.
 const (
-	// beyond is how much longer a silence is than the idle timeouts of servers and relays.
+	// beyond is how much longer a silence is than the idle timeouts of servers and proxies.
 	beyond = 1200 * time.Millisecond
 	// spread is how much a silence varies.
 	spread = 400 * time.Millisecond
@@ -49,7 +50,7 @@ type Settings struct {
 	Progress func(jobs int)
 }
 
-// idle returns the idle timeout of servers and relays, in whole seconds, instead of the 4 to 6 minutes
+// idle returns the idle timeout of servers and proxies, in whole seconds, instead of the 4 to 6 minutes
 // of a NAT or a load balancer. A call that waits for a node that hangs takes less than that.
 func (s *Settings) idle() time.Duration {
 	return (3*s.NodeTimeout + time.Second - 1).Truncate(time.Second)
@@ -83,9 +84,10 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 	defer func() {
 		for _, g := range groups {
 			for _, n := range g.nodes {
-				k.history.Closed += int(n.relay.closed.Load())
-				k.history.Forgotten += int(n.relay.forgotten.Load())
-				k.history.Dials += int(n.relay.dials.Load())
+				connections := n.proxy.Connections()
+				k.history.Closed += connections.ClosedByServer
+				k.history.Forgotten += n.proxy.Counts()[proxy.Forget]
+				k.history.Dials += connections.Accepted
 			}
 			err = errors.Join(err, g.close())
 		}
