@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -27,10 +28,19 @@ func TestSoakB10LostReplyIsNeverHeldByAnother(t *testing.T) {
 	onLayers(t, testLostReply, realTime)
 }
 
+// dieAfterSet silences a connection once the server has executed the next SET. The reply is lost,
+// and so is the script that would delete the key, which the client must then send again.
+func dieAfterSet(p *proxy.Proxy) {
+	p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"SET"}, Count: 1})
+	p.Add(proxy.Fault{Kind: proxy.DropRequest, Commands: []string{"EVAL", "EVALSHA"}, Count: 1})
+}
+
 func testLostReply(t *testing.T, l layer) {
-	lose := map[string]func(c *cable){
-		"swallowed":  func(c *cable) { c.swallow(1) },
-		"broken off": func(c *cable) { c.hangUp(1) },
+	lose := map[string]func(p *proxy.Proxy){
+		"swallowed": dieAfterSet,
+		"broken off": func(p *proxy.Proxy) {
+			p.Add(proxy.Fault{Kind: proxy.EOFAfterApply, Commands: []string{"SET"}, Count: 1})
+		},
 	}
 	for what, lose := range lose {
 		if what == "swallowed" && !l.timed {
@@ -38,14 +48,14 @@ func testLostReply(t *testing.T, l layer) {
 		}
 		for _, c := range []struct{ nodes, lost int }{{1, 1}, {3, 1}, {3, 2}} {
 			masters := l.start(t, c.nodes)
-			cables, dialed := cables(masters)
+			proxies, dialed := proxied(t, masters)
 			for _, o := range dialed {
 				o.MaxRetries = 3
 			}
 			client := newClient(t, dialed, l.quick())
 			warm(t, client, "", masters...)
-			for _, cable := range cables[:c.lost] {
-				lose(cable)
+			for _, p := range proxies[:c.lost] {
+				lose(p)
 			}
 			l.within(nodeTimeout, what, func() {
 				lock, err := client.TryAcquire(context.Background(), "job", time.Minute)
@@ -75,11 +85,11 @@ func TestSoakB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
 
 func testUnansweredAcquire(t *testing.T, l layer) {
 	masters := l.start(t, 3)
-	cables, dialed := cables(masters)
+	proxies, dialed := proxied(t, masters)
 	client := newClient(t, dialed, l.quick())
 	warm(t, client, "", masters...)
-	for _, c := range cables[:2] {
-		c.swallow(1)
+	for _, p := range proxies[:2] {
+		dieAfterSet(p)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	l.within(nodeTimeout, "TryAcquire", func() {

@@ -25,7 +25,7 @@ func TestAttemptCancelledAtAnyMomentLeavesNothing(t *testing.T) {
 	onEachLayer(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 5)
 		opts := patient()
-		cables, dialed := cables(masters)
+		proxies, dialed := proxied(t, masters)
 		client := newClient(t, dialed, opts)
 		warm(t, client, "", masters...)
 		listening(t, client, masters)
@@ -42,9 +42,7 @@ func TestAttemptCancelledAtAnyMomentLeavesNothing(t *testing.T) {
 			{"held and slow", time.Millisecond, 3, 1},
 			{"split and slow", time.Millisecond, 2, 1},
 		} {
-			for _, cable := range cables {
-				cable.slow(c.delay)
-			}
+			delayReplies(proxies, c.delay)
 			for n := range c.rounds {
 				for after := time.Duration(0); after <= 3*time.Millisecond; after += 100 * time.Microsecond {
 					name := fmt.Sprint(c.what, n, after)
@@ -94,7 +92,7 @@ func TestTenThousandPairsWithRandomCancelsLeaveNothing(t *testing.T) {
 		masters := l.start(t, 5)
 		opts := patient()
 		opts.RetryMax = 20 * time.Millisecond
-		client := newClient(t, l.delayed(masters, time.Millisecond), opts)
+		client := newClient(t, l.delayed(t, masters, time.Millisecond), opts)
 		warm(t, client, "", masters...)
 		listening(t, client, masters)
 		goroutines := l.goroutines()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -79,7 +80,7 @@ func TestSoakHolderLearnsOfTheLossBeforeTheKeysRunOut(t *testing.T) {
 func testLossNotification(t *testing.T, l layer) {
 	for _, keepAlive := range []bool{false, true} {
 		masters := l.start(t, 5)
-		cables, dialed := cables(masters)
+		proxies, dialed := proxied(t, masters)
 		opts := l.quick()
 		client := newClient(t, dialed, opts)
 		warm(t, client, "", masters...)
@@ -92,8 +93,8 @@ func testLossNotification(t *testing.T, l layer) {
 			require.NoError(l.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: 200 * time.Millisecond}))
 			time.Sleep(ttl / 4)
 		}
-		for _, c := range cables {
-			c.partition(true)
+		for _, p := range proxies {
+			p.Add(proxy.Fault{Kind: proxy.Blackhole})
 		}
 		select {
 		case <-ctx.Done():
@@ -116,8 +117,8 @@ func testLossNotification(t *testing.T, l layer) {
 		}
 		require.ErrorIs(t, lock.Extend(context.Background(), ttl), redlock.ErrLost)
 
-		for _, c := range cables {
-			c.partition(false)
+		for _, p := range proxies {
+			p.Heal()
 		}
 		_ = lock.Release(context.Background()) // may still be in time to be confirmed
 		eventuallyClean(l.timing, masters, l.limit(2*ttl))

@@ -19,8 +19,7 @@ import (
 // defaultNodeTimeout is the documented default of Options.NodeTimeout.
 const defaultNodeTimeout = 50 * time.Millisecond
 
-// addLatency routes o through an in-memory proxy with the given round-trip time. Unlike a
-// slow cable, the proxy delays each message independently of the messages before it.
+// addLatency routes o through an in-memory proxy with the given round-trip time.
 func addLatency(t *testing.T, o *redis.Options, rtt time.Duration) *proxy.Proxy {
 	p := addProxy(t, o)
 	p.Add(proxy.Fault{Kind: proxy.Latency, Min: rtt / 2})
@@ -34,6 +33,36 @@ func addProxy(t *testing.T, o *redis.Options) *proxy.Proxy {
 	t.Cleanup(func() { assert.NoError(t, p.Close()) })
 	o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.Dial(ctx) }
 	return p
+}
+
+// proxied returns an in-memory proxy for each master, and options that connect through them.
+func proxied(t *testing.T, masters []master) ([]*proxy.Proxy, []*redis.Options) {
+	proxies, nodes := make([]*proxy.Proxy, len(masters)), options(masters)
+	for i, o := range nodes {
+		proxies[i] = addProxy(t, o)
+	}
+	return proxies, nodes
+}
+
+// delayReplies replaces the faults of the proxies with a reply delay of d, which may be 0.
+func delayReplies(proxies []*proxy.Proxy, d time.Duration) {
+	for _, p := range proxies {
+		p.Heal()
+		if d > 0 {
+			p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: d})
+		}
+	}
+}
+
+// delayed returns options for the masters that, in fake time, delay every reply by d.
+// Without a delay, no timer can fire in the middle of a call there.
+func (l layer) delayed(t *testing.T, masters []master, d time.Duration) []*redis.Options {
+	if !l.fake {
+		return options(masters)
+	}
+	proxies, nodes := proxied(t, masters)
+	delayReplies(proxies, d)
+	return nodes
 }
 
 // withRTT returns options for the masters, given one round-trip time for all or one for each.

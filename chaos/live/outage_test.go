@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -293,19 +294,17 @@ func testCommandTimeouts(t *testing.T, l layer) {
 }
 
 func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
-	bad := map[string]func(m master, o *redis.Options){
-		"refused": func(m master, _ *redis.Options) { m.Down() },
-		"unresolvable": func(_ master, o *redis.Options) {
+	bad := map[string]func(t *testing.T, m master, o *redis.Options){
+		"refused": func(_ *testing.T, m master, _ *redis.Options) { m.Down() },
+		"unresolvable": func(_ *testing.T, _ master, o *redis.Options) {
 			o.Dialer = func(context.Context, string, string) (net.Conn, error) {
 				return nil, &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: o.Addr, IsNotFound: true}}
 			}
 		},
-		"ends in the middle of a reply": func(_ master, o *redis.Options) {
-			c := &cable{}
-			c.hangUp(1000)
-			c.through(o)
+		"ends in the middle of a reply": func(t *testing.T, _ master, o *redis.Options) {
+			addProxy(t, o).Add(proxy.Fault{Kind: proxy.EOFAfterApply, Commands: []string{"SET"}})
 		},
-		"slow to connect": func(_ master, o *redis.Options) {
+		"slow to connect": func(_ *testing.T, _ master, o *redis.Options) {
 			o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()
@@ -318,7 +317,7 @@ func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
 			for how, spoil := range bad {
 				for i, m := range masters {
 					opts := options(masters)
-					spoil(m, opts[i])
+					spoil(t, m, opts[i])
 					client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(nodeTimeout), ConnectTimeout: bound})
 					what := fmt.Sprintf("%s: node %d of %d", how, i+1, n)
 					l.within(500*time.Millisecond+nodeTimeout, what, func() {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -26,86 +27,6 @@ import (
 
 // silence is longer than an idle connection is trusted without a PING.
 const silence = 600 * time.Millisecond
-
-// A flow leads to a node through a middle that may forget its connections, as a NAT or
-// a balancer forgets idle ones: what either side says on them is swallowed from then
-// on, and neither hears of it. New connections work.
-type flow struct {
-	dials atomic.Int64
-	open  atomic.Int64 // connections that have not ended
-
-	mu    sync.Mutex
-	epoch int           // connections of an earlier one are forgotten; guarded by mu
-	late  time.Duration // of everything that the client says; guarded by mu
-}
-
-// lead connects the client's connection with the server until the client ends it, or
-// the server does and is heard.
-func (f *flow) lead(client net.Conn, to *redis.Options) {
-	f.dials.Add(1)
-	f.open.Add(1)
-	defer f.open.Add(-1)
-	server, err := dialerOf(to)(context.Background(), "tcp", to.Addr)
-	if err != nil {
-		return
-	}
-	epoch, _ := f.state()
-	copied := func(to, from net.Conn, toServer bool) {
-		type message struct {
-			said []byte
-			due  time.Time
-		}
-		messages := make(chan message, 100) // on their way together, as on a long line
-		go func() {
-			defer close(messages)
-			for {
-				buf := make([]byte, 4096)
-				n, err := from.Read(buf)
-				now, late := f.state()
-				if !toServer {
-					late = 0
-				}
-				if now == epoch && n > 0 {
-					messages <- message{buf[:n], time.Now().Add(late)}
-				}
-				if err != nil {
-					return
-				}
-			}
-		}()
-		for m := range messages {
-			time.Sleep(time.Until(m.due))
-			_, _ = to.Write(m.said)
-		}
-		if now, _ := f.state(); now == epoch || toServer {
-			to.Close()
-		}
-	}
-	var back sync.WaitGroup
-	back.Go(func() { copied(client, server, false) })
-	copied(server, client, true)
-	back.Wait()
-}
-
-func (f *flow) state() (epoch int, late time.Duration) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.epoch, f.late
-}
-
-// forget forgets the connections that there are.
-func (f *flow) forget() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.epoch++
-}
-
-// slow makes everything that the client says late.
-func (f *flow) slow(late time.Duration) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.late = late
-}
 
 // bare hides all but the methods of a net.Conn, as a caller's wrapper does: nothing
 // can be peeked at.
@@ -120,22 +41,36 @@ type cabling struct {
 
 var cablings = []cabling{{"socket", false, false}, {"wrapped", false, true}, {"TLS", true, false}, {"wrapped TLS", true, true}}
 
-// connect returns three servers, flows to them, and options that lead there.
-func (w cabling) connect(t *testing.T, l layer) ([]master, []*flow, []*redis.Options) {
+// connect returns three servers, a proxy for each, and options that connect through the proxies.
+// The proxies do not terminate TLS, so their faults also affect the TLS handshake.
+func (w cabling) connect(t *testing.T, l layer) ([]master, []*proxy.Proxy, []*redis.Options) {
 	const n = 3
 	t.Helper()
-	masters, flows, opts := make([]master, n), make([]*flow, n), make([]*redis.Options, n)
+	masters, proxies, opts := make([]master, n), make([]*proxy.Proxy, n), make([]*redis.Options, n)
 	for i := range n {
 		m, server := w.start(t, l)
-		f := &flow{}
-		o := l.endpoint(t, func(c net.Conn) { f.lead(c, server) })
-		o.TLSConfig = server.TLSConfig
+		p, o := l.startProxy(t, server)
 		if w.bare || l.fake {
 			w.setDialer(o)
 		}
-		masters[i], flows[i], opts[i] = m, f, o
+		masters[i], proxies[i], opts[i] = m, p, o
 	}
-	return masters, flows, opts
+	return masters, proxies, opts
+}
+
+// startProxy returns a proxy for the server and options that connect through it. Clients
+// connect in memory in fake time, and over TCP otherwise.
+func (l layer) startProxy(t *testing.T, server *redis.Options) (*proxy.Proxy, *redis.Options) {
+	t.Helper()
+	if l.fake {
+		o := dialing(t, server.Dialer) // separately started embedded nodes have the same address
+		o.TLSConfig = server.TLSConfig
+		return addProxy(t, o), o
+	}
+	p, err := proxy.Start(server.Addr, 1)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, p.Close()) })
+	return p, &redis.Options{Addr: p.Addr(), TLSConfig: server.TLSConfig}
 }
 
 // start starts a server that speaks TLS if the cabling does.
@@ -255,12 +190,12 @@ func TestSoakB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 }
 
 func testForgottenConnections(t *testing.T, l layer, w cabling) {
-	masters, flows, opts := w.connect(t, l)
+	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
 	forget := func() {
-		for _, f := range flows {
-			f.forget()
+		for _, p := range proxies {
+			p.Silence()
 		}
 		time.Sleep(silence)
 	}
@@ -295,10 +230,10 @@ func TestSoakForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
 }
 
 func testForgottenMinority(t *testing.T, l layer, w cabling) {
-	masters, flows, opts := w.connect(t, l)
+	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
-	flows[1].forget()
+	proxies[1].Silence()
 	time.Sleep(silence)
 	l.within(nodeTimeout/4, "a job", func() {
 		lock := acquire(l.timing, client, "job", time.Minute)
@@ -350,17 +285,17 @@ func TestSoakB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
 }
 
 func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
-	masters, flows, opts := w.connect(t, l)
+	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
-	for _, f := range flows {
-		f.slow(2 * nodeTimeout / 5) // two round trips to connect, and one for a command
+	for _, p := range proxies {
+		p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: 2 * nodeTimeout / 5}) // two round trips to connect, and one for a command
 	}
 	ended := func(look func(m master)) {
-		for i, f := range flows {
+		for i, p := range proxies {
 			eventually(t, bound, "the end of the idle connections", func() bool {
 				look(masters[i])
-				return f.open.Load() == 0
+				return p.Connections().Open == 0
 			})
 		}
 		time.Sleep(50 * time.Millisecond) // one that cannot be peeked at is trusted for 20 ms
@@ -391,13 +326,13 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
 func TestIdleConnectionsAreKept(t *testing.T) {
 	t.Parallel()
 	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
-		masters, flows, opts := w.connect(t, l)
+		masters, proxies, opts := w.connect(t, l)
 		const short = 100 * time.Millisecond // three of them are a pause
 		client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(short)})
 		warm(t, client, "", masters...)
-		before := make([]int64, len(flows))
-		for i, f := range flows {
-			before[i] = f.dials.Load()
+		before := make([]int, len(proxies))
+		for i, p := range proxies {
+			before[i] = p.Connections().Accepted
 		}
 		for _, idle := range []time.Duration{0, 2 * time.Millisecond, 30 * time.Millisecond, 3 * short, 3 * short, silence} {
 			time.Sleep(idle)
@@ -407,8 +342,8 @@ func TestIdleConnectionsAreKept(t *testing.T) {
 			time.Sleep(idle)
 			require.NoError(t, lock.Release(context.Background()))
 		}
-		for i, f := range flows {
-			assert.Equal(t, before[i], f.dials.Load(), "connections to node %d", i)
+		for i, p := range proxies {
+			assert.Equal(t, before[i], p.Connections().Accepted, "connections to node %d", i)
 		}
 	}, fakeTime, functional)
 }
@@ -519,7 +454,7 @@ func TestSoakConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
 }
 
 func testIgnoredDeadlines(t *testing.T, l layer) {
-	_, flows, opts := cabling{}.connect(t, l)
+	_, proxies, opts := cabling{}.connect(t, l)
 	for _, o := range opts {
 		dial := dialerOf(o)
 		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -529,8 +464,8 @@ func testIgnoredDeadlines(t *testing.T, l layer) {
 	}
 	client := newClient(t, opts, l.quiet())
 	lock := acquire(l.timing, client, "job", time.Minute)
-	for _, f := range flows {
-		f.forget()
+	for _, p := range proxies {
+		p.Silence()
 	}
 	l.within(3*nodeTimeout, "to give up the connections", func() {
 		if err := lock.Extend(context.Background(), time.Minute); err != nil { // nil: that was noticed before it was sent

@@ -19,7 +19,7 @@ func TestB96ShutdownsDuringAcquisitionsLeaveNoKeys(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		for i := range 60 {
-			client := newClient(t, l.delayed(masters, 210*time.Microsecond), patient())
+			client := newClient(t, l.delayed(t, masters, 210*time.Microsecond), patient())
 			if i%2 == 0 {
 				require.NoError(t, client.Connect(context.Background()))
 			}
