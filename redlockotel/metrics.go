@@ -69,7 +69,7 @@ func made[I any](instrument I, err error) I {
 // of returns the attributes of a metric about a lock.
 func (t *Telemetry) of(name string, more ...attribute.KeyValue) metric.MeasurementOption {
 	if t.lock != nil {
-		more = append(more, attribute.String("redlock.lock", t.lock(name)))
+		more = append(more, attribute.String("redlock.lock", t.labels.admit(t.lock(name))))
 	}
 	return metric.WithAttributes(more...)
 }
@@ -78,7 +78,7 @@ func outcome(err error) attribute.KeyValue {
 	return attribute.String("redlock.outcome", redlock.Outcome(err))
 }
 
-func onNode(name string) attribute.KeyValue { return attribute.String("redlock.node", name) }
+func onNode(name string) attribute.KeyValue { return text("redlock.node", name) }
 
 func (t *Telemetry) answered(i redlock.AnsweredInfo) {
 	if i.Op == node.OpQueue || i.Vote == node.VoteNotSent { // it waits for a holder; nobody has asked it

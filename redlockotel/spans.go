@@ -14,7 +14,7 @@ import (
 
 // start starts a span about a lock.
 func (t *Telemetry) start(ctx context.Context, what, name string, at time.Time) trace.Span {
-	_, span := t.tracer.Start(ctx, "redlock."+what, trace.WithTimestamp(at), trace.WithAttributes(attribute.String("redlock.lock", name)))
+	_, span := t.tracer.Start(ctx, "redlock."+what, trace.WithTimestamp(at), trace.WithAttributes(text("redlock.lock", name)))
 	return span
 }
 
@@ -24,7 +24,7 @@ func end(span trace.Span, err error) {
 	span.SetAttributes(attribute.String("redlock.outcome", word))
 	switch word {
 	case "no_quorum", "late", "expired", "denied":
-		span.SetStatus(codes.Error, err.Error())
+		span.SetStatus(codes.Error, validUTF8(err.Error()))
 		span.SetAttributes(attribute.String("error.type", word))
 	}
 	span.End()
@@ -65,7 +65,7 @@ func (t *Telemetry) acquireDone(ctx context.Context, i redlock.AcquireDoneInfo) 
 		if errors.As(i.Err, &q) {
 			span.(trace.Span).SetAttributes(attribute.Int("redlock.quorum", q.Need))
 			if holder := q.Holder(); holder != "" {
-				span.(trace.Span).SetAttributes(attribute.String("redlock.holder", holder))
+				span.(trace.Span).SetAttributes(text("redlock.holder", holder))
 			}
 		}
 		end(span.(trace.Span), i.Err)

@@ -36,15 +36,17 @@
 //
 // Durations but that of nodes have redlock.outcome. Names of locks hold dates and numbers, so
 // they are no attribute of metrics, unless [Options.Lock] makes one of them.
+//
+// Invalid UTF-8 in an attribute or a status description is replaced with U+FFFD.
 package redlockotel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 
 	"go.opentelemetry.io/otel"
-	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 	"go.opentelemetry.io/otel/trace"
 
@@ -66,12 +68,27 @@ type Options struct {
 	// different values: "settle" for "settle:2026-06-30". It is called in the middle of the
 	// client's work, from several goroutines. Nil: metrics have no such attribute.
 	Lock func(name string) string
+
+	// MaxLockLabels limits the distinct results of Lock that one Telemetry uses in metrics.
+	// Once the limit is reached, new results are recorded as [OverflowLabel]. Spans are not
+	// affected. Zero means [DefaultMaxLockLabels]; a negative value means no limit.
+	MaxLockLabels int
 }
+
+const (
+	// DefaultMaxLockLabels is the default of [Options.MaxLockLabels].
+	DefaultMaxLockLabels = 1000
+
+	// OverflowLabel is the redlock.lock attribute, in metrics, of all locks beyond
+	// [Options.MaxLockLabels].
+	OverflowLabel = "_overflow"
+)
 
 // Telemetry tells OpenTelemetry what clients do.
 type Telemetry struct {
 	tracer trace.Tracer
 	lock   func(name string) string
+	labels labelSet // results of lock
 	instruments
 
 	acquiring sync.Map // spans by the number of the call
@@ -93,6 +110,7 @@ func New(opts *Options) *Telemetry {
 	return &Telemetry{
 		tracer:      tracers.Tracer(scope),
 		lock:        opts.Lock,
+		labels:      labelSet{limit: cmp.Or(opts.MaxLockLabels, DefaultMaxLockLabels), seen: map[string]bool{}},
 		instruments: newInstruments(meters.Meter(scope)),
 	}
 }
@@ -119,7 +137,7 @@ func (t *Telemetry) Trace() *redlock.Trace {
 //	err := telemetry.StaleWrite(ctx, "ledger", guard.Claim(ctx, tx, name, lock.Fence()))
 func (t *Telemetry) StaleWrite(ctx context.Context, store string, err error) error {
 	if errors.Is(err, fence.ErrStale) {
-		t.staleWrites.Add(ctx, 1, metric.WithAttributes(attribute.String("redlock.store", store)))
+		t.staleWrites.Add(ctx, 1, metric.WithAttributes(text("redlock.store", store)))
 	}
 	return err
 }

@@ -27,10 +27,11 @@
 //	redlock_stale_writes_total{store}          writes that a store refused, see [Metrics.StaleWrite]
 //
 // Names of locks hold dates and numbers, so they are no label, unless [Options.Lock] makes one
-// of them.
+// of them. Invalid UTF-8 in a label value is replaced with U+FFFD.
 package redlockprom
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,7 +45,20 @@ type Options struct {
 	// must return few different values: "settle" for "settle:2026-06-30". It is called in
 	// the middle of the client's work, from several goroutines. Nil: there is no such label.
 	Lock func(name string) string
+
+	// MaxLockLabels limits the distinct results of Lock that one Metrics uses as labels. Each
+	// costs about 90 series. Once the limit is reached, new results are counted under
+	// [OverflowLabel]. Zero means [DefaultMaxLockLabels]; a negative value means no limit.
+	MaxLockLabels int
 }
+
+const (
+	// DefaultMaxLockLabels is the default of [Options.MaxLockLabels].
+	DefaultMaxLockLabels = 1000
+
+	// OverflowLabel is the lock label of all locks beyond [Options.MaxLockLabels].
+	OverflowLabel = "_overflow"
+)
 
 // Metrics count what clients do.
 type Metrics struct {
@@ -76,6 +90,7 @@ func New(reg prometheus.Registerer, opts *Options) *Metrics {
 		return m
 	}
 	locks := newLockVectors(r, []string{"lock"})
+	m.byLabel.limit = cmp.Or(opts.MaxLockLabels, DefaultMaxLockLabels)
 	m.byLabel.make = func(label string) *lockMetrics {
 		l := locks.of(prometheus.Labels{"lock": label})
 		return &l
@@ -97,7 +112,7 @@ func (m *Metrics) of(name string) *lockMetrics {
 //
 // Call it for every write, so that Prometheus knows the counter before it moves.
 func (m *Metrics) StaleWrite(store string, err error) error {
-	counter := m.staleWrites.WithLabelValues(store)
+	counter := m.staleWrites.WithLabelValues(validLabel(store))
 	if errors.Is(err, fence.ErrStale) {
 		counter.Inc()
 	}

@@ -117,5 +117,5 @@ func (m *Metrics) healed(_ context.Context, i redlock.HealedInfo) {
 }
 
 func (m *Metrics) orphan(i redlock.OrphanInfo) {
-	m.orphans.WithLabelValues(i.Node, i.State.String()).Inc()
+	m.orphans.WithLabelValues(validLabel(i.Node), i.State.String()).Inc()
 }
