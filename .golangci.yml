@@ -3,6 +3,7 @@ version: "2"
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
   enable:
+    - depguard # the layers in docs/architecture.md
     - errorlint # errors are compared with errors.Is and errors.As
     - gocritic
     - misspell
@@ -12,6 +13,63 @@ linters:
     - unparam
     - usestdlibvars
   settings:
+    depguard:
+      rules:
+        retry:
+          list-mode: lax
+          files: ["**/internal/retry/*.go", "!$test"]
+          deny: &own
+            - pkg: github.com/
+              desc: a package of the core imports only from lower layers; see docs/architecture.md
+          allow:
+            - github.com/quorumlock/redlock/internal/lockkey
+            - github.com/quorumlock/redlock/internal/nodeset
+            - github.com/quorumlock/redlock/internal/token
+            - github.com/quorumlock/redlock/internal/waitlist
+            - github.com/quorumlock/redlock/node
+        lockkey:
+          list-mode: lax
+          files: ["**/internal/lockkey/*.go", "!$test"]
+          deny: *own
+          allow:
+            - github.com/quorumlock/redlock/clock
+            - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/quorum
+            - github.com/quorumlock/redlock/internal/lease
+            - github.com/quorumlock/redlock/internal/ledger
+            - github.com/quorumlock/redlock/internal/nodeset
+            - github.com/quorumlock/redlock/internal/token
+        nodeset:
+          list-mode: lax
+          files: ["**/internal/nodeset/*.go", "!$test"]
+          deny: *own
+          allow:
+            - github.com/quorumlock/redlock/clock
+            - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/quorum
+            - github.com/quorumlock/redlock/internal/minheap
+            - github.com/quorumlock/redlock/internal/token
+        leaves:
+          list-mode: lax
+          files: ["**/internal/lease/*.go", "**/internal/ledger/*.go", "**/internal/token/*.go", "**/internal/waitlist/*.go", "!$test"]
+          deny: *own
+          allow:
+            - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/internal/minheap
+            - github.com/quorumlock/redlock/internal/quote
+        transport:
+          list-mode: lax
+          files: ["**/internal/redisnode/*.go", "!$test"]
+          deny: *own
+          allow:
+            - github.com/quorumlock/redlock/clock
+            - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/internal/resp
+            - github.com/redis/go-redis/v9
+        base:
+          list-mode: lax
+          files: ["**/node/*.go", "**/quorum/*.go", "**/clock/*.go", "**/internal/minheap/*.go", "**/internal/quote/*.go", "**/internal/resp/*.go", "!$test"]
+          deny: *own
     errcheck:
       exclude-functions:
         # Deferred, it does nothing after Commit; before, what led to it matters.
