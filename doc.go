@@ -1,7 +1,5 @@
-// Package redlock implements a distributed lock over several independent Redis
-// masters using the Redlock algorithm. It is meant for jobs of which only one
-// instance may run at a time, and it defines what happens when nodes crash, hang or
-// lose data and when callers are cancelled.
+// Package redlock implements a distributed lock on several independent Redis masters, using
+// the Redlock algorithm. It is meant for jobs that must not run on two servers at once.
 //
 //	client, err := redlock.Open([]string{"redis://a:6379", "redis://b:6379", "redis://c:6379"}, nil)
 //	...
@@ -13,42 +11,37 @@
 //		return nil // another server is already running it
 //	}
 //
-// A lock is held while a quorum of the nodes, N/2+1 of N, keeps its key. No node
-// alone can lose it or block it.
+// A lock is held while a quorum of the nodes, N/2+1 of N, stores its key. With three or more
+// nodes, no single node can lose or block a lock.
 //
-// # What it promises
+// A lock prevents overlap, not repetition. A server whose timer fires after the job has
+// finished runs it again, unless you set [Options].MinHold or record completion in a store.
 //
-// No two clients believe that they hold the same lock at once, as long as all of
-// this is true:
+// # Guarantees
 //
-//   - A0, membership: every client is configured with the same nodes, key prefix
-//     and database numbers, and they are different servers that share no data.
-//   - A1, rates: a client's clock runs at no less than 1 - Drift.Factor times the
-//     rate of a node's; nobody steps a node's clock during a lease; a client is
-//     not stopped together with its clock (a virtual machine's pause, snapshot or
-//     migration).
-//   - A2, memory: at every instant of a lease N - quorum + 1 nodes keep its key:
-//     no eviction, flush, failover to a replica or restart without data takes
-//     more. A node that restarts without its keys stays away for the longest TTL
-//     in use, on the slowest clock.
-//   - A4, holders: what a holder does takes effect while its lock is valid.
+// No two clients hold the same lock at once, under these assumptions:
 //
-// Of the network nothing is assumed (A3): it may lose, delay, double and
-// reorder messages. Outside of this two holders are possible, as with any lock
-// of this kind; the library then tells a holder as soon as it can know.
+//   - A0, membership: all clients use the same nodes, key prefix and database numbers, and
+//     the nodes share no data.
+//   - A1, clocks: a client's clock runs at least 1 - Drift.Factor times as fast as a node's.
+//     No node's clock is stepped during a lease. No client is paused together with its
+//     clock, as can happen to a virtual machine.
+//   - A2, memory: throughout a lease, N - quorum + 1 nodes keep its key despite eviction,
+//     flushes, failovers and restarts. A node that restarts without its data stays down for
+//     the longest TTL in use.
+//   - A3, network: nothing is assumed. Messages may be lost, delayed, duplicated or reordered.
+//   - A4, holders: a holder's actions take effect while its lock is valid.
 //
-// A lock stops overlap, not repetition: a server whose timer fires after the
-// first has finished runs the job again, unless the job records in its store
-// that the period is done. And where correctness is at stake, the store itself
-// must refuse stale writers.
+// If an assumption fails, two holders are possible, as with any lease. Where correctness is
+// at stake, the store must also reject stale writers.
 //
 // # Fencing
 //
-// With Options.Fencing the store can do so by a number, [Lock.Fence]: that of a lock is
-// larger than those of all locks of the name that had been acquired when its
-// acquisition began. This does not depend on what makes a lock exclusive, but on
+// With [Options].Fencing, each lock has a fencing token, [Lock.Fence], that is greater than
+// those of all earlier locks of the same name. A store can use it to reject stale writers.
+// The order of the tokens does not depend on A1, A2 or A4, but on:
 //
-//   - A5, counters: from the earlier acquisition to the end of the later one,
-//     N - quorum + 1 nodes do not forget how far they had counted; or the later client's
-//     wall clock is ahead of the earlier lock's number, which is a time in microseconds.
+//   - A5, counters: from the earlier acquisition to the end of the later one, N - quorum + 1
+//     nodes keep their counters. Failing that, the later client's wall clock is ahead of the
+//     earlier token, which is a time in microseconds.
 package redlock

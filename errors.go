@@ -10,37 +10,30 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The classes of errors, for errors.Is. Every failure of this package wraps
-// one of them, or the caller's own context error, or both.
+// Error classes, for use with errors.Is. Every error from this package wraps one of them,
+// the error of the caller's context, or both.
 var (
-	// ErrHeld: one other token holds, or could hold, a quorum. The usual
-	// answer of a job that several servers start: skip. QuorumError.Holder
-	// names the owner.
+	// ErrHeld means that another owner holds the lock. [QuorumError.Holder] names it.
 	ErrHeld = errors.New("held by another owner")
 
-	// ErrSplit: several callers tried at the same time and kept splitting the nodes
-	// among them, so that none got a quorum, in all tries of TryAcquire. Nobody
-	// holds the lock, and so few nodes failed that they are not the reason: try
-	// again, or skip.
+	// ErrSplit means that simultaneous callers kept splitting the nodes, so that none got a
+	// quorum. Nobody holds the lock.
 	ErrSplit = errors.New("contenders split the nodes")
 
-	// ErrNoQuorum: too many nodes failed or answered too late. An outage: alert.
-	// The lock was not acquired (and nobody is known to hold it), not extended, or
-	// not confirmed released.
+	// ErrNoQuorum means that too many nodes failed or timed out. It indicates an outage.
 	ErrNoQuorum = errors.New("no quorum of nodes")
 
-	// ErrLost: a lock that this handle held ended before its release.
-	// Somebody else may run: stop.
+	// ErrLost means that the lock ended before it was released. Another holder may be
+	// running, so the work must stop.
 	ErrLost = errors.New("lock lost")
 
-	// ErrReleased: this handle was released already.
+	// ErrReleased means that the lock has already been released.
 	ErrReleased = errors.New("lock already released")
 
-	// ErrInvalid: an argument or an option cannot be used, or the Lock is nil
-	// or zero. Nothing was sent.
+	// ErrInvalid means that an argument or option is invalid. Nothing was sent.
 	ErrInvalid = node.ErrInvalid
 
-	// ErrClosed: the client is closed or shutting down.
+	// ErrClosed means that the client is closed or shutting down.
 	ErrClosed = node.ErrClosed
 
 	// ErrOverloaded is a cause of ErrNoQuorum: the client, not the nodes, was too slow.
@@ -48,42 +41,40 @@ var (
 	// than the lock's validity or [MaxLocalDelay].
 	ErrOverloaded = errors.New("client overloaded or paused")
 
-	// ErrKeepAliveLimit is a cause of ErrLost: MaxHold or MaxCount of KeepAlive was
-	// reached, so the lock was left to run out.
+	// ErrKeepAliveLimit is a cause of ErrLost: keep-alive reached MaxHold or MaxCount.
 	ErrKeepAliveLimit = errors.New("keep-alive reached its limit")
 )
 
-// Errors of nodes that were not asked. Like those of package node they appear in
-// [NodeResult], never as the error of a call.
+// Errors for nodes that were skipped. Like the errors of package node, they appear only in
+// a [NodeResult].
 var (
-	// ErrSuspect: the node did not answer in time before, and the others suffice.
+	// ErrSuspect means that the node timed out earlier and its vote was not needed.
 	ErrSuspect = errors.New("not asked: it did not answer in time before, and the others suffice")
-	// ErrNotAsked: the attempt had sent it nothing that is to be undone.
+	// ErrNotAsked means that there was nothing to roll back on the node.
 	ErrNotAsked = errors.New("not asked: nothing was sent there")
 )
 
 var errClosed = fmt.Errorf("redlock: %w", ErrClosed)
 
-// Outcome returns a word for what a call of this package returned, or for how a lock
-// ended. There are few of them, so they are fit for a label of a metric:
+// Outcome returns a short name for the result of a call or for the end of a lock. The names
+// are suitable as metric labels:
 //
 //	ok         nil
 //	held       ErrHeld
 //	split      ErrSplit
 //	no_quorum  ErrNoQuorum
-//	late       ErrNoQuorum, because the answers came too late: see QuorumError.Late
-//	expired    ErrLost, because the lock's time was over
-//	denied     ErrLost, because nodes that had granted the lock had it no longer
-//	limit      ErrLost, because keep-alive had reached its limit
+//	late       ErrNoQuorum with QuorumError.Late
+//	expired    ErrLost, because the validity ended
+//	denied     ErrLost, because the nodes no longer had the key
+//	limit      ErrLost, because keep-alive reached its limit
 //	released   ErrReleased
-//	closed     ErrClosed, also if that is why a lock was lost
+//	closed     ErrClosed, also as the cause of a loss
 //	invalid    ErrInvalid
-//	cancelled  the caller's context ended before anything was decided
-//	undecided  further attempts are to tell: see AttemptInfo
+//	cancelled  the context ended before any attempt was decided
+//	undecided  an attempt that will be retried; see AttemptInfo
 //	error      any other error
 //
-// If the caller's context ended during an outage, or while another held the lock, the word
-// is that of the last attempt.
+// If the context ended after a failed attempt, the name is that of the attempt.
 func Outcome(err error) string {
 	var q *QuorumError
 	switch {

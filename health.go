@@ -7,15 +7,15 @@ import (
 	"github.com/quorumlock/redlock/internal/quote"
 )
 
-// NodeState is what a client thinks of a node.
+// NodeState is the state of a node, as one client sees it.
 type NodeState uint8
 
 // The states of a node.
 const (
-	NodeUp      NodeState = iota + 1 // it answers, as far as is known
-	NodeFaulty                       // it answers, but refuses a kind of command with an error
-	NodeSuspect                      // it did not answer in time
-	NodeDown                         // it cannot be reached, or ended the connection
+	NodeUp      NodeState = iota + 1 // no problem is known
+	NodeFaulty                       // it replies to some commands with an error
+	NodeSuspect                      // its last request timed out
+	NodeDown                         // it is unreachable or closed the connection
 )
 
 func (s NodeState) String() string {
@@ -33,16 +33,16 @@ func (s NodeState) String() string {
 	}
 }
 
-// NodeHealth is what a client knows of a node from the commands that it sent there. It
-// sends none to find out: a node that nobody has asked for long may have changed.
+// NodeHealth describes a node, based on the commands that the client has sent to it. The
+// client sends no health checks, so the state of an idle node may be outdated.
 type NodeHealth struct {
-	Node      string // its address, without a password
+	Node      string // the address, without a password
 	State     NodeState
-	Since     time.Time     // of the state; zero if it has always been NodeUp
-	Connected bool          // a command that is sent now leaves at once
-	Err       error         // the latest that made it other than NodeUp; it stays when the node is up again
-	ErrAt     time.Time     // when that was
-	Latency   time.Duration // of the latest answer, from the first send of its round; 0: there was none
+	Since     time.Time     // when State began; zero if the node has always been up
+	Connected bool          // a command can be sent without dialing
+	Err       error         // the latest error, which remains after recovery
+	ErrAt     time.Time     // when Err occurred
+	Latency   time.Duration // of the latest reply, or 0
 }
 
 func (h NodeHealth) String() string {

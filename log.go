@@ -7,16 +7,14 @@ import (
 	"github.com/quorumlock/redlock/internal/quote"
 )
 
-// LogTrace returns a Trace that logs what happens; a nil logger is slog.Default. The levels
-// are:
+// LogTrace returns a [Trace] that logs events to logger, or to slog.Default if logger is nil.
+// The logger's handler must not block. The levels are:
 //
-//   - error: no quorum for an acquisition, a lock lost;
-//   - warn: an extension or a release that failed, a node in trouble, or that forgets, a search
-//     for an orphan given up, a lock lost because the program wanted it so;
-//   - info: a lock acquired, released or held by another, a node that is up again;
-//   - debug: everything else, such as each attempt and each answer of a node.
-//
-// The logger's handler runs in the middle of the client's work, so it must not block.
+//   - error: an acquisition without a quorum, or a lost lock
+//   - warn: a failed extension or release, a failing node, a node that lost a key, an abandoned
+//     cleanup, or a lock lost to Close or a keep-alive limit
+//   - info: a lock acquired, released or held by another owner, or a recovered node
+//   - debug: everything else, including each attempt and each reply
 func LogTrace(logger *slog.Logger) *Trace {
 	if logger == nil {
 		logger = slog.Default()
@@ -38,7 +36,7 @@ func LogTrace(logger *slog.Logger) *Trace {
 	}
 }
 
-// A traceLogger has the functions of LogTrace.
+// A traceLogger implements the hooks of LogTrace.
 type traceLogger struct{ log *slog.Logger }
 
 func (l traceLogger) acquireStart(ctx context.Context, i AcquireStartInfo) {

@@ -13,17 +13,15 @@ import (
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/retry"
-	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
-// Limits of arguments and options. A limit on everything keeps a mistake from
-// growing into memory or into years.
+// Limits on arguments and options.
 const (
-	MaxName  = 1024                      // bytes of a lock's name, without KeyPrefix; it must not end in " (waiting)"
-	MaxTTL   = 10 * 365 * 24 * time.Hour // of a TTL
-	MaxOwner = token.MaxOwner            // bytes of an owner
-	MaxNodes = 64                        // nodes of a client
+	MaxName  = 1024                      // bytes in a lock name, without KeyPrefix; a name must not end in " (waiting)"
+	MaxTTL   = 10 * 365 * 24 * time.Hour // the longest TTL
+	MaxOwner = 200                       // bytes in Options.Owner
+	MaxNodes = 64                        // nodes per client
 )
 
 // MaxLocalDelay limits how long a busy client waits beyond Options.NodeTimeout, both
@@ -31,8 +29,8 @@ const (
 // with [ErrOverloaded].
 const MaxLocalDelay = 10 * time.Second
 
-// Options tune a [Client]. The zero value, like nil, means all defaults. The
-// client copies them.
+// Options configure a [Client]. Zero fields, or a nil *Options, select the defaults. The
+// client copies the options.
 type Options struct {
 	// NodeTimeout limits how long a node may take to answer one command. Set it
 	// above the round-trip time, and well below every TTL in use; the Redlock page
@@ -41,120 +39,96 @@ type Options struct {
 	// At least 1 ms. Default 50 ms.
 	NodeTimeout time.Duration
 
-	// ConnectTimeout bounds making a connection: dial, TLS, HELLO, AUTH,
-	// SELECT. Connecting goes on apart from attempts, so it may be far longer
-	// than NodeTimeout, and must not be shorter. It also bounds how long an
-	// acquisition, an extension or a release waits that finds fewer nodes
-	// connected than a quorum. Default 5 s, or NodeTimeout if that is more.
+	// ConnectTimeout limits making a connection, including TLS and authentication. It also
+	// limits how long an operation waits for a quorum of connections. It must be at least
+	// NodeTimeout. Default 5 s, or NodeTimeout if that is more.
 	ConnectTimeout time.Duration
 
-	// TCPKeepAlive is how long a connection to a Redis master may be silent
-	// until the system asks whether the other end is still there, which also
-	// keeps NATs and balancers from forgetting it: the common ones do after 4
-	// minutes and more. Negative: never. Default 30 s. It does not matter for
-	// a caller's own Dialer.
+	// TCPKeepAlive is the idle time before TCP keep-alive probes, which keep NAT and load
+	// balancer entries alive. A negative value disables them, and a custom Dialer ignores
+	// it. Default 30 s.
 	//
-	// After a sixth of it, or 5 s if it is negative, the server must answer a
-	// PING before the connection is used again, which costs a round trip.
+	// A connection that has been idle for a sixth of this time, or 5 s if it is negative,
+	// is checked with a PING before it is used.
 	TCPKeepAlive time.Duration
 
-	// Drift is the allowance for clock rates; nil means [DefaultDrift]. All
-	// clients of one lock may differ in it: each guards only itself.
+	// Drift is the allowance for differences in clock rates. Clients of the same lock may
+	// use different values. Default [DefaultDrift].
 	Drift *Drift
 
-	// StopMargin is the time before its end at which a lock counts as lost, so
-	// that its holder can still stop while nobody else can get in. An
-	// acquisition with no more validity left than this has failed. Default: a
-	// tenth of the TTL, at most 1 s.
+	// StopMargin is how long before the end of its validity a lock counts as lost, which
+	// gives the holder time to stop. An acquisition needs more validity than this.
+	// Default: a tenth of the TTL, at most 1 s.
 	StopMargin time.Duration
 
-	// MinHold is how long a lock keeps others out, counted from its acquisition,
-	// also if it is released before: the release then leaves a mark on the nodes,
-	// with " (finished)" after the owner, that runs out by itself. It is for jobs
-	// that may be over before another server's timer fires. The release succeeds as
-	// ever, and nothing is lost; it needs a quorum of nodes that carry it out, or
-	// others may get in sooner. A lock whose holder dies keeps them out for its TTL.
-	// It may exceed the TTL. Default 0. See [HoldAtLeast].
+	// MinHold is the minimum time, from the acquisition, for which a lock excludes others.
+	// Use it for a job that may finish before another server's timer fires. An earlier
+	// Release leaves a marker that expires by itself. MinHold may exceed the TTL, but the
+	// lock of a crashed holder still expires after its TTL. See [HoldAtLeast].
 	MinHold time.Duration
 
-	// RetryMin and RetryMax bound the random wait of Acquire between attempts:
-	// uniform from RetryMin to a window that doubles from 2 * RetryMin to
-	// RetryMax, and is RetryMax at once when timeouts have left no quorum
-	// twice in a row. RetryMin is at least 1 ms. Defaults 10 ms, and 1 s or
-	// twice RetryMin if that is more. RetryMax also bounds the waits of
-	// TryAcquire when it settles a split.
+	// RetryMin and RetryMax bound the random backoff between attempts, whose window doubles
+	// from 2*RetryMin to RetryMax. A queued waiter polls every RetryMax/4 to RetryMax/2.
+	// RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or 2*RetryMin if that is more.
 	RetryMin, RetryMax time.Duration
 
-	// Polling makes Acquire ask all nodes again and again, after random waits. By default
-	// callers that wait for the same lock queue: those of one client in memory, and clients
-	// on one of the nodes, which tells the next when the lock is released. So they get it in
-	// the order in which they came, and the nodes get few commands. Polling is for locks that
-	// many clients of other libraries wait for, which tell nobody of a release. Where no
-	// node can queue, and with SkipHeld or Attempts, Acquire asks again by itself.
+	// Polling makes Acquire retry with backoff instead of waiting in a queue. Use it if
+	// clients of other libraries compete for the lock, because they neither join nor wake
+	// the queue. SkipHeld and Attempts imply polling.
 	Polling bool
 
-	// Attempts is how often Acquire tries, each time as TryAcquire does, before
-	// it gives up with the last attempt's error; 0 means until ctx ends.
+	// Attempts limits how often Acquire tries. Each try is equivalent to one TryAcquire.
+	// Zero means no limit.
 	Attempts int
 
-	// WaitLimit bounds how long an acquisition may wait for the lock, for
-	// connections too, apart from its context, which also bounds the work of Do.
-	// After it the acquisition fails as its last attempt did: with ErrHeld or
-	// ErrNoQuorum. 0 means that only the context bounds it. See [WaitAtMost].
+	// WaitLimit limits how long an acquisition waits, without limiting the function of Do
+	// as a context deadline would. The acquisition then fails with the error of its last
+	// attempt, or with ErrNoQuorum. Zero means no limit. See [WaitAtMost].
 	WaitLimit time.Duration
 
-	// SkipHeld makes Acquire and Do return ErrHeld as soon as it is certain that
-	// another holds the lock, while they go on waiting for nodes that are out of
-	// reach. See the function [SkipHeld].
+	// SkipHeld makes Acquire and Do wait for unavailable nodes, but not for a holder. See
+	// the function [SkipHeld].
 	SkipHeld bool
 
-	// ReleaseOnShutdown makes [Client.Shutdown] release the lock, if Acquire or
-	// TryAcquire returned it and it is still held. Only where nothing is done
-	// under it any more when Shutdown is called.
+	// ReleaseOnShutdown makes [Client.Shutdown] release locks from Acquire and TryAcquire.
+	// Set it only if their work has stopped by the time Shutdown is called.
 	ReleaseOnShutdown bool
 
-	// KeyPrefix is put before every name to make the key. All clients of a
-	// lock need the same. Note that prefix "a:" with name "b" and prefix "a"
-	// with name ":b" are the same key. Up to MaxName bytes. Default "": the
-	// same keys as other Redlock clients use.
+	// KeyPrefix is prepended to each lock name to form its key, without a separator. All
+	// clients of a lock must use the same prefix. It can have up to MaxName bytes. The
+	// default, "", gives the same keys as other Redlock clients.
 	KeyPrefix string
 
-	// Fencing gives every lock a number, [Lock.Fence], by which a store can refuse
-	// writers that have lost the lock. All clients of a lock should have it: one without
-	// it gets no number, and keeps others out as ever. A node then needs one more key,
-	// of at most 300 kB and without an expiry: KeyPrefix and "redlock:fences", which is no
-	// name for a lock any more. An acquisition costs the servers more time, and a
-	// second round trip where contenders or clocks that differ come in between.
+	// Fencing gives each lock a fencing token; see [Lock.Fence]. Each node then stores one
+	// more key of up to 300 kB, KeyPrefix + "redlock:fences", which cannot be used as a lock.
+	// Acquisitions cost the servers more, and sometimes need a second round trip. Clients
+	// with and without fencing still exclude each other.
 	Fencing bool
 
-	// Owner says who holds, for people; it is part of the value in Redis and
-	// decides nothing. Up to MaxOwner bytes of printable text. Default
-	// host:pid.
+	// Owner identifies the holder in errors and diagnostics, and has no other effect. It
+	// can have up to MaxOwner bytes of printable text. Default "host:pid".
 	Owner string
 
-	// KeepAlive is what [Client.Do] and [Client.TryDo] use, and
-	// [Lock.KeepAlive] for fields that are zero.
+	// KeepAlive configures [Client.Do] and [Client.TryDo], and provides the defaults for
+	// [Lock.KeepAlive].
 	KeepAlive KeepAliveOptions
 
-	// Clock measures elapsed time. Default: [clock.System]. With Fencing it may also
-	// tell the time of day, see [clock.Wall], on which no lock's validity depends.
+	// Clock measures elapsed time. With Fencing, it may also provide the wall time; see
+	// [clock.Wall]. Default [clock.System].
 	Clock clock.Clock
 
-	// Trace is told what happens; nil means nobody is.
+	// Trace receives events for logs and metrics. It may be nil.
 	Trace *Trace
 }
 
-// Validate returns an error that wraps [ErrInvalid] and names the field, its
-// value and the rule that it breaks, or nil. Zero fields stand for their
-// defaults.
+// Validate reports the first invalid field, with an error that wraps [ErrInvalid].
 func (o *Options) Validate() error {
 	_, err := o.complete()
 	return err
 }
 
-// A CallOption changes a copy of the client's Options for one call. What several
-// calls of a client share, such as its connections, cannot be changed: a call that
-// tries to fails with ErrInvalid.
+// A CallOption changes the options for one call. A call that changes ConnectTimeout,
+// TCPKeepAlive, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
 type CallOption func(*Options)
 
 // with returns the options of a call, o itself if it changes none.
@@ -202,20 +176,13 @@ func (o *Options) checkShared(c *Options) error {
 	return fmt.Errorf("redlock: %w: Options.%s is changed for one call, want it the same for all calls of a client", ErrInvalid, changed)
 }
 
-// SkipHeld makes [Client.Acquire] or [Client.Do] return ErrHeld as soon as it is certain
-// that another holds the lock, and wait otherwise: for nodes that are out of reach, and
-// for the end of a split among contenders. It is for jobs that several servers start at
-// the same time, of which one must run also if the nodes are away at that moment.
+// SkipHeld makes [Client.Acquire] and [Client.Do] return [ErrHeld] once another owner certainly
+// holds the lock. They still wait for unavailable nodes. Use it for a job that several servers
+// start at once, and that one of them must run even after a brief outage.
 //
-// A token on a quorum of nodes may be that of an attempt about to fail. So the holder
-// is looked for again after 1 to 1.5 times NodeTimeout, and ErrHeld is returned if the
-// same token is there. If not, the lock is acquired: a job that may be shorter than
-// that, or whose servers' timers may differ by more than it takes, needs
-// [Options.MinHold] or a record in its store, or it may run twice. Each look counts as
-// one of Options.Attempts.
-//
-// Without SkipHeld, and with a context or [WaitAtMost] for as long as it makes sense,
-// the servers that were not first take over if the holder crashes.
+// To rule out an attempt that is about to fail, the call checks again after 1 to 1.5 times
+// NodeTimeout, and acquires the lock if it has become free. A job that can be that short
+// needs [HoldAtLeast] to avoid running twice. Each check counts toward Options.Attempts.
 func SkipHeld() CallOption { return func(o *Options) { o.SkipHeld = true } }
 
 // HoldAtLeast sets Options.MinHold for one call.

@@ -14,14 +14,14 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// NodeResult is one node's part in a [QuorumError].
+// A NodeResult is one node's reply in a [QuorumError] or a [LookResult].
 type NodeResult struct {
 	Node    string        // the node's address, without a password
-	Vote    node.Vote     // zero: it had not answered when the rest had decided
-	Holder  string        // the owner in another client's value found there, fit to be shown; "" if there is none
-	Err     error         // why, with node.VoteError, node.VoteUnknown and node.VoteNotSent
-	Elapsed time.Duration // from the first send of the round to the answer
-	Fence   int64         // the number that it gave to an attempt, with Options.Fencing and node.VoteYes
+	Vote    node.Vote     // zero if the other nodes decided first
+	Holder  string        // the owner of the value found there, safe to print, or ""
+	Err     error         // the cause of a failed vote
+	Elapsed time.Duration // from the start of the round to the reply
+	Fence   int64         // the fencing token that the node issued, or 0
 
 	found token.Found
 }
@@ -54,36 +54,32 @@ func nodeResults(replies []nodeset.Reply) []NodeResult {
 	return results
 }
 
-// A QuorumError says what a quorum failed to agree on, node by node. It wraps its Class
-// and, only if the caller's own context ended, that context's error and cause. Errors of
-// nodes are in Nodes and are not wrapped: a node's timeout is never
-// context.DeadlineExceeded. Tests of code that handles a QuorumError can make one: all
-// that counts is exported, except causes.
+// A QuorumError describes a failed operation, with the reply of each node.
+//
+// It wraps Class and, if the caller's context ended, that context's error and cause. It does
+// not wrap the errors in Nodes, so a node's timeout never matches context.DeadlineExceeded.
+// Tests may construct a QuorumError directly.
 type QuorumError struct {
-	Op    string // "acquire", "extend", "release", "connect", "look", "raise"
-	Name  string // the lock's name; empty with "connect"
-	Need  int    // how many nodes had to agree
+	Op    string // "acquire", "extend", "release", "connect", "look" or "raise"
+	Name  string // of the lock; empty for "connect"
+	Need  int    // the quorum
 	Nodes []NodeResult
 
-	// Late says that a quorum agreed, but so slowly that the lock's validity
-	// was used up.
+	// Late reports that a quorum agreed, but too slowly to leave any validity.
 	Late bool
 
-	// Numbers says that a quorum agreed to the lock, but gave it different numbers, so
-	// that it has no fence: see [Options].Fencing. Contenders, or clients whose clocks
-	// are far apart, come in between, or a node gives up what it had agreed to.
+	// Numbers reports that a quorum set the key, but did not agree on a fencing token.
+	// Contention or large clock differences can cause this.
 	Numbers bool
 
-	// Connecting is how long the call waited for connections to a quorum of
-	// nodes, in vain, before it asked those that it had. Zero: it did not
-	// have to.
+	// Connecting is how long the call waited, without success, for a quorum of connections.
 	Connecting time.Duration
 
-	// WaitLimit is Options.WaitLimit if that ended the acquisition, else zero.
+	// WaitLimit is Options.WaitLimit if that ended the acquisition, and zero otherwise.
 	WaitLimit time.Duration
 
-	// Class is ErrHeld, ErrSplit, ErrNoQuorum or ErrLost; nil if the context ended
-	// before anything was decided, or further attempts are to tell.
+	// Class is ErrHeld, ErrSplit, ErrNoQuorum or ErrLost. It is nil if the context ended
+	// before a decision, or if the attempt will be retried.
 	Class error
 
 	cause   []error
@@ -103,8 +99,8 @@ func (e *QuorumError) isOverloaded() bool {
 	return local && errors.Is(e.Class, ErrNoQuorum) && (failed == 0 || len(e.Nodes)-failed >= e.Need)
 }
 
-// Holder returns the owner that most nodes named, such as "worker-1:4711", or "" if
-// none did. What is no printable text is quoted.
+// Holder returns the owner that the most nodes reported, such as "worker-1:4711", or "".
+// An owner that is not printable is quoted.
 func (e *QuorumError) Holder() string {
 	count, best := map[string]int{}, ""
 	for _, n := range e.Nodes {
@@ -119,8 +115,7 @@ func (e *QuorumError) Holder() string {
 	return best
 }
 
-// Error returns one line: what failed and, of the nodes that failed, the first few and
-// why. See Detail.
+// Error returns a one-line summary with the first few node errors. See also Detail.
 func (e *QuorumError) Error() string {
 	const shown, length = 3, 120
 	var b strings.Builder
@@ -140,8 +135,7 @@ func (e *QuorumError) Error() string {
 	return b.String()
 }
 
-// Detail returns a line for the whole and one for each node. It is also what the verb
-// %+v of package fmt shows.
+// Detail returns the summary and one line for each node.
 func (e *QuorumError) Detail() string {
 	var b strings.Builder
 	e.summarize(&b)
@@ -151,7 +145,7 @@ func (e *QuorumError) Detail() string {
 	return b.String()
 }
 
-// Format implements fmt.Formatter: %+v shows Detail, other verbs what Error returns.
+// Format implements [fmt.Formatter]. The verb %+v prints Detail, and other verbs print Error.
 func (e *QuorumError) Format(s fmt.State, verb rune) {
 	switch {
 	case verb == 'v' && s.Flag('+'):

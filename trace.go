@@ -7,62 +7,54 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Trace is a set of functions that a [Client] calls at points of interest, for
-// logs and metrics, as net/http/httptrace has them. Any may be nil, and each gets a
-// struct, which may get further fields. They run in the middle of the client's work,
-// some at the same time: they must be quick, must not block, and must not call back
-// into the client or the lock.
+// A Trace is a set of hooks for logs and metrics, in the style of net/http/httptrace. Any hook
+// may be nil. Hooks run synchronously and possibly concurrently. They must not block, and must
+// not call the client or the lock.
 //
-// A context is that of the call: its cancellation does not matter here, its values do.
-// What a lock does by itself, such as keep-alive, has the values of its acquisition.
+// A hook's context carries the values of the call, or of the acquisition for background work
+// such as keep-alive. Its cancellation is irrelevant.
 //
-// AcquireStart and AcquireDone come in pairs, one for each acquisition; their difference
-// are the callers that are waiting now. Ended comes once for each AcquireDone without an
-// error; their difference are the locks held now. Token joins the events of one lock.
+// Each AcquireStart is followed by one AcquireDone, and each successful AcquireDone by one
+// Ended. The Info structs may gain fields.
 type Trace struct {
-	// AcquireStart: an acquisition with valid arguments began.
+	// AcquireStart is called when an acquisition with valid arguments begins.
 	AcquireStart func(ctx context.Context, i AcquireStartInfo)
 
-	// Attempt: one attempt of an acquisition was decided.
+	// Attempt is called when one attempt of an acquisition is decided.
 	Attempt func(ctx context.Context, i AttemptInfo)
 
-	// Numbered: with Options.Fencing, a quorum of nodes agreed to an attempt, and has
-	// given it a number or not.
+	// Numbered is called, with Options.Fencing, after a quorum has set an attempt's key and
+	// the vote on its fencing token is decided.
 	Numbered func(ctx context.Context, i NumberedInfo)
 
-	// Wait: an acquisition waits before its next attempt. One that waits in the queue of a
-	// node comes here again each time it asks whether a message was lost.
+	// Wait is called before an acquisition sleeps, and each time it polls a node's queue.
 	Wait func(ctx context.Context, i WaitInfo)
 
-	// AcquireDone: an acquisition came to its end, with or without a lock.
+	// AcquireDone is called when an acquisition ends, with or without a lock.
 	AcquireDone func(ctx context.Context, i AcquireDoneInfo)
 
-	// Extended: Extend or keep-alive finished.
+	// Extended is called after each manual or automatic extension, even a failed one.
 	Extended func(ctx context.Context, i ExtendedInfo)
 
-	// Ended: a lock is not held any more. It is released, or lost.
+	// Ended is called when a lock is released or lost.
 	Ended func(ctx context.Context, i EndedInfo)
 
-	// Released: a call of Release finished, also one of a lock that was lost or
-	// released before.
+	// Released is called after each call of Release, even for a lock that had already ended.
 	Released func(ctx context.Context, i ReleasedInfo)
 
-	// Answered: a request to a node was answered, or given up. The answer to one that
-	// was given up is told as well, if it comes after all.
+	// Answered is called when a request to a node is answered or times out. It may be
+	// called again if the answer arrives later.
 	Answered func(i AnsweredInfo)
 
-	// NodeChanged: the node's state changed, or a node that refuses a kind of
-	// command does so for another reason. It is called once for a change, not
-	// for each command that meets the same trouble.
+	// NodeChanged is called once when a node's state changes, or when a faulty node starts
+	// to return a different error.
 	NodeChanged func(h NodeHealth)
 
-	// Healed: a node that did not hold the key of a held lock, because it had
-	// lost it or was out of reach at first, holds it now.
+	// Healed is called when a held lock's key has been set on a node that was missing it.
 	Healed func(ctx context.Context, i HealedInfo)
 
-	// Orphan: a command of an attempt that nobody holds, or of a lock whose
-	// release the node has not confirmed, may have left a key on the node, and
-	// the search for it has begun or come to an end. Close ends searches unheard.
+	// Orphan is called when the background cleanup of a key begins or ends. A failed attempt
+	// or an unconfirmed release can leave such a key. Close ends cleanups without a call.
 	Orphan func(i OrphanInfo)
 
 	// Lost is called when a held lock ends before its release. err is the error that
@@ -78,9 +70,8 @@ type Trace struct {
 	Suspect func(node string, suspect bool)
 }
 
-// Traces returns a Trace that calls the functions of several, in their order: for metrics
-// and a log, say. A nil Trace counts as an empty one. A function that none of them has stays
-// nil, and costs nothing.
+// Traces combines traces into one that calls their hooks in order, for example for both
+// metrics and a log. It ignores nil traces.
 func Traces(traces ...*Trace) *Trace {
 	all := &Trace{}
 	for _, t := range traces {
@@ -133,7 +124,7 @@ func bothOfNode[Info any](first, second func(Info)) func(Info) {
 	}
 }
 
-// LockInfo says which lock an event is about.
+// LockInfo identifies the lock of an event.
 type LockInfo struct {
 	Name  string    // as given to Acquire
 	Token string    // see Lock.Token
@@ -141,96 +132,95 @@ type LockInfo struct {
 	Since time.Time // when it was acquired
 }
 
-// AcquireStartInfo is what [Trace.AcquireStart] is told.
+// AcquireStartInfo is the argument of [Trace.AcquireStart].
 type AcquireStartInfo struct {
 	Name string
-	Call uint64 // a number of its own in this process, which joins the events of one acquisition
+	Call uint64 // identifies the acquisition within this process
 }
 
-// AttemptInfo is what [Trace.Attempt] is told.
+// AttemptInfo is the argument of [Trace.Attempt].
 type AttemptInfo struct {
 	Name    string
 	Call    uint64        // see AcquireStartInfo
 	Token   string        // of this attempt, also if it failed
-	Try     int           // from 1; each turn of Acquire begins anew
+	Try     int           // from 1; restarts after each wait for a holder or for nodes
 	Elapsed time.Duration // from just before the first command to the decision
 
-	// Err is nil if the attempt won. Otherwise it is a *QuorumError, which wraps no
-	// class while further attempts are to tell.
+	// Err is nil if the attempt succeeded. Otherwise it is a *QuorumError, which has no
+	// class if the attempt will be retried.
 	Err error
 }
 
-// NumberedInfo is what [Trace.Numbered] is told.
+// NumberedInfo is the argument of [Trace.Numbered].
 type NumberedInfo struct {
 	Name   string
 	Token  string // of the attempt, also if it fails
-	Fence  int64  // 0: a quorum did not agree on one, and the attempt has failed
-	Rounds int    // 1, or 2 if the nodes had given different numbers at first
+	Fence  int64  // 0 if no quorum agreed on one, which fails the attempt
+	Rounds int    // 1, or 2 if the nodes first issued different tokens
 }
 
-// WaitInfo is what [Trace.Wait] is told.
+// WaitInfo is the argument of [Trace.Wait].
 type WaitInfo struct {
 	Name     string
 	Call     uint64        // see AcquireStartInfo
-	Duration time.Duration // of the wait, unless the context ends before; 0 with Node
-	Node     string        // in whose queue it waits until it is its turn; "": in none
+	Duration time.Duration // the planned sleep; 0 if Node is set
+	Node     string        // the node in whose queue the caller waits, or ""
 }
 
-// AcquireDoneInfo is what [Trace.AcquireDone] is told.
+// AcquireDoneInfo is the argument of [Trace.AcquireDone].
 type AcquireDoneInfo struct {
 	LockInfo               // of the lock; only Name if there is none
 	Call     uint64        // see AcquireStartInfo
 	Elapsed  time.Duration // from AcquireStart
-	Err      error         // what the caller gets
+	Err      error         // returned to the caller
 }
 
-// ExtendedInfo is what [Trace.Extended] is told.
+// ExtendedInfo is the argument of [Trace.Extended].
 type ExtendedInfo struct {
 	LockInfo
 	Automatic bool          // by keep-alive
-	Elapsed   time.Duration // of the call; without the wait for an extension under way
-	Remaining time.Duration // what the lock has left now, whether Err is nil or not
+	Elapsed   time.Duration // excludes waiting for a concurrent extension
+	Remaining time.Duration // the remaining validity, even if Err is set
 	Err       error
 }
 
-// EndedInfo is what [Trace.Ended] is told.
+// EndedInfo is the argument of [Trace.Ended].
 type EndedInfo struct {
 	LockInfo
 	Held           time.Duration // from Since to now
-	LeastRemaining time.Duration // the least that was left at any extension, and at the end
+	LeastRemaining time.Duration // the least remaining validity at any extension or at the end
 	TTL            time.Duration // of the last grant
 	Err            error         // what Lock.Err returns from now on: it wraps ErrReleased or ErrLost
 }
 
-// ReleasedInfo is what [Trace.Released] is told.
+// ReleasedInfo is the argument of [Trace.Released].
 type ReleasedInfo struct {
 	LockInfo
 	Elapsed time.Duration
-	Err     error // what the caller gets
+	Err     error // returned to the caller
 }
 
-// AnsweredInfo is what [Trace.Answered] is told.
+// AnsweredInfo is the argument of [Trace.Answered].
 type AnsweredInfo struct {
 	Node    string
 	Op      node.Op
 	Vote    node.Vote
-	Elapsed time.Duration // from the first send of the round
-	Err     error         // why, with VoteError, VoteUnknown and VoteNotSent
+	Elapsed time.Duration // from the start of the round
+	Err     error         // the cause of a failed vote
 }
 
-// HealedInfo is what [Trace.Healed] is told.
+// HealedInfo is the argument of [Trace.Healed].
 type HealedInfo struct {
 	Node  string
 	Name  string
 	Token string
 
-	// Forgot says that the node had granted the lock, and then lost its key: it was
-	// flushed, has evicted the key, or was restarted without its data. Otherwise the node
-	// did not have the key yet: it was out of reach, or had that of a contender.
+	// Forgot reports that the node had the key and lost it, through a flush, an eviction or
+	// a restart. Otherwise the node was unreachable or had a contender's key at first.
 	Forgot bool
 }
 
-// OrphanInfo is what [Trace.Orphan] is told.
+// OrphanInfo is the argument of [Trace.Orphan].
 type OrphanInfo struct {
 	Node  string
 	Key   string
@@ -238,15 +228,15 @@ type OrphanInfo struct {
 	State OrphanState
 }
 
-// OrphanState is how far the search for an orphan has come.
+// OrphanState is the state of the cleanup of an orphaned key.
 type OrphanState uint8
 
-// The states of a search; every one but OrphanPending ends it.
+// The states of a cleanup. All but OrphanPending are final.
 const (
-	OrphanPending OrphanState = iota + 1 // looked for until it is certainly gone
+	OrphanPending OrphanState = iota + 1 // the delete is being retried
 	OrphanDeleted                        // found and deleted
-	OrphanGone                           // certainly not there any more
-	OrphanDropped                        // given up: too many were looked for at once, or the node did not say for twice the key's life
+	OrphanGone                           // certainly absent
+	OrphanDropped                        // abandoned: too many cleanups, or no answer for twice the TTL
 )
 
 func (s OrphanState) String() string {

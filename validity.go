@@ -6,23 +6,20 @@ import (
 	"time"
 )
 
-// Drift is the allowance for clocks that do not run alike: how much earlier
-// than the TTL says a key may be gone on a node, in the client's time.
+// Drift is the allowance for differences between clocks: how much earlier than its TTL a key
+// may expire, measured by the client's clock. The Redlock description calls it CLOCK_DRIFT.
 //
-// Factor covers clock rates: with 0.01, a node's clock may run up to 1 % faster
-// than the client's. Fixed covers the rest: Redis expires keys to the
-// millisecond, and so do the clocks it reads. The Redlock page calls the sum
-// CLOCK_DRIFT and most clients use these defaults, 1 % and 2 ms.
+// Factor covers clock rates. With 0.01, a node's clock may run 1% faster than the client's.
+// Fixed covers the millisecond resolution of expiry in Redis.
 type Drift struct {
 	Factor float64       // of the TTL; 0 <= Factor < 1
 	Fixed  time.Duration // at least 0
 }
 
-// DefaultDrift returns the allowance that is used where [Options].Drift is nil: 1 % and
-// 2 ms.
+// DefaultDrift returns the default for [Options].Drift: 1% of the TTL plus 2 ms.
 func DefaultDrift() Drift { return Drift{Factor: 0.01, Fixed: 2 * time.Millisecond} }
 
-// Validate returns an error that names the field and the rule, or nil.
+// Validate reports an invalid field, with an error that wraps [ErrInvalid].
 func (d Drift) Validate() error {
 	if math.IsNaN(d.Factor) || d.Factor < 0 || d.Factor >= 1 {
 		return fmt.Errorf("%w: Drift.Factor %v, want 0 <= Factor < 1", ErrInvalid, d.Factor)
@@ -52,16 +49,15 @@ func (d Drift) For(ttl time.Duration) (time.Duration, error) {
 	return time.Duration(part) + d.Fixed, nil
 }
 
-// Validity returns how long a lock may still be relied on when elapsed has
-// passed since just before its first command was sent:
+// Validity returns how long a lock can be relied on:
 //
 //	ttl - elapsed - drift
 //
-// which is step 3 and 4 of the Redlock algorithm, with the drift of the page's
-// reference implementations. A result of zero or less means that the lock was
-// not acquired, however many nodes agreed. ttl is what was sent to the nodes.
-// The error wraps [ErrInvalid] if ttl or elapsed is negative, the result
-// overflows, or as [Drift.For] says.
+// ttl is what was sent to the nodes, and elapsed is the time since just before the first
+// command. If the result is not positive, the lock was not acquired, however many nodes agreed.
+//
+// The error wraps [ErrInvalid] if ttl or elapsed is negative, d is invalid, or the result
+// overflows.
 func Validity(ttl, elapsed time.Duration, d Drift) (time.Duration, error) {
 	if elapsed < 0 {
 		return 0, fmt.Errorf("%w: elapsed time %v, want at least 0", ErrInvalid, elapsed)
