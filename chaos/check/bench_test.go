@@ -47,7 +47,7 @@ func long(events int) *history.History {
 		for node := 1; node <= 3; node++ {
 			add(history.Event{Kind: history.Kept, Node: node, Client: client, Name: name, Token: token, Until: at + time.Second})
 		}
-		add(history.Event{Kind: history.Holds, Client: client, Name: name, Call: asking[client], Token: token, Until: at + time.Second})
+		add(history.Event{Kind: history.Holds, Client: client, Name: name, Call: asking[client], Token: token, Until: at + 990*time.Millisecond})
 		asking[client] = 0
 		versions[lock]++
 		add(history.Event{Kind: history.Read, Client: client, Name: name, Token: token, Version: versions[lock] - 1})

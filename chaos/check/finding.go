@@ -23,6 +23,7 @@ const (
 	CheckFence     = "fence order"
 	CheckIdle      = "idle"
 	CheckOrder     = "order"
+	CheckDeadline  = "deadline"
 	CheckCost      = "cost"
 )
 

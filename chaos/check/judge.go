@@ -91,6 +91,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 	late := []Findings{
 		revivals, s.Opinion.Findings, s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, x.undone(), x.prolonged(),
 		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), slow, x.idle(), x.turns(), x.costs(),
+		x.deadlines(),
 	}
 	certain := count(never) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {

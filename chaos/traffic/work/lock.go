@@ -58,8 +58,7 @@ func (c *Client) look(h *heldLock) (l look) {
 
 // announceLocked records until when the client believes in h, as it has seen.
 func (c *Client) announceLocked(h *heldLock, seen look) {
-	rate := c.run.Cluster.ClientRate(c.number)
-	h.until = seen.at + time.Duration(float64(seen.left)/rate)
+	h.until = c.deadlineOf(seen)
 	c.recordLocked(history.Event{
 		Kind: history.Holds, Name: h.lock.Name(), Token: h.lock.Token(), Call: h.call, Until: h.until, Within: seen.took,
 		Fence: h.lock.Fence(), Wall: h.began,
@@ -74,14 +73,15 @@ func (c *Client) extended(_ context.Context, i redlock.ExtendedInfo) {
 			Kind: history.Extended, Name: i.Name, Token: i.Token, Auto: true, Called: c.run.Log.Now() - i.Elapsed, Class: class,
 		})
 	}
-	if i.Err != nil {
-		return
-	}
 	c.mu.Lock()
 	held, latest := c.holds[i.Token], c.latest[i.Name]
 	isOver := held == nil && latest != nil && latest.over && latest.lock.Token() == i.Token
 	c.mu.Unlock()
 	switch {
+	case i.Err != nil:
+		if held != nil {
+			c.announceIfLater(held)
+		}
 	case held != nil:
 		// It may have less time left by now. If it has none, its loss will say so.
 		if seen := c.look(held); seen.left > 0 {
@@ -93,6 +93,20 @@ func (c *Client) extended(_ context.Context, i redlock.ExtendedInfo) {
 		defer c.mu.Unlock()
 		c.announceLocked(latest, seen)
 	}
+}
+
+// announceIfLater records the deadline of h if it is later than the recorded one. A failed
+// extension must not move the deadline, so the checks have to see it if one does.
+func (c *Client) announceIfLater(h *heldLock) {
+	seen := c.look(h)
+	if seen.left > 0 && c.deadlineOf(seen) > c.untilOf(h)+time.Millisecond {
+		c.announce(h, seen)
+	}
+}
+
+// deadlineOf converts the remaining validity to a deadline in true time.
+func (c *Client) deadlineOf(seen look) time.Duration {
+	return seen.at + time.Duration(float64(seen.left)/c.run.Cluster.ClientRate(c.number))
 }
 
 // announceAll records again until when the client believes in each lock that it holds.

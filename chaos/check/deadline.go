@@ -1,0 +1,126 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// Deadlines finds locks whose deadline, as reported by Lock.Remaining, is later than the
+// expiry of their key on a quorum of nodes. Such a lock permits a second holder, whether
+// or not another client acquires it during the run.
+//
+// The check runs on every grant and extension, and whenever a node shortens, replaces or
+// deletes the key of a held lock. A node that loses its data still counts with the expiry
+// that it had confirmed, because assumption A2 covers that loss and the client cannot
+// detect it. The check needs simulated time and watched nodes.
+func Deadlines(h *history.History) Findings { return newIndex(h).deadlines() }
+
+// deadlineRounding allows for the rounding in conversions between clock rates.
+const deadlineRounding = time.Microsecond
+
+func (x *index) deadlines() (wrong Findings) {
+	if !x.Exact || !x.Watched {
+		return Findings{}
+	}
+	keys := newExpiries(x.Nodes)
+	latest := map[string]*history.Event{} // by token: the latest Holds event that passed the check
+	for i := range x.Events {
+		e := &x.Events[i]
+		token := e.Token
+		switch e.Kind {
+		case history.Holds:
+			latest[token] = e
+		case history.Kept, history.Deleted:
+			token = keys.apply(e)
+		default:
+			continue
+		}
+		holds := latest[token]
+		if holds == nil || !x.isHeld(holds, e) {
+			continue
+		}
+		if expiry := keys.onQuorum(token, x.Quorum); holds.Until > expiry+deadlineRounding {
+			delete(latest, token) // report each deadline once
+			wrong.add(func() Finding { return lateDeadline(holds, e.At, expiry) })
+		}
+	}
+	return wrong
+}
+
+// isHeld reports whether the client still relies on the deadline of holds when e happens.
+func (x *index) isHeld(holds, e *history.Event) bool {
+	if e == holds {
+		return holds.Until > e.At
+	}
+	b := x.BeliefOf(holds)
+	return b != nil && e.At < b.To
+}
+
+func lateDeadline(holds *history.Event, at, expiry time.Duration) Finding {
+	expiry = max(expiry, at)
+	return Finding{
+		Check: CheckDeadline, Name: holds.Name, From: at, To: holds.Until, Clients: []int{holds.Client}, Tokens: []string{holds.Token},
+		Text: fmt.Sprintf("at %v the lock %q of %s (token %s) is valid until %v, but a quorum of nodes keeps its key only until %v",
+			at, holds.Name, history.Owner(holds.Client), short(holds.Token), holds.Until, expiry),
+	}
+}
+
+// noExpiry is the expiry of a key without a TTL. It leaves room for additions.
+const noExpiry time.Duration = math.MaxInt64 / 2
+
+// expiries tracks when the key of each token expires on each node, in true time.
+type expiries struct {
+	nodes   int
+	stored  map[keySlot]string            // the token that each node stores now
+	lost    map[tokenOnNode]time.Duration // the expiry of keys that a node lost
+	expires map[tokenOnNode]time.Duration
+}
+
+type (
+	keySlot struct {
+		node int
+		name string
+	}
+	tokenOnNode struct {
+		node  int
+		token string
+	}
+)
+
+func newExpiries(nodes int) *expiries {
+	return &expiries{
+		nodes: nodes, stored: map[keySlot]string{},
+		lost: map[tokenOnNode]time.Duration{}, expires: map[tokenOnNode]time.Duration{},
+	}
+}
+
+// apply records a Kept or Deleted event and returns the token that the node stored before.
+func (x *expiries) apply(e *history.Event) (previous string) {
+	slot, key := keySlot{e.Node, e.Name}, tokenOnNode{e.Node, e.Token}
+	previous = x.stored[slot]
+	if e.Kind == history.Kept && e.Until != 0 && e.Until <= e.At { // the node lost the key
+		x.lost[key] = max(x.lost[key], x.expires[key])
+	}
+	delete(x.expires, tokenOnNode{e.Node, previous})
+	delete(x.stored, slot)
+	if e.Kind == history.Kept {
+		x.stored[slot], x.expires[key] = e.Token, cmp.Or(e.Until, noExpiry)
+	}
+	return previous
+}
+
+// onQuorum returns the time until which at least quorum nodes keep the token's key.
+func (x *expiries) onQuorum(token string, quorum int) time.Duration {
+	all := make([]time.Duration, x.nodes)
+	for i := range all {
+		key := tokenOnNode{i + 1, token}
+		all[i] = max(x.expires[key], x.lost[key])
+	}
+	slices.Sort(all)
+	return all[x.nodes-quorum]
+}
