@@ -30,6 +30,7 @@ var Catalog = []Maker{
 	{"drift", drift},
 	{"crash", crash},
 	{"short-pause", shortPause},
+	{"handoff-pause", handoffPause},
 	{"cancel", cancel},
 	{"far-away", farAway},
 	{"high-rtt", highRTT},

@@ -95,6 +95,10 @@ type Traffic struct {
 	Limits    float64       `json:"limits,omitempty"`  // share of keep-alives with MaxHold or MaxCount
 	Second    float64       `json:"second,omitempty"`  // share of locks that a second goroutine extends and releases, too
 	Stagger   Span          `json:"stagger"`           // client i starts i-1 times as much later
+
+	// PauseInHandoff changes where the fault pause-client stops a client: in its next local
+	// handoff, after the requests have left, instead of before a write.
+	PauseInHandoff bool `json:"pause_in_handoff,omitempty"`
 }
 
 // A Span is what a duration is drawn from, evenly.

@@ -29,6 +29,7 @@ type Client struct {
 	ctx         context.Context
 	cancel      context.CancelFunc
 	workers     sync.WaitGroup
+	handoff     *handoffPause // nil unless the plan pauses clients in handoffs
 
 	ready     chan struct{} // closed by makeReady
 	makeReady func()        // called after the first acquisition, which waits for connections
@@ -49,6 +50,10 @@ func NewClient(r *Run, number, incarnation int) *Client {
 	c.makeReady = sync.OnceFunc(func() { close(c.ready) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	nodes, own := r.Cluster.Client(number)
+	if r.Plan.Traffic.PauseInHandoff {
+		c.handoff = &handoffPause{quorum: len(nodes)/2 + 1, now: r.Log.Now}
+		nodes = c.handoff.wrap(nodes)
+	}
 	c.clock = stoppedClock{own, c.gate(), c.dice().ForText("timers")}
 	options := r.Options
 	options.Clock, options.KeyPrefix, options.Fencing = c.clock, r.Plan.KeyPrefix, r.Plan.Fencing
@@ -85,15 +90,20 @@ func (c *Client) Leave() {
 	c.cancel()
 }
 
-// Pause stops the workers where they would begin an acquisition or write.
+// Pause stops the workers where they would begin an acquisition or write, or in a
+// local handoff if the plan has Traffic.PauseInHandoff.
 func (c *Client) Pause() (resume func(), err error) {
+	gate := c.gate()
+	if c.handoff != nil {
+		gate = &c.handoff.gate
+	}
 	c.run.Log.Add(history.Event{Kind: history.Stall, Client: c.number})
-	c.gate().Shut(func() {
+	gate.Shut(func() {
 		c.run.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: plan.PauseClient, Text: "something of it was stopped"})
 	})
 	return func() {
 		c.run.Log.Add(history.Event{Kind: history.Wake, Client: c.number})
-		c.gate().Open()
+		gate.Open()
 	}, nil
 }
 
