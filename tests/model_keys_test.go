@@ -1,0 +1,120 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// This file has the checks of lockModel that read the nodes' keys.
+
+func modelToken(value string) string {
+	token, _, _ := strings.Cut(value, "/")
+	return token
+}
+
+// expiries returns when the lock's key expires on each node that has it. Marks do not count.
+func (m *lockModel) expiries(h *modelHold) (all []time.Duration) {
+	for _, n := range m.nodes {
+		value, left, ok := n.Get(h.call.name)
+		if ok && modelToken(value) == h.token && !strings.HasSuffix(value, node.MarkSuffix) {
+			all = append(all, m.log.now()+m.scenario.onNode(left))
+		}
+	}
+	return all
+}
+
+// checkDeadlines runs after every request, because a request can shorten or delete a key.
+func (m *lockModel) checkDeadlines() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, h := range m.latest {
+		m.checkDeadlineLocked(h)
+	}
+}
+
+// checkDeadlineLocked checks that a quorum of nodes keeps the key until the lock's deadline.
+func (m *lockModel) checkDeadlineLocked(h *modelHold) {
+	if h.released || h.deadline <= m.log.now()+modelRounding {
+		return
+	}
+	expiries, covered := m.expiries(h), 0
+	for _, expiry := range expiries {
+		if h.deadline <= expiry+modelRounding {
+			covered++
+		}
+	}
+	if covered < m.scenario.quorum() {
+		m.log.failf("deadline", "%v is valid until %v, but its keys expire at %v and the quorum is %d", h, h.deadline, expiries, m.scenario.quorum())
+	}
+}
+
+// checkKeyTTLLocked checks that a new lock would not block others for longer than it asked
+// for if its holder crashed. The node that granted a queued lock may still have another TTL.
+func (m *lockModel) checkKeyTTLLocked(h *modelHold) {
+	limit := m.log.now() + m.scenario.onNode(max(h.call.ttl, h.call.minHold)) + modelRounding
+	expiries, longer := m.expiries(h), 0
+	for _, expiry := range expiries {
+		if expiry > limit {
+			longer++
+		}
+	}
+	if longer > 1 {
+		m.log.failf("key TTL", "%v has a TTL of %v, but its keys expire at %v", h, h.call.ttl, expiries)
+	}
+}
+
+// checkDeleted checks that a quorum of nodes is free of a released lock's key.
+func (m *lockModel) checkDeleted(check string, h *modelHold) {
+	if left := len(m.expiries(h)); len(m.nodes)-left < m.scenario.quorum() {
+		m.log.failf(check, "%v was released, but %d nodes still have its key", h, left)
+	}
+}
+
+// watchLeftovers checks that every key without a holder is gone after modelSettle, whether
+// a release, a failed attempt or a cancellation left it. It needs a steady scenario.
+func (m *lockModel) watchLeftovers() {
+	type key struct {
+		node        int
+		name, value string
+	}
+	firstSeen := map[key]time.Duration{}
+	for ; m.log.now() < modelLength+modelSettle; time.Sleep(modelSettle / 4) {
+		for i, n := range m.nodes {
+			for _, name := range m.scenario.names {
+				value, _, ok := n.Get(name)
+				k := key{i, name, value}
+				if !ok || m.mayRemain(value) {
+					delete(firstSeen, k)
+					continue
+				}
+				if since, seen := firstSeen[k]; !seen {
+					firstSeen[k] = m.log.now()
+				} else if m.log.now()-since >= modelSettle {
+					m.log.failf("leftover", "%v has had key %q = %q without a holder since %v", n, name, value, since)
+				}
+			}
+		}
+	}
+}
+
+// mayRemain reports whether a node has a reason to keep value now.
+func (m *lockModel) mayRemain(value string) bool {
+	_, owner, _ := strings.Cut(strings.TrimSuffix(value, node.MarkSuffix), "/")
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.holds[modelToken(value)]
+	switch {
+	case m.closed[owner]: // a closed client deletes nothing
+		return true
+	case h == nil:
+		return false
+	case strings.HasSuffix(value, node.MarkSuffix):
+		return m.log.now() < h.since+h.call.minHold
+	default:
+		return !h.released
+	}
+}

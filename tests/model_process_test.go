@@ -1,0 +1,149 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A modelProcess is one client with its clock and its connections.
+//
+// A process pauses right after it has sent a request. The sender and the process's timers
+// then stand still while its clock runs on, and other goroutines stop at their next
+// request. A pause inside Clock.Now would reach more places, but the library may hold a
+// mutex there, which would keep simulated time from advancing.
+type modelProcess struct {
+	*redlock.Client
+	name  string
+	world *modelWorld
+	wall  time.Duration // error of the time of day, which forces second fencing rounds
+
+	closing      atomic.Bool // set before Shutdown or Close is called
+	shuttingDown atomic.Bool // set before Shutdown is called
+
+	mu       sync.Mutex
+	rand     modelRand     // guarded by mu
+	resumeAt time.Duration // guarded by mu
+}
+
+func newModelProcess(w *modelWorld, name string) *modelProcess {
+	s := w.scenario
+	p := &modelProcess{name: name, world: w, rand: newModelRand(s.seed, name)}
+	p.wall = p.rand.between(time.Hour, 2*time.Hour)
+	links := make([]node.Node, s.nodes)
+	for i, n := range w.nodes {
+		links[i] = &modelLink{Node: n.Conn(), process: p, latency: p.rand.between(modelLatency/20, modelLatency)}
+	}
+	client, err := redlock.NewFrom(links, &redlock.Options{
+		Owner: name, Clock: p, Drift: &s.drift, Fencing: s.fencing, Trace: w.model.trace(),
+		NodeTimeout: modelNodeTimeout, ConnectTimeout: 10 * modelNodeTimeout, StopMargin: modelStopMargin,
+		RetryMax: 400 * time.Millisecond,
+	})
+	if err != nil {
+		panic(err) // the options are constant
+	}
+	p.Client = client
+	return p
+}
+
+// Now implements [clock.Clock].
+func (p *modelProcess) Now() time.Duration { return p.world.log.now() }
+
+// Wall implements [clock.Wall].
+func (p *modelProcess) Wall() time.Time { return time.Now().Add(p.wall) }
+
+// AfterFunc implements [clock.Clock].
+func (p *modelProcess) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return modelAfterFunc(d, func() {
+		p.awaitResume()
+		f()
+	})
+}
+
+func (p *modelProcess) awaitResume() {
+	p.mu.Lock()
+	left := p.resumeAt - p.Now()
+	p.mu.Unlock()
+	if left > 0 {
+		time.Sleep(left)
+	}
+}
+
+// maybePause starts a pause at random, most often in the middle of a local handoff.
+func (p *modelProcess) maybePause(c *node.Command) {
+	w := p.world
+	feature, chance := "pause", 0.004
+	if modelIsHandoff(c) {
+		feature, chance = "pause in handoff", 0.06
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := p.Now(); w.scenario.pauses && now < modelLength && now >= p.resumeAt && p.rand.chance(chance) {
+		d := p.rand.between(0, modelPick(p.rand, 20*time.Millisecond, 100*time.Millisecond, 600*time.Millisecond))
+		p.resumeAt = now + d
+		w.log.count(feature)
+		w.log.printf("%s: %s for %v after sending %v", p.name, feature, d, c.Op)
+	}
+}
+
+func modelIsHandoff(c *node.Command) bool { return c.Op == node.OpSwap && c.Old != c.Value }
+
+// A modelLink is a connection that delivers requests in order, after a latency. The
+// latency of replies is the node's: see redlocktest.Node.Slow.
+type modelLink struct {
+	node.Node
+	process *modelProcess
+	latency time.Duration
+
+	mu   sync.Mutex
+	last chan struct{} // closed when the latest request has been delivered; guarded by mu
+}
+
+// Send implements [node.Node].
+func (l *modelLink) Send(r *node.Request) {
+	command, m := *r.Command, l.process.world.model
+	m.sent(&command)
+	delivered := make(chan struct{})
+	l.mu.Lock()
+	previous := l.last
+	l.last = delivered
+	l.mu.Unlock()
+	time.AfterFunc(l.latency, func() {
+		defer close(delivered)
+		if previous != nil {
+			<-previous
+		}
+		l.Node.Send(r)
+		m.checkDeadlines()
+	})
+	l.process.maybePause(&command)
+	l.process.awaitResume()
+}
+
+// A modelTimer is never already due when it is set, because such a timer can crash the
+// race detector inside a synctest bubble.
+type modelTimer struct{ *time.Timer }
+
+func modelAfterFunc(d time.Duration, f func()) modelTimer {
+	return modelTimer{time.AfterFunc(max(d, 1), f)}
+}
+
+func (t modelTimer) Reset(d time.Duration) bool { return t.Timer.Reset(max(d, 1)) }
+
+// A modelNodeClock runs at a constant rate.
+type modelNodeClock struct {
+	log  *modelLog
+	rate float64
+}
+
+func (c modelNodeClock) Now() time.Duration { return time.Duration(float64(c.log.now()) * c.rate) }
+
+func (c modelNodeClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return modelAfterFunc(time.Duration(float64(d)/c.rate), f)
+}

@@ -1,0 +1,62 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+	"testing/synctest"
+)
+
+var (
+	modelFirstSeed = flag.Uint64("model.seed", 1, "first seed of TestModel")
+	modelSeeds     = flag.Uint64("model.seeds", modelDefaultSeeds, "number of seeds that TestModel runs")
+)
+
+const modelDefaultSeeds = 96
+
+// modelFeatures lists what a full run has to exercise. A feature that occurs fewer than
+// modelFeatureFloor times fails the test, because its checks would prove little.
+var modelFeatures = []string{
+	"TryAcquire", "Acquire", "Do", "TryDo", "polling",
+	"local handoff", "queue grant", "fencing token", "second fencing round",
+	"ErrHeld", "ErrNoQuorum", "ErrClosed", "cancellation",
+	"longer extension", "shorter extension", "failed extension", "keep-alive", "MaxHold reached", "MaxCount reached",
+	"repair", "expiry", "late release", "clean release", "MinHold",
+	"pause", "pause in handoff", "node fault", "Close", "Shutdown", "LeftError", "release by Shutdown",
+}
+
+const modelFeatureFloor = 5
+
+// TestModel runs random combinations of the public API's features in simulated time, and
+// checks every result against a model of the documented guarantees.
+//
+// The seed fixes the configuration, the faults and each caller's sequence of operations.
+// Lock tokens and the order of goroutines within one instant remain random, so a failure
+// may need several runs to recur:
+//
+//	go test ./tests -run 'TestModel$' -model.seed 17 -model.seeds 1 -count 20
+func TestModel(t *testing.T) {
+	features := map[string]int{}
+	completed := 0
+	for seed := *modelFirstSeed; seed < *modelFirstSeed+*modelSeeds && !t.Failed(); seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newModelWorld(newModelScenario(seed))
+				w.run()
+				w.log.report(t, w.scenario, features)
+				completed++
+			})
+		})
+	}
+	if t.Failed() || completed < modelDefaultSeeds {
+		return
+	}
+	t.Logf("features: %v", features)
+	for _, feature := range modelFeatures {
+		if features[feature] < modelFeatureFloor {
+			t.Errorf("%q occurred %d times, want at least %d", feature, features[feature], modelFeatureFloor)
+		}
+	}
+}

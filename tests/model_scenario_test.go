@@ -1,0 +1,96 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/quorumlock/redlock"
+)
+
+const (
+	modelLength      = 6 * time.Second // callers start operations for this long
+	modelLatency     = 4 * time.Millisecond
+	modelNodeTimeout = 30 * time.Millisecond
+	modelStopMargin  = 10 * time.Millisecond
+	modelLongestTTL  = 2500 * time.Millisecond
+
+	// modelSettle is how long cleanup may take when no node fails and no client pauses.
+	modelSettle = 4 * modelNodeTimeout
+	// modelRounding allows for the rounding in conversions between clock rates.
+	modelRounding = time.Microsecond
+)
+
+// modelTTLs has TTLs on both sides of one second, the limit of a run of local handoffs.
+var modelTTLs = []time.Duration{150 * time.Millisecond, 150 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond, modelLongestTTL}
+
+// A modelScenario is the configuration of one run. Every scenario keeps the documented
+// assumptions, with clock rates at their limit so that the drift allowance hides no error.
+type modelScenario struct {
+	seed             uint64
+	nodes            int
+	clients, callers int // callers per client
+	names            []string
+	drift            redlock.Drift
+	fencing          bool
+
+	down     bool // the largest possible minority is down throughout, so every vote matters
+	faults   bool // nodes fail and recover
+	pauses   bool // clients pause
+	restarts bool // clients are shut down or closed, and replaced
+}
+
+func newModelScenario(seed uint64) modelScenario {
+	r := newModelRand(seed, "scenario")
+	s := modelScenario{
+		seed: seed, nodes: modelPick(r, 3, 3, 4, 5, 5), clients: 2 + r.IntN(2), callers: modelPick(r, 1, 2, 3, 3),
+		names: []string{"a", "b"}[:modelPick(r, 1, 1, 2)], fencing: r.chance(0.5), restarts: r.chance(0.5),
+		pauses: seed%2 == 1, down: seed/2%3 == 1, faults: seed/2%3 == 2,
+	}
+	if r.chance(0.5) {
+		s.drift = redlock.Drift{Factor: 0.05}
+	}
+	return s
+}
+
+func (s modelScenario) String() string {
+	return fmt.Sprintf("%d nodes, %d clients with %d callers, names %v, drift %v, fencing %t, minority down %t, faults %t, pauses %t, restarts %t",
+		s.nodes, s.clients, s.callers, s.names, s.drift.Factor, s.fencing, s.down, s.faults, s.pauses, s.restarts)
+}
+
+func (s modelScenario) quorum() int { return s.nodes/2 + 1 }
+
+// steady reports whether a fixed quorum answers every request in time. The guarantees
+// about availability, cleanup and MinHold depend on that; those about safety do not.
+func (s modelScenario) steady() bool { return !s.faults && !s.pauses }
+
+// nodeRate returns the fastest rate of node clocks that the drift factor covers.
+func (s modelScenario) nodeRate() float64 { return 1 / (1 - s.drift.Factor) }
+
+// onNode returns how long d on a node's clock takes. For a TTL that is also the validity.
+func (s modelScenario) onNode(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * (1 - s.drift.Factor))
+}
+
+// A modelRand is a random stream. Each actor has its own, so that its choices do not
+// depend on scheduling. It is not safe for concurrent use.
+type modelRand struct{ *rand.Rand }
+
+func newModelRand(seed uint64, actor string) modelRand {
+	var stream uint64
+	for _, c := range []byte(actor) {
+		stream = stream*131 + uint64(c)
+	}
+	return modelRand{rand.New(rand.NewPCG(seed, stream))}
+}
+
+func (r modelRand) chance(p float64) bool { return r.Float64() < p }
+
+// between returns a duration in (lo, hi].
+func (r modelRand) between(lo, hi time.Duration) time.Duration {
+	return lo + 1 + time.Duration(r.Int64N(int64(hi-lo)))
+}
+
+func modelPick[T any](r modelRand, from ...T) T { return from[r.IntN(len(from))] }

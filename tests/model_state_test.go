@@ -1,0 +1,260 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A lockModel tracks every granted lock and checks each change against the guarantees.
+//
+// Its methods never call a Lock while they hold mu, because Lock.Err can run a trace hook.
+// Simulated time stands still while a goroutine runs, so only the order of events within
+// one instant is uncertain, and the checks allow every such order.
+type lockModel struct {
+	scenario modelScenario
+	log      *modelLog
+	nodes    []*redlocktest.Node
+
+	mu     sync.Mutex
+	holds  map[string]*modelHold // by token; guarded by mu
+	latest map[string]*modelHold // by name; guarded by mu
+	routes map[string]string     // by token: the feature by which it may be granted; guarded by mu
+	closed map[string]bool       // by owner; guarded by mu
+}
+
+// A modelHold is the model's state of one granted lock.
+type modelHold struct {
+	call  *modelCall
+	token string
+	fence int64
+	since time.Duration
+
+	// Guarded by lockModel.mu. The caller's goroutine may read lock without it.
+	lock         *redlock.Lock // nil until the caller has it
+	deadline     time.Duration // the latest that the lock has reported
+	uncapped     time.Duration // the latest deadline from the grant or Extend, which MaxHold does not limit
+	renewals     int
+	keptAlive    bool
+	released     bool          // nobody relies on the deadline any more
+	byShutdown   bool          // Shutdown released it
+	blockedUntil time.Duration // MinHold keeps others out until then
+	ended        error         // from Trace.Ended
+}
+
+func (h *modelHold) String() string {
+	return fmt.Sprintf("lock %q %.8s of %s", h.call.name, h.token, h.call.caller)
+}
+
+func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lockModel {
+	return &lockModel{
+		scenario: s, log: log, nodes: nodes,
+		holds: map[string]*modelHold{}, latest: map[string]*modelHold{}, routes: map[string]string{}, closed: map[string]bool{},
+	}
+}
+
+func (m *lockModel) trace() *redlock.Trace {
+	return &redlock.Trace{
+		AcquireDone: m.onAcquireDone, Extended: m.onExtended, Ended: m.onEnded,
+		Healed: func(context.Context, redlock.HealedInfo) { m.log.count("repair") },
+		Numbered: func(_ context.Context, i redlock.NumberedInfo) {
+			if i.Rounds > 1 && i.Fence > 0 {
+				m.log.count("second fencing round")
+			}
+		},
+	}
+}
+
+// sent notes whether a token is part of a local handoff or waits in a node's queue.
+func (m *lockModel) sent(c *node.Command) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case modelIsHandoff(c):
+		m.routes[modelToken(c.Value)] = "local handoff"
+	case c.Op == node.OpQueue:
+		m.routes[modelToken(c.Value)] = "queue grant"
+	}
+}
+
+// onAcquireDone checks a grant against the previous holder of the name. Earlier holders
+// were checked against their successors, and checkDeadlines covers their later extensions.
+func (m *lockModel) onAcquireDone(ctx context.Context, i redlock.AcquireDoneInfo) {
+	if i.Err != nil {
+		return
+	}
+	call, now := ctx.Value(modelCallKey{}).(*modelCall), m.log.now()
+	h := &modelHold{call: call, token: i.Token, fence: i.Fence, since: now}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.log.printf("%v: granted, fence %d %s", h, h.fence, m.routes[h.token])
+	m.log.count(call.method())
+	if route := m.routes[h.token]; route != "" {
+		m.log.count(route)
+	}
+	if call.polling && !call.try {
+		m.log.count("polling")
+	}
+	if m.holds[h.token] != nil {
+		m.log.failf("token", "%v reuses a token", h)
+	}
+	if (h.fence > 0) != m.scenario.fencing {
+		m.log.failf("fencing", "%v has fence %d with Fencing %t", h, h.fence, m.scenario.fencing)
+	}
+	if previous := m.latest[call.name]; previous != nil {
+		m.checkSuccessionLocked(previous, h)
+	}
+	call.hold, m.holds[h.token], m.latest[call.name] = h, h, h
+}
+
+func (m *lockModel) checkSuccessionLocked(previous, h *modelHold) {
+	if !previous.released && previous.deadline > h.since+modelRounding {
+		m.log.failf("mutual exclusion", "%v was granted while %v is valid until %v", h, previous, previous.deadline)
+	}
+	if m.scenario.fencing {
+		m.log.count("fencing token")
+		if h.fence <= previous.fence {
+			m.log.failf("fencing", "%v has fence %d after %d", h, h.fence, previous.fence)
+		}
+	}
+	if previous.blockedUntil > 0 && !previous.call.process.closing.Load() { // Close drops unsent marks
+		m.log.count("MinHold")
+		if h.since < previous.blockedUntil {
+			m.log.failf("MinHold", "%v was granted while %v keeps others out until %v", h, previous, previous.blockedUntil)
+		}
+	}
+}
+
+// granted checks a lock that has just reached its caller.
+func (m *lockModel) granted(h *modelHold, lock *redlock.Lock) {
+	remaining, err := lock.Remaining(), lock.Err()
+	if err != nil && !h.call.process.closing.Load() {
+		m.log.failf("state", "%v had ended when it was granted: %v", h, err)
+	}
+	if remaining > m.scenario.onNode(h.call.ttl)+modelRounding {
+		m.log.failf("deadline", "%v has %v left of a TTL of %v", h, remaining, h.call.ttl)
+	}
+	m.mu.Lock()
+	h.lock, h.uncapped = lock, m.log.now()+remaining
+	m.advanceLocked(h, remaining)
+	m.checkKeyTTLLocked(h)
+	m.mu.Unlock()
+	_ = m.observe(h)
+}
+
+// advanceLocked records a result of Lock.Remaining and checks the deadline that it implies.
+func (m *lockModel) advanceLocked(h *modelHold, remaining time.Duration) {
+	deadline := m.log.now() + remaining
+	if remaining == 0 || deadline <= h.deadline {
+		return
+	}
+	h.deadline = deadline
+	m.log.printf("%v: valid until %v", h, deadline)
+	m.checkDeadlineLocked(h)
+}
+
+func (m *lockModel) keptAlive(h *modelHold) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h.keptAlive = true
+}
+
+func (m *lockModel) onExtended(_ context.Context, i redlock.ExtendedInfo) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.holds[i.Token]
+	m.log.printf("%v: extension (automatic %t) returned %v", h, i.Automatic, i.Err)
+	if i.Err != nil {
+		m.log.count("failed extension")
+	}
+	m.advanceLocked(h, i.Remaining)
+	if !i.Automatic {
+		h.uncapped = max(h.uncapped, h.deadline)
+		return
+	}
+	if i.Err == nil {
+		m.log.count("keep-alive")
+		h.renewals++
+	}
+	caps := h.call.keepAlive
+	if caps.MaxCount > 0 && h.renewals > caps.MaxCount {
+		m.log.failf("caps", "%v was renewed %d times with MaxCount %d", h, h.renewals, caps.MaxCount)
+	}
+	if caps.MaxHold > 0 && h.deadline > max(h.uncapped, h.since+caps.MaxHold) {
+		m.log.failf("caps", "%v, granted at %v with MaxHold %v, is valid until %v", h, h.since, caps.MaxHold, h.deadline)
+	}
+}
+
+// releasing records that the caller is about to release the lock.
+func (m *lockModel) releasing(h *modelHold) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.log.printf("%v: releasing", h)
+	now := m.log.now()
+	// A mark replaces the key only if it arrives before the key expires. Its TTL is rounded
+	// down to milliseconds and runs on the node's clock.
+	if left := h.since + h.call.minHold - now; left > 0 && !h.released && m.scenario.steady() && now+modelNodeTimeout < h.deadline {
+		h.blockedUntil = now + m.scenario.onNode(left-time.Millisecond)
+	}
+	h.released = true
+}
+
+func (m *lockModel) onEnded(_ context.Context, i redlock.EndedInfo) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.holds[i.Token]
+	m.log.printf("%v: ended: %v", h, i.Err)
+	if h.ended != nil {
+		m.log.failf("state", "%v ended twice", h)
+	}
+	h.ended = i.Err
+	switch call := h.call; {
+	case errors.Is(i.Err, redlock.ErrLost):
+		m.checkLossLocked(h)
+	case !errors.Is(i.Err, redlock.ErrReleased):
+		m.log.failf("result", "%v ended with %v", h, i.Err)
+	case h.released, call.do && h.lock == nil: // Do may release without running its function
+		h.released = true
+	case call.releaseOnShutdown && !call.do && call.process.shuttingDown.Load():
+		m.log.count("release by Shutdown")
+		h.released, h.byShutdown = true, true
+	default:
+		m.log.failf("shutdown", "%v was released while its caller works under it", h)
+	}
+}
+
+// checkLossLocked checks the time and the cause of a loss. No node loses data, so a lock is
+// only lost when its client closes, or StopMargin before its deadline.
+func (m *lockModel) checkLossLocked(h *modelHold) {
+	if errors.Is(h.ended, redlock.ErrClosed) {
+		if !h.call.process.closing.Load() {
+			m.log.failf("result", "%v of an open client ended with %v", h, h.ended)
+		}
+		return
+	}
+	m.log.count("expiry")
+	late := m.log.now() - (h.deadline - modelStopMargin)
+	if late < 0 || late > modelRounding && !m.scenario.pauses {
+		m.log.failf("loss", "%v with deadline %v and StopMargin %v was lost now", h, h.deadline, modelStopMargin)
+	}
+	switch caps := h.call.keepAlive; {
+	case !errors.Is(h.ended, redlock.ErrKeepAliveLimit):
+		if h.keptAlive && m.scenario.steady() {
+			m.log.failf("keep-alive", "%v was lost although nothing failed: %v", h, h.ended)
+		}
+	case caps.MaxCount > 0 && h.renewals >= caps.MaxCount:
+		m.log.count("MaxCount reached")
+	case caps.MaxHold > 0:
+		m.log.count("MaxHold reached")
+	default:
+		m.log.failf("caps", "%v reached no cap, but ended with %v", h, h.ended)
+	}
+}

@@ -1,0 +1,184 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A modelWorld runs one scenario: it owns the nodes and the clients, and injects faults.
+type modelWorld struct {
+	scenario  modelScenario
+	log       *modelLog
+	model     *lockModel
+	nodes     []*redlocktest.Node
+	latencies []time.Duration // of each node's replies
+	processes []atomic.Pointer[modelProcess]
+}
+
+func newModelWorld(s modelScenario) *modelWorld {
+	w := &modelWorld{
+		scenario: s, log: &modelLog{start: time.Now(), features: map[string]int{}},
+		processes: make([]atomic.Pointer[modelProcess], s.clients),
+	}
+	r := newModelRand(s.seed, "nodes")
+	for i := range s.nodes {
+		n := redlocktest.NewNode(fmt.Sprint("node-", i+1), modelNodeClock{w.log, s.nodeRate()})
+		w.nodes, w.latencies = append(w.nodes, n), append(w.latencies, r.between(modelLatency/20, modelLatency))
+		n.Slow(w.latencies[i])
+	}
+	if s.down {
+		for _, i := range r.Perm(s.nodes)[s.quorum():] {
+			w.nodes[i].Down()
+		}
+	}
+	w.model = newLockModel(s, w.log, w.nodes)
+	for i := range w.processes {
+		w.processes[i].Store(newModelProcess(w, fmt.Sprintf("client-%d.0", i+1)))
+	}
+	return w
+}
+
+// run returns when the scenario is over and all clients are closed.
+func (w *modelWorld) run() {
+	const limit = 5 * time.Minute
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		w.runActors()
+		w.model.checkAllEnded()
+	}()
+	select {
+	case <-done:
+	case <-time.After(limit):
+		w.log.failf("progress", "a call has not returned after %v", limit)
+	}
+	for i := range w.processes {
+		w.close(w.processes[i].Load())
+	}
+	time.Sleep(2 * modelLongestTTL) // for requests in flight
+}
+
+func (w *modelWorld) runActors() {
+	var actors sync.WaitGroup
+	for i := range w.processes {
+		for j := range w.scenario.callers {
+			name := fmt.Sprintf("caller-%d.%d", i+1, j+1)
+			c := &modelCaller{name: name, log: w.log, model: w.model, process: &w.processes[i], rand: newModelRand(w.scenario.seed, name)}
+			actors.Go(c.run)
+		}
+	}
+	if w.scenario.faults {
+		actors.Go(w.injectFaults)
+	}
+	if w.scenario.restarts {
+		actors.Go(w.restartClients)
+	}
+	if w.scenario.steady() {
+		actors.Go(w.model.watchLeftovers)
+	}
+	actors.Wait()
+}
+
+// injectFaults makes one set of nodes after another fail. Most sets are a minority; a
+// larger one now and then makes acquisitions and extensions fail.
+func (w *modelWorld) injectFaults() {
+	s, r := w.scenario, newModelRand(w.scenario.seed, "faults")
+	for w.log.now() < modelLength {
+		time.Sleep(r.between(0, 100*time.Millisecond))
+		count := s.nodes - s.quorum()
+		if r.chance(0.2) {
+			count++
+		}
+		failing := r.Perm(s.nodes)[:count]
+		for _, i := range failing {
+			w.log.printf("%v: %s", w.nodes[i], modelFailNode(w.nodes[i], r))
+			w.log.count("node fault")
+		}
+		time.Sleep(r.between(20*time.Millisecond, 400*time.Millisecond))
+		for _, i := range failing {
+			n := w.nodes[i]
+			n.Answer(nil)
+			n.DropReplies(0)
+			n.DeliverLate(0, 0)
+			n.Slow(w.latencies[i])
+			n.Up()
+			w.log.printf("%v: recovered", n)
+		}
+	}
+}
+
+// modelFailNode starts a random fault that loses no data, and describes it.
+func modelFailNode(n *redlocktest.Node, r modelRand) string {
+	const all = 1 << 20
+	switch r.IntN(6) {
+	case 0:
+		n.Down()
+		return "down"
+	case 1:
+		n.Hang()
+		return "hangs"
+	case 2:
+		n.Answer(errors.New("LOADING"))
+		return "replies with errors"
+	case 3:
+		n.DropReplies(all)
+		return "drops replies"
+	case 4:
+		count, d := 1+r.IntN(5), r.between(0, 300*time.Millisecond)
+		n.DeliverLate(count, d)
+		return fmt.Sprintf("gets %d requests %v late", count, d)
+	default:
+		d := r.between(modelLatency, modelNodeTimeout)
+		n.Slow(d)
+		return fmt.Sprintf("replies after %v", d)
+	}
+}
+
+// restartClients replaces clients while their callers wait for locks and hold them.
+func (w *modelWorld) restartClients() {
+	r := newModelRand(w.scenario.seed, "restarts")
+	for generation := 1; ; generation++ {
+		time.Sleep(r.between(100*time.Millisecond, 700*time.Millisecond))
+		if w.log.now() >= modelLength-time.Second { // the final acquisitions need open clients
+			return
+		}
+		i := r.IntN(len(w.processes))
+		old := w.processes[i].Swap(newModelProcess(w, fmt.Sprintf("client-%d.%d", i+1, generation)))
+		if r.chance(0.3) {
+			w.log.count("Close")
+			w.close(old)
+		} else {
+			w.shutdown(old, modelPick(r, time.Millisecond, time.Minute, time.Minute, time.Minute))
+		}
+	}
+}
+
+func (w *modelWorld) close(p *modelProcess) {
+	p.closing.Store(true)
+	w.log.printf("%s: Close", p.name)
+	if err := p.Close(); err != nil {
+		w.log.failf("result", "Close of %s returned %v", p.name, err)
+	}
+	w.model.checkClosed(p)
+}
+
+func (w *modelWorld) shutdown(p *modelProcess, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	p.closing.Store(true)
+	p.shuttingDown.Store(true)
+	w.log.count("Shutdown")
+	w.log.printf("%s: Shutdown within %v", p.name, timeout)
+	err := p.Shutdown(ctx)
+	w.log.printf("%s: Shutdown returned %v", p.name, err)
+	w.model.checkClosed(p)
+	w.model.checkShutdown(ctx, p, err)
+}
