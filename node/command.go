@@ -49,7 +49,8 @@ const (
 	// client's connections takes it back.
 	OpQueue
 	// OpSwap does as OpAcquire does, and also replaces a key that holds Command.Old:
-	// VoteYes with Answer.Replaced.
+	// VoteYes with Answer.Replaced. If the key already holds Value, the node must not
+	// shorten its expiry.
 	OpSwap
 
 	// OpCount is one more than the last operation, for tables by Op.

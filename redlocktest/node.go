@@ -183,7 +183,11 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 	case c.Op.Sets() && (!ok || c.Op == node.OpSwap && found.value == c.Old):
 		answer := n.numberLocked(c)
 		if answer.Vote == node.VoteYes {
-			n.putLocked(c.Key, entry{c.Value, later(now, c.TTL)}, now)
+			expires := later(now, c.TTL)
+			if ok && found.value == c.Value && found.expires != never {
+				expires = max(expires, found.expires)
+			}
+			n.putLocked(c.Key, entry{c.Value, expires}, now)
 			answer.Replaced = ok
 		}
 		return answer

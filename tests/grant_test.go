@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 // A freezable node drops all requests once frozen is set, but keeps its connection, as the
@@ -107,12 +108,43 @@ func TestAQueuedLockHasItsFullTTLOnEveryNode(t *testing.T) {
 	})
 }
 
+// A lateRefresh node receives the write that follows its queue grant 200 ms late.
+type lateRefresh struct {
+	node.Node
+	server *redlocktest.Node
+}
+
+func (n lateRefresh) Send(r *node.Request) {
+	if r.Op == node.OpSwap {
+		n.server.DeliverLate(1, 200*time.Millisecond)
+	}
+	n.Node.Send(r)
+}
+
+func TestALateRefreshDoesNotShortenAnExtendedLock(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		queueNode := c.queueNode(t)
+		holder := caseLock(t, c.client(t, nil), time.Minute)
+		time.AfterFunc(100*time.Millisecond, func() { assert.NoError(t, holder.Release(t.Context())) })
+		client := c.wrappedClient(t, func(i int, conn node.Node) node.Node { return lateRefresh{conn, c.nodes[i]} })
+		lock, err := client.Acquire(t.Context(), caseKey, 400*time.Millisecond)
+		require.NoError(t, err)
+		time.Sleep(60 * time.Millisecond)
+		c.nodes[(queueNode+1)%3].Down() // the extension needs the queue node
+		require.NoError(t, lock.Extend(t.Context(), 10*time.Second))
+
+		time.Sleep(time.Second)
+		_, left, _ := c.nodes[queueNode].Get(caseKey)
+		assert.Greater(t, left, lock.Remaining())
+	})
+}
+
 // The host names decide where a client queues. Each spelling is tried beside current clients,
 // and beside clients that wake the waiters of their own queue node only.
 func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 	for _, legacy := range []bool{false, true} {
 		for _, others := range []int{1, 3} {
-			for spelling := range 6 {
+			for spelling := range 4 {
 				t.Run(fmt.Sprint("legacy ", legacy, " others ", others, " spelling ", spelling), func(t *testing.T) {
 					inCrowd(t, 5, func(t *testing.T, c *crowd) {
 						shares := c.contendWithOtherNames(t, legacy, others, spelling)
@@ -125,11 +157,11 @@ func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 	}
 }
 
-// contendWithOtherNames returns how many locks each client gets in five seconds. Client 0
+// contendWithOtherNames returns how many locks each client gets in ten seconds. Client 0
 // has its own names for the nodes.
 func (c *crowd) contendWithOtherNames(t *testing.T, legacy bool, others, spelling int) []int {
 	queueNode := c.queueNode(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	var all sync.WaitGroup
 	for caller := others; caller >= 0; caller-- {

@@ -73,8 +73,6 @@ func (m *lockModel) checkRefusal(ctx context.Context, call *modelCall, err error
 	m.log.printf("%s: %s returned %v", call.caller, call.method(), err)
 	mayGiveUp, ok := call.try || call.waitLimit > 0, false
 	switch {
-	case errors.Is(err, redlock.ErrInvalid):
-		ok = call.minHold > call.ttl
 	case errors.Is(err, redlock.ErrClosed):
 		m.log.count("ErrClosed")
 		ok = call.process.closing.Load()

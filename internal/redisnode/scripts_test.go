@@ -81,12 +81,28 @@ func TestExhaustedFenceCounterLeavesTheKeyUnset(t *testing.T) {
 	})
 }
 
-// A waiter queues with a short TTL and then sets its full TTL. The network may repeat the first command.
+// A waiter queues with a short TTL, replaces its grant, and may then extend. The network can
+// deliver either of the first two commands after that.
 func TestQueueDoesNotShortenItsOwnKey(t *testing.T) {
+	for _, op := range []node.Op{node.OpQueue, node.OpSwap} {
+		withConnectedNode(t, func(t *testing.T, f *fixture) {
+			requireVote(t, node.VoteYes, f.acquire("job", "ours"))
+			late := node.Command{Op: op, Key: "job", Value: "ours", TTL: ttl / 2}
+			if op == node.OpSwap {
+				late.Old = "ours"
+			}
+			requireVote(t, node.VoteYes, f.send(late))
+			left, _ := f.server.PTTL("job")
+			assert.Equal(t, ttl, left, "after %v", op)
+		})
+	}
+}
+
+func TestSwapLengthensItsOwnKey(t *testing.T) {
 	withConnectedNode(t, func(t *testing.T, f *fixture) {
 		requireVote(t, node.VoteYes, f.acquire("job", "ours"))
-		requireVote(t, node.VoteYes, f.send(node.Command{Op: node.OpQueue, Key: "job", Value: "ours", TTL: ttl / 2}))
+		requireVote(t, node.VoteYes, f.send(node.Command{Op: node.OpSwap, Key: "job", Value: "ours", Old: "ours", TTL: 2 * ttl}))
 		left, _ := f.server.PTTL("job")
-		assert.Equal(t, ttl, left)
+		assert.Equal(t, 2*ttl, left)
 	})
 }

@@ -14,5 +14,8 @@ if KEYS[2] then
 	end
 	redis.call('HSET', KEYS[2], ARGV[4], string.format('%.0f', number))
 end
-redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+-- If this command is delayed, the lock may have been extended meanwhile.
+if found ~= ARGV[1] or redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
+	redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+end
 return found and -number or number
