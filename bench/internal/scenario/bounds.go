@@ -15,7 +15,7 @@ var Bounds = Scenario{
 	Name:  "bounds",
 	Title: "Commands with contention, and with a node that fails",
 	About: "What can be withdrawn before it leaves is not sent, so these are bounds. Waiters want one lock, " +
-		"hold it for a millisecond, and come again: by formula it costs a node two commands between clients and 10/9 within one, and a little more is allowed. " +
+		"hold it for a millisecond, and come again: by formula it costs a node two commands between clients and 10/9 within one, plus one on the queue node for each handover between clients, and a little more is allowed. " +
 		"One node down or hung: no more than without the fault; what a hung node finds when it goes on is counted, the hunt for lost keys too.",
 	Run: func(ctx context.Context, e *Env) error {
 		for _, n := range []int{1, 3, 7} {
@@ -59,7 +59,7 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 		commands = append(commands, float64(c.commands))
 		locks = max(locks, c.grants)
 	}
-	e.addBound([]report.Param{report.P("N", n), report.P("what", fmt.Sprint(w, " waiting"))}, commands, w.most()*float64(locks), locks)
+	e.addBound([]report.Param{report.P("N", n), report.P("what", fmt.Sprint(w, " waiting"))}, commands, w.most()*float64(locks), w.queued()*float64(locks), locks)
 	return nil
 }
 
@@ -137,22 +137,22 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	for _, s := range stats {
 		commands = append(commands, float64(s.Locking()))
 	}
-	e.addBound(params, commands, float64(PairBill(1).Times(locks).Total()), locks)
+	e.addBound(params, commands, float64(PairBill(1).Times(locks).Total()), 0, locks)
 	return nil
 }
 
 // addBound adds what each node has carried out for so many locks, and what it may have been
 // at most.
-func (e *Env) addBound(params []report.Param, nodes []float64, most float64, locks int) {
+func (e *Env) addBound(params []report.Param, nodes []float64, most, queued float64, locks int) {
 	total := 0.0
 	for _, commands := range nodes {
 		total += commands
 	}
 	n := float64(len(nodes))
 	e.Add(
-		report.Sample{Case: params, Quantity: "commands", Rounds: []float64{total}, Want: report.Max(n * most)},
-		report.Sample{Case: params, Quantity: "bound", Rounds: []float64{n * most}},
-		report.Sample{Case: params, Quantity: "one node", Rounds: nodes, Want: report.Max(most)},
+		report.Sample{Case: params, Quantity: "commands", Rounds: []float64{total}, Want: report.Max(n*most + queued)},
+		report.Sample{Case: params, Quantity: "bound", Rounds: []float64{n*most + queued}},
+		report.Sample{Case: params, Quantity: "one node", Rounds: nodes, Want: report.Max(most + queued)},
 		report.Sample{Case: params, Quantity: "locks", Rounds: []float64{float64(locks)}},
 	)
 }

@@ -30,19 +30,25 @@ func (w waiters) String() string {
 	}
 }
 
-// formula returns how many commands a lock costs a node.
-func (w waiters) formula() float64 {
-	bill, locks := WaitedBill(1, w.goroutines)
-	return float64(bill.Total()) / float64(locks)
+// formula returns the predicted commands per lock and node, averaged over n nodes.
+func (w waiters) formula(n int) float64 {
+	bill, locks := WaitedBill(n, w.goroutines)
+	return float64(bill.Total()) / float64(locks*n)
 }
 
-// most returns how many it may cost: a little more, for those who come anew, or ask whether
-// they were forgotten.
+// most returns the limit on commands per lock for any node but the queue node. It allows
+// for first attempts and for polls.
 func (w waiters) most() float64 {
 	if w.goroutines == 1 {
 		return 2.1
 	}
 	return 1.2
+}
+
+// queued returns the additional commands per lock on the queue node.
+func (w waiters) queued() float64 {
+	_, locks := WaitedBill(1, w.goroutines)
+	return 1 / float64(locks)
 }
 
 // start runs them, each client in a process of its own or all in one.

@@ -26,10 +26,9 @@ func FailedBill(n int) Bill { return Bill{Acquire: n, Release: n} }
 // were released.
 func AttemptsBill(n, attempts int) Bill { return PairBill(n).Times(attempts) }
 
-// HandoverBill predicts what a lock costs that goes from one client to another that
-// waits: a place in the queue of one node, which gives it the key there, one command on
-// each other node, and a release on all.
-func HandoverBill(n int) Bill { return Bill{Acquire: 1 + (n - 1), Release: n} }
+// HandoverBill predicts the cost of a lock that a waiting client gets from another client:
+// one command to join a node's queue, then an acquisition and a release on all nodes.
+func HandoverBill(n int) Bill { return Bill{Acquire: 1 + n, Release: n} }
 
 // SwapBill predicts what a lock costs that goes from one goroutine to another of its
 // client: one command a node releases it and acquires it anew.

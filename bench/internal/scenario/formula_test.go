@@ -19,17 +19,17 @@ func TestBillOfTheJobOfAMinute(t *testing.T) {
 		assert.Equal(t, 7*n, want.Total())
 		assert.Equal(t, 2*n, PairBill(n).Total())
 		assert.Equal(t, 2*n, FailedBill(n).Total())
-		assert.Equal(t, 2*n, HandoverBill(n).Total())
+		assert.Equal(t, 2*n+1, HandoverBill(n).Total())
 		assert.Equal(t, n, SwapBill(n).Total())
 	}
 }
 
 func TestEveryNinthLockOfAClientIsHandedOver(t *testing.T) {
-	assert.InDelta(t, 2, waiters{16, 1}.formula(), 1e-15)
-	assert.InDelta(t, 10./9, waiters{1, 16}.formula(), 1e-15)
+	assert.InDelta(t, 2.2, waiters{16, 1}.formula(5), 1e-15)
+	assert.InDelta(t, (10+1./5)/9, waiters{1, 16}.formula(5), 1e-15)
 	bill, locks := WaitedBill(5, 16)
 	assert.Equal(t, 9, locks)
-	assert.Equal(t, 8*5+10, bill.Total())
+	assert.Equal(t, 8*5+11, bill.Total())
 }
 
 func TestExtensionsLeaveOutBothEnds(t *testing.T) {

@@ -173,9 +173,9 @@ func (r *ring) add(c *contender.Contender, w waiters, hold time.Duration, result
 		add("of the ideal", report.Percent, 100*rate*hold.Seconds(), aim)
 	}
 	commands, listening := result.price()
-	add("commands a lock and node", report.Number, commands, report.Max(w.most()))
+	add("commands a lock and node", report.Number, commands, report.Max(w.most()+w.queued()/float64(len(result.counts))))
 	if c.Ours {
-		add("formula", report.Number, w.formula(), nil)
+		add("formula", report.Number, w.formula(len(result.counts)), nil)
 	}
 	add("beside them", report.Number, listening, nil)
 	if len(f.Handovers) > 0 {
