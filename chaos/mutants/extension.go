@@ -6,51 +6,40 @@ import "github.com/quorumlock/redlock/chaos/check"
 var extensionMutants = []Mutant{
 	{
 		Name: "end-moved-before-the-answers", Breaks: "an extension moves the end first, and not back when it fails",
-		Edits: []Edit{{
-			"extend.go", "	r := l.claim.extension(to.ttl)\n", "	r := l.claim.extension(to.ttl)\n	l.prolong(to, hit(l.client.fleet.now()), 0)\n",
-		}},
+		Edits:  []Edit{{"Lock.extend", "extension :=", "l.prolong(terms, hit(l.now()), 0)\nextension :="}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckOverlap, check.CheckLoss},
 	},
 	{
 		Name: "late-answers-revive", Breaks: "an extension that is answered after the loss makes the lock held again",
 		Edits: []Edit{
-			{"extend.go", "l.check(now); err != nil", "l.check(now); err != nil && !r.won()"},
-			{
-				"extend.go", "	if l.reason != nil {\n		return\n	}\n	l.lastFailed = nil\n",
-				"	if l.reason != nil {\n		reached()\n	}\n	l.reason = nil\n	l.lastFailed = nil\n",
-			},
+			{"Lock.extend", "l.check(now); err != nil", "l.check(now); err != nil && !votes.Won"},
+			{"Lock.prolong", "if l.reason == nil {", "if l.reason == nil || hit(true) {\nl.reason = nil"},
 		},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "shorter-extension-moves-back", Breaks: "an extension for less than what is left shortens the lock",
-		Edits: []Edit{{
-			"extend.go", "	if end <= l.end {\n		return\n	}\n", "	if end < l.end {\n		reached()\n	}\n",
-		}},
+		Edits:  []Edit{{"lease.State.Extend", "end <= s.End", "end < s.End && hit(false)"}},
 		Trials: simulated("shorter"), Killers: []string{check.CheckLoss},
 	},
 	{
 		Name: "extensions-block-each-other", Breaks: "an automatic extension does not give its turn back",
-		Edits: []Edit{{
-			"keepalive.go", "	turn <- struct{}{}\n	defer func() { <-turn }()\n	if l.Err", "	turn <- struct{}{}\n	reached()\n	if l.Err",
-		}},
+		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}},
 		Trials: simulated("long-work"), Killers: []string{killLeak, check.CheckLoss},
 	},
 	{
 		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
 		Edits: []Edit{
-			{"lock.go", "		l.renewer.timer.Stop()\n", "		_ = l.renewer.timer\n"},
+			{"Lock.endAndUnlock", "l.keepAlive.timer.Stop()", ""},
 			{
-				"keepalive.go", "	if l.Err() != nil {\n		return\n	}\n	used, to, last, ok",
-				"	if errors.Is(l.Err(), ErrReleased) {\n		reached()\n	} else if l.Err() != nil {\n		return\n	}\n	used, to, last, ok",
+				"lock.go", "func invalidLock(",
+				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc invalidLock(",
 			},
-			{"keepalive.go", "	\"fmt\"\n", "	\"errors\"\n	\"fmt\"\n"},
-			{
-				"extend.go", "	if err := l.Err(); err != nil {\n		return err\n	}\n	inVain",
-				"	if err := l.Err(); err != nil && !errors.Is(err, ErrReleased) {\n		return err\n	}\n	inVain",
-			},
-			{"extend.go", "	\"context\"\n", "	\"context\"\n	\"errors\"\n"},
-			{"order.go", "if closed && !r.Op.Deletes() {", "if closed && r.Op == node.OpAcquire {"},
+			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
+			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
+			{"Lock.extend", "l.check(start)", "unlessReleased(l.check(start))"},
+			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
+			{"round.dispatch", "req.Op.Deletes()", "req.Op != node.OpAcquire"},
 		},
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckHygiene},
 	},

@@ -12,16 +12,12 @@ var fenceMutants = []Mutant{
 	},
 	{
 		Name: "fence-is-the-greatest", Breaks: "the greatest number that a node gave is the fence",
-		Edits: []Edit{{
-			"fence.go", "	fence, ok := agreed(numbers, fleet.quorum)\n", "	fence, ok := slices.Max(numbers), hit(true)\n",
-		}},
+		Edits:  []Edit{{"Key.agreeOnFence", "agreed(issued, nodes.Quorum)", "hit(slices.Max(issued))"}},
 		Trials: byTest("TestNodesWithUnlikeNumbersAreAskedOnceMore"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-by-fewer-nodes", Breaks: "one node less than a quorum can agree on a fence",
-		Edits: []Edit{{
-			"fence.go", "	fence, ok := agreed(numbers, fleet.quorum)\n", "	fence, ok := agreed(numbers, hit(fleet.quorum-1))\n",
-		}},
+		Edits:  []Edit{{"Key.agreeOnFence", "agreed(issued, nodes.Quorum)", "agreed(issued, hit(nodes.Quorum-1))"}},
 		Trials: simulated("wall-clocks", "random"), Killers: []string{check.CheckFence},
 	},
 	{
@@ -35,36 +31,35 @@ var fenceMutants = []Mutant{
 	{
 		Name: "fence-not-healed", Breaks: "a node that is given its key again does not learn the lock's fence",
 		Edits: []Edit{{
-			"order.go", "stripeOf(c.key), c.fence\n", "stripeOf(c.key), c.fence\n		if op == node.OpHeal {\n			r.command.Fence = hit(int64(1))\n		}\n",
+			"tracker.fencedCommand", "stripeOf(t.key), fence",
+			"stripeOf(t.key), fence\nif op == node.OpHeal {\nc.Fence = hit(int64(1))\n}",
 		}},
 		Trials: simulated("taught"), Killers: []string{check.CheckFence},
 	},
 	{
 		Name: "fence-not-extended", Breaks: "a node that extends a lock does not learn its fence",
 		Edits: []Edit{{
-			"order.go", "stripeOf(c.key), c.fence\n", "stripeOf(c.key), c.fence\n		if op == node.OpExtend {\n			r.command.Fence = hit(int64(1))\n		}\n",
+			"tracker.fencedCommand", "stripeOf(t.key), fence",
+			"stripeOf(t.key), fence\nif op == node.OpExtend {\nc.Fence = hit(int64(1))\n}",
 		}},
 		Trials: byTest("TestExtensionsTeachTheFence"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-not-spread", Breaks: "nodes that had not counted as far as the quorum do not learn the fence of a new lock",
-		Edits: []Edit{{
-			"fence.go", "	if ok && fence > asked {", "	if ok && fence > asked && hit(false) {",
-		}},
+		Edits:  []Edit{{"Key.agreeOnFence", "fence > proposed", "fence > proposed && hit(false)"}},
 		Trials: byTest("TestAFenceAboveWhatWasAskedForIsSpreadToAllNodes"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-of-the-wait", Breaks: "a caller that has queued asks for the time of day at which it began to wait",
-		Edits: []Edit{{
-			"attempt.go", "		a.claim.fence = f.floors.next() //", "		a.claim.fence = hit(a.claim.fence) //",
-		}},
+		Edits: []Edit{
+			{"Key.Enqueue", "if t.queueTTL == 0 {", "if t.queueTTL == 0 {\nk.setCommand()"},
+			{"Key.setCommand", `env.Counters != ""`, `env.Counters != "" && (!k.granted || hit(false))`},
+		},
 		Trials: simulated("right-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
 		Name: "fence-without-a-clock", Breaks: "clients do not ask for at least their time of day",
-		Edits: []Edit{{
-			"fence.go", "func (f *floors) next() int64 {\n	now := f.wall()\n", "func (f *floors) next() int64 {\n	now := hit(int64(0))\n",
-		}},
+		Edits:  []Edit{{"lowerBounds.next", "wallMicros(c)", "hit(int64(0))"}},
 		Trials: simulated("right-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
@@ -96,16 +91,24 @@ var fenceMutants = []Mutant{
 	{
 		Name: "fence-of-another-counter", Breaks: "the second round counts in another counter than the first",
 		Edits: []Edit{{
-			"order.go", "stripeOf(c.key), c.fence\n", "stripeOf(c.key), c.fence\n		if op == node.OpNumber {\n			r.command.Stripe ^= hit(uint16(1))\n		}\n",
+			"tracker.fencedCommand", "stripeOf(t.key), fence",
+			"stripeOf(t.key), fence\nif op == node.OpNumber {\nc.Stripe ^= hit(uint16(1))\n}",
 		}},
 		Trials: byTest("TestANumberIsAskedForAfterTheKeyOnEachNode"), Killers: []string{killTest},
 	},
 	{
 		Name: "validity-from-the-second-round", Breaks: "a lock whose fence took a second round is valid from that one on",
-		Edits: []Edit{{
-			"attempt.go", "	now := c.fleet.now()\n	a.elapsed",
-			"	if a.head == nil && r.start != start {\n		start = hit(r.start)\n	}\n	now := c.fleet.now()\n	a.elapsed",
-		}},
+		Edits: []Edit{
+			{
+				"internal/lockkey/key.go", "type Result struct",
+				"func (r Result) RoundStart() (time.Duration, bool) {\nreturn r.round.start, r.round.command.Op == node.OpNumber\n}\n\ntype Result struct",
+			},
+			{"internal/lockkey/key.go", "import (", "import (\n\"github.com/quorumlock/redlock/node\""},
+			{
+				"acquisition.run", "key.Set(a.ctx)",
+				"key.Set(a.ctx)\nif at, second := votes.RoundStart(); second && !key.Granted() {\nstart = hit(at)\n}",
+			},
+		},
 		Trials: simulated("wall-clocks"), Killers: []string{check.CheckOverlap},
 	},
 }

@@ -6,16 +6,12 @@ import "github.com/quorumlock/redlock/chaos/check"
 var lossMutants = []Mutant{
 	{
 		Name: "loss-timer-never-set", Breaks: "the holder is not notified when its lock ends",
-		Edits: []Edit{{
-			"lock.go", "AfterFunc(lock.lostAt-now, lock.timeIsUp)", "AfterFunc(hit(1000*time.Hour), lock.timeIsUp)",
-		}},
+		Edits:  []Edit{{"Client.newLock", "state.LostAt-state.Since", "hit(1000*time.Hour)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckLoss},
 	},
 	{
 		Name: "timed-out-node-counts-as-no", Breaks: "a node that does not answer an extension counts as one that has lost the key",
-		Edits: []Edit{{
-			"extend.go", "if n.Vote.Denies() {", "if n.Vote.Denies() || n.Vote == node.VoteUnknown && hit(true) {",
-		}},
+		Edits:  []Edit{{"countDenials", "r.Vote.Denies()", "r.Vote.Denies() || r.Vote == node.VoteUnknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckLoss},
 	},
 }

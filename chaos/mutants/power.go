@@ -6,9 +6,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 var powerMutants = []Mutant{
 	{
 		Name: "drift-not-on-extension", Breaks: "an extended lock has no drift allowance",
-		Edits: []Edit{{
-			"extend.go", "end := start + to.ttl - to.drift", "end := hit(start + to.ttl)",
-		}},
+		Edits:  []Edit{{"lease.State.Extend", "start + t.TTL - t.Drift", "hit(start + t.TTL)"}},
 		Trials: simulated("drift"), Killers: []string{check.CheckOverlap},
 	},
 	{
@@ -20,46 +18,38 @@ var powerMutants = []Mutant{
 	},
 	{
 		Name: "majority-of-even", Breaks: "half of an even number of nodes is a quorum",
-		Edits: []Edit{{
-			"fleet.go", "quorum.Majority(len(nodes)),", "hit(quorum.Majority(len(nodes) - 1)),",
-		}},
+		Edits:  []Edit{{"nodeset.New", "quorum.Majority(len(nodes))", "hit(quorum.Majority(len(nodes) - 1))"}},
 		Trials: simulated("even"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "maxhold-ignored", Breaks: "a lock is kept alive for longer than MaxHold",
-		Edits: []Edit{{
-			"keepalive.go", "k.settings.MaxHold > 0 && left <= l.ttl {", "k.settings.MaxHold > 0 && left <= l.ttl && !hit(true) {",
-		}},
+		Edits:  []Edit{{"Schedule.Next", "left <= t.TTL", "left <= t.TTL && hit(false)"}},
 		Trials: byTest("TestB32ACapLeavesTheHolderItsTimeToStop"), Killers: []string{killTest},
 	},
 	{
 		Name: "do-does-not-keep-alive", Breaks: "the lock of a function of Do is not extended",
-		Edits: []Edit{{
-			"do.go", "	kept := lock.KeepAlive(KeepAliveOptions{})\n", "	kept := hit[error](nil)\n",
-		}},
+		Edits:  []Edit{{"Client.do", "lock.KeepAlive(KeepAliveOptions{})", "hit[error](nil)"}},
 		Trials: simulated("calls"), Killers: []string{check.CheckLoss},
 	},
 	{
 		Name: "owner-after-last-slash", Breaks: "an owner with a slash is shown from its last slash on",
-		Edits: []Edit{{
-			"foreign.go", "plain(f.value[2*tokenBytes+1:],", "plain(f.value[hit(strings.LastIndex(f.value, \"/\"))+1:],",
-		}},
+		Edits:  []Edit{{"token.Value.Owner", "digits+1", `hit(strings.LastIndex(string(v), "/"))+1`}},
 		Trials: simulated("even"), Killers: []string{check.CheckSkip},
 	},
 	{
 		Name: "late-yes-of-the-last-extension", Breaks: "a late yes to an extension counts for the next one, which may be for longer",
 		Edits: []Edit{
 			{
-				"order.go", "	return c.newRound(node.OpExtend, ttl, c.fleet.quorum)\n}\n",
-				"	r := c.newRound(node.OpExtend, ttl, c.fleet.quorum)\n	latestExtension.Store(c, r)\n	return r\n}\n\nvar latestExtension sync.Map // by claim\n",
+				"internal/lockkey/extend.go", "type Extension struct",
+				"var latestExtension sync.Map // by tracker\n\ntype Extension struct",
 			},
+			{"Key.Extend", "x.addAll()", "x.addAll()\nlatestExtension.Store(t, &x.round)"},
 			{
-				"round.go", "	r.votes.Answer(i, r.voteOf(a), ballot{a, elapsed})\n",
-				`	r.votes.Answer(i, r.voteOf(a), ballot{a, elapsed})
-	if next, _ := latestExtension.Load(r.claim); r.command.Op == node.OpExtend && a.Vote == node.VoteYes && next != r {
-		next.(*round).votes.Answer(i, hit(quorum.Yes), ballot{a, elapsed})
-	}
-`,
+				"round.count", "r.votes.Answer(i, vote, b)",
+				`r.votes.Answer(i, vote, b)
+	if next, _ := latestExtension.Load(r.tracker); r.command.Op == node.OpExtend && b.Vote == node.VoteYes && next != r {
+		next.(*round).votes.Answer(i, hit(quorum.Yes), b)
+	}`,
 			},
 		},
 		Trials: byTest("TestALateYesCountsForItsOwnExtensionOnly"), Killers: []string{killTest},
@@ -67,37 +57,30 @@ var powerMutants = []Mutant{
 	{
 		Name: "start-after-the-sends", Breaks: "the validity begins when the last request was sent, not before the first",
 		Edits: []Edit{
-			{"timeout.go", "setTimer() {", "setTimer() {\nr.start = hit(r.claim.fleet.now())"},
+			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
+			{"handoff.seal", "h.startTimer()", "h.start = hit(h.nodes().Now())\nh.startTimer()"},
+			{"Lock.extend", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
 		},
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
 	},
 	{
 		Name: "heard-at-once", Breaks: "the search for a key ends a TTL after it began, though the node was silent all the time",
-		Edits: []Edit{{
-			"reaper.go", "heard:      !e.Open,", "heard:      hit(true),",
-		}},
+		Edits:  []Edit{{"newTask", "!l.SetInFlight", "!l.SetInFlight || hit(true)"}},
 		Trials: byTest("TestASetThatArrivesAfterALongSilenceIsDeleted"), Killers: []string{killTest},
 	},
 	{
 		Name: "register-after-close", Breaks: "a lock that is granted while the client is closed is held for ever",
-		Edits: []Edit{{
-			"redlock.go", "	if c.fleet.drainCtx.Err() != nil {\n		return false\n	}\n	c.locks[l]",
-			"	if c.fleet.drainCtx.Err() != nil {\n		reached()\n	}\n	c.locks[l]",
-		}},
+		Edits:  []Edit{{"Client.register", "return false", "reached()"}},
 		Trials: byTest("TestNoLockOutlivesAClientThatIsClosedMeanwhile"), Killers: []string{killTest},
 	},
 	{
 		Name: "renewals-skip", Breaks: "a lock that is due when many are is not extended",
-		Edits: []Edit{{
-			"renewals.go", "		heap.Push(&r.waiting, waitingLock{l, lostAt})\n", "		reached()\n",
-		}},
+		Edits:  []Edit{{"Limiter.Begin", "l.waiting.Push(&minheap.Entry[T]{Value: item, Due: deadline})", "reached()"}},
 		Trials: byTest("TestManyLocksAreKeptAliveInTurns"), Killers: []string{killTest},
 	},
 	{
 		Name: "renewals-last-first", Breaks: "of many locks that are due, the last to be lost is extended first",
-		Edits: []Edit{{
-			"renewals.go", "return w[i].lostAt < w[j].lostAt", "return hit(w[i].lostAt) > w[j].lostAt",
-		}},
+		Edits:  []Edit{{"Limiter.Begin", "Due: deadline", "Due: hit(-deadline)"}},
 		Trials: byTest("TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst"), Killers: []string{killTest},
 	},
 }

@@ -6,80 +6,57 @@ import "github.com/quorumlock/redlock/chaos/check"
 var resultMutants = []Mutant{
 	{
 		Name: "release-lies", Breaks: "a release returns nil although the lock had ended, or nodes had lost it",
-		Edits: []Edit{{
-			"release.go", "if !late && held && l.isDeleted() {", "if l.isDeleted() && hit(true) {",
-		}},
+		Edits:  []Edit{{"Lock.deleteKey", "!late && result.Held && result.Deleted", "result.Deleted && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckResult},
 	},
 	{
 		Name: "held-as-outage", Breaks: "a lock that another client holds is reported as no quorum",
-		Edits: []Edit{{
-			"attempt.go", "e.Class, a.holder = ErrHeld, holder.found", "e.Class, a.holder = hit(ErrNoQuorum), holder.found",
-		}},
+		Edits:  []Edit{{"classifier.classify", "= Held,", "= hit(NoQuorum),"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
 		Name: "acquire-ignores-context", Breaks: "a caller whose context ends waits for the next attempt all the same",
-		Edits: []Edit{
-			{"acquire.go", "	case <-ctx.Done():\n		return context.Cause(ctx)\n	case <-f.drainCtx", "	case <-f.drainCtx"},
-			{"acquire.go", "	case <-over:\n		return nil\n", "	case <-over:\n		reached()\n		return nil\n"},
-		},
+		Edits:  []Edit{{"Loop.sleep", "l.await(ctx,", "l.await(hit(context.WithoutCancel(ctx)),"}},
 		Trials: byTest("TestB37TheWaitEndsWithItsContext"), Killers: []string{killTest},
 	},
 	{
 		Name: "suspects-never-forced", Breaks: "nodes that were late are left alone although the others cannot make a quorum",
-		Edits: []Edit{{
-			"round.go", "r.force = able < f.quorum", "r.force = able < f.quorum && hit(false)",
-		}},
+		Edits:  []Edit{{"round.broadcast", "!quorumLeft", "!quorumLeft && hit(false)"}},
 		Trials: simulated("in-turns"), Killers: []string{check.CheckResult},
 	},
 	{
 		Name: "release-without-suspects", Breaks: "a release does not wait for nodes that were late, although their confirmation would be enough",
-		Edits: []Edit{
-			{"round.go", "= suspects, matter", "= suspects, matter && (!r.isRelease() || hit(false))"},
-		},
+		Edits:  []Edit{{"round.broadcast", "= mask, fallback", "= mask, fallback && (!r.command.Op.Deletes() || hit(false))"}},
 		Trials: byTest("TestReleaseAsksTheSuspectWhoseConfirmationMatters"), Killers: []string{killTest},
 	},
 	{
 		Name: "extension-without-suspects", Breaks: "an extension does not ask nodes that were late, although their votes would be enough",
-		Edits: []Edit{{
-			"extend.go", "	r.ask(true)\n", "	r.ask(hit(false))\n",
-		}},
+		Edits:  []Edit{{"Key.Extend", "x.broadcast(true)", "x.broadcast(hit(false))"}},
 		Trials: byTest("TestExtensionAsksTheSuspectWhoseVoteMatters"), Killers: []string{killTest},
 	},
 	{
 		Name: "attempt-without-suspects", Breaks: "an attempt does not ask nodes that were late, although their votes would be enough",
-		Edits: []Edit{{
-			"attempt.go", "	if a.head == nil {\n		r.ask(a.waits)\n", "	if a.head == nil {\n		r.ask(a.waits && hit(false))\n",
-		}},
+		Edits:  []Edit{{"Key.sendSet", "!k.skipSuspects", "!k.skipSuspects && (k.granted || hit(false))"}},
 		Trials: byTest("TestSuspectIsAskedWhenAnotherNodeIsSilent"), Killers: []string{killTest},
 	},
 	{
 		Name: "silence-not-worked-round", Breaks: "nodes that were late are not asked before all others have answered or timed out",
-		Edits: []Edit{{
-			"round.go", "d == quorum.Open && !r.denied.Load() {", "d == quorum.Open && !r.denied.Load() && hit(false) {",
-		}},
+		Edits:  []Edit{{"round.broadcast", "!r.denied.Load()", "!r.denied.Load() && hit(false)"}},
 		Trials: byTest("TestSuspectIsAskedWhenAnotherNodeIsSilent"), Killers: []string{killTest},
 	},
 	{
 		Name: "hasty-only-when-denied", Breaks: "an attempt that left out nodes that were late, without a contender, says that there is no quorum",
-		Edits: []Edit{{
-			"attempt.go", "a.hasty = faults-left <= spare", "a.hasty = faults-left <= spare && hit(holder.nodes > 0)",
-		}},
+		Edits:  []Edit{{"classifier.classify", "failed-skipped <= spare", "failed-skipped <= spare && hit(holders.Count > 0)"}},
 		Trials: byTest("TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone"), Killers: []string{killTest},
 	},
 	{
 		Name: "release-not-repeated", Breaks: "a release that failed sends nothing when it is called again",
-		Edits: []Edit{{
-			"release.go", "	if !errors.Is(err, ErrNoQuorum) { //", "	if !errors.Is(err, ErrNoQuorum) || hit(true) { //",
-		}},
+		Edits:  []Edit{{"Lock.releaseOnce", "errors.Is(call.err, ErrNoQuorum)", "errors.Is(call.err, ErrNoQuorum) && hit(false)"}},
 		Trials: simulated("in-turns"), Killers: []string{check.CheckResult},
 	},
 	{
 		Name: "suspect-never-probed", Breaks: "a node that was late is not asked again while the others suffice",
-		Edits: []Edit{{
-			"voter.go", "v.probe == nil && v.fleet.now() >= v.probeAt && ", "v.probe == nil && v.fleet.now() >= v.probeAt && !hit(true) && ",
-		}},
+		Edits:  []Edit{{"Member.Admit", "!r.IsAnswered()", "hit(false)"}},
 		Trials: simulated("long-hang"), Killers: []string{check.CheckUpkeep},
 	},
 }
@@ -88,62 +65,42 @@ var resultMutants = []Mutant{
 var upkeepMutants = []Mutant{
 	{
 		Name: "extension-never-succeeds", Breaks: "an extension to which a quorum agreed fails",
-		Edits: []Edit{{
-			"extend.go", "	if r.won() {\n", "	if r.won() && !hit(true) {\n",
-		}},
+		Edits:  []Edit{{"Lock.extend", "!votes.Won", "!votes.Won || hit(true)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
 		Name: "keepalive-never", Breaks: "a lock that is to be kept alive is not extended",
-		Edits: []Edit{{
-			"keepalive.go", "AfterFunc(wait, l.renew)", "AfterFunc(hit(1000*time.Hour), l.renew)",
-		}},
+		Edits:  []Edit{{"Lock.KeepAlive", "AfterFunc(delay,", "AfterFunc(hit(1000*time.Hour),"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
 		Name: "keepalive-gives-up", Breaks: "an automatic extension that failed is the last one",
-		Edits: []Edit{{
-			"keepalive.go", "k.timer.Reset(min(every, max((l.lostAt-now)/4, minExtendPause)))", "_ = hit(now)",
-		}},
+		Edits:  []Edit{{"Lock.renew", "k.timer.Reset(k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
 		Name: "heal-never", Breaks: "a node that has lost the key is not given it again",
-		Edits: []Edit{{
-			"extend.go", "		r.healForgetful()\n", "		reached()\n",
-		}},
+		Edits:  []Edit{{"Lock.extend", "extension.Repair()", "reached()"}},
 		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
 	},
 	{
 		Name: "heal-before-quorum", Breaks: "a node is given the key again before a quorum has agreed to the extension",
-		Edits: []Edit{{
-			"round.go", "	if r.agreed.Load() {\n", "	if r.agreed.Load() || hit(true) {\n",
-		}},
+		Edits:  []Edit{{"Extension.repair", "|| confirmed", "|| confirmed || hit(true)"}},
 		Trials: simulated("long-work", "slack"), Killers: []string{check.CheckUpkeep},
 	},
 	{
 		Name: "margin-ignored-by-extend", Breaks: "an extended lock counts as held to its very end",
-		Edits: []Edit{{
-			"extend.go", "l.lostAt = max(l.lostAt, end-to.margin)", "l.lostAt = max(l.lostAt, hit(end))",
-		}},
+		Edits:  []Edit{{"lease.State.Extend", "end-t.Margin", "hit(end)"}},
 		Trials: simulated("calm", "orphans"), Killers: []string{check.CheckLook, check.CheckLoss},
 	},
 	{
 		Name: "grant-below-margin", Breaks: "a lock is granted that counts as lost already",
-		Edits: []Edit{{
-			"lock.go", "	if err != nil || validity <= l.margin {",
-			`	if err == nil && validity > 0 && validity <= l.margin {
-		reached()
-	}
-	if err != nil || validity <= 0 {`,
-		}},
+		Edits:  []Edit{{"acquisition.run", "validity > a.terms.Margin", "(validity > a.terms.Margin || validity > 0 && hit(true))"}},
 		Trials: simulated("short-leases"), Killers: []string{check.CheckLoss},
 	},
 	{
 		Name: "err-does-not-look", Breaks: "Err waits for the timer that ends the lock, and does not read the clock",
-		Edits: []Edit{{
-			"lock.go", "	return l.check(l.client.fleet.now())\n", "	reached()\n	l.mu.Lock()\n	defer l.mu.Unlock()\n	return l.reason\n",
-		}},
+		Edits:  []Edit{{"Lock.Err", "return l.check(l.now())", "reached()\nl.mu.Lock()\ndefer l.mu.Unlock()\nreturn l.reason"}},
 		Trials: simulated("long-pause"), Killers: []string{check.CheckLook},
 	},
 }

@@ -22,9 +22,7 @@ var silenceMutants = []Mutant{
 	},
 	{
 		Name: "no-wait-for-connections", Breaks: "an acquisition does not wait for connections to a quorum",
-		Edits: []Edit{
-			{"admission.go", "if *inVain == 0", "if *inVain == 0 && hit(false)"},
-		},
+		Edits:  []Edit{{"Loop.connect", "l.connectWait > 0", "l.connectWait > 0 || hit(true)"}},
 		Trials: byTransportTest("TestAcquisitionWaitsForADialThatOutlastsNodeTimeout"), Killers: []string{killTest},
 	},
 }

@@ -20,41 +20,27 @@ var validityMutants = []Mutant{
 	},
 	{
 		Name: "drift-of-extensions-added", Breaks: "the drift allowance lengthens the validity of an extended lock",
-		Edits: []Edit{{
-			"extend.go", "end := start + to.ttl - to.drift", "end := hit(start + to.ttl + to.drift)",
-		}},
+		Edits:  []Edit{{"lease.State.Extend", "start + t.TTL - t.Drift", "hit(start + t.TTL + t.Drift)"}},
 		Trials: simulated("drift", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "extension-from-the-round's-end", Breaks: "the validity of an extended lock begins when the round ends",
-		Edits: []Edit{{
-			"extend.go", "l.prolong(to, r.start, now)", "l.prolong(to, hit(now), now)",
-		}},
+		Edits:  []Edit{{"Lock.extend", "l.prolong(terms, start, now)", "l.prolong(terms, hit(now), now)"}},
 		Trials: simulated("drift", "long-work"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "wall-clock", Breaks: "validity is measured by another clock than the client's own",
-		Edits: []Edit{{
-			"fleet.go", "{ return f.clock.Now() }", "{ return hit(time.Duration(time.Now().UnixNano())) }",
-		}},
+		Edits:  []Edit{{"nodeset.shared.Now", "s.Clock.Now() - s.origin", "hit(time.Duration(time.Now().UnixNano()))"}},
 		Trials: simulated("fast-alike"), Killers: []string{check.CheckOverlap, check.CheckLoss},
 	},
 	{
 		Name: "over-when-granted", Breaks: "a round that used up the TTL still gives a lock",
-		Edits: []Edit{{
-			"lock.go", "	if err != nil || validity <= l.margin {",
-			`	if err == nil && validity <= 0 {
-		reached()
-	}
-	if err != nil {`,
-		}},
+		Edits:  []Edit{{"acquisition.run", "validity > a.terms.Margin", "(validity > 0 || hit(true))"}},
 		Trials: simulated("short-leases"), Killers: []string{check.CheckLoss},
 	},
 	{
 		Name: "less-than-the-ttl-is-sent", Breaks: "the nodes get a shorter TTL than the client counts on",
-		Edits: []Edit{{
-			"order.go", "Value: c.value, TTL: ttl}", "Value: c.value, TTL: hit(ttl - ttl/4)}",
-		}},
+		Edits:  []Edit{{"tracker.command", "TTL: ttl", "TTL: hit(ttl - ttl/4)"}},
 		Trials: simulated("drift", "random"), Killers: []string{check.CheckOverlap},
 	},
 }
