@@ -1,0 +1,47 @@
+package nodeset
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// The rankings come from fleet.lead as it was before this package existed. Clients of
+// different versions must choose the same queue node.
+func TestTheQueueNodeRankingIsFixed(t *testing.T) {
+	for key, ranking := range map[string][]int{
+		"":               {4, 1, 0, 3, 2},
+		"job":            {0, 4, 1, 2, 3},
+		"lock:orders/42": {4, 1, 2, 3, 0},
+		"nightly-report": {1, 3, 2, 0, 4},
+		"\xff\x00é":      {4, 1, 0, 2, 3},
+	} {
+		s, _ := newSet(t, "a:6379", "b:6379", "c:6379", "d:6379", "e:6379")
+		for skip := range 2 * len(ranking) {
+			got, _ := s.QueueNode(key, skip)
+			assert.Equal(t, ranking[skip%len(ranking)], got, "key %q, skip %d", key, skip)
+		}
+		for _, want := range ranking {
+			got, ok := s.QueueNode(key, 0)
+			assert.True(t, ok)
+			assert.Equal(t, want, got, "key %q", key)
+			s.Members[want].AvoidQueueing(node.VoteError)
+		}
+		_, ok := s.QueueNode(key, 0)
+		assert.False(t, ok)
+	}
+}
+
+func TestAFailedQueueNodeIsAvoidedForAWhile(t *testing.T) {
+	for vote, d := range map[node.Vote]time.Duration{node.VoteError: time.Minute, node.VoteQueued: time.Second} {
+		s, c := newSet(t, "a")
+		s.Members[0].AvoidQueueing(vote)
+		c.now = d - 1
+		assert.False(t, s.Members[0].CanQueue(), vote)
+		c.now = d
+		assert.True(t, s.Members[0].CanQueue(), vote)
+	}
+}

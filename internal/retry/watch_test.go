@@ -1,0 +1,69 @@
+package retry
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/internal/waitlist"
+	"github.com/quorumlock/redlock/node"
+)
+
+func poll(holder rune, position int) nodeset.Reply {
+	return nodeset.Reply{Vote: node.VoteQueued, Found: found(token.Value(holder)), Position: position}
+}
+
+func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		position int
+		every    time.Duration
+		holders  string
+		want     string // one letter for each poll: normal, unchanged or bypassed
+	}{
+		{"checks of one holder back off", 1, time.Second, "AAAAAAAAA", "nununnnun"},
+		{"a new holder restarts the checks", 1, ms, "AAABB", "nunnu"},
+		{"more changes than handoffs explain", 1, ms, "ABCDEFGHIJ", "nnnnnnnnnb"},
+		{"a change at the handoff time limit", 1, time.Second, "AAB", "nun"},
+		{"a change after the handoff time limit", 1, time.Second + 1, "AAB", "nub"},
+		{"only the first waiter can tell", 2, time.Second, "ABCDEFGHIJK", "nnnnnnnnnnn"},
+	} {
+		var w queueWatch
+		route, got := waitlist.Route{Skip: 1}, ""
+		w.join(0)
+		for i, holder := range c.holders {
+			got += string("nub"[w.observe(poll(holder, c.position), time.Duration(i)*c.every, &route)])
+		}
+		assert.Equal(t, c.want, got, c.name)
+		assert.Equal(t, 1+strings.Count(c.want, "b"), route.Skip, c.name)
+	}
+}
+
+func TestTimeBeforeRejoiningDoesNotCount(t *testing.T) {
+	var w queueWatch
+	var route waitlist.Route
+	w.observe(poll('A', 1), 0, &route)
+	w.observe(poll('A', 1), time.Minute, &route)
+	w.join(2 * time.Minute)
+	assert.Equal(t, normal, w.observe(poll('B', 1), 2*time.Minute, &route))
+	assert.True(t, route.Doubted)
+}
+
+func TestTheFirstWaiterPollsEagerlyAfterAChange(t *testing.T) {
+	var w queueWatch
+	var route waitlist.Route
+	assert.False(t, w.isEager(&route))
+	assert.True(t, w.isEager(&waitlist.Route{Doubted: true}))
+	for i, c := range []struct {
+		holder   rune
+		position int
+		want     bool
+	}{{'A', 2, false}, {'B', 1, true}, {'B', 1, false}, {'C', 1, true}} {
+		w.observe(poll(c.holder, c.position), 0, &route)
+		assert.Equal(t, c.want, w.isEager(&route), "poll %d", i)
+	}
+}
