@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -48,7 +49,7 @@ func (c *Client) RaiseFence(ctx context.Context, name string, above int64) error
 	if err != nil {
 		return err
 	}
-	switch votes := c.keys.RaiseFence(ctx, c.opts.key(name), above); {
+	switch votes := lockkey.RaiseFence(ctx, &c.keys, c.opts.key(name), above); {
 	case votes.Err != nil:
 		return c.interruptedError(ctx, node.OpRaise, name, votes.Err)
 	case !votes.Won:

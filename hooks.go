@@ -67,28 +67,28 @@ func (t *Trace) retryHooks(quorum int) (hooks retry.Hooks) {
 	return hooks
 }
 
-// acquireStart returns the time to pass to acquireDone.
-func (t *Trace) acquireStart(ctx context.Context, name string, id uint64) (began time.Time) {
+// tracedRun runs the acquisition between the AcquireStart and AcquireDone hooks.
+func (a *acquisition) tracedRun(id uint64) (*Lock, error) {
+	t := a.opts.Trace
 	if t.AcquireStart != nil {
-		t.AcquireStart(ctx, AcquireStartInfo{Name: name, Call: id})
+		t.AcquireStart(a.caller, AcquireStartInfo{Name: a.name, Call: id})
 	}
+	var began time.Time
 	if t.AcquireDone != nil {
 		began = time.Now()
 	}
-	return began
-}
-
-func (t *Trace) acquireDone(ctx context.Context, name string, id uint64, began time.Time, l *Lock, err error) {
+	l, err := a.run()
 	if t.AcquireDone != nil {
-		info := LockInfo{Name: name}
+		info := LockInfo{Name: a.name}
 		if l != nil {
 			info = l.info()
 		}
-		t.AcquireDone(ctx, AcquireDoneInfo{LockInfo: info, Call: id, Elapsed: time.Since(began), Err: err})
+		t.AcquireDone(a.caller, AcquireDoneInfo{LockInfo: info, Call: id, Elapsed: time.Since(began), Err: err})
 	}
 	if l != nil {
 		l.announce()
 	}
+	return l, err
 }
 
 // announce allows the end of the lock to be traced, now that its acquisition has been.

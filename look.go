@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/token"
@@ -57,7 +58,7 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	replies, err := c.keys.Inspect(ctx, c.opts.key(name), 0, c.opts.NodeTimeout)
+	replies, err := lockkey.Inspect(ctx, &c.keys, c.opts.key(name), 0, c.opts.NodeTimeout)
 	if err != nil {
 		return nil, c.interruptedError(ctx, node.OpLook, name, err)
 	}

@@ -110,11 +110,7 @@ func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, ca
 	}
 	id := calls.Add(1)
 	a.retry = retry.NewLoop(a.ctx, c.scheduler, id, a.keySpec(), a.opts.retryPolicy(wait))
-
-	began := c.opts.Trace.acquireStart(ctx, name, id)
-	lock, err := a.run()
-	c.opts.Trace.acquireDone(ctx, name, id, began, lock, err)
-	return lock, err
+	return a.tracedRun(id)
 }
 
 func (c *Client) newAcquisition(ctx context.Context, name string, ttl time.Duration, call []CallOption) (acquisition, error) {

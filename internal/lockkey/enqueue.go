@@ -36,7 +36,7 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 		}
 	}
 	r.launch(0)
-	result := r.wait(ctx, k.nodes().Activity.Draining)
+	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
 	if result.Err != nil {
 		return nodeset.Reply{}, result.Err
 	}

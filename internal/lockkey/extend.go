@@ -31,7 +31,9 @@ func (k *Key) Extend(terms lease.Terms) *Extension {
 }
 
 // Wait waits until the vote is decided, ctx ends or the client is closed.
-func (x *Extension) Wait(ctx context.Context) Result { return x.wait(ctx, x.nodes().Activity.Closed) }
+func (x *Extension) Wait(ctx context.Context) Result {
+	return awaitVotes(ctx, x.nodes().Activity.Closed, &x.round)
+}
 
 // Repair sets the key on the nodes that report it missing, now or later. Call it only
 // after a quorum has confirmed the extension in time.

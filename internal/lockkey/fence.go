@@ -57,7 +57,7 @@ func (k *Key) agreeOnFence(ctx context.Context, result Result) Result {
 		r := newRound(t, t.fencedCommand(node.OpNumber, 0, higher), nodes.Quorum)
 		r.addAll()
 		r.broadcast(false)
-		if result = r.wait(ctx, nodes.Activity.Draining); result.Err != nil {
+		if result = awaitVotes(ctx, nodes.Activity.Draining, r); result.Err != nil {
 			return result
 		}
 		fence = agreed(r.fences(), nodes.Quorum)
@@ -102,8 +102,8 @@ func (r *round) fences() []int64 {
 }
 
 // RaiseFence makes the nodes issue only tokens above fence for key.
-func (env *Env) RaiseFence(ctx context.Context, key string, fence int64) Result {
-	return sendRaise(env, key, fence, env.Nodes.NodeTimeout, true).wait(ctx, env.Nodes.Activity.Draining)
+func RaiseFence(ctx context.Context, env *Env, key string, fence int64) Result {
+	return awaitVotes(ctx, env.Nodes.Activity.Draining, sendRaise(env, key, fence, env.Nodes.NodeTimeout, true))
 }
 
 // sendRaise uses a tracker of its own, so that it does not delay the lock's requests.

@@ -15,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // Env is what all keys of a client share.
@@ -90,6 +91,12 @@ type Result struct {
 
 	fenceConflict bool // a quorum set the key, but with different fencing tokens
 	round         *round
+}
+
+// awaitVotes waits for the decision of r, or until ctx or stop ends.
+func awaitVotes(ctx, stop context.Context, r *round) Result {
+	err := r.wait(ctx, stop)
+	return Result{Won: err == nil && r.decision() == quorum.Won, Err: err, round: r}
 }
 
 // Replies returns each node's reply as of the decision.

@@ -65,7 +65,7 @@ func (r ReleaseResult) Replies() []nodeset.Reply { return r.round.replies() }
 // out. The remaining deletes continue in the background.
 func (r *Release) Wait() ReleaseResult {
 	nodes := r.nodes()
-	err := r.wait(context.Background(), nodes.Activity.Closed).Err
+	err := r.wait(context.Background(), nodes.Activity.Closed)
 	clean, holders := r.tracker.census()
 	return ReleaseResult{Err: err, Deleted: clean >= nodes.Quorum, Held: holders >= nodes.Quorum, round: &r.round}
 }

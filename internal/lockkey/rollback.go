@@ -53,7 +53,7 @@ func (k *Key) Rollback(ctx context.Context, set Result) Report {
 		return report
 	}
 	defer r.closeAfter(left, failed).Stop()
-	if err := r.wait(ctx, nodes.Activity.Draining).Err; err != nil {
+	if err := r.wait(ctx, nodes.Activity.Draining); err != nil {
 		return Report{Err: err}
 	}
 	report.Rollback = r.replies()

@@ -200,20 +200,21 @@ func (r *round) count(i int, b ballot) {
 	r.votes.Answer(i, vote, b)
 }
 
-// wait waits for the decision. It is interrupted if ctx or stop ends first.
-func (r *round) wait(ctx, stop context.Context) Result {
+// wait waits for the decision. If ctx or stop ends first, it returns the cause.
+func (r *round) wait(ctx, stop context.Context) error {
 	select {
 	case <-r.votes.Decided(): // a decision takes precedence over cancellation
+		return nil
 	default:
-		select {
-		case <-r.votes.Decided():
-		case <-ctx.Done():
-			return Result{Err: context.Cause(ctx), round: r}
-		case <-stop.Done():
-			return Result{Err: context.Cause(stop), round: r}
-		}
 	}
-	return Result{Won: r.decision() == quorum.Won, round: r}
+	select {
+	case <-r.votes.Decided():
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-stop.Done():
+		return context.Cause(stop)
+	}
 }
 
 func (r *round) decision() quorum.Decision {

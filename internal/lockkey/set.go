@@ -30,7 +30,7 @@ func (k *Key) Set(ctx context.Context) Result {
 		r = k.sendSet()
 	}
 	k.handoff = nil // a held lock must not retain the round
-	result := r.wait(ctx, k.nodes().Activity.Draining)
+	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
 	if result.Won && k.tracker.env.Counters != "" {
 		return k.agreeOnFence(ctx, result)
 	}

@@ -99,7 +99,7 @@ func (l *Loop) isStuck(ctx context.Context, i int, value token.Found) bool {
 	if !quorumLeft {
 		return true
 	}
-	replies, err := spec.Env.Inspect(ctx, spec.Key, suspects, spec.NodeTimeout)
+	replies, err := lockkey.Inspect(ctx, spec.Env, spec.Key, suspects, spec.NodeTimeout)
 	if err != nil || replies[i].Found != value {
 		return false
 	}
