@@ -47,6 +47,8 @@ type Lock struct {
 	late      bool // the validity had ended when Release was first called
 	inDo      bool // a function of Do runs under the lock
 	announced bool // the trace has been told of the acquisition
+
+	delaysShutdown bool // see scheduleCleanupLocked
 }
 
 // newLock returns a held lock, or false if the client is shutting down or closed.
@@ -244,17 +246,30 @@ func (l *Lock) endAndUnlock(class error, causes ...error) error {
 
 // scheduleCleanupLocked deletes the keys of a lost lock if a failed extension may have
 // prolonged them. It waits for the end of the validity, because the holder may still be
-// stopping.
+// stopping. Shutdown waits too, unless the keys are only on a minority of nodes.
 func (l *Lock) scheduleCleanupLocked() {
 	if !l.lease.KeysMayOutlive() && !l.denied {
 		return
 	}
 	nodes := l.client.nodes
+	if l.delaysShutdown = !l.denied; l.delaysShutdown {
+		nodes.Activity.Enter()
+	}
 	nodes.Clock.AfterFunc(l.lease.Remaining(l.now()), func() {
 		if !nodes.Activity.IsClosed() {
 			l.key.Discard()
 		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.stopDelayingShutdownLocked()
 	})
+}
+
+func (l *Lock) stopDelayingShutdownLocked() {
+	if l.delaysShutdown {
+		l.delaysShutdown = false
+		l.client.nodes.Activity.Leave()
+	}
 }
 
 func (l *Lock) endError(class error, causes ...error) error {

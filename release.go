@@ -67,6 +67,7 @@ func (l *Lock) releaseOnce(ctx context.Context) error {
 		l.released, l.late = true, now >= l.lease.End || l.denied
 	}
 	late := l.late
+	l.stopDelayingShutdownLocked() // this call deletes the keys now
 	_ = l.endAndUnlock(ErrReleased)
 
 	call.err = l.deleteKey(ctx, late)

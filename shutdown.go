@@ -68,7 +68,8 @@ func (c *Client) Shutdown(ctx context.Context) error {
 		}
 	}
 
-	// A lock that is missing from held has begun its release, so the second wait covers it.
+	// A lock enters the activity before it leaves held, if it has keys to delete. The second
+	// wait, in flush, therefore covers every lock that this list misses.
 	_ = activity.Wait(ctx)
 	held := c.held()
 	errs := []error{c.flush(ctx), leftError(held), c.Close()}

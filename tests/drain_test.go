@@ -127,6 +127,18 @@ func TestShutdownWaitsForAReleaseThatHasSentNothingYet(t *testing.T) {
 	})
 }
 
+func TestShutdownDeletesKeysThatAFailedExtensionProlonged(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(10 * time.Second)
+		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
+		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Hour))
+		<-lock.Done()
+		margin := lock.Remaining()
+		assert.Equal(t, margin, caseTakes(func() { assert.NoError(t, c.client.Shutdown(t.Context())) }))
+		assert.Zero(t, keys(c.nodes))
+	})
+}
+
 func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 	for yields := range 1000 {
 		nodes := redlocktest.Nodes(3)
