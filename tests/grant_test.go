@@ -108,6 +108,32 @@ func TestAQueuedLockHasItsFullTTLOnEveryNode(t *testing.T) {
 	})
 }
 
+func TestWaitersKeepTheirOrderBehindAHoldMarker(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(10*time.Second))
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		for caller := range 3 {
+			c.queue(t.Context(), t, &all, caller, c.client(t, nil), 50*time.Millisecond)
+		}
+		time.Sleep(3 * time.Second)
+		require.NoError(t, holder.Release(t.Context()))
+		all.Wait()
+		assert.Equal(t, []int{0, 1, 2}, c.order)
+	})
+}
+
+func TestAWaiterBacksOffFromAPersistentSplit(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		queueNode := c.queueNode(t)
+		occupy("one", time.Hour, c.nodes[(queueNode+1)%3])
+		occupy("another", time.Hour, c.nodes[(queueNode+2)%3])
+		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(5*time.Second))
+		requireClass(t, redlock.ErrSplit, err)
+		assert.Less(t, c.commands(), 200.0)
+	})
+}
+
 // A lateRefresh node receives the write that follows its queue grant 200 ms late.
 type lateRefresh struct {
 	node.Node

@@ -65,7 +65,7 @@ type planner struct {
 
 	holder      token.Found   // the last observed holder
 	holderSince time.Duration // when it was first observed
-	overtaken   int           // queue grants that were lost to that holder
+	overtaken   int           // queue grants that were lost since then
 }
 
 // waitsForSuspects reports whether the next attempt should wait for suspects whose votes
@@ -80,11 +80,9 @@ func (p *planner) next(f *Failure, a attempt) step {
 	last := p.tries == maxTries || canQueue
 
 	seenBefore := f.holder.Known && f.holder == p.holder
-	if !seenBefore {
+	if f.holder.Known && !seenBefore {
+		p.holder, p.holderSince = f.holder, a.now
 		p.overtaken = 0 // waiting longer for each new holder would starve this caller
-		if f.holder.Known {
-			p.holder, p.holderSince = f.holder, a.now
-		}
 	}
 	// A failed attempt would have been rolled back within the node timeout.
 	stayed := seenBefore && a.now-p.holderSince >= p.NodeTimeout

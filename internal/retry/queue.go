@@ -65,7 +65,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 		case bypassed:
 			return false
 		case unchanged:
-			if l.isStuck(ctx, i, reply.Found) {
+			if l.step.queueFor == 0 && l.isStuck(ctx, i, reply.Found) {
 				member.AvoidQueueing(reply.Vote)
 				return false
 			}

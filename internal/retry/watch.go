@@ -7,6 +7,7 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/internal/waitlist"
+	"github.com/quorumlock/redlock/node"
 )
 
 // progress is what a poll says about a queue.
@@ -22,7 +23,8 @@ const (
 //
 // Releases bypass a queue if they come from older clients that name the nodes differently
 // and so chose another queue node. The first waiter can tell: the key changes more often, or
-// for longer, than handoffs within one client can explain.
+// for longer, than handoffs within one client can explain. One change is never enough: a
+// newcomer may have taken a key that had expired.
 type queueWatch struct {
 	holder token.Found // at the last poll
 	polls  int         // consecutive polls that found holder since join
@@ -44,7 +46,7 @@ func (w *queueWatch) isEager(route *waitlist.Route) bool {
 
 // observe records a poll that was sent at asked. If the queue is bypassed, it advances route.
 func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *waitlist.Route) progress {
-	changed, stillFirst, waited := reply.Found != w.holder, w.first && reply.Position == 1, w.polled-w.since
+	changed, stillFirst, waited := !sameLock(reply.Found, w.holder), w.first && reply.Position == 1, w.polled-w.since
 	joined := w.polls == 0
 	if changed {
 		w.polls = 0
@@ -57,7 +59,7 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 		w.since, w.changes = asked, 0
 	case changed:
 		w.changes++
-		if w.changes > waitlist.MaxHandoffs || waited > waitlist.MaxHandoffTime {
+		if w.changes > waitlist.MaxHandoffs || w.changes > 1 && waited > waitlist.MaxHandoffTime {
 			*w, *route = queueWatch{}, waitlist.Route{Skip: route.Skip + 1, Doubted: true}
 			return bypassed
 		}
@@ -68,3 +70,6 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 	}
 	return normal
 }
+
+// sameLock reports whether a is b, or the minimum-hold marker that b has left.
+func sameLock(a, b token.Found) bool { return a == b || a.Value == b.Value+node.MarkSuffix }

@@ -28,8 +28,9 @@ func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
 		{"checks of one holder back off", 1, time.Second, "AAAAAAAAA", "nununnnun"},
 		{"a new holder restarts the checks", 1, ms, "AAABB", "nunnu"},
 		{"more changes than handoffs explain", 1, ms, "ABCDEFGHIJ", "nnnnnnnnnb"},
-		{"a change at the handoff time limit", 1, time.Second, "AAB", "nun"},
-		{"a change after the handoff time limit", 1, time.Second + 1, "AAB", "nub"},
+		{"a second change at the handoff time limit", 1, time.Second, "ABC", "nnn"},
+		{"a second change after the handoff time limit", 1, time.Second + 1, "ABC", "nnb"},
+		{"a single change", 1, time.Minute, "AAB", "nun"},
 		{"only the first waiter can tell", 2, time.Second, "ABCDEFGHIJK", "nnnnnnnnnnn"},
 	} {
 		var w queueWatch
