@@ -46,7 +46,7 @@ type fleet struct {
 
 // The users of docs/runbook.md and docs/command.md.
 var (
-	locksUser  = strings.Fields("ACL SETUSER locks on >secret ~locks:* resetchannels -@all +hello +set +get +del +pttl +pexpire +evalsha +eval +script|load +zadd +zrem +zrange +zrank +publish +subscribe &redlock:wake:* +hget +hset")
+	locksUser  = strings.Fields("ACL SETUSER locks on >secret ~locks:* resetchannels -@all +hello +set +get +del +pttl +pexpire +evalsha +eval +script|load +zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub &redlock:wake:* +hget +hset")
 	doctorUser = strings.Fields("ACL SETUSER doctor on >secret ~locks:* resetchannels -@all +hello +info +time +config|get +hlen +acl|dryrun +scan +pttl")
 )
 
@@ -248,7 +248,7 @@ func TestAMissingRightIsNamed(t *testing.T) {
 		rights        string
 	}{
 		{"locks", "fail rights", 78, "+set +get +del +pttl +pexpire +eval +evalsha +script|load"},
-		{"locks", "note queues", 0, "+zadd +zrem +zrange +zrank +publish +subscribe"},
+		{"locks", "note queues", 0, "+zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub"},
 		{"locks", "note fencing", 0, "+hget +hset"},
 		{"doctor", "unknown unread", 78, "+info +time +config|get +hlen +acl|dryrun +scan +pttl"},
 	} {

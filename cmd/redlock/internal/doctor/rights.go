@@ -15,6 +15,7 @@ import (
 const (
 	toLock  = "locking"
 	toQueue = "queueing"
+	toSkip  = "detecting dead waiters"
 	toFence = "fencing"
 )
 
@@ -33,6 +34,7 @@ var rights = []struct{ right, use, command string }{
 	{"+zrange", toQueue, "ZRANGE KEY:none 0 0"},
 	{"+zrank", toQueue, "ZRANK KEY:none x"},
 	{"+publish", toQueue, "PUBLISH " + channel + " x"},
+	{"+pubsub|numsub", toSkip, "PUBSUB NUMSUB " + channel},
 	{"+hget", toFence, "HGET KEY:none x"},
 	{"+hset", toFence, "HSET KEY:none x x x"}, // an error in any case: a value is missing
 }
@@ -90,7 +92,7 @@ func (m *master) lacking(use string) string { return neededFor(use, m.denied, " 
 // disabledCommands reports commands that the library needs and no ACL rule can enable.
 func disabledCommands(_ *fleet, m *master) (level, text string) {
 	var parts []string
-	for _, use := range []string{toLock, toQueue, toFence} {
+	for _, use := range []string{toLock, toQueue, toSkip, toFence} {
 		names := neededFor(use, m.disabled, ", ")
 		if names == "" {
 			continue
@@ -114,8 +116,12 @@ func mayLock(_ *fleet, m *master) (level, text string) {
 }
 
 func mayQueue(_ *fleet, m *master) (level, text string) {
-	if missing := m.lacking(toQueue); missing != "" {
-		return note, "waiters poll instead of queueing, because the lock user lacks the permissions " + missing
+	missing, optional := m.lacking(toQueue), m.lacking(toSkip)
+	switch {
+	case missing != "":
+		return note, "waiters poll instead of queueing, because the lock user lacks the permissions " + strings.TrimSpace(missing+" "+optional)
+	case optional != "":
+		return note, "a dead waiter can be granted a lock while any client uses PSUBSCRIBE on redlock's channels, because the lock user lacks the permission " + optional
 	}
 	return "", ""
 }
