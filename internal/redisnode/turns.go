@@ -42,9 +42,17 @@ type turn struct {
 var errMissed = errors.New("no connection on which the server could tell whose turn it is")
 
 func newTurns(s *sender) *turns {
+	return &turns{sender: s, channel: newChannel(rand.Read), expected: map[string]*turn{}}
+}
+
+// newChannel returns a unique channel name. It panics if read fails, which rand.Read can do
+// before Go 1.24: clients that shared a channel would keep each other's dead waiters alive.
+func newChannel(read func([]byte) (int, error)) string {
 	var id [16]byte
-	_, _ = rand.Read(id[:]) // never fails, see its documentation
-	return &turns{sender: s, channel: "redlock:wake:" + hex.EncodeToString(id[:]), expected: map[string]*turn{}}
+	if _, err := read(id[:]); err != nil {
+		panic("redlock: crypto/rand failed to read random data: " + err.Error())
+	}
+	return "redlock:wake:" + hex.EncodeToString(id[:])
 }
 
 // send sends an OpQueue, once the server can tell its turn.
