@@ -3,7 +3,8 @@
 // A lease is safe only as long as its holder's idea of elapsed time is right,
 // so the clock that measures it must not follow the wall clock (which an
 // operator or NTP may set) and must count the time that the machine spent
-// suspended (during which other machines went on). [System] is that clock.
+// suspended (during which other machines went on). [System] is that clock on
+// Linux and macOS; on other systems it may miss a suspend.
 // [Skewed] is a clock that is wrong in a chosen way, for tests and simulations.
 //
 // A clock may tell the time of day as well, see [Wall]. Nothing that decides whether
@@ -16,8 +17,9 @@ import "time"
 // Implementations are safe for concurrent use.
 type Clock interface {
 	// Now returns the time elapsed since some fixed origin. It never goes
-	// back, and it goes on while the machine is suspended. Only differences
-	// of two readings of one Clock mean anything.
+	// back, and it should go on while the machine is suspended; see [System]
+	// for the systems on which it does. Only differences of two readings of
+	// one Clock mean anything.
 	Now() time.Duration
 
 	// AfterFunc runs f in its own goroutine once d has passed on this clock;

@@ -9,6 +9,12 @@ import (
 // clockBoottime is CLOCK_BOOTTIME of clock_gettime(2): CLOCK_MONOTONIC plus the time suspended.
 const clockBoottime = 7
 
+// newSuspendCounter returns a function that reports how long the machine has been suspended,
+// plus a constant.
+func newSuspendCounter(start time.Time) func() time.Duration {
+	return func() time.Duration { return suspendedSince(start) }
+}
+
 // suspendedSince returns how long the machine has been suspended, plus a constant that
 // depends on start. Boottime is read first, so a pause between the two readings can only
 // make the result too small; correcting an overestimate would move the clock backwards.

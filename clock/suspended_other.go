@@ -1,8 +1,10 @@
-//go:build !linux
+//go:build !linux && !darwin
 
 package clock
 
 import "time"
 
-// suspendedSince returns zero: other systems use only Go's monotonic clock.
-func suspendedSince(time.Time) time.Duration { return 0 }
+// newSuspendCounter counts nothing: other systems use only Go's monotonic clock.
+func newSuspendCounter(time.Time) func() time.Duration {
+	return func() time.Duration { return 0 }
+}

@@ -11,10 +11,10 @@ const suspendStep = time.Millisecond
 
 // System returns a clock that starts at zero now. It follows Go's monotonic
 // clock, which no setting of the wall clock moves, plus the time that the
-// machine was suspended (Linux: CLOCK_BOOTTIME less CLOCK_MONOTONIC; a suspend
-// shorter than a millisecond is not seen; other systems: as Go's monotonic
-// clock does). A stop of the virtual machine together with its clocks cannot
-// be seen from inside.
+// machine was suspended. Linux reports that time through CLOCK_BOOTTIME, and
+// macOS through kern.boottime. On other systems a suspend counts only if Go's
+// monotonic clock counts it. A suspend shorter than a millisecond is not seen,
+// nor is a pause of a virtual machine together with its clocks.
 //
 // Its timers are Go's. They do not run while the machine is suspended, so they
 // are late by that much afterwards, while Now is right at once.
@@ -26,7 +26,7 @@ func System() Clock {
 	if start == start.Round(0) { //nolint:staticcheck // Equal would not see what == sees: no monotonic reading, so a bubble's time
 		return newSystem(func(time.Time) time.Duration { return 0 }) // fake time has no suspends
 	}
-	w := watch{start: start, ask: func() time.Duration { return suspendedSince(start) }}
+	w := watch{start: start, ask: newSuspendCounter(start)}
 	return newSystem(w.suspended)
 }
 
