@@ -33,6 +33,7 @@ type statements struct {
 	claim  string
 	fence  string
 	latest string // put behind fence, makes it read the latest row in every isolation level
+	inTx   string // put behind fence, makes it find no row outside a transaction, where the server can tell
 }
 
 var dialects = [...]statements{
@@ -64,6 +65,8 @@ ON DUPLICATE KEY UPDATE claimed_at = IF(fence <= VALUES(fence), CURRENT_TIMESTAM
 fence = GREATEST(fence, VALUES(fence))`,
 		fence:  `SELECT fence FROM redlock_fence WHERE name = ?`,
 		latest: ` FOR UPDATE`,
+		// Only MariaDB has the variable, and only MariaDB executes this kind of comment.
+		inTx: ` /*M! AND @@in_transaction = 1 */`,
 	},
 	SQLite: {
 		name: "SQLite",
@@ -87,11 +90,22 @@ func (s statements) of(table string) statements {
 	return s
 }
 
+var errTxEnded = errors.New("the transaction has already ended, so the claim guards nothing: TRUNCATE and other DDL statements commit implicitly")
+
 // run claims name, and returns the fence that the store has after it.
 func (s statements) run(ctx context.Context, tx *sql.Tx, name string, token int64) (have int64, err error) {
 	err = tx.QueryRowContext(ctx, s.claim, name, token).Scan(&have)
-	if errors.Is(err, sql.ErrNoRows) {
-		err = tx.QueryRowContext(ctx, s.fence+s.latest, name).Scan(&have)
+	if !errors.Is(err, sql.ErrNoRows) {
+		return have, err
+	}
+	err = tx.QueryRowContext(ctx, s.fence+s.inTx+s.latest, name).Scan(&have)
+	if s.inTx == "" || !errors.Is(err, sql.ErrNoRows) {
+		return have, err
+	}
+	// If the row exists, the transaction has ended. A stale token is still reported as stale.
+	err = tx.QueryRowContext(ctx, s.fence+s.latest, name).Scan(&have)
+	if err == nil && have <= token {
+		err = errTxEnded
 	}
 	return have, err
 }

@@ -20,6 +20,9 @@
 // it accepts the late write of an old holder if the new one has read but not written
 // yet, and the new one then overwrites it.
 //
+// On MySQL and MariaDB, TRUNCATE and other DDL statements commit implicitly, which ends
+// the claim; see [Guard.Claim].
+//
 // # When a claim is refused
 //
 // After [ErrStale] roll back, stop the work and release the lock. Do not try again
@@ -44,7 +47,7 @@ var ErrStale = errors.New("fence: a newer holder has been here")
 // errNoRow is what [Check] can tell.
 var errNoRow = fmt.Errorf("%w, or there is no such row", ErrStale)
 
-// A StaleError is the error of a refused [Guard.Claim]. It wraps [ErrStale].
+// A StaleError is the error of a refused [Guard.Claim] or [Verify]. It wraps [ErrStale].
 type StaleError struct {
 	Name  string // of the lock
 	Token int64  // the fence that was refused
@@ -70,7 +73,12 @@ func (e *StaleError) Unwrap() error { return ErrStale }
 //
 // MySQL counts a row that was written with the values it had already as not changed,
 // unless the connection asks for found rows: clientFoundRows=true in the DSN of
-// go-sql-driver/mysql.
+// go-sql-driver/mysql. With that setting a refused INSERT ... ON DUPLICATE KEY UPDATE
+// also counts as one row, and Check returns nil. Use [Verify] for an upsert on MySQL.
+//
+// The fence column must be a BIGINT. Outside strict mode MySQL clamps a token to the
+// range of a smaller type, and the guard then accepts every holder. Check cannot detect
+// that; Verify does.
 func Check(result sql.Result, err error) error {
 	if err != nil {
 		return err
@@ -81,6 +89,39 @@ func Check(result sql.Result, err error) error {
 	}
 	if rows == 0 {
 		return errNoRow
+	}
+	return nil
+}
+
+// Verify checks a guarded write by reading the row's fence back, so unlike [Check] it
+// does not depend on how the driver counts rows. Query the row after the write, in the
+// same transaction, and on MySQL with FOR UPDATE:
+//
+//	row := tx.QueryRowContext(ctx, "SELECT fence FROM settlement WHERE day = ? FOR UPDATE", day)
+//	err := fence.Verify(row, "settle:2026-06-30", lock.Fence())
+//
+// Verify returns nil if the stored fence equals token, and a [*StaleError] with the
+// given lock name if it is greater. It returns another error if the stored fence is
+// smaller, as in a column that is too narrow, if token is not positive, or if the query
+// failed. A missing row is [sql.ErrNoRows], wrapped. Roll back after any error.
+func Verify(row *sql.Row, name string, token int64) error {
+	var have int64
+	if err := row.Scan(&have); err != nil {
+		return fmt.Errorf("fence: verify %q: %w", name, err)
+	}
+	if token <= 0 {
+		return fmt.Errorf("fence: verify %q with %d: the lock has no fence: set Options.Fencing", name, token)
+	}
+	return compare("verify", name, token, have)
+}
+
+// compare returns an error unless the database holds token after a write of it.
+func compare(op, name string, token, have int64) error {
+	switch {
+	case have > token:
+		return &StaleError{Name: name, Token: token, Have: have}
+	case have < token: // a narrow column, or a trigger or a policy of the table
+		return fmt.Errorf("fence: %s %q with %d: the database kept %d; check that the fence column is a BIGINT", op, name, token, have)
 	}
 	return nil
 }

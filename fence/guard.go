@@ -38,7 +38,8 @@ type Querier interface {
 // Schema returns the statement that creates the table if it does not exist. It belongs
 // in a migration: PostgreSQL may answer with an error if several programs run it at the
 // same time, and MySQL commits the transaction that it is run in. Programs that claim
-// need the rights to select, insert and update.
+// need the rights to select, insert and update. In a table of your own design, the
+// fence column must be a BIGINT.
 //
 // The table has one row for each name ever claimed. Delete a row (column claimed_at is
 // the time of its latest claim) only when no older holder can still be about to write.
@@ -76,6 +77,11 @@ func (g Guard) FenceSQL() string { return g.must().fence }
 // of the transaction that writes would guard nothing. A rollback undoes it, also one to
 // a savepoint from before the claim.
 //
+// On MySQL and MariaDB, TRUNCATE, CREATE, ALTER, DROP, LOCK TABLES and similar statements
+// commit implicitly. That ends the claim, and later statements of tx commit one by one,
+// unguarded. Use DELETE instead of TRUNCATE, and run DDL outside tx. On MariaDB, Claim
+// fails if tx has already ended in this way; on MySQL it cannot tell.
+//
 // After any error roll tx back. The error is
 //
 //   - a [*StaleError], which wraps [ErrStale], if a newer holder has claimed the name.
@@ -86,6 +92,7 @@ func (g Guard) FenceSQL() string { return g.must().fence }
 //     SERIALIZABLE, a deadlock, a lock timeout, SQLITE_BUSY. The claim of the new
 //     transaction decides.
 //   - that of the context, wrapped, if it ended first.
+//   - another one if tx has ended by an implicit commit, or the table did not store token.
 //   - another one if the arguments or the Guard cannot be used; then nothing was sent.
 //     A name has 1 to 1024 bytes, is UTF-8 and has no NUL; token is above 0.
 func (g Guard) Claim(ctx context.Context, tx *sql.Tx, name string, token int64) error {
@@ -97,15 +104,10 @@ func (g Guard) Claim(ctx context.Context, tx *sql.Tx, name string, token int64) 
 		return fmt.Errorf("fence: claim %q with %d: the lock has no fence: set Options.Fencing", name, token)
 	}
 	have, err := s.run(ctx, tx, name, token)
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("fence: claim %q in a %v database: %w", name, g.Dialect, withContext(ctx, err))
-	case have > token:
-		return &StaleError{Name: name, Token: token, Have: have}
-	case have < token: // a trigger or a policy of the table
-		return fmt.Errorf("fence: claim %q with %d: the database kept %d", name, token, have)
 	}
-	return nil
+	return compare("claim", name, token, have)
 }
 
 // Fence returns the greatest fence that has claimed name, or 0 if none has. It locks
