@@ -197,6 +197,10 @@ func (r *replayed) inScript(c process.Command) {
 		r.goes(s.ends)
 		s.ends = ""
 	}
+	if verb == "pubsub" {
+		require.Equal(r.t, "NUMSUB", c.Args[1], r.where)
+		return
+	}
 	if verb == "publish" {
 		require.Contains(r.t, r.queues[s.key], c.Args[2], "it does not wait: %s", r.where)
 		require.Equal(r.t, r.queues[s.key][c.Args[2]].channel, c.Args[1], r.where)
