@@ -297,7 +297,7 @@ func (l *Lock) LogValue() slog.Value {
 		return slog.StringValue(l.String())
 	}
 	attrs := []slog.Attr{
-		slog.String("name", quote.Shorten(l.Name())),
+		slog.String("name", logName(l.Name())),
 		tokenAttr(l.Token()),
 		slog.Duration("remaining", l.Remaining()),
 	}

@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"log/slog"
+	"strings"
 
 	"github.com/quorumlock/redlock/internal/quote"
 )
@@ -134,10 +135,13 @@ func (l traceLogger) orphan(i OrphanInfo) {
 		level = slog.LevelWarn
 	}
 	l.log.LogAttrs(context.Background(), level, "orphan "+i.State.String(), slog.String("node", i.Node),
-		slog.String("key", quote.Shorten(i.Key)), tokenAttr(i.Token))
+		slog.String("key", logName(i.Key)), tokenAttr(i.Token))
 }
 
-func nameAttr(name string) slog.Attr { return slog.String("lock", quote.Shorten(name)) }
+func nameAttr(name string) slog.Attr { return slog.String("lock", logName(name)) }
+
+// logName shortens a name and makes it valid UTF-8, which exporters such as OTLP require.
+func logName(name string) string { return strings.ToValidUTF8(quote.Shorten(name), "\uFFFD") }
 
 func tokenAttr(token string) slog.Attr { return slog.String("token", shortToken(token)) }
 

@@ -5,6 +5,7 @@ package tests
 import (
 	"bytes"
 	"context"
+	"io"
 	"log/slog"
 	"reflect"
 	"strings"
@@ -131,3 +132,15 @@ type errorsOf []error
 
 func (errorsOf) Error() string     { return "several" }
 func (e errorsOf) Unwrap() []error { return e }
+
+func TestLogsHaveValidUTF8(t *testing.T) {
+	var names []string
+	logger := slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == "lock" {
+			names = append(names, a.Value.String())
+		}
+		return a
+	}}))
+	redlock.LogTrace(logger).AcquireDone(ctx, redlock.AcquireDoneInfo{LockInfo: redlock.LockInfo{Name: "id:\xff"}})
+	assert.Equal(t, []string{"id:\uFFFD"}, names)
+}
