@@ -109,6 +109,6 @@ var fenceMutants = []Mutant{
 				"key.Set(a.ctx)\nif at, second := votes.RoundStart(); second && !key.Granted() {\nstart = hit(at)\n}",
 			},
 		},
-		Trials: simulated("wall-clocks"), Killers: []string{check.CheckOverlap},
+		Trials: simulated("wall-clocks"), Killers: []string{check.CheckDeadline, check.CheckOverlap},
 	},
 }

@@ -26,7 +26,17 @@ var validityMutants = []Mutant{
 	{
 		Name: "extension-from-the-round's-end", Breaks: "the validity of an extended lock begins when the round ends",
 		Edits:  []Edit{{"Lock.extend", "l.prolong(terms, start, now)", "l.prolong(terms, hit(now), now)"}},
-		Trials: simulated("drift", "long-work"), Killers: []string{check.CheckOverlap},
+		Trials: simulated("drift", "long-work"), Killers: []string{check.CheckDeadline, check.CheckOverlap},
+	},
+	{
+		Name: "handoff-counts-from-the-wakeup", Breaks: "after a handoff, the validity begins when the caller wakes, not before the writes",
+		Edits:  []Edit{{"Key.Start", "k.handoff.start", "hit(k.nodes().Now())"}},
+		Trials: simulated("handoff-pause"), Killers: []string{check.CheckDeadline},
+	},
+	{
+		Name: "late-swap-shortens", Breaks: "the write that replaces a queue grant shortens a key that was extended meanwhile",
+		Edits:  []Edit{{"Node.applyLocked", "max(expires, found.expires)", "hit(expires)"}},
+		Trials: byTest("TestALateRefreshDoesNotShortenAnExtendedLock"), Killers: []string{killTest},
 	},
 	{
 		Name: "wall-clock", Breaks: "validity is measured by another clock than the client's own",
