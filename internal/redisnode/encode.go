@@ -3,6 +3,7 @@ package redisnode
 import (
 	"context"
 	_ "embed" // the scripts
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -47,9 +48,8 @@ var swapSource string
 // queues takes longer.
 const opPass = node.OpCount
 
-// sources are the scripts by operation. Those that are seldom sent are not loaded
-// beforehand. The others cost each new connection some 20 us.
-var sources = [node.OpCount + 1]string{
+// sources are the scripts by operation. Each new connection loads the common ones.
+var sources = compact([node.OpCount + 1]string{
 	node.OpAcquire: acquireSource,
 	node.OpExtend:  extendSource,
 	node.OpRelease: releaseSource,
@@ -60,6 +60,21 @@ var sources = [node.OpCount + 1]string{
 	node.OpQueue:   turnsSource + queueSource,
 	node.OpSwap:    swapSource,
 	opPass:         turnsSource + passSource,
+})
+
+// compact removes comment lines and indentation, which would slow down each handshake. It keeps the
+// line numbers for the server's error messages.
+func compact(all [node.OpCount + 1]string) [node.OpCount + 1]string {
+	for op, source := range all {
+		lines := strings.Split(source, "\n")
+		for i, line := range lines {
+			if lines[i] = strings.TrimSpace(line); strings.HasPrefix(lines[i], "--") {
+				lines[i] = ""
+			}
+		}
+		all[op] = strings.Join(lines, "\n")
+	}
+	return all
 }
 
 // loaded returns the operations whose scripts a new connection loads.
