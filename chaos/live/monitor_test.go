@@ -125,12 +125,13 @@ type place struct{ channel, ttl, value string }
 
 // A script is a call of one.
 type script struct {
-	key   string
-	own   place
-	kind  string          // release, extend, queue or swap
-	ends  string          // the token that it releases, until its first command runs
-	mine  map[string]bool // the values that it may replace: its caller's, and those it has set
-	added bool            // to the queue, which still needs its expiry
+	key     string
+	own     place
+	kind    string          // release, extend, queue or swap
+	ends    string          // the token that it releases, until its first command runs
+	mine    map[string]bool // the values that it may replace: its caller's, and those it has set
+	added   bool            // to the queue, which still needs its expiry
+	checked string          // the channel whose subscribers it counted last; a dead waiter is removed
 }
 
 const wakeChannel = "redlock:wake:"
@@ -199,6 +200,7 @@ func (r *replayed) inScript(c process.Command) {
 	}
 	if verb == "pubsub" {
 		require.Equal(r.t, "NUMSUB", c.Args[1], r.where)
+		s.checked = c.Args[2]
 		return
 	}
 	if verb == "publish" {
@@ -267,8 +269,9 @@ func (r *replayed) inQueue(verb string, args []string) {
 		require.Equal(r.t, "queue", s.kind, r.where)
 		s.added = false
 	case "zrem":
-		value := strings.SplitN(args[0], " ", 3)[2]
-		require.True(r.t, s.mine[value], "takes somebody else out of the queue: %s", r.where)
+		entry := strings.SplitN(args[0], " ", 3)
+		channel, value := entry[0], entry[2]
+		require.True(r.t, s.mine[value] || channel == s.checked, "takes somebody else out of the queue: %s", r.where)
 		delete(r.queues[s.key], value)
 	default:
 		require.Fail(r.t, "unexpected command", r.where)

@@ -330,7 +330,7 @@ func TestAskingAgainFindsTheKey(t *testing.T) {
 		n := open(t, m)
 		take(t, n)
 		impatient := askedTo(&node.Command{Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL}, bound).send(n)
-		require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0)}, impatient.wait(t))
+		require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0), Position: 1}, impatient.wait(t))
 		yes(t, pass(n, 0))
 		m.Do("PEXPIRE", "job", 20_000)
 		yes(t, queue(n, 1))
@@ -451,7 +451,7 @@ func TestTheSubscriptionEndsWhenNobodyWaits(t *testing.T) {
 		for range 2 {
 			a := queue(n, 1)
 			<-a.answered
-			require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0)}, a.answer)
+			require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0), Position: 1}, a.answer)
 			require.Equal(t, node.MaxWait, a.took)
 			time.Sleep(25 * time.Second)
 			require.Equal(t, int32(2), w.open.Load())

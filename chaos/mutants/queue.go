@@ -174,7 +174,7 @@ var queueMutants = []Mutant{
 		Name: "queue-shortens-own-key", Breaks: "a duplicate queue command resets the TTL of a held key to the TTL of a grant",
 		// The script replies 2 instead of 1 if the key existed, which marks the mutant as reached.
 		Edits: []Edit{
-			{"internal/redisnode/lua/queue.lua", "if not found then", "if true then"},
+			{"internal/redisnode/lua/queue.lua", "if not found or redis.call(", "if true or redis.call("},
 			{"internal/redisnode/lua/queue.lua", "return 1", "return found and 2 or 1"},
 			{"answerOfQueue", "reply.Int == 1", "(reply.Int == 1 || reply.Int == 2 && hit(true))"},
 		},

@@ -8,7 +8,8 @@ if not found and ARGV[4] ~= '1' then
 	found = pass()
 end
 if not found or found == ARGV[1] then
-	if not found then -- a duplicate of this command must not shorten a held lock
+	-- A duplicate of this command must not shorten a held lock.
+	if not found or redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
 		redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 	end
 	redis.pcall('ZREM', queue, place)
