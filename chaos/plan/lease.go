@@ -46,7 +46,8 @@ func orphans(seed uint64, nodes int) Plan {
 	p.Expect = "no key without an owner, soon after the node answers again"
 	p.Traffic.Cancel, p.Traffic.Hold.Max, p.Traffic.Extend = 0.2, 250*time.Millisecond, 0.8
 	faults := []string{DropRequest, DropReply, LateDeliver, LateDeliver, Pause, Partition, Reset, Slow}
-	p.repeat(seed, 150*time.Millisecond, 1500*time.Millisecond, func(d chance.Dice) Step {
+	// A fault outlasts the longest hold. A shorter one can fall into a time without any command.
+	p.repeat(seed, 300*time.Millisecond, 1500*time.Millisecond, func(d chance.Dice) Step {
 		s := Step{Fault: faults[d.Int(len(faults))], Nodes: p.minority(d), By: 250 * time.Millisecond}
 		if d.For(1).Chance(0.4) {
 			s.Nodes = p.majority(d)
