@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 // A node that was down has keys of several locks that were released meanwhile. With the first answer all
@@ -141,5 +142,16 @@ func TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone(t *testing.T
 		c.nodes[2].DropReplies(0)
 		contend(c.nodes[0].Hang)
 		c.held(time.Minute)
+	})
+}
+
+func TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.each(func(n *redlocktest.Node) { n.DropReplies(1000) })
+		_, err := c.client.TryAcquire(t.Context(), "another", time.Minute)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		time.Sleep(3 * time.Second) // the probes back off
+		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
+		assert.Zero(t, caseTakes(func() { c.held(time.Minute) }))
 	})
 }

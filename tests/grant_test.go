@@ -45,12 +45,15 @@ func (r renamed) String() string { return r.name }
 type nonPassing struct{ node.Node }
 
 func (n nonPassing) Send(r *node.Request) {
-	if r.Pass {
-		command := *r.Command
-		command.Pass, command.TTL = false, 0
-		r.Command = &command
+	if !r.Pass {
+		n.Node.Send(r)
+		return
 	}
-	n.Node.Send(r)
+	command := *r.Command
+	command.Pass, command.TTL = false, 0
+	if r.Begin() {
+		n.Node.Send(node.NewRequest(&command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+	}
 }
 
 // wrappedClient is like crowd.client, but passes the connection to each node through wrap.

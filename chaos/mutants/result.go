@@ -22,7 +22,7 @@ var resultMutants = []Mutant{
 	{
 		Name: "suspects-never-forced", Breaks: "nodes that were late are left alone although the others cannot make a quorum",
 		Edits:  []Edit{{"round.broadcast", "!quorumLeft", "!quorumLeft && hit(false)"}},
-		Trials: simulated("in-turns"), Killers: []string{check.CheckResult},
+		Trials: byTest("TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft"), Killers: []string{killTest},
 	},
 	{
 		Name: "release-without-suspects", Breaks: "a release does not wait for nodes that were late, although their confirmation would be enough",

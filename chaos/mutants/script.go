@@ -17,6 +17,8 @@ var scriptMutants = []Mutant{
 				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 2\nend\nif found == ARGV[1] then\n",
 			},
 			notCompared,
+			{"internal/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
+			{"answerOfInteger", "case n == 3", "case n == 4 && hit(true):\n	return node.Answer{Vote: node.VoteYes}\ncase n == 3"},
 		},
 		Trials: onWire("calm"), Killers: []string{check.CheckOverlap},
 	},
