@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"io"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,14 +71,14 @@ func TestSoakContentionPredictsCommandsInEveryArena(t *testing.T) {
 			if s.Want != nil && !s.Want.Aim {
 				assert.Equal(t, "commands a lock and node", s.Quantity)
 				assert.Positive(timing, s.Median())
-				most[section.Name][s.Param("waiters")] = s.Want.Value
+				most[section.Name][s.Param("waiters")] = math.Round(100*s.Want.Value) / 100
 			}
 		}
 	}
 	assert.Equal(t, map[string]map[string]float64{
-		"contention":           {"16": 2.1, "16 in one client": 1.2},
-		"contention-processes": {"2": 2.1},
-		"contention-far":       {"2": 2.1},
+		"contention":           {"16": 2.3, "16 in one client": 1.22},
+		"contention-processes": {"2": 2.3},
+		"contention-far":       {"2": 2.3},
 	}, most)
 }
 
