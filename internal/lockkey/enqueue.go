@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -17,6 +18,7 @@ type QueueRequest struct {
 	Node  int
 	Front bool          // go before all other waiters
 	Wait  time.Duration // see node.Command
+	Old   token.Value   // do not wait if the node still holds this value
 }
 
 // Enqueue waits in one node's queue. If the vote is VoteYes, that node has granted the key
@@ -29,6 +31,7 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 	}
 	r := newRound(t, t.command(node.OpQueue, t.queueTTL), 1)
 	r.command.First, r.command.Wait = q.Front, q.Wait
+	r.command.Old = string(q.Old)
 	r.add(q.Node)
 	for i := range r.requests {
 		if i != q.Node {

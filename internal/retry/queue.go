@@ -51,7 +51,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	l.watch.join(nodes.Now())
 	for {
 		asked := nodes.Now()
-		request.Wait = l.pollInterval(route)
+		request.Wait, request.Old = l.pollInterval(route), l.watch.toConfirm()
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
 		if err != nil || reply.Vote == node.VoteYes {

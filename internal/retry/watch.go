@@ -44,6 +44,15 @@ func (w *queueWatch) isEager(route *waitlist.Route) bool {
 	return w.polls <= 1 && w.first || w.polls == 0 && route.Doubted
 }
 
+// toConfirm returns a value that has been seen only once, or "". The next poll returns at once
+// if that value is still there, so that an abandoned key is detected after a single wait.
+func (w *queueWatch) toConfirm() token.Value {
+	if w.polls != 1 {
+		return ""
+	}
+	return w.holder.Value
+}
+
 // observe records a poll that was sent at asked. If the queue is bypassed, it advances route.
 func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *waitlist.Route) progress {
 	changed, stillFirst, waited := !sameLock(reply.Found, w.holder), w.first && reply.Position == 1, w.polled-w.since
