@@ -84,6 +84,11 @@ var upkeepMutants = []Mutant{
 		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
 	},
 	{
+		Name: "heal-superseded", Breaks: "an extension replaces a repair that is waiting to be sent",
+		Edits:  []Edit{{"priority", "op == node.OpHeal", "op == node.OpHeal && hit(false)"}},
+		Trials: byTest("TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode"), Killers: []string{killTest},
+	},
+	{
 		Name: "heal-before-quorum", Breaks: "a node is given the key again before a quorum has agreed to the extension",
 		Edits:  []Edit{{"Extension.repair", "|| confirmed", "|| confirmed || hit(true)"}},
 		Trials: simulated("long-work", "slack"), Killers: []string{check.CheckUpkeep},

@@ -67,7 +67,22 @@ func (t *tracker) deleteCommand() node.Command {
 	return c
 }
 
-// submit dispatches r, or holds it until the node's current request is over.
+// priority ranks the requests that compete for a slot's next place. A repair outranks an
+// extension, which cannot succeed without it. Otherwise frequent extensions would keep
+// replacing the repair of a node that lags behind the quorum.
+func priority(op node.Op) int {
+	switch {
+	case op.Deletes():
+		return 2
+	case op == node.OpHeal:
+		return 1
+	default:
+		return 0
+	}
+}
+
+// submit dispatches r, or holds it until the node's current request is over. Only one request
+// can wait: the one with the higher priority or, among equals, the newer one.
 func (t *tracker) submit(r *request) {
 	t.mu.Lock()
 	if r.IsAnswered() {
@@ -89,8 +104,8 @@ func (t *tracker) submit(r *request) {
 		return
 	}
 	r.delayed, r.Sent = true, time.Time{}
-	if superseded != nil && superseded.Op.Deletes() && !r.Op.Deletes() {
-		superseded = r // nothing replaces a delete
+	if superseded != nil && priority(superseded.Op) > priority(r.Op) {
+		superseded = r
 	} else {
 		s.next = r
 	}
