@@ -167,7 +167,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "bypassed-queue-kept", Breaks: "the first waiter stays in a queue that releases bypass",
-		Edits:  []Edit{{"queueWatch.observe", "w.changes > waitlist.MaxHandoffs || w.changes > 1 && waited > waitlist.MaxHandoffTime", "(w.changes > waitlist.MaxHandoffs || waited > waitlist.MaxHandoffTime) && hit(false)"}},
+		Edits:  []Edit{{"frontWatch.observe", "f.changes > waitlist.MaxHandoffs || f.changes > 1 && waited > waitlist.MaxHandoffTime", "(f.changes > waitlist.MaxHandoffs || waited > waitlist.MaxHandoffTime) && hit(false)"}},
 		Trials: byTest("TestAClientWithOtherHostNamesIsNotStarved"), Killers: []string{killTest},
 	},
 	{

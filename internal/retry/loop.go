@@ -2,9 +2,11 @@ package retry
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
 )
 
 // A Loop paces the attempts of one acquisition. Follow each successful call of Next with
@@ -89,7 +91,7 @@ func (l *Loop) Result() (f *Failure, interrupted bool) {
 // plan chooses the step that follows failure f.
 func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 	nodes, try := l.scheduler.nodes, l.planner.tries+1
-	_, queueNode := nodes.QueueNode(l.waiter.spec.Key, 0)
+	queueNode := slices.ContainsFunc(nodes.Members, (*nodeset.Member).CanQueue)
 	l.step = l.planner.next(f, attempt{
 		now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter,
 	})
@@ -143,8 +145,10 @@ func (l *Loop) awaitTurn() *lockkey.Key {
 	return nil
 }
 
-// delay sleeps for the step's delay, and returns false if the loop was interrupted. A new
-// local waiter ends a backoff after RetryMin, because the last failure may not apply to it.
+// delay sleeps for the step's delay, and returns false if the loop was interrupted.
+//
+// If another caller of this client starts to wait for the lock, a backoff is cut to RetryMin.
+// That caller would otherwise wait because of a failure that may be over.
 func (l *Loop) delay() bool {
 	d := l.step.delay
 	if d <= 0 {

@@ -50,8 +50,9 @@ type attempt struct {
 
 // A planner is the retry state machine of one acquisition. It does no I/O.
 //
-// Attempts form series. A series retries split votes until a failure has a class.
-// TryAcquire is one series. Acquire queues or backs off between series.
+// A split vote is retried almost at once. An attempt and these quick retries form a series,
+// which ends when a failure has a class. TryAcquire runs one series. Acquire runs as many as
+// it needs, and queues or backs off between them.
 type planner struct {
 	Policy
 

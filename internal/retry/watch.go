@@ -20,28 +20,19 @@ const (
 )
 
 // A queueWatch follows the polls of one waiter. It does no I/O.
-//
-// Releases bypass a queue if they come from older clients that name the nodes differently
-// and so chose another queue node. The first waiter can tell: the key changes more often, or
-// for longer, than handoffs within one client can explain. One change is never enough: a
-// newcomer may have taken a key that had expired.
 type queueWatch struct {
 	holder token.Found // at the last poll
 	polls  int         // consecutive polls that found holder since join
-	polled time.Duration
-
-	first   bool          // the waiter was first at the last poll
-	since   time.Duration // when it became first
-	changes int           // of holder since then
+	front  frontWatch
 }
 
 // join starts a new stay in the queue. Changes still count after a grant that was
 // overtaken, but the time before it does not.
-func (w *queueWatch) join(now time.Duration) { w.polls, w.since, w.polled = 0, now, now }
+func (w *queueWatch) join(now time.Duration) { w.polls, w.front.since, w.front.polled = 0, now, now }
 
 // isEager reports whether the next poll should return quickly, to see if the key keeps changing.
 func (w *queueWatch) isEager(route *waitlist.Route) bool {
-	return w.polls <= 1 && w.first || w.polls == 0 && route.Doubted
+	return w.polls <= 1 && w.front.first || w.polls == 0 && route.Doubted
 }
 
 // toConfirm returns a value that has been seen only once, or "". The next poll returns at once
@@ -55,25 +46,18 @@ func (w *queueWatch) toConfirm() token.Value {
 
 // observe records a poll that was sent at asked. If the queue is bypassed, it advances route.
 func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *waitlist.Route) progress {
-	changed, stillFirst, waited := !sameLock(reply.Found, w.holder), w.first && reply.Position == 1, w.polled-w.since
-	joined := w.polls == 0
+	joined, changed := w.polls == 0, !sameLock(reply.Found, w.holder)
 	if changed {
 		w.polls = 0
 	}
+	w.holder = reply.Found
 	w.polls++
-	w.holder, w.polled, w.first = reply.Found, asked, reply.Position == 1
 
-	switch {
-	case !stillFirst:
-		w.since, w.changes = asked, 0
-	case changed:
-		w.changes++
-		if w.changes > waitlist.MaxHandoffs || w.changes > 1 && waited > waitlist.MaxHandoffTime {
-			*w, *route = queueWatch{}, waitlist.Route{Skip: route.Skip + 1, Doubted: true}
-			return bypassed
-		}
+	if w.front.observe(reply.Position == 1, changed, asked) {
+		*w, *route = queueWatch{}, waitlist.Route{Skip: route.Skip + 1, Doubted: true}
+		return bypassed
 	}
-	route.Doubted = w.first && (w.changes > 0 || joined && route.Doubted)
+	route.Doubted = w.front.first && (w.front.changes > 0 || joined && route.Doubted)
 	if w.polls > 1 && bits.OnesCount(uint(w.polls)) == 1 { // ever more rarely during a long hold
 		return unchanged
 	}
@@ -82,3 +66,31 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 
 // sameLock reports whether a is b, or the minimum-hold marker that b has left.
 func sameLock(a, b token.Found) bool { return a == b || a.Value == b.Value+node.MarkSuffix }
+
+// A frontWatch counts how often the key changes hands while a waiter is first in the queue.
+//
+// Releases bypass a queue if they come from older clients that name the nodes differently
+// and so chose another queue node. The first waiter can tell: the key changes more often, or
+// for longer, than handoffs within one client can explain. One change is never enough: a
+// newcomer may have taken a key that had expired.
+type frontWatch struct {
+	first   bool          // the waiter was first at the last poll
+	since   time.Duration // when it became first
+	polled  time.Duration // when the last poll was sent
+	changes int           // of the holder since the waiter became first
+}
+
+// observe records a poll that was sent at asked, and reports whether the queue is bypassed.
+func (f *frontWatch) observe(first, changed bool, asked time.Duration) bool {
+	if !f.first || !first {
+		*f = frontWatch{first: first, since: asked, polled: asked}
+		return false
+	}
+	waited := f.polled - f.since // the change may have come right after the previous poll
+	f.polled = asked
+	if !changed {
+		return false
+	}
+	f.changes++
+	return f.changes > waitlist.MaxHandoffs || f.changes > 1 && waited > waitlist.MaxHandoffTime
+}
