@@ -1,55 +1,52 @@
-// Package ledger keeps account of what one token may have left on a node: which of its
-// keys are there for certain, which may be, and which may still arrive. It is pure: it
-// knows the answers to the commands that were sent, in the order in which they came,
-// and draws the conclusions.
+// Package ledger tracks what one token may have left on a node: a key that is certainly
+// there, a key that may be there, and SETs that may still arrive. It does no I/O. Its only
+// input is the node's answers, in the order in which they arrived.
 //
-// The client sends at most one command of a token to a node at a time, and gives it up
-// after a timeout. A command that was given up is open: it may have been carried out, may
-// still be, and its answer may still come. So answers are recorded as current, those of
-// the command that the client waits for, or late. One that waits in a node's queue is
-// withdrawn, which the node answers at once, and not given up.
+// The client sends a node one command per token at a time, and stops waiting for it after
+// a timeout. A command that timed out is open: it may have run, it may still run, and its
+// reply may still arrive. An answer is therefore either current, if it belongs to the command
+// that the client is waiting for, or late. A command that waits in a node's queue never
+// becomes open, because the client can withdraw it.
 package ledger
 
 import "github.com/quorumlock/redlock/node"
 
-// An Entry is the account of one token on one node. The zero Entry is a node to which
-// nothing was sent.
+// An Entry is the state of one token on one node. The zero Entry means that nothing was sent.
 type Entry struct {
-	open int32 // SETs that may still arrive: timed out, or broken off
+	open int32 // SETs that may still arrive: they timed out or were interrupted
 
-	touched   bool // bytes of a SET may have left at some time
-	applied   bool // one of the open SETs has arrived, for all that the node says
-	granted   bool // the node said that it has our value, and has not said otherwise since
-	queued    bool // our value was put into the node's queue, and may have got the key since, or get it
-	held      bool // it had our value at some time, as it said
-	lost      bool // the node had granted, and then lost the key without our doing
-	deleting  bool // the key may be gone without a loss: a delete of ours was carried out unseen, or its time is over
-	clean     bool // since its release nothing of ours is left for certain
-	abandoned bool // the release was given up before its predecessor was
+	touched   bool // a SET may have been sent
+	applied   bool // a reply shows that one of the open SETs has run
+	granted   bool // the node holds our value, according to its latest reply
+	queued    bool // our value joined the node's queue, which may grant it the key at any time
+	held      bool // the node has reported our value at least once
+	lost      bool // the node held the key and lost it, although we did not delete it
+	deleting  bool // a missing key is no loss: an unanswered delete may have run, or the key expired
+	clean     bool // the node has confirmed that nothing is left after the release
+	abandoned bool // the delete was withdrawn while it waited for the previous command
 }
 
 // An Effect is what an answer changed.
 type Effect struct {
-	Settled bool // a SET that was given up has been answered after all
-	Reap    bool // something of the token may be left, and must be looked for
+	Settled bool // the last open SET has been answered
+	Reap    bool // a key may be left, so background cleanup must delete it
 	Denied  bool // the node had lost the key when it was released, or before
 	Again   bool // the node had lost the key, and has it again
 
-	// What may turn up, with Reap: whether a SET may still arrive, and how many keys.
+	// With Reap: whether a SET may still arrive, and how many keys may appear.
 	Open bool
 	Keys int
 }
 
-// Record takes note of the answer to a command. current: it is the answer that the
-// client waits for, not that of a command given up before, and not given up by the call
-// itself, which is VoteUnknown.
+// Record records the answer to a command. current is true if the client was still waiting
+// for that command. A timeout is recorded as a current VoteUnknown.
 func (e *Entry) Record(op node.Op, v node.Vote, current bool) (effect Effect) {
 	lost := e.lost
 	switch {
 	case op.Sets():
 		effect.Settled = e.recordSet(v, current)
 		effect.Reap = e.abandoned && e.keys() > 0
-	case op == node.OpExtend, op == node.OpNumber: // both ask for our key, and create none
+	case op == node.OpExtend, op == node.OpNumber: // both need our key and never create it
 		e.recordExtend(v, current)
 	case op.Deletes():
 		effect.Reap = e.recordRelease(v)
@@ -60,8 +57,8 @@ func (e *Entry) Record(op node.Op, v node.Vote, current bool) (effect Effect) {
 	return effect
 }
 
-// keys returns how many keys may turn up: one that is there or has its turn in the queue,
-// and one for each SET that may still arrive, when there is none.
+// keys returns how many keys may appear, one after the other: one that exists or that the
+// queue may grant, and one for each open SET.
 func (e *Entry) keys() int {
 	keys := int(e.open)
 	if e.granted && !e.applied || e.queued {
@@ -70,7 +67,7 @@ func (e *Entry) keys() int {
 	return keys
 }
 
-// recordSet reports whether the answer settles a SET given up before.
+// recordSet reports whether the answer settles the last open SET.
 func (e *Entry) recordSet(v node.Vote, current bool) (settled bool) {
 	switch v {
 	case node.VoteNotSent:
@@ -95,8 +92,8 @@ func (e *Entry) recordSet(v node.Vote, current bool) (settled bool) {
 	return e.open == 0
 }
 
-// recordExtend takes note of the answer to an extension. That of one given up before says
-// what was: the node may have been given the key since.
+// recordExtend records the answer to an extension. It ignores a late denial, because the
+// node may have been repaired since.
 func (e *Entry) recordExtend(v node.Vote, current bool) {
 	switch {
 	case v == node.VoteYes:
@@ -107,12 +104,12 @@ func (e *Entry) recordExtend(v node.Vote, current bool) {
 	}
 }
 
-// recordRelease reports whether the key must be looked for.
+// recordRelease reports whether background cleanup is needed.
 func (e *Entry) recordRelease(v node.Vote) (reap bool) {
 	mine := e.granted || e.open > 0 || e.queued
 	switch {
 	case v == node.VoteYes:
-		// One SET is undone. If the node was healed, another may still arrive.
+		// One SET is undone. If the node was repaired, another may still arrive.
 		e.open = int32(max(e.keys()-1, 0))
 		e.granted, e.queued, e.held, e.applied, e.deleting, e.clean = false, false, true, false, false, true
 		return e.open > 0
@@ -125,39 +122,39 @@ func (e *Entry) recordRelease(v node.Vote) (reap bool) {
 	return mine && !e.clean
 }
 
-// absent takes note that the node does not hold our value. If it had granted, and
-// we did not delete it and it has not run out, that is a loss.
+// absent records that the node does not hold our value. If it did before, that is a loss,
+// unless we may have deleted the key or it may have expired.
 func (e *Entry) absent() {
 	if e.granted && !e.deleting {
 		e.lost = true
 	}
-	if e.applied { // what had arrived is not there any more
+	if e.applied { // the key of the open SET that ran is gone
 		e.open, e.applied = e.open-1, false
 	}
 	e.granted = false
 }
 
-// Abandon takes note that the release was given up before its predecessor: whatever the
-// predecessor leaves must be looked for.
+// Abandon records that the delete was withdrawn while it waited for the previous command.
+// Any key that the previous command creates then needs background cleanup.
 func (e *Entry) Abandon() { e.abandoned = true }
 
-// Reaped takes note that others delete what is left, from now on.
+// Reaped records that background cleanup may delete the key from now on.
 func (e *Entry) Reaped() { e.deleting = true }
 
-// Expired takes note that the key may have run out, from now on.
+// Expired records that the key may have expired.
 func (e *Entry) Expired() { e.deleting = true }
 
 // Touched reports whether a SET may have reached the node.
 func (e *Entry) Touched() bool { return e.touched }
 
-// Held reports whether the node has said at some time that it held our value.
+// Held reports whether the node has ever reported that it held our value.
 func (e *Entry) Held() bool { return e.held }
 
-// Clean reports whether nothing of ours is left since the release, for certain.
+// Clean reports whether the node has confirmed that nothing is left after the release.
 func (e *Entry) Clean() bool { return e.clean }
 
-// MayHold reports whether the node may have held our value all the time until a delete
-// of ours. setting: a SET is under way.
+// MayHold reports whether the node may have held our value without interruption until our
+// delete. setting means that a SET is in flight.
 func (e *Entry) MayHold(setting bool) bool {
 	return (e.held || e.queued || e.open > 0 || setting) && !e.lost
 }
