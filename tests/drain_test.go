@@ -142,7 +142,8 @@ func TestShutdownDeletesKeysThatAFailedExtensionProlonged(t *testing.T) {
 func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 	for yields := range 1000 {
 		nodes := redlocktest.Nodes(3)
-		client := redlocktest.NewClient(t, nodes, &redlock.Options{NodeTimeout: time.Minute})
+		opts := &redlock.Options{NodeTimeout: time.Minute, ReleaseOnShutdown: yields < 500}
+		client := redlocktest.NewClient(t, nodes, opts)
 		var loop sync.WaitGroup
 		loop.Go(func() {
 			for {
@@ -150,6 +151,7 @@ func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 				if err != nil || lock.Release(ctx) != nil {
 					return
 				}
+				runtime.Gosched() // the nodes answer at once, so on one CPU nothing else yields
 			}
 		})
 		for range yields % 50 {
@@ -157,8 +159,11 @@ func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 		}
 		err := client.Shutdown(ctx)
 		loop.Wait()
-		if err == nil {
+		if err == nil || opts.ReleaseOnShutdown {
+			require.NoError(t, err)
 			require.Zero(t, keys(nodes))
+		} else {
+			require.Equal(t, &redlock.LeftError{Names: []string{caseKey}}, err)
 		}
 	}
 }
