@@ -5,59 +5,63 @@ import (
 	"time"
 )
 
-// An Op is what a [Command] asks of a node.
+// An Op is the operation that a [Command] performs.
 type Op uint8
 
-// The operations. A node answers one that it does not know with VoteError and
-// [ErrUnsupported]; more may come.
+// The operations. More may be added, so a node must answer an operation that it does not support
+// with VoteError and [ErrUnsupported].
 const (
-	// OpAcquire creates Key with Value and an expiry of TTL if there is no
-	// such key: VoteYes. Otherwise VoteForeign, even if the key holds Value,
-	// with the value found if it is known.
+	// OpAcquire sets Key to Value with an expiry of TTL if Key does not exist, and answers
+	// VoteYes. If Key exists, even with the same Value, the answer is VoteForeign, with the
+	// current value if the node knows it.
 	OpAcquire Op = iota + 1
-	// OpExtend makes Key expire no sooner than TTL from now if it holds Value:
-	// VoteYes. It never shortens, but a key that has lost its expiry gets one. It
-	// never creates: otherwise VoteAbsent or VoteForeign with the value found.
+	// OpExtend makes Key expire no sooner than TTL from now if it holds Value, and answers
+	// VoteYes. Otherwise the answer is VoteAbsent, or VoteForeign with the current value.
+	// OpExtend must never create a key or shorten an expiry, but it does set an expiry on a key
+	// that has none.
 	OpExtend
-	// OpHeal does as OpAcquire does. It gives a node that does not hold the
-	// key of a held lock, because it lost it or was out of reach, its vote.
+	// OpHeal behaves like OpAcquire. The client uses it to repair a held lock on a node that is
+	// missing the key, because the node lost the key or was unreachable.
 	OpHeal
-	// OpRelease deletes Key if it holds Value: VoteYes. Otherwise VoteAbsent
-	// or VoteForeign with the value found.
+	// OpRelease deletes Key if it holds Value, and answers VoteYes. Otherwise the answer is
+	// VoteAbsent, or VoteForeign with the current value. See also [Command.Pass].
 	OpRelease
-	// OpLook changes nothing: VoteForeign with the value found, whatever it is, and
-	// how long the key lives, or VoteAbsent. Value and TTL of the command do not count.
+	// OpLook reads Key without changing anything. If Key exists, the answer is VoteForeign,
+	// whatever the value, with the current value and the remaining TTL. Otherwise it is
+	// VoteAbsent. The command's Value and TTL are ignored.
 	OpLook
-	// OpMark sets Key to [Command.Mark] with an expiry of TTL if it holds Value:
-	// VoteYes. Otherwise VoteAbsent or VoteForeign with the value found. It ends a
-	// lock that is to keep others out for a while.
+	// OpMark replaces a lock with a minimum-hold marker, which ends the lock but keeps other
+	// clients out until the marker expires. If Key holds Value, the node sets it to
+	// [Command.Mark] with an expiry of TTL, and answers VoteYes. Otherwise the answer is
+	// VoteAbsent, or VoteForeign with the current value.
 	OpMark
-	// OpNumber gives the attempt that set Key another number, see Command.Fences, if
-	// Key holds Value: VoteYes. Otherwise VoteAbsent or VoteForeign with the value
-	// found, and no number. It changes no key.
+	// OpNumber issues a new fencing token if Key holds Value, and answers VoteYes; see
+	// [Command.Fences]. Otherwise it issues no token, and the answer is VoteAbsent, or
+	// VoteForeign with the current value. It does not change any key.
 	OpNumber
-	// OpRaise sets the counter that Fences and Stripe name to Fence, unless it has
-	// reached that: VoteYes. Key, Value and TTL do not count.
+	// OpRaise raises the fencing counter identified by Fences and Stripe to at least Fence, and
+	// answers VoteYes. Key, Value and TTL are ignored.
 	OpRaise
-	// OpQueue creates Key with Value and an expiry of TTL once there is no such key
-	// and nobody has waited for it longer: VoteYes, also if the key holds Value
-	// already, in which case the node must not shorten its expiry. Until then the
-	// request waits in the node's queue for Key, see
-	// [Request.Park], and holds up no other. After some time, see Command.Wait, the
-	// node answers VoteQueued with the value found. Value keeps its place then, whether
-	// it is asked for again or not, until an OpRelease with Pass or the end of the
-	// client's connections takes it back.
+	// OpQueue waits in the node's queue for Key. Once Key does not exist and no earlier waiter
+	// remains, the node sets Key to Value with an expiry of TTL, and answers VoteYes. It also
+	// answers VoteYes if Key already holds Value, and then must not shorten the expiry.
+	//
+	// While the request waits, it is parked (see [Request.Park]) and must not delay other
+	// requests. If its wait time ends first (see [Command.Wait]), the node answers VoteQueued
+	// with the current value. Value keeps its place in the queue, whether or not the client
+	// repeats the request, until an OpRelease with Pass removes it or the client's connections
+	// close.
 	OpQueue
-	// OpSwap does as OpAcquire does, and also replaces a key that holds Command.Old:
-	// VoteYes with Answer.Replaced. If the key already holds Value, the node must not
-	// shorten its expiry.
+	// OpSwap behaves like OpAcquire, but also replaces a key that holds [Command.Old], in which
+	// case it answers VoteYes with [Answer.Replaced] set. If Key already holds Value, the node
+	// must not shorten the expiry.
 	OpSwap
 
-	// OpCount is one more than the last operation, for tables by Op.
+	// OpCount is one more than the last operation. It is the length of an array indexed by Op.
 	OpCount
 )
 
-// ops has what the operations are.
+// ops holds the name and properties of each operation.
 var ops = [OpCount]struct {
 	name          string
 	sets, deletes bool
@@ -80,8 +84,8 @@ func (o Op) Known() bool { return o > 0 && o < OpCount }
 // Sets reports whether o may create a key.
 func (o Op) Sets() bool { return o.Known() && ops[o].sets }
 
-// Deletes reports whether o ends what a key's value stands for. Nodes take such
-// requests however many wait.
+// Deletes reports whether o removes the command's value from the key, by deleting the key or
+// replacing it with a marker. A node must accept such requests however many are pending.
 func (o Op) Deletes() bool { return o.Known() && ops[o].deletes }
 
 func (o Op) String() string {
@@ -91,48 +95,58 @@ func (o Op) String() string {
 	return ops[o].name
 }
 
-// A Command is an operation as data. All nodes of a round share one, so a node must not
-// change it.
+// A Command is an operation and its arguments. The client sends the same Command to all nodes of
+// a round, so a node must not modify it.
 type Command struct {
 	Op    Op
-	Key   string        // any bytes; the client's key prefix included
-	Value string        // "<40 hex digits>/<owner>", compared as a whole
-	TTL   time.Duration // whole milliseconds, at least one; zero with OpLook, OpNumber, OpRaise and, without Pass, OpRelease
+	Key   string // arbitrary bytes, including the client's key prefix
+	Value string // "<40 hex digits>/<owner>", compared as a whole
 
-	// Pass makes OpRelease take Value out of the queue for Key, too, if an OpQueue with
-	// this TTL has put it there; zero: none has. Afterwards, if there is no key, the one who has
-	// waited longest gets it, and the node answers that request. A node that knows
-	// nothing of queues only deletes.
+	// TTL is a whole number of milliseconds, at least one. It is zero for OpLook, OpNumber,
+	// OpRaise, and OpRelease without Pass. For OpRelease with Pass, see Pass.
+	TTL time.Duration
+
+	// Pass makes OpRelease hand the key to the next waiter. In addition to the release, the node
+	// removes Value from the queue for Key if an OpQueue with the same TTL put it there; a zero
+	// TTL means that Value was never queued. Then, if Key does not exist, the node grants it to
+	// the first waiter and answers that waiter's request. A node without queues ignores Pass and
+	// only deletes.
 	Pass bool
-	// Wait is how long an OpQueue may wait if nobody is before it: see [Command.Patience].
+	// Wait is how long an OpQueue may wait if it is first in the queue. [Command.Patience]
+	// computes the limit for any position.
 	Wait time.Duration
-	// First makes OpQueue wait before all others.
+	// First puts an OpQueue at the front of the queue.
 	First bool
-	// Old is the value that OpSwap replaces. An OpQueue that finds it does not wait: the
-	// client has met it there before, and wants to know whether it has changed.
+	// Old is the value that OpSwap replaces. For OpQueue, it is a value that the client saw
+	// earlier: if Key still holds Old, the node answers without waiting, because the client only
+	// wants to know whether the holder has changed.
 	Old string
 
-	// Fences names the counters that a node keeps for fences, beside its keys and
-	// without an expiry. It is empty without fencing, and with operations that have
-	// nothing to do with it. Otherwise:
-	//   - OpAcquire, OpHeal and OpSwap, if they set the key, and OpNumber give a number:
-	//     the greater of Fence and the counter plus one, which is also what the counter
-	//     becomes. It comes with VoteYes as Answer.Fence. So no number of a counter ever
-	//     comes twice, or after a greater one.
-	//   - OpExtend with VoteYes, and OpRaise, raise the counter to Fence if it is less,
-	//     and give no number. An extension does not fail because this does.
-	//   - Where the greater of the two would be over MaxFence the answer is VoteError.
+	// Fences names the set of counters from which the node issues fencing tokens. The node
+	// stores the counters separately from lock keys, with no expiry. Fences is empty if fencing
+	// is disabled or the operation does not involve it. Otherwise:
+	//   - OpAcquire, OpHeal and OpSwap issue a token if they set the key, and OpNumber issues
+	//     one if Key holds Value. The token is max(Fence, counter+1). The node stores it in the
+	//     counter and returns it in Answer.Fence with VoteYes, so the tokens of a counter are
+	//     strictly increasing.
+	//   - If that token would exceed MaxFence, the answer is VoteError.
+	//   - OpRaise, and OpExtend if it answers VoteYes, raise the counter to at least Fence and
+	//     issue no token. A failure to raise the counter must not fail the extension.
 	//
-	// A node that knows nothing of this answers VoteYes without a number, which counts
-	// as a fault.
+	// A node without fencing support answers VoteYes with no token, which the client counts as a
+	// node failure.
 	Fences string
-	Stripe uint16 // which of the counters
-	Fence  int64  // 1 to MaxFence
+	Stripe uint16 // selects a counter within Fences
+	Fence  int64  // lower bound for the token or counter, from 1 to MaxFence
 }
 
-// Patience returns how long an [OpQueue] may wait that has so many others before it, for a
-// key that holds found and lives for left, or forever if that is negative. When the key has
-// run out they come one after the other.
+// Patience returns how long an [OpQueue] may stay parked. found is the key's current value, left
+// is its remaining TTL (negative if it has no expiry), and ahead is the number of earlier
+// waiters.
+//
+// The result is Wait plus an eighth of Wait for each earlier waiter, at most [MaxWait]. If the
+// key expires sooner, the wait ends just after the expiry, staggered so that waiters retry in
+// queue order. The result is zero if Old is set and equals found.
 func (c *Command) Patience(found string, left time.Duration, ahead int) time.Duration {
 	if c.Old != "" && found == c.Old {
 		return 0
@@ -147,24 +161,24 @@ func (c *Command) Patience(found string, left time.Duration, ahead int) time.Dur
 	return min(wait, left+5*time.Millisecond+time.Duration(min(ahead, 10_000))*time.Millisecond)
 }
 
-// MaxWait is the longest time for which a node keeps an [OpQueue] waiting.
+// MaxWait is the longest time that a node keeps an [OpQueue] parked.
 const MaxWait = 10 * time.Second
 
-// MaxFence is the greatest number: the greatest that a float64 can tell from the next,
-// which is what the scripts of Redis calculate with.
+// MaxFence is the largest fencing token. Redis scripts compute with float64, which cannot
+// distinguish larger integers from their successors.
 const MaxFence = 1<<53 - 1
 
-// Numbers reports whether a yes to c comes with a number.
+// Numbers reports whether a VoteYes answer to c must include a fencing token.
 func (c *Command) Numbers() bool {
 	return c.Fences != "" && (c.Op.Sets() || c.Op == OpNumber)
 }
 
-// MarkSuffix ends the value of a mark.
+// MarkSuffix is the suffix of a minimum-hold marker's value.
 const MarkSuffix = " (finished)"
 
-// QueueSuffix ends the key beside Key in which a Redis node keeps the queue for it: a sorted
-// set that is gone a minute after the last [OpQueue], or when nobody waits.
+// QueueSuffix is appended to a lock's key to name the sorted set in which a Redis node keeps the
+// lock's queue. The set is removed when it is empty, or one minute after the last [OpQueue].
 const QueueSuffix = " (waiting)"
 
-// Mark returns the value that [OpMark] leaves: Value and [MarkSuffix].
+// Mark returns the minimum-hold marker that [OpMark] stores: Value followed by [MarkSuffix].
 func (c *Command) Mark() string { return c.Value + MarkSuffix }

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// Func makes a [Node] of a blocking function that carries out one command.
-// Every request runs in a goroutine of its own, under a context that ends after
-// the request's timeout; a function that does not return then is answered for
-// with VoteUnknown, and what it returns later is dropped. A function that gives up
-// because the context has ended, and does not know whether the command was carried out,
-// returns VoteUnknown with any error. name is the node's.
+// Func returns a [Node] with the given name that calls do to execute each command. do may block:
+// each call runs in its own goroutine, with a context that is canceled when the request times
+// out or the node is closed.
 //
-// Requests with one key are carried out one after the other, as long as each is
-// answered in time; those with different keys at the same time.
+// If do has not returned by then, the node answers VoteUnknown and discards the later result. If
+// do gives up because the context is done, and does not know whether the command was executed,
+// it should return VoteUnknown with any error.
+//
+// Requests for different keys run concurrently. Requests for the same key run one at a time, in
+// order, unless one of them times out.
 func Func(name string, do func(ctx context.Context, c *Command) Answer) Node {
 	n := &funcNode{name: name, do: do, last: make(map[string]chan struct{})}
 	n.closeCtx, n.cancelClose = context.WithCancelCause(context.Background())
@@ -24,11 +25,13 @@ func Func(name string, do func(ctx context.Context, c *Command) Answer) Node {
 type funcNode struct {
 	name        string
 	do          func(context.Context, *Command) Answer
-	closeCtx    context.Context // ends at Close
+	closeCtx    context.Context // canceled by Close
 	cancelClose context.CancelCauseFunc
 
-	mu   sync.Mutex
-	last map[string]chan struct{} // by key: closed when the request sent last is over; guarded by mu
+	mu sync.Mutex
+	// last holds, for each key, a channel that is closed when the latest request has finished.
+	// It is guarded by mu.
+	last map[string]chan struct{}
 }
 
 func (n *funcNode) String() string { return n.name }
@@ -79,8 +82,9 @@ func (n *funcNode) Send(r *Request) {
 	}()
 }
 
-// enqueue returns what a request with this key has to wait for, nil if for
-// nothing, and what to call when it is over: answered, or given up.
+// enqueue orders a request behind earlier requests for key. before is closed when the previous
+// request has finished, and is nil if there is none. The caller must call over once its own
+// request is answered or abandoned.
 func (n *funcNode) enqueue(key string) (before <-chan struct{}, over func()) {
 	done := make(chan struct{})
 	n.mu.Lock()
@@ -96,7 +100,7 @@ func (n *funcNode) enqueue(key string) (before <-chan struct{}, over func()) {
 	})
 }
 
-// await waits for an earlier request, and returns why it cannot go on.
+// await waits for the previous request. It returns an error on timeout or Close.
 func (n *funcNode) await(before <-chan struct{}, timeout time.Duration) error {
 	if before == nil {
 		return nil

@@ -1,9 +1,9 @@
-// Package node is the contract between a lock client and the servers that vote: what
-// a client asks of a node, and what a node must do and answer.
+// Package node defines the interface between a lock client and the servers that vote on its
+// locks: the commands that a client sends, and how a node must execute and answer them.
 //
-// Package redlock makes nodes of Redis masters. A program needs this package only to
-// make nodes of its own, see [Func] and the conformance test of package redlocktest, or
-// to read what a single node said about an attempt that failed.
+// Package redlock provides the implementation for Redis masters. Most programs need this package
+// only to inspect a single node's answer to a failed attempt. To implement a custom node, start
+// with [Func] and check the result with redlocktest.Conform.
 package node
 
 import (
@@ -11,73 +11,77 @@ import (
 	"errors"
 )
 
-// A Node is one voter: an independent Redis master, a simulated one, or anything else
-// that can keep a value under a key for a limited time.
+// A Node is one voter in a quorum: an independent Redis master, a simulated server, or any other
+// store that can keep a value under a key with an expiry.
 //
-// A node carries out what it is asked and reports the result. It decides nothing: the
-// order of commands, timeouts for callers, suspicion of slow nodes and error classes
-// live in the client, alike for every kind of node.
+// A node only executes commands and reports their results. The client decides which commands to
+// send and in what order, how long callers wait, which nodes are suspect, and how errors are
+// classified, in the same way for every kind of node.
 type Node interface {
-	// String names the node for people: host:port or a socket's path, never a
-	// password. The nodes of one client have different names.
+	// String returns a human-readable name, such as host:port or a socket path. The name must
+	// not contain a password, and must be unique among the nodes of a client.
 	String() string
 
-	// Connect waits until the node can take requests and returns nil, or
-	// returns why it cannot, or ctx's error. What it starts is detached from
-	// ctx: a connection that is made after ctx ended is kept for later. A node
-	// that is ready may return nil or the error of a ctx that has ended.
+	// Connect waits until the node can accept requests. It returns nil on success, and otherwise
+	// the reason for the failure or the error of ctx. Canceling ctx ends only the wait: a
+	// connection established afterwards is kept for later use. If the node is ready and ctx is
+	// already done, Connect may return either nil or the error of ctx.
 	Connect(ctx context.Context) error
 
-	// Ready reports whether a request sent now would begin at once, as far as
-	// can be known without a round trip, and returns at once. A client that
-	// finds fewer nodes ready than a quorum calls Connect and waits for it
-	// before it asks the nodes for votes. A node that needs no connection is
-	// always ready until it is closed.
+	// Ready reports whether a request sent now would begin immediately, as far as the node can
+	// tell without a round trip. It must not block. If fewer than a quorum of nodes are ready,
+	// the client calls Connect and waits for it before requesting votes. A node that needs no
+	// connection is always ready until it is closed.
 	Ready() bool
 
-	// Send takes a request and returns at once. The node later calls
-	//   - r.Begin just before the first byte could leave, and sends nothing
-	//     if that returns false: r was withdrawn and is already answered;
-	//   - r.Answer once, from any goroutine, even before Send returns.
+	// Send submits a request and returns without blocking. The node must then call:
+	//   - r.Begin, just before the first byte could be sent. If Begin returns false, r was
+	//     withdrawn and is already answered, and the node must not send it.
+	//   - r.Answer, once. It may do so from any goroutine, even before Send returns.
 	//
-	// A request that could not begin within r.Timeout of Send is answered
-	// VoteNotSent, one that began within r.Timeout of beginning, both with
-	// ErrTimeout. An OpQueue may take longer to begin; see also [Request.TimeByNode].
+	// If a request cannot begin within r.Timeout of Send, the node answers VoteNotSent with
+	// ErrTimeout. Once a request has begun, the node must answer within another r.Timeout, with
+	// VoteUnknown and ErrTimeout if the server has not replied. An OpQueue may take longer to
+	// begin, and a parked request waits as described at [OpQueue]. See also
+	// [Request.TimeByNode].
 	//
-	// Requests with one key are carried out and answered in the order in which they
-	// were sent, unless a request times out or the connection is replaced. A parked
-	// [OpQueue] is exempt. Send never blocks and never refuses a deletion for lack of room.
+	// Requests for the same key must be executed and answered in the order in which they were
+	// sent, unless a request times out or the connection is replaced. A parked [OpQueue] is
+	// exempt. Send must never reject a deletion (see [Op.Deletes]) because too many requests are
+	// pending.
 	Send(r *Request)
 
-	// Close stops the node. Requests not yet answered are answered soon, with
-	// ErrClosed: VoteUnknown if they have begun, also VoteQueued if they are parked,
-	// VoteNotSent otherwise, as are those sent later. Close does not wait for the
-	// network. Closing again does nothing.
+	// Close stops the node without waiting for the network. Further calls of Close do nothing.
+	//
+	// The node must promptly answer all outstanding requests with ErrClosed. The vote is
+	// VoteUnknown for a request that has begun, VoteUnknown or VoteQueued for a parked request,
+	// and VoteNotSent for any other, including requests sent after Close.
 	Close() error
 }
 
-// Errors in answers of nodes.
+// Errors that may appear in [Answer.Err].
 var (
-	// ErrTimeout: the node did not answer within the request's timeout.
+	// ErrTimeout means that the node did not answer within the request's timeout.
 	ErrTimeout = errors.New("no answer within the node timeout")
-	// ErrBusy: too many requests wait for the node already.
+	// ErrBusy means that the node already has too many pending requests.
 	ErrBusy = errors.New("too many requests wait for this node")
-	// ErrUnsupported: the node does not know the operation.
+	// ErrUnsupported means that the node does not support the operation.
 	ErrUnsupported = errors.New("unsupported operation")
-	// ErrWithdrawn: the client took the request back before it was sent.
+	// ErrWithdrawn means that the client withdrew the request before it was sent, or while it
+	// was parked.
 	ErrWithdrawn = errors.New("withdrawn before it was sent")
-	// ErrConfig: waiting cannot help; the configuration of the server or of the
-	// client must change first. Errors that wrap it from so many nodes that no
-	// quorum is left end an acquisition early. See [ConfigError].
+	// ErrConfig means that retrying cannot succeed until the configuration of the server or the
+	// client changes. An acquisition fails early if so many nodes return errors that wrap
+	// ErrConfig that no quorum remains. See [ConfigError].
 	ErrConfig = errors.New("configuration error")
-	// ErrClosed: the node or its client is closed or shutting down.
+	// ErrClosed means that the node or its client is closed or shutting down.
 	ErrClosed = errors.New("client closed")
-	// ErrInvalid: an argument or an option cannot be used. Nothing was sent.
+	// ErrInvalid means that an argument or option is invalid. Nothing was sent.
 	ErrInvalid = errors.New("invalid argument")
 )
 
-// ConfigError returns an error with the text of err that wraps err and [ErrConfig]; nil
-// for nil.
+// ConfigError marks err as a configuration error. The result has the message of err, and wraps
+// both err and [ErrConfig]. ConfigError returns nil if err is nil.
 func ConfigError(err error) error {
 	if err == nil {
 		return nil

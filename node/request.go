@@ -9,15 +9,15 @@ import (
 // Vote is the result of a request on one node.
 type Vote uint8
 
-// The votes. The zero Vote stands for "no answer yet".
+// The votes. The zero Vote means that there is no answer yet.
 const (
-	VoteYes     Vote = iota + 1 // done
-	VoteAbsent                  // not done: there is no such key
-	VoteForeign                 // not done: the key holds another value
-	VoteQueued                  // not done yet: the value waits for its turn to get the key
-	VoteError                   // the node answered with an error and changed nothing
-	VoteUnknown                 // bytes may have left and no answer came: done or not
-	VoteNotSent                 // no byte left: certainly not done
+	VoteYes     Vote = iota + 1 // the operation succeeded
+	VoteAbsent                  // not applied: the key does not exist
+	VoteForeign                 // not applied: the key is taken; see each Op
+	VoteQueued                  // not applied yet: the value is waiting in the key's queue
+	VoteError                   // the node returned an error and changed nothing
+	VoteUnknown                 // possibly sent, but no reply: may or may not be applied
+	VoteNotSent                 // nothing was sent: certainly not applied
 )
 
 func (v Vote) String() string {
@@ -43,76 +43,83 @@ func (v Vote) String() string {
 	}
 }
 
-// Replied reports whether the vote is a reply of the node itself.
+// Replied reports whether the vote is a reply from the server, including an error reply.
 func (v Vote) Replied() bool { return v >= VoteYes && v <= VoteError }
 
 // Denies reports whether the node replied that it does not hold the command's value.
 func (v Vote) Denies() bool { return v == VoteAbsent || v == VoteForeign }
 
-// Failed reports whether the node could not do what it was asked, or be asked.
+// Failed reports whether v is VoteError, VoteUnknown or VoteNotSent.
 func (v Vote) Failed() bool { return v >= VoteError }
 
 // An Answer is a node's answer to a request.
 type Answer struct {
-	Vote  Vote
-	Value string // with VoteForeign and VoteQueued: the value found, or its first 256 bytes; "" if not known, with OpAcquire and OpHeal only
-	Err   error  // with VoteError, VoteUnknown, VoteNotSent, and VoteQueued if the request was withdrawn or its node may have missed its turn: why
+	Vote Vote
 
-	// Left is how long the key lives unless it is extended, with OpLook and
-	// VoteForeign; negative: it has no expiry.
+	// Value is the key's current value, or its first 256 bytes, with VoteForeign and VoteQueued.
+	// Only OpAcquire and OpHeal may leave it empty because the value is unknown. It may also be
+	// empty if Err is set.
+	Value string
+
+	// Err is the cause of VoteError, VoteUnknown and VoteNotSent. With VoteQueued, it is set if
+	// the request was withdrawn or the node may have missed the grant of the key.
+	Err error
+
+	// Left is the key's remaining TTL, in a VoteForeign answer to OpLook. It is negative if the
+	// key has no expiry.
 	Left time.Duration
 
-	// Position is the place of the value in the queue when the request arrived, with
-	// VoteQueued: 1 for the first waiter, or 0 if the node does not report it.
+	// Position is the value's position in the queue when the request arrived, with VoteQueued.
+	// It is 1 for the first waiter, and 0 if the node does not report positions.
 	Position int
 
-	// Fence is the number that the node gave, with VoteYes to OpAcquire, OpHeal or
-	// OpNumber, if Command.Fences names counters; else zero.
+	// Fence is the fencing token that the node issued, in a VoteYes answer to OpAcquire, OpHeal,
+	// OpSwap or OpNumber with Command.Fences set. Otherwise it is zero.
 	Fence int64
 
-	// Replaced says that the key held Command.Old, with OpSwap and VoteYes. Otherwise
-	// there was no key.
+	// Replaced reports, in a VoteYes answer to OpSwap, that the key held Command.Old. If it is
+	// false, the key did not exist.
 	Replaced bool
 
-	// Passed says that the key has gone to the one who had waited longest, with OpRelease
-	// and Command.Pass.
+	// Passed reports that an OpRelease with Command.Pass granted the key to the first waiter.
+	// The vote is VoteYes, or VoteAbsent if the key no longer existed.
 	Passed bool
 }
 
-// A Request is a command on its way to one node. It is answered exactly once. Its
-// fields are set before it is sent, except Elapsed.
+// A Request is a command addressed to one node. It is answered exactly once. The client sets all
+// fields except Elapsed before it calls [Node.Send].
 type Request struct {
 	*Command
 	Timeout time.Duration // how long the node may take; see Node.Send
-	To      Receiver      // takes the answer
-	Index   int           // of the node, for To
+	To      Receiver      // receives the answer
+	Index   int           // the node's index, for use by To
 
-	// Sent is when the client sent the request, if it knows; it spares the node a
-	// look at the clock.
+	// Sent is the time at which the client sent the request, or zero if unknown. It saves the
+	// node a clock reading.
 	Sent time.Time
-	// Elapsed is the time from Sent to the answer, or until the request was parked. The
-	// node sets it before either if it knows it.
+	// Elapsed is the time from Sent until the request was answered or parked. A node that
+	// measures it sets it before calling Answer or Park.
 	Elapsed time.Duration
 
 	state       atomic.Uint32
-	recalled    atomic.Bool // Withdraw came when it had begun and not been parked
+	recalled    atomic.Bool // Withdraw was called; Park completes a deferred withdrawal
 	timedByNode atomic.Bool
 }
 
-// A Receiver takes the answers of requests.
+// A Receiver receives the answers to requests.
 type Receiver interface {
 	// Answered is called once for each request, from any goroutine.
 	Answered(r *Request, a Answer)
 }
 
-// A LateReceiver is a Receiver that also takes replies that arrive after a timeout.
+// A LateReceiver is a Receiver that also accepts replies that arrive after a timeout.
 type LateReceiver interface {
 	Receiver
 	// AnsweredLate is called at most once for a request, after Answered.
 	AnsweredLate(r *Request, a Answer)
 }
 
-// A ReceiverFunc is a Receiver that is a function of the answer alone.
+// ReceiverFunc adapts a function to the [Receiver] interface.
 type ReceiverFunc func(a Answer)
 
 // Answered implements Receiver.
@@ -131,23 +138,23 @@ const (
 	answered
 )
 
-// Begin claims the request for sending. The node calls it once, before any byte of the
-// request can leave. False means that the request was withdrawn: it must not be sent
-// and needs no answer.
+// Begin marks the request as being sent. The node must call it once, before any byte of the
+// request can be sent. If Begin returns false, the request was withdrawn: the node must not send
+// it and need not answer it.
 func (r *Request) Begin() bool { return r.state.CompareAndSwap(waiting, begun) }
 
-// Park says that the request, which has begun, waits in the node's queue: see [OpQueue].
-// From now on Withdraw takes it back. The node answers it when its turn comes or its time
-// is over, as ever; if it was withdrawn that does nothing.
+// Park marks a request that has begun as waiting in the node's queue; see [OpQueue]. A parked
+// request can be withdrawn. The node must still answer it when the key is granted or the wait
+// time ends; that answer is ignored if the request was withdrawn.
 func (r *Request) Park() {
 	if r.state.CompareAndSwap(begun, parked) && r.recalled.Load() {
 		r.Withdraw(ErrWithdrawn)
 	}
 }
 
-// Answer hands the answer to the receiver. Only the first answer counts; it reports
-// whether this was it. The node must hold no lock that its Send takes: the answer may
-// lead to further requests.
+// Answer delivers a to the receiver and reports whether it was the first answer. Later answers
+// are ignored. The receiver may send further requests, so the caller must not hold any mutex
+// that the node's Send acquires.
 func (r *Request) Answer(a Answer) bool {
 	if r.state.Swap(answered) == answered {
 		return false
@@ -174,10 +181,12 @@ func (r *Request) TimeByNode() { r.timedByNode.Store(true) }
 // IsTimedByNode reports whether [Request.TimeByNode] was called.
 func (r *Request) IsTimedByNode() bool { return r.timedByNode.Load() }
 
-// Withdraw takes the request back, answers it, and reports whether it did. One that has
-// not begun is answered with VoteNotSent and why. One that is parked is answered with
-// VoteQueued: its value may still get the key. If it has begun it is taken back once it is
-// parked.
+// Withdraw cancels the request and reports whether it did so. A request that has not begun is
+// answered with VoteNotSent and the error why. A parked request is answered with VoteQueued and
+// why, because its value may still be granted the key.
+//
+// If the request has begun but is not parked, Withdraw returns false. Should the node park the
+// request later, it is withdrawn then, with [ErrWithdrawn].
 func (r *Request) Withdraw(why error) bool {
 	r.recalled.Store(true)
 	vote := VoteNotSent
