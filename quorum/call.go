@@ -2,16 +2,16 @@ package quorum
 
 import "context"
 
-// Call asks voters 0 to n-1 at once, each in a goroutine of its own, and
-// returns as soon as need of them said yes, or that became impossible, or ctx
-// ended (voters that have not voted are then [Late], and the decision [Lost]). It
-// does not wait for the rest and does not cancel them: ask gets ctx itself, and
-// should return when ctx ends.
+// Call runs ask concurrently for voters 0 to n-1, and returns as soon as need of them have voted
+// Yes or that has become impossible. If ctx is done first, the decision is [Lost] and the voters
+// that have not voted are [Late].
 //
-// Every answer is handed on exactly once: in the ballots returned, or, if it
-// came too late for them, to late, which runs in the voter's goroutine. A nil
-// late ignores those answers. An ask that never returns costs its goroutine. Call
-// panics as [NewTally] does, before anybody is asked.
+// Call neither waits for nor cancels the remaining voters. ask receives ctx itself and should
+// return when ctx is done; an ask that never returns leaks its goroutine.
+//
+// Each answer is delivered exactly once: in the returned ballots or, if it arrives after the
+// decision, to late, which runs in the voter's goroutine. If late is nil, such answers are
+// discarded. Call panics, before calling ask, under the same conditions as [NewTally].
 func Call[A any](
 	ctx context.Context,
 	n, need int,

@@ -9,10 +9,10 @@ import (
 	"github.com/quorumlock/redlock/quorum"
 )
 
-// Five voters of which one hangs: the other four decide without it.
+// One of five voters hangs, and the others reach a decision without it.
 func ExampleCall() {
 	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel() // sends the hanging voter home
+	defer cancel() // unblocks the hanging voter
 
 	ask := func(ctx context.Context, i int) (string, quorum.Vote) {
 		if i == 4 {
@@ -33,7 +33,7 @@ func ExampleCall() {
 	// Output: won with 3 yes, the last voter answered: false
 }
 
-// The arithmetic alone: the decision falls at the vote that makes it certain.
+// A Tally is decided by the first vote that makes the outcome certain.
 func ExampleTally() {
 	tally := quorum.NewTally(5, quorum.Majority(5))
 	fmt.Println(tally.Add(3, quorum.Yes))

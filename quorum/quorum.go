@@ -1,10 +1,9 @@
-// Package quorum asks several voters one question and decides by majority as
-// soon as the votes allow it.
+// Package quorum collects votes from several voters and reaches a decision as soon as the
+// outcome is certain.
 //
-// It has three layers, each usable alone: [Tally] is the arithmetic, pure and
-// without a clock; [Round] collects answers that arrive from any goroutine and
-// wakes its waiter at the deciding vote; [Call] is a Round over blocking
-// functions. Nothing here knows of locks or of Redis.
+// It has three layers, each usable on its own. [Tally] counts votes, with no clock or I/O.
+// [Round] collects answers from concurrent goroutines and signals the decision. [Call] runs a
+// Round over blocking functions. The package is independent of locks and Redis.
 package quorum
 
 import "fmt"
@@ -12,9 +11,9 @@ import "fmt"
 // MaxVoters is the largest number of voters in a round.
 const MaxVoters = 64
 
-// Majority returns the smallest number of n voters of which any two sets share
-// a member: n/2 + 1. It is always a majority of the configured voters, never of
-// those that can be reached. It panics if n is not within 1 to [MaxVoters].
+// Majority returns n/2 + 1, the smallest quorum size for which any two quorums of n voters
+// overlap. n must count all configured voters, not only the reachable ones. Majority panics if n
+// is not between 1 and [MaxVoters].
 func Majority(n int) int {
 	if n < 1 || n > MaxVoters {
 		panic(fmt.Sprintf("quorum: %d voters, want 1 to %d", n, MaxVoters))
@@ -22,15 +21,15 @@ func Majority(n int) int {
 	return n/2 + 1
 }
 
-// Vote is what one voter's answer, or silence, counts as.
+// A Vote classifies a voter's answer, or the lack of one.
 type Vote uint8
 
-// The votes. Only Yes helps to win; the others differ in what they tell people.
+// The votes. Only Yes counts toward the quorum; the others differ only for diagnostics.
 const (
 	Yes   Vote = iota + 1 // the voter agrees
 	No                    // the voter refuses
 	Fault                 // the voter failed, or could not be asked
-	Late                  // the voter had not answered when the time was over
+	Late                  // the voter had not answered when the round was closed
 )
 
 func (v Vote) String() string {
@@ -48,14 +47,14 @@ func (v Vote) String() string {
 	}
 }
 
-// Decision is where a round stands.
+// A Decision is the state of a round.
 type Decision uint8
 
 // The decisions. Won and Lost are final: no later vote changes them.
 const (
-	Open Decision = iota // votes to come can still decide it either way
-	Won                  // as many voters as needed said yes
-	Lost                 // that has become impossible
+	Open Decision = iota // the remaining votes can still decide either way
+	Won                  // enough voters voted Yes
+	Lost                 // the round can no longer be won
 )
 
 func (d Decision) String() string {

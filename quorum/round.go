@@ -5,25 +5,25 @@ import (
 	"sync"
 )
 
-// A Ballot is what a round knows of one voter. The zero Ballot is a voter that
-// has not answered.
+// A Ballot is one voter's vote and answer. The zero Ballot means that the voter has not
+// answered.
 type Ballot[A any] struct {
-	Vote   Vote // zero: no answer counted
-	Answer A    // what came with the vote
+	Vote   Vote // zero if no answer was counted
+	Answer A    // the answer that accompanied the vote
 }
 
-// A Round collects the answers of voters to one question. Answers may come
-// from any goroutine and in any order; each is either counted or handed back
-// as late, never dropped. Use [NewRound].
+// A Round collects one answer from each voter until a decision is reached. It is safe for
+// concurrent use, and answers may arrive in any order. Each answer is either counted or reported
+// to the caller as late. Create a Round with [NewRound].
 type Round[A any] struct {
 	mu      sync.Mutex
 	tally   Tally       // guarded by mu
-	ballots []Ballot[A] // guarded by mu until the decision; nobody writes them afterwards
+	ballots []Ballot[A] // guarded by mu until the decision, read-only afterwards
 	decided chan struct{}
 }
 
-// NewRound returns an open round of voters 0 to voters-1 of which need must say
-// yes. It panics as [NewTally] does.
+// NewRound returns an open round for voters 0 to voters-1 that is won by need Yes votes. It
+// panics under the same conditions as [NewTally].
 func NewRound[A any](voters, need int) *Round[A] {
 	return &Round[A]{
 		tally:   NewTally(voters, need),
@@ -32,9 +32,9 @@ func NewRound[A any](voters, need int) *Round[A] {
 	}
 }
 
-// Answer counts voter i's answer as v. It returns false, and leaves the round
-// unchanged, if the round was decided or closed before, or i has voted: the
-// answer is late and the caller's to deal with. It panics as [Tally.Add] does.
+// Answer records vote v and answer a for voter i, and reports whether they were counted. If the
+// round is already decided or closed, or i has already voted, Answer changes nothing and returns
+// false, and the caller must handle the late answer. It panics as [Tally.Add] does.
 func (r *Round[A]) Answer(i int, v Vote, a A) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,8 +47,7 @@ func (r *Round[A]) Answer(i int, v Vote, a A) bool {
 	return true
 }
 
-// Doubt marks voter i as one that is not waited for, which may lose the round;
-// see [Tally.Doubt].
+// Doubt stops waiting for voter i, which may make the round Lost. See [Tally.Doubt].
 func (r *Round[A]) Doubt(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,8 +56,8 @@ func (r *Round[A]) Doubt(i int) {
 	}
 }
 
-// Close ends an open round: voters that have not voted are [Late], and the round is
-// lost. A decided round stays as it is.
+// Close ends an open round as Lost, and marks the voters that have not voted as [Late]. It has
+// no effect on a decided round.
 func (r *Round[A]) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,21 +72,21 @@ func (r *Round[A]) Close() {
 	r.announceLocked(r.tally.Close())
 }
 
-// announceLocked wakes the waiter at the decision. The round was open before,
-// so this happens once.
+// announceLocked closes r.decided if d is final. Callers check that the round was open, so the
+// channel is closed only once.
 func (r *Round[A]) announceLocked(d Decision) {
 	if d != Open {
 		close(r.decided)
 	}
 }
 
-// Decided is closed at the decision.
+// Decided returns a channel that is closed when the round is decided.
 func (r *Round[A]) Decided() <-chan struct{} { return r.decided }
 
-// Result returns the decision, the number of yes votes and the ballots, by
-// voter, as they are now; a voter without a vote had not answered. The ballots
-// of a decided round are final and the same slice for every caller: read them
-// only. Before that they are a copy.
+// Result returns the current decision, the number of Yes votes, and the ballots indexed by
+// voter. A zero ballot means that the voter has not answered. While the round is open, the
+// ballots are a copy. After the decision they are final and shared by all callers, who must not
+// modify them.
 func (r *Round[A]) Result() (Decision, int, []Ballot[A]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,20 +5,20 @@ import (
 	"math/bits"
 )
 
-// A Tally counts the votes of one round. It is plain arithmetic: no clock, no
-// locking, no I/O, and a copy is independent of the original. The zero Tally
-// has no voters and is Lost; use [NewTally].
+// A Tally counts the votes of one round. It uses no clock, locking or I/O, and a copy is
+// independent of the original. Create a Tally with [NewTally]; the zero Tally has no voters and
+// is Lost.
 type Tally struct {
 	voters   int
 	need     int
-	voted    uint64 // as bits
-	doubted  uint64 // whom nobody waits for
+	voted    uint64 // bit set of voters that have voted
+	doubted  uint64 // bit set of voters passed to Doubt
 	yes      int
 	decision Decision
 }
 
-// NewTally returns an open tally of voters 0 to voters-1 of which need must
-// say yes. It panics unless 1 <= need <= voters <= [MaxVoters].
+// NewTally returns an open tally for voters 0 to voters-1 that is won by need Yes votes. It
+// panics unless 1 <= need <= voters <= [MaxVoters].
 func NewTally(voters, need int) Tally {
 	if voters < 1 || voters > MaxVoters || need < 1 || need > voters {
 		panic(fmt.Sprintf("quorum: need %d of %d voters, want 1 <= need <= voters <= %d", need, voters, MaxVoters))
@@ -26,10 +26,10 @@ func NewTally(voters, need int) Tally {
 	return Tally{voters: voters, need: need}
 }
 
-// Doubt says that voter i may not answer soon and is not to be waited for: the
-// round is lost as soon as the others cannot win it, but a yes that i casts
-// before that counts like any other. It returns the decision afterwards, and
-// changes nothing once that is made. It panics if there is no voter i.
+// Doubt stops waiting for voter i, which may not answer soon, and returns the resulting
+// decision. The round is lost as soon as the other voters cannot win it, but a Yes from i still
+// counts if it arrives before then. Doubt has no effect after the decision. It panics if i is
+// out of range.
 func (t *Tally) Doubt(i int) Decision {
 	bit := t.bit(i)
 	if t.Decision() == Open {
@@ -39,9 +39,8 @@ func (t *Tally) Doubt(i int) Decision {
 	return t.Decision()
 }
 
-// Add counts the vote of voter i and returns the decision afterwards. Only a
-// voter's first vote counts, and none after the decision. It panics if there is
-// no voter i or v is none of the votes.
+// Add counts the vote of voter i and returns the resulting decision. It ignores repeated votes
+// and votes after the decision. It panics if i is out of range or v is not a valid vote.
 func (t *Tally) Add(i int, v Vote) Decision {
 	bit := t.bit(i)
 	if v < Yes || v > Late {
@@ -57,8 +56,8 @@ func (t *Tally) Add(i int, v Vote) Decision {
 	return t.Decision()
 }
 
-// Close makes every voter that has not voted [Late], which loses an open round,
-// and returns the decision. A decided round stays as it is.
+// Close ends an open round as Lost, counting the voters that have not voted as [Late], and
+// returns the decision. It has no effect on a decided round.
 func (t *Tally) Close() Decision {
 	if t.Decision() == Open {
 		t.voted = 1<<t.voters - 1
@@ -67,17 +66,17 @@ func (t *Tally) Close() Decision {
 	return t.Decision()
 }
 
-// Voted reports whether a vote of voter i was counted, or Close made it one. It
-// panics if there is no voter i.
+// Voted reports whether a vote was counted for voter i, including a Late vote from Close. It
+// panics if i is out of range.
 func (t *Tally) Voted(i int) bool { return t.voted&t.bit(i) != 0 }
 
 // Yes returns the number of yes votes counted.
 func (t *Tally) Yes() int { return t.yes }
 
-// Need returns the number of yes votes that win.
+// Need returns the number of yes votes required to win.
 func (t *Tally) Need() int { return t.need }
 
-// Decision returns where the round stands.
+// Decision returns the current state of the round.
 func (t *Tally) Decision() Decision {
 	if t.voters == 0 {
 		return Lost
@@ -85,9 +84,9 @@ func (t *Tally) Decision() Decision {
 	return t.decision
 }
 
-// decide makes the decision of an open tally, if the votes allow one.
+// decide sets the decision of an open tally if the outcome is certain.
 func (t *Tally) decide() {
-	// A voter that has voted, or is in doubt, adds no further yes.
+	// No further Yes is expected from voters that have voted or are doubted.
 	open := t.voters - bits.OnesCount64(t.voted|t.doubted)
 	switch {
 	case t.yes >= t.need:
