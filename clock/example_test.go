@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// What does a program do when its clock jumps by an hour? Its timers run.
+// Stepping the clock forward fires the timers that have become due.
 func ExampleSkewed() {
 	skewed := clock.NewSkewed(clock.System())
 	expired := make(chan struct{})

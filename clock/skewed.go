@@ -9,14 +9,12 @@ import (
 	"time"
 )
 
-// Skewed is a [Clock] over another one that is wrong in a chosen way, for tests
-// and simulations: stepped, at a wrong rate, noisy. Unlike a sound clock it goes
-// back when it is told to.
+// Skewed is a [Clock] for tests and simulations that adds steps, a rate error and noise to a
+// base clock. Unlike a correct clock, it can go backward. Create one with [NewSkewed].
 //
-// Its timers are as wrong as its readings. A timer set for d runs when this
-// clock's reading, leaving noise aside, has advanced by d, never before: a step
-// forward past that point runs it at once, a step back delays it. It is not
-// later than the base clock's timers are. Use [NewSkewed].
+// Timers follow the skewed time, excluding noise. A timer set for d fires when the clock has
+// advanced by d, and never earlier: a forward step past its deadline fires it immediately, and a
+// backward step delays it. Skewed adds no latency to that of the base clock's timers.
 type Skewed struct {
 	base Clock
 
@@ -25,12 +23,12 @@ type Skewed struct {
 	baseAt  time.Duration // guarded by mu: base's reading when rate was set
 	at      time.Duration // guarded by mu: this clock's reading then, plus the steps since
 	noise   noise         // guarded by mu
-	wall    time.Duration // guarded by mu: how far the time of day is ahead of base's
-	pending list.List     // guarded by mu: *skewedTimer, those that are to run
+	wall    time.Duration // guarded by mu: offset from base's wall time
+	pending list.List     // guarded by mu: the pending timers, as *skewedTimer
 }
 
-// NewSkewed returns a clock that agrees with base (nil: a new [System]) until
-// it is told otherwise. Base may itself be a Skewed.
+// NewSkewed returns a clock that initially agrees with base. If base is nil, it uses a new
+// [System] clock. base may itself be a Skewed.
 func NewSkewed(base Clock) *Skewed {
 	if base == nil {
 		base = System()
@@ -38,15 +36,14 @@ func NewSkewed(base Clock) *Skewed {
 	return &Skewed{base: base, rate: 1}
 }
 
-// Now returns the reading: base's, moved by steps, rate and noise.
+// Now returns the base clock's reading, adjusted by steps, rate and noise.
 func (s *Skewed) Now() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return add(s.readLocked(s.base.Now()), s.noise.next())
 }
 
-// Offset returns by how much the reading is ahead of base's, leaving noise
-// aside.
+// Offset returns how far the clock is ahead of the base clock, excluding noise.
 func (s *Skewed) Offset() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +51,7 @@ func (s *Skewed) Offset() time.Duration {
 	return add(s.readLocked(base), -base)
 }
 
-// Step moves the reading by d at once, forward or (d below zero) back.
+// Step moves the clock forward by d, or backward if d is negative.
 func (s *Skewed) Step(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,28 +59,27 @@ func (s *Skewed) Step(d time.Duration) {
 	s.rearmLocked(s.base.Now())
 }
 
-// Wall returns base's time of day, moved by the steps of StepWall. Steps, rates and noise
-// of the elapsed time do not matter.
+// Wall returns the base clock's wall time, adjusted by [Skewed.StepWall]. Step, SetRate and
+// SetNoise do not affect it.
 func (s *Skewed) Wall() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return WallOf(s.base).Add(s.wall)
 }
 
-// StepWall moves the time of day by d at once, forward or (d below zero) back, and leaves
-// Now and timers as they are.
+// StepWall moves the wall time forward by d, or backward if d is negative. It does not affect
+// Now or timers.
 func (s *Skewed) StepWall(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.wall = add(s.wall, d)
 }
 
-// SetRate makes the clock advance by r for every unit that base advances from
-// now on; 1 is right, 1.01 is one percent fast. The reading does not jump. A
-// reading is rounded down to the nanosecond, also when the rate changes.
-// SetRate panics unless r is finite and above zero.
+// SetRate makes the clock run at r times the speed of the base clock from now on, without a
+// jump. A rate of 1 is exact, and 1.01 is one percent fast. Readings are rounded down to the
+// nanosecond, including at each rate change. SetRate panics unless r is finite and positive.
 func (s *Skewed) SetRate(r float64) {
-	if !(r > 0) || math.IsInf(r, 1) { // written so that NaN is refused
+	if !(r > 0) || math.IsInf(r, 1) { // also rejects NaN
 		panic(fmt.Sprintf("clock: rate %v, want finite and above 0", r))
 	}
 	s.mu.Lock()
@@ -93,10 +89,10 @@ func (s *Skewed) SetRate(r float64) {
 	s.rearmLocked(base)
 }
 
-// SetNoise makes every reading of Now wrong by a pseudo-random amount within
-// -amplitude to +amplitude; zero ends it. The amount depends only on the seed
-// and on how many readings were taken since SetNoise, so a run can be repeated.
-// Timers have no noise. SetNoise panics if amplitude is negative.
+// SetNoise adds a pseudo-random error between -amplitude and +amplitude to each result of Now.
+// An amplitude of zero disables noise. The error depends only on seed and on the number of
+// readings since SetNoise, so runs are reproducible. Timers are not affected. SetNoise panics if
+// amplitude is negative.
 func (s *Skewed) SetNoise(amplitude time.Duration, seed uint64) {
 	if amplitude < 0 {
 		panic(fmt.Sprintf("clock: noise amplitude %v, want at least 0", amplitude))
@@ -113,20 +109,19 @@ func (s *Skewed) AfterFunc(d time.Duration, f func()) Timer {
 	return t
 }
 
-// readLocked returns this clock's reading at base's reading. For a given rate
-// it never falls as base grows, on which waitLocked relies.
+// readLocked converts a base reading to this clock's reading. For a fixed rate the result is
+// monotonic in base, which waitLocked relies on.
 func (s *Skewed) readLocked(base time.Duration) time.Duration {
 	return add(s.at, scale(add(base, -s.baseAt), s.rate))
 }
 
-// waitLocked returns how far base must advance, from its reading base on, until
-// this clock reads due: zero if it does. It searches for the first such moment
-// instead of dividing by the rate, because a quotient that is rounded down
-// makes the timer early, and at a tiny rate early by hours.
+// waitLocked returns how far the base clock must advance from base until this clock reaches due,
+// or zero if it already has. It uses a binary search because dividing by the rate rounds down,
+// which would fire the timer early, by hours at a tiny rate.
 func (s *Skewed) waitLocked(base, due time.Duration) time.Duration {
 	read := func(after time.Duration) time.Duration { return s.readLocked(add(base, after)) }
 	low, high := time.Duration(0), time.Duration(math.MaxInt64)
-	// The quotient shows where to look: a few steps instead of 63.
+	// The quotient narrows the search from 63 steps to a few.
 	if near := scale(add(due, -read(0)), 1/s.rate); near > window && near < high-window {
 		if read(near-window) < due {
 			low = near - window
@@ -146,26 +141,25 @@ func (s *Skewed) waitLocked(base, due time.Duration) time.Duration {
 	return low
 }
 
-// window is by how much a quotient of usual times is wrong at most.
+// window bounds the rounding error of the quotient for typical durations.
 const window = 8 * time.Nanosecond
 
-// rearmLocked runs the timers that a change of the clock made due, and adapts
-// the others.
+// rearmLocked fires the timers that a clock change made due, and reschedules the others.
 func (s *Skewed) rearmLocked(base time.Duration) {
 	for e := s.pending.Front(); e != nil; {
 		t := e.Value.(*skewedTimer)
-		e = e.Next() // before t leaves the list
+		e = e.Next() // before dueLocked removes t from the list
 		if t.dueLocked(base) {
 			go t.f()
 		}
 	}
 }
 
-// noise is a sequence of pseudo-random amounts; the zero value is silence.
+// noise generates a sequence of pseudo-random errors. The zero value generates only zeros.
 type noise struct {
 	amplitude time.Duration
 	seed      uint64
-	number    uint64 // of the next amount
+	number    uint64 // index of the next error
 }
 
 func (n *noise) next() time.Duration {
@@ -177,11 +171,10 @@ func (n *noise) next() time.Duration {
 	return time.Duration(source.Uint64N(2*uint64(n.amplitude)+1)) - n.amplitude
 }
 
-// scale returns d x rate, rounded down, or the last Duration where that is too
-// large for one.
+// scale returns d * rate, rounded down, saturating on overflow.
 func scale(d time.Duration, rate float64) time.Duration {
 	if rate == 1 {
-		return d // exact, also past the 53 bits of a float64
+		return d // exact even beyond the 53-bit precision of float64
 	}
 	switch product := math.Floor(float64(d) * rate); {
 	case product >= math.MaxInt64:
@@ -193,7 +186,7 @@ func scale(d time.Duration, rate float64) time.Duration {
 	}
 }
 
-// add returns a + b, or the last Duration in that direction.
+// add returns a + b, saturating on overflow.
 func add(a, b time.Duration) time.Duration {
 	switch sum := a + b; {
 	case a > 0 && b > 0 && sum < 0:

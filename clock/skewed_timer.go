@@ -5,17 +5,16 @@ import (
 	"time"
 )
 
-// A skewedTimer is a call pending on a [Skewed] clock. It waits on a timer of
-// the base clock, which wakes it to look whether it is due, so a wake-up too
-// early or too many does no harm.
+// A skewedTimer is a timer on a [Skewed] clock. It waits on a timer of the base clock and
+// rechecks its deadline on each wakeup, so early or spurious wakeups are harmless.
 type skewedTimer struct {
 	clock *Skewed
 	f     func()
 
 	// Guarded by clock.mu.
-	due     time.Duration // on clock
-	element *list.Element // in clock.pending; nil: stopped, or f was started
-	alarm   Timer         // on the base clock; nil: none was needed yet
+	due     time.Duration // deadline on the skewed clock
+	element *list.Element // in clock.pending; nil once stopped or fired
+	alarm   Timer         // on the base clock; nil until first needed
 }
 
 func (t *skewedTimer) Stop() bool {
@@ -51,8 +50,8 @@ func (t *skewedTimer) wake() {
 	}
 }
 
-// dueLocked reports whether the function of a pending t is to be run at base's
-// reading. If so t is no longer pending, otherwise its alarm is set.
+// dueLocked reports whether the pending timer t is due at the given base reading. If so, it
+// removes t from the pending list; otherwise it sets t.alarm.
 func (t *skewedTimer) dueLocked(base time.Duration) bool {
 	wait := t.clock.waitLocked(base, t.due)
 	switch {
@@ -67,7 +66,7 @@ func (t *skewedTimer) dueLocked(base time.Duration) bool {
 	return false
 }
 
-// removeLocked reports whether t was pending; it is not afterwards.
+// removeLocked cancels t and reports whether it was pending.
 func (t *skewedTimer) removeLocked() bool {
 	if t.element == nil {
 		return false

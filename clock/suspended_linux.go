@@ -24,8 +24,8 @@ func suspendedSince(start time.Time) time.Duration {
 	return boot - time.Since(start)
 }
 
-// gettime returns zero where the kernel has no such clock. Without boottime
-// suspendedSince then only ever falls, which System takes for no suspend.
+// gettime reads a kernel clock, or returns zero if the kernel lacks it. Without CLOCK_BOOTTIME,
+// suspendedSince only decreases, which System treats as no suspend.
 func gettime(id uintptr) time.Duration {
 	var ts syscall.Timespec
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, id, uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {

@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// suspendStep is the shortest suspend that System counts. It keeps the gap
-// between two readings of the kernel's clocks from showing up as time.
+// suspendStep is the shortest suspend that System counts. The threshold keeps the delay between
+// reading two kernel clocks from being mistaken for a suspend.
 const suspendStep = time.Millisecond
 
-// System returns a clock that starts at zero now. It follows Go's monotonic
-// clock, which no setting of the wall clock moves, plus the time that the
-// machine was suspended. Linux reports that time through CLOCK_BOOTTIME, and
-// macOS through kern.boottime. On other systems a suspend counts only if Go's
-// monotonic clock counts it. A suspend shorter than a millisecond is not seen,
-// nor is a pause of a virtual machine together with its clocks.
+// System returns a clock that starts at zero and measures Go's monotonic time plus the time that
+// the machine spends suspended. Setting the wall clock does not affect it.
 //
-// Its timers are Go's. They do not run while the machine is suspended, so they
-// are late by that much afterwards, while Now is right at once.
+// Suspended time comes from CLOCK_BOOTTIME on Linux and from kern.boottime on macOS. On other
+// systems a suspend counts only if Go's monotonic clock includes it. System cannot detect a
+// suspend shorter than a millisecond, or a virtual machine that is paused together with its
+// clocks.
 //
-// In a testing/synctest bubble a System made inside it follows the bubble's
-// time, exactly.
+// Its timers are ordinary Go timers, which stop during a suspend. After a resume they fire late
+// by the length of the suspend, whereas Now is correct immediately.
+//
+// A System clock created in a testing/synctest bubble follows the bubble's time exactly.
 func System() Clock {
 	start := time.Now()
-	if start == start.Round(0) { //nolint:staticcheck // Equal would not see what == sees: no monotonic reading, so a bubble's time
+	if start == start.Round(0) { //nolint:staticcheck // unlike Equal, == detects the missing monotonic reading of a synctest bubble
 		return newSystem(func(time.Time) time.Duration { return 0 }) // fake time has no suspends
 	}
 	w := watch{start: start, ask: newSuspendCounter(start)}
@@ -33,16 +33,15 @@ func System() Clock {
 type system struct {
 	start     time.Time
 	suspended func(now time.Time) time.Duration
-	slept     time.Duration // what suspended said at the start
-	extra     atomic.Int64  // suspended since then; only ever grows
+	slept     time.Duration // result of suspended at start
+	extra     atomic.Int64  // time suspended since start; never decreases
 }
 
 func newSystem(suspended func(now time.Time) time.Duration) *system {
 	start := time.Now()
 	s := &system{start: start, suspended: suspended, slept: suspended(start)}
-	// A reading is too small by the pause in its middle. Too small a start
-	// would make every later, better reading look like a suspend, so take the
-	// best of a few.
+	// A pause during a reading makes the reading too small. A low baseline would make later
+	// readings look like a suspend, so take the maximum of several.
 	for range 3 {
 		s.slept = max(s.slept, suspended(time.Now()))
 	}
@@ -58,8 +57,8 @@ func (s *system) Now() time.Duration {
 	return now.Sub(s.start) + extra
 }
 
-// advance raises extra to slept, and returns what it is afterwards: another
-// goroutine may have raised it further.
+// advance raises extra to at least slept and returns the new value, which is greater than slept
+// if another goroutine raised it further.
 func (s *system) advance(slept time.Duration) time.Duration {
 	for {
 		old := s.extra.Load()
@@ -80,6 +79,7 @@ type systemTimer struct{ *time.Timer }
 
 func (t systemTimer) Reset(d time.Duration) bool { return t.Timer.Reset(atOnce(d)) }
 
-// atOnce returns d, or the shortest time that is not zero: in a bubble of testing/synctest Go 1.26 runs
-// a timer of zero or less on the goroutine that sets it, and two at a time crash the race detector.
+// atOnce returns d, but at least 1ns. In a testing/synctest bubble, Go 1.26 runs a timer of zero
+// or less on the goroutine that sets it, and two such timers running concurrently crash the race
+// detector.
 func atOnce(d time.Duration) time.Duration { return max(d, 1) }

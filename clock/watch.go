@@ -5,22 +5,21 @@ import (
 	"time"
 )
 
-// A watch says for how long the machine has been suspended, and asks the kernel,
-// which costs a system call, only when that may have changed: a suspend moves the
-// wall clock against the monotonic one, which Go reads without. Since somebody
-// could set the wall clock back by just as much afterwards, it also asks when it
-// has not for askEvery.
+// A watch caches how long the machine has been suspended, because asking the kernel costs a
+// system call. A suspend shifts the wall clock relative to the monotonic clock, and Go reads
+// both without a system call, so the watch refreshes when it sees such a shift. It also
+// refreshes after askEvery, in case the wall clock was set back by the same amount.
 type watch struct {
 	start time.Time
 	ask   func() time.Duration
 	last  atomic.Pointer[look]
 }
 
-// A look is what the kernel said, and when.
+// A look is a cached kernel reading.
 type look struct {
 	slept time.Duration
 	at    time.Duration // on the monotonic clock, since the start
-	ahead time.Duration // by how much the wall clock had moved against it since then
+	ahead time.Duration // shift of the wall clock against the monotonic clock since the start
 }
 
 const (
@@ -28,7 +27,7 @@ const (
 	wallStep = suspendStep / 10
 )
 
-// suspended returns what the kernel says, or said lately, at the reading now.
+// suspended returns the suspended time as of now, from the cache if that is still valid.
 func (w *watch) suspended(now time.Time) time.Duration {
 	at := now.Sub(w.start)
 	ahead := time.Duration(now.UnixNano()-w.start.UnixNano()) - at
@@ -36,7 +35,7 @@ func (w *watch) suspended(now time.Time) time.Duration {
 		return last.slept
 	}
 	slept := w.ask()
-	// What comes after a pause may be too little: it counts for this once.
+	// A pause during the reading may have made it too small, so cache only fast readings.
 	if time.Since(w.start)-at < wallStep {
 		w.last.Store(&look{slept, at, ahead})
 	}
