@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// A Dialect is a kind of database.
+// A Dialect identifies the SQL dialect of a database.
 type Dialect uint8
 
-// The databases that a [Guard] can write to.
+// The databases that a [Guard] supports.
 const (
 	PostgreSQL Dialect = iota // 9.5 or later
-	MySQL                     // 5.7 or later, and MariaDB; the guarded tables need a transactional engine such as InnoDB
+	MySQL                     // 5.7 or later, or MariaDB; guarded tables must be transactional (InnoDB)
 	SQLite                    // 3.35 or later
 )
 
@@ -26,21 +26,21 @@ func (d Dialect) String() string {
 	return fmt.Sprintf("Dialect(%d)", uint8(d))
 }
 
-// statements are what a dialect says, with defaultTable for the table.
+// statements holds the SQL of one dialect, written for defaultTable.
 type statements struct {
 	name   string // of the dialect
 	schema string
 	claim  string
 	fence  string
-	latest string // put behind fence, makes it read the latest row in every isolation level
-	inTx   string // put behind fence, makes it find no row outside a transaction, where the server can tell
+	latest string // suffix for fence: read the latest row at any isolation level
+	inTx   string // suffix for fence: match no row outside a transaction, if the server can tell
 }
 
 var dialects = [...]statements{
 	PostgreSQL: {
 		name: "PostgreSQL",
-		// Collation "C" does not change with the system's libraries, after which an
-		// index could miss a name.
+		// Collation "C" does not depend on the system's locale libraries, whose upgrades can
+		// make an index miss a name.
 		schema: `CREATE TABLE IF NOT EXISTS redlock_fence (
 	name text COLLATE "C" PRIMARY KEY,
 	fence bigint NOT NULL CHECK (fence > 0),
@@ -51,8 +51,8 @@ ON CONFLICT (name) DO UPDATE SET fence = EXCLUDED.fence, claimed_at = CURRENT_TI
 WHERE f.fence <= EXCLUDED.fence RETURNING fence`,
 		fence: `SELECT fence FROM redlock_fence WHERE name = $1`,
 	},
-	// MySQL has no RETURNING, and how many rows an upsert has changed depends on the
-	// connection's settings. So the fence is always read afterwards.
+	// MySQL has no RETURNING, and the affected-row count of an upsert depends on connection
+	// settings, so the token is always read back.
 	MySQL: {
 		name: "MySQL",
 		schema: `CREATE TABLE IF NOT EXISTS redlock_fence (
@@ -82,7 +82,7 @@ WHERE f.fence <= EXCLUDED.fence RETURNING fence`,
 	},
 }
 
-// of returns the statements for another table.
+// of returns the statements rewritten for the given table.
 func (s statements) of(table string) statements {
 	for _, statement := range []*string{&s.schema, &s.claim, &s.fence} {
 		*statement = strings.Replace(*statement, defaultTable, table, 1)
@@ -92,7 +92,7 @@ func (s statements) of(table string) statements {
 
 var errTxEnded = errors.New("the transaction has already ended, so the claim guards nothing: TRUNCATE and other DDL statements commit implicitly")
 
-// run claims name, and returns the fence that the store has after it.
+// run claims name and returns the token that the database holds afterwards.
 func (s statements) run(ctx context.Context, tx *sql.Tx, name string, token int64) (have int64, err error) {
 	err = tx.QueryRowContext(ctx, s.claim, name, token).Scan(&have)
 	if !errors.Is(err, sql.ErrNoRows) {

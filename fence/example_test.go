@@ -10,12 +10,12 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// The guard is the same in all servers, and its table part of the database's schema:
-// guard.Schema() prints the statement for a migration.
+// All servers use the same guard. Its table is part of the database schema: guard.Schema()
+// returns the statement for a migration.
 var guard = fence.Guard{Dialect: fence.PostgreSQL}
 
-// settle books a day's payments. Its caller holds the lock settle:2026-06-30, whose
-// Fence is token.
+// settle books a day's payments. The caller holds the lock settle:2026-06-30, and token is that
+// lock's fencing token.
 func settle(ctx context.Context, db *sql.DB, token int64) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -25,7 +25,7 @@ func settle(ctx context.Context, db *sql.DB, token int64) error {
 	if err := guard.Claim(ctx, tx, "settle:2026-06-30", token); err != nil {
 		return err
 	}
-	// Until the commit no other holder can come in between, and no older one after it.
+	// Other holders are blocked until the commit, and older holders are rejected after it.
 	var sum int64
 	if err := tx.QueryRowContext(ctx, "SELECT sum(amount) FROM payments WHERE day = '2026-06-30'").Scan(&sum); err != nil {
 		return err
@@ -38,20 +38,19 @@ func settle(ctx context.Context, db *sql.DB, token int64) error {
 
 // Every transaction that writes begins with a claim.
 func ExampleGuard_Claim() {
-	var db *sql.DB // the database with the work
+	var db *sql.DB // the guarded database
 
 	job := func(ctx context.Context, token int64) error {
 		err := settle(ctx, db, token)
 		if errors.Is(err, fence.ErrStale) {
-			log.Print("stopped: ", err) // somebody else does the work, or has done it
+			log.Print("stopped: ", err) // a newer holder has taken over
 		}
 		return err
 	}
 	_ = job
 }
 
-// A statement that does all of the work can carry the guard itself: its row has a column
-// for the fence.
+// A single statement can check the fencing token itself if the row has a column for it.
 func ExampleCheck() {
 	finish := func(ctx context.Context, db *sql.DB, amount, token int64) error {
 		return fence.Check(db.ExecContext(ctx,

@@ -12,21 +12,21 @@ import (
 
 const (
 	defaultTable = "redlock_fence"
-	maxName      = 1024 // bytes, as of a lock's name
+	maxName      = 1024 // in bytes; the same limit as for lock names
 )
 
-// tableName is what may stand in a statement without quotes: a table, or schema.table.
+// tableName matches the names that are safe to use unquoted: table or schema.table.
 var tableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?$`)
 
-// A Guard keeps the greatest fence of each lock's name in a table of the database that
-// it guards. The zero value is for PostgreSQL and the table redlock_fence. A Guard may
-// be copied and used by several goroutines.
+// A Guard rejects transactions that have a stale fencing token. It stores the greatest token for
+// each lock name in a table of the guarded database. The zero value uses PostgreSQL and the
+// table redlock_fence. A Guard may be copied and is safe for concurrent use.
 type Guard struct {
-	// Dialect is the kind of the database.
+	// Dialect selects the SQL dialect.
 	Dialect Dialect
 
-	// Table is the name of the table, or schema.table, of letters, digits and
-	// underscores. Empty means redlock_fence.
+	// Table is the table name, optionally qualified as schema.table. Each part may contain
+	// letters, digits and underscores. If empty, redlock_fence is used.
 	Table string
 }
 
@@ -35,66 +35,63 @@ type Querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// Schema returns the statement that creates the table if it does not exist. It belongs
-// in a migration: PostgreSQL may answer with an error if several programs run it at the
-// same time, and MySQL commits the transaction that it is run in. Programs that claim
-// need the rights to select, insert and update. In a table of your own design, the
-// fence column must be a BIGINT.
+// Schema returns the statement that creates the table if it does not exist. Run it in a
+// migration: on PostgreSQL concurrent executions may fail, and on MySQL it commits the enclosing
+// transaction. Programs that call Claim need the SELECT, INSERT and UPDATE privileges. If you
+// define the table yourself, the fence column must be a BIGINT.
 //
-// The table has one row for each name ever claimed. Delete a row (column claimed_at is
-// the time of its latest claim) only when no older holder can still be about to write.
+// The table has one row for each name ever claimed, with the time of the latest claim in the
+// claimed_at column. Delete a row only when no earlier holder can still attempt a write.
 //
-// Schema panics if Dialect or Table cannot be used.
+// Schema panics if Dialect or Table is invalid.
 func (g Guard) Schema() string { return g.must().schema }
 
-// ClaimSQL returns the statement of [Guard.Claim], for programs without database/sql.
-// Its arguments are the lock's name and its fence; the table refuses 0, the fence of a
-// lock without Options.Fencing. With PostgreSQL and SQLite the statement returns one row
-// if the claim holds, and none if the fence is stale. In pgx:
+// ClaimSQL returns the statement that [Guard.Claim] executes, for programs that do not use
+// database/sql. Its arguments are the lock name and the fencing token. The table rejects 0, the
+// token of a lock acquired without Options.Fencing. On PostgreSQL and SQLite the statement
+// returns one row if the claim succeeds, and none if the token is stale. With pgx:
 //
 //	err := tx.QueryRow(ctx, guard.ClaimSQL(), name, lock.Fence()).Scan(nil)
 //	if errors.Is(err, pgx.ErrNoRows) {
 //		return fence.ErrStale
 //	}
 //
-// With MySQL it returns no rows: [Guard.FenceSQL] with " FOR UPDATE" behind it has to
-// follow, and has to return the fence that was claimed.
+// On MySQL the statement returns no rows. Follow it with [Guard.FenceSQL] plus " FOR UPDATE",
+// and check that the result equals the claimed token.
 //
-// ClaimSQL panics if Dialect or Table cannot be used.
+// ClaimSQL panics if Dialect or Table is invalid.
 func (g Guard) ClaimSQL() string { return g.must().claim }
 
-// FenceSQL returns the statement of [Guard.Fence]. Its argument is the lock's name.
-// FenceSQL panics if Dialect or Table cannot be used.
+// FenceSQL returns the query that [Guard.Fence] executes. Its argument is the lock name.
+// FenceSQL panics if Dialect or Table is invalid.
 func (g Guard) FenceSQL() string { return g.must().fence }
 
-// Claim records that tx does the work of a lock's holder: name is the lock's, token its
-// fence. It returns nil if the store has seen no greater fence of that name.
-// From then on until the end of tx nobody else can claim the name: a second claim waits
-// for tx, and is judged after it. The same fence may claim again: in the holder's next
-// transaction, or when a commit whose answer was lost is repeated.
+// Claim records token as the fencing token of the named lock within tx. It returns nil if the
+// database has seen no greater token for that name. Other claims of the name then block until tx
+// ends, and are checked afterwards. The same token may be claimed again, for example in the
+// holder's next transaction, or to retry a commit whose result was lost.
 //
-// Claim must be the first statement of tx. It takes a *sql.Tx because a claim outside
-// of the transaction that writes would guard nothing. A rollback undoes it, also one to
-// a savepoint from before the claim.
+// Claim must be the first statement of tx. It takes a *sql.Tx because a claim protects only the
+// writes of its own transaction. A rollback undoes the claim, as does a rollback to a savepoint
+// set before it.
 //
 // On MySQL and MariaDB, TRUNCATE, CREATE, ALTER, DROP, LOCK TABLES and similar statements
 // commit implicitly. That ends the claim, and later statements of tx commit one by one,
 // unguarded. Use DELETE instead of TRUNCATE, and run DDL outside tx. On MariaDB, Claim
 // fails if tx has already ended in this way; on MySQL it cannot tell.
 //
-// After any error roll tx back. The error is
+// Roll back tx after any error. The possible errors are:
 //
-//   - a [*StaleError], which wraps [ErrStale], if a newer holder has claimed the name.
-//     The transaction could go on, on PostgreSQL too, and must not.
-//   - that of the database, wrapped. One that asks for the transaction to be repeated
-//     says nothing about the fence: PostgreSQL's "could not serialize access" (SQLSTATE
-//     40001), with which a claim that had to wait ends in REPEATABLE READ and
-//     SERIALIZABLE, a deadlock, a lock timeout, SQLITE_BUSY. The claim of the new
-//     transaction decides.
-//   - that of the context, wrapped, if it ended first.
-//   - another one if tx has ended by an implicit commit, or the table did not store token.
-//   - another one if the arguments or the Guard cannot be used; then nothing was sent.
-//     A name has 1 to 1024 bytes, is UTF-8 and has no NUL; token is above 0.
+//   - A [*StaleError], which wraps [ErrStale], if a newer holder has claimed the name. This does
+//     not abort tx, even on PostgreSQL, so the caller must not continue it.
+//   - A wrapped database error. A retryable error says nothing about the token: retry the
+//     transaction, including the claim. Examples are a deadlock, a lock timeout, SQLITE_BUSY,
+//     and PostgreSQL's "could not serialize access" (SQLSTATE 40001), which ends a claim that
+//     had to wait under REPEATABLE READ or SERIALIZABLE.
+//   - The wrapped error of ctx, if ctx was done first.
+//   - Another error if an implicit commit has ended tx, or the table did not store token.
+//   - Another error if the arguments or the Guard are invalid, in which case nothing was sent.
+//     name must be 1 to 1024 bytes of UTF-8 without NUL, and token must be positive.
 func (g Guard) Claim(ctx context.Context, tx *sql.Tx, name string, token int64) error {
 	s, err := g.statements(name)
 	if err != nil {
@@ -110,9 +107,9 @@ func (g Guard) Claim(ctx context.Context, tx *sql.Tx, name string, token int64) 
 	return compare("claim", name, token, have)
 }
 
-// Fence returns the greatest fence that has claimed name, or 0 if none has. It locks
-// nothing: to decide on a write, use [Guard.Claim]. In a transaction it must not come
-// before the claim.
+// Fence returns the greatest fencing token claimed for name, or 0 if there is none. It takes no
+// locks, so use [Guard.Claim] to decide whether to write. Within a transaction, do not call
+// Fence before Claim.
 func (g Guard) Fence(ctx context.Context, q Querier, name string) (int64, error) {
 	s, err := g.statements(name)
 	if err != nil {
@@ -126,7 +123,7 @@ func (g Guard) Fence(ctx context.Context, q Querier, name string) (int64, error)
 	return have, nil
 }
 
-// withContext adds the context's error to that of a driver which hides it.
+// withContext adds the error of ctx to err if the driver did not wrap it.
 func withContext(ctx context.Context, err error) error {
 	if ended := ctx.Err(); ended != nil && !errors.Is(err, ended) {
 		return fmt.Errorf("%w: %w", ended, err)
@@ -134,7 +131,7 @@ func withContext(ctx context.Context, err error) error {
 	return err
 }
 
-// statements returns those of the guard if they can be used for a name.
+// statements validates name and the guard, and returns the guard's statements.
 func (g Guard) statements(name string) (statements, error) {
 	switch {
 	case name == "" || len(name) > maxName:
