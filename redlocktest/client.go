@@ -13,17 +13,16 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// New returns a client over count new nodes that all work. It is closed when the
-// test ends. Where the test is about more than that a lock is there, make the
-// nodes with [Nodes] and the client with [NewClient].
+// New returns a client backed by count new, healthy nodes. The client is closed when the test
+// ends. To inject faults or inspect keys, use [Nodes] and [NewClient] instead.
 func New(tb testing.TB, count int) *redlock.Client {
 	tb.Helper()
 	return NewClient(tb, Nodes(count), nil)
 }
 
-// NewClient returns a client with connections of its own to the nodes, so that
-// several clients can contend for the locks of the same nodes. It is closed when
-// the test ends, or before; the nodes are not.
+// NewClient returns a client with its own connections to the given nodes, so several clients can
+// contend for locks on the same nodes. The client is closed when the test ends, and may be
+// closed earlier. Closing it does not close the nodes.
 func NewClient(tb testing.TB, nodes []*Node, opts *redlock.Options) *redlock.Client {
 	tb.Helper()
 	conns := make([]node.Node, len(nodes))
@@ -33,9 +32,9 @@ func NewClient(tb testing.TB, nodes []*Node, opts *redlock.Options) *redlock.Cli
 	return newClient(tb, conns, opts)
 }
 
-// NewHeld returns a client that finds every lock held by owner, on all of its
-// count nodes: acquiring fails with [redlock.ErrHeld]. It is for tests of what a
-// program does when somebody else has the lock. It is closed when the test ends.
+// NewHeld returns a client whose count nodes report every lock as held by owner, so acquisitions
+// fail with [redlock.ErrHeld]. Use it to test how a program behaves when another process has the
+// lock. The client is closed when the test ends.
 func NewHeld(tb testing.TB, count int, owner string) *redlock.Client {
 	tb.Helper()
 	nodes := make([]node.Node, count)
@@ -59,18 +58,18 @@ func newClient(tb testing.TB, nodes []node.Node, opts *redlock.Options) *redlock
 	return client
 }
 
-// heldNodes numbers the nodes that Held has made: those of a client must have
-// different names.
+// heldNodes numbers the nodes created by Held, because a client's nodes need distinct names.
 var heldNodes atomic.Int64
 
-// Held returns a node on which owner holds everything, always under the same
-// token: it answers every command with VoteForeign, and keeps no queue.
+// Held returns a node on which owner holds every lock, always with the same token. It answers
+// VoteForeign to every command, except that OpQueue and unknown operations fail with
+// [node.ErrUnsupported].
 func Held(owner string) node.Node {
 	return held(fmt.Sprintf("held-%d", heldNodes.Add(1)), owner)
 }
 
 func held(name, owner string) node.Node {
-	token := sha256.Sum256([]byte(owner)) // 20 of its bytes: any, but on all nodes the same
+	token := sha256.Sum256([]byte(owner)) // arbitrary, but the same on all nodes
 	value := hex.EncodeToString(token[:20]) + "/" + owner
 	return node.Func(name, func(_ context.Context, c *node.Command) node.Answer {
 		if !c.Op.Known() || c.Op == node.OpQueue {

@@ -6,29 +6,29 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Conform tests whether nodes keep the contract of [node.Node]: each rule is
-// a subtest, on a node of its own. open returns a node that is ready or will be
-// soon; what it needs to clean up it does through t, and Conform has sometimes
-// closed the node by then. The nodes may share a server: the keys of every
-// subtest are new, and the last of them are gone after a minute.
+// Conform tests that a [node.Node] implementation follows the contract of package node. Each
+// rule runs as a subtest, with a new node from open.
 //
-// Conform uses a node as a client does, in real time, with TTLs of some tenths
-// of a second. That something does not happen too early is tested strictly, less
-// a hundredth for the rates of the clocks; that it happens at all within
-// seconds, so that a busy machine fails no test.
+// open must return a node that is ready or will be soon, and should register any cleanup with t.
+// Conform may have closed the node before the cleanup runs. The nodes may share a server: each
+// subtest uses new keys, which expire within a minute. Only the fencing counters remain, under
+// the name redlocktest:fences.
 //
-// A node may answer node.ErrUnsupported to OpLook, OpMark, OpQueue and OpSwap, and give no
-// numbers: their rules are skipped then, and say what does not work. The counters of numbers stay, under
-// the one name redlocktest:fences. A node that also has methods Hang() and Resume(),
-// which make its server silent for a while as those of [Node] do, is tested for what it
-// does about silence as well.
+// Conform runs in real time, with TTLs of a few hundred milliseconds. It checks strictly that
+// nothing happens too early, with a 1% tolerance for clock drift. It allows several seconds for
+// an expected event, so that a busy machine does not cause failures.
+//
+// A node may answer OpLook, OpMark, OpQueue and OpSwap with [node.ErrUnsupported], and need not
+// issue fencing tokens. The corresponding subtests are then skipped, with a message that names
+// the unavailable feature. If the node has Hang() and Resume() methods that make its server
+// unresponsive, like those of [Node], Conform also tests its behavior during a hang.
 func Conform(t *testing.T, open func(t *testing.T) node.Node) {
 	for _, r := range rules() {
 		t.Run(r.says, func(t *testing.T) { r.check(newSubject(t, open(t))) })
 	}
 }
 
-// A rule is a part of the contract, as a sentence and as a test.
+// A rule is one requirement of the contract and its test.
 type rule struct {
 	says  string
 	check func(s *subject)

@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rules about requests that are not carried out: withdrawn, cut off by
-// Close, sent into silence.
+// Rules for requests that do not complete: withdrawn, interrupted by Close, or sent to a hung
+// server.
 
 func withdrawnIsNotSent(s *subject) {
 	for _, op := range []node.Op{node.OpAcquire, node.OpHeal, node.OpRelease} {
@@ -24,7 +24,7 @@ func withdrawnIsNotSent(s *subject) {
 		w.send()
 		s.expect("a withdrawn "+op.String(), w.wait(), node.VoteNotSent)
 
-		// What is sent later with the same key is carried out later.
+		// A later request for the same key is executed later.
 		if op == node.OpRelease {
 			s.expect("release after a withdrawn one", s.release(key, mine), node.VoteYes)
 		} else {
@@ -33,7 +33,7 @@ func withdrawnIsNotSent(s *subject) {
 	}
 }
 
-// withdrawnOrSent sends and withdraws at the same time.
+// withdrawnOrSent races Send against Withdraw.
 func withdrawnOrSent(s *subject) {
 	for range 300 {
 		w := s.prepare(command(node.OpAcquire, s.key(), newValue(), long), patience/2)
@@ -43,8 +43,8 @@ func withdrawnOrSent(s *subject) {
 	}
 }
 
-// expectWithdrawn fails the test unless an acquire of a free key was either
-// withdrawn or carried out, and leaves the key free.
+// expectWithdrawn fails the test unless an acquire of a free key was either withdrawn or
+// executed. It leaves the key free.
 func (s *subject) expectWithdrawn(w *sent, withdrawn bool) {
 	s.Helper()
 	a := w.wait()
@@ -58,7 +58,7 @@ func (s *subject) expectWithdrawn(w *sent, withdrawn bool) {
 	s.expect("release after it", s.release(key, mine), node.VoteYes)
 }
 
-// closeAnswers closes the node while requests are under way and more come.
+// closeAnswers closes the node while requests are in flight and more are being sent.
 func closeAnswers(s *subject) {
 	all := make([]*sent, 400)
 	for i := range all {
@@ -88,8 +88,8 @@ func closeAnswers(s *subject) {
 	s.expectConnectFails()
 }
 
-// expectClosed fails the test unless an acquire of a free key was carried out or
-// ended by Close.
+// expectClosed fails the test unless an acquire of a free key was executed or interrupted by
+// Close.
 func (s *subject) expectClosed(w *sent) {
 	s.Helper()
 	a := w.wait()
@@ -108,13 +108,13 @@ func (s *subject) expectConnectFails() {
 	}
 }
 
-// hanger is implemented by nodes whose server can be made silent.
+// hanger is implemented by nodes whose server can be made unresponsive.
 type hanger interface {
 	Hang()
 	Resume()
 }
 
-// hang makes the server silent until resume is called or the test ends.
+// hang makes the server unresponsive until resume is called or the test ends.
 func (s *subject) hang() (resume func()) {
 	s.Helper()
 	h, ok := s.node.(hanger)
@@ -127,7 +127,7 @@ func (s *subject) hang() (resume func()) {
 	return resume
 }
 
-// sendSilent sends requests for free keys to a silent node.
+// sendSilent sends requests for free keys to a hung node.
 func (s *subject) sendSilent(count int, timeout time.Duration) []*sent {
 	s.Helper()
 	all := make([]*sent, count)
@@ -156,8 +156,8 @@ func (s *subject) recovers() {
 	}
 }
 
-// silenceTimesOut allows a request twice its timeout, as the contract does: one
-// until it begins, one from then on.
+// silenceTimesOut allows a request twice its timeout, as the contract does: once to begin, and
+// once more to be answered.
 func silenceTimesOut(s *subject) {
 	const timeout, slack = 100 * time.Millisecond, 2 * time.Second
 	resume := s.hang()

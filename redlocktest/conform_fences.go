@@ -7,20 +7,19 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rules about fences: what gives a number, and which.
+// Rules for fencing: which operations issue a token, and what its value is.
 
-// conformFences is the one name of counters that Conform uses, since a server keeps them
-// forever.
+// conformFences is the only counter name that Conform uses, because counters never expire.
 const conformFences = "redlocktest:fences"
 
-// A counted subject has one of the node's counters.
+// A counted is a subject with one of the node's fencing counters.
 type counted struct {
 	*subject
 	stripe uint16
 }
 
-// counted returns the subject with a counter of its own, as good as certainly. It skips
-// the test if the node gives no numbers.
+// counted returns the subject with a random counter, which other subtests are unlikely to share.
+// It skips the test if the node issues no fencing tokens.
 func (s *subject) counted() *counted {
 	s.Helper()
 	c := &counted{s, uint16(rand.N(4096))}
@@ -39,14 +38,14 @@ func (c *counted) ask(op node.Op, key, value string, ttl time.Duration, fence in
 	return c.number(command(op, key, value, ttl), fence)
 }
 
-// number sends a command that asks for the number fence.
+// number sends cmd with fence as the lower bound for its token.
 func (c *counted) number(cmd *node.Command, fence int64) node.Answer {
 	c.Helper()
 	cmd.Fences, cmd.Stripe, cmd.Fence = conformFences, c.stripe, fence
 	return c.prepare(cmd, patience/2).send().wait()
 }
 
-// next returns the next number of the counter, which a new key gets that asks for fence.
+// next returns the token issued for a new key with the lower bound fence.
 func (c *counted) next(op node.Op, fence int64) int64 {
 	c.Helper()
 	key, mine := c.key(), newValue()
@@ -57,7 +56,7 @@ func (c *counted) next(op node.Op, fence int64) int64 {
 	return a.Fence
 }
 
-// expectNext fails the test unless the counter's next number is the one wanted.
+// expectNext fails the test unless the counter's next token is want.
 func (c *counted) expectNext(after string, want int64) {
 	c.Helper()
 	if got := c.next(node.OpAcquire, 1); got != want {
@@ -78,9 +77,9 @@ func numbersGrow(s *subject) {
 		first := c.next(op, 1)
 		for _, step := range []struct{ ask, want int64 }{
 			{1, first + 1},
-			{first, first + 2}, // asked for too little
+			{first, first + 2}, // lower bound below the counter
 			{first + 3, first + 3},
-			{first + 3, first + 4}, // asked for again
+			{first + 3, first + 4}, // same lower bound again
 			{first + 1_000_000, first + 1_000_000},
 		} {
 			if got := c.next(op, step.ask); got != step.want {

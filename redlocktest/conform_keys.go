@@ -8,7 +8,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rules about keys: what each operation does and leaves alone.
+// Rules for keys: what each operation changes and what it must preserve.
 
 func acquireCreates(s *subject) {
 	key, value := s.key(), newValue()
@@ -19,8 +19,8 @@ func acquireCreates(s *subject) {
 
 func acquireLeavesTaken(s *subject) { leavesTaken(s, node.OpAcquire) }
 
-// leavesTaken checks that creating fails where there is a key, also one with the
-// same value, and leaves its value and its expiry.
+// leavesTaken checks that op fails on an existing key, even one with the same value, and
+// preserves the key's value and expiry.
 func leavesTaken(s *subject, op node.Op) {
 	s.briefly(func(ttl time.Duration) bool {
 		key, mine := s.key(), newValue()
@@ -35,7 +35,7 @@ func leavesTaken(s *subject, op node.Op) {
 		}
 		for _, a := range answers {
 			s.expect(op.String()+" of a taken key", a, node.VoteForeign)
-			if a.Value != "" { // it need not be known
+			if a.Value != "" { // reporting the value is optional
 				s.expectForeign(op.String()+" of a taken key", a, mine)
 			}
 		}
@@ -44,8 +44,7 @@ func leavesTaken(s *subject, op node.Op) {
 	})
 }
 
-// keyExpires uses several TTLs, because a pause of the test hides that a key was
-// gone too early.
+// keyExpires uses several TTLs, because a pause in the test can hide an early expiry.
 func keyExpires(s *subject) {
 	ttls := []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond}
 	keys := make([]string, len(ttls))
@@ -170,7 +169,7 @@ func keyIsAnyBytes(s *subject) {
 	for i := range all {
 		all[i] = byte(i)
 	}
-	endings := []string{ // of one beginning: a node that cuts or folds them confuses them
+	endings := []string{ // with a common prefix, these collide if a node truncates or folds keys
 		"", string(all[:]), " ", "  ", "a b", "a\r\nb", "\x00", "\x00\x00", "{a}b", "{b}a", "{", "}", "*", "%s",
 		`\`, `"'`, "\xff\xfe", "Key", "key", "schlüssel", strings.Repeat("k", 1024), strings.Repeat("k", 1025),
 	}
@@ -225,8 +224,7 @@ func unknownOperation(s *subject) {
 	s.release(taken, mine)
 }
 
-// isUnsupported reports whether a node says that it does not know an operation that it
-// can do without.
+// isUnsupported reports whether the node rejected an optional operation as unsupported.
 func isUnsupported(a node.Answer) bool {
 	return a.Vote == node.VoteError && errors.Is(a.Err, node.ErrUnsupported)
 }

@@ -7,11 +7,9 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rules about queues and swap. A node does without them by answering
-// node.ErrUnsupported.
+// Rules for OpQueue and OpSwap. A node opts out by answering node.ErrUnsupported.
 
-// queue sends an OpQueue that may wait for half of patience, and for as long again for each
-// that is ahead.
+// queue sends an OpQueue whose Wait is half of patience.
 func (s *subject) queue(key, value string, ttl time.Duration) *sent {
 	s.Helper()
 	return s.line(key, value, func(c *node.Command) { c.TTL = ttl })
@@ -25,7 +23,7 @@ func (s *subject) line(key, value string, change func(c *node.Command)) *sent {
 	return s.prepare(c, patience/2).send()
 }
 
-// pass releases the value, and hands the key on.
+// pass releases the value and hands the key to the next waiter.
 func (s *subject) pass(key, value string) node.Answer {
 	s.Helper()
 	return s.prepare(&node.Command{Op: node.OpRelease, Key: key, Value: value, TTL: long, Pass: true}, patience/2).send().wait()
@@ -65,10 +63,10 @@ func (w *sent) expectWaiting(after string) {
 	}
 }
 
-// withdraw takes back a request that waits.
+// withdraw withdraws a parked request.
 func (w *sent) withdraw() {
 	w.s.Helper()
-	w.s.release(w.request.Key, newValue()) // its answer says that w has begun
+	w.s.release(w.request.Key, newValue()) // once this is answered, w has begun
 	w.request.Withdraw(node.ErrWithdrawn)
 	a := w.wait()
 	w.s.expect("queue, withdrawn while it waits", a, node.VoteQueued)
@@ -189,7 +187,7 @@ func queueRepairs(s *subject) {
 func queueCloses(s *subject) {
 	key, holder := s.queued()
 	waits := s.queue(key, newValue(), long)
-	s.expectHolder(key, holder) // the answer says that waits has begun
+	s.expectHolder(key, holder) // once this is answered, waits has begun
 	s.returns("Close", func() { s.node.Close() })
 	if a := waits.wait(); a.Vote != node.VoteQueued && a.Vote != node.VoteUnknown || !errors.Is(a.Err, node.ErrClosed) {
 		s.Fatalf("queue, when the node is closed: %s, want queued or unknown, and ErrClosed", show(a))

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rules about requests: order, answers, withdrawing, closing.
+// Rules for requests: ordering, answers, withdrawal and Close.
 
 func nameIsStable(s *subject) {
 	name := s.node.String()
@@ -77,8 +77,8 @@ func requestsInOrder(s *subject) {
 	}
 }
 
-// manyAnswered sends 2,000 requests at once to acquire one of 20 keys each, and
-// then 2,000 to release it: each is answered, and a key is won and released once.
+// manyAnswered sends 2,000 concurrent acquires for 20 keys, then 2,000 releases. Every request
+// must be answered, and each key must be acquired and released exactly once.
 func manyAnswered(s *subject) {
 	const keys, each = 20, 100
 	all := make([]*sent, 0, keys*each)
@@ -120,9 +120,8 @@ func (s *subject) sendAtOnce(all []*sent) {
 	})
 }
 
-// expectOneYes waits for the answers and fails the test unless exactly one of
-// each group, which has one key, is a yes. A node that has no room for them all
-// may refuse some, but no release.
+// expectOneYes waits for the answers and fails the test unless each group of requests for one
+// key has exactly one VoteYes. An overloaded node may reject requests, but never a release.
 func (s *subject) expectOneYes(all []*sent, group int) {
 	s.Helper()
 	for ; len(all) > 0; all = all[group:] {
@@ -143,7 +142,7 @@ func (s *subject) expectOneYes(all []*sent, group int) {
 	}
 }
 
-// answersReenter sends each request from within the answer to the one before.
+// answersReenter sends each request from the callback that receives the previous answer.
 func answersReenter(s *subject) {
 	const rounds = 100
 	key, mine := s.key(), newValue()
@@ -171,8 +170,8 @@ func answersReenter(s *subject) {
 	s.expectFree(key)
 }
 
-// commandUnchanged sends one command several times at once, as a client does to
-// several nodes.
+// commandUnchanged shares one command between concurrent requests, as a client does across
+// nodes.
 func commandUnchanged(s *subject) {
 	key, mine := s.key(), newValue()
 	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpHeal, node.OpRelease, node.OpLook, node.OpMark, node.OpQueue, node.OpSwap, 200} {

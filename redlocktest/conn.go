@@ -11,15 +11,15 @@ import (
 type conn struct {
 	node   *Node
 	closed bool // guarded by node.mu
-	since  int  // node.downs when it was made; guarded by node.mu
+	since  int  // node.downs when it connected; guarded by node.mu
 
-	listening int // node.downs when it was last asked to queue a value; guarded by node.mu
+	listening int // node.downs at its last OpQueue; guarded by node.mu
 }
 
 func newConn(n *Node) *conn { return &conn{node: n, since: unconnected, listening: unconnected} }
 
-// Conn returns a further connection to the node, for a further client: its name,
-// keys and faults are the node's, and closing it closes nothing else.
+// Conn returns a new connection to the node, for use by another client. The connection shares
+// the node's name, keys and faults. Closing it does not affect other connections.
 func (n *Node) Conn() node.Node { return newConn(n) }
 
 func (c *conn) String() string { return c.node.name }
@@ -41,7 +41,7 @@ func (c *conn) Connect(ctx context.Context) error {
 	}
 }
 
-// Ready connects at once where that takes no time.
+// Ready implements node.Node. It connects immediately if the node is up.
 func (c *conn) Ready() bool {
 	n := c.node
 	n.mu.Lock()
@@ -52,10 +52,10 @@ func (c *conn) Ready() bool {
 	return c.refusalLocked() == nil && c.since == n.downs
 }
 
-// unconnected is a conn's since before it was made, and listening before it was.
+// unconnected is the initial value of conn.since and conn.listening.
 const unconnected = -1
 
-// refusalLocked returns why the connection takes nothing, or nil.
+// refusalLocked returns the error with which the connection rejects requests, or nil.
 func (c *conn) refusalLocked() error {
 	switch {
 	case c.closed:
@@ -78,8 +78,8 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// Send gives no answer while it holds the lock: an answer may lead to the next
-// Send.
+// Send implements node.Node. It answers only after unlocking the mutex, because the receiver may
+// call Send again.
 func (c *conn) Send(r *node.Request) {
 	n := c.node
 	n.mu.Lock()
@@ -97,7 +97,7 @@ func (c *conn) Send(r *node.Request) {
 	give(replies)
 }
 
-// wakeLocked makes the goroutines that wait in Connect look again.
+// wakeLocked wakes the goroutines that are waiting in Connect.
 func (n *Node) wakeLocked() {
 	close(n.changed)
 	n.changed = make(chan struct{})

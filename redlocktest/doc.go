@@ -1,14 +1,14 @@
-// Package redlocktest tests code that uses locks, without a Redis.
+// Package redlocktest provides in-memory nodes for testing code that uses locks, without a Redis
+// server.
 //
-// [New] is a client over nodes in memory, for code that only needs a lock.
-// [NewHeld] is a client that finds every lock held by somebody else, for the
-// path on which a job is skipped. For outages make the nodes with [Nodes], a
-// client of them with [NewClient], and let the nodes fail: [Node.Down],
-// [Node.Hang], [Node.Slow], [Node.DropReplies], [Node.DeliverLate],
-// [Node.Forget], [Node.Answer].
+// [New] returns a client backed by healthy nodes. [NewHeld] returns a client for which every
+// lock is held by another owner, to test the path that skips a job. To test outages, create
+// nodes with [Nodes] and a client with [NewClient], then inject faults with [Node.Down],
+// [Node.Hang], [Node.Slow], [Node.DropReplies], [Node.DeliverLate], [Node.Forget] or
+// [Node.Answer].
 //
-// The nodes and what they do to time work in a testing/synctest bubble, where
-// an outage of an hour takes no time at all.
+// The nodes and their faults work in a testing/synctest bubble, where an hour-long outage takes
+// no real time.
 //
-// [Conform] tells whether a [node.Node] of your own keeps the contract.
+// [Conform] checks that a custom [node.Node] implements the contract of package node.
 package redlocktest

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A store is anything that can keep a value under a key for a time.
+// A store keeps values under keys, with an expiry.
 type store struct {
 	mu   sync.Mutex
 	keys map[string]kept // guarded by mu
@@ -23,8 +23,8 @@ type kept struct {
 	expires time.Time
 }
 
-// do carries out one command. One that may block must heed ctx, and one that several
-// clients ask must measure time by the store's clock, not by theirs.
+// do executes one command. An implementation that can block must honor ctx. A store shared by
+// several clients must measure expiry with its own clock, not with the clients' clocks.
 func (s *store) do(_ context.Context, c *node.Command) node.Answer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,7 @@ func (s *store) do(_ context.Context, c *node.Command) node.Answer {
 		}
 		return node.Answer{Vote: node.VoteYes}
 
-	default: // node.OpLook, and what may come
+	default: // optional and future operations, such as node.OpLook
 		return node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}
 	}
 }
@@ -67,8 +67,8 @@ func (s *store) put(key string, k kept) {
 	s.keys[key] = k
 }
 
-// Nodes can be made of anything; here it is a map. Let redlocktest.Conform test
-// yours, as TestNodeFuncConforms does this one.
+// This example implements a custom node with a map. Test your own implementation with
+// redlocktest.Conform.
 func Example_nodeFunc() {
 	var nodes []node.Node
 	for _, name := range []string{"store-1", "store-2", "store-3"} {

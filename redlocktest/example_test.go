@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// settle is a job that one server of several runs.
+// settle is a job that only one of several servers should run.
 func settle(ctx context.Context, client *redlock.Client) string {
 	lock, err := client.TryAcquire(ctx, "settle", 30*time.Second)
 	var q *redlock.QuorumError
@@ -23,14 +23,14 @@ func settle(ctx context.Context, client *redlock.Client) string {
 	case err != nil:
 		return "failed"
 	}
-	defer func() { _ = lock.Release(ctx) }() // if not confirmed, its TTL ends it
+	defer func() { _ = lock.Release(ctx) }() // if the release fails, the lock expires
 	return "settled"
 }
 
-// In a test, t is the test's own.
+// t stands in for a test's *testing.T.
 var t exampleTB
 
-// An exampleTB is as much of a testing.TB as an example needs.
+// An exampleTB implements the part of testing.TB that the examples need.
 type exampleTB struct{ testing.TB }
 
 func (exampleTB) Helper()        {}

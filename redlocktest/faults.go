@@ -2,38 +2,38 @@ package redlocktest
 
 import "time"
 
-// mode is how a node treats what arrives.
+// mode determines how a node treats incoming requests.
 type mode uint8
 
 const (
 	up   mode = iota
-	down      // refuses it
-	hung      // keeps it
+	down      // rejects requests
+	hung      // buffers requests without executing them
 )
 
-// Down makes the node refuse requests at once, with VoteNotSent and an error
-// like "connection refused", as when its process was killed or its network
-// rejects packets. Requests that wait for an answer get VoteUnknown and a reset
-// connection, those that are parked VoteQueued and the same; what a hung node had not
-// carried out is lost. The keys stay, and expire: use Forget for a server that comes back
-// without them. The queues stay too, but a value is passed over until its client asks again.
+// Down simulates a killed server or a network that rejects packets. New requests fail
+// immediately with VoteNotSent and a "connection refused" error. Outstanding requests fail with
+// a "connection reset" error and VoteUnknown, or VoteQueued if they are parked. Commands that a
+// hung node had not executed are lost.
+//
+// Keys are kept and continue to expire; call [Node.Forget] to simulate a restart that loses
+// them. Queues are also kept, but a waiter is skipped until its client sends another OpQueue.
 func (n *Node) Down() { n.turn(to(down)) }
 
-// Up ends Down and Hang. After Hang it does what Resume does.
+// Up restores the node after Down or Hang. After Hang, it is equivalent to [Node.Resume].
 func (n *Node) Up() { n.turn(to(up)) }
 
-// Hang makes the node silent, like a server stopped by SIGSTOP: it accepts
-// requests and keeps them, but carries out and answers nothing, so they get
-// VoteUnknown and ErrNodeTimeout after their timeout. When it resumes it
-// carries out everything, in order, also what was given up long ago: that is how
-// a key comes to be that nobody holds. Requests that are parked get no key meanwhile, and
-// VoteQueued when their time is over.
+// Hang makes the node unresponsive, like a server stopped by SIGSTOP. The node buffers requests
+// without executing or answering them, so they time out with VoteUnknown and [node.ErrTimeout].
+// Parked requests are not granted the key, and get VoteQueued when their wait time ends.
+//
+// When the node resumes, it executes all buffered commands in order, including those that timed
+// out long ago. This can create a key that no client holds.
 func (n *Node) Hang() { n.turn(to(hung)) }
 
-// Resume ends Hang. It carries out what has arrived meanwhile, at today's time:
-// a TTL begins now. Requests that have time left are answered, those of them
-// that Slow does not delay before Resume returns. Resume does nothing if the
-// node does not hang.
+// Resume ends a Hang and executes the buffered commands, whose TTLs start now. Requests that
+// have not timed out are answered before Resume returns, unless Slow delays them. Resume does
+// nothing if the node is not hung.
 func (n *Node) Resume() {
 	n.turn(func(now mode) mode {
 		if now == hung {
@@ -43,7 +43,7 @@ func (n *Node) Resume() {
 	})
 }
 
-// turn changes the mode and gives the answers that this brings about.
+// turn changes the mode and delivers the resulting answers.
 func (n *Node) turn(next func(now mode) mode) {
 	n.mu.Lock()
 	n.mode = next(n.mode)
@@ -63,7 +63,7 @@ func (n *Node) turn(next func(now mode) mode) {
 
 func to(m mode) func(mode) mode { return func(mode) mode { return m } }
 
-// resumeLocked carries out what was held.
+// resumeLocked executes the commands that were buffered during a hang.
 func (n *Node) resumeLocked() (replies []reply) {
 	now := time.Now()
 	for _, m := range n.held {
@@ -73,37 +73,37 @@ func (n *Node) resumeLocked() (replies []reply) {
 	return replies
 }
 
-// Slow makes every answer come d later; zero ends it. The command is carried out
-// when it arrives, the answer is what is late: one that is later than the
-// request's timeout becomes VoteUnknown at the timeout, although the command
-// was carried out. Answers under way keep their time.
+// Slow delays every answer by d; zero removes the delay. Commands are still executed on arrival,
+// so a request whose answer would come too late times out with VoteUnknown even though it was
+// executed. Answers already in flight are not affected.
 func (n *Node) Slow(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.slow = max(d, 0)
 }
 
-// DropReplies makes the node carry out the next count commands and never answer
-// them: they get VoteUnknown at their timeout. Zero ends it.
+// DropReplies makes the node execute the next count commands but drop their replies, so the
+// requests time out with VoteUnknown. A count of zero stops dropping replies.
 func (n *Node) DropReplies(count int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.drop = count
 }
 
-// DeliverLate makes the next count requests arrive d late, so that later ones
-// overtake them. They get VoteUnknown at their timeout, even if they arrive
-// before. One that arrives at a hung node waits there, one that arrives at a
-// node that is down is lost, as is one whose connection was closed. Zero ends it
-// for later requests.
+// DeliverLate delays the arrival of the next count requests by d, so later requests overtake
+// them. A count of zero stops delaying new requests.
+//
+// A delayed request always times out with VoteUnknown, even if it arrives before its timeout. It
+// is buffered if it arrives at a hung node, and lost if the node is down or its connection has
+// been closed.
 func (n *Node) DeliverLate(count int, d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.late, n.lateBy = count, d
 }
 
-// Forget removes all keys, queues and the counters of fences, as a flush does, or a restart
-// (between Down and Up) of a server that saves nothing.
+// Forget removes all keys, queues and fencing counters. It simulates a flush or, between Down
+// and Up, the restart of a server without persistence.
 func (n *Node) Forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -112,9 +112,8 @@ func (n *Node) Forget() {
 	clear(n.fences)
 }
 
-// Answer makes the node answer every command with VoteError and err, and change
-// nothing, as a server does that is loading, out of memory or read-only. Nil
-// ends it.
+// Answer makes the node reject every command with VoteError and err, without changing anything,
+// like a server that is loading, out of memory or read-only. A nil err restores normal behavior.
 func (n *Node) Answer(err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -8,23 +8,23 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A message is a command on its way through a node: from its arrival until it
-// was both answered and carried out, or lost. The node's mutex guards it.
+// A message tracks a command from its arrival until it has been answered and either executed or
+// lost. It is guarded by the node's mutex.
 type message struct {
 	conn     *conn
 	request  *node.Request // nil once it is answered or about to be
 	deadline time.Time     // for its answer
-	command  Record        // without what came of it
-	number   int           // of its record
+	command  Record        // without the result
+	number   int           // index in the journal
 
-	reply    node.Answer // what the timer is going to answer
-	timer    *time.Timer // until the answer
-	delivery *time.Timer // until a late message arrives; nil: it is here
-	mute     bool        // the reply stays as it is
+	reply    node.Answer // the answer to deliver when timer fires
+	timer    *time.Timer // delivers reply
+	delivery *time.Timer // delivers a delayed message; nil once it has arrived
+	mute     bool        // the real reply is dropped, so the request times out
 	parked   bool        // the request waits in the node's queue
 }
 
-// A reply is an answer to be given once no lock is held. The zero Answer parks the request.
+// A reply is an answer to deliver after the mutex is unlocked. A zero answer parks the request.
 type reply struct {
 	request *node.Request
 	answer  node.Answer
@@ -40,7 +40,7 @@ func give(replies []reply) {
 	}
 }
 
-// arriveLocked takes a request that has begun, and returns what can be answered now.
+// arriveLocked accepts a request that has begun, and returns the replies that are ready.
 func (n *Node) arriveLocked(c *conn, r *node.Request) (replies []reply) {
 	at := time.Now()
 	command := Record{Command: *r.Command, Arrived: at}
@@ -71,8 +71,8 @@ func (n *Node) arriveLocked(c *conn, r *node.Request) (replies []reply) {
 	return replies
 }
 
-// carryOutLocked executes the command and returns what can be answered now, also to the
-// one who got the key by it.
+// carryOutLocked executes the command and returns the replies that are ready, including the
+// reply to a waiter that was granted the key.
 func (n *Node) carryOutLocked(m *message, now time.Time) []reply {
 	answer, passed := n.executeLocked(m)
 	replies := n.answerLocked(m, answer, now)
@@ -82,8 +82,8 @@ func (n *Node) carryOutLocked(m *message, now time.Time) []reply {
 	return replies
 }
 
-// answerLocked sends an answer on its way, unless a fault keeps it, and returns it if it is
-// there at once. Otherwise the message's timer gives what answer there is.
+// answerLocked records answer and returns it if it can be delivered immediately. If a fault
+// delays or drops it, the message's timer later delivers the answer or a timeout.
 func (n *Node) answerLocked(m *message, answer node.Answer, now time.Time) []reply {
 	n.log.done(m.number, answer, now)
 	if m.request == nil || m.mute {
@@ -105,8 +105,8 @@ func (n *Node) answerLocked(m *message, answer node.Answer, now time.Time) []rep
 	return nil
 }
 
-// arrivedLocked returns m.reply, which has come to the client. If that says that the value
-// waits, the request is parked, and gets the reply when its time is over.
+// arrivedLocked returns m.reply for delivery to the client. For a first VoteQueued it parks the
+// request instead, and delivers the reply when the wait time ends.
 func (n *Node) arrivedLocked(m *message) []reply {
 	if m.request != nil && m.reply.Vote == node.VoteQueued && !m.parked {
 		patience := n.patienceLocked(m)
@@ -120,7 +120,7 @@ func (n *Node) arrivedLocked(m *message) []reply {
 	return nil
 }
 
-// waitLocked sets the time of the answer, m.reply.
+// waitLocked schedules the delivery of m.reply after d.
 func (n *Node) waitLocked(m *message, d time.Duration) {
 	n.open[m] = struct{}{}
 	d = max(d, 1) // a timer of zero may crash the race detector: see package clock
@@ -136,7 +136,8 @@ func (n *Node) waitLocked(m *message, d time.Duration) {
 	})
 }
 
-// takeLocked returns the request for its one answer, nil if another took it.
+// takeLocked claims the request so that it is answered only once. It returns nil if the request
+// was already claimed.
 func (n *Node) takeLocked(m *message) *node.Request {
 	r := m.request
 	m.request = nil
@@ -149,7 +150,7 @@ func (n *Node) takeLocked(m *message) *node.Request {
 	return r
 }
 
-// deliver is the arrival of a late message.
+// deliver handles the arrival of a message delayed by DeliverLate.
 func (n *Node) deliver(m *message) {
 	n.mu.Lock()
 	replies := n.deliverLocked(m)
@@ -175,8 +176,8 @@ func (n *Node) deliverLocked(m *message) []reply {
 	return nil
 }
 
-// breakLocked breaks a connection, nil for all: what waits for an answer on it
-// is to be answered with err. Closing one also loses what is late on it.
+// breakLocked breaks connection c, or all connections if c is nil, and returns replies that fail
+// the outstanding requests with err. If c is not nil, its delayed messages are discarded.
 func (n *Node) breakLocked(c *conn, err error) []reply {
 	broken := make([]*message, 0, len(n.open))
 	for m := range n.open {

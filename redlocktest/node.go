@@ -20,22 +20,19 @@ var (
 	errNoFence = errors.New("ERR no fence is left")
 )
 
-// Node is a [node.Node] that keeps its keys in memory, like one Redis master
-// without a network between. Its faults can be switched at any time, also while
-// requests are under way.
+// Node is an in-memory [node.Node] that simulates one Redis master. Faults can be injected and
+// cleared at any time, even while requests are in flight.
 //
-// A key expires at a time on the node's own clock that is fixed when the key is
-// set: a clock that is stepped or runs fast ends it early, one that is slow or
-// set back late. Delays and timeouts are the network's, and follow real time.
+// Without faults, a command arrives as soon as it is sent, and is answered before Send returns
+// unless it waits in a queue. Commands are executed in arrival order; [Node.DeliverLate] can
+// reorder them. A Node runs no background goroutine, and uses timers only for pending requests.
 //
-// A command arrives in the moment in which it is sent. Commands that arrive are
-// carried out in that order, except where DeliverLate says otherwise. While
-// nothing delays a node it answers before Send returns. A node has no
-// goroutine; it has a timer only for a request that waits.
+// A key's expiry is a fixed time on the node's own clock. The key expires early if that clock
+// runs fast or is stepped forward, and late if it runs slow or is stepped back. Delays and
+// timeouts simulate the network, so they use package time instead of that clock.
 //
-// The Node itself is one connection, closed by Close. The nodes of several
-// clients of one lock are several connections to the same Node: see
-// [Node.Conn].
+// A Node also acts as one connection to itself, which Close closes. To share a Node between
+// clients, give each client its own connection with [Node.Conn].
 type Node struct {
 	name  string
 	clock clock.Clock
@@ -44,22 +41,22 @@ type Node struct {
 	mu sync.Mutex // guards all below
 
 	keys    map[string]entry
-	queues  map[string][]*message // by key: those whose values wait for it, in order
-	fences  map[counter]int64     // what each has reached
-	sweepAt int                   // how many keys make looking for expired ones worth it
+	queues  map[string][]*message // waiters by key, in order
+	fences  map[counter]int64     // current value of each fencing counter
+	sweepAt int                   // key count above which expired keys are swept
 	log     journal
 
 	mode    mode
-	downs   int           // how often it went down, which ends connections
+	downs   int           // number of Down calls; each one breaks all connections
 	changed chan struct{} // closed when mode changes or a connection is closed
-	slow    time.Duration // by how much answers are late
+	slow    time.Duration // delay of each answer
 	drop    int           // answers still to be dropped
 	late    int           // commands still to be delivered late
-	lateBy  time.Duration // by how much
-	failure error         // the answer to every command; nil: none
+	lateBy  time.Duration // delay of those commands
+	failure error         // if not nil, the answer to every command
 
-	open map[*message]struct{} // those that a timer is set for
-	held []*message            // arrived while the node hangs, in order
+	open map[*message]struct{} // messages with a pending timer
+	held []*message            // messages buffered during a hang, in order
 }
 
 // An entry is a key's value and when it expires.
@@ -68,7 +65,7 @@ type entry struct {
 	expires time.Duration // on the node's clock
 }
 
-// A counter is one of those that fences come from: see [node.Command].
+// A counter identifies a fencing counter; see [node.Command].
 type counter struct {
 	fences string
 	stripe uint16
@@ -76,7 +73,7 @@ type counter struct {
 
 const never = time.Duration(math.MaxInt64)
 
-// NewNode returns an empty node that is up. Its keys expire on c; nil stands for
+// NewNode returns an empty, healthy node whose keys expire according to c. If c is nil, it uses
 // [clock.System].
 func NewNode(name string, c clock.Clock) *Node {
 	if c == nil {
@@ -95,7 +92,7 @@ func NewNode(name string, c clock.Clock) *Node {
 	return n
 }
 
-// Nodes returns count new nodes, "node-1" and so on.
+// Nodes returns count new nodes, named "node-1", "node-2" and so on.
 func Nodes(count int) []*Node {
 	nodes := make([]*Node, count)
 	for i := range nodes {
@@ -104,29 +101,31 @@ func Nodes(count int) []*Node {
 	return nodes
 }
 
-// String returns the name.
+// String returns the node's name.
 func (n *Node) String() string { return n.name }
 
-// Connect returns nil if the node is up, at once an error if it is down, and
-// waits for the end of ctx or of the silence if it hangs.
+// Connect returns nil if the node is up, and fails immediately if it is down. If the node is
+// hung, Connect blocks until the hang ends or ctx is done.
 func (n *Node) Connect(ctx context.Context) error { return n.own.Connect(ctx) }
 
-// Ready reports whether the node is up, or hangs and was asked before: a connection
-// to a server that hangs looks like any other.
+// Ready reports whether the node is up. A hung node is also ready if an earlier call of Ready
+// found it up and it has not been down since, because an established connection to a hung server
+// looks healthy.
 func (n *Node) Ready() bool { return n.own.Ready() }
 
 // Send implements [node.Node].
 func (n *Node) Send(r *node.Request) { n.own.Send(r) }
 
-// Close closes the connection that the Node is, as a client does when it is
-// closed. Requests that wait for their answer get VoteUnknown and ErrClosed, those that
-// are parked VoteQueued, those that are sent later VoteNotSent. What DeliverLate holds back of them is lost,
-// what a hung node has accepted is not. The keys, and connections made by Conn,
-// stay. A second Close does nothing.
+// Close closes the Node's own connection, as a client does when it is closed. The keys and the
+// connections returned by Conn are not affected. Further calls do nothing.
+//
+// Outstanding requests fail with [node.ErrClosed] and VoteUnknown, or VoteQueued if they are
+// parked. Later requests get VoteNotSent. Commands that DeliverLate is still delaying are lost,
+// but commands that a hung node has buffered are kept.
 func (n *Node) Close() error { return n.own.Close() }
 
-// executeLocked carries out one command, as node.Op says. passed is the message whose
-// value got the key by it, if it is another's.
+// executeLocked executes one command as specified by node.Op. If the command grants the key to
+// another waiter, passed is that waiter's message.
 func (n *Node) executeLocked(m *message) (answer node.Answer, passed *message) {
 	c := &m.command
 	if err := n.errorLocked(c); err != nil {
@@ -152,7 +151,7 @@ func (n *Node) executeLocked(m *message) (answer node.Answer, passed *message) {
 	return answer, passed
 }
 
-// errorLocked returns the error that is the answer to a command, or nil.
+// errorLocked returns the error with which the node rejects c, or nil.
 func (n *Node) errorLocked(c *Record) error {
 	switch {
 	case n.failure != nil:
@@ -168,8 +167,8 @@ func (n *Node) errorLocked(c *Record) error {
 	}
 }
 
-// applyLocked does to a key what the command says, and to its counter. The key of an
-// OpQueue is there: it was given to the next.
+// applyLocked applies c to its key and fencing counter. For OpQueue the key always exists,
+// because executeLocked has already granted a free key to the first waiter.
 func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 	found, ok := n.keys[c.Key]
 	switch {
@@ -202,7 +201,8 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 	return n.numberLocked(c)
 }
 
-// numberLocked returns a yes, with the next number if c asks for one.
+// numberLocked returns VoteYes, with the next fencing token if c requires one. It returns
+// VoteError if the counter is exhausted.
 func (n *Node) numberLocked(c *Record) node.Answer {
 	if !c.Numbers() {
 		return node.Answer{Vote: node.VoteYes}
@@ -216,14 +216,14 @@ func (n *Node) numberLocked(c *Record) node.Answer {
 	return node.Answer{Vote: node.VoteYes, Fence: next}
 }
 
-// raiseLocked raises the counter that c names, if it names one.
+// raiseLocked raises the fencing counter of c, if any, to at least c.Fence.
 func (n *Node) raiseLocked(c *Record) {
 	if of := (counter{c.Fences, c.Stripe}); c.Fences != "" {
 		n.fences[of] = max(n.fences[of], c.Fence)
 	}
 }
 
-// changeLocked carries out a command on a key that holds its value.
+// changeLocked applies c to a key that holds c.Value.
 func (n *Node) changeLocked(c *Record, found entry, now time.Duration) {
 	switch c.Op {
 	case node.OpExtend:
@@ -239,8 +239,8 @@ func (n *Node) changeLocked(c *Record, found entry, now time.Duration) {
 	}
 }
 
-// putLocked sets a key. It also throws out the expired ones now and then, so
-// that keys that nobody asks for again do not pile up.
+// putLocked sets a key. It occasionally sweeps expired keys, so that keys that are never
+// accessed again do not accumulate.
 func (n *Node) putLocked(key string, e entry, now time.Duration) {
 	n.keys[key] = e
 	if len(n.keys) <= n.sweepAt {
@@ -254,7 +254,7 @@ func (n *Node) putLocked(key string, e entry, now time.Duration) {
 	n.sweepAt = 2*len(n.keys) + 1000
 }
 
-// later returns the time ttl after now, or never if that is too far.
+// later returns now + ttl, or never on overflow.
 func later(now, ttl time.Duration) time.Duration {
 	if now > never-ttl {
 		return never
@@ -262,10 +262,11 @@ func later(now, ttl time.Duration) time.Duration {
 	return now + ttl
 }
 
-// Get returns the value of a key that is there, and how long it is still going
-// to be on the node's clock, -1 if it does not expire. Looking changes nothing,
-// whatever the clock says: only a command removes an expired key for good, so
-// one that nobody asked for is back when the clock is set back.
+// Get returns the value of key and its remaining TTL on the node's clock, or -1 if it has no
+// expiry. ok is false if the key does not exist or has expired.
+//
+// Get never removes an expired key, so the key can reappear if the clock is stepped back before
+// a command has removed it.
 func (n *Node) Get(key string) (value string, left time.Duration, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -279,7 +280,7 @@ func (n *Node) Get(key string) (value string, left time.Duration, ok bool) {
 	}
 }
 
-// left returns how long the key is still going to be; -1: forever.
+// left returns the remaining TTL, or -1 if the key has no expiry.
 func (e entry) left(now time.Duration) time.Duration {
 	if e.expires == never {
 		return -1
@@ -287,8 +288,8 @@ func (e entry) left(now time.Duration) time.Duration {
 	return e.expires - now
 }
 
-// Set puts a value under a key, whatever was there, as another program might.
-// With a ttl of zero or less it does not expire.
+// Set stores value under key unconditionally, as another program might. If ttl is zero or
+// negative, the key does not expire.
 func (n *Node) Set(key, value string, ttl time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -300,9 +301,8 @@ func (n *Node) Set(key, value string, ttl time.Duration) {
 	n.putLocked(key, e, now)
 }
 
-// Delete removes a key, whatever its value, and reports whether it was there. The
-// counters of fences are one key, as on a server: it has the name that [node.Command]
-// has in Fences.
+// Delete removes key, whatever its value, and reports whether it existed. As on a Redis server,
+// the fencing counters form a single key, named by [node.Command.Fences].
 func (n *Node) Delete(key string) (found bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -318,15 +318,15 @@ func (n *Node) Delete(key string) (found bool) {
 	return found
 }
 
-// Fence returns the number that a counter of the node has reached, 0 if it has given
-// none. See [node.Command].
+// Fence returns the current value of a fencing counter, or 0 if it has never been used. See
+// [node.Command.Fences].
 func (n *Node) Fence(fences string, stripe uint16) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.fences[counter{fences, stripe}]
 }
 
-// Len returns how many keys are there, without the counters of fences.
+// Len returns the number of unexpired keys, excluding fencing counters.
 func (n *Node) Len() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Waiting returns the values that wait for a key, see [node.OpQueue], the next first. One
-// whose connection has ended, because the client closed it or the node was down, is not
-// among them: it never gets the key, unless its client asks again.
+// Waiting returns the values in the queue for key, first waiter first; see [node.OpQueue]. It
+// omits waiters whose connection was closed by the client or broken by Down. Such a waiter is
+// not granted the key unless its client sends another OpQueue.
 func (n *Node) Waiting(key string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -20,19 +20,19 @@ func (n *Node) Waiting(key string) []string {
 	return values
 }
 
-// listensLocked reports whether the client would hear that the value has got the key. It
-// listens from the moment in which it sends an OpQueue until the connection ends.
+// listensLocked reports whether the client would be notified of a grant. A client listens from
+// the time it sends an OpQueue until its connection ends.
 func (m *message) listensLocked() bool {
 	return !m.conn.closed && m.conn.listening == m.conn.node.downs
 }
 
-// enqueueLocked puts the value of an OpQueue into the queue, or m in the place of the
-// message that had put it there.
+// enqueueLocked adds an OpQueue to the queue. If its value is already queued, m takes the place
+// of the older message.
 func (n *Node) enqueueLocked(m *message) {
 	c, queue := &m.command, n.queues[m.command.Key]
 	i := slices.IndexFunc(queue, func(other *message) bool { return other.command.Value == c.Value })
 	switch {
-	case i >= 0 && queue[i].number > m.number: // m comes late
+	case i >= 0 && queue[i].number > m.number: // m was overtaken by a newer request
 	case i >= 0:
 		queue[i] = m
 	case c.First:
@@ -47,7 +47,7 @@ func (n *Node) positionLocked(c *Record) int {
 	return 1 + slices.IndexFunc(n.queues[c.Key], func(m *message) bool { return m.command.Value == c.Value })
 }
 
-// dequeueLocked carries out the part of an OpRelease that is about the queue.
+// dequeueLocked removes the value of an OpRelease from the queue.
 func (n *Node) dequeueLocked(c *Record) {
 	n.setQueueLocked(c.Key, slices.DeleteFunc(n.queues[c.Key], func(m *message) bool {
 		return m.command.Value == c.Value && m.command.TTL == c.TTL
@@ -62,8 +62,8 @@ func (n *Node) setQueueLocked(key string, queue []*message) {
 	n.queues[key] = queue
 }
 
-// passLocked gives a key to the first in its queue who listens, or is asking, if there is
-// no such key. It returns the message that had put the value there, nil if there is none.
+// passLocked grants key, if it is free, to the first waiter that is listening or is the message
+// asking. It returns that waiter's message, or nil if it granted nothing.
 func (n *Node) passLocked(key string, asking *message, now time.Duration) *message {
 	if _, taken := n.keys[key]; taken {
 		return nil
@@ -80,8 +80,8 @@ func (n *Node) passLocked(key string, asking *message, now time.Duration) *messa
 	return nil
 }
 
-// patienceLocked returns how long a request that is parked now may wait: see
-// [node.Command]. That is not at all if its value is not in the queue any more.
+// patienceLocked returns how long a request that is parked now may wait, or zero if it is no
+// longer queued. See [node.Command.Patience].
 func (n *Node) patienceLocked(m *message) time.Duration {
 	c := &m.command
 	ahead := slices.Index(n.queues[c.Key], m)

@@ -6,24 +6,23 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Record is what became of one command that arrived at a [Node].
+// A Record describes a command that a [Node] received, and its result.
 type Record struct {
 	node.Command
 
-	// Answer is what the node found and did, whether anybody was told or not.
-	// It is zero as long as the command was not carried out: because the node
-	// hangs, because the command is late, or forever because it was lost.
+	// Answer is the result of executing the command, whether or not the client received it. It
+	// is zero if the command has not been executed, because the node is hung or the command was
+	// delayed or lost.
 	Answer node.Answer
 
-	Arrived time.Time // sent, and neither refused nor withdrawn
-	Done    time.Time // carried out; zero if it was not
+	Arrived time.Time // when the node accepted the request from Send
+	Done    time.Time // when the command was executed; zero if it was not
 }
 
-// maxRecords bounds the memory of a node's past.
+// maxRecords limits the number of records that a node retains.
 const maxRecords = 100_000
 
-// A journal holds the last records and counts all. A record is found by its
-// number, from zero.
+// A journal retains the latest records and counts all commands. Records are numbered from zero.
 type journal struct {
 	records []Record // number i is at i % maxRecords
 	next    int      // number of the next record
@@ -44,7 +43,7 @@ func (j *journal) add(r Record) (number int) {
 	return j.next - 1
 }
 
-// done completes a record if it is still held.
+// done stores the result in a record, unless the record has been overwritten.
 func (j *journal) done(number int, a node.Answer, at time.Time) {
 	if j.next-number > maxRecords {
 		return
@@ -53,12 +52,12 @@ func (j *journal) done(number int, a node.Answer, at time.Time) {
 	r.Answer, r.Done = a, at
 }
 
-// Commands returns the last 100,000 commands in the order of their arrival.
-// Those that were refused or withdrawn never arrived.
+// Commands returns the last 100,000 commands that the node received, oldest first. It omits
+// requests that were refused or withdrawn before they began.
 func (n *Node) Commands() []Record {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := 0 // of the oldest
+	first := 0 // index of the oldest record
 	if n.log.next > maxRecords {
 		first = n.log.next % maxRecords
 	}
@@ -67,7 +66,7 @@ func (n *Node) Commands() []Record {
 	return append(records, n.log.records[:first]...)
 }
 
-// Count returns how many commands with this operation have arrived.
+// Count returns the number of commands with the given operation that the node has received.
 func (n *Node) Count(op node.Op) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// patience is how long Conform waits for what is due at once before it says that
-// it does not come. Requests have a timeout of half of it.
+// patience is how long Conform waits for an event that should be immediate before it fails the
+// test. Requests time out after half of it.
 const patience = 10 * time.Second
 
 // long is a TTL that no subtest outlives.
@@ -25,7 +25,7 @@ type subject struct {
 	*testing.T
 	node   node.Node
 	prefix string // of the subtest's keys
-	keys   int    // so many were made
+	keys   int    // number of keys generated
 }
 
 func newSubject(t *testing.T, node node.Node) *subject {
@@ -41,21 +41,20 @@ func newSubject(t *testing.T, node node.Node) *subject {
 	return &subject{T: t, node: node, prefix: "redlocktest:" + newValue()[:40] + ":"}
 }
 
-// key returns a key that nobody has used.
+// key returns an unused key.
 func (s *subject) key() string {
 	s.keys++
 	return fmt.Sprintf("%s%d", s.prefix, s.keys)
 }
 
-// newValue returns a value of the form that clients use, with a token that
-// nobody has used.
+// newValue returns a value in the client's format, with a new random token.
 func newValue() string {
 	var token [20]byte
 	rand.Read(token[:])
 	return hex.EncodeToString(token[:]) + "/conform:1"
 }
 
-// command makes a command; one that takes no TTL gets none.
+// command returns a command, with a zero TTL if op takes none.
 func command(op node.Op, key, value string, ttl time.Duration) *node.Command {
 	switch op {
 	case node.OpRelease, node.OpLook, node.OpNumber, node.OpRaise:
@@ -64,21 +63,21 @@ func command(op node.Op, key, value string, ttl time.Duration) *node.Command {
 	return &node.Command{Op: op, Key: key, Value: value, TTL: ttl}
 }
 
-// A sent is a request given to the node.
+// A sent is a request to the node under test and the channel for its answer.
 type sent struct {
 	s       *subject
 	request *node.Request
 	answers chan node.Answer
 }
 
-// prepare makes a request whose answer can be waited for.
+// prepare creates a request without sending it.
 func (s *subject) prepare(c *node.Command, timeout time.Duration) *sent {
 	w := &sent{s: s, answers: make(chan node.Answer, 1)}
 	w.request = node.NewRequest(c, timeout, func(a node.Answer) { w.answers <- a })
 	return w
 }
 
-// send gives the request to the node, and fails the test if that blocks.
+// send sends the request, and fails the test if Send blocks.
 func (w *sent) send() *sent {
 	w.s.Helper()
 	w.s.returns("Send", func() { w.s.node.Send(w.request) })
@@ -100,8 +99,7 @@ func (s *subject) returns(what string, f func()) {
 	}
 }
 
-// wait returns the answer, and fails the test if there is none or if it
-// contradicts itself.
+// wait returns the answer, and fails the test if it is missing or inconsistent.
 func (w *sent) wait() node.Answer {
 	w.s.Helper()
 	c := w.request.Command
@@ -171,8 +169,8 @@ func (s *subject) expectForeign(what string, a node.Answer, found string) {
 	s.expectFound(what, a, node.VoteForeign, found)
 }
 
-// expectFound fails the test unless the answer has the vote and the value that are wanted.
-// A node may report the beginning of a value, but all of its token.
+// expectFound fails the test unless the answer has the given vote and value. A node may truncate
+// the value, but must report the whole token.
 func (s *subject) expectFound(what string, a node.Answer, want node.Vote, found string) {
 	s.Helper()
 	s.expect(what, a, want)
@@ -181,8 +179,8 @@ func (s *subject) expectFound(what string, a node.Answer, want node.Vote, found 
 	}
 }
 
-// expectHolder fails the test unless the key holds value. To look, it asks for
-// the release of a value that nobody has: that changes nothing.
+// expectHolder fails the test unless the key holds value. It reads the key by releasing an
+// unused value, which changes nothing.
 func (s *subject) expectHolder(key, value string) {
 	s.Helper()
 	s.expectForeign("release with a value that nobody has", s.release(key, newValue()), value)
@@ -194,8 +192,8 @@ func (s *subject) expectFree(key string) {
 	s.expect("release with a value that nobody has", s.release(key, newValue()), node.VoteAbsent)
 }
 
-// expectExpiry waits until the key is gone. It fails the test if that happens
-// earlier than ttl after since, or not at all.
+// expectExpiry waits for the key to expire. It fails the test if the key expires earlier than
+// ttl after since, or not at all.
 func (s *subject) expectExpiry(key string, since time.Time, ttl time.Duration) {
 	s.Helper()
 	for {
@@ -213,8 +211,7 @@ func (s *subject) expectExpiry(key string, since time.Time, ttl time.Duration) {
 	}
 }
 
-// expectStays fails the test if the key does not hold value until d has passed
-// and then.
+// expectStays fails the test unless the key holds value throughout d and just after it.
 func (s *subject) expectStays(key, value string, d time.Duration) {
 	s.Helper()
 	for start, last := time.Now(), false; !last; time.Sleep(time.Millisecond) {
@@ -223,12 +220,11 @@ func (s *subject) expectStays(key, value string, d time.Duration) {
 	}
 }
 
-// almost leaves room for a node's clock that runs a little faster than ours.
+// almost returns ttl less 1%, to allow for a node whose clock runs slightly fast.
 func almost(ttl time.Duration) time.Duration { return ttl - ttl/100 }
 
-// briefly runs a check of what happens while a key with a short TTL is there.
-// The check returns false if the key may have expired before it was done; then
-// it is run again with a longer TTL.
+// briefly runs a check that must finish before a short TTL expires. If check returns false
+// because the key may have expired too soon, briefly retries with a longer TTL.
 func (s *subject) briefly(check func(ttl time.Duration) (inTime bool)) {
 	s.Helper()
 	for ttl := 200 * time.Millisecond; ttl < patience; ttl *= 2 {
@@ -239,7 +235,7 @@ func (s *subject) briefly(check func(ttl time.Duration) (inTime bool)) {
 	s.Fatal("the node or the machine is too slow to be tested")
 }
 
-// quote shows a key or a value, shortened.
+// quote quotes a key or value, truncating it if it is long.
 func quote(s string) string {
 	if len(s) > 60 {
 		return fmt.Sprintf("%q...", s[:60])
