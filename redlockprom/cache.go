@@ -10,9 +10,9 @@ import (
 // validLabel replaces invalid UTF-8, on which the Prometheus client panics.
 func validLabel(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-// A cache holds the metrics of each value of a label. Entries are never evicted, so a gauge
-// is decremented under the label that it was incremented under. Reads take no lock, because
-// every answer of a node causes one.
+// A cache holds the metrics for each value of a label. Entries are never evicted, so a gauge is
+// decremented under the label that it was incremented under. Reads are lock-free, because the
+// cache is read for every node answer.
 type cache[V any] struct {
 	make   func(label string) V
 	limit  int        // labels after which new keys share OverflowLabel; zero or less means no limit

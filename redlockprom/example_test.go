@@ -20,7 +20,8 @@ func ExampleNew() {
 	defer client.Close()
 }
 
-// The locks of a nightly job have its date in their names: settle:2026-06-30.
+// A nightly job has the date in its lock name, as in settle:2026-06-30. Lock strips the date to
+// keep the number of label values small.
 func ExampleOptions() {
 	job := func(name string) string {
 		before, _, _ := strings.Cut(name, ":")

@@ -11,14 +11,14 @@ import (
 )
 
 var (
-	// durations go from a lock in the same room to a job of an hour.
+	// durations are buckets that range from a local acquisition to an hour-long job.
 	durations = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600}
-	// ratios of a TTL. A lock that is kept alive has about two thirds left, one that is lost
-	// had a tenth.
+	// ratios are buckets for fractions of a TTL. A healthy lock with keep-alive stays near two
+	// thirds, and a lost lock drops to about a tenth.
 	ratios = []float64{.1, .2, .3, .4, .5, .6, .7, .8, .9, 1}
 )
 
-// lockVectors are the metrics about locks, for all values of the label lock.
+// lockVectors holds the lock metrics for all values of the lock label.
 type lockVectors struct {
 	acquisitions, tries, waits, fences, extensions, lost, releases *prometheus.CounterVec
 	waiting, held                                                  *prometheus.GaugeVec
@@ -44,17 +44,17 @@ func newLockVectors(r registry, label []string) *lockVectors {
 	}
 }
 
-// lockMetrics are those of one value of the label, or of all locks.
+// lockMetrics holds the metrics for one value of the lock label, or for all locks.
 type lockMetrics struct {
 	acquisitions, tries, waits, fences, extensions, lost, releases *prometheus.CounterVec
 	waiting, held                                                  prometheus.Gauge
 	acquire, try, hold, leastRemaining                             prometheus.Observer
 
-	acquired, won, released prometheus.Counter // what a pair of calls needs, looked up once
+	acquired, won, released prometheus.Counter // cached for the successful acquire and release path
 }
 
-// of returns the metrics with the label. Those that alerts are about begin at zero: else
-// Prometheus would not see their first step.
+// of returns the metrics for label. Counters used by alerts are initialized to zero, because
+// Prometheus would otherwise miss their first increment.
 func (v *lockVectors) of(label prometheus.Labels) lockMetrics {
 	m := lockMetrics{
 		acquisitions: v.acquisitions.MustCurryWith(label), tries: v.tries.MustCurryWith(label),
@@ -77,7 +77,7 @@ func (v *lockVectors) of(label prometheus.Labels) lockMetrics {
 	return m
 }
 
-// count adds one to the counter of the result; ok is that of success.
+// count increments the counter for the outcome of err. ok is the cached counter for success.
 func count(results *prometheus.CounterVec, ok prometheus.Counter, err error) {
 	if err == nil {
 		ok.Inc()
@@ -86,7 +86,8 @@ func count(results *prometheus.CounterVec, ok prometheus.Counter, err error) {
 	results.WithLabelValues(redlock.Outcome(err)).Inc()
 }
 
-// Trace returns what counts. Several clients may have it.
+// Trace returns the hooks that update the metrics, for use as [redlock.Options.Trace]. Several
+// clients may share them.
 func (m *Metrics) Trace() *redlock.Trace {
 	return &redlock.Trace{
 		AcquireStart: m.acquireStart,

@@ -1,33 +1,34 @@
-// Package redlockprom counts what a redlock client does, for Prometheus:
+// Package redlockprom exports Prometheus metrics for a redlock client:
 //
 //	metrics := redlockprom.New(prometheus.DefaultRegisterer, nil)
 //	client, err := redlock.Open(urls, &redlock.Options{Trace: metrics.Trace()})
 //
-// Results are the words of [redlock.Outcome].
+// The values of the result and reason labels are those of [redlock.Outcome].
 //
-//	redlock_acquisitions_total{result}         calls of Acquire, TryAcquire, Do and TryDo that have ended
-//	redlock_acquire_seconds                    how long they took, with all waits
-//	redlock_waiting                            callers that wait for a lock now
-//	redlock_tries_total{result}                attempts of acquisitions; several for one: contention
-//	redlock_try_seconds                        how long the nodes took to decide an attempt
-//	redlock_waits_total{for}                   waits between attempts: for a turn in a node's queue, or a pause
-//	redlock_fences_total{rounds}               attempts with Options.Fencing, by the rounds that a number took; none: there is no number
-//	redlock_held                               locks held now
-//	redlock_hold_seconds                       how long locks were held
-//	redlock_least_remaining_ratio              the least that was left of a lock's TTL while it was held
-//	redlock_extensions_total{result}           calls of Extend, and extensions by keep-alive
-//	redlock_lost_total{reason}                 locks that ended before their release
-//	redlock_releases_total{result}             calls of Release
-//	redlock_node_up{node}                      1, or 0 if the node does not answer or refuses commands
-//	redlock_node_seconds{node}                 how long answers took; a timeout counts with its time
-//	redlock_node_answers_total{node,op,vote}   answers
-//	redlock_node_healed_total{node}            keys of held locks that the node was given later than others, or again
-//	redlock_node_forgotten_total{node}         those of them that it had had, and lost
-//	redlock_orphans_total{node,state}          keys that a failed attempt or release may have left, see [redlock.OrphanState]
-//	redlock_stale_writes_total{store}          writes that a store refused, see [Metrics.StaleWrite]
+//	redlock_acquisitions_total{result}        completed Acquire, TryAcquire, Do and TryDo acquisitions
+//	redlock_acquire_seconds                   acquisition latency, including waits
+//	redlock_waiting                           acquisitions in progress
+//	redlock_tries_total{result}               attempts; several per acquisition indicate contention
+//	redlock_try_seconds                       time for the nodes to decide an attempt
+//	redlock_waits_total{for}                  waits between attempts: turn (queue) or pause (backoff)
+//	redlock_fences_total{rounds}              fencing token votes, by rounds needed; none if failed
+//	redlock_held                              locks currently held
+//	redlock_hold_seconds                      time for which locks were held
+//	redlock_least_remaining_ratio             a lock's lowest remaining validity, divided by its TTL
+//	redlock_extensions_total{result}          extensions, by Extend or keep-alive
+//	redlock_lost_total{reason}                locks lost before their release
+//	redlock_releases_total{result}            calls of Release
+//	redlock_node_up{node}                     1 if healthy, 0 if unresponsive or rejecting commands
+//	redlock_node_seconds{node}                node response time, including timeouts
+//	redlock_node_answers_total{node,op,vote}  node answers
+//	redlock_node_healed_total{node}           keys of held locks repaired on the node
+//	redlock_node_forgotten_total{node}        repairs of keys that the node once had and lost
+//	redlock_orphans_total{node,state}         cleanups of orphaned keys; see [redlock.OrphanState]
+//	redlock_stale_writes_total{store}         writes with a stale token; see [Metrics.StaleWrite]
 //
-// Names of locks hold dates and numbers, so they are no label, unless [Options.Lock] makes one
-// of them. Invalid UTF-8 in a label value is replaced with U+FFFD.
+// Lock names often contain dates or IDs, so by default they are not used as labels. Set
+// [Options.Lock] to derive a label from the name. Invalid UTF-8 in a label value is replaced
+// with U+FFFD.
 package redlockprom
 
 import (
@@ -39,11 +40,11 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// Options are the settings of New. The zero value, and nil, mean the defaults.
+// Options configures [New]. A nil or zero Options selects the defaults.
 type Options struct {
-	// Lock makes a label, lock, of a lock's name, for the metrics that are about locks. It
-	// must return few different values: "settle" for "settle:2026-06-30". It is called in
-	// the middle of the client's work, from several goroutines. Nil: there is no such label.
+	// Lock maps a lock name to the value of the "lock" label on lock metrics. It must return few
+	// distinct values, for example "settle" for "settle:2026-06-30". The client calls it
+	// synchronously and from several goroutines. If Lock is nil, the label is omitted.
 	Lock func(name string) string
 
 	// MaxLockLabels limits the distinct results of Lock that one Metrics uses as labels. Each
@@ -60,19 +61,22 @@ const (
 	OverflowLabel = "_overflow"
 )
 
-// Metrics count what clients do.
+// Metrics records the activity of one or more clients as Prometheus metrics.
 type Metrics struct {
-	lock        func(name string) string // nil: there is no label
-	all         lockMetrics              // without a label
+	lock        func(name string) string // nil if there is no lock label
+	all         lockMetrics              // used if lock is nil
 	byLabel     cache[*lockMetrics]
 	byNode      cache[*nodeMetrics]
 	orphans     *prometheus.CounterVec
 	staleWrites *prometheus.CounterVec
 }
 
-// New registers the metrics with reg; nil means with none. It may be called again with the
-// same reg: then both count into the same metrics. New panics if reg has others of these names,
-// or the same with a label lock where there is none here, or the reverse.
+// New creates the metrics and registers them with reg. If reg is nil, they are not registered.
+// opts may be nil.
+//
+// Calling New again with the same reg returns a Metrics that shares the existing collectors. New
+// panics if reg has conflicting metrics with the same names, which includes the case where only
+// one of the calls sets [Options.Lock].
 func New(reg prometheus.Registerer, opts *Options) *Metrics {
 	if opts == nil {
 		opts = &Options{}
@@ -106,11 +110,12 @@ func (m *Metrics) of(name string) *lockMetrics {
 	return m.byLabel.get(m.lock(name))
 }
 
-// StaleWrite counts err for the store if it wraps [fence.ErrStale], and returns it:
+// StaleWrite counts a stale write to the named store if err wraps [fence.ErrStale]. It returns
+// err unchanged:
 //
 //	err := metrics.StaleWrite("ledger", guard.Claim(ctx, tx, name, lock.Fence()))
 //
-// Call it for every write, so that Prometheus knows the counter before it moves.
+// Call it for every write, so that the counter is exported at zero before its first increment.
 func (m *Metrics) StaleWrite(store string, err error) error {
 	counter := m.staleWrites.WithLabelValues(validLabel(store))
 	if errors.Is(err, fence.ErrStale) {
@@ -119,7 +124,7 @@ func (m *Metrics) StaleWrite(store string, err error) error {
 	return err
 }
 
-// A registry registers metrics, unless they are there already.
+// A registry registers metrics, reusing those that are already registered.
 type registry struct{ prometheus.Registerer }
 
 func (r registry) counter(name, help string, labels ...string) *prometheus.CounterVec {
@@ -134,7 +139,7 @@ func (r registry) histogram(name, help string, buckets []float64, labels ...stri
 	return register(r, prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: "redlock", Name: name, Help: help, Buckets: buckets}, labels))
 }
 
-// register returns the metrics that are registered: c, or those that were there.
+// register registers c and returns it, or returns the equivalent existing collector.
 func register[C prometheus.Collector](r registry, c C) C {
 	if r.Registerer == nil {
 		return c

@@ -12,10 +12,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// answerTimes go from a server on the same machine to a slow one far away.
+// answerTimes are buckets that range from a local server to a slow, distant one.
 var answerTimes = []float64{.00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5}
 
-// nodeVectors are the metrics about nodes.
+// nodeVectors holds the metrics for all nodes.
 type nodeVectors struct {
 	up                         *prometheus.GaugeVec
 	seconds                    *prometheus.HistogramVec
@@ -32,7 +32,7 @@ func newNodeVectors(r registry) *nodeVectors {
 	}
 }
 
-// nodeMetrics are those of one node.
+// nodeMetrics holds the metrics for one node.
 type nodeMetrics struct {
 	name              string
 	seconds           prometheus.Observer
@@ -40,7 +40,7 @@ type nodeMetrics struct {
 	answers           [node.OpCount][node.VoteNotSent + 1]atomic.Pointer[prometheus.Counter]
 	vectors           *nodeVectors
 
-	troubled atomic.Bool // silent or refused is not zero
+	troubled atomic.Bool // silent is set, or an operation is refused
 	mu       sync.Mutex  // guards all below, and changes of troubled
 	up       prometheus.Gauge
 	silent   bool
@@ -57,7 +57,7 @@ func (v *nodeVectors) of(name string) *nodeMetrics {
 	return n
 }
 
-// counter returns the counter of an answer.
+// counter returns the answer counter for op and vote.
 func (n *nodeMetrics) counter(op node.Op, vote node.Vote) prometheus.Counter {
 	known := &n.answers[op][vote]
 	if c := known.Load(); c != nil {
@@ -68,7 +68,7 @@ func (n *nodeMetrics) counter(op node.Op, vote node.Vote) prometheus.Counter {
 	return c
 }
 
-// note changes what is known of the node.
+// note applies change to the node's state and updates the up gauge.
 func (n *nodeMetrics) note(change func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -85,17 +85,17 @@ func (n *nodeMetrics) note(change func()) {
 func (m *Metrics) answered(i redlock.AnsweredInfo) {
 	n := m.byNode.get(i.Node)
 	n.counter(i.Op, i.Vote).Inc()
-	if i.Op == node.OpQueue { // it waits for a holder, and nodes need not know it
+	if i.Op == node.OpQueue { // its latency depends on the holder, and support is optional
 		return
 	}
 	if i.Vote != node.VoteNotSent {
 		n.seconds.Observe(i.Elapsed.Seconds())
 	}
-	// Not only NodeChanged tells that a node is well again: the client that found it in
-	// trouble may be closed by then.
+	// A successful reply also marks the node as healthy. NodeChanged is not enough, because the
+	// client that saw the failure may have been closed since.
 	if refuses := i.Vote == node.VoteError; refuses || n.troubled.Load() && i.Vote.Replied() {
 		n.note(func() {
-			if i.Op == node.OpAcquire { // whatever it refused while it was full, loading or a replica
+			if i.Op == node.OpAcquire { // clear errors from when it was full, loading or a replica
 				n.refused = [node.OpCount]bool{}
 			}
 			n.silent, n.refused[i.Op] = false, refuses
