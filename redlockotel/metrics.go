@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	// durations go from a server on the same machine to a job of an hour.
+	// durations are buckets that range from a local round trip to an hour-long job.
 	durations = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600}
 	ratios    = []float64{.1, .2, .3, .4, .5, .6, .7, .8, .9, 1}
 )
@@ -57,8 +57,7 @@ func newInstruments(m metric.Meter) instruments {
 	}
 }
 
-// made returns an instrument. One that could not be made does nothing, and the program's
-// handler is told why.
+// made returns instrument, and reports any error from its creation to the global error handler.
 func made[I any](instrument I, err error) I {
 	if err != nil {
 		otel.Handle(err)
@@ -66,7 +65,7 @@ func made[I any](instrument I, err error) I {
 	return instrument
 }
 
-// of returns the attributes of a metric about a lock.
+// of returns the metric attributes for the named lock.
 func (t *Telemetry) of(name string, more ...attribute.KeyValue) metric.MeasurementOption {
 	if t.lock != nil {
 		more = append(more, attribute.String("redlock.lock", t.labels.admit(t.lock(name))))
@@ -81,7 +80,7 @@ func outcome(err error) attribute.KeyValue {
 func onNode(name string) attribute.KeyValue { return text("redlock.node", name) }
 
 func (t *Telemetry) answered(i redlock.AnsweredInfo) {
-	if i.Op == node.OpQueue || i.Vote == node.VoteNotSent { // it waits for a holder; nobody has asked it
+	if i.Op == node.OpQueue || i.Vote == node.VoteNotSent { // neither measures the node's latency
 		return
 	}
 	t.node.Record(context.Background(), i.Elapsed.Seconds(), metric.WithAttributes(

@@ -12,13 +12,14 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// start starts a span about a lock.
+// start starts a span for the named lock.
 func (t *Telemetry) start(ctx context.Context, what, name string, at time.Time) trace.Span {
 	_, span := t.tracer.Start(ctx, "redlock."+what, trace.WithTimestamp(at), trace.WithAttributes(text("redlock.lock", name)))
 	return span
 }
 
-// end ends a span with the result err. Only an outage and a loss are errors.
+// end ends a span with the outcome of err. Only an outage, or a lock that expired or was denied
+// by the nodes, sets the status to Error.
 func end(span trace.Span, err error) {
 	word := redlock.Outcome(err)
 	span.SetAttributes(attribute.String("redlock.outcome", word))
@@ -37,7 +38,7 @@ func (t *Telemetry) acquireStart(ctx context.Context, i redlock.AcquireStartInfo
 	}
 }
 
-// event adds an event to the span of a call.
+// event adds an event to the span of an acquisition.
 func (t *Telemetry) event(call uint64, what string, attributes ...attribute.KeyValue) {
 	if span, ok := t.acquiring.Load(call); ok {
 		span.(trace.Span).AddEvent("redlock."+what, trace.WithAttributes(attributes...))

@@ -1,41 +1,44 @@
-// Package redlockotel tells OpenTelemetry what a redlock client does:
+// Package redlockotel records OpenTelemetry spans and metrics for a redlock client:
 //
 //	client, err := redlock.Open(urls, &redlock.Options{Trace: redlockotel.New(nil).Trace()})
 //
-// It needs only the API. What becomes of the spans and the metrics is for the program's SDK to
-// say; without one nothing does.
+// The package uses only the OpenTelemetry API. Nothing is recorded unless the program configures
+// an SDK.
 //
 // # Spans
 //
-// All are children of the span in the caller's context.
+// Each span is a child of the span in the caller's context.
 //
-//	redlock.acquire   a call of Acquire, TryAcquire, Do or TryDo, with an event for each attempt and wait
-//	redlock.hold      from the acquisition to the lock's end, with an event for each extension and healed key
+//	redlock.acquire   an acquisition by Acquire, TryAcquire, Do or TryDo; events: attempts, waits
+//	redlock.hold      from acquisition to release or loss; events: extensions, repairs
 //	redlock.release   a call of Release
 //
-// They have the attributes redlock.lock, the lock's name, and redlock.outcome, a word of
-// [redlock.Outcome]; redlock.hold has redlock.fence if there is one, and an acquisition that
-// failed redlock.holder and redlock.quorum. The status is an error if no quorum of nodes was
-// there, or a lock was lost.
+// Every span has the attributes redlock.lock, the lock name, and redlock.outcome, a result of
+// [redlock.Outcome]. A hold span also has redlock.fence if the lock has a fencing token. An
+// acquire span that failed with a [redlock.QuorumError] has redlock.quorum, and redlock.holder
+// if the holder is known. The span status is Error only for the outcomes no_quorum, late,
+// expired and denied.
 //
 // # Metrics
 //
-//	redlock.acquire.duration      s           time from the call to its result
-//	redlock.acquire.active        {call}      callers that wait for a lock now
-//	redlock.attempt.duration      s           time that the nodes took to decide an attempt
-//	redlock.hold.duration         s           time for which a lock was held; the outcome says how it ended
-//	redlock.hold.active           {lock}      locks held now
-//	redlock.hold.least_remaining  1           the least that was left of a lock's TTL while it was held
-//	redlock.extend.duration       s           extensions
-//	redlock.release.duration      s           calls of Release
-//	redlock.node.duration         s           answers and timeouts of nodes, with redlock.node, redlock.op and redlock.vote
-//	redlock.node.changes          {change}    changes of a node's state, with redlock.node and redlock.state
-//	redlock.node.healed           {key}       keys of held locks that a node was given later than others, or again: redlock.forgot
-//	redlock.node.orphans          {key}       keys that a failed attempt or release may have left, with redlock.state
-//	redlock.stale_writes          {write}     writes that a store refused, see [Telemetry.StaleWrite]
+//	redlock.acquire.duration      s         acquisition latency, including waits
+//	redlock.acquire.active        {call}    acquisitions in progress
+//	redlock.attempt.duration      s         time for the nodes to decide an attempt
+//	redlock.hold.duration         s         time for which a lock was held
+//	redlock.hold.active           {lock}    locks currently held
+//	redlock.hold.least_remaining  1         a lock's lowest remaining validity, divided by its TTL
+//	redlock.extend.duration       s         extension latency
+//	redlock.release.duration      s         Release latency
+//	redlock.node.duration         s         node response time, by redlock.op and redlock.vote
+//	redlock.node.changes          {change}  node state changes, by redlock.state
+//	redlock.node.healed           {key}     keys of held locks repaired, by redlock.forgot
+//	redlock.node.orphans          {key}     cleanups of orphaned keys, by redlock.state
+//	redlock.stale_writes          {write}   writes with a stale token; see [Telemetry.StaleWrite]
 //
-// Durations but that of nodes have redlock.outcome. Names of locks hold dates and numbers, so
-// they are no attribute of metrics, unless [Options.Lock] makes one of them.
+// The redlock.node.* metrics have the attribute redlock.node, and redlock.node.duration includes
+// timeouts. All other durations have redlock.outcome, which for redlock.hold.duration says how
+// the lock ended. Lock names often contain dates or IDs, so by default they are not used as
+// metric attributes. Set [Options.Lock] to derive an attribute from the name.
 //
 // Invalid UTF-8 in an attribute or a status description is replaced with U+FFFD.
 package redlockotel
@@ -56,17 +59,17 @@ import (
 
 const scope = "github.com/quorumlock/redlock/redlockotel"
 
-// Options are the settings of New. The zero value, and nil, mean the defaults.
+// Options configures [New]. A nil or zero Options selects the defaults.
 type Options struct {
-	// TracerProvider makes the spans; nil means the global one.
+	// TracerProvider creates the spans. If nil, the global provider is used.
 	TracerProvider trace.TracerProvider
 
-	// MeterProvider makes the metrics; nil means the global one.
+	// MeterProvider creates the metrics. If nil, the global provider is used.
 	MeterProvider metric.MeterProvider
 
-	// Lock makes the attribute redlock.lock of metrics from a lock's name. It must return few
-	// different values: "settle" for "settle:2026-06-30". It is called in the middle of the
-	// client's work, from several goroutines. Nil: metrics have no such attribute.
+	// Lock maps a lock name to the redlock.lock attribute of metrics. It must return few
+	// distinct values, for example "settle" for "settle:2026-06-30". The client calls it
+	// synchronously and from several goroutines. If Lock is nil, metrics omit the attribute.
 	Lock func(name string) string
 
 	// MaxLockLabels limits the distinct results of Lock that one Telemetry uses in metrics.
@@ -84,18 +87,18 @@ const (
 	OverflowLabel = "_overflow"
 )
 
-// Telemetry tells OpenTelemetry what clients do.
+// Telemetry records the activity of one or more clients as spans and metrics.
 type Telemetry struct {
 	tracer trace.Tracer
 	lock   func(name string) string
 	labels labelSet // results of lock
 	instruments
 
-	acquiring sync.Map // spans by the number of the call
-	holding   sync.Map // spans by the lock's token
+	acquiring sync.Map // acquire spans by call number
+	holding   sync.Map // hold spans by lock token
 }
 
-// New returns a Telemetry. Several clients may share it.
+// New returns a Telemetry, which several clients may share. opts may be nil.
 func New(opts *Options) *Telemetry {
 	if opts == nil {
 		opts = &Options{}
@@ -115,7 +118,8 @@ func New(opts *Options) *Telemetry {
 	}
 }
 
-// Trace returns what tells OpenTelemetry of a client. Several clients may have it.
+// Trace returns the hooks that record spans and metrics, for use as [redlock.Options.Trace].
+// Several clients may share them.
 func (t *Telemetry) Trace() *redlock.Trace {
 	return &redlock.Trace{
 		AcquireStart: t.acquireStart,
@@ -132,7 +136,8 @@ func (t *Telemetry) Trace() *redlock.Trace {
 	}
 }
 
-// StaleWrite counts err for the store if it wraps [fence.ErrStale], and returns it:
+// StaleWrite counts a stale write to the named store if err wraps [fence.ErrStale]. It returns
+// err unchanged:
 //
 //	err := telemetry.StaleWrite(ctx, "ledger", guard.Claim(ctx, tx, name, lock.Fence()))
 func (t *Telemetry) StaleWrite(ctx context.Context, store string, err error) error {
