@@ -115,7 +115,7 @@ func withLock(ctx context.Context, l *Lock) context.Context {
 func (c *Client) checkNotHeld(ctx context.Context, name string) error {
 	for s := scopeOf(ctx); s != nil; s = s.outer {
 		if s.lock.client == c && s.lock.Name() == name && s.lock.Err() == nil {
-			return fmt.Errorf("redlock: %w: acquire %s under a context of that very lock, which is held: it would wait for itself", ErrInvalid, quote.Name(name))
+			return fmt.Errorf("redlock: %w: acquire %s under that lock's own context: locks are not reentrant", ErrInvalid, quote.Name(name))
 		}
 	}
 	return nil

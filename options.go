@@ -314,10 +314,10 @@ func (o *Options) key(name string) string { return o.KeyPrefix + name }
 
 func (o *Options) checkName(name string) error {
 	if o.Fencing && name == lockkey.CountersName {
-		return fmt.Errorf("redlock: %w: name %q, which Options.Fencing needs for itself", ErrInvalid, name)
+		return fmt.Errorf("redlock: %w: name %q is reserved when Options.Fencing is set", ErrInvalid, name)
 	}
 	if strings.HasSuffix(name, node.QueueSuffix) {
-		return fmt.Errorf("redlock: %w: name %s ends in %q, which is kept for those that wait for another lock", ErrInvalid, quote.Name(name), node.QueueSuffix)
+		return fmt.Errorf("redlock: %w: name %s ends in %q, which is reserved for queues", ErrInvalid, quote.Name(name), node.QueueSuffix)
 	}
 	if name == "" || len(name) > MaxName {
 		return fmt.Errorf("redlock: %w: name of %d bytes, want 1 to %d", ErrInvalid, len(name), MaxName)

@@ -32,7 +32,7 @@ func (r NodeResult) String() string {
 		s += " (" + r.found.String() + ")"
 	}
 	if r.Fence > 0 {
-		s += fmt.Sprintf(" with number %d", r.Fence)
+		s += fmt.Sprintf(" with fencing token %d", r.Fence)
 	}
 	if r.Err != nil {
 		s += ": " + quote.IfNeeded(r.Err.Error(), quote.MaxError)
@@ -187,15 +187,15 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 	case e.Late:
 		fmt.Fprintf(b, "%v in time: the answers used up the validity", e.Class)
 	case e.Numbers:
-		fmt.Fprintf(b, "%v on a fence: the nodes gave different numbers", e.Class)
+		fmt.Fprintf(b, "%v on a fencing token: the nodes issued different tokens", e.Class)
 	default:
 		b.WriteString(e.Class.Error())
 	}
 	if e.Connecting > 0 {
-		fmt.Fprintf(b, ": waited %v in vain for connections to a quorum", e.Connecting.Round(time.Millisecond))
+		fmt.Fprintf(b, ": no quorum connected within %v", e.Connecting.Round(time.Millisecond))
 	}
 	if e.WaitLimit > 0 {
-		fmt.Fprintf(b, ": given up after the wait limit of %v", e.WaitLimit)
+		fmt.Fprintf(b, ": gave up after the wait limit of %v", e.WaitLimit)
 	}
 	if len(e.Nodes) > 0 {
 		fmt.Fprintf(b, " (%d of %d nodes said yes, need %d)", yes, len(e.Nodes), e.Need)

@@ -146,7 +146,7 @@ func (a *acquisition) failure() error {
 	case a.caller.Err() != nil:
 		return err.withContext(a.caller)
 	case a.client.nodes.Activity.IsDraining():
-		return fmt.Errorf("redlock: acquire %s: broken off, and what was sent is being undone: %w", quote.Name(a.name), ErrClosed)
+		return fmt.Errorf("redlock: acquire %s: interrupted by shutdown: %w", quote.Name(a.name), ErrClosed)
 	default:
 		return err.withLimit(a.opts.WaitLimit)
 	}

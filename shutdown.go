@@ -17,7 +17,7 @@ type LeftError struct {
 }
 
 func (e *LeftError) Error() string {
-	return fmt.Sprintf("redlock: shutdown: %d locks were held, whose keys run out with their TTL: %s", len(e.Names), listNames(e.Names))
+	return fmt.Sprintf("redlock: shutdown: locks were still held, and remain until they expire: %s", listNames(e.Names))
 }
 
 // Unwrap returns [ErrLost].

@@ -58,7 +58,7 @@ func TestB96AWaiterIsToldThatItWasBrokenOff(t *testing.T) {
 		require.NoError(t, c.client.Shutdown(t.Context()))
 		err := <-ended
 		requireClass(t, redlock.ErrClosed, err)
-		assert.ErrorContains(t, err, `acquire "`+caseKey+`": broken off`)
+		assert.ErrorContains(t, err, `acquire "`+caseKey+`": interrupted by shutdown`)
 		_, err = c.client.Acquire(context.Background(), caseKey, time.Hour)
 		requireClass(t, redlock.ErrClosed, err)
 		assert.ErrorContains(t, err, caseKey)

@@ -23,7 +23,7 @@ const (
 // that share the counter do not reach the new token meanwhile.
 const fenceHeadroom = 1024
 
-var errNoFence = node.ConfigError(errors.New("it gives no fence: the node does not support Options.Fencing"))
+var errNoFence = node.ConfigError(errors.New("no fencing token: the node does not support Options.Fencing"))
 
 func stripeOf(key string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(key)) % stripes) }
 
