@@ -188,7 +188,9 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"there are two nodes", func(f *fleet) { f.urls = f.urls[:2] }, 0, []string{"warn count 1"}},
 		{"one is a replica of another", replicate, failed, []string{"fail role replica", "warn role replica"}},
 		{"memory is full", func(f *fleet) { f.do(f.servers[0], "CONFIG", "SET", "maxmemory", "1") }, failed, []string{"fail refused OOM"}},
-		{"the disk is full", func(f *fleet) { f.do(f.servers[0], "CONFIG", "SET", "save", "1 1"); breakDisk(f) }, failed, []string{"fail refused MISCONF"}},
+		{"the disk is full", breakDisk, failed, []string{"fail refused MISCONF"}},
+		{"the disk is full, and PING is denied", func(f *fleet) { f.all("ACL SETUSER locks -ping"); breakDisk(f) }, failed, []string{"fail refused MISCONF"}},
+		{"the disk is full, with -read-only", func(f *fleet) { f.flags = append(f.flags, "-read-only"); breakDisk(f) }, 0, []string{"warn reach MISCONF"}},
 		{"others may read the passwords", func(f *fleet) { f.mode = 0o644 }, 0, []string{"warn secret passwords"}},
 		{"memory is nearly full", fill, 0, []string{"warn memory 9"}},
 		{"keys may be evicted", func(f *fleet) { f.all("CONFIG SET maxmemory-policy volatile-ttl") }, failed, []string{"fail eviction volatile-ttl"}},
@@ -333,6 +335,7 @@ func fill(f *fleet) {
 // breakDisk makes a server fail to save its data.
 func breakDisk(f *fleet) {
 	s := f.servers[0]
+	f.do(s, "CONFIG", "SET", "save", "1 1")
 	dir, err := s.Do("CONFIG", "GET", "dir")
 	require.NoError(f, err)
 	require.NoError(f, os.RemoveAll(dir.([]any)[1].(string)))

@@ -138,7 +138,9 @@ func (r *reader) client(opt *redis.Options) *redis.Client {
 func (r *reader) connect(ctx context.Context) {
 	r.ips = addresses(ctx, r.options)
 	err := r.locks.Ping(ctx).Err()
-	if err != nil && !isDenial(err) && !isDisabled(err) {
+	// Redis rejects PING as well as writes after a disk error. Leave that to the SET, if any.
+	leftToSet := redis.HasErrorPrefix(err, "MISCONF") && !r.readOnly
+	if err != nil && !isDenial(err) && !isDisabled(err) && !leftToSet {
 		r.down = r.errorText(err)
 		return
 	}
