@@ -67,9 +67,9 @@ func (t *tracker) deleteCommand() node.Command {
 	return c
 }
 
-// priority ranks the requests that compete for a slot's next place. A repair outranks an
-// extension, which cannot succeed without it. Otherwise frequent extensions would keep
-// replacing the repair of a node that lags behind the quorum.
+// priority decides which of two requests waits for a busy node. A repair outranks an
+// extension, because the extension fails until the node has the key. Without that rule,
+// frequent extensions would keep replacing the repair of a slow node.
 func priority(op node.Op) int {
 	switch {
 	case op.Deletes():

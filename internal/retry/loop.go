@@ -147,8 +147,8 @@ func (l *Loop) awaitTurn() *lockkey.Key {
 
 // delay sleeps for the step's delay, and returns false if the loop was interrupted.
 //
-// If another caller of this client starts to wait for the lock, a backoff is cut to RetryMin.
-// That caller would otherwise wait because of a failure that may be over.
+// If another caller of this client starts to wait for the lock, the backoff ends after
+// RetryMin. The nodes may have recovered, and the new caller should not inherit a long delay.
 func (l *Loop) delay() bool {
 	d := l.step.delay
 	if d <= 0 {

@@ -1,6 +1,6 @@
--- This comes before the scripts that know of queues. Those that wait for KEYS[1] are beside
--- it, in order: "channel TTL value". That key is not declared, and an error there means that
--- nobody waits: users may have rights for their locks alone.
+-- This file is prepended to the scripts that use queues. A queue is a sorted set of
+-- "channel TTL value" members. Its key is not declared, because a user's ACL may cover only
+-- the lock's key. An error on the queue's key is treated as an empty queue.
 local queue = KEYS[1] .. ' (waiting)'
 
 -- isDead reports whether the channel is known to have no subscriber. The result of PUBLISH is
@@ -15,9 +15,9 @@ local function isDead(channel)
 	return type(reply) == 'table' and reply[2] == 0
 end
 
--- pass gives the key, whatever it holds, to the first that still listens, and returns the new
--- value. If there is none the caller must set or delete the key. It passes over so many at
--- most: others wait for the server.
+-- pass overwrites the key with the value of the first live waiter, and returns that value. If
+-- it returns nil, the caller must set or delete the key. It examines at most 64 waiters,
+-- because a script blocks the server.
 local function pass()
 	for _ = 1, 64 do
 		local first = redis.pcall('ZRANGE', queue, '0', '0')[1]
@@ -27,12 +27,13 @@ local function pass()
 		local channel, ttl, value = string.match(first, '^(%S+) (%d+) (.*)$')
 		local heard = 0
 		if not isDead(channel) then
-			-- Set before it is told: a server without memory refuses to, and a vote needs its key.
+			-- Set the key before notifying the waiter, because SET fails at maxmemory.
 			if redis.pcall('SET', KEYS[1], value, 'PX', ttl).err then
 				return
 			end
 			heard = redis.pcall('PUBLISH', channel, value)
-			if type(heard) ~= 'number' then -- we may tell nobody: all keep their places
+			if type(heard) ~= 'number' then
+				-- PUBLISH is denied, so leave the queue unchanged.
 				return
 			end
 		end

@@ -138,9 +138,10 @@ func (r *reader) client(opt *redis.Options) *redis.Client {
 func (r *reader) connect(ctx context.Context) {
 	r.ips = addresses(ctx, r.options)
 	err := r.locks.Ping(ctx).Err()
-	// Redis rejects PING as well as writes after a disk error. Leave that to the SET, if any.
-	leftToSet := redis.HasErrorPrefix(err, "MISCONF") && !r.readOnly
-	if err != nil && !isDenial(err) && !isDisabled(err) && !leftToSet {
+	// After a disk error, Redis rejects PING as well as writes. The node is reachable, and the
+	// SET below reports the error. With readOnly there is no SET, so it is reported here.
+	reportedBySet := redis.HasErrorPrefix(err, "MISCONF") && !r.readOnly
+	if err != nil && !isDenial(err) && !isDisabled(err) && !reportedBySet {
 		r.down = r.errorText(err)
 		return
 	}
