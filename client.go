@@ -36,7 +36,7 @@ type Client struct {
 // succeeds even if every node is down.
 //
 // The nodes must be independent servers. Redis Cluster, Sentinel and proxies do not qualify,
-// and New cannot detect two names for one server.
+// and two names for one server are detected only with Options.RestartGuard.
 //
 // New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
 // (0 means RESP2), Username, Password, the three credentials providers, DB, ClientName and
@@ -105,27 +105,23 @@ func NewFrom(nodes []node.Node, opts *Options) (*Client, error) {
 }
 
 func newClient(nodes []node.Node, o Options) (*Client, error) {
-	if len(nodes) == 0 || len(nodes) > MaxNodes {
-		return nil, fmt.Errorf("redlock: %w: %d nodes, want 1 to %d", ErrInvalid, len(nodes), MaxNodes)
+	if err := checkNodes(nodes); err != nil {
+		return nil, err
 	}
-	seen := make(map[string]int, len(nodes))
-	for i, n := range nodes {
-		if n == nil {
-			return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
-		}
-		name := n.String()
-		if before, twice := seen[name]; twice {
-			return nil, fmt.Errorf("redlock: %w: nodes %d and %d are both %s, want different servers", ErrInvalid, before+1, i+1, name)
-		}
-		seen[name] = i
+	window, err := o.restartWindow()
+	if err == nil && window > 0 {
+		err = reportUptimes(nodes)
+	}
+	if err != nil {
+		return nil, err
 	}
 	trace := *o.Trace // the caller may change it
 	o.Trace = &trace
 
 	c := &Client{opts: o, locks: make(map[*Lock]struct{})}
 	c.nodes = nodeset.New(nodes, nodeset.Config{
-		Clock: o.Clock, NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, MaxLocalDelay: MaxLocalDelay,
-		Errors: nodeset.Errors{Suspect: ErrSuspect, NotAsked: ErrNotAsked, Overloaded: ErrOverloaded},
+		Clock: o.Clock, NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, MaxLocalDelay: MaxLocalDelay, RestartWindow: window,
+		Errors: nodeset.Errors{Suspect: ErrSuspect, NotAsked: ErrNotAsked, Overloaded: ErrOverloaded, Restarted: ErrRestarted},
 		Hooks:  trace.nodeHooks(),
 	})
 	c.scheduler = retry.New(c.nodes, trace.retryHooks(c.nodes.Quorum))
@@ -134,6 +130,36 @@ func newClient(nodes []node.Node, o Options) (*Client, error) {
 		c.keys.Counters = o.key(lockkey.CountersName)
 	}
 	return c, nil
+}
+
+func checkNodes(nodes []node.Node) error {
+	if len(nodes) == 0 || len(nodes) > MaxNodes {
+		return fmt.Errorf("redlock: %w: %d nodes, want 1 to %d", ErrInvalid, len(nodes), MaxNodes)
+	}
+	seen := make(map[string]int, len(nodes))
+	for i, n := range nodes {
+		if n == nil {
+			return fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
+		}
+		name := n.String()
+		if before, twice := seen[name]; twice {
+			return fmt.Errorf("redlock: %w: nodes %d and %d are both %s, want different servers", ErrInvalid, before+1, i+1, name)
+		}
+		seen[name] = i
+	}
+	return nil
+}
+
+// reportUptimes prepares the nodes for the restart guard.
+func reportUptimes(nodes []node.Node) error {
+	for _, n := range nodes {
+		reporter, ok := n.(node.UptimeReporter)
+		if !ok {
+			return fmt.Errorf("redlock: %w: node %s does not implement node.UptimeReporter, which Options.RestartGuard needs", ErrInvalid, n)
+		}
+		reporter.ReportUptime()
+	}
+	return nil
 }
 
 // valid reports whether c came from a constructor.

@@ -41,6 +41,10 @@ var (
 	// than the lock's validity or [MaxLocalDelay].
 	ErrOverloaded = errors.New("client overloaded or paused")
 
+	// ErrRestarted is a cause of ErrNoQuorum: with [Options].RestartGuard, nodes whose votes
+	// were needed had not been up for long enough. See [NodeResult].VotesAt.
+	ErrRestarted = errors.New("restarted recently")
+
 	// ErrKeepAliveLimit is a cause of ErrLost: keep-alive reached MaxHold or MaxCount.
 	ErrKeepAliveLimit = errors.New("keep-alive reached its limit")
 )

@@ -12,10 +12,11 @@ type NodeState uint8
 
 // The states of a node.
 const (
-	NodeUp      NodeState = iota + 1 // no problem is known
-	NodeFaulty                       // it replies to some commands with an error
-	NodeSuspect                      // its last request timed out
-	NodeDown                         // it is unreachable or closed the connection
+	NodeUp        NodeState = iota + 1 // no problem is known
+	NodeFaulty                         // it replies to some commands with an error
+	NodeSuspect                        // its last request timed out
+	NodeDown                           // it is unreachable or closed the connection
+	NodeRestarted                      // it has not been up for Options.RestartGuard, and does not vote yet
 )
 
 func (s NodeState) String() string {
@@ -28,6 +29,8 @@ func (s NodeState) String() string {
 		return "suspect"
 	case NodeDown:
 		return "down"
+	case NodeRestarted:
+		return "restarted"
 	default:
 		return "unknown"
 	}
@@ -43,11 +46,15 @@ type NodeHealth struct {
 	Err       error         // the latest error, which remains after recovery
 	ErrAt     time.Time     // when Err occurred
 	Latency   time.Duration // of the latest reply, or 0
+	VotesAt   time.Time     // when a restarted node votes again, or zero; see Options.RestartGuard
 }
 
 func (h NodeHealth) String() string {
 	s := h.Node + ": " + h.State.String()
-	if h.Err != nil && h.State != NodeUp {
+	switch {
+	case h.State == NodeRestarted:
+		s += ": votes again at " + h.VotesAt.Format(time.RFC3339)
+	case h.Err != nil && h.State != NodeUp:
 		s += ": " + quote.IfNeeded(h.Err.Error(), quote.MaxError)
 	}
 	return s
@@ -68,6 +75,6 @@ func (c *Client) Health() []NodeHealth {
 func nodeHealth(s nodeset.Status) NodeHealth {
 	return NodeHealth{
 		Node: s.Node, State: NodeState(s.State), Since: s.Since, Connected: s.Connected,
-		Err: s.Err, ErrAt: s.ErrAt, Latency: s.Latency,
+		Err: s.Err, ErrAt: s.ErrAt, Latency: s.Latency, VotesAt: s.VotesAt,
 	}
 }

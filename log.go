@@ -12,8 +12,8 @@ import (
 // The logger's handler must not block. The levels are:
 //
 //   - error: an acquisition without a quorum, or a lost lock
-//   - warn: a failed extension or release, a failing node, a node that lost a key, an abandoned
-//     cleanup, or a lock lost to Close or a keep-alive limit
+//   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, an
+//     abandoned cleanup, or a lock lost to Close or a keep-alive limit
 //   - info: a lock acquired, released or held by another owner, or a recovered node
 //   - debug: everything else, including each attempt and each reply
 func LogTrace(logger *slog.Logger) *Trace {
@@ -113,12 +113,15 @@ func (l traceLogger) answered(i AnsweredInfo) {
 }
 
 func (l traceLogger) nodeChanged(h NodeHealth) {
-	if h.State == NodeUp {
-		l.log.LogAttrs(context.Background(), slog.LevelInfo, "node up again", slog.String("node", h.Node))
-		return
+	ctx, node := context.Background(), slog.String("node", h.Node)
+	switch h.State {
+	case NodeUp:
+		l.log.LogAttrs(ctx, slog.LevelInfo, "node up again", node)
+	case NodeRestarted:
+		l.log.LogAttrs(ctx, slog.LevelWarn, "node restarted", node, slog.Time("votes_at", h.VotesAt))
+	default:
+		l.log.LogAttrs(ctx, slog.LevelWarn, "node in trouble", node, slog.String("state", h.State.String()), errAttr(h.Err))
 	}
-	l.log.LogAttrs(context.Background(), slog.LevelWarn, "node in trouble", slog.String("node", h.Node),
-		slog.String("state", h.State.String()), errAttr(h.Err))
 }
 
 func (l traceLogger) healed(ctx context.Context, i HealedInfo) {

@@ -67,6 +67,16 @@ type Options struct {
 	// lock of a crashed holder still expires after its TTL. See [HoldAtLeast].
 	MinHold time.Duration
 
+	// RestartGuard keeps locks exclusive when nodes restart without their data. Set it to the
+	// longest TTL that any client uses, on every client. A node's vote then counts toward an
+	// acquisition only once the node has been up for that long, plus drift. A longer TTL is
+	// invalid. MinHold may be longer, but restarts can shorten it to RestartGuard.
+	//
+	// Redis nodes must allow INFO server, which is sent once per connection. Other nodes must
+	// implement [node.UptimeReporter]. Two addresses of one server count once. The guard does
+	// not detect a flush, an eviction or a failover. Zero, the default, disables it.
+	RestartGuard time.Duration
+
 	// RetryMin and RetryMax bound the random backoff between attempts, whose window doubles
 	// from 2*RetryMin to RetryMax. A queued waiter polls every RetryMax/4 to RetryMax/2.
 	// RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or 2*RetryMin if that is more.
@@ -128,7 +138,7 @@ func (o *Options) Validate() error {
 }
 
 // A CallOption changes the options for one call. A call that changes ConnectTimeout,
-// TCPKeepAlive, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
+// TCPKeepAlive, RestartGuard, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
 type CallOption func(*Options)
 
 // with returns the options of a call, o itself if it changes none.
@@ -162,6 +172,8 @@ func (o *Options) checkShared(c *Options) error {
 		changed = "ConnectTimeout"
 	case c.TCPKeepAlive != o.TCPKeepAlive:
 		changed = "TCPKeepAlive"
+	case c.RestartGuard != o.RestartGuard:
+		changed = "RestartGuard"
 	case c.KeyPrefix != o.KeyPrefix:
 		changed = "KeyPrefix"
 	case c.Fencing != o.Fencing:
@@ -241,6 +253,7 @@ func (o *Options) check() error {
 	}{
 		{"NodeTimeout", o.NodeTimeout}, {"ConnectTimeout", o.ConnectTimeout}, {"TCPKeepAlive", o.TCPKeepAlive},
 		{"StopMargin", o.StopMargin}, {"MinHold", o.MinHold}, {"RetryMin", o.RetryMin}, {"RetryMax", o.RetryMax},
+		{"RestartGuard", o.RestartGuard},
 	} {
 		if d.value > MaxTTL { // sums of durations must not overflow
 			return invalidOption(d.field, d.value, fmt.Sprintf("at most %v", MaxTTL))
@@ -255,6 +268,8 @@ func (o *Options) check() error {
 		return invalidOption("StopMargin", o.StopMargin, "at least 0")
 	case o.MinHold < 0:
 		return invalidOption("MinHold", o.MinHold, "at least 0")
+	case o.RestartGuard != 0 && o.RestartGuard < time.Millisecond:
+		return invalidOption("RestartGuard", o.RestartGuard, "at least 1ms, or 0")
 	case o.RetryMin < time.Millisecond:
 		return invalidOption("RetryMin", o.RetryMin, "at least 1ms")
 	case o.RetryMax < o.RetryMin:
@@ -291,6 +306,9 @@ func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want 1ms to %v%s", ErrInvalid, ttl, MaxTTL, hint)
 	}
 	sent := ttl.Truncate(time.Millisecond)
+	if o.RestartGuard > 0 && sent > o.RestartGuard {
+		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want at most Options.RestartGuard, which is %v", ErrInvalid, ttl, o.RestartGuard)
+	}
 	drift, err := o.Drift.For(sent)
 	if err != nil {
 		return lease.Terms{}, fmt.Errorf("redlock: %w", err)
@@ -300,6 +318,18 @@ func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want more than drift %v plus StopMargin %v", ErrInvalid, ttl, t.Drift, t.Margin)
 	}
 	return t, nil
+}
+
+// restartWindow returns how long a node must be up before it votes, or 0 without the guard.
+func (o *Options) restartWindow() (time.Duration, error) {
+	if o.RestartGuard == 0 {
+		return 0, nil
+	}
+	drift, err := o.Drift.For(o.RestartGuard)
+	if err != nil {
+		return 0, fmt.Errorf("redlock: Options.RestartGuard: %w", err)
+	}
+	return o.RestartGuard + min(drift, MaxTTL), nil
 }
 
 func (o *Options) retryPolicy(wait bool) retry.Policy {

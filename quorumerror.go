@@ -23,6 +23,10 @@ type NodeResult struct {
 	Elapsed time.Duration // from the start of the round to the reply
 	Fence   int64         // the fencing token that the node issued, or 0
 
+	// VotesAt is when a restarted node votes again, or zero; see Options.RestartGuard. A yes
+	// that did not count is shown as VoteError with [ErrRestarted].
+	VotesAt time.Time
+
 	found token.Found
 }
 
@@ -50,6 +54,9 @@ func nodeResults(replies []nodeset.Reply) []NodeResult {
 	results := make([]NodeResult, len(replies))
 	for i, r := range replies {
 		results[i] = NodeResult{Node: r.Node, Vote: r.Vote, Holder: r.Found.Label(), Err: r.Err, Elapsed: r.Elapsed, Fence: r.Fence, found: r.Found}
+		if r.Restart != nil {
+			results[i].VotesAt = r.Restart.VotesAt
+		}
 	}
 	return results
 }
@@ -97,6 +104,19 @@ func (e *QuorumError) isOverloaded() bool {
 		}
 	}
 	return local && errors.Is(e.Class, ErrNoQuorum) && (failed == 0 || len(e.Nodes)-failed >= e.Need)
+}
+
+// isRestarting reports whether a quorum is missing only until restarted nodes vote again.
+func (e *QuorumError) isRestarting() bool {
+	restarted, failed := 0, 0
+	for _, n := range e.Nodes {
+		if !n.VotesAt.IsZero() {
+			restarted++
+		} else if n.Vote.Failed() {
+			failed++
+		}
+	}
+	return restarted > 0 && errors.Is(e.Class, ErrNoQuorum) && len(e.Nodes)-failed >= e.Need && len(e.Nodes)-failed-restarted < e.Need
 }
 
 // Holder returns the owner that the most nodes reported, such as "worker-1:4711", or "".
@@ -202,15 +222,20 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 	}
 }
 
-// Unwrap returns the class, ErrOverloaded if it applies, and the errors of the caller's context.
+// Unwrap returns the class, ErrOverloaded and ErrRestarted if they apply, and the errors of the
+// caller's context.
 func (e *QuorumError) Unwrap() []error {
 	if e.Class == nil {
 		return e.cause
 	}
+	errs := []error{e.Class}
 	if e.isOverloaded() {
-		return append([]error{e.Class, ErrOverloaded}, e.cause...)
+		errs = append(errs, ErrOverloaded)
 	}
-	return append([]error{e.Class}, e.cause...)
+	if e.isRestarting() {
+		errs = append(errs, ErrRestarted)
+	}
+	return append(errs, e.cause...)
 }
 
 // withContext adds the error and cause of an ended context to e, and returns e.

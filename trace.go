@@ -46,8 +46,9 @@ type Trace struct {
 	// called again if the answer arrives later.
 	Answered func(i AnsweredInfo)
 
-	// NodeChanged is called once when a node's state changes, or when a faulty node starts
-	// to return a different error.
+	// NodeChanged is called once when a node's state changes, when a faulty node starts to
+	// return a different error, and when a restarted node restarts again. The end of
+	// NodeRestarted is reported with the node's next reply.
 	NodeChanged func(h NodeHealth)
 
 	// Healed is called when a held lock's key has been set on a node that was missing it.

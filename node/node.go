@@ -59,6 +59,17 @@ type Node interface {
 	Close() error
 }
 
+// An UptimeReporter is a Node that can tell when its server has restarted. With
+// redlock.Options.RestartGuard, every node must implement it. A node that wraps another must
+// forward the call.
+type UptimeReporter interface {
+	Node
+
+	// ReportUptime makes the node set [Answer.RunID] and [Answer.Uptime]. The client calls it
+	// once, before Connect, Ready and Send. It must not block.
+	ReportUptime()
+}
+
 // Errors that may appear in [Answer.Err].
 var (
 	// ErrTimeout means that the node did not answer within the request's timeout.

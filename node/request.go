@@ -84,6 +84,14 @@ type Answer struct {
 	// Passed reports that an OpRelease with Command.Pass granted the key to the first waiter.
 	// The vote is VoteYes, or VoteAbsent if the key no longer existed.
 	Passed bool
+
+	// RunID identifies the server process that executed the command, and must differ between
+	// servers and after each restart. Uptime is a lower bound for how long that process had been
+	// running at the time; a value that is too high can allow two holders. After
+	// [UptimeReporter.ReportUptime], both are required with VoteYes, VoteAbsent and VoteForeign,
+	// except in answers to OpQueue.
+	RunID  string
+	Uptime time.Duration
 }
 
 // A Request is a command addressed to one node. It is answered exactly once. The client sets all

@@ -71,10 +71,15 @@ func Held(owner string) node.Node {
 func held(name, owner string) node.Node {
 	token := sha256.Sum256([]byte(owner)) // arbitrary, but the same on all nodes
 	value := hex.EncodeToString(token[:20]) + "/" + owner
-	return node.Func(name, func(_ context.Context, c *node.Command) node.Answer {
+	return longRunning{node.Func(name, func(_ context.Context, c *node.Command) node.Answer {
 		if !c.Op.Known() || c.Op == node.OpQueue {
 			return node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}
 		}
-		return node.Answer{Vote: node.VoteForeign, Value: value, Left: -1}
-	})
+		return node.Answer{Vote: node.VoteForeign, Value: value, Left: -1, RunID: name, Uptime: initialUptime}
+	})}
 }
+
+// longRunning is a node whose answers always include an uptime.
+type longRunning struct{ node.Node }
+
+func (longRunning) ReportUptime() {}

@@ -13,7 +13,8 @@ type conn struct {
 	closed bool // guarded by node.mu
 	since  int  // node.downs when it connected; guarded by node.mu
 
-	listening int // node.downs at its last OpQueue; guarded by node.mu
+	listening     int  // node.downs at its last OpQueue; guarded by node.mu
+	reportsUptime bool // guarded by node.mu
 }
 
 func newConn(n *Node) *conn { return &conn{node: n, since: unconnected, listening: unconnected} }

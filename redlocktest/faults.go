@@ -16,7 +16,7 @@ const (
 // a "connection reset" error and VoteUnknown, or VoteQueued if they are parked. Commands that a
 // hung node had not executed are lost.
 //
-// Keys are kept and continue to expire; call [Node.Forget] to simulate a restart that loses
+// Keys are kept and continue to expire; see [Node.Restart] for a restart that loses
 // them. Queues are also kept, but a waiter is skipped until its client sends another OpQueue.
 func (n *Node) Down() { n.turn(to(down)) }
 

@@ -75,6 +75,9 @@ func (n *Node) arriveLocked(c *conn, r *node.Request) (replies []reply) {
 // reply to a waiter that was granted the key.
 func (n *Node) carryOutLocked(m *message, now time.Time) []reply {
 	answer, passed := n.executeLocked(m)
+	if m.conn.reportsUptime {
+		answer.RunID, answer.Uptime = n.process.runID, max(n.clock.Now()-n.process.started, 0)
+	}
 	replies := n.answerLocked(m, answer, now)
 	if passed != nil {
 		replies = append(replies, n.answerLocked(passed, node.Answer{Vote: node.VoteYes}, now)...)

@@ -45,6 +45,7 @@ type Node struct {
 	fences  map[counter]int64     // current value of each fencing counter
 	sweepAt int                   // key count above which expired keys are swept
 	log     journal
+	process process
 
 	mode    mode
 	downs   int           // number of Down calls; each one breaks all connections
@@ -85,6 +86,7 @@ func NewNode(name string, c clock.Clock) *Node {
 		keys:    make(map[string]entry),
 		queues:  make(map[string][]*message),
 		fences:  make(map[counter]int64),
+		process: newProcess(c.Now() - initialUptime),
 		changed: make(chan struct{}),
 		open:    make(map[*message]struct{}),
 	}

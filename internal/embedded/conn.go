@@ -148,7 +148,11 @@ func (n *Node) carryOut(c *conn, command []string) bool {
 		return false
 	}
 	n.tickLocked()
-	n.redis.Server().Dispatch(c.peer, command)
+	if isInfoServer(command) {
+		c.peer.WriteBulk(n.infoServerLocked())
+	} else {
+		n.redis.Server().Dispatch(c.peer, command)
+	}
 	n.compareLocked(command)
 	c.peer.Flush()
 	return !c.peer.Closed()

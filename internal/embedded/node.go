@@ -35,17 +35,18 @@ type Node struct {
 	addr  string
 	clock *clock.Skewed
 
-	mu     sync.Mutex           // held for a command, never across I/O
-	redis  *miniredis.Miniredis // guarded by mu
-	origin time.Time            // what the node calls the time when clock reads zero
-	last   time.Duration        // guarded by mu: the reading that redis knows
-	conns  map[*conn]struct{}   // guarded by mu: those not cut
-	down   bool                 // guarded by mu
-	closed bool                 // guarded by mu
-	hung   chan struct{}        // guarded by mu: nil, or closed by Resume
-	watch  func(Change)         // guarded by mu; see Watch
-	kept   map[string]kept      // guarded by mu: by key, what watch knows of
-	served sync.WaitGroup       // goroutines of connections
+	mu      sync.Mutex           // held for a command, never across I/O
+	redis   *miniredis.Miniredis // guarded by mu
+	origin  time.Time            // what the node calls the time when clock reads zero
+	process process              // guarded by mu
+	last    time.Duration        // guarded by mu: the reading that redis knows
+	conns   map[*conn]struct{}   // guarded by mu: those not cut
+	down    bool                 // guarded by mu
+	closed  bool                 // guarded by mu
+	hung    chan struct{}        // guarded by mu: nil, or closed by Resume
+	watch   func(Change)         // guarded by mu; see Watch
+	kept    map[string]kept      // guarded by mu: by key, what watch knows of
+	served  sync.WaitGroup       // goroutines of connections
 }
 
 // Start returns n nodes that are up and empty, and what closes them all: it cuts
@@ -75,6 +76,7 @@ func start(i int) *Node {
 		origin: time.Now(),
 		conns:  map[*conn]struct{}{},
 	}
+	n.process = n.newProcess()
 	// The only way to start a miniredis without a listener. Its own
 	// connections are not used: they deliver without asking whether the node
 	// hangs, and Dial starts a closed server again.
@@ -150,12 +152,12 @@ func (n *Node) downLocked() {
 }
 
 // Up starts the node again after [Node.Down], with the keys that it had less
-// those that expired meanwhile, and without its scripts.
+// those that expired meanwhile, without its scripts, and with a new run ID and no uptime.
 func (n *Node) Up() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.down && !n.closed {
-		n.down = false
+		n.down, n.process = false, n.newProcess()
 		n.doLocked("SCRIPT", "FLUSH")
 	}
 }

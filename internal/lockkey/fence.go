@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // Each node keeps a fixed number of fencing counters in one hash without an expiry. The
@@ -91,12 +92,14 @@ func agreed(issued []int64, need int) int64 {
 	return 0
 }
 
-// fences returns the token that each node issued before the decision, or 0.
+// fences returns the token that each node issued, or 0 if its vote was not counted.
 func (r *round) fences() []int64 {
 	_, _, ballots := r.votes.Result()
 	fences := make([]int64, len(ballots))
 	for i, b := range ballots {
-		fences[i] = b.Answer.Fence
+		if b.Vote == quorum.Yes {
+			fences[i] = b.Answer.Fence
+		}
 	}
 	return fences
 }

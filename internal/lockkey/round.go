@@ -21,6 +21,8 @@ type round struct {
 	requests []request // by node; an unused one has a nil Command
 	votes    *quorum.Round[ballot]
 
+	minUptime time.Duration // of a node whose yes counts; see guard.go
+
 	start   time.Duration // just before the first request was sent
 	began   time.Time     // the same instant by the system clock, for latencies
 	pending atomic.Int32  // unanswered requests
@@ -58,6 +60,7 @@ func (r *round) init(t *tracker, op operation, command node.Command, need int) {
 	n := len(t.slots)
 	r.tracker, r.op, r.command = t, op, command
 	r.requests, r.votes = make([]request, n), quorum.NewRound[ballot](n, need)
+	r.minUptime = minUptime(command.Op, t.env.Nodes.RestartWindow)
 }
 
 func (r *round) nodes() *nodeset.Set { return r.tracker.env.Nodes }
@@ -132,7 +135,8 @@ func (r *round) Answered(answered *node.Request, a node.Answer) {
 	}
 	a = nodeset.Sanitize(a)
 	e, next := r.tracker.record(req, a.Vote)
-	r.apply(req, ballot{requireFence(req.Command, a), elapsed}, e, next)
+	a = r.nodes().Members[req.Index].Identify(req.Op, requireFence(req.Command, a))
+	r.apply(req, ballot{a, elapsed}, e, next)
 	pending := r.pending.Add(-1)
 	r.timing.clearByNode(req.Index)
 	if pending == 0 {
@@ -192,6 +196,7 @@ func (r *round) apply(req *request, b ballot, e effect, next *request) {
 func (r *round) count(i int, b ballot) {
 	vote := quorum.Fault
 	switch {
+	case r.isTooYoung(b.Answer):
 	case b.Vote == node.VoteYes || r.command.Op.Deletes() || r.command.Op == node.OpLook:
 		vote = quorum.Yes
 	case b.Vote.Denies():
@@ -236,10 +241,15 @@ func (r *round) replies() []nodeset.Reply {
 }
 
 func (r *round) reply(i int, b ballot) nodeset.Reply {
-	return nodeset.Reply{
+	reply := nodeset.Reply{
 		Node: r.nodes().Members[i].Name, Vote: b.Vote, Err: b.Err, Elapsed: b.elapsed,
 		Found: r.found(b.Answer), Fence: b.Fence, Left: b.Left, Position: b.Position,
+		Restart: r.nodes().Restart(b.Answer, r.began),
 	}
+	if r.isTooYoung(b.Answer) {
+		reply.Vote, reply.Err, reply.Fence = node.VoteError, reply.Restart, 0
+	}
+	return reply
 }
 
 // found returns the other token that an answer names. SET NX does not return the value, so

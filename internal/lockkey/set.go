@@ -31,6 +31,9 @@ func (k *Key) Set(ctx context.Context) Result {
 	}
 	k.handoff = nil // a held lock must not retain the round
 	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
+	if result.Won {
+		result = k.confirmIfSlow(ctx, result)
+	}
 	if result.Won && k.tracker.env.Counters != "" {
 		return k.agreeOnFence(ctx, result)
 	}

@@ -18,6 +18,7 @@ const (
 	Faulty
 	Suspect
 	Down
+	Restarted
 )
 
 // Status is a snapshot of a node's health; see redlock.NodeHealth.
@@ -29,6 +30,19 @@ type Status struct {
 	Err       error
 	ErrAt     time.Time
 	Latency   time.Duration
+	VotesAt   time.Time
+}
+
+// at returns s as of now. A restart window ends even if the node has not replied since.
+func (s Status) at(now time.Time) Status {
+	if s.VotesAt.After(now) {
+		return s
+	}
+	if s.State == Restarted {
+		s.State, s.Since = Up, s.VotesAt
+	}
+	s.VotesAt = time.Time{}
+	return s
 }
 
 // reach is what a request to a node is expected to do, judging by the last one.
@@ -51,6 +65,9 @@ type health struct {
 
 	rejections [node.OpCount]rejection // by operation
 	successes  int                     // consecutive replies without an error
+
+	young   string    // the run ID of a process within its restart window, or ""
+	votesAt time.Time // when that window ends
 
 	since time.Time // of the current state
 	err   error
@@ -76,16 +93,25 @@ func (h *health) state() State {
 		return Suspect
 	case slices.ContainsFunc(h.rejections[:], func(r rejection) bool { return r.kind != "" }):
 		return Faulty
+	case h.young != "":
+		return Restarted
 	default:
 		return Up
 	}
 }
 
-// replied records a reply to op. It reports whether the state, or the reason for being
-// faulty, has changed.
-func (h *health) replied(op node.Op, a node.Answer, now time.Time) bool {
+// replied records a reply to op. restart is nil unless the reply is from a young process. It
+// reports whether the state or the reason for being faulty has changed, or the node has restarted.
+func (h *health) replied(op node.Op, a node.Answer, restart *RestartError, now time.Time) bool {
 	state, previous := h.state(), h.rejections[op]
 	h.reach, h.down = reachable, false
+	restarted := restart != nil && a.RunID != h.young
+	if restarted {
+		h.young, h.votesAt = a.RunID, restart.VotesAt
+		h.err, h.errAt = restart, now
+	} else if restart == nil && a.RunID != "" {
+		h.young, h.votesAt = "", time.Time{}
+	}
 	if a.Vote == node.VoteError {
 		h.rejections[op], h.successes = rejectionOf(a.Err), 0
 		h.err, h.errAt = a.Err, now
@@ -100,7 +126,7 @@ func (h *health) replied(op node.Op, a node.Answer, now time.Time) bool {
 			}
 		}
 	}
-	return h.changedFrom(state, now) || state == Faulty && h.rejections[op] != previous
+	return h.changedFrom(state, now) || restarted || state == Faulty && h.rejections[op] != previous
 }
 
 // failed records a request that got no reply, and reports whether the state has changed.

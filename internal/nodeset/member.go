@@ -29,6 +29,7 @@ type Member struct {
 	cachedReach  atomic.Uint32 // health.reach; written with mu held
 	troubled     atomic.Bool   // the state is not Up; written with mu held
 	noQueueUntil atomic.Int64
+	identity     atomic.Pointer[identity] // nil until a reply names a process
 
 	mu          sync.Mutex
 	health      health        // guarded by mu, like the following fields
@@ -60,16 +61,23 @@ func (m *Member) Status() Status {
 	status := m.statusLocked()
 	m.mu.Unlock()
 	status.Connected = m.node.Ready()
-	return status
+	return status.at(time.Now())
 }
 
 func (m *Member) statusLocked() Status {
 	h := &m.health
-	return Status{Node: m.Name, State: h.state(), Since: h.since, Err: h.err, ErrAt: h.errAt, Latency: m.Latency()}
+	return Status{Node: m.Name, State: h.state(), Since: h.since, Err: h.err, ErrAt: h.errAt, Latency: m.Latency(), VotesAt: h.votesAt}
 }
 
-// Send passes r to the node.
-func (m *Member) Send(r *node.Request) { m.node.Send(r) }
+// Send passes r to the node. A second address of a server does not get to set keys, because it
+// would take the key from the address whose vote counts.
+func (m *Member) Send(r *node.Request) {
+	if id := m.identity.Load(); id == nil || id.err == nil || !r.Op.Sets() {
+		m.node.Send(r)
+	} else if r.Begin() {
+		r.Answer(node.Answer{Vote: node.VoteError, Err: id.err})
+	}
+}
 
 // Admit reports whether an optional request may be sent. It may unless the node is suspect,
 // in which case r becomes the probe if one is due. The caller must then Observe r's answer.
@@ -121,7 +129,7 @@ func (m *Member) Observe(r *node.Request, o Observation) {
 		if !o.Delayed && r.Op != node.OpQueue {
 			m.latency.Store(int64(o.Elapsed))
 		}
-		if o.Vote == node.VoteError || m.troubled.Load() {
+		if o.Vote == node.VoteError || m.troubled.Load() || m.set.isYoung(o.Answer) {
 			m.record(r, o.Answer)
 		}
 	default:
@@ -177,7 +185,8 @@ func (m *Member) record(r *node.Request, a node.Answer) {
 func (m *Member) recordLocked(r *node.Request, a node.Answer) (changed bool) {
 	now, before := m.set.Now(), m.health.reach
 	if a.Vote.Replied() {
-		changed = m.health.replied(r.Op, a, time.Now())
+		at := time.Now()
+		changed = m.health.replied(r.Op, a, m.set.Restart(a, at), at)
 		if before == reachable {
 			return changed
 		}

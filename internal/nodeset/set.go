@@ -21,6 +21,7 @@ type Config struct {
 	NodeTimeout    time.Duration
 	ConnectTimeout time.Duration
 	MaxLocalDelay  time.Duration // see redlock.MaxLocalDelay
+	RestartWindow  time.Duration // how long a node must be up to vote, or 0; see guard.go
 	Errors         Errors
 	Hooks          Hooks
 }
@@ -30,6 +31,7 @@ type Errors struct {
 	Suspect    error // the node is suspect and its vote is not needed
 	NotAsked   error // there is nothing to delete on the node
 	Overloaded error // the client was too slow
+	Restarted  error // the node has not been up for the restart window
 }
 
 // Hooks report events. Any of them may be nil.
@@ -46,7 +48,8 @@ type shared struct {
 	Activity Activity
 	Orphans  Orphans
 
-	origin time.Duration // just before the clock's first reading
+	identities identities
+	origin     time.Duration // just before the clock's first reading
 }
 
 // Now returns the time since the set was created. The result is positive whatever the
@@ -71,6 +74,7 @@ func New(nodes []node.Node, config Config) *Set {
 	for _, n := range nodes {
 		s.Members = append(s.Members, newMember(&s.shared, n))
 	}
+	s.identities.members = s.Members
 	return s
 }
 

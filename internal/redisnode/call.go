@@ -12,6 +12,7 @@ type call struct {
 	r       *node.Request // nil for PING and AUTH
 	start   time.Time     // when it was queued, later when it was written; see deadline.go
 	timeout time.Duration
+	uptime  time.Duration // of the server, just before the call was written
 
 	begun      bool // r.Begin has succeeded
 	withSource bool // its script is sent with EVAL instead of EVALSHA

@@ -15,6 +15,7 @@ type conn struct {
 	*socket
 	sender  *sender
 	scripts scripts       // loaded during the handshake
+	process process       // read during the handshake
 	wake    chan struct{} // wakes the writer; capacity 1
 
 	// The sender's mutex guards the fields below.

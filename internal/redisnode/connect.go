@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -163,13 +162,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	c := newConn(s)
 	err := sleep(ctx, time.Until(d.since))
 	if err == nil {
-		c.socket, err = s.open(withProgress(ctx, s.dialProgressed), *s.options, c.scripts.loader(s.settings.Fencing), c.reauthenticate)
-	}
-	if err == nil { // a leftover reply would be matched to the first request
-		if _, _, rest := c.buffered(); !errors.Is(rest, resp.ErrIncomplete) {
-			c.cancel()
-			err = s.openError(errBadReply)
-		}
+		err = c.open(withProgress(ctx, s.dialProgressed))
 	}
 	var results []result
 	s.mu.Lock()

@@ -1,11 +1,8 @@
 package redisnode
 
 import (
-	"context"
 	_ "embed" // the scripts
 	"strings"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/internal/resp"
 	"github.com/quorumlock/redlock/node"
@@ -110,23 +107,6 @@ func isSupported(c *node.Command) bool {
 
 // scripts are the names under which a server keeps the scripts; "" where it has none.
 type scripts [node.OpCount + 1]string
-
-// loader returns a greeting that loads the common scripts and stores their hashes in
-// s. It takes the hashes from the server, because FIPS 140 mode forbids SHA-1.
-func (s *scripts) loader(fencing bool) greeting {
-	return func(ctx context.Context, client *redis.Client) error {
-		pipe := client.Conn().Pipeline()
-		loads := map[node.Op]*redis.StringCmd{}
-		for _, op := range loaded(fencing) {
-			loads[op] = pipe.ScriptLoad(ctx, sources[op])
-		}
-		_, err := pipe.Exec(ctx)
-		for op, load := range loads {
-			s[op] = load.Val()
-		}
-		return err
-	}
-}
 
 // appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is
 // empty. channel is where the server announces queue grants to this client.

@@ -79,6 +79,7 @@ func (c *conn) matchRepliesLocked(results []result) ([]result, error) {
 func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) ([]result, error) {
 	s, r := c.sender, answered.r
 	a := answerOf(r.Command, reply)
+	a.RunID, a.Uptime = c.process.runID, answered.uptime
 	if a.Err != nil {
 		a.Err = s.explain(a.Err)
 	}

@@ -82,6 +82,9 @@ func (n *Node) Send(r *node.Request) {
 	}
 }
 
+// ReportUptime implements node.UptimeReporter.
+func (n *Node) ReportUptime() { n.sender.reportsUptime.Store(true) }
+
 // Close implements node.Node.
 func (n *Node) Close() error {
 	n.cancelClose(node.ErrClosed)

@@ -29,7 +29,8 @@ type sender struct {
 	closeCtx context.Context // ends when the node is closed
 	turns    *turns
 
-	warmUntil atomic.Int64 // on clock; see warmFor
+	warmUntil     atomic.Int64 // on clock; see warmFor
+	reportsUptime atomic.Bool  // new connections read INFO server
 
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
 	queue   callQueue     // not yet written

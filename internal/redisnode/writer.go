@@ -49,7 +49,7 @@ func (c *conn) writeLoop() {
 // nextBatchLocked moves calls from the queue to inFlight and appends their commands
 // to batch. It also returns the requests that turned out to be withdrawn.
 func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
-	s, now := c.sender, time.Now()
+	s, now, uptime := c.sender, time.Now(), c.uptime()
 	if c.ping == noPing && s.queue.len() > 0 && !c.heard.After(s.queue.all()[0].start) && c.needsPingLocked() {
 		c.ping = pingWanted
 	}
@@ -76,7 +76,7 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 			if next.withSource {
 				hash = ""
 			}
-			next.begun, next.withSource = true, hash == ""
+			next.begun, next.withSource, next.uptime = true, hash == "", uptime
 			c.order.sent(&next)
 			c.launchLocked(next, now)
 			batch = appendCommand(batch, next.r.Command, hash, s.turns.channel)

@@ -36,6 +36,7 @@ type Failure struct {
 	timedOut        bool        // timeouts left no quorum
 	skippedSuspects bool        // suspects whose votes mattered were not asked
 	holderUnknown   bool        // a holder could be hiding on the nodes that did not answer
+	votesAt         time.Time   // when the next restarted node votes again, or zero
 }
 
 // A classifier explains failed attempts.
@@ -60,11 +61,14 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 		if report.Rollback != nil {
 			rollback = report.Rollback[i]
 		}
-		if known := merge(r, rollback); !known {
+		if known := merge(r, rollback); !known || r.Restart != nil { // it may have lost a holder's key
 			unknown++
 		}
-		if r.Vote.Failed() {
+		if r.Vote.Failed() || r.Restart != nil {
 			failed++
+		}
+		if r.Restart != nil && (f.votesAt.IsZero() || r.Restart.VotesAt.Before(f.votesAt)) {
+			f.votesAt = r.Restart.VotesAt
 		}
 		switch {
 		case errors.Is(r.Err, node.ErrConfig):
@@ -99,6 +103,9 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 // merge adds what a node's rollback revealed to its reply to the SET: whose key is there,
 // or why the node fails. It reports whether the node's content is known.
 func merge(set *nodeset.Reply, rollback nodeset.Reply) (known bool) {
+	if set.Vote == 0 && rollback.Restart != nil {
+		set.Vote, set.Err, set.Restart = node.VoteError, rollback.Restart, rollback.Restart
+	}
 	switch {
 	case rollback.Found.Known || rollback.Vote == node.VoteAbsent:
 		set.Found = rollback.Found

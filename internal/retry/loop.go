@@ -92,9 +92,11 @@ func (l *Loop) Result() (f *Failure, interrupted bool) {
 func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 	nodes, try := l.scheduler.nodes, l.planner.tries+1
 	queueNode := slices.ContainsFunc(nodes.Members, (*nodeset.Member).CanQueue)
-	l.step = l.planner.next(f, attempt{
-		now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter,
-	})
+	a := attempt{now: nodes.Now(), roundTrip: roundTrip, granted: l.key.Granted(), queueNode: queueNode, jitter: l.key.Value().Jitter}
+	if !f.votesAt.IsZero() {
+		a.votesIn = max(time.Until(f.votesAt), 1)
+	}
+	l.step = l.planner.next(f, a)
 	l.reportAttempt(try, elapsed, f)
 	if f.Class != Undecided {
 		l.record(f, start)

@@ -43,8 +43,9 @@ type step struct {
 type attempt struct {
 	now       time.Duration
 	roundTrip time.Duration
-	granted   bool // the attempt began with a queue grant
-	queueNode bool // some node can queue
+	votesIn   time.Duration // until the next restarted node votes again, or 0
+	granted   bool          // the attempt began with a queue grant
+	queueNode bool          // some node can queue
 	jitter    func(limit time.Duration) time.Duration
 }
 
@@ -144,7 +145,8 @@ func (p *planner) requeue(a attempt) step {
 }
 
 // backOff waits for a random time in a window that doubles up to RetryMax. Repeated timeouts
-// jump to RetryMax, because the contenders themselves may be overloading the nodes.
+// jump to RetryMax, because the contenders themselves may be overloading the nodes. The
+// wait ends early when a restarted node votes again.
 func (p *planner) backOff(f *Failure, a attempt) step {
 	p.window = min(2*max(p.window, p.RetryMin), p.RetryMax)
 	if p.timedOut && f.timedOut {
@@ -154,7 +156,11 @@ func (p *planner) backOff(f *Failure, a attempt) step {
 	if p.SkipHeld && f.Class == Held { // long enough to see whether the holder stays
 		return step{delay: p.NodeTimeout + a.jitter(p.NodeTimeout/2+1), backoff: true}
 	}
-	return step{delay: p.RetryMin + a.jitter(p.window-p.RetryMin+1), backoff: true}
+	delay := a.jitter(p.window - p.RetryMin + 1)
+	if a.votesIn > 0 {
+		delay = min(delay, a.votesIn+a.jitter(p.RetryMin))
+	}
+	return step{delay: p.RetryMin + delay, backoff: true}
 }
 
 func splitWindow(a attempt) time.Duration { return max(minSplitWindow, 2*a.roundTrip) }

@@ -1,0 +1,33 @@
+//go:build go1.25
+
+package embedded
+
+import (
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// A process is one run of a node, from its start until it goes down.
+type process struct {
+	runID   string
+	started time.Time // by the node's clock
+}
+
+func (n *Node) newProcess() process {
+	return process{runID: rand.Text(), started: n.origin.Add(n.clock.Now())}
+}
+
+// isInfoServer reports whether command is INFO server, which miniredis does not support.
+func isInfoServer(command []string) bool {
+	return len(command) == 2 && strings.EqualFold(command[0], "info") && strings.EqualFold(command[1], "server")
+}
+
+// infoServerLocked returns the reply to INFO server. Like Redis, it computes the uptime from
+// whole seconds.
+func (n *Node) infoServerLocked() string {
+	now := n.origin.Add(n.clock.Now())
+	return fmt.Sprintf("# Server\r\nrun_id:%s\r\nserver_time_usec:%d\r\nuptime_in_seconds:%d\r\n",
+		n.process.runID, now.UnixMicro(), now.Unix()-n.process.started.Unix())
+}

@@ -1,0 +1,65 @@
+package lockkey
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// This file applies the restart guard to rounds. docs/guarantees.md has the safety argument.
+//
+// A restart can erase the vote of an attempt that is still collecting the other votes. If the
+// holder then repairs that node and extends its lock with it, the node is in two quorums. Two
+// rules together prevent that: the node counts for extensions only after extendAfter, and an
+// attempt that took longer than confirmAfter must confirm its votes. The gap between the two
+// values allows for drift.
+const (
+	extendAfter  = time.Second
+	confirmAfter = extendAfter / 2
+)
+
+// minUptime returns how long a node must have been up before its yes to op counts. window is
+// the restart window, or 0 without the guard.
+func minUptime(op node.Op, window time.Duration) time.Duration {
+	switch op {
+	case node.OpAcquire, node.OpNumber:
+		return window
+	case node.OpExtend:
+		return min(extendAfter, window)
+	default:
+		return 0
+	}
+}
+
+// isTooYoung reports whether a is a yes that must not count.
+func (r *round) isTooYoung(a node.Answer) bool {
+	return a.Vote == node.VoteYes && r.minUptime > 0 && a.Uptime < r.minUptime
+}
+
+// confirmIfSlow returns set, the result of an attempt that a quorum accepted, unless the
+// attempt was slow and those nodes fail to confirm that they still have the key.
+func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
+	t, nodes := &k.tracker, k.nodes()
+	if nodes.RestartWindow == 0 || nodes.Now()-set.round.start <= confirmAfter {
+		return set
+	}
+	// An extension never shortens a key, so this one only checks that the key exists.
+	r := newRound(t, t.command(node.OpExtend, time.Millisecond), nodes.Quorum)
+	r.minUptime = nodes.RestartWindow
+	r.suspects.forced.Store(true)
+	_, _, ballots := set.round.votes.Result()
+	for i, b := range ballots {
+		if b.Vote == quorum.Yes {
+			r.add(i)
+		} else {
+			r.votes.Doubt(i)
+		}
+	}
+	r.launch(0)
+	if confirmed := awaitVotes(ctx, nodes.Activity.Draining, r); !confirmed.Won {
+		return confirmed
+	}
+	return set
+}

@@ -1,0 +1,99 @@
+package nodeset
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// A RestartError says that a node started too recently to vote.
+type RestartError struct {
+	VotesAt time.Time
+
+	class error // Errors.Restarted
+	wait  time.Duration
+}
+
+func (e *RestartError) Error() string {
+	const step = 100 * time.Millisecond
+	return fmt.Sprintf("%v: votes again in %v", e.class, (e.wait + step - 1).Truncate(step))
+}
+
+func (e *RestartError) Unwrap() error { return e.class }
+
+// isYoung reports whether a comes from a node that has not been up for the restart window.
+func (s *shared) isYoung(a node.Answer) bool {
+	return a.RunID != "" && max(a.Uptime, 0) < s.RestartWindow
+}
+
+// Restart returns an error if a, the answer to a request that was sent at sent, comes from a
+// node that has not been up for the restart window. Otherwise it returns nil.
+func (s *shared) Restart(a node.Answer, sent time.Time) *RestartError {
+	if !s.isYoung(a) {
+		return nil
+	}
+	wait := s.RestartWindow - max(a.Uptime, 0)
+	return &RestartError{VotesAt: sent.Add(wait), class: s.Errors.Restarted, wait: wait}
+}
+
+var errNoUptime = node.ConfigError(errors.New("the node reported no run ID and uptime, which Options.RestartGuard needs"))
+
+// An identity is the server process behind a member. It is immutable.
+type identity struct {
+	runID string
+	first *Member // the member that reached this process first, if that is another
+	err   error   // names first
+}
+
+// identities finds members that reach the same server process.
+type identities struct {
+	mu      sync.Mutex // held while a member's identity changes
+	members []*Member
+}
+
+// Identify records which server process sent a, the answer to op. It returns a configuration
+// error in place of a reply that must not count, because it names no process or another
+// member already votes for that process. Without a restart window, it returns a.
+func (m *Member) Identify(op node.Op, a node.Answer) node.Answer {
+	if op == node.OpQueue { // the answer is no vote, and its uptime may be long outdated
+		a.RunID = ""
+		return a
+	}
+	if m.set.RestartWindow == 0 || !a.Vote.Replied() || a.Vote == node.VoteError {
+		return a
+	}
+	err := errNoUptime
+	if a.RunID != "" {
+		err = m.identify(a.RunID).err
+	}
+	if err == nil || op.Deletes() {
+		return a
+	}
+	return node.Answer{Vote: node.VoteError, Err: err}
+}
+
+func (m *Member) identify(runID string) *identity {
+	if id := m.identity.Load(); id != nil && id.runID == runID && (id.first == nil || id.first.votesFor(runID)) {
+		return id
+	}
+	all := &m.set.identities
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	id := &identity{runID: runID}
+	for _, other := range all.members {
+		if other != m && other.votesFor(runID) {
+			id.first = other
+			id.err = node.ConfigError(fmt.Errorf("same server as %s, so it does not vote", other.Name))
+		}
+	}
+	m.identity.Store(id)
+	return id
+}
+
+func (m *Member) votesFor(runID string) bool {
+	id := m.identity.Load()
+	return id != nil && id.runID == runID && id.first == nil
+}

@@ -1,0 +1,48 @@
+package redisnode
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/resp"
+	"github.com/quorumlock/redlock/node"
+)
+
+// open connects c. One round trip after the handshake loads the common scripts and, if the
+// node reports uptimes, identifies the server process.
+func (c *conn) open(ctx context.Context) (err error) {
+	s := c.sender
+	var unusable error
+	greet := func(ctx context.Context, client *redis.Client) error {
+		pipe := client.Conn().Pipeline()
+		loads := map[node.Op]*redis.StringCmd{}
+		for _, op := range loaded(s.settings.Fencing) {
+			loads[op] = pipe.ScriptLoad(ctx, sources[op])
+		}
+		var info *redis.StringCmd
+		if s.reportsUptime.Load() {
+			info = pipe.Info(ctx, "server")
+		}
+		_, err := pipe.Exec(ctx)
+		for op, load := range loads {
+			c.scripts[op] = load.Val() // the server computes the hash, because FIPS 140 mode forbids SHA-1
+		}
+		if info != nil {
+			c.process, unusable = parseProcess(info.Val(), info.Err(), s.clock.Now())
+		}
+		return err
+	}
+	if c.socket, err = s.open(ctx, *s.options, greet, c.reauthenticate); err != nil {
+		return err
+	}
+	if _, _, rest := c.buffered(); !errors.Is(rest, resp.ErrIncomplete) {
+		unusable = errBadReply // a leftover reply would be matched to the first request
+	}
+	if unusable != nil {
+		c.cancel()
+		return s.openError(unusable)
+	}
+	return nil
+}

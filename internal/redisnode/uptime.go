@@ -1,0 +1,59 @@
+package redisnode
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// maxUptime caps a reported uptime, so that sums of durations cannot overflow.
+const maxUptime = 100 * 365 * 24 * time.Hour
+
+var errHiddenUptime = node.ConfigError(errors.New("the reply has no run_id or no uptime_in_seconds"))
+
+// A process is the server process at the other end of a connection. A restart closes the
+// connection, so one reading lasts for the life of the connection.
+type process struct {
+	runID   string        // "" if the node does not report uptimes
+	started time.Duration // the latest time at which it may have started, on the sender's clock
+}
+
+// parseProcess interprets the result of INFO server, which had arrived by now.
+func parseProcess(info string, err error, now time.Duration) (process, error) {
+	runID := infoField(info, "run_id")
+	seconds, malformed := strconv.ParseInt(infoField(info, "uptime_in_seconds"), 10, 64)
+	if err == nil && (runID == "" || malformed != nil) {
+		err = errHiddenUptime
+	}
+	if err != nil {
+		return process{}, fmt.Errorf("the restart guard needs INFO server: %w", WithoutArguments(err))
+	}
+
+	// Redis subtracts two wall times in whole seconds. The process may have started at the very
+	// end of its first second, so that second does not count. The elapsed part of the current
+	// second does, and Redis reports it since version 6.2.
+	uptime := time.Duration(min(max(seconds, 0), int64(maxUptime/time.Second))-1) * time.Second
+	if micros, err := strconv.ParseUint(infoField(info, "server_time_usec"), 10, 64); err == nil {
+		uptime += time.Duration(micros%1e6) * time.Microsecond
+	}
+	return process{runID: strings.Clone(runID), started: now - max(uptime, 0)}, nil
+}
+
+// infoField returns the value of a field in the reply to INFO, or "".
+func infoField(info, name string) string {
+	_, rest, _ := strings.Cut("\n"+info, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(value)
+}
+
+// uptime returns a lower bound for the uptime of c's server, or 0 if uptimes are not reported.
+func (c *conn) uptime() time.Duration {
+	if c.process.runID == "" {
+		return 0
+	}
+	return c.sender.clock.Now() - c.process.started
+}
