@@ -1,0 +1,220 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts(t *testing.T) {
+	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+		lock := c.held(guard)
+		restart(c.nodes[:2]...)
+
+		_, err := redlocktest.NewClient(t, c.nodes, guarded()).TryAcquire(t.Context(), caseKey, guard)
+		require.Error(t, err)
+		assert.Equal(t, 1, keys(c.nodes), "restarted nodes still receive the rollback")
+
+		caseLock(t, c.contender("unguarded"), guard)
+		assert.NoError(t, lock.Err(), "two holders")
+	})
+}
+
+func TestARestartedNodeVotesAfterTheGuardPlusDrift(t *testing.T) {
+	for _, count := range []int{1, 3, 5} {
+		inFieldCase(t, count, guarded(), func(t *testing.T, c *fieldCase) {
+			restart(c.nodes[:c.client.Quorum()]...)
+			time.Sleep(guardWindow - 1)
+			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+			requireClass(t, redlock.ErrNoQuorum, err)
+			require.ErrorIs(t, err, redlock.ErrRestarted)
+
+			time.Sleep(1)
+			c.held(time.Second)
+		})
+	}
+}
+
+func TestARestartedMinorityDelaysNobody(t *testing.T) {
+	inFieldCase(t, 5, guarded(), func(t *testing.T, c *fieldCase) {
+		restart(c.nodes[:2]...)
+		var lock *redlock.Lock
+		assert.Zero(t, caseTakes(func() { lock = c.held(guard) }))
+		assert.Equal(t, 5, c.holding(lock))
+		require.NoError(t, lock.Release(t.Context()))
+		c.clean(0)
+		assert.Equal(t, 2*5, c.commands())
+	})
+}
+
+func TestAcquireWaitsOutTheRestartWindow(t *testing.T) {
+	for _, polling := range []bool{false, true} {
+		inFieldCase(t, 3, &redlock.Options{RestartGuard: guard, Polling: polling}, func(t *testing.T, c *fieldCase) {
+			restart(c.nodes...)
+			requireAcquiredAfterWindow(t, time.Now(), startWaiter(t, c.client))
+			assert.Less(t, c.sent(node.OpAcquire), 3*100, "the waiter backs off")
+		})
+	}
+}
+
+func TestAHandoffObeysTheGuard(t *testing.T) {
+	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+		lock, waiter := c.held(guard), startWaiter(t, c.client)
+		require.NoError(t, lock.Release(t.Context()))
+		first := <-waiter
+		require.NoError(t, first.err)
+
+		waiter, swaps := startWaiter(t, c.client), c.sent(node.OpSwap)
+		restart(c.nodes[:2]...)
+		requireClass(t, redlock.ErrLost, first.lock.Release(t.Context()))
+		require.Equal(t, swaps+3, c.sent(node.OpSwap), "a handoff")
+		requireAcquiredAfterWindow(t, time.Now(), waiter)
+	})
+}
+
+func TestAQueueGrantObeysTheGuard(t *testing.T) {
+	inFieldCase(t, 1, guarded(), func(t *testing.T, c *fieldCase) {
+		c.nodes[0].Restart()
+		occupy("other", time.Second, c.nodes...)
+		requireAcquiredAfterWindow(t, time.Now(), startWaiter(t, c.client))
+		assert.NotZero(t, c.sent(node.OpSwap), "the waiter was granted the key")
+	})
+}
+
+func TestAFencingTokenNeedsAQuorumOfOldNodes(t *testing.T) {
+	opts := &redlock.Options{RestartGuard: guard, Fencing: true}
+	// raiseOne makes node 1 issue a greater token than the others.
+	raiseOne := func(i int, conn node.Node, r *node.Request) {
+		if c := *r.Command; i == 1 && c.Op == node.OpAcquire {
+			c.Op, c.Fence = node.OpRaise, c.Fence+10
+			conn.Send(node.NewRequest(&c, r.Timeout, func(node.Answer) {}))
+		}
+		conn.Send(r)
+	}
+	t.Run("first round", func(t *testing.T) {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			c.nodes[0].Restart()
+			caseLock(t, c.interceptedClient(opts, raiseOne), guard)
+			assert.NotZero(t, c.sent(node.OpNumber), "the restarted node must not settle the disagreement")
+		})
+	})
+	t.Run("second round", func(t *testing.T) {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			c.nodes[0].Restart()
+			client := c.interceptedClient(opts, func(i int, conn node.Node, r *node.Request) {
+				if i == 2 && r.Op == node.OpNumber {
+					c.nodes[i].Delete(caseKey)
+				}
+				raiseOne(i, conn, r)
+			})
+			_, err := client.TryAcquire(t.Context(), caseKey, guard)
+			require.Error(t, err)
+			assert.NotZero(t, c.sent(node.OpNumber))
+		})
+	})
+}
+
+func TestAHolderSurvivesARollingRestart(t *testing.T) {
+	for _, count := range []int{3, 5} {
+		inFieldCase(t, count, guarded(), func(t *testing.T, c *fieldCase) {
+			lock := c.held(3 * time.Second)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			for _, n := range c.nodes {
+				n.Restart()
+				time.Sleep(1500 * time.Millisecond)
+			}
+			time.Sleep(2 * guard)
+			assert.Equal(t, count, c.holding(lock))
+			assert.NoError(t, lock.Release(t.Context()))
+		})
+	}
+}
+
+// A contender has the vote of node 0, and its request to node 2 is delayed. Node 0 restarts,
+// and the holder repairs it and extends with it. Then the holder's key on node 2 expires.
+func TestAVoteThatARestartErasedMakesNoSecondHolder(t *testing.T) {
+	for ttl, holderSurvives := range map[time.Duration]bool{300 * time.Millisecond: false, 3 * time.Second: true} {
+		t.Run(fmt.Sprint("TTL ", ttl), func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				var cutOff atomic.Bool
+				holder := caseLock(t, c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
+					if i == 2 && cutOff.Load() {
+						r.Withdraw(assert.AnError)
+						return
+					}
+					conn.Send(r)
+				}), ttl)
+				c.nodes[0].Delete(caseKey)
+
+				var delayed atomic.Bool
+				contender := c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
+					if i == 2 && !delayed.Swap(true) {
+						sendLate(conn, r, ttl*7/6)
+						return
+					}
+					conn.Send(r)
+				})
+				attempt := inBackground(func() (*redlock.Lock, error) { return contender.TryAcquire(t.Context(), caseKey, guard) })
+
+				c.nodes[0].Restart()
+				require.NoError(t, holder.Extend(t.Context(), ttl))
+				require.Equal(t, 3, c.holding(holder), "node 0 is repaired")
+				cutOff.Store(true)
+				time.Sleep(ttl * 2 / 3)
+				_ = holder.Extend(t.Context(), ttl)
+
+				contenderWon := (<-attempt).err == nil
+				assert.Equal(t, holderSurvives, holder.Err() == nil)
+				assert.Equal(t, !holderSurvives, contenderWon)
+			})
+		})
+	}
+}
+
+func TestASlowAttemptSucceedsOnceItsVotesAreConfirmed(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
+			sendLate(conn, r, time.Second)
+		})
+		lock := caseLock(t, client, guard)
+		assert.Equal(t, guard-caseDrift(guard)-2*time.Second, lock.Remaining())
+		time.Sleep(guard - time.Second)
+		assert.Equal(t, 2, c.sent(node.OpExtend))
+		assert.Zero(t, keys(c.nodes), "the confirmation does not prolong the keys")
+	})
+}
+
+// The node's snapshot has the attempt's key, but another client may have had the key meanwhile.
+func TestANodeThatRestartedSinceItsVoteCannotConfirmIt(t *testing.T) {
+	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
+			if r.Op == node.OpExtend {
+				c.nodes[0].Restart()
+				c.nodes[0].Set(r.Key, r.Value, guard)
+			}
+			sendLate(conn, r, 2*time.Second)
+		})
+		_, err := client.TryAcquire(t.Context(), caseKey, guard)
+		assert.ErrorIs(t, err, redlock.ErrRestarted)
+	})
+}
+
+func TestRestartsShortenMinHoldToNoLessThanTheGuard(t *testing.T) {
+	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Second, redlock.HoldAtLeast(time.Hour))
+		require.NoError(t, err)
+		require.NoError(t, lock.Release(t.Context()))
+		restart(c.nodes...)
+		requireAcquiredAfterWindow(t, time.Now(), startWaiter(t, c.client))
+	})
+}
