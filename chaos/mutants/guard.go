@@ -1,0 +1,83 @@
+package main
+
+// Bugs that let a restarted node vote too early.
+var guardMutants = []Mutant{
+	{
+		Name: "guard-trusts-the-first-second", Breaks: "the uptime that Redis reports is used although it can be a second too high",
+		Edits:  []Edit{{"parseProcess", "int64(maxUptime/time.Second))-1", "int64(maxUptime/time.Second))-hit(int64(0))"}},
+		Trials: byTest("TestARedisNodeVotesWithinASecondAfterTheWindow"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-rounds-the-current-second-up", Breaks: "the current second of a server's uptime counts in full",
+		Edits:  []Edit{{"parseProcess", "time.Duration(micros%1e6)", "time.Duration(hit(max(micros%1e6, 1e6)))"}},
+		Trials: byTest("TestARedisNodeVotesWithinASecondAfterTheWindow"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-without-drift", Breaks: "the restart window has no allowance for drift",
+		Edits:  []Edit{{"Options.restartWindow", "min(drift, MaxTTL)", "min(drift, hit(time.Duration(0)))"}},
+		Trials: byTest("TestARestartedNodeVotesAfterTheGuardPlusDrift"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-keeps-the-age-after-reconnecting", Breaks: "a new connection inherits the uptime of the first one",
+		Edits: []Edit{
+			{"redisnode.sender", "turns *turns", "turns *turns; first process"},
+			{"redisnode.conn.open", "if unusable != nil {", `if s.first.runID == "" { s.first = c.process } else { c.process = hit(s.first) }; if unusable != nil {`},
+		},
+		Trials: byTest("TestARedisNodeVotesWithinASecondAfterTheWindow"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-uses-the-age-of-the-reply", Breaks: "a vote has the node's uptime at the reply, not at the request",
+		Edits:  []Edit{{"conn.answerLocked", "answered.uptime", "hit(c.uptime())"}},
+		Trials: byTest("TestACommandHasTheUptimeOfWhenItWasSent"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-skips-acquisitions", Breaks: "a restarted node's yes counts toward an ordinary attempt",
+		Edits:  []Edit{{"Key.sendSet", "r.addAll()", "r.minUptime = hit(time.Duration(0)); r.addAll()"}},
+		Trials: byTest("TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-skips-queue-grants", Breaks: "a restarted node's yes counts after a queue grant",
+		Edits:  []Edit{{"Key.sendSet", "swap := r.command", "r.minUptime = hit(time.Duration(0)); swap := r.command"}},
+		Trials: byTest("TestAQueueGrantObeysTheGuard"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-skips-handoffs", Breaks: "a restarted node's yes counts in a handoff",
+		Edits:  []Edit{{"Key.HandOff", "h.markStart()", "h.minUptime *= 0; reached(); h.markStart()"}},
+		Trials: byTest("TestAHandoffObeysTheGuard"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-skips-the-first-fencing-round", Breaks: "a restarted node's fencing token counts toward the agreement",
+		Edits:  []Edit{{"round.fences", "b.Vote == quorum.Yes", "b.Vote == quorum.Yes || hit(true)"}},
+		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-skips-the-second-fencing-round", Breaks: "a restarted node's yes counts in the second fencing round",
+		Edits:  []Edit{{"Key.agreeOnFence", "r.addAll()", "r.minUptime *= 0; reached(); r.addAll()"}},
+		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-extends-with-a-new-node-at-once", Breaks: "a repaired node counts for extensions right after its restart",
+		Edits:  []Edit{{"minUptime", "min(extendAfter, window)", "hit(time.Duration(0))"}},
+		Trials: byTest("TestAVoteThatARestartErasedMakesNoSecondHolder"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-does-not-confirm", Breaks: "a slow attempt relies on a vote that a restart may have erased",
+		Edits:  []Edit{{"Key.confirmIfSlow", "<= confirmAfter", "<= confirmAfter || hit(true)"}},
+		Trials: byTest("TestAVoteThatARestartErasedMakesNoSecondHolder"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-confirms-with-a-new-node", Breaks: "a node that restarted from a snapshot confirms its earlier vote",
+		Edits:  []Edit{{"Key.confirmIfSlow", "r.minUptime = nodes.RestartWindow", "reached()"}},
+		Trials: byTest("TestANodeThatRestartedSinceItsVoteCannotConfirmIt"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-allows-a-longer-ttl", Breaks: "a lock can outlast the restart window",
+		Edits:  []Edit{{"Options.terms", "sent > o.RestartGuard", "sent > o.RestartGuard && hit(false)"}},
+		Trials: byTest("TestATTLAboveTheGuardIsInvalid"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-counts-a-server-twice", Breaks: "two addresses with the same run ID both vote",
+		Edits:  []Edit{{"Member.identify", "other != m && other.votesFor(runID)", "other != m && other.votesFor(runID) && hit(false)"}},
+		Trials: byTest("TestOneServerUnderEveryAddressIsAConfigurationError"), Killers: []string{killTest},
+	},
+}
