@@ -119,8 +119,8 @@ func TestOneServerUnderEveryAddressIsAConfigurationError(t *testing.T) {
 		withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
 			s := servers[0]
 			client := guardedRedisClient(t, aliasOf(s, "a.invalid:1", dbs[0]), aliasOf(s, "b.invalid:1", dbs[1]), aliasOf(s, "c.invalid:1", dbs[2]))
-			_, err := client.Acquire(t.Context(), caseKey, guard)
-			requireClass(t, redlock.ErrNoQuorum, err)
+			_, err := client.Acquire(t.Context(), caseKey, guard, redlock.WaitAtMost(time.Second))
+			assert.Zero(t, requireQuorumError(t, redlock.ErrNoQuorum, err).WaitLimit, "waiting cannot help")
 			assert.ErrorContains(t, err, "same server as")
 			synctest.Wait()
 			assert.Zero(t, s.Len())
