@@ -132,8 +132,8 @@ func (e *Entry[W, F]) advanceLocked(now time.Duration) *Entry[W, F] {
 	default:
 	}
 	if l.waiting.Len() == 0 {
-		l.first, l.failure = nil, nil
-		if !l.isContended(now) {
+		l.first, l.failure, l.emptiedAt = nil, nil, now
+		if l.isUnused(now) {
 			delete(e.table.lists, l.key)
 		}
 		return nil

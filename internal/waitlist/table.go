@@ -37,8 +37,9 @@ type keyList[W, F any] struct {
 	failure    *F   // why first does not have the lock, or nil
 	failedAt   time.Duration
 
-	passedAt time.Duration // when this client last passed the lock to another, or 0
-	lastWait time.Duration // how long the last holder waited
+	passedAt  time.Duration // when this client last passed the lock to another, or 0
+	lastWait  time.Duration // how long the last holder waited
+	emptiedAt time.Duration // when the last entry left
 }
 
 // NewTable returns an empty table. now must return positive times.
@@ -89,8 +90,17 @@ func (l *keyList[W, F]) isContended(now time.Duration) bool {
 	return l.passedAt != 0 && now-l.passedAt < max(contendedFor, 2*l.lastWait)
 }
 
+// isUnused reports whether l holds nothing that a later caller needs. A route outlives the
+// last entry briefly, because Passed is called only once that entry's release is answered.
+func (l *keyList[W, F]) isUnused(now time.Duration) bool {
+	return l.first == nil && !l.isContended(now) && (l.route == Route{} || now-l.emptiedAt >= contendedFor)
+}
+
 func (t *Table[W, F]) listLocked(key string, now time.Duration) *keyList[W, F] {
 	l := t.lists[key]
+	if l != nil && l.isUnused(now) {
+		l.route = Route{}
+	}
 	if l == nil {
 		t.sweepLocked(now)
 		l = &keyList[W, F]{key: key, joined: make(chan struct{}, 1)}
@@ -105,7 +115,7 @@ func (t *Table[W, F]) sweepLocked(now time.Duration) {
 		return
 	}
 	for key, l := range t.lists {
-		if l.first == nil && !l.isContended(now) {
+		if l.isUnused(now) {
 			delete(t.lists, key)
 		}
 	}

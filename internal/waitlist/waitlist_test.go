@@ -157,3 +157,14 @@ func TestSweepForgetsOnlyUnusedLists(t *testing.T) {
 	assert.LessOrEqual(t, most, 4*int(contendedFor/time.Millisecond))
 	assert.NotNil(t, f.join(1)[0].Ready(), "a list in use was swept")
 }
+
+func TestARouteOutlivesTheLastEntryBriefly(t *testing.T) {
+	for idle, want := range map[time.Duration]int{0: 2, contendedFor - 1: 2, contendedFor: 0} {
+		f := newFixture()
+		e := f.Join("job", nil)
+		e.Route().Skip = 2
+		e.Done()
+		f.time += idle
+		assert.Equal(t, want, f.Join("job", nil).Route().Skip, "after %v", idle)
+	}
+}
