@@ -66,15 +66,9 @@ func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	return 0
 }
 
-// Extensions returns how often a job is extended that takes this long.
-func (u User) Extensions(ttl, job time.Duration) int {
-	every := u.Every(ttl)
-	first := every - drift(ttl)
-	if job <= first {
-		return 0
-	}
-	return int((job - first + every - 1) / every)
-}
+// Extensions returns the number of extensions during a job, including an extension that is
+// due just as the job ends.
+func (u User) Extensions(ttl, job time.Duration) int { return int(job / u.Every(ttl)) }
 
 // Commands returns how many commands all masters get for a lock.
 func Commands(nodes, extensions int) int { return nodes * (2 + extensions) }

@@ -47,7 +47,7 @@ func TestExtensionsAndCommands(t *testing.T) {
 	for _, c := range []struct {
 		job  time.Duration
 		want int
-	}{{5 * sec, 0}, {10 * sec, 1}, {20 * sec, 2}, {60 * sec, 6}} {
+	}{{5 * sec, 0}, {10*sec - ms, 0}, {10 * sec, 1}, {20*sec - ms, 1}, {20 * sec, 2}, {60 * sec, 6}} {
 		assert.Equal(t, c.want, u.Extensions(30*sec, c.job), c.job)
 	}
 	assert.Equal(t, 35, plan.Commands(5, 5), "as docs/choosing.md counts them")
