@@ -18,13 +18,12 @@ func (t *Telemetry) start(ctx context.Context, what, name string, at time.Time) 
 	return span
 }
 
-// end ends a span with the outcome of err. Only an outage, or a lock that expired or was denied
-// by the nodes, sets the status to Error.
+// end ends a span with the outcome of err. Only an outage or a lost lock sets the status
+// to Error.
 func end(span trace.Span, err error) {
 	word := redlock.Outcome(err)
 	span.SetAttributes(attribute.String("redlock.outcome", word))
-	switch word {
-	case "no_quorum", "late", "expired", "denied":
+	if word == "no_quorum" || word == "late" || errors.Is(err, redlock.ErrLost) {
 		span.SetStatus(codes.Error, validUTF8(err.Error()))
 		span.SetAttributes(attribute.String("error.type", word))
 	}

@@ -16,8 +16,8 @@
 // Every span has the attributes redlock.lock, the lock name, and redlock.outcome, a result of
 // [redlock.Outcome]. A hold span also has redlock.fence if the lock has a fencing token. An
 // acquire span that failed with a [redlock.QuorumError] has redlock.quorum, and redlock.holder
-// if the holder is known. The span status is Error only for the outcomes no_quorum, late,
-// expired and denied.
+// if the holder is known. The span status is Error only for an outage (no_quorum, late) or a
+// lost lock (expired, denied, limit, or closed while the lock was held).
 //
 // # Metrics
 //
