@@ -48,7 +48,7 @@ func newInstruments(m metric.Meter) instruments {
 		release:        duration("redlock.release.duration", "Time that a call of Release took."),
 		node:           duration("redlock.node.duration", "Time from the first send of a round to the node's answer or its timeout."),
 		leastRemaining: made(ratio, err),
-		waiting:        active("redlock.acquire.active", "{call}", "Callers that wait for a lock now."),
+		waiting:        active("redlock.acquire.active", "{call}", "Acquisitions in progress."),
 		held:           active("redlock.hold.active", "{lock}", "Locks held now."),
 		changes:        counter("redlock.node.changes", "{change}", "Changes of a node's state."),
 		heals:          counter("redlock.node.healed", "{key}", "Keys of held locks that the node was given later than others, or again."),

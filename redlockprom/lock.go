@@ -30,7 +30,7 @@ func newLockVectors(r registry, label []string) *lockVectors {
 	return &lockVectors{
 		acquisitions:   r.counter("acquisitions_total", "Acquisitions that have ended, by result.", with("result")...),
 		acquire:        r.histogram("acquire_seconds", "Time from the call to the result of an acquisition.", durations, label...),
-		waiting:        r.gauge("waiting", "Callers that wait for a lock now.", label...),
+		waiting:        r.gauge("waiting", "Acquisitions in progress.", label...),
 		tries:          r.counter("tries_total", "Attempts of acquisitions, by result.", with("result")...),
 		try:            r.histogram("try_seconds", "Time that the nodes took to decide an attempt.", durations, label...),
 		waits:          r.counter("waits_total", "Waits between attempts: for a turn in a node's queue, or a pause.", with("for")...),

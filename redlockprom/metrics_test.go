@@ -114,3 +114,19 @@ func TestANodeIsUpAgainOnceAnyClientHasItsAnswer(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWaitingGaugeCountsAnUncontendedAcquisitionAndSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reg := prometheus.NewPedanticRegistry()
+		nodes := redlocktest.Nodes(1)
+		nodes[0].Slow(time.Millisecond)
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: redlockprom.New(reg, nil).Trace()})
+		go func() { _, _ = client.TryAcquire(t.Context(), "settle", time.Minute) }()
+		synctest.Wait()
+		require.NoError(t, testutil.GatherAndCompare(reg, strings.NewReader(`
+# HELP redlock_waiting Acquisitions in progress.
+# TYPE redlock_waiting gauge
+redlock_waiting 1
+`), "redlock_waiting"))
+	})
+}
