@@ -1,10 +1,11 @@
-// Package display formats untrusted text for terminals and logs.
+// Package display formats untrusted text and times for terminals and logs.
 package display
 
 import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -29,3 +30,9 @@ func Redact(s string) string { return credentials.ReplaceAllString(s, "$1***@") 
 // Value quotes a rejected argument for an error message. It redacts the argument, because a
 // misplaced node list may contain passwords.
 func Value(s string) string { return strconv.Quote(Redact(s)) }
+
+// NotBefore formats the end of a wait. It rounds t up to a second, so that the wait is over at
+// the time shown.
+func NotBefore(t time.Time) string {
+	return t.Add(time.Second - 1).Truncate(time.Second).Format(time.RFC3339)
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
@@ -37,6 +38,7 @@ func Inspect() *cli.Command {
 		Description:     inspectHelp,
 		HideHelpCommand: true,
 		Flags: append(i.Flags(),
+			i.GuardFlag(),
 			input.Bool(&i.all, input.Spec{Name: "all", Usage: "show all locks under -prefix instead of named locks"}),
 			input.Verbatim(&i.match, nil, input.Spec{Name: "match", Usage: "with -all, show only names that match this glob `pattern`"}),
 			input.Duration(&i.watch, input.Spec{Name: "watch", Usage: "`duration` to watch for an extension by each holder"}),
@@ -68,6 +70,7 @@ func (i *inspection) run(ctx context.Context, names []string, out io.Writer) err
 		}
 	}
 	locks := lookAll(ctx, client.Client, names)
+	i.warnAboutRestarted(client.Health())
 	servers.addWaiting(ctx, i.Prefix, locks)
 	if err := i.watchAll(ctx, locks); err != nil {
 		return err
@@ -78,6 +81,19 @@ func (i *inspection) run(ctx context.Context, names []string, out io.Writer) err
 		}
 	}
 	return i.status(locks)
+}
+
+// warnAboutRestarted logs the nodes that may have lost the key of a held lock.
+func (i *inspection) warnAboutRestarted(nodes []redlock.NodeHealth) {
+	log, err := i.Logger()
+	if err != nil { // -v with -q, which inspect treats as -q
+		return
+	}
+	for _, h := range nodes {
+		if !h.VotesAt.IsZero() {
+			log.Warn("a node has restarted, so it may lack held locks and does not vote yet", "node", h.Node, "votes_at", display.NotBefore(h.VotesAt))
+		}
+	}
 }
 
 // lookAll looks at the locks, some at a time.

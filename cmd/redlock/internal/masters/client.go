@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -11,8 +12,20 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Open returns one node per address. The nodes connect on first use, and the caller closes them.
+// Open returns one node per address, without the restart guard. The nodes connect on first use,
+// and the caller closes them.
 func (s *Settings) Open(fencing bool) ([]node.Node, error) {
+	return s.open(s.options(redlock.Options{Fencing: fencing}))
+}
+
+// options returns opts with the key prefix, the timeouts and the default owner from the flags.
+func (s *Settings) options(opts redlock.Options) *redlock.Options {
+	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
+	opts.Owner = cmp.Or(opts.Owner, s.Owner)
+	return &opts
+}
+
+func (s *Settings) open(opts *redlock.Options) ([]node.Node, error) {
 	all, err := s.Nodes()
 	if err != nil {
 		return nil, err
@@ -20,7 +33,6 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	if s.NodeTimeout < time.Millisecond || s.NodeTimeout > s.ConnectTimeout() {
 		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", s.NodeTimeout, s.ConnectTimeout())
 	}
-	opts := &redlock.Options{NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), Fencing: fencing}
 	nodes, positions := make([]node.Node, len(all)), map[string]string{}
 	for i, options := range all {
 		if nodes[i], err = redlock.RedisNode(options, opts); err != nil {
@@ -42,29 +54,50 @@ type Client struct {
 
 	checked   chan struct{} // closed when every node has connected or has been reported
 	checkTime time.Duration // how long Close waits for that
+	guardLog  *slog.Logger  // nil without the restart guard
 }
 
-// Client returns a client for the nodes. The flags override the key prefix and the timeouts in
-// opts, and supply the default owner.
+// Client returns a client for the nodes. The flags override the key prefix, the timeouts and
+// the restart guard in opts, and supply the default owner.
 func (s *Settings) Client(opts redlock.Options) (*Client, error) {
-	nodes, err := s.Open(opts.Fencing)
+	opts.RestartGuard = s.RestartGuard
+	complete := s.options(opts)
+	nodes, err := s.open(complete)
 	if err != nil {
 		return nil, err
 	}
-	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
-	opts.Owner = cmp.Or(opts.Owner, s.Owner)
-	client, err := redlock.NewFrom(nodes, &opts)
+	client, err := redlock.NewFrom(nodes, complete)
 	if err != nil {
 		return nil, err
 	}
 	const handshakeRoundTrips = 4 // DNS, TCP, TLS and HELLO
-	c := &Client{client, make(chan struct{}), min(handshakeRoundTrips*s.NodeTimeout, time.Second)}
+	c := &Client{Client: client, checked: make(chan struct{}), checkTime: min(handshakeRoundTrips*s.NodeTimeout, time.Second)}
+	if s.RestartGuard > 0 {
+		c.guardLog = s.logger()
+	}
 	go func() {
 		defer close(c.checked)
 		s.warnAboutUnusable(nodes, client.Quorum())
 	}()
 	return c, nil
 }
+
+// Unguarded returns a second client, without the restart guard, for keys that outlive the guard.
+// It leaves the warnings about unusable nodes to the first client.
+func (s *Settings) Unguarded() (*Client, error) {
+	opts := s.options(redlock.Options{})
+	nodes, err := s.open(opts)
+	if err != nil {
+		return nil, err
+	}
+	client, err := redlock.NewFrom(nodes, opts)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{Client: client}, nil
+}
+
+const unusable = "cannot use a node, so the lock has less redundancy"
 
 // warnAboutUnusable logs the nodes that fail to connect. It logs nothing without a quorum,
 // because the command then fails with an error that lists them.
@@ -85,7 +118,20 @@ func (s *Settings) warnAboutUnusable(nodes []node.Node, quorum int) {
 			failed = append(failed, r)
 		}
 		for ; quorum <= 0 && len(failed) > 0; failed = failed[1:] {
-			s.logger().Warn("cannot use a node, so the lock has less redundancy", "node", failed[0].node, "err", failed[0].err)
+			s.logger().Warn(unusable, "node", failed[0].node, "err", failed[0].err)
+		}
+	}
+}
+
+// warnAboutMisconfigured logs the nodes that connect but do not count under the restart guard,
+// such as a second address of one server.
+func (c *Client) warnAboutMisconfigured() {
+	if c.guardLog == nil {
+		return
+	}
+	for _, h := range c.Health() {
+		if h.Connected && h.State == redlock.NodeFaulty && errors.Is(h.Err, node.ErrConfig) {
+			c.guardLog.Warn(unusable, "node", h.Node, "err", h.Err)
 		}
 	}
 }
@@ -97,6 +143,7 @@ func (c *Client) Close() {
 	case <-c.checked:
 	case <-time.After(c.checkTime):
 	}
+	c.warnAboutMisconfigured()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = c.Shutdown(ctx) // keys that remain expire

@@ -22,6 +22,7 @@ type Settings struct {
 	Prefix         string
 	Owner          string
 	NodeTimeout    time.Duration
+	RestartGuard   time.Duration // 0 means off
 	Log            string
 	Verbose, Quiet bool
 

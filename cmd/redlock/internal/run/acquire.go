@@ -37,7 +37,7 @@ func (v *invocation) acquire(ctx context.Context) (skipped bool, err error) {
 	if isHeld(err) {
 		return false, v.held(err)
 	}
-	return false, err
+	return false, v.explainRestarts(err)
 }
 
 func (v *invocation) acquireWithin(ctx context.Context, wait time.Duration, skipHeld bool) (err error) {

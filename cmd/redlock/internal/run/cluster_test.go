@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/urfave/cli/v3"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -82,8 +83,10 @@ func (c *cluster) once(flags string, f fate) (r result) {
 		if err != nil {
 			return err
 		}
-		v.client = redlocktest.NewClient(c.t, c.nodes, nil)
+		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{RestartGuard: s.masters.RestartGuard})
 		defer v.client.Close()
+		v.records = redlocktest.NewClient(c.t, c.nodes, nil)
+		defer v.records.Close()
 		err = v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v, f) })
 		if v.lock != nil && exit.CodeOf(err) != killed {
 			_ = v.lock.Release(ctx) // it fails during an outage
@@ -115,6 +118,7 @@ func (c *cluster) job(v *invocation, f fate) error {
 	switch {
 	case f.crashes:
 		_ = v.client.Close() // leaves the keys to expire
+		_ = v.records.Close()
 		return &exit.Error{Code: killed, Err: errSilent}
 	case f.fails:
 		return &exit.Error{Code: 1, Err: errSilent}

@@ -81,6 +81,7 @@ func (s *settings) flags() []cli.Flag {
 		input.Bool(&s.fencing, input.Spec{Name: "fencing", Env: "REDLOCK_FENCING", Usage: "pass a fencing token to the job in REDLOCK_FENCE"}),
 		input.String(&s.result, input.Spec{Name: "result", Env: "REDLOCK_RESULT", Usage: "write the outcome to this `file` as JSON"}),
 		input.String(&s.metrics, input.Spec{Name: "metrics-file", Env: "REDLOCK_METRICS_FILE", Usage: "update this `file` (at most 32 MiB) for node_exporter's textfile collector"}),
+		s.masters.GuardFlag(),
 	}, s.masters.Flags()...)
 }
 
@@ -110,6 +111,9 @@ func (s *settings) complete(c *cli.Command) error {
 	}
 	if least := s.user().ShortestTTL(); s.ttl < least {
 		return exit.Errorf(exit.Usage, "-ttl %v is too short for -grace %v: want at least %v", s.ttl, s.grace, least)
+	}
+	if err := s.masters.CheckTTL(s.ttl); err != nil {
+		return err
 	}
 	if c.Name == "once" {
 		return s.schedule.complete(c, s.ttl)

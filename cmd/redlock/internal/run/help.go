@@ -15,12 +15,16 @@ The lock is extended until the job exits. If extensions keep failing, the job
 and its child processes get SIGTERM, and SIGKILL after -grace, before the
 lock expires. A separate guard process does this even if redlock is killed.
 
+If a node can restart without its data, set -restart-guard to the longest TTL
+on every client. A node then does not vote for that long after it starts. If
+that leaves no quorum, redlock waits for up to -wait and then exits with 69.
+
 Signals are forwarded to the job, and the lock is held until the job exits.
 
 EXIT STATUS:
    the job's own, 128 + n if signal n ended it, or
    64   invalid flags or arguments
-   69   fewer than a quorum of nodes are reachable
+   69   fewer than a quorum of nodes are reachable and past -restart-guard
    70   internal error, or the guard process died and the job was killed
    71   cannot create a process
    75   the lock is held; see -held-exit
@@ -78,4 +82,6 @@ LIMITS:
    One reachable copy of a record is enough. The job runs again if every node
    that has the record loses it or is unreachable, or if redlock is killed
    between the end of the job and writing the record. If a second run does
-   harm, also store REDLOCK_PERIOD in the job's own transaction.`
+   harm, also store REDLOCK_PERIOD in the job's own transaction.
+
+   -restart-guard protects the lock, but not the records.`

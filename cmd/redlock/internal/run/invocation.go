@@ -26,7 +26,8 @@ type invocation struct {
 	*settings
 	log     *slog.Logger
 	client  *redlock.Client
-	lock    *redlock.Lock // nil until it is acquired
+	records *redlock.Client // has no restart guard, which would reject the TTL of a record
+	lock    *redlock.Lock   // nil until it is acquired
 	outcome outcome
 }
 

@@ -49,13 +49,21 @@ func (k *keeper) hold(ctx context.Context) error {
 	client, err := k.masters.Client(redlock.Options{
 		StopMargin: k.grace + k.user().Slack(),
 		Fencing:    k.fencing,
-		Trace:      &redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd},
+		Trace:      &redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd, NodeChanged: k.noteNode},
 	})
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	k.client = client.Client
+	k.client, k.records = client.Client, client.Client
+	if k.masters.RestartGuard > 0 && k.hasRecords() {
+		records, err := k.masters.Unguarded()
+		if err != nil {
+			return err
+		}
+		defer records.Close()
+		k.records = records.Client
+	}
 	err = k.run(ctx, func() (bool, error) { return k.execute(path) })
 	if k.lock != nil {
 		err = k.release(err)

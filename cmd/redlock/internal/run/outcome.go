@@ -45,6 +45,8 @@ type nodeOutcome struct {
 	Vote  string  `json:"vote"`
 	Error string  `json:"err,omitempty"`
 	Took  float64 `json:"ms"`
+
+	VotesAt *time.Time `json:"votes_at,omitempty"` // set if the restart guard discarded the vote
 }
 
 // refused notes why there is no lock.
@@ -58,6 +60,9 @@ func (o *outcome) refused(err error) {
 		one := nodeOutcome{Node: n.Node, Vote: n.Vote.String(), Took: float64(n.Elapsed.Microseconds()) / 1000}
 		if n.Err != nil {
 			one.Error = n.Err.Error()
+		}
+		if !n.VotesAt.IsZero() {
+			one.VotesAt = &n.VotesAt
 		}
 		o.Nodes = append(o.Nodes, one)
 	}

@@ -30,6 +30,8 @@ func (r record) ended() time.Time {
 	return t
 }
 
+func (v *invocation) hasRecords() bool { return v.period != nil || v.keep > 0 }
+
 func (v *invocation) keepRecordName() string { return v.name + recordSuffix }
 
 func (v *invocation) recordName() string {
@@ -70,7 +72,7 @@ func (v *invocation) skipIfRecorded(ctx context.Context) (skipped bool, err erro
 }
 
 func (v *invocation) findRecord(ctx context.Context) (record, error) {
-	if v.period == nil && v.keep == 0 {
+	if !v.hasRecords() {
 		return "", nil
 	}
 	if r, err := v.readRecord(ctx, v.recordName()); r != "" || err != nil || v.period == nil {
@@ -106,7 +108,7 @@ func (v *invocation) readRecord(ctx context.Context, name string) (record, error
 }
 
 func (v *invocation) look(ctx context.Context, name string) ([]redlock.Holding, error) {
-	found, err := v.client.Look(ctx, name)
+	found, err := v.records.Look(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +145,7 @@ func (v *invocation) writeRecord(name string, r record, ttl time.Duration) error
 		return nil
 	}
 	now := time.Now()
-	_, err := v.client.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
+	_, err := v.records.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
 		o.Owner = stored.RecordPrefix + string(r)
 		o.StopMargin, o.SkipHeld = time.Millisecond, true
 		o.WaitLimit = min(ttl, max(v.lock.Remaining(), v.masters.ConnectTimeout()))

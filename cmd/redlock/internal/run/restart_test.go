@@ -1,0 +1,82 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+const guarded = "-period day -restart-guard 5m "
+
+// votesAt is when a node that restarted at 02:00 votes again: the guard plus 3.002 s of drift.
+var votesAt = january(1, "02:05:03").Add(2 * time.Millisecond)
+
+func restart(nodes ...*redlocktest.Node) {
+	for _, n := range nodes {
+		n.Restart()
+	}
+}
+
+func TestARestartedMajorityIsAnOutageUnlessTheWaitOutlastsIt(t *testing.T) {
+	for flags, wantRun := range map[string]bool{
+		"": false, "-held-exit 0": false, "-wait 1m": false, "-wait 1m -skip-held": false,
+		"-wait 6m": true, "-wait 6m -skip-held": true, "-wait forever": true,
+	} {
+		simulate(t, func(c *cluster) {
+			sleepUntil(january(1, "02:00:00"))
+			restart(c.nodes[:2]...)
+			r := c.once(guarded+flags, fate{})
+			if wantRun {
+				assert.Equal(t, result{ran: true}, r, flags)
+				assert.WithinRange(t, c.successes[0].started, votesAt, votesAt.Add(time.Second), flags)
+				return
+			}
+			assert.Equal(t, exit.NoQuorum, r.status, flags)
+			assert.False(t, r.ran, flags)
+			at := january(1, "02:05:04").Local().Format(time.RFC3339)
+			assert.Contains(t, r.said, "node-1 votes again at "+at+"; node-2 votes again at "+at+"; retry", flags)
+		})
+	}
+}
+
+func TestTheOutageNamesANodeThatIsDownBesideARestartedNode(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.nodes[0].Restart()
+		c.nodes[1].Down()
+		r := c.once(guarded, fate{})
+		assert.Equal(t, exit.NoQuorum, r.status)
+		assert.Regexp(t, "node-1 votes again at .*; node-2: ", r.said)
+	})
+}
+
+func TestARestartedMinorityDelaysNothing(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.nodes[0].Restart()
+		assert.Equal(t, result{ran: true}, c.once(guarded, fate{}))
+	})
+}
+
+func TestAJobIsRecordedOnNodesThatRestartedWhileItRan(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		sleepUntil(january(1, "02:00:00"))
+		assert.Equal(t, result{ran: true}, c.once(guarded, fate{before: func() { restart(c.nodes[:2]...) }}))
+		assert.WithinDuration(t, january(1, "02:00:00"), time.Now(), time.Second)
+		assert.Equal(t, result{}, c.at(january(1, "03:00:00"), guarded, fate{}))
+	})
+}
+
+func TestTheGuardDoesNotProtectRecords(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.True(t, c.at(january(1, "02:00:00"), guarded, fate{}).ran)
+		restart(c.nodes[:2]...)
+		assert.Equal(t, result{}, c.at(january(1, "03:00:00"), guarded, fate{}), "one copy is left")
+		restart(c.nodes[2])
+		assert.True(t, c.at(january(1, "04:00:00"), guarded, fate{}).ran)
+	})
+}
