@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
@@ -35,13 +34,19 @@ var checks = []check{
 		fix: "Set maxmemory-policy to noeviction. CONFIG RESETSTAT, where available, resets the counter."},
 	{id: "memory", see: "Settings of a node", needs: []string{"used_memory", "maxmemory"}, each: memory,
 		fix: "Raise maxmemory, or move other data off the node."},
-	{id: "restart", assumption: "A2", see: "A node that restarts", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: restart,
-		fix: "Keep the node out of service for that time, unless no lock was held when it started."},
-	{id: "persistence", assumption: "A2", see: "Settings of a node", needs: []string{"aof_enabled"}, each: persistence,
-		fix: "Set appendonly yes, or delay every restart by the longest TTL."},
+	{id: "restart", assumption: "A2", see: "A node that restarts", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: restart, only: isUnguarded,
+		fix: "Keep the node out of service for that time, unless no lock was held when it started. To enforce the delay, " + useGuard + "."},
+	{id: "persistence", assumption: "A2", see: "Settings of a node", needs: []string{"aof_enabled"}, each: persistence, only: isUnguarded,
+		fix: "Set appendonly yes and appendfsync always, or " + useGuard + "."},
 	{id: "fsync", assumption: "A2", see: "Settings of a node",
-		wants: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync,
-		fix: "Set appendfsync always and no-appendfsync-on-rewrite no."},
+		wants: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync, only: isUnguarded,
+		fix: "Set appendfsync always and no-appendfsync-on-rewrite no, or " + useGuard + "."},
+	{id: "guard", see: "An ACL", needs: []string{"uptime"}, each: mayGuard, only: isGuarded,
+		fix: "Grant +info|server with ACL SETUSER, or use a server that reports run_id and uptime_in_seconds."},
+	{id: "young", see: "A node that restarts", needs: []string{"uptime"}, all: young, only: isGuarded,
+		fix: "Wait until then before restarting another node."},
+	{id: "records", see: "A node that restarts", needs: []string{"aof_enabled"}, each: records, only: isGuarded,
+		fix: "Set appendonly yes if a job must not run twice in a period."},
 	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
 		fix: "No action is needed after a restart or a flush: extensions and new locks restore the counters."},
@@ -225,40 +230,6 @@ func memory(_ *fleet, m *master) (level, text string) {
 		return "", ""
 	}
 	return warn, fmt.Sprintf("%d%% of maxmemory is in use: a full server rejects new locks", 100*used/most)
-}
-
-func restart(f *fleet, m *master) (level, text string) {
-	if !isForgetful(m) || !isYoung(f, m) {
-		return "", ""
-	}
-	up := time.Duration(m.number("uptime_in_seconds")) * time.Second
-	return fail, fmt.Sprintf("started %v ago without an append-only file: for another %v it can grant a lock that is already held", up, f.ttl-up)
-}
-
-func isForgetful(m *master) bool { return m.facts["aof_enabled"] == "0" }
-
-func isYoung(f *fleet, m *master) bool {
-	return m.has("uptime_in_seconds") && time.Duration(m.number("uptime_in_seconds"))*time.Second < f.ttl
-}
-
-func persistence(f *fleet, m *master) (level, text string) {
-	if !isForgetful(m) || isYoung(f, m) {
-		return "", ""
-	}
-	return note, fmt.Sprintf("appendonly is off, so the node loses its locks on restart and must then stay down for %v", f.ttl)
-}
-
-func fsync(_ *fleet, m *master) (level, text string) {
-	switch {
-	case isForgetful(m):
-		return "", ""
-	case m.has("config appendfsync") && m.facts["config appendfsync"] != "always":
-		return warn, "appendfsync is " + display.Text(m.facts["config appendfsync"]) + ": a power failure loses recent locks"
-	case m.has("config no-appendfsync-on-rewrite") && m.facts["config no-appendfsync-on-rewrite"] != "no":
-		return warn, "no-appendfsync-on-rewrite is on: a power failure during a rewrite can lose recent locks"
-	default:
-		return "", ""
-	}
 }
 
 func endless(_ *fleet, m *master) (level, text string) {

@@ -44,6 +44,9 @@ Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
 and then deletes it. With -read-only it writes nothing, and lists the checks
 that it skipped.
 
+With -restart-guard, doctor checks that the lock user can read each node's
+uptime, and lists the nodes that do not vote yet.
+
 A check that cannot run, for example for lack of a permission, is UNKNOWN. A
 setting that the server hides from every user, as managed services do, is a
 warning: check that setting in the provider's console.
@@ -54,6 +57,7 @@ EXIT STATUS:
    69   fewer than a quorum of nodes are reachable
    78   a check failed, or its result is UNKNOWN`,
 		Flags: append(s.masters.Flags(),
+			s.masters.GuardFlag(),
 			input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "`duration` of the longest TTL in use"}),
 			input.Duration(&s.watch, input.Spec{Name: "watch", Usage: "`duration` to sample the clocks"}),
 			input.String(&s.user, input.Spec{Name: "doctor-user", Env: "REDLOCK_DOCTOR_USER", Usage: "`USER:PASSWORD` for reading settings"}),
@@ -66,6 +70,9 @@ EXIT STATUS:
 }
 
 func (s *settings) run(ctx context.Context, c *cli.Command) error {
+	if s.masters.RestartGuard > 0 && !c.IsSet("ttl") {
+		s.ttl = s.masters.RestartGuard
+	}
 	if err := s.validate(c.Args().Slice()); err != nil {
 		return err
 	}
@@ -104,7 +111,7 @@ func (s *settings) validate(args []string) error {
 	case s.watch <= 0:
 		return exit.Errorf(exit.Usage, "-watch must be positive, got %v", s.watch)
 	default:
-		return nil
+		return s.masters.CheckTTL(s.ttl)
 	}
 }
 

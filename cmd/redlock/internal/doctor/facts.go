@@ -14,6 +14,7 @@ type fleet struct {
 	masters     []*master
 	prefix      string
 	ttl         time.Duration // the longest in use
+	guard       time.Duration // the restart guard, or 0
 	nodeTimeout time.Duration
 	exposed     string // how others can learn the passwords
 	readOnly    bool   // checks that write are skipped
@@ -44,6 +45,9 @@ type master struct {
 	runs     []string          // the run_id of several connections
 	open     bool              // it lets in users without a password
 	power    []string          // what the locks' user may do and no lock needs
+
+	noUptime string    // why the lock user cannot read the uptime
+	votesAt  time.Time // zero unless the restart guard keeps the node from voting
 
 	rounds  []time.Duration // of writes, in order of length
 	slowest command

@@ -33,6 +33,7 @@ var factLabels = map[string]string{
 	"power":        "the lock user's ACL",
 	"probes":       "the probe keys",
 	"runs":         "the run_id of each connection",
+	"uptime":       "the uptime",
 	"writes":       "write latency",
 }
 
@@ -67,6 +68,9 @@ func (m *master) gapFindings(enabled []check) []finding {
 		x := &found[i]
 		if len(x.Hidden) > 0 {
 			x.Text = "the server hides " + strings.Join(x.Hidden, ", ") + " (" + x.Text + ")"
+		}
+		if slices.Contains(x.Checks, "fsync") {
+			x.Fix += " Unless appendfsync is always, " + useGuard + "."
 		}
 		x.Text += "; incomplete checks: " + strings.Join(x.Checks, ", ")
 	}

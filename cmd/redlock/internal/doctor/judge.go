@@ -34,12 +34,15 @@ type check struct {
 	wants          []string // facts without which the check runs in part
 	writes         bool     // the check needs a command that changes the server
 	fix            string
+	only           func(*fleet) bool // reports whether the check applies; nil means always
 	each           func(*fleet, *master) (level, text string)
 	all            func(*fleet, []*master) []finding
 }
 
 // enabled returns the checks to run.
-func (f *fleet) enabled() []check { return slices.DeleteFunc(slices.Clone(checks), f.skips) }
+func (f *fleet) enabled() []check {
+	return slices.DeleteFunc(slices.Clone(checks), func(c check) bool { return f.skips(c) || c.only != nil && !c.only(f) })
+}
 
 func (f *fleet) skips(c check) bool { return f.readOnly && c.writes }
 

@@ -59,7 +59,7 @@ func TestAnUnknownFactIsNeverFine(t *testing.T) {
 		assert.Equal(t, unknown, found[0].Level)
 		assert.Equal(t, []string{"redis-1:6379"}, found[0].Nodes)
 		assert.Contains(t, found[0].Text, "+right")
-		for _, c := range checks {
+		for _, c := range f.enabled() {
 			if slices.Contains(c.facts(), fact) {
 				assert.Contains(t, found[0].Text, c.id)
 			}

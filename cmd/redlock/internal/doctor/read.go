@@ -36,6 +36,7 @@ type reader struct {
 	timeout  time.Duration
 	prefix   string
 	watch    time.Duration
+	guard    time.Duration
 	scan     bool
 	readOnly bool
 
@@ -48,7 +49,7 @@ type reader struct {
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
 func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
-	f := &fleet{prefix: s.masters.Prefix, ttl: s.ttl, nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly}
+	f := &fleet{prefix: s.masters.Prefix, ttl: s.ttl, guard: s.masters.RestartGuard, nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly}
 	readers := newReaders(s, nodes)
 	for _, r := range readers {
 		f.masters = append(f.masters, r.master)
@@ -85,7 +86,7 @@ func newReaders(s *settings, nodes []*redis.Options) readers {
 		}
 		r := &reader{
 			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout(), watch: s.watch, scan: s.scan, readOnly: s.readOnly,
-			options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
+			guard: s.masters.RestartGuard, options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
 		}
 		r.locks = r.client(opt)
 		r.reads = r.locks
@@ -176,6 +177,9 @@ func (r *reader) read(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, patience*r.watch+writing+2*r.timeout)
 	defer cancel()
 	r.readInfo(ctx)
+	if r.guard > 0 {
+		r.readUptime(ctx)
+	}
 	r.readCommands(ctx)
 	r.readConfig(ctx)
 	r.readCounters(ctx)

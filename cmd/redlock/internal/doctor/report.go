@@ -28,7 +28,10 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 	}
 	answering := len(f.answering())
 	fmt.Fprintf(&b, "%d of %d nodes reachable", answering, len(f.masters))
-	if spare := answering - f.quorum(); spare >= 0 {
+	if f.youngNodes() > 0 {
+		fmt.Fprintf(&b, "; %d not voting yet", f.youngNodes())
+	}
+	if spare := answering - f.youngNodes() - f.quorum(); spare >= 0 {
 		fmt.Fprintf(&b, "; further node failures tolerated: %d", spare)
 	}
 	fmt.Fprintf(&b, "; fingerprint %s (must match on every client)\n", f.fingerprint())
@@ -63,13 +66,19 @@ type node struct {
 	P50   float64           `json:"write_p50_ms"`
 	P99   float64           `json:"write_p99_ms"`
 	Facts map[string]string `json:"facts"`
+
+	VotesAt *time.Time `json:"votes_at,omitempty"` // set while the restart guard keeps the node from voting
 }
 
 func printJSON(w io.Writer, f *fleet, found []finding) error {
 	d := document{Version: 1, Fingerprint: f.fingerprint(), Quorum: f.quorum(), Findings: append([]finding{}, found...)}
 	d.ReadOnly, d.Skipped = f.readOnly, f.skipped()
 	for _, m := range f.masters {
-		d.Nodes = append(d.Nodes, node{m.name, m.down, ms(m.percentile(0.5)), ms(m.percentile(0.99)), m.used()})
+		n := node{Name: m.name, Error: m.down, P50: ms(m.percentile(0.5)), P99: ms(m.percentile(0.99)), Facts: m.used()}
+		if !m.votesAt.IsZero() {
+			n.VotesAt = &m.votesAt
+		}
+		d.Nodes = append(d.Nodes, n)
 	}
 	return json.NewEncoder(w).Encode(d)
 }

@@ -1,0 +1,118 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+)
+
+// useGuard completes the fix for a node that can lose locks in a restart.
+const useGuard = "set -restart-guard (Options.RestartGuard) to the longest TTL on every client"
+
+func isGuarded(f *fleet) bool   { return f.guard > 0 }
+func isUnguarded(f *fleet) bool { return f.guard == 0 }
+
+func restart(f *fleet, m *master) (level, text string) {
+	if !isForgetful(m) || !isYoung(f, m) {
+		return "", ""
+	}
+	up := time.Duration(m.number("uptime_in_seconds")) * time.Second
+	return fail, fmt.Sprintf("started %v ago without an append-only file: for another %v it can grant a lock that is already held", up, f.ttl-up)
+}
+
+func isForgetful(m *master) bool { return m.facts["aof_enabled"] == "0" }
+
+func isYoung(f *fleet, m *master) bool {
+	return m.has("uptime_in_seconds") && time.Duration(m.number("uptime_in_seconds"))*time.Second < f.ttl
+}
+
+func persistence(f *fleet, m *master) (level, text string) {
+	if !isForgetful(m) || isYoung(f, m) {
+		return "", ""
+	}
+	return note, fmt.Sprintf("appendonly is off, so the node loses its locks on restart and must then stay down for %v", f.ttl)
+}
+
+func fsync(_ *fleet, m *master) (level, text string) {
+	switch {
+	case isForgetful(m):
+		return "", ""
+	case m.has("config appendfsync") && m.facts["config appendfsync"] != "always":
+		return warn, "appendfsync is " + display.Text(m.facts["config appendfsync"]) + ": a power failure loses recent locks"
+	case m.has("config no-appendfsync-on-rewrite") && m.facts["config no-appendfsync-on-rewrite"] != "no":
+		return warn, "no-appendfsync-on-rewrite is on: a power failure during a rewrite can lose recent locks"
+	default:
+		return "", ""
+	}
+}
+
+// records reports the data that outlives a TTL, which the restart guard does not protect.
+func records(_ *fleet, m *master) (level, text string) {
+	if !isForgetful(m) {
+		return "", ""
+	}
+	return note, "appendonly is off, so a restart loses the records of redlock once and the markers of MinHold"
+}
+
+// readUptime sends INFO server as the lock user, as a client with the restart guard does.
+func (r *reader) readUptime(ctx context.Context) {
+	text, err := r.locks.Info(ctx, "server").Result()
+	if err != nil && !isDenial(err) && !isDisabled(err) {
+		r.unread["uptime"] = gap{"+info|server", err}
+		return
+	}
+	r.facts["uptime"] = told
+	info := parseInfo(text)
+	seconds, invalid := strconv.ParseInt(info["uptime_in_seconds"], 10, 32)
+	switch {
+	case isDenial(err):
+		r.noUptime = "the lock user lacks the permission +info|server"
+	case err != nil:
+		r.noUptime = "the server has disabled INFO"
+	case invalid != nil || info["run_id"] == "":
+		r.noUptime = "INFO server omits run_id or uptime_in_seconds"
+	default:
+		up := time.Duration(max(seconds-1, 0)) * time.Second // the field can be one second too high
+		if wait := masters.GuardWindow(r.guard) - up; wait > 0 {
+			r.votesAt = time.Now().Add(wait)
+		}
+	}
+}
+
+func mayGuard(_ *fleet, m *master) (level, text string) {
+	if m.noUptime == "" {
+		return "", ""
+	}
+	return fail, "clients with the restart guard cannot use the node: " + m.noUptime
+}
+
+// young reports the nodes that do not vote yet. They need no repair, so the finding is a
+// warning only if they leave no quorum.
+func young(f *fleet, known []*master) []finding {
+	level, outage := note, ""
+	if len(f.answering())-f.youngNodes() < f.quorum() {
+		level, outage = warn, "; no lock can be acquired until a quorum votes"
+	}
+	var found []finding
+	for _, m := range known {
+		if !m.votesAt.IsZero() {
+			text := "the node started recently, and votes from " + display.NotBefore(m.votesAt) + outage
+			found = addNode(found, finding{Level: level, Text: text}, m.name)
+		}
+	}
+	return found
+}
+
+// youngNodes returns the number of nodes that the restart guard keeps from voting.
+func (f *fleet) youngNodes() (n int) {
+	for _, m := range f.masters {
+		if !m.votesAt.IsZero() {
+			n++
+		}
+	}
+	return n
+}
