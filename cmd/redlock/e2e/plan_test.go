@@ -47,7 +47,7 @@ func TestPlanPrintsALineWithValidFlags(t *testing.T) {
 func TestSoakPlanPrintsALineThatRuns(t *testing.T) {
 	soak.Only(t)
 	for _, args := range plannedCommands(t, "true") {
-		c := start(t).command(t, args...)
+		c := startAged(t).command(t, args...)
 		timing := soak.Begin(t)
 		assert.Equal(timing, 0, c.run(), args)
 	}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -45,8 +46,9 @@ func Command() *cli.Command {
 		Name:      "plan",
 		Usage:     "calculate the TTL and node timeout for a job",
 		UsageText: "redlock plan [flags]",
-		Description: `Prints the recommended TTL and node timeout, the number of Redis commands
-that a job needs, and the expected downtime with 1, 3 and 5 nodes.
+		Description: `Prints the recommended TTL, node timeout and restart guard, the number of
+Redis commands that a job needs, and the expected downtime with 1, 3 and 5
+nodes. If other clients use a longer TTL, pass it as -restart-guard.
 
    redlock plan -rtt 2ms/15ms -job 1m/15m -outage 10s -crash-wait 1m
 
@@ -59,6 +61,7 @@ EXIT STATUS:
    64   invalid flags, or no TTL meets the requirements
    69   fewer than a quorum of nodes could be measured`,
 		Flags: append(s.masters.Flags(),
+			s.masters.GuardFlag(),
 			input.Var(&s.rtt, parseSpan, input.Spec{Name: "rtt", Usage: "write latency as `P50/P99.9`", Default: "measured"}),
 			input.Var(&s.job, parseSpan, input.Spec{Name: "job", Usage: "job duration as `P50/P99`", Default: s.job.String()}),
 			duration(&s.outage, "outage", "`duration` of an outage of all nodes that a lock survives"),
@@ -128,6 +131,8 @@ type plan struct {
 	Library     lease   `json:"library"`
 	Run         lease   `json:"run"`
 	Fixed       millis  `json:"ttl_without_extension_ms"` // 0: extend
+	Guard       millis  `json:"restart_guard_ms"`
+	GuardWait   millis  `json:"restart_wait_ms"` // the longest time for which a restarted node does not vote
 	Fleets      []fleet `json:"fleets"`
 
 	settings *settings
@@ -162,6 +167,13 @@ func (s *settings) plan() (*plan, error) {
 			return nil, err
 		}
 	}
+	longest := time.Duration(max(p.Library.TTL, p.Run.TTL))
+	guard := cmp.Or(s.masters.RestartGuard, longest)
+	if guard < longest {
+		return nil, exit.Errorf(exit.Usage, "-outage %s needs -ttl %s, which is longer than -restart-guard %s: raise -restart-guard on every client",
+			short(s.outage), short(longest), short(guard))
+	}
+	p.Guard, p.GuardWait = millis(guard), millis(RestartWait(guard))
 	for _, n := range []int{1, 3, 5} {
 		commands := Commands(n, p.Library.Extensions)
 		p.Fleets = append(p.Fleets, fleet{

@@ -30,6 +30,7 @@ func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 		{"-rtt 2ms 5s", "no arguments"},
 		{"-rtt 2ms redis://locks:hunter2@a", `"redis://***@a"`},
 		{"-rtt 2ms -crash-wait 4s", "-crash-wait 4s is too short"},
+		{"-rtt 2ms -restart-guard 24s", "-ttl 25s, which is longer than -restart-guard 24s"},
 		{"", "-rtt"},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)
@@ -54,4 +55,18 @@ func TestTheSuggestedOutageGivesAPlan(t *testing.T) {
 		}
 	}
 	assert.NotZero(t, suggestions)
+}
+
+func TestThePlanHasARestartGuardThatCoversItsTTLs(t *testing.T) {
+	for args, want := range map[string]string{
+		"-json":                   `"restart_guard_ms":25000,"restart_wait_ms":27300`,
+		"-json -restart-guard 1m": `"restart_guard_ms":60000,"restart_wait_ms":62700`,
+		"-restart-guard 25s":      "-restart-guard 25s NAME",
+		"-job 1m":                 "3m (needs a restart guard as long)\n",
+		"-job 2s":                 " 10s\n",
+	} {
+		status, out, errs := apptest.Run(strings.Fields("plan -rtt 2ms/15ms " + args)...)
+		assert.Zero(t, status, errs)
+		assert.Contains(t, out, want, args)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
 // A User is what holds a lock: a program with the library, or redlock run.
@@ -85,6 +86,12 @@ func Fixed(usual, longest time.Duration) time.Duration {
 		return 0
 	}
 	return roundUp(3*longest, 5*time.Second)
+}
+
+// RestartWait returns the longest time for which a restarted node does not vote. It includes
+// the two seconds by which a client can underestimate the node's uptime.
+func RestartWait(guard time.Duration) time.Duration {
+	return roundUp(masters.GuardWindow(guard)+2*time.Second, 100*time.Millisecond)
 }
 
 func roundUp(d, step time.Duration) time.Duration { return (d + step - 1) / step * step }

@@ -15,6 +15,7 @@ func (p *plan) print(w io.Writer) error {
 	if p.NodeTimeout > millis(50*time.Millisecond) {
 		fmt.Fprint(t, "; typical values are 5ms to 50ms")
 	}
+	fmt.Fprintf(t, "\nrestart guard %v: after a majority of nodes restarts, no lock is granted for up to %v", p.Guard, p.GuardWait)
 	fmt.Fprint(t, "\n\n\tGo library\tredlock run\n")
 	row := func(what string, value func(lease) any) {
 		fmt.Fprintf(t, "%s\t%v\t%v\n", what, value(p.Library), value(p.Run))
@@ -26,18 +27,22 @@ func (p *plan) print(w io.Writer) error {
 		row("extensions for a "+short(s.job.most)+" job", func(l lease) any { return l.Longest })
 	}
 	if p.Fixed > 0 {
-		fmt.Fprintf(t, "TTL without extensions\t%v\n", p.Fixed)
+		fmt.Fprintf(t, "TTL without extensions\t%v", p.Fixed)
+		if p.Fixed > p.Guard {
+			fmt.Fprint(t, " (needs a restart guard as long)")
+		}
+		fmt.Fprintln(t)
 	}
 	fmt.Fprintf(t, "\nnodes\tdowntime (minutes/year)\tcommands per %s job\tcommands per day\n", short(s.job.usual))
 	for _, f := range p.Fleets {
 		fmt.Fprintf(t, "%d\t%.4g\t%d\t%d\n", f.Nodes, f.Down, f.Commands, f.Daily)
 	}
 	fmt.Fprintf(t, `
-options := &redlock.Options{NodeTimeout: %s}
+options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s}
 err = client.Do(ctx, "NAME", %s, work)
 
-redlock run -ttl %v -grace %s -node-timeout %v NAME COMMAND
-`, inGo(p.NodeTimeout), inGo(p.Library.TTL), p.Run.TTL, short(s.grace), p.NodeTimeout)
+redlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v NAME COMMAND
+`, inGo(p.NodeTimeout), inGo(p.Guard), inGo(p.Library.TTL), p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard)
 	return t.Flush()
 }
 
