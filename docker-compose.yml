@@ -43,7 +43,8 @@ x-master: &master
     - "no"
   # Safe only because nothing is forgotten. A master that comes back without its
   # keys (no append-only log, a new volume) must stay away for at least the
-  # longest TTL in use; without a log say "no" here, and start it by hand.
+  # longest TTL in use. Without a log, set the restart guard on every client
+  # (-restart-guard, Options.RestartGuard), which enforces that delay.
   restart: unless-stopped
   healthcheck:
     # -e: an error reply, as while the log is being loaded, is a failure.

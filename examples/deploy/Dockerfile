@@ -8,5 +8,7 @@ FROM debian:stable-slim
 COPY --from=redlock /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=redlock /go/bin/redlock /usr/local/bin/redlock
 COPY run /opt/settle/run
+# At least the longest -ttl of any client (default 30s).
+ENV REDLOCK_RESTART_GUARD=30s
 ENTRYPOINT ["redlock"]
 CMD ["run", "settle", "/opt/settle/run"]

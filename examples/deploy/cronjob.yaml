@@ -31,6 +31,8 @@ spec:
               # Remove -fail-interrupted if the job completes its work after SIGTERM.
               args: [once, -period, day, -offset, 2h, -wait, 12h, -fail-interrupted, settle, /opt/settle/run]
               env:
+                - name: REDLOCK_RESTART_GUARD # at least the longest -ttl of any client (default 30s)
+                  value: 30s
                 - name: REDLOCK_NODES
                   valueFrom:
                     secretKeyRef: {name: redlock, key: nodes}

@@ -162,6 +162,24 @@ func TestDeploymentsOnThreeHostsRunTheJobOnceEvenIfTheFirstRunFails(t *testing.T
 	})
 }
 
+// Flags are validated before the job is looked up, so status 127 means that the guard covers the TTL.
+func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
+	all := schedulers(t)
+	for _, example := range []struct {
+		file, pattern string
+		args          []string
+	}{
+		{"crontab", `REDLOCK_RESTART_GUARD=(.*)`, all["cron"].args},
+		{"settle.service", `Environment=REDLOCK_RESTART_GUARD=(.*)`, all["systemd"].args},
+		{"cronjob.yaml", `- name: REDLOCK_RESTART_GUARD.*\n *value: (.*)`, all["kubernetes"].args},
+		{"Dockerfile", `ENV REDLOCK_RESTART_GUARD=(.*)`, regexp.MustCompile(`[^", ]+`).FindAllString(setting(t, "Dockerfile", `CMD \[(.*)\]`), -1)},
+	} {
+		c := fleet{}.command(t, append(example.args[:len(example.args)-1], "no-such-job")...)
+		c.cmd.Env = append(c.cmd.Env, "REDLOCK_RESTART_GUARD="+setting(t, example.file, example.pattern))
+		assert.Equal(t, 127, c.run(), example.file)
+	}
+}
+
 func TestUnitsOfSystemd(t *testing.T) {
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
