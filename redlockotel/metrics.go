@@ -21,6 +21,7 @@ type instruments struct {
 	acquire, attempt, hold, leastRemaining, extend, release, node metric.Float64Histogram
 	waiting, held                                                 metric.Int64UpDownCounter
 	changes, heals, orphans, staleWrites                          metric.Int64Counter
+	votesAt                                                       metric.Float64Gauge
 }
 
 func newInstruments(m metric.Meter) instruments {
@@ -37,6 +38,10 @@ func newInstruments(m metric.Meter) instruments {
 		c, err := m.Int64UpDownCounter(name, metric.WithUnit(unit), metric.WithDescription(description))
 		return made(c, err)
 	}
+	timestamp := func(name, description string) metric.Float64Gauge {
+		g, err := m.Float64Gauge(name, metric.WithUnit("s"), metric.WithDescription(description))
+		return made(g, err)
+	}
 	ratio, err := m.Float64Histogram("redlock.hold.least_remaining", metric.WithUnit("1"),
 		metric.WithDescription("The least that was left of a lock's TTL while it was held."),
 		metric.WithExplicitBucketBoundaries(ratios...))
@@ -51,6 +56,7 @@ func newInstruments(m metric.Meter) instruments {
 		waiting:        active("redlock.acquire.active", "{call}", "Acquisitions in progress."),
 		held:           active("redlock.hold.active", "{lock}", "Locks held now."),
 		changes:        counter("redlock.node.changes", "{change}", "Changes of a node's state."),
+		votesAt:        timestamp("redlock.node.votes_at", "Unix time from which the node votes after its latest restart."),
 		heals:          counter("redlock.node.healed", "{key}", "Keys of held locks that the node was given later than others, or again."),
 		orphans:        counter("redlock.node.orphans", "{key}", "Keys that a failed attempt or release may have left, by how far the search for them is."),
 		staleWrites:    counter("redlock.stale_writes", "{write}", "Writes that a store refused because a newer holder had been there."),
@@ -89,6 +95,9 @@ func (t *Telemetry) answered(i redlock.AnsweredInfo) {
 
 func (t *Telemetry) nodeChanged(h redlock.NodeHealth) {
 	t.changes.Add(context.Background(), 1, metric.WithAttributes(onNode(h.Node), attribute.String("redlock.state", h.State.String())))
+	if !h.VotesAt.IsZero() {
+		t.votesAt.Record(context.Background(), float64(h.VotesAt.UnixMilli())/1000, metric.WithAttributes(onNode(h.Node)))
+	}
 }
 
 func (t *Telemetry) orphan(i redlock.OrphanInfo) {

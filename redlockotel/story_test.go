@@ -77,6 +77,10 @@ func points(data metricdata.Aggregation) (lines []string) {
 		for _, p := range d.DataPoints {
 			lines = append(lines, fmt.Sprintf("%d %s", p.Value, words(p.Attributes.ToSlice())))
 		}
+	case metricdata.Gauge[float64]:
+		for _, p := range d.DataPoints {
+			lines = append(lines, fmt.Sprintf("%.3f %s", p.Value, words(p.Attributes.ToSlice())))
+		}
 	case metricdata.Histogram[float64]:
 		for _, p := range d.DataPoints {
 			lines = append(lines, fmt.Sprintf("%d in %.3f %s", p.Count, p.Sum, words(p.Attributes.ToSlice())))

@@ -31,6 +31,7 @@
 //	redlock.release.duration      s         Release latency
 //	redlock.node.duration         s         node response time, by redlock.op and redlock.vote
 //	redlock.node.changes          {change}  node state changes, by redlock.state
+//	redlock.node.votes_at         s         Unix time from which a restarted node votes again
 //	redlock.node.healed           {key}     keys of held locks repaired, by redlock.forgot
 //	redlock.node.orphans          {key}     cleanups of orphaned keys, by redlock.state
 //	redlock.stale_writes          {write}   writes with a stale token; see [Telemetry.StaleWrite]

@@ -26,6 +26,9 @@
 //	redlock_orphans_total{node,state}         cleanups of orphaned keys; see [redlock.OrphanState]
 //	redlock_stale_writes_total{store}         writes with a stale token; see [Metrics.StaleWrite]
 //
+// With [redlock.Options.RestartGuard], redlock_node_votes_at_timestamp_seconds{node} is the Unix
+// time from which a node votes after its latest restart. The node counts as up in the meantime.
+//
 // Lock names often contain dates or IDs, so by default they are not used as labels. Set
 // [Options.Lock] to derive a label from the name. Invalid UTF-8 in a label value is replaced
 // with U+FFFD.

@@ -130,3 +130,21 @@ redlock_waiting 1
 `), "redlock_waiting"))
 	})
 }
+
+func TestARestartedNodeIsUpAndHasTheTimeOfItsNextVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reg := prometheus.NewPedanticRegistry()
+		nodes := redlocktest.Nodes(3)
+		nodes[0].Restart()
+		votesAt := float64(time.Now().Add(time.Minute+602*time.Millisecond).UnixMilli()) / 1000 // with drift
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{RestartGuard: time.Minute, Trace: redlockprom.New(reg, nil).Trace()})
+		for _, name := range []string{"during the guard", "after the guard"} {
+			acquire(t, client, name)
+			time.Sleep(2 * time.Minute)
+			got := text(t, reg)
+			assert.Contains(t, got, fmt.Sprintln(`redlock_node_votes_at_timestamp_seconds{node="node-1"}`, votesAt), name)
+			assert.Contains(t, got, `redlock_node_votes_at_timestamp_seconds{node="node-2"} 0`, name)
+			assert.Contains(t, got, `redlock_node_up{node="node-1"} 1`, name)
+		}
+	})
+}

@@ -17,7 +17,7 @@ var answerTimes = []float64{.00025, .0005, .001, .0025, .005, .01, .025, .05, .1
 
 // nodeVectors holds the metrics for all nodes.
 type nodeVectors struct {
-	up                         *prometheus.GaugeVec
+	up, votesAt                *prometheus.GaugeVec
 	seconds                    *prometheus.HistogramVec
 	answers, healed, forgotten *prometheus.CounterVec
 }
@@ -25,6 +25,7 @@ type nodeVectors struct {
 func newNodeVectors(r registry) *nodeVectors {
 	return &nodeVectors{
 		up:        r.gauge("node_up", "Whether the node answers, and refuses nothing.", "node"),
+		votesAt:   r.gauge("node_votes_at_timestamp_seconds", "Unix time from which the node votes after its latest restart, or 0 if no restart was seen.", "node"),
 		seconds:   r.histogram("node_seconds", "Time from the first send of a round to the node's answer or its timeout.", answerTimes, "node"),
 		answers:   r.counter("node_answers_total", "Answers of the node, by operation and vote.", "node", "op", "vote"),
 		healed:    r.counter("node_healed_total", "Keys of held locks that the node was given later than others, or again.", "node"),
@@ -37,6 +38,7 @@ type nodeMetrics struct {
 	name              string
 	seconds           prometheus.Observer
 	healed, forgotten prometheus.Counter
+	votesAt           prometheus.Gauge
 	answers           [node.OpCount][node.VoteNotSent + 1]atomic.Pointer[prometheus.Counter]
 	vectors           *nodeVectors
 
@@ -50,7 +52,7 @@ type nodeMetrics struct {
 func (v *nodeVectors) of(name string) *nodeMetrics {
 	n := &nodeMetrics{
 		name: name, vectors: v,
-		up:      v.up.WithLabelValues(name),
+		up: v.up.WithLabelValues(name), votesAt: v.votesAt.WithLabelValues(name),
 		seconds: v.seconds.WithLabelValues(name), healed: v.healed.WithLabelValues(name), forgotten: v.forgotten.WithLabelValues(name),
 	}
 	n.up.Set(1)
@@ -105,6 +107,9 @@ func (m *Metrics) answered(i redlock.AnsweredInfo) {
 
 func (m *Metrics) nodeChanged(h redlock.NodeHealth) {
 	n := m.byNode.get(h.Node)
+	if !h.VotesAt.IsZero() {
+		n.votesAt.Set(float64(h.VotesAt.UnixMilli()) / 1000)
+	}
 	n.note(func() { n.silent = h.State == redlock.NodeSuspect || h.State == redlock.NodeDown })
 }
 
