@@ -25,6 +25,8 @@ const (
 	CheckOrder     = "order"
 	CheckDeadline  = "deadline"
 	CheckCost      = "cost"
+	CheckYoungVote = "young vote"
+	CheckResume    = "resumption"
 )
 
 // A Finding is one thing that is wrong, or in Report.Notes one that is worth knowing.

@@ -57,6 +57,7 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 		need(floors.EachFault, s.Faults[fault].Seen, fmt.Sprintf("times that %s was seen to take effect", fault))
 	}
 	need(floors.Crashes, s.Progress.Judged, "crashes of holders after which the lock had to be free in time")
+	need(floors.LossesWhileHeld, s.LossesWhileHeld, "data losses of nodes while a lock was held")
 	need(floors.Extensions, s.Work.Extensions, "extensions by hand")
 	need(floors.Renewals, s.Work.Renewals, "extensions by keep-alive")
 	need(floors.Heals, s.Work.Heals, "keys given back to nodes")
@@ -149,4 +150,17 @@ func (x *index) count(s *Stats) {
 		s.Work.Follow(&x.Events[i])
 	}
 	s.Work.Returns = x.returns()
+	s.LossesWhileHeld = x.lossesWhileHeld()
+}
+
+// lossesWhileHeld counts the faults that made a node lose its data while a client held a lock.
+func (x *index) lossesWhileHeld() (count int) {
+	for i := range x.Faults {
+		e := &x.Faults[i]
+		held := func(b history.Belief) bool { return b.From <= e.From && e.From < b.To }
+		if slices.Contains(x.Forget, e.Fault) && slices.ContainsFunc(x.Beliefs, held) {
+			count++
+		}
+	}
+	return count
 }

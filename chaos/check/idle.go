@@ -10,7 +10,8 @@ import (
 
 // Idle finds lost wake-ups: a caller of Acquire waited, a quorum of the nodes that it could reach
 // had no key of the lock, and nobody got it, for longer than a waiter pauses at most. It judges
-// only simulated time, and only if nodes were watched.
+// only simulated time, and only if nodes were watched. With the restart guard, only nodes that are old
+// enough to vote count toward that quorum.
 func Idle(h *history.History) Findings { return newIndex(h).idle() }
 
 func (x *index) idle() (wrong Findings) {
@@ -33,7 +34,7 @@ func (x *index) idle() (wrong Findings) {
 				}
 				// Around it keys are being deleted, and set.
 				within := history.Span{From: s.From + x.Timeout, To: s.To - x.Timeout}
-				nodes := slices.DeleteFunc(spared(c.Client, s), func(node int) bool {
+				nodes := slices.DeleteFunc(x.oldEnough(spared(c.Client, s), s, x.MinUptime), func(node int) bool {
 					return slices.ContainsFunc(keys[l.Name], func(k history.Key) bool { return k.Node == node && k.Meets(within) })
 				})
 				if len(nodes) >= x.Quorum {

@@ -7,9 +7,20 @@ import (
 )
 
 // An index is what all checkers know of a history.
-type index struct{ *history.Intervals }
+type index struct {
+	*history.Intervals
+	starts []*history.Event // the Started events, by time
+}
 
-func newIndex(h *history.History) *index { return &index{h.Intervals()} }
+func newIndex(h *history.History) *index {
+	x := &index{Intervals: h.Intervals()}
+	for i := range x.Events {
+		if e := &x.Events[i]; e.Kind == history.Started {
+			x.starts = append(x.starts, e)
+		}
+	}
+	return x
+}
 
 // lease returns how long a key of the longest TTL in use may live.
 func (x *index) lease() time.Duration { return x.grown(x.MaxTTL) }

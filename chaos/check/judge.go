@@ -46,6 +46,9 @@ type Stats struct {
 	Dirt     Dirt
 	Work     history.Work
 	Opinion  Opinion // porcupine's
+
+	LossesWhileHeld int // how often a node lost its data while a client held a lock
+	Resumption      Resumption
 }
 
 // A Report is what Judge finds.
@@ -79,7 +82,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 	revivals := x.revivals()
 	s.Overlaps, s.Revivals = overlaps.Count, revivals.Count
 	s.Damage, s.Progress, s.Skips, s.Dirt, s.Opinion = x.store(), x.liveness(), x.skip(), x.hygiene(), x.opinion()
-	s.Numbers = x.fences()
+	s.Numbers, s.Resumption = x.fences(), x.resumption()
 	r.Missing = x.honesty(floors, s)
 
 	dirt := s.Dirt.Foreign
@@ -91,7 +94,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 	late := []Findings{
 		revivals, s.Opinion.Findings, s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, x.undone(), x.prolonged(),
 		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), slow, x.idle(), x.turns(), x.costs(),
-		x.deadlines(),
+		x.deadlines(), x.youngVotes(), s.Resumption.Late,
 	}
 	certain := count(never) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {

@@ -30,6 +30,9 @@ type Progress struct {
 //   - after the crash of its holder for longer than that lock's TTL on the slowest clock
 //     and Bound. This is judged only if no other fault acts from the crash to the grant, or
 //     to that time.
+//
+// With the restart guard, neither limit ends earlier than Bound after a quorum of nodes is old
+// enough to vote.
 func Liveness(h *history.History) Progress { return newIndex(h).liveness() }
 
 func (x *index) liveness() Progress {
@@ -65,7 +68,7 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	if s.first {
 		p.Recovery = max(p.Recovery, s.Length())
 	}
-	if limit := x.lease() + redial + x.Bound; s.Length() > limit {
+	if limit := max(x.lease()+redial, x.quorumVotesAt(s.From)-s.From) + x.Bound; s.Length() > limit {
 		p.Stuck.add(func() Finding {
 			return stuck(n.Name, s.Span, nil, fmt.Sprintf("after everything was healed, want a grant within %v", limit))
 		})
@@ -82,7 +85,7 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 	if ttl == 0 || b.Extended {
 		ttl = x.MaxTTL // the history does not say what it was extended by
 	}
-	limit := max(b.To+x.grown(ttl), s.From) + x.Bound
+	limit := max(b.To+x.grown(ttl), x.quorumVotesAt(s.From)) + x.Bound
 	if !quiet(b.Client, history.Span{From: b.To, To: min(limit, s.To)}) {
 		return
 	}

@@ -103,7 +103,8 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 // whatever happened to the others. It judges only simulated time, since a busy machine may exceed any
 // timeout, and only where the network is quick by itself and no fault has acted on the client. A node
 // counts if no fault has acted on it since a while before the call: for as long as a request may still be
-// under way. See confirming for calls under a lock.
+// under way. With the restart guard, the node must also be old enough to count for an acquisition or an
+// extension. See confirming for calls under a lock.
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
@@ -124,6 +125,12 @@ func (x *index) outages() (wrong Findings) {
 			called.From, what = c.From, "asked for"
 		}
 		nodes := spared(e.Client, called)
+		switch {
+		case c != nil:
+			nodes = x.oldEnough(nodes, called, x.MinUptime)
+		case e.Kind == history.Extended:
+			nodes = x.oldEnough(nodes, called, x.minUptimeToExtend())
+		}
 		if c == nil && len(nodes) >= x.Quorum && len(nodes) < x.Nodes {
 			if keys == nil {
 				keys = x.keysByToken()

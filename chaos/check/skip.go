@@ -30,7 +30,8 @@ type Skips struct {
 //
 // If several clients begin within NodeTimeout to try for a free lock without waiting, one of
 // them must get it: they must not all name each other as the holder. This is judged if the
-// network is reliable, no fault acts and no other call begins before all of them have ended;
+// network is reliable, no fault acts, the restart guard excludes no node, and no other call
+// begins before all of them have ended;
 // in real time only if all of them failed with "held", because a busy machine may exceed any
 // timeout.
 func Skip(h *history.History) Skips { return newIndex(h).skip() }

@@ -29,7 +29,8 @@ func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s
 			busy = max(busy, m.all[next].To)
 		}
 		alone := group == len(n.Calls) || x.Calls[n.Calls[group]].From > end
-		isFaulty := nodeFaults.Meet(history.Span{From: first.From, To: end})
+		during := history.Span{From: first.From, To: end}
+		isFaulty := nodeFaults.Meet(during) || len(x.oldEnough(x.allNodes(), during, x.MinUptime)) < x.Nodes
 		if contenders := n.Calls[at:group]; busy < first.From && alone && !isFaulty && x.comparable(contenders, faultsOf) {
 			s.Groups++
 			x.oneHolds(n, contenders, end, s)

@@ -94,6 +94,10 @@ const (
 	Deleted Kind = "deleted"
 	// Missing: the node was asked to prolong Token's key and had no key of that name.
 	Missing Kind = "missing"
+	// Started: the node's server process started. At the true time Until, its uptime on its own
+	// clock reaches Header.MinUptime. It is recorded only if the clients use the restart guard. A
+	// node counts as long-running until its first Started event.
+	Started Kind = "started"
 	// Served: the nodes have carried out Count commands so far, all together.
 	Served Kind = "served"
 	// Found: an inspection found Token's key of Name on the node. It will last until the true

@@ -79,6 +79,11 @@ type Header struct {
 	Faults   []string        `json:"faults,omitempty"`    // the kinds of faults that the plan has
 	Forget   []string        `json:"forget,omitempty"`    // those of them after which a node has forgotten the counters of fences
 	PlanData json.RawMessage `json:"plan_data,omitempty"` // the whole plan, to be replayed
+
+	// RestartGuard is the clients' option, and MinUptime is RestartGuard plus its drift
+	// allowance. Both are zero if the guard is off.
+	RestartGuard time.Duration `json:"restart_guard,omitempty"`
+	MinUptime    time.Duration `json:"min_uptime,omitempty"`
 }
 
 // Format is the version of the written form.

@@ -1,0 +1,69 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// uptimeError is how far below the truth a node may report its uptime.
+const uptimeError = time.Second
+
+// minUptimeToExtend returns the uptime from which a node counts for an extension.
+func (x *index) minUptimeToExtend() time.Duration { return min(time.Second, x.RestartGuard) }
+
+// reportsAt returns the time by which the process that began with start certainly reports at
+// least the given uptime.
+func (x *index) reportsAt(start *history.Event, uptime time.Duration) time.Duration {
+	return start.At + x.grown(uptime+uptimeError)
+}
+
+// oldEnough removes the nodes that may report less than the given uptime at some time during s.
+func (x *index) oldEnough(nodes []int, s history.Span, uptime time.Duration) []int {
+	return slices.DeleteFunc(nodes, func(node int) bool {
+		start := x.lastStart(node, s.To)
+		return start != nil && x.reportsAt(start, uptime) >= s.From
+	})
+}
+
+// lastStart returns the node's last Started event up to the given time, or nil.
+func (x *index) lastStart(node int, at time.Duration) *history.Event {
+	for _, e := range slices.Backward(x.starts) {
+		if e.Node == node && e.At <= at {
+			return e
+		}
+	}
+	return nil
+}
+
+// quorumVotesAt returns the earliest time, from now on, at which a quorum of nodes certainly
+// reports the minimum uptime, if no node restarts again.
+func (x *index) quorumVotesAt(now time.Duration) time.Duration {
+	if len(x.starts) == 0 {
+		return now
+	}
+	times := make([]time.Duration, x.Nodes)
+	for i := range times {
+		if start := x.lastStart(i+1, now); start != nil {
+			times[i] = x.reportsAt(start, x.MinUptime)
+		}
+	}
+	slices.Sort(times)
+	return max(now, times[x.Quorum-1])
+}
+
+// isYoung reports whether the node's true uptime is below the minimum at the given time.
+func (x *index) isYoung(node int, at time.Duration) bool {
+	start := x.lastStart(node, at)
+	return start != nil && at < start.Until-deadlineRounding
+}
+
+// allNodes returns the numbers of all nodes.
+func (x *index) allNodes() []int {
+	nodes := make([]int, x.Nodes)
+	for i := range nodes {
+		nodes[i] = i + 1
+	}
+	return nodes
+}

@@ -1,0 +1,48 @@
+package check
+
+import (
+	"fmt"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// YoungVotes finds grants that relied on a node that the restart guard should have excluded.
+// Before every grant, a quorum of nodes must have stored the lock's key at a time when their true
+// uptime was at least Header.MinUptime. That includes handoffs and grants to queued waiters.
+//
+// Unlike the overlap check, this check needs no second client to hold the lock at the right
+// moment. It needs simulated time and watched nodes.
+func YoungVotes(h *history.History) Findings { return newIndex(h).youngVotes() }
+
+func (x *index) youngVotes() (wrong Findings) {
+	if !x.Exact || !x.Watched || len(x.starts) == 0 {
+		return Findings{}
+	}
+	votes := map[string][]*history.Event{} // by token
+	for i := range x.Events {
+		e := &x.Events[i]
+		isLoss := e.Until != 0 && e.Until <= e.At
+		if e.Kind == history.Kept && !isLoss && !x.isYoung(e.Node, e.At) {
+			votes[e.Token] = append(votes[e.Token], e)
+		}
+	}
+	for i := range x.Beliefs {
+		b := &x.Beliefs[i]
+		voters := map[int]bool{}
+		for _, e := range votes[b.Token] {
+			if e.At <= b.From {
+				voters[e.Node] = true
+			}
+		}
+		if b.Grant && len(voters) < x.Quorum {
+			wrong.add(func() Finding {
+				return Finding{
+					Check: CheckYoungVote, Name: b.Name, From: b.Asked, To: b.From, Clients: []int{b.Client}, Tokens: []string{b.Token},
+					Text: fmt.Sprintf("%s was granted %q (token %s) at %v, but only %d nodes with an uptime of at least %v had stored its key, want %d",
+						history.Owner(b.Client), b.Name, short(b.Token), b.From, len(voters), x.MinUptime, x.Quorum),
+				}
+			})
+		}
+	}
+	return wrong
+}
