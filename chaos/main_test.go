@@ -50,6 +50,8 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 	for args, want := range map[string]string{
 		"-backend cloud":              "want one of embedded, sim, wire, process",
 		"-nodes 4":                    "want 3, 5 or 7",
+		"-nodes 1":                    "or 1 with -plan restarts",
+		"-plan restarts":              "restart-stale: not possible on this backend",
 		"-nodes x":                    "invalid value",
 		"-clients 1":                  "want 2 to 20",
 		"-duration 1s":                "want 5 s or more",

@@ -104,8 +104,13 @@ func (s *settings) runSchedules(ctx context.Context) (int, error) {
 	fmt.Fprintf(s.out, "\nschedules %d (%.0f/s), simulated hours %.1f, attempts %d, acquisitions %d, contended %d, grants %d\n",
 		t.runs, float64(t.runs)/took.Seconds(), t.true.Hours(), t.sum.Attempts, t.sum.Calls, t.sum.Contended, t.sum.Grants)
 	fmt.Fprintf(s.out, "overlaps %d, lost updates %d, stale writes %d\n", t.sum.Overlaps, t.sum.LostUpdates, t.sum.StaleWrites)
-	fmt.Fprintf(s.out, "locks with a fence %d: wrong %d, too small without A5 %d, refused by the store %d, lost updates there %d\n\n",
+	fmt.Fprintf(s.out, "locks with a fence %d: wrong %d, too small without A5 %d, refused by the store %d, lost updates there %d\n",
 		t.sum.Fenced, t.sum.Misnumbered, t.sum.Small, t.sum.Refused, t.sum.FencedLost)
+	if p.RestartGuard > 0 {
+		fmt.Fprintf(s.out, "data losses under a holder %d, timed recoveries from restarts %d, slowest %v after guard and drift\n",
+			t.sum.LossesWhileHeld, t.sum.Resumptions, t.sum.SlowestResume.Round(time.Millisecond))
+	}
+	fmt.Fprintln(s.out)
 	return s.conclude(ctx, name, t)
 }
 

@@ -63,7 +63,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	}
 	var faults, binaries, images, urls string
 	flags.StringVar(&s.backend, "backend", "embedded", "what to attack: "+strings.Join(backends, ", "))
-	flags.IntVar(&s.nodes, "nodes", 5, "how many nodes: 3, 5 or 7")
+	flags.IntVar(&s.nodes, "nodes", 5, "how many nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
 	flags.IntVar(&s.clients, "clients", 4, "how many clients, in the default attack")
 	flags.DurationVar(&s.duration, "duration", 25*time.Second, "length of the default attack, without the healing after it")
 	flags.DurationVar(&s.round, "round", time.Minute, "length of a round: an attack of at least two rounds is a soak, which is judged round by round and may take days")
@@ -119,8 +119,8 @@ func (s *settings) validate(rest []string) error {
 		return fmt.Errorf("-yes with -backend %s, want urls", s.backend)
 	case len(s.urls) > 0 && s.nodes != len(s.urls):
 		return fmt.Errorf("-nodes %d with %d -urls", s.nodes, len(s.urls))
-	case s.nodes != 3 && s.nodes != 5 && s.nodes != 7:
-		return fmt.Errorf("-nodes %d, want 3, 5 or 7", s.nodes)
+	case s.nodes != 3 && s.nodes != 5 && s.nodes != 7 && (s.nodes != 1 || s.plan != plan.RestartsName):
+		return fmt.Errorf("-nodes %d, want 3, 5 or 7, or 1 with -plan %s", s.nodes, plan.RestartsName)
 	case s.clients < 2 || s.clients > 20:
 		return fmt.Errorf("-clients %d, want 2 to 20", s.clients)
 	case s.duration < 5*time.Second:

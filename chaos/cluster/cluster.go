@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
@@ -51,4 +52,13 @@ type Setup struct {
 	Apart     bool // every client is a process of its own
 
 	Trace *redlock.Trace // of the clients in this process; nil: none
+}
+
+// RecordStart records that the node's server process has just started, if the plan uses the
+// restart guard.
+func (s *Setup) RecordStart(node int) {
+	if s.Plan.RestartGuard > 0 {
+		young := time.Duration(float64(s.Plan.MinUptime()) / s.Plan.NodeRate(node))
+		s.Log.Add(history.Event{Kind: history.Started, Node: node, Until: s.Log.Now() + young})
+	}
 }

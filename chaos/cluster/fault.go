@@ -8,6 +8,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
+var errNoSnapshots = fmt.Errorf("%s: %w: only -backend sim keeps snapshots of nodes", plan.RestartStale, ErrCannot)
+
 // Can implements [Cluster].
 func (c *proxied) Can(fault string) error {
 	switch fault {
@@ -15,6 +17,8 @@ func (c *proxied) Can(fault string) error {
 		return c.canCut()
 	case plan.DiskFull:
 		return c.canFill()
+	case plan.RestartStale:
+		return errNoSnapshots
 	default:
 		return c.servers[0].can(fault)
 	}
@@ -153,6 +157,7 @@ func (c *proxied) kill(s *plan.Step, node int) (end func(), err error) {
 	}
 	return func() {
 		c.report(server.start(s.Fault == plan.Kill))
+		c.RecordStart(node)
 		for _, remove := range removes {
 			remove()
 		}

@@ -43,6 +43,11 @@ func TestEveryFaultOfTheTableCanBeMade(t *testing.T) {
 				servers := c.(*proxied).servers
 				servers[0] = &machine{embeddedServer: *servers[0].(*embeddedServer)}
 				t.Cleanup(func() { require.NoError(t, c.Close()) })
+				if f.Name == plan.RestartStale { // package sim tests it
+					require.ErrorIs(t, c.Can(f.Name), ErrCannot)
+					require.ErrorIs(t, CanWire(f.Name), ErrCannot)
+					return
+				}
 				require.NoError(t, c.Can(f.Name))
 
 				s := f.Step(time.Second)

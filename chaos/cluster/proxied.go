@@ -86,6 +86,7 @@ func newProxied(s Setup, servers []server) (_ Cluster, err error) {
 	}
 	for i := range servers {
 		c.measure(i + 1)
+		c.RecordStart(i + 1) // new servers are as young as restarted servers
 	}
 	return c, nil
 }

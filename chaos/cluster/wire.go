@@ -35,12 +35,17 @@ func NewWire(s Setup) (Cluster, error) {
 	return wire{c.(*proxied)}, nil
 }
 
-// CanWire returns nil if such a cluster can do the fault: all that does not need a machine.
+// CanWire returns nil if such a cluster can do the fault: all that needs neither a machine nor
+// a snapshot.
 func CanWire(fault string) error {
-	if fault == plan.Cut {
+	switch fault {
+	case plan.Cut:
 		return ErrNoNetwork
+	case plan.RestartStale:
+		return errNoSnapshots
+	default:
+		return nil
 	}
-	return nil
 }
 
 // Client implements [Cluster].

@@ -27,6 +27,7 @@ var Catalog = []Maker{
 	{"disk-full", diskFull},
 	{"transport", transport},
 	{"restart-late", restartLate},
+	{RestartsName, restarts},
 	{"drift", drift},
 	{"crash", crash},
 	{"short-pause", shortPause},

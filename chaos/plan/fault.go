@@ -92,6 +92,7 @@ const (
 	Kill          = "kill"
 	RestartForget = "restart-forget"
 	RestartLate   = "restart-late"
+	RestartStale  = "restart-stale"
 	Pause         = "pause"
 	Partition     = "partition"
 	Cut           = "cut"
@@ -127,6 +128,8 @@ var Faults = []Fault{
 	{Name: Kill, On: Servers, Late: OnTime, Drawn: ByRandom, About: "the node dies and comes back with its keys (appendfsync always)"},
 	{Name: RestartForget, On: Servers, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node dies and comes back at the end without its keys"},
 	{Name: RestartLate, On: Servers, Late: OnTime, Drawn: ByRandom, Forgets: true, About: "the same, but it stays away for longer than the longest TTL"},
+	// A snapshot can bring back a deleted key, as a duplicate of its SET would.
+	{Name: RestartStale, On: Servers, Uses: UsesBy, Late: Twice, Drawn: ByName, Forgets: true, About: "the node dies and comes back with the keys and counters of an earlier snapshot"},
 	{Name: Pause, On: Servers, Late: LateFor, Drawn: ByRandom, About: "the node stops (SIGSTOP) and then carries out what it was sent"},
 	{Name: Partition, On: Messages, Late: OnTime, Drawn: ByRandom, Proxy: plain(proxy.Blackhole), About: "the network between these clients and nodes is cut"},
 	{Name: Cut, On: Servers, Late: OnTime, Drawn: ByAttack, About: "the node's machine loses its network: connections end, new ones are refused"},

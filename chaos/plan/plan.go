@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
@@ -29,6 +30,12 @@ type Plan struct {
 	// StopMargin is the clients' option; 0 means its default, a tenth of the TTL, which
 	// hides smaller mistakes about the end of a lock.
 	StopMargin time.Duration `json:"stop_margin,omitempty"`
+
+	// RestartGuard is the clients' option; 0 turns the guard off.
+	RestartGuard time.Duration `json:"restart_guard,omitempty"`
+
+	// Slowdown multiplies the clients' NodeTimeout, RetryMin and RetryMax; 0 means 1.
+	Slowdown int `json:"slowdown,omitempty"`
 
 	Network Network `json:"network"`
 
@@ -129,7 +136,7 @@ type Step struct {
 	For     time.Duration `json:"for,omitempty"`
 	Nodes   []int         `json:"nodes,omitempty"`   // from 1
 	Clients []int         `json:"clients,omitempty"` // from 1; of partition: cut off from Nodes; empty: all
-	By      time.Duration `json:"by,omitempty"`      // of clock-jump and clock-strobe: how far; of slow: how much later
+	By      time.Duration `json:"by,omitempty"`      // of clock-jump and clock-strobe: how far; of slow: how much later; of restart-stale: the age of the snapshot
 	Rate    float64       `json:"rate,omitempty"`    // of clock-rate: against true time
 	Reply   string        `json:"reply,omitempty"`   // of error-reply: a code
 
@@ -182,7 +189,7 @@ func (p *Plan) IsQuick(timeout time.Duration) bool {
 func (p *Plan) Margin() time.Duration {
 	least := p.StopMargin
 	if least == 0 {
-		least = slices.Min(p.TTLs).Truncate(time.Millisecond) / 10 // the option's default, for TTLs up to 10 s
+		least = min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second) // the option's default
 	}
 	if p.Traffic.Options > 0 {
 		least = min(least, slices.Min(p.TTLs).Truncate(time.Millisecond)/20)
@@ -196,6 +203,25 @@ func (p *Plan) Margin() time.Duration {
 
 // MaxTTL returns the longest TTL in use.
 func (p *Plan) MaxTTL() time.Duration { return slices.Max(p.TTLs) }
+
+// ClientDrift returns the clients' drift allowance.
+func (p *Plan) ClientDrift() redlock.Drift {
+	drift := redlock.DefaultDrift()
+	if p.Drift > 0 {
+		drift.Factor = p.Drift
+	}
+	return drift
+}
+
+// MinUptime returns the uptime from which a node may vote for an acquisition: RestartGuard plus
+// its drift allowance, or 0 if the guard is off.
+func (p *Plan) MinUptime() time.Duration {
+	if p.RestartGuard == 0 {
+		return 0
+	}
+	drift := p.ClientDrift()
+	return p.RestartGuard + time.Duration(float64(p.RestartGuard)*drift.Factor) + drift.Fixed
+}
 
 // WorkersOf returns how many workers a client has.
 func (p *Plan) WorkersOf(client int) int {
@@ -306,6 +332,8 @@ func (p *Plan) Validate() error {
 			p.Name, p.Nodes, p.Clients, p.Names, p.Traffic.Workers)
 	case len(p.TTLs) == 0 || p.Length <= 0:
 		return fmt.Errorf("plan %q: %d TTLs and length %v, want some of both", p.Name, len(p.TTLs), p.Length)
+	case p.RestartGuard != 0 && p.RestartGuard < p.MaxTTL():
+		return fmt.Errorf("plan %q: restart guard %v, want 0 or at least the longest TTL, %v", p.Name, p.RestartGuard, p.MaxTTL())
 	case p.Class == history.OutOfModel == (p.Breaks == ""):
 		return fmt.Errorf("plan %q: class %q, but it breaks %q", p.Name, p.Class, p.Breaks)
 	}

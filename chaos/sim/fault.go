@@ -41,7 +41,14 @@ func (s *server) begin(step *plan.Step) (end func(), err error) {
 			if fault != plan.Kill {
 				s.forget(fault)
 			}
-			s.sim.change(func() { s.down = "" })
+			s.sim.change(s.startLocked)
+		}, nil
+	case plan.RestartStale:
+		s.kill(fault)
+		taken := s.sim.Log.Now() - step.By
+		return func() {
+			s.forget(fault)
+			s.sim.change(func() { s.restoreLocked(taken); s.startLocked() })
 		}, nil
 	case plan.Flush:
 		s.forget(fault)
@@ -87,6 +94,7 @@ func (s *server) kill(fault string) {
 func (s *server) forget(fault string) {
 	had := s.store.Len()
 	s.store.Forget()
+	s.sim.change(s.snapshotLocked)
 	if s.store.Len() < had {
 		s.sim.change(func() { s.showLocked(fault) })
 	}
@@ -100,6 +108,7 @@ func (s *server) lose(fault string) {
 			s.sim.change(func() { s.showLocked(fault) })
 		}
 	}
+	s.sim.change(s.snapshotLocked)
 	s.announce()
 }
 

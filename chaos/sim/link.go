@@ -32,6 +32,7 @@ type link struct {
 
 	// guarded by sim.mu
 	closed bool
+	uptime bool // replies report the server's run ID and uptime
 	queue  []queued
 	flying []*message   // sent on conn and not answered
 	conn   *connection  // the current one
@@ -96,6 +97,9 @@ func (l *link) Ready() bool {
 	defer l.sim.mu.Unlock()
 	return !l.closed && l.server.down == ""
 }
+
+// ReportUptime implements [node.UptimeReporter].
+func (l *link) ReportUptime() { l.sim.change(func() { l.uptime = true }) }
 
 // Close implements [node.Node].
 func (l *link) Close() error {

@@ -24,7 +24,7 @@ type message struct {
 	answer  node.Answer   // on its way back
 	ear     *ear          // of an OpQueue: on which the server tells its turn
 	turn    bool          // no reply: it tells the link that the turn of an OpQueue has come
-	told    bool          // an OpQueue whose turn came before its reply
+	told    *message      // of an OpQueue: its turn, if that came before its reply
 
 	twice   bool          // the network duplicates it
 	fate    *rule         // the fault of requests that acts on it; nil: none
@@ -211,7 +211,7 @@ func (m *message) executeLocked(isCopy bool) {
 	if isCopy {
 		return
 	}
-	m.answer = answer
+	m.answer = l.withUptimeLocked(answer)
 	if l.conn != m.conn || m.diceFor("mute").Chance(l.sim.network.DropReply) {
 		return
 	}

@@ -20,9 +20,13 @@ var repeat = flag.Int("sim.repeat", 3, "how often TestTheSameSeedMakesTheSameHis
 
 func TestTheSameSeedMakesTheSameHistory(t *testing.T) {
 	calls, _ := plan.Named("calls")
-	for seed := range uint64(20) {
+	restarts, _ := plan.Named(plan.RestartsName)
+	for seed := range uint64(25) {
 		p := plan.Random(seed, 5)
-		if seed%5 == 0 {
+		switch {
+		case seed >= 20:
+			p = restarts.Make(seed, 5)
+		case seed%5 == 0:
 			p = calls.Make(seed, 5)
 		}
 		var first *history.History

@@ -34,12 +34,19 @@ type server struct {
 	kept   map[string]string   // by key: the value that was set last
 	asked  map[string]*message // by value: who wanted to queue it last
 	unseen map[string]bool     // faults that act and have not shown an effect yet
+
+	process   serverProcess // the current one, or the last while the server is down
+	snapshots *snapshots    // nil unless the plan restarts nodes from snapshots
 }
 
 func newServer(c *Cluster, number int) *server {
 	s := &server{
 		sim: c, number: number, clock: clock.NewSkewed(bubble{}), rate: c.Plan.NodeRate(number),
 		kept: map[string]string{}, asked: map[string]*message{}, unseen: map[string]bool{},
+	}
+	s.process.started = -longRunning
+	if slices.Contains(c.Plan.Faults(), plan.RestartStale) {
+		s.snapshots = &snapshots{}
 	}
 	s.clock.SetRate(s.rate)
 	s.store = redlocktest.NewNode(fmt.Sprint("node-", number), milliseconds{s.clock})
@@ -99,6 +106,8 @@ func (s *server) execute(m *message) (answer node.Answer) {
 	if answer.Passed || answer.Vote == node.VoteQueued && answer.Value != s.kept[c.Key] {
 		s.tellLocked(s.recordKept(c.Key, 0, ""))
 	}
+	s.snapshots.track(&c)
+	s.snapshotLocked()
 	return answer
 }
 

@@ -58,7 +58,7 @@ func (s *server) tellLocked(value string) {
 	}
 	m := &message{
 		link: asked.link, command: asked.command, conn: asked.ear.connection, ear: asked.ear, turn: true,
-		dice: asked.dice.ForText("turn"), answer: node.Answer{Vote: node.VoteYes},
+		dice: asked.dice.ForText("turn"), answer: asked.link.withUptimeLocked(node.Answer{Vote: node.VoteYes}),
 	}
 	m.fate = m.fateLocked()
 	switch m.kind() {
@@ -93,7 +93,7 @@ func (m *message) hear() {
 		return other.command.Op == node.OpQueue && other.command.Value == value && !other.request.IsAnswered()
 	}
 	if i := slices.IndexFunc(l.flying, is); i >= 0 {
-		l.flying[i].told = true
+		l.flying[i].told = m
 	}
 	var request *node.Request
 	if i := slices.IndexFunc(m.ear.parked, is); i >= 0 {
@@ -114,8 +114,8 @@ func (m *message) park() {
 	answer, over := m.answer, true
 	answer.Left = 0
 	switch {
-	case m.told:
-		answer = node.Answer{Vote: node.VoteYes}
+	case m.told != nil:
+		answer = m.told.answer
 	case l.ear != m.ear:
 		answer.Err = errReset
 	default:
@@ -145,7 +145,7 @@ func (l *link) endEar(e *ear, err error) {
 	l.ear = nil
 	for i, m := range e.parked { // a nanosecond apart: they belong to several callers
 		l.sim.events.after(time.Duration(i), func() {
-			m.request.Answer(node.Answer{Vote: node.VoteQueued, Value: m.answer.Value, Err: err})
+			m.request.Answer(node.Answer{Vote: node.VoteQueued, Value: m.answer.Value, Err: err, RunID: m.answer.RunID, Uptime: m.answer.Uptime})
 		})
 	}
 	e.parked = nil

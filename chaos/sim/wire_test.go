@@ -18,7 +18,7 @@ func TestEveryFaultShowsOnRealConnections(t *testing.T) {
 	logging.Disable()
 	maker, _ := plan.Named("calm")
 	for _, f := range plan.Faults {
-		if f.Name == plan.Cut { // needs a machine
+		if f.Name == plan.Cut || f.Name == plan.RestartStale { // these need a machine or snapshots
 			continue
 		}
 		p := maker.Make(1, 3)

@@ -62,6 +62,11 @@ type Stats struct {
 	Misnumbered int `json:"misnumbered"`
 	Refused     int `json:"refused"`
 	FencedLost  int `json:"fenced_lost"`
+
+	// Of plans with restarts; see check.Stats and check.Resumption.
+	LossesWhileHeld int           `json:"losses_while_held,omitempty"`
+	Resumptions     int           `json:"resumptions,omitempty"`
+	SlowestResume   time.Duration `json:"slowest_resume,omitempty"` // a maximum, not a sum
 }
 
 // Add adds other.
@@ -78,6 +83,9 @@ func (s *Stats) Add(other Stats) {
 	s.Misnumbered += other.Misnumbered
 	s.Refused += other.Refused
 	s.FencedLost += other.FencedLost
+	s.LossesWhileHeld += other.LossesWhileHeld
+	s.Resumptions += other.Resumptions
+	s.SlowestResume = max(s.SlowestResume, other.SlowestResume)
 }
 
 // plan returns the plan of a seed.
@@ -176,6 +184,7 @@ func resultOf(h *history.History, p *plan.Plan) Result {
 			Attempts: h.Attempts, Calls: s.Attempts, Contended: s.Contended, Grants: s.Grants, Overlaps: s.Overlaps,
 			LostUpdates: s.Damage.Lost, StaleWrites: s.Damage.Stale,
 			Fenced: numbers.Locks, Small: numbers.Small.Count, Misnumbered: numbers.Wrong.Count, Refused: numbers.Refused, FencedLost: numbers.Lost,
+			LossesWhileHeld: s.LossesWhileHeld, Resumptions: s.Resumption.Judged, SlowestResume: s.Resumption.Slowest,
 		},
 	}
 	for _, f := range judged.Findings {

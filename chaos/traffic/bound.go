@@ -30,5 +30,12 @@ func (r *run) keyLife() time.Duration {
 }
 
 // recovery is how long the healed run goes on: go-redis dials once per second, and what a
-// fault left may have to expire.
-func (r *run) recovery() time.Duration { return r.keyLife() + time.Second + r.bound() }
+// fault left may have to expire. With the restart guard, a node that has just restarted must
+// also reach the minimum uptime, which it may report a second too low.
+func (r *run) recovery() time.Duration {
+	d := r.keyLife() + time.Second + r.bound()
+	if r.Plan.RestartGuard > 0 {
+		d += r.Plan.MinUptime() + time.Second
+	}
+	return d
+}

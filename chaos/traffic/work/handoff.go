@@ -26,6 +26,9 @@ func (p *handoffPause) wrap(nodes []node.Node) []node.Node {
 	wrapped := make([]node.Node, len(nodes))
 	for i, n := range nodes {
 		wrapped[i] = pausingNode{n, p}
+		if reporter, ok := n.(node.UptimeReporter); ok {
+			wrapped[i] = pausingReporter{pausingNode{n, p}, reporter}
+		}
 	}
 	return wrapped
 }
@@ -57,3 +60,12 @@ func (n pausingNode) Send(r *node.Request) {
 		n.pause.gate.pass()
 	}
 }
+
+// A pausingReporter is a pausingNode around a node that can report its uptime.
+type pausingReporter struct {
+	pausingNode
+	reporter node.UptimeReporter
+}
+
+// ReportUptime implements [node.UptimeReporter].
+func (n pausingReporter) ReportUptime() { n.reporter.ReportUptime() }

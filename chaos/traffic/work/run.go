@@ -72,11 +72,11 @@ func Options() redlock.Options {
 // Begin makes the plan the next round.
 func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	r.Plan, r.Seed, r.Options.StopMargin = p, seed, p.StopMargin
-	drift := redlock.DefaultDrift()
-	if p.Drift > 0 {
-		drift.Factor = p.Drift
-	}
-	r.Options.Drift = &drift
+	drift := p.ClientDrift()
+	r.Options.Drift, r.Options.RestartGuard = &drift, p.RestartGuard
+	usual, slowdown := Options(), time.Duration(max(p.Slowdown, 1))
+	r.Options.NodeTimeout = slowdown * usual.NodeTimeout
+	r.Options.RetryMin, r.Options.RetryMax = slowdown*usual.RetryMin, slowdown*usual.RetryMax
 	r.dice = chance.Dice(seed).ForText("traffic")
 	r.Over.Store(false)
 }
