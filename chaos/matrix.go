@@ -33,6 +33,7 @@ var trials = []trial{
 	{"A2 kept: restarts without data stay away for a TTL", "restart-late"},
 	{"A2 kept: what the slack allows is forgotten", "slack"},
 	{"A2 broken: a restart without data within the TTL", "restart-forget"},
+	{"A2 kept by RestartGuard: the same restarts", "restart-guard"},
 	{"A2 broken: a majority is flushed", "flush-majority"},
 	{"A2 broken: a majority loses its locks, not its counters", "evict-majority"},
 	{"A3 assumes nothing: loss, delay, duplicates", "network"},

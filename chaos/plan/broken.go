@@ -43,24 +43,6 @@ func clockJump(seed uint64, nodes int) Plan {
 	return p
 }
 
-func restartForget(seed uint64, nodes int) Plan {
-	p, middle := rivals("restart-forget", nodes)
-	p.Breaks = "A2"
-	p.About = "the node that both quorums share restarts empty within the TTL"
-	p.Expect = "two holders: the node gave its vote twice"
-	// Long enough for a container, which takes a second to come back, and two on
-	// a busy machine.
-	p.TTLs, p.Length, p.Floors.Grants = []time.Duration{5 * time.Second}, 16*time.Second, 5
-	p.Traffic.Hold, p.Traffic.Patience = Span{4 * time.Second, 4400 * time.Millisecond}, Span{5 * time.Second, 6 * time.Second}
-	for i := range p.Steps {
-		p.Steps[i].For = p.Length
-	}
-	p.repeat(seed, 60*time.Millisecond, 3*time.Second, func(chance.Dice) Step {
-		return Step{Fault: RestartForget, Nodes: []int{middle}}
-	})
-	return p
-}
-
 func flushMajority(seed uint64, nodes int) Plan {
 	p := base("flush-majority", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A2"

@@ -27,6 +27,7 @@ var Catalog = []Maker{
 	{"disk-full", diskFull},
 	{"transport", transport},
 	{"restart-late", restartLate},
+	{"restart-guard", restartGuard},
 	{RestartsName, restarts},
 	{"drift", drift},
 	{"crash", crash},
