@@ -40,7 +40,11 @@ func (m *claims) excuses(x *index, i int, nodeFaults history.Spans) bool {
 	if x.Calls[i].Incarnation > 0 && m.legacy[i] >= s.From {
 		return true
 	}
-	if !x.Reliable || nodeFaults.Meet(history.Span{From: s.From - x.lease() - x.Timeout, To: s.To}) {
+	lookBack := x.lease() + x.Timeout
+	if x.Watched && !x.Prompt { // a SET may arrive after its client has stopped looking for the key
+		lookBack += x.LateBy
+	}
+	if !x.Reliable || nodeFaults.Meet(history.Span{From: s.From - lookBack, To: s.To}) {
 		if !x.Watched {
 			return true // the history does not show it
 		}

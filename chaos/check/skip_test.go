@@ -114,3 +114,17 @@ func TestOfContendersThatBeginTogetherOneHolds(t *testing.T) {
 		})
 	}
 }
+
+func TestAClientMayNameItselfWhileAVeryLateSetKeepsItsKey(t *testing.T) {
+	wrong := func(lateBy int, isSet bool) int {
+		s := tell().with(reliable).with(watched).with(func(h *history.Header) { h.LateBy = ms(lateBy) })
+		s.fault(0, "late-deliver", 1, 0).asks(0, 1).fails(60, 1, history.NoQuorum, 0).heals(100, "late-deliver", 1, 0)
+		if isSet {
+			s.keeps(3000, 1, 1, "x", 4000)
+		}
+		return check.Skip(&s.tries(3500, 1).fails(3510, 1, history.IsHeld, 1).History).Wrong.Count
+	}
+	require.Zero(t, wrong(3000, true))
+	require.Equal(t, 1, wrong(3000, false), "no node has a key of the client")
+	require.Equal(t, 1, wrong(2000, true), "no fault explains the key")
+}

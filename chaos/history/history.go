@@ -84,6 +84,9 @@ type Header struct {
 	// allowance. Both are zero if the guard is off.
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`
 	MinUptime    time.Duration `json:"min_uptime,omitempty"`
+
+	// LateBy is how long after the end of a fault a request that it delayed may arrive.
+	LateBy time.Duration `json:"late_by,omitempty"`
 }
 
 // Format is the version of the written form.

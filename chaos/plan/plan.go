@@ -174,6 +174,16 @@ func (p *Plan) IsPrompt() bool {
 	return !hasMarks && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
 }
 
+// LateBy returns how long after the end of a fault a request that it delayed may arrive.
+func (p *Plan) LateBy() (most time.Duration) {
+	for _, s := range p.Steps {
+		if fault, _ := Find(s.Fault); fault.Late == LateBy {
+			most = max(most, s.By)
+		}
+	}
+	return most
+}
+
 // IsQuick reports whether healthy nodes reply within 0.9 of the timeout, and early enough that
 // every lock is valid when it is granted. The false-outage check applies only to such plans.
 func (p *Plan) IsQuick(timeout time.Duration) bool {

@@ -204,7 +204,7 @@ func (r *run) header() history.Header {
 		MaxCost: r.Plan.MaxCost,
 		Margin:  r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
-		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(),
+		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
 	}
 }
 
