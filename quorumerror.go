@@ -142,7 +142,7 @@ func (e *QuorumError) Error() string {
 	e.summarize(&b)
 	failed := 0
 	for _, n := range e.Nodes {
-		if !n.Vote.Failed() || n.Err == nil || errors.Is(e.Class, ErrHeld) {
+		if !n.Vote.Failed() && n.VotesAt.IsZero() || n.Err == nil || errors.Is(e.Class, ErrHeld) {
 			continue
 		}
 		if failed++; failed <= shown {

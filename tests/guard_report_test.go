@@ -38,6 +38,22 @@ func TestErrorsNameEachRestartedNodeAndWhenItVotes(t *testing.T) {
 	})
 }
 
+func TestErrorsNameARestartedNodeThatHasAContendersKey(t *testing.T) {
+	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[0].Restart()
+		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
+			occupy("contender", guard, c.nodes...)
+			if r.Op.Deletes() { // the contender has rolled back
+				c.nodes[0].Delete(caseKey)
+			}
+			conn.Send(r)
+		})
+		_, err := client.TryAcquire(t.Context(), caseKey, guard)
+		require.ErrorIs(t, err, redlock.ErrRestarted)
+		assert.ErrorContains(t, err, "node-1: restarted recently: votes again in 30.4s")
+	})
+}
+
 func TestAnOutageIsNotBlamedOnARestart(t *testing.T) {
 	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
 		c.nodes[0].Restart()

@@ -34,12 +34,12 @@ func TestARestartedNodeVotesAfterTheGuardPlusDrift(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
 		inFieldCase(t, count, guarded(), func(t *testing.T, c *fieldCase) {
 			restart(c.nodes[:c.client.Quorum()]...)
-			time.Sleep(guardWindow - 1)
+			time.Sleep(guardWindow - time.Nanosecond)
 			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
 			requireClass(t, redlock.ErrNoQuorum, err)
 			require.ErrorIs(t, err, redlock.ErrRestarted)
 
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			c.held(time.Second)
 		})
 	}
@@ -191,6 +191,22 @@ func TestASlowAttemptSucceedsOnceItsVotesAreConfirmed(t *testing.T) {
 		time.Sleep(guard - time.Second)
 		assert.Equal(t, 2, c.sent(node.OpExtend))
 		assert.Zero(t, keys(c.nodes), "the confirmation does not prolong the keys")
+	})
+}
+
+func TestAnAttemptIsRetriedIfAVoterFailsBeforeItConfirms(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		began := time.Now()
+		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
+			if time.Since(began) == 0 {
+				sendLate(conn, r, time.Second+time.Duration(r.Index))
+				return
+			}
+			c.nodes[0].Hang()
+			conn.Send(r)
+		})
+		caseLock(t, client, guard)
+		assert.NotZero(t, c.sent(node.OpExtend))
 	})
 }
 

@@ -38,8 +38,8 @@ func (r *round) isTooYoung(a node.Answer) bool {
 	return a.Vote == node.VoteYes && r.minUptime > 0 && a.Uptime < r.minUptime
 }
 
-// confirmIfSlow returns set, the result of an attempt that a quorum accepted, unless the
-// attempt was slow and those nodes fail to confirm that they still have the key.
+// confirmIfSlow returns set, the result of an attempt that a quorum accepted. A slow attempt
+// is lost unless the same nodes confirm that they still have the key.
 func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
 	t, nodes := &k.tracker, k.nodes()
 	if nodes.RestartWindow == 0 || nodes.Now()-set.round.start <= confirmAfter {
@@ -58,8 +58,7 @@ func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
 		}
 	}
 	r.launch(0)
-	if confirmed := awaitVotes(ctx, nodes.Activity.Draining, r); !confirmed.Won {
-		return confirmed
-	}
+	confirmed := awaitVotes(ctx, nodes.Activity.Draining, r)
+	set.Won, set.Err, set.unconfirmed = confirmed.Won, confirmed.Err, !confirmed.Won
 	return set
 }

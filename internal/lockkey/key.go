@@ -90,6 +90,7 @@ type Result struct {
 	Err error // why the operation was interrupted, if it was
 
 	fenceConflict bool // a quorum set the key, but with different fencing tokens
+	unconfirmed   bool // a quorum set the key, but did not confirm it
 	round         *round
 }
 

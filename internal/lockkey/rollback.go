@@ -20,6 +20,7 @@ type Report struct {
 
 	Late          bool // a quorum set the key, but too slowly
 	FenceConflict bool // a quorum set the key, but with different fencing tokens
+	Unconfirmed   bool // a quorum set the key, but did not confirm it; see guard.go
 }
 
 // Rollback deletes the key from all nodes after a failed attempt, even if ctx has ended.
@@ -36,7 +37,7 @@ func (k *Key) Rollback(ctx context.Context, set Result) Report {
 	}
 	left := set.round.start + timeout - nodes.Now()
 	r := k.sendRollback(true)
-	report := Report{Set: set.Replies(), Late: set.Won, FenceConflict: set.fenceConflict}
+	report := Report{Set: set.Replies(), Late: set.Won, FenceConflict: set.fenceConflict, Unconfirmed: set.unconfirmed}
 	var failed nodeset.Mask
 	for i, reply := range report.Set {
 		if reply.Vote.Replied() {

@@ -84,7 +84,7 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 	}
 
 	spare := len(f.Replies) - c.quorum
-	f.holderUnknown = unknown >= c.quorum
+	f.holderUnknown = unknown >= c.quorum || report.Unconfirmed
 	switch {
 	case misconfigured > spare: // even if the lock is held: waiting cannot help
 		f.Class, f.permanent = NoQuorum, true
@@ -104,7 +104,10 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 // or why the node fails. It reports whether the node's content is known.
 func merge(set *nodeset.Reply, rollback nodeset.Reply) (known bool) {
 	if set.Vote == 0 && rollback.Restart != nil {
-		set.Vote, set.Err, set.Restart = node.VoteError, rollback.Restart, rollback.Restart
+		set.Vote, set.Restart = node.VoteError, rollback.Restart
+	}
+	if set.Err == nil && set.Restart != nil {
+		set.Err = set.Restart
 	}
 	switch {
 	case rollback.Found.Known || rollback.Vote == node.VoteAbsent:
