@@ -28,7 +28,7 @@
 //     clock, as can happen to a virtual machine.
 //   - A2, memory: throughout a lease, N - quorum + 1 nodes keep its key despite eviction,
 //     flushes, failovers and restarts. A node that restarts without its data stays down for
-//     the longest TTL in use.
+//     the longest TTL in use, unless every client sets [Options].RestartGuard.
 //   - A3, network: nothing is assumed. Messages may be lost, delayed, duplicated or reordered.
 //   - A4, holders: a holder's actions take effect while its lock is valid.
 //
