@@ -27,7 +27,7 @@ groups:
       - alert: RedlockNoSpareNode
         expr: |
           (
-            count by (job, instance) (redlock_node_up == 0)
+            count by (job, instance) (redlock_node_up == 0 or redlock_node_votes_at_timestamp_seconds > time())
             >= floor((count by (job, instance) (redlock_node_up) - 1) / 2)
           )
           and on (job, instance)
@@ -39,7 +39,7 @@ groups:
           severity: critical
         annotations:
           summary: If one more node fails, {{ $labels.instance }} gets no lock
-          description: "{{ $value }} nodes are down, which is as many as a quorum can do without."
+          description: "{{ $value }} nodes are down or have just restarted, which is as many as a quorum can do without."
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknosparenode
 
       - alert: RedlockNodeDown

@@ -53,6 +53,24 @@ tests:
         eval_time: 22m
         exp_samples: [{labels: '{alertname="RedlockOutage", alertstate="firing", instance="a", job="settle", severity="critical"}', value: 16}]
 
+  - name: of three nodes, one restarts once on instance a, and again and again on instance b
+    interval: 1m
+    input_series:
+      - {series: 'redlock_node_up{instance="a", node="1"}', values: 1x20}
+      - {series: 'redlock_node_up{instance="a", node="2"}', values: 1x20}
+      - {series: 'redlock_node_up{instance="a", node="3"}', values: 1x20}
+      - {series: 'redlock_node_up{instance="b", node="1"}', values: 1x20}
+      - {series: 'redlock_node_up{instance="b", node="2"}', values: 1x20}
+      - {series: 'redlock_node_up{instance="b", node="3"}', values: 1x20}
+      - {series: 'redlock_node_answers_total{instance="a"}', values: 0+10x20}
+      - {series: 'redlock_node_answers_total{instance="b"}', values: 0+10x20}
+      - {series: 'redlock_node_votes_at_timestamp_seconds{instance="a", node="1"}', values: 90x20}
+      - {series: 'redlock_node_votes_at_timestamp_seconds{instance="b", node="1"}', values: 90+60x20}
+    promql_expr_test:
+      - expr: group by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="RedlockNoSpareNode", instance="b"}', value: 1}]
+
   - name: a store that refuses a write
     interval: 1m
     input_series:
