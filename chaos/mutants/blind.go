@@ -175,7 +175,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "drift-of-a-call-stays", Breaks: "a call that sets the drift sets it for all later ones",
 		Edits: []Edit{{
-			"options.go", "	c.Drift = &drift\n	for ", "	c.Drift = hit(o.Drift)\n	_ = drift\n	for "}},
+			"Options.with", "	c.Drift = &drift\n	for ", "	c.Drift = hit(o.Drift)\n	_ = drift\n	for "}},
 		Trials: byTest("TestTheDriftOfACallIsItsOwn"), Killers: []string{killTest},
 	},
 	{
