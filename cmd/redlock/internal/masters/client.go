@@ -12,20 +12,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Open returns one node per address, without the restart guard. The nodes connect on first use,
-// and the caller closes them.
+// Open returns one node per address. The nodes connect on first use, and the caller closes them.
 func (s *Settings) Open(fencing bool) ([]node.Node, error) {
-	return s.open(s.options(redlock.Options{Fencing: fencing}))
-}
-
-// options returns opts with the key prefix, the timeouts and the default owner from the flags.
-func (s *Settings) options(opts redlock.Options) *redlock.Options {
-	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
-	opts.Owner = cmp.Or(opts.Owner, s.Owner)
-	return &opts
-}
-
-func (s *Settings) open(opts *redlock.Options) ([]node.Node, error) {
 	all, err := s.Nodes()
 	if err != nil {
 		return nil, err
@@ -33,6 +21,7 @@ func (s *Settings) open(opts *redlock.Options) ([]node.Node, error) {
 	if s.NodeTimeout < time.Millisecond || s.NodeTimeout > s.ConnectTimeout() {
 		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", s.NodeTimeout, s.ConnectTimeout())
 	}
+	opts := &redlock.Options{NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), Fencing: fencing}
 	nodes, positions := make([]node.Node, len(all)), map[string]string{}
 	for i, options := range all {
 		if nodes[i], err = redlock.RedisNode(options, opts); err != nil {
@@ -61,12 +50,7 @@ type Client struct {
 // the restart guard in opts, and supply the default owner.
 func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 	opts.RestartGuard = s.RestartGuard
-	complete := s.options(opts)
-	nodes, err := s.open(complete)
-	if err != nil {
-		return nil, err
-	}
-	client, err := redlock.NewFrom(nodes, complete)
+	client, nodes, err := s.newClient(opts)
 	if err != nil {
 		return nil, err
 	}
@@ -85,16 +69,22 @@ func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 // Unguarded returns a second client, without the restart guard, for keys that outlive the guard.
 // It leaves the warnings about unusable nodes to the first client.
 func (s *Settings) Unguarded() (*Client, error) {
-	opts := s.options(redlock.Options{})
-	nodes, err := s.open(opts)
-	if err != nil {
-		return nil, err
-	}
-	client, err := redlock.NewFrom(nodes, opts)
+	client, _, err := s.newClient(redlock.Options{})
 	if err != nil {
 		return nil, err
 	}
 	return &Client{Client: client}, nil
+}
+
+func (s *Settings) newClient(opts redlock.Options) (*redlock.Client, []node.Node, error) {
+	nodes, err := s.Open(opts.Fencing)
+	if err != nil {
+		return nil, nil, err
+	}
+	opts.KeyPrefix, opts.NodeTimeout, opts.ConnectTimeout = s.Prefix, s.NodeTimeout, s.ConnectTimeout()
+	opts.Owner = cmp.Or(opts.Owner, s.Owner)
+	client, err := redlock.NewFrom(nodes, &opts)
+	return client, nodes, err
 }
 
 const unusable = "cannot use a node, so the lock has less redundancy"
