@@ -7,6 +7,7 @@ import (
 	gobuild "go/build"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/sim"
@@ -19,8 +20,8 @@ import (
 // the standard library in which a testing/synctest bubble runs the same way in every process
 // that has GOMAXPROCS=1. Every such schedule is one that the Go specification allows.
 
-// schedulerEdits make that overlay. Their paths are relative to GOROOT/src.
-var schedulerEdits = []Edit{
+// randomnessEdits seed the runtime's random choices. Their paths are relative to GOROOT/src.
+var randomnessEdits = []Edit{
 	// Each bubble has its own random sequence (wyrand), seeded with the bubble's serial number.
 	{"runtime/synctest.go", "type synctestBubble struct {\n", "type synctestBubble struct {\n	draws uint64\n"},
 	{"runtime/rand.go", "func rand() uint64 {\n", `func rand() uint64 {
@@ -38,7 +39,10 @@ var schedulerEdits = []Edit{
 	{"runtime/rand.go", "func maps_rand() uint64 {\n	return rand()", "func maps_rand() uint64 {\n	return 0"},
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(uint64(i+1) * 0xa0761d6478bd642f)"},
 	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = uint64(i+1) * 0xa0761d6478bd642f"},
+}
 
+// preemptionEdits keep the real clock from reordering the goroutines of a bubble.
+var preemptionEdits = []Edit{
 	// A goroutine runs until it blocks. Preemption remains only so that -test.timeout can fire.
 	{"runtime/proc.go", "const forcePreemptNS = 10 * 1000 * 1000", "const forcePreemptNS = 60e9"},
 	{"runtime/proc.go", "!sysretake && int64(pd.syscalltick) != syst {", "!sysretake && (int64(pd.syscalltick) != syst || thread.gp.bubble != nil) {"},
@@ -91,6 +95,23 @@ var errDownloadedToolchain = errors.New("go build cannot overlay a toolchain in 
 // schedulerFiles returns the files that make trials reproducible, by absolute path. It
 // returns an error if the Go installation does not support the overlay.
 func schedulerFiles(ctx context.Context, module string, mutants []Mutant) (map[string]string, error) {
+	files, err := runtimeFiles(ctx, module, slices.Concat(randomnessEdits, preemptionEdits))
+	if err != nil {
+		return nil, err
+	}
+	files[filepath.Join(module, "mutant_tokens.go")] = fmt.Sprintf(seededTokensSource, "redlock")
+	for _, dir := range testPackages(mutants) {
+		pkg, err := gobuild.ImportDir(filepath.Join(module, dir), 0)
+		if err != nil {
+			return nil, err
+		}
+		files[filepath.Join(pkg.Dir, "mutant_tokens_test.go")] = fmt.Sprintf(seededTokensSource, pkg.Name+"_test")
+	}
+	return files, nil
+}
+
+// runtimeFiles returns the files of the standard library with edits applied, by absolute path.
+func runtimeFiles(ctx context.Context, module string, edits []Edit) (map[string]string, error) {
 	cmd := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOMODCACHE")
 	cmd.Dir = module
 	out, err := cmd.Output()
@@ -102,18 +123,11 @@ func schedulerFiles(ctx context.Context, module string, mutants []Mutant) (map[s
 		return nil, errDownloadedToolchain
 	}
 	source := filepath.Join(goroot, "src")
-	changed, err := (&Mutant{Name: "scheduler", Edits: schedulerEdits}).apply(newLibrary(source))
+	changed, err := (&Mutant{Name: "scheduler", Edits: edits}).apply(newLibrary(source))
 	if err != nil {
 		return nil, fmt.Errorf("the scheduler overlay does not fit this version of Go: %w", err)
 	}
-	files := map[string]string{filepath.Join(module, "mutant_tokens.go"): fmt.Sprintf(seededTokensSource, "redlock")}
-	for _, dir := range testPackages(mutants) {
-		pkg, err := gobuild.ImportDir(filepath.Join(module, dir), 0)
-		if err != nil {
-			return nil, err
-		}
-		files[filepath.Join(pkg.Dir, "mutant_tokens_test.go")] = fmt.Sprintf(seededTokensSource, pkg.Name+"_test")
-	}
+	files := map[string]string{}
 	for name, text := range changed {
 		files[filepath.Join(source, name)] = text
 	}

@@ -1,6 +1,6 @@
 // Package sim runs plans in simulated time: the real client, nodes in memory, and
 // a network and clocks that do what the seed says. The same plan and seed give the
-// same history, event for event.
+// same history, event for event, unless the runtime preempts a goroutine.
 package sim
 
 import (
