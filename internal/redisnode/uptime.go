@@ -24,8 +24,9 @@ type process struct {
 
 // parseProcess interprets the result of INFO server, which had arrived by now.
 func parseProcess(info string, err error, now time.Duration) (process, error) {
-	runID := infoField(info, "run_id")
-	seconds, malformed := strconv.ParseInt(infoField(info, "uptime_in_seconds"), 10, 64)
+	fields := ParseInfo(info)
+	runID := fields["run_id"]
+	seconds, malformed := strconv.ParseInt(fields["uptime_in_seconds"], 10, 64)
 	if err == nil && (runID == "" || malformed != nil) {
 		err = errHiddenUptime
 	}
@@ -37,17 +38,21 @@ func parseProcess(info string, err error, now time.Duration) (process, error) {
 	// end of its first second, so that second does not count. The elapsed part of the current
 	// second does, and Redis reports it since version 6.2.
 	uptime := time.Duration(min(max(seconds, 0), int64(maxUptime/time.Second))-1) * time.Second
-	if micros, err := strconv.ParseUint(infoField(info, "server_time_usec"), 10, 64); err == nil {
+	if micros, err := strconv.ParseUint(fields["server_time_usec"], 10, 64); err == nil {
 		uptime += time.Duration(micros%1e6) * time.Microsecond
 	}
 	return process{runID: strings.Clone(runID), started: now - max(uptime, 0)}, nil
 }
 
-// infoField returns the value of a field in the reply to INFO, or "".
-func infoField(info, name string) string {
-	_, rest, _ := strings.Cut("\n"+info, "\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\n")
-	return strings.TrimSpace(value)
+// ParseInfo returns the fields of a reply to INFO.
+func ParseInfo(text string) map[string]string {
+	fields := map[string]string{}
+	for _, line := range strings.Split(text, "\n") {
+		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\r"), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields
 }
 
 // uptime returns a lower bound for the uptime of c's server, or 0 if uptimes are not reported.

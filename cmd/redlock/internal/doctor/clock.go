@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // A reading says how far a master's clock was ahead of ours: from least to most, since the
@@ -145,7 +146,7 @@ func infoTime(ctx context.Context, conn *redis.Conn) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	micros, err := strconv.ParseInt(parseInfo(text)["server_time_usec"], 10, 64)
+	micros, err := strconv.ParseInt(redisnode.ParseInfo(text)["server_time_usec"], 10, 64)
 	if err != nil {
 		return time.Time{}, errOmitted
 	}

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
+
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // infoFields are the INFO fields that checks need. Other fields are ignored, so that a server
@@ -12,16 +13,6 @@ import (
 var infoFields = []string{
 	"redis_version", "redis_mode", "run_id", "uptime_in_seconds", "role", "connected_slaves",
 	"used_memory", "maxmemory", "maxmemory_policy", "evicted_keys", "aof_enabled", "latest_fork_usec",
-}
-
-func parseInfo(text string) map[string]string {
-	fields := map[string]string{}
-	for _, line := range strings.Split(text, "\n") {
-		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\r"), ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields
 }
 
 // record stores a fact, or the reason why it is missing. An empty value counts as omitted.
@@ -39,7 +30,7 @@ func (r *reader) readInfo(ctx context.Context) {
 }
 
 func (m *master) recordInfo(text string, err error) {
-	info := parseInfo(text)
+	info := redisnode.ParseInfo(text)
 	// Valkey reports server_mode. Without either field, cluster_enabled implies the mode.
 	implied := map[string]string{"0": "standalone", "1": "cluster"}[info["cluster_enabled"]]
 	info["redis_mode"] = cmp.Or(info["server_mode"], info["redis_mode"], implied)
@@ -62,7 +53,7 @@ func (r *reader) readRuns(ctx context.Context) {
 		conn := r.reads.Conn()
 		defer conn.Close()
 		text, err := conn.Info(ctx, "server").Result()
-		id := parseInfo(text)["run_id"]
+		id := redisnode.ParseInfo(text)["run_id"]
 		if err != nil || id == "" {
 			r.record("runs", "", "+info", err)
 			return

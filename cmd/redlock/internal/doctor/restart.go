@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 // useGuard completes the fix for a node that can lose locks in a restart.
@@ -66,7 +67,7 @@ func (r *reader) readUptime(ctx context.Context) {
 		return
 	}
 	r.facts["uptime"] = told
-	info := parseInfo(text)
+	info := redisnode.ParseInfo(text)
 	seconds, invalid := strconv.ParseInt(info["uptime_in_seconds"], 10, 32)
 	switch {
 	case isDenial(err):
