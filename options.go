@@ -69,8 +69,9 @@ type Options struct {
 
 	// RestartGuard keeps locks exclusive when nodes restart without their data. Set it to the
 	// longest TTL that any client uses, on every client. A node's vote then counts toward an
-	// acquisition only once the node has been up for that long, plus drift. A longer TTL is
-	// invalid. MinHold may be longer, but restarts can shorten it to RestartGuard.
+	// acquisition only once the node has been up for that long, plus drift. A TTL above
+	// RestartGuard is invalid. MinHold may exceed it, but a restart can shorten the hold to
+	// RestartGuard.
 	//
 	// Redis nodes must allow INFO server, which is sent once per connection. Other nodes must
 	// implement [node.UptimeReporter]. Two addresses of one server count once. The guard does

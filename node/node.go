@@ -61,7 +61,7 @@ type Node interface {
 
 // An UptimeReporter is a Node that can tell when its server has restarted. With
 // redlock.Options.RestartGuard, every node must implement it. A node that wraps another must
-// forward the call.
+// forward ReportUptime to it.
 type UptimeReporter interface {
 	Node
 

@@ -25,8 +25,8 @@ const initialUptime = 3 * redlock.MaxTTL
 
 // Restart simulates a server that crashes and comes back at once without its data. It is like
 // [Node.Down], [Node.Forget] and [Node.Up], but it also resets the node's uptime, so that clients
-// with Options.RestartGuard do not count its votes for a while. A new Node has been up for long
-// enough.
+// with Options.RestartGuard do not count its votes for a while. A Node that was never
+// restarted votes immediately.
 func (n *Node) Restart() {
 	n.Down()
 	n.Forget()

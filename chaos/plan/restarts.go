@@ -47,7 +47,7 @@ func restarts(seed uint64, nodes int) Plan {
 	return p
 }
 
-// drawRestarts draws restarts that follow each other, some of them at once. If endWithAll is set,
+// drawRestarts draws a sequence of restarts, some with almost no pause between them. If endWithAll is set,
 // all nodes restart at the end of the plan.
 func (p *Plan) drawRestarts(d chance.Dice, endWithAll bool) (steps []Step) {
 	const longest = 50 * time.Millisecond // downtime

@@ -151,8 +151,8 @@ func (n *Node) downLocked() {
 	}
 }
 
-// Up starts the node again after [Node.Down], with the keys that it had less
-// those that expired meanwhile, without its scripts, and with a new run ID and no uptime.
+// Up starts the node again after [Node.Down]. It keeps its unexpired keys, loses its scripts,
+// and gets a new run ID. Its uptime starts at zero.
 func (n *Node) Up() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

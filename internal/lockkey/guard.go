@@ -39,7 +39,7 @@ func (r *round) isTooYoung(a node.Answer) bool {
 }
 
 // confirmIfSlow returns set, the result of an attempt that a quorum accepted. A slow attempt
-// is lost unless the same nodes confirm that they still have the key.
+// fails unless the same nodes confirm that they still have the key.
 func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
 	t, nodes := &k.tracker, k.nodes()
 	if nodes.RestartWindow == 0 || nodes.Now()-set.round.start <= confirmAfter {

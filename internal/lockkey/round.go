@@ -196,7 +196,7 @@ func (r *round) apply(req *request, b ballot, e effect, next *request) {
 func (r *round) count(i int, b ballot) {
 	vote := quorum.Fault
 	switch {
-	case r.isTooYoung(b.Answer):
+	case r.isTooYoung(b.Answer): // counts as a fault
 	case b.Vote == node.VoteYes || r.command.Op.Deletes() || r.command.Op == node.OpLook:
 		vote = quorum.Yes
 	case b.Vote.Denies():

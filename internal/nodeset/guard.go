@@ -29,8 +29,8 @@ func (s *shared) isYoung(a node.Answer) bool {
 	return a.RunID != "" && max(a.Uptime, 0) < s.RestartWindow
 }
 
-// Restart returns an error if a, the answer to a request that was sent at sent, comes from a
-// node that has not been up for the restart window. Otherwise it returns nil.
+// Restart returns an error if a comes from a node that has not been up for the restart window,
+// and nil otherwise. sent is the time to which a.Uptime applies.
 func (s *shared) Restart(a node.Answer, sent time.Time) *RestartError {
 	if !s.isYoung(a) {
 		return nil
@@ -44,8 +44,8 @@ var errNoUptime = node.ConfigError(errors.New("the node reported no run ID and u
 // An identity is the server process behind a member. It is immutable.
 type identity struct {
 	runID string
-	first *Member // the member that reached this process first, if that is another
-	err   error   // names first
+	first *Member // another member that already votes for this process, or nil
+	err   error   // reports the duplicate; nil if first is nil
 }
 
 // identities finds members that reach the same server process.
@@ -54,11 +54,11 @@ type identities struct {
 	members []*Member
 }
 
-// Identify records which server process sent a, the answer to op. It returns a configuration
-// error in place of a reply that must not count, because it names no process or another
-// member already votes for that process. Without a restart window, it returns a.
+// Identify records the run ID in a, the answer to op, and returns the answer to count. With the
+// restart guard, a reply becomes a configuration error if it has no run ID, or if another member
+// already votes for the same server. Replies to deletes are not changed.
 func (m *Member) Identify(op node.Op, a node.Answer) node.Answer {
-	if op == node.OpQueue { // the answer is no vote, and its uptime may be long outdated
+	if op == node.OpQueue { // a queue answer is not a vote, and its uptime is from before the wait
 		a.RunID = ""
 		return a
 	}

@@ -69,8 +69,8 @@ func (m *Member) statusLocked() Status {
 	return Status{Node: m.Name, State: h.state(), Since: h.since, Err: h.err, ErrAt: h.errAt, Latency: m.Latency(), VotesAt: h.votesAt}
 }
 
-// Send passes r to the node. A second address of a server does not get to set keys, because it
-// would take the key from the address whose vote counts.
+// Send passes r to the node. If another member votes for the same server, Send rejects commands
+// that set a key, because the other member would then find the key taken.
 func (m *Member) Send(r *node.Request) {
 	if id := m.identity.Load(); id == nil || id.err == nil || !r.Op.Sets() {
 		m.node.Send(r)

@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// open connects c. One round trip after the handshake loads the common scripts and, if the
-// node reports uptimes, identifies the server process.
+// open connects c. After the login, it loads the common scripts and, if the node reports
+// uptimes, sends INFO server in the same round trip.
 func (c *conn) open(ctx context.Context) (err error) {
 	s := c.sender
 	var unusable error

@@ -22,7 +22,7 @@ type process struct {
 	started time.Duration // the latest time at which it may have started, on the sender's clock
 }
 
-// parseProcess interprets the result of INFO server, which had arrived by now.
+// parseProcess interprets the result of INFO server. now is the time after the reply arrived.
 func parseProcess(info string, err error, now time.Duration) (process, error) {
 	fields := ParseInfo(info)
 	runID := fields["run_id"]
@@ -35,8 +35,8 @@ func parseProcess(info string, err error, now time.Duration) (process, error) {
 	}
 
 	// Redis subtracts two wall times in whole seconds. The process may have started at the very
-	// end of its first second, so that second does not count. The elapsed part of the current
-	// second does, and Redis reports it since version 6.2.
+	// end of its first second, so that second does not count. Redis 6.2 and later also report
+	// the elapsed part of the current second, which does count.
 	uptime := time.Duration(min(max(seconds, 0), int64(maxUptime/time.Second))-1) * time.Second
 	if micros, err := strconv.ParseUint(fields["server_time_usec"], 10, 64); err == nil {
 		uptime += time.Duration(micros%1e6) * time.Microsecond

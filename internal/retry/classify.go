@@ -61,7 +61,7 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 		if report.Rollback != nil {
 			rollback = report.Rollback[i]
 		}
-		if known := merge(r, rollback); !known || r.Restart != nil { // it may have lost a holder's key
+		if known := merge(r, rollback); !known || r.Restart != nil { // a restarted node may have lost a holder's key
 			unknown++
 		}
 		if r.Vote.Failed() || r.Restart != nil {
