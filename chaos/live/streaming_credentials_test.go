@@ -125,6 +125,14 @@ func TestStreamingCredentialsReconnectWithTheNewPassword(t *testing.T) {
 	})
 }
 
+// holdOnEveryNode acquires "job" and waits until every node has the key. A waiter could otherwise
+// take the last node first, and would never stay in the queue of a node that lacks the key.
+func holdOnEveryNode(t *testing.T, masters []master) *redlock.Lock {
+	lock := acquire(t, connected(t, masters, patient()), "job", time.Hour)
+	eventually(t, bound, "every node has the key", func() bool { return holders(masters, lock) == len(masters) })
+	return lock
+}
+
 // startWaiter returns once the client is queued for "job". The channel receives Acquire's result.
 func startWaiter(t *testing.T, client *redlock.Client, masters []master) <-chan error {
 	done := make(chan error, 1)
@@ -142,7 +150,7 @@ func startWaiter(t *testing.T, client *redlock.Client, masters []master) <-chan 
 
 func TestStreamingCredentialsRotateForAQueuedWaiter(t *testing.T) {
 	onStreamingCredentials(t, func(t *testing.T, client *redlock.Client, s *credentialStream) {
-		lock := acquire(t, connected(t, s.masters, patient()), "job", time.Hour)
+		lock := holdOnEveryNode(t, s.masters)
 		done := startWaiter(t, client, s.masters)
 		s.rotate("second", "new")
 		s.onServers("ACL", "DELUSER", "first") // also closes the user's connections
@@ -158,7 +166,7 @@ func TestStreamingCredentialsRotateForAQueuedWaiter(t *testing.T) {
 
 func TestStreamingCredentialsOfAQueuedWaiterAreCancelledByClose(t *testing.T) {
 	onStreamingCredentials(t, func(t *testing.T, client *redlock.Client, s *credentialStream) {
-		acquire(t, connected(t, s.masters, patient()), "job", time.Hour)
+		holdOnEveryNode(t, s.masters)
 		done := startWaiter(t, client, s.masters)
 		require.NoError(t, client.Close())
 		require.ErrorIs(t, <-done, redlock.ErrClosed)
