@@ -26,7 +26,7 @@ type Lock struct {
 	client *Client
 	opts   *Options // the client's, or those of the call
 	key    *lockkey.Key
-	ticket retry.Ticket
+	place  retry.Place
 	wall   atomic.Int64 // lease.Since in Unix nanoseconds; computed when a trace first needs it
 
 	mu     sync.Mutex // guards the following fields
@@ -52,8 +52,8 @@ type Lock struct {
 }
 
 // newLock returns a held lock, or false if the client is shutting down or closed.
-func (c *Client) newLock(key *lockkey.Key, state lease.State, opts *Options, ticket retry.Ticket) (*Lock, bool) {
-	l := &Lock{client: c, opts: opts, key: key, ticket: ticket, lease: state}
+func (c *Client) newLock(key *lockkey.Key, state lease.State, opts *Options, place retry.Place) (*Lock, bool) {
+	l := &Lock{client: c, opts: opts, key: key, place: place, lease: state}
 	l.mu.Lock() // once l is registered, Close can find it
 	defer l.mu.Unlock()
 	l.timer = c.nodes.Clock.AfterFunc(state.LostAt-state.Since, l.onTimer)
@@ -238,8 +238,8 @@ func (l *Lock) endAndUnlock(class error, causes ...error) error {
 	if announced {
 		l.traceEnd(reason)
 	}
-	if lost { // a release ends the ticket when it sends its deletes
-		l.ticket.Done()
+	if lost { // a release gives up the place when it sends its deletes
+		l.place.Done()
 	}
 	return reason
 }

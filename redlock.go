@@ -76,7 +76,7 @@ func (a *acquisition) run() (*Lock, error) {
 		if votes.Won && err == nil && validity > a.terms.Margin {
 			// 4. Hold the lock for the remaining validity.
 			state := lease.New(a.terms, now, validity)
-			if lock, ok := a.client.newLock(key, state, a.opts, a.retry.Ticket()); ok {
+			if lock, ok := a.client.newLock(key, state, a.opts, a.retry.Place()); ok {
 				a.retry.Acquired(now - start)
 				return lock, nil
 			}

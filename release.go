@@ -113,8 +113,8 @@ func (l *Lock) deleteKey(ctx context.Context, late bool) error {
 // the key directly only after an ordinary release.
 func (l *Lock) sendRelease(markerTTL time.Duration, late bool) *lockkey.Release {
 	if markerTTL == 0 && !late && !l.client.nodes.Activity.IsDraining() {
-		return l.ticket.Release(l.key)
+		return l.place.Release(l.key)
 	}
-	defer l.ticket.Done()
+	defer l.place.Done()
 	return l.key.Release(markerTTL)
 }

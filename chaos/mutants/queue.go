@@ -56,7 +56,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "turn-lost", Breaks: "a caller that gives up when its turn has come does not give it on",
-		Edits:  []Edit{{"Loop.Next", "l.ticket.Done()", "if l.ctx.Err() == nil || hit(false) { l.ticket.Done() }"}},
+		Edits:  []Edit{{"Loop.Next", "l.place.Done()", "if l.ctx.Err() == nil || hit(false) { l.place.Done() }"}},
 		Trials: queued("crowd-mixed"), Killers: []string{check.CheckIdle, check.CheckLiveness, killLeak},
 	},
 	{

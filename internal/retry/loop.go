@@ -16,7 +16,7 @@ type Loop struct {
 	ctx       context.Context
 	id        uint64
 	waiter    waiter
-	ticket    Ticket
+	place     Place
 	planner   planner
 	watch     queueWatch
 
@@ -50,19 +50,19 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 			return l.key, true
 		}
 	}
-	l.ticket.Done()
+	l.place.Done()
 	return nil, false
 }
 
-// Ticket returns the ticket that the lock must end when it is released or lost.
-func (l *Loop) Ticket() Ticket { return l.ticket }
+// Place returns the place that the lock must give up when it is released or lost.
+func (l *Loop) Place() Place { return l.place }
 
 // Acquired records that the current attempt succeeded.
 func (l *Loop) Acquired(elapsed time.Duration) {
 	l.freeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
-	if l.ticket.entry != nil {
-		l.ticket.entry.Hold()
+	if l.place.entry != nil {
+		l.place.entry.Hold()
 	}
 }
 
@@ -109,8 +109,8 @@ func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 // underlying requests began.
 func (l *Loop) record(f *Failure, asked time.Duration) {
 	l.last = f
-	if l.ticket.entry != nil {
-		l.ticket.entry.Fail(f, asked)
+	if l.place.entry != nil {
+		l.place.entry.Fail(f, asked)
 	}
 }
 
@@ -127,7 +127,7 @@ func (l *Loop) awaitTurn() *lockkey.Key {
 		return nil
 	}
 	entry := s.waiters.Join(key, &l.waiter)
-	l.ticket.entry, l.step.queue = entry, entry.Contended()
+	l.place.entry, l.step.queue = entry, entry.Contended()
 	if ready := entry.Ready(); ready == nil || l.await(l.ctx, ready, nil) {
 		return l.waiter.key
 	}
@@ -157,7 +157,7 @@ func (l *Loop) delay() bool {
 		return true
 	}
 	l.reportWait(d, "")
-	if entry := l.ticket.entry; entry != nil && l.step.backoff {
+	if entry := l.place.entry; entry != nil && l.step.backoff {
 		return l.sleep(l.ctx, l.planner.RetryMin, nil) && l.sleep(l.ctx, d-l.planner.RetryMin, entry.Joined())
 	}
 	return l.sleep(l.ctx, d, nil)

@@ -19,8 +19,8 @@ import (
 // is interrupted, the step's time is up, or no node can queue.
 func (l *Loop) awaitGrant() bool {
 	ctx, route := l.ctx, &waitlist.Route{}
-	if l.ticket.entry != nil {
-		route = l.ticket.entry.Route()
+	if l.place.entry != nil {
+		route = l.place.entry.Route()
 	}
 	limited := l.step.queueFor > 0
 	if limited {

@@ -68,29 +68,29 @@ type waiter struct {
 	key  *lockkey.Key // set by the previous holder before it wakes the caller
 }
 
-// A Ticket is a holder's place at the front of its client's wait list. The next caller
-// proceeds when the ticket is done. The zero Ticket belongs to no list.
-type Ticket struct {
+// A Place is a holder's position at the front of its client's wait list. The next caller
+// proceeds when the holder calls Done. The zero Place belongs to no list.
+type Place struct {
 	entry *waitlist.Entry[waiter, Failure]
 }
 
 // Done lets the next caller proceed. Further calls do nothing.
-func (t Ticket) Done() {
-	if t.entry != nil {
-		t.entry.Done()
+func (p Place) Done() {
+	if p.entry != nil {
+		p.entry.Done()
 	}
 }
 
-// Release starts to release the holder's key, and ends the ticket. It hands the key directly
+// Release starts to release the holder's key, and gives up the place. It hands the key directly
 // to the next caller if one is waiting and other clients have not waited too long.
-func (t Ticket) Release(key *lockkey.Key) *lockkey.Release {
-	if t.entry != nil {
-		if next, wake := t.entry.Handoff(); next != nil {
+func (p Place) Release(key *lockkey.Key) *lockkey.Release {
+	if p.entry != nil {
+		if next, wake := p.entry.Handoff(); next != nil {
 			defer wake()
 			next.key = lockkey.New(&next.spec)
-			return key.HandOff(next.key, t.entry.HandingOff)
+			return key.HandOff(next.key, p.entry.HandingOff)
 		}
 	}
-	defer t.Done()
+	defer p.Done()
 	return key.Release(0)
 }
