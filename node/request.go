@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -74,7 +75,7 @@ type Answer struct {
 	Position int
 
 	// Fence is the fencing token that the node issued, in a VoteYes answer to OpAcquire, OpHeal,
-	// OpSwap or OpNumber with Command.Fences set. Otherwise it is zero.
+	// OpSwap, OpReplace or OpNumber with Command.Fences set. Otherwise it is zero.
 	Fence int64
 
 	// Replaced reports, in a VoteYes answer to OpSwap, that the key held Command.Old. If it is
@@ -125,6 +126,21 @@ type LateReceiver interface {
 	Receiver
 	// AnsweredLate is called at most once for a request, after Answered.
 	AnsweredLate(r *Request, a Answer)
+}
+
+// A contextReceiver is a Receiver that knows which call its requests belong to.
+type contextReceiver interface {
+	Context() context.Context
+}
+
+// Context returns a context with the values of the call that caused the request, for use in
+// tracing. The requests of a held lock belong to its acquisition. The context is never cancelled,
+// and has no values if the request belongs to background cleanup.
+func (r *Request) Context() context.Context {
+	if to, ok := r.To.(contextReceiver); ok {
+		return to.Context()
+	}
+	return context.Background()
 }
 
 // ReceiverFunc adapts a function to the [Receiver] interface.

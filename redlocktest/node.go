@@ -181,7 +181,7 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 		return node.Answer{Vote: node.VoteYes}
 	case c.Op == node.OpQueue:
 		return node.Answer{Vote: node.VoteQueued, Value: found.value, Position: n.positionLocked(c)}
-	case c.Op.Sets() && (!ok || c.Op == node.OpSwap && found.value == c.Old):
+	case maySet(c, found.value, ok):
 		answer := n.numberLocked(c)
 		if answer.Vote == node.VoteYes {
 			expires := later(now, c.TTL)
@@ -189,7 +189,7 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 				expires = max(expires, found.expires)
 			}
 			n.putLocked(c.Key, entry{c.Value, expires}, now)
-			answer.Replaced = ok
+			answer.Replaced = ok && c.Op == node.OpSwap
 		}
 		return answer
 	case !ok:
@@ -201,6 +201,14 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 	}
 	n.changeLocked(c, found, now)
 	return n.numberLocked(c)
+}
+
+// maySet reports whether c sets a key that has the value found, or that does not exist.
+func maySet(c *Record, found string, exists bool) bool {
+	if exists {
+		return (c.Op == node.OpSwap || c.Op == node.OpReplace) && found == c.Old
+	}
+	return c.Op.Sets() && c.Op != node.OpReplace
 }
 
 // numberLocked returns VoteYes, with the next fencing token if c requires one. It returns

@@ -41,6 +41,9 @@ var queueSource string
 //go:embed lua/swap.lua
 var swapSource string
 
+//go:embed lua/replace.lua
+var replaceSource string
+
 // opPass stands for OpRelease with Pass, which has a script of its own: what knows of
 // queues takes longer.
 const opPass = node.OpCount
@@ -56,6 +59,7 @@ var sources = compact([node.OpCount + 1]string{
 	node.OpRaise:   raiseSource,
 	node.OpQueue:   turnsSource + queueSource,
 	node.OpSwap:    swapSource,
+	node.OpReplace: replaceSource,
 	opPass:         turnsSource + passSource,
 })
 
@@ -136,7 +140,7 @@ func appendCommand(b []byte, c *node.Command, hash, channel string) []byte {
 	switch {
 	case c.Op == node.OpMark:
 		cmd.Add(c.Mark())
-	case c.Op == node.OpSwap:
+	case c.Op == node.OpSwap, c.Op == node.OpReplace:
 		cmd.Add(c.Old)
 	case c.Op == node.OpQueue && c.First:
 		cmd.Add(channel, "1")

@@ -1,0 +1,55 @@
+package redlocktest
+
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/node"
+)
+
+// Rules for OpReplace. A node opts out by answering node.ErrUnsupported.
+
+const noReplace = "the node does not support OpReplace: Client.Resume is unavailable"
+
+func replaceCommand(key, value, old string, ttl time.Duration) *node.Command {
+	c := command(node.OpReplace, key, value, ttl)
+	c.Old = old
+	return c
+}
+
+func replaceNeedsOld(s *subject) {
+	key, first, second := s.key(), newValue(), newValue()
+	replace := func(old string, ttl time.Duration) node.Answer {
+		return s.prepare(replaceCommand(key, second, old, ttl), patience/2).send().wait()
+	}
+	a := replace(first, long)
+	if isUnsupported(a) {
+		s.Skip(noReplace)
+	}
+	s.expect("replace of a free key", a, node.VoteAbsent)
+	s.expect("acquire after the replace of a free key", s.acquire(key, first, long), node.VoteYes)
+
+	s.expect("replace of another value", replace(newValue(), long), node.VoteForeign)
+	s.expectHolder(key, first)
+
+	ttl, start := 150*time.Millisecond, time.Now()
+	s.expect("replace of the old value", replace(first, ttl), node.VoteYes)
+	s.expect("release of the old value", s.release(key, first), node.VoteForeign)
+	s.expectExpiry(key, start, ttl)
+}
+
+func replaceNumbers(s *subject) {
+	c := s.counted()
+	key, first, second := s.key(), newValue(), newValue()
+	acquired := c.number(command(node.OpAcquire, key, first, long), 1)
+	a := c.number(replaceCommand(key, second, first, long), 1)
+	if isUnsupported(a) {
+		s.Skip(noReplace)
+	}
+	s.expect("replace of the old value", a, node.VoteYes)
+	if a.Fence != acquired.Fence+1 {
+		s.Fatalf("replace issued fencing token %d, want %d", a.Fence, acquired.Fence+1)
+	}
+	c.expectNoNumber("replace of another value", c.number(replaceCommand(key, first, first, long), a.Fence+1000))
+	s.release(key, second)
+	c.expectNext("replace", a.Fence+1)
+}
