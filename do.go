@@ -19,37 +19,47 @@ import (
 // unconfirmed release is reported only to [Trace].Released.
 //
 // A lock prevents overlap, not repetition: a caller that waited runs fn after the previous
-// holder has finished. See [Client.TryDo], [SkipHeld] and [HoldAtLeast]. Functions that nest
-// several locks must acquire them in the same order.
+// holder has finished. See [Client.TryDo], [SkipHeld] and [HoldAtLeast]. To hold several
+// locks, use [Client.DoAll]; nested calls of Do must acquire them in the same order.
 func (c *Client) Do(ctx context.Context, name string, ttl time.Duration, fn func(ctx context.Context, lock *Lock) error, call ...CallOption) error {
-	return c.do(ctx, name, ttl, fn, call, true)
+	return do(ctx, c, name, ttl, call, fn, func() (*Lock, error) { return c.Acquire(ctx, name, ttl, call...) })
 }
 
 // TryDo is like [Client.Do], but returns [ErrHeld] instead of waiting for another holder.
 // Use it for a job that several servers start at the same time.
 func (c *Client) TryDo(ctx context.Context, name string, ttl time.Duration, fn func(ctx context.Context, lock *Lock) error, call ...CallOption) error {
-	return c.do(ctx, name, ttl, fn, call, false)
+	return do(ctx, c, name, ttl, call, fn, func() (*Lock, error) { return c.TryAcquire(ctx, name, ttl, call...) })
 }
 
-func (c *Client) do(
-	ctx context.Context, name string, ttl time.Duration,
-	fn func(context.Context, *Lock) error, call []CallOption, wait bool,
+// A handle is a *Lock or a *LockSet.
+type handle interface {
+	Err() error
+	Context(ctx context.Context) (context.Context, context.CancelFunc)
+	KeepAlive(k KeepAliveOptions) error
+	Release(ctx context.Context) error
+	setInCall(inCall bool)
+}
+
+// do runs fn under the result of acquire. name identifies that result in errors.
+func do[H handle](
+	ctx context.Context, c *Client, name string, ttl time.Duration, call []CallOption,
+	fn func(context.Context, H) error, acquire func() (H, error),
 ) error {
 	if fn == nil {
-		return fmt.Errorf("redlock: %w: nil function", ErrInvalid)
+		return errNilFunc
 	}
 	if err := c.checkKeepAlive(ttl, call); err != nil {
 		return err
 	}
 	if !c.nodes.Activity.TryEnter() {
-		return acquireClosedError(name)
+		return closedError(opAcquire, name)
 	}
 	defer c.nodes.Activity.Leave()
-	lock, err := c.acquire(ctx, name, ttl, call, wait)
+	lock, err := acquire()
 	if err != nil {
 		return err
 	}
-	lock.setInDo()
+	lock.setInCall(true)
 	defer lock.Release(ctx) //nolint:errcheck // the trace reports it
 	keepAliveErr := lock.KeepAlive(KeepAliveOptions{})
 	work, cancel := lock.Context(ctx)
@@ -57,13 +67,16 @@ func (c *Client) do(
 	work, stop := c.untilDraining(work)
 	defer stop()
 	if c.nodes.Activity.IsDraining() {
-		return acquireClosedError(name)
+		return closedError(opAcquire, name)
 	}
 	if err := cmp.Or(keepAliveErr, lock.Err()); err != nil {
 		return err
 	}
-	return runError(lock, fn(work, lock))
+	err = fn(work, lock)
+	return runError(name, err, lock.Err())
 }
+
+var errNilFunc = fmt.Errorf("redlock: %w: nil function", ErrInvalid)
 
 // checkKeepAlive returns an error if a lock with these arguments could not be kept alive.
 func (c *Client) checkKeepAlive(ttl time.Duration, call []CallOption) error {
@@ -81,16 +94,16 @@ func (c *Client) checkKeepAlive(ttl time.Duration, call []CallOption) error {
 	return opts.KeepAlive.fits(terms)
 }
 
-func (l *Lock) setInDo() {
+func (l *Lock) setInCall(inCall bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.inDo = true
+	l.inCall = inCall
 }
 
-func (l *Lock) isInDo() bool {
+func (l *Lock) isInCall() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.inDo
+	return l.inCall
 }
 
 // A scope lists the locks from whose contexts a context descends, innermost first. It lets
@@ -124,7 +137,7 @@ func (c *Client) checkNotHeld(ctx context.Context, name string) error {
 // enclosingDo returns the lock of this client's Do from whose function ctx descends, or nil.
 func (c *Client) enclosingDo(ctx context.Context) *Lock {
 	for s := scopeOf(ctx); s != nil; s = s.outer {
-		if s.lock.client == c && s.lock.isInDo() {
+		if s.lock.client == c && s.lock.isInCall() {
 			return s.lock
 		}
 	}
@@ -137,7 +150,7 @@ func (c *Client) enclosingDo(ctx context.Context) *Lock {
 // errors.Is does not match redlock errors returned by the function, so the [ErrHeld] of a
 // nested lock is never mistaken for a skipped run. Inspect Err for those.
 type RunError struct {
-	Name string // of the lock
+	Name string // of the lock, or the first of the names given to DoAll
 	Err  error  // the function's result
 	Lost error  // wraps ErrLost if the lock ended before the function returned, or is nil
 }
@@ -172,14 +185,14 @@ func Ran(err error) bool {
 	return err == nil || errors.As(err, &run)
 }
 
-// runError returns the result of a run, or nil.
-func runError(l *Lock, err error) error {
-	lost := l.Err()
+// runError returns the result of a run, or nil. err is the function's result, and lost is
+// that of Lock.Err afterward.
+func runError(name string, err, lost error) error {
 	if !errors.Is(lost, ErrLost) {
 		lost = nil
 	}
 	if err == nil && lost == nil {
 		return nil
 	}
-	return &RunError{Name: l.Name(), Err: err, Lost: lost}
+	return &RunError{Name: name, Err: err, Lost: lost}
 }

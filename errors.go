@@ -27,7 +27,7 @@ var (
 	// running, so the work must stop.
 	ErrLost = errors.New("lock lost")
 
-	// ErrReleased means that the lock has already been released.
+	// ErrReleased means that the lock has already been released or detached.
 	ErrReleased = errors.New("lock already released")
 
 	// ErrInvalid means that an argument or option is invalid. Nothing was sent.

@@ -120,14 +120,7 @@ func (l *Lock) extendFailed(replies []nodeset.Reply, connectWait time.Duration) 
 }
 
 // countDenials returns how many nodes replied that they do not hold the command's value.
-func countDenials(replies []nodeset.Reply) (n int) {
-	for _, r := range replies {
-		if r.Vote.Denies() {
-			n++
-		}
-	}
-	return n
-}
+func countDenials(replies []nodeset.Reply) int { return nodeset.Count(replies, node.Vote.Denies) }
 
 // extendInterrupted returns the error of an extension that ctx or Close has interrupted.
 func (l *Lock) extendInterrupted(ctx context.Context, cause error) error {

@@ -67,8 +67,8 @@ func (t *Trace) retryHooks(quorum int) (hooks retry.Hooks) {
 	return hooks
 }
 
-// tracedRun runs the acquisition between the AcquireStart and AcquireDone hooks.
-func (a *acquisition) tracedRun(id uint64) (*Lock, error) {
+// traced calls run between the AcquireStart and AcquireDone hooks.
+func (a *acquisition) traced(id uint64, run func() (*Lock, error)) (*Lock, error) {
 	t := a.opts.Trace
 	if t.AcquireStart != nil {
 		t.AcquireStart(a.caller, AcquireStartInfo{Name: a.name, Call: id})
@@ -77,7 +77,7 @@ func (a *acquisition) tracedRun(id uint64) (*Lock, error) {
 	if t.AcquireDone != nil {
 		began = time.Now()
 	}
-	l, err := a.run()
+	l, err := run()
 	if t.AcquireDone != nil {
 		info := LockInfo{Name: a.name}
 		if l != nil {

@@ -103,6 +103,19 @@ func (l *Lock) KeepAlive(k KeepAliveOptions) error {
 	return nil
 }
 
+// stopKeepAlive undoes KeepAlive. It waits for an extension that is in progress.
+func (l *Lock) stopKeepAlive() {
+	semaphore := l.extendSemaphore()
+	semaphore <- struct{}{}
+	defer func() { <-semaphore }()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.keepAlive != nil {
+		l.keepAlive.timer.Stop()
+		l.keepAlive = nil
+	}
+}
+
 // onRenewalDue renews l, and then the locks that queued up meanwhile. If too many renewals
 // are running, it leaves l to one of them.
 func (l *Lock) onRenewalDue() {
@@ -145,5 +158,8 @@ func (l *Lock) nextRenewal() (lease.Renewal, bool) {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.keepAlive == nil { // stopped after its timer had fired
+		return lease.Renewal{}, false
+	}
 	return l.keepAlive.Next(&l.lease, now, l.opts.terms)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/internal/retry"
 )
 
-// A Lock is an acquired lock. It is held until it is released or lost, and never again
-// after that. It is safe for concurrent use. A nil or zero Lock was never acquired: its
+// A Lock is an acquired lock. It is held until it is released, detached or lost, and never
+// again after that. It is safe for concurrent use. A nil or zero Lock was never acquired: its
 // methods return [ErrInvalid] or zero values.
 //
 // Run the protected work under [Lock.Context], or check [Lock.Err] before each step of it.
@@ -45,7 +45,7 @@ type Lock struct {
 	denied    bool // so many nodes have lost the key that no quorum is left
 	released  bool // Release was called
 	late      bool // the validity had ended when Release was first called
-	inDo      bool // a function of Do runs under the lock
+	inCall    bool // Do, or an acquisition of several names, is responsible for releasing the lock
 	announced bool // the trace has been told of the acquisition
 
 	delaysShutdown bool // see scheduleCleanupLocked

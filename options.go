@@ -21,6 +21,7 @@ const (
 	MaxName  = 1024                      // bytes in a lock name, without KeyPrefix; a name must not end in " (waiting)"
 	MaxTTL   = 10 * 365 * 24 * time.Hour // the longest TTL
 	MaxOwner = 200                       // bytes in Options.Owner
+	MaxNames = 100                       // distinct names in a LockSet
 	MaxNodes = 64                        // nodes per client
 )
 

@@ -67,7 +67,7 @@ func nodeResults(replies []nodeset.Reply) []NodeResult {
 // not wrap the errors in Nodes, so a node's timeout never matches context.DeadlineExceeded.
 // Tests may construct a QuorumError directly.
 type QuorumError struct {
-	Op    string // "acquire", "extend", "release", "connect", "look" or "raise"
+	Op    string // "acquire", "resume", "extend", "release", "connect", "look" or "raise"
 	Name  string // of the lock; empty for "connect"
 	Need  int    // the quorum
 	Nodes []NodeResult

@@ -2,15 +2,9 @@ package redlock
 
 import (
 	"context"
-	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lease"
-	"github.com/quorumlock/redlock/internal/lockkey"
-	"github.com/quorumlock/redlock/internal/quote"
-	"github.com/quorumlock/redlock/internal/retry"
-	"github.com/quorumlock/redlock/node"
 )
 
 // TryAcquire acquires the named lock for ttl, without waiting for a current holder.
@@ -45,17 +39,6 @@ func (c *Client) Acquire(ctx context.Context, name string, ttl time.Duration, ca
 	return c.acquire(ctx, name, ttl, call, true)
 }
 
-// An acquisition is one call of TryAcquire or Acquire.
-type acquisition struct {
-	client *Client
-	caller context.Context
-	ctx    context.Context // caller, limited by WaitLimit
-	name   string
-	opts   *Options
-	terms  lease.Terms
-	retry  *retry.Loop
-}
-
 // run is the Redlock algorithm: https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/.
 func (a *acquisition) run() (*Lock, error) {
 	for {
@@ -85,73 +68,4 @@ func (a *acquisition) run() (*Lock, error) {
 		// 5. Otherwise delete the key on every node, even those that did not answer.
 		a.retry.Failed(key.Rollback(a.ctx, votes), start, now-start)
 	}
-}
-
-// calls numbers the acquisitions of all clients, because clients may share a Trace.
-var calls atomic.Uint64
-
-// acquire checks the arguments, runs the acquisition and reports it to the trace.
-func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, call []CallOption, wait bool) (*Lock, error) {
-	a, err := c.newAcquisition(ctx, name, ttl, call)
-	if err != nil {
-		return nil, err
-	}
-	if !c.nodes.Activity.TryEnter() {
-		return nil, acquireClosedError(name)
-	}
-	defer c.nodes.Activity.Leave()
-	if ctx.Err() != nil {
-		return nil, c.newError(node.OpAcquire, name).withContext(ctx)
-	}
-	if a.opts.WaitLimit > 0 {
-		var cancel context.CancelFunc
-		a.ctx, cancel = context.WithTimeout(ctx, a.opts.WaitLimit)
-		defer cancel()
-	}
-	id := calls.Add(1)
-	a.retry = retry.NewLoop(a.ctx, c.scheduler, id, a.keySpec(), a.opts.retryPolicy(wait))
-	return a.tracedRun(id)
-}
-
-func (c *Client) newAcquisition(ctx context.Context, name string, ttl time.Duration, call []CallOption) (acquisition, error) {
-	if err := c.checkName(name); err != nil {
-		return acquisition{}, err
-	}
-	opts, err := c.opts.with(call)
-	if err != nil {
-		return acquisition{}, err
-	}
-	terms, err := opts.terms(ttl)
-	if err != nil {
-		return acquisition{}, err
-	}
-	a := acquisition{client: c, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms}
-	return a, c.checkNotHeld(ctx, name)
-}
-
-func (a *acquisition) keySpec() lockkey.Spec {
-	return lockkey.Spec{
-		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.opts.key(a.name),
-		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.opts.NodeTimeout,
-	}
-}
-
-// failure returns the error of an acquisition that has ended without a lock.
-func (a *acquisition) failure() error {
-	f, interrupted := a.retry.Result()
-	err := acquireError(a.name, a.client.nodes.Quorum, f)
-	switch {
-	case !interrupted:
-		return err
-	case a.caller.Err() != nil:
-		return err.withContext(a.caller)
-	case a.client.nodes.Activity.IsDraining():
-		return fmt.Errorf("redlock: acquire %s: interrupted by shutdown: %w", quote.Name(a.name), ErrClosed)
-	default:
-		return err.withLimit(a.opts.WaitLimit)
-	}
-}
-
-func acquireClosedError(name string) error {
-	return fmt.Errorf("redlock: acquire %s: %w", quote.Name(name), ErrClosed)
 }

@@ -28,27 +28,32 @@ var errEnded = errors.New("it had ended before the release")
 //     have run. A release within StopMargin is in time.
 //   - [ErrNoQuorum] if too few nodes confirmed. The client keeps trying in the background,
 //     and Release can be called again.
-//   - [ErrReleased] if another call has released the lock.
+//   - [ErrReleased] if another call has released or detached the lock.
 //   - [ErrClosed] if the client is closed. The keys remain until they expire.
 func (l *Lock) Release(ctx context.Context) error {
 	if !l.valid() {
 		return invalidLock("Release")
 	}
+	return l.releaseWith(ctx, l.opts.MinHold)
+}
+
+// releaseWith is Release with the given minimum hold.
+func (l *Lock) releaseWith(ctx context.Context, minHold time.Duration) error {
 	// Enter before the lock stops being held, so that Shutdown sees one or the other.
 	l.client.nodes.Activity.Enter()
 	defer l.client.nodes.Activity.Leave()
 	hook := l.opts.Trace.Released
 	if hook == nil {
-		return l.releaseOnce(ctx)
+		return l.releaseOnce(ctx, minHold)
 	}
 	began := time.Now()
-	err := l.releaseOnce(ctx)
+	err := l.releaseOnce(ctx, minHold)
 	hook(ctx, ReleasedInfo{LockInfo: l.info(), Elapsed: time.Since(began), Err: err})
 	return err
 }
 
 // releaseOnce releases the lock, or shares the result of another call that does or did.
-func (l *Lock) releaseOnce(ctx context.Context) error {
+func (l *Lock) releaseOnce(ctx context.Context, minHold time.Duration) error {
 	now := l.now()
 	_ = l.check(now) // an expired lock is lost, not released
 
@@ -70,7 +75,7 @@ func (l *Lock) releaseOnce(ctx context.Context) error {
 	l.stopDelayingShutdownLocked() // this call deletes the keys now
 	_ = l.endAndUnlock(ErrReleased)
 
-	call.err = l.deleteKey(ctx, late)
+	call.err = l.deleteKey(ctx, minHold, late)
 	if errors.Is(call.err, ErrNoQuorum) { // the next call tries again
 		l.mu.Lock()
 		l.release = nil
@@ -81,7 +86,7 @@ func (l *Lock) releaseOnce(ctx context.Context) error {
 }
 
 // deleteKey deletes the key of a lock that has ended. late means that it was lost first.
-func (l *Lock) deleteKey(ctx context.Context, late bool) error {
+func (l *Lock) deleteKey(ctx context.Context, minHold time.Duration, late bool) error {
 	nodes, state := l.client.nodes, l.state()
 	if nodes.Activity.IsClosed() {
 		return l.endError(ErrClosed)
@@ -92,7 +97,7 @@ func (l *Lock) deleteKey(ctx context.Context, late bool) error {
 		connectWait, _ = nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, left))
 	}
 
-	result := l.sendRelease(state.MarkerTTL(l.opts.MinHold, l.now()), late).Wait()
+	result := l.sendRelease(state.MarkerTTL(minHold, l.now()), late).Wait()
 	switch {
 	case result.Err != nil:
 		return l.endError(ErrClosed)

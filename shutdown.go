@@ -40,8 +40,9 @@ func listNames(names []string) string {
 // of [Client.Do], and releases locks that have [Options].ReleaseOnShutdown. It then waits for
 // those functions and for all pending deletes, reconnecting if necessary, until ctx ends.
 //
-// A nil result means that no key of this client blocks a lock. Only a minority of failed
-// nodes, which get one more second, may still have keys. Otherwise the error wraps:
+// A nil result means that no key of this client blocks a lock, unless the lock was detached.
+// Only a minority of failed nodes, which get one more second, may still have keys. Otherwise
+// the error wraps:
 //   - a [LeftError], if other locks are still held. Shutdown does not release them, because
 //     their work may still be running.
 //   - [ErrNoQuorum], if too few nodes confirmed a delete within ConnectTimeout.
@@ -59,7 +60,7 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	activity := &c.nodes.Activity
 	activity.Drain()
 	for _, l := range c.held() {
-		if l.opts.ReleaseOnShutdown && !l.isInDo() {
+		if l.opts.ReleaseOnShutdown && !l.isInCall() {
 			activity.Enter()
 			go func() {
 				defer activity.Leave()

@@ -15,7 +15,8 @@ import (
 // such as keep-alive. Its cancellation is irrelevant.
 //
 // Each AcquireStart is followed by one AcquireDone, and each successful AcquireDone by one
-// Ended. The Info structs may gain fields.
+// Ended. [Client.Resume] counts as an acquisition, and so does each try for a name of a
+// [LockSet]. The Info structs may gain fields.
 type Trace struct {
 	// AcquireStart is called when an acquisition with valid arguments begins.
 	AcquireStart func(ctx context.Context, i AcquireStartInfo)
@@ -36,7 +37,7 @@ type Trace struct {
 	// Extended is called after each manual or automatic extension, even a failed one.
 	Extended func(ctx context.Context, i ExtendedInfo)
 
-	// Ended is called when a lock is released or lost.
+	// Ended is called when a lock is released, detached or lost.
 	Ended func(ctx context.Context, i EndedInfo)
 
 	// Released is called after each call of Release, even for a lock that had already ended.

@@ -28,7 +28,7 @@ var powerMutants = []Mutant{
 	},
 	{
 		Name: "do-does-not-keep-alive", Breaks: "the lock of a function of Do is not extended",
-		Edits:  []Edit{{"Client.do", "lock.KeepAlive(KeepAliveOptions{})", "hit[error](nil)"}},
+		Edits:  []Edit{{"do", "lock.KeepAlive(KeepAliveOptions{})", "hit[error](nil)"}},
 		Trials: simulated("calls"), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -10,8 +10,8 @@ var shutdownMutants = []Mutant{
 	{
 		Name: "release-not-counted-from-its-start", Breaks: "Shutdown does not wait for a Release that has not sent its deletes yet",
 		Edits: []Edit{
-			{"Lock.Release", "l.client.nodes.Activity.Enter()", "reached()"},
-			{"Lock.Release", "defer l.client.nodes.Activity.Leave()", ""},
+			{"Lock.releaseWith", "l.client.nodes.Activity.Enter()", "reached()"},
+			{"Lock.releaseWith", "defer l.client.nodes.Activity.Leave()", ""},
 		},
 		Trials: byTest("TestShutdownWaitsForAReleaseThatHasSentNothingYet"), Killers: []string{killTest},
 	},

@@ -26,6 +26,9 @@ type Entry struct {
 	abandoned bool // the delete was withdrawn while it waited for the previous command
 }
 
+// Adopted returns the Entry of a token that another process set, and that the node may hold.
+func Adopted() Entry { return Entry{touched: true, granted: true, held: true} }
+
 // An Effect is what an answer changed.
 type Effect struct {
 	Settled bool // the last open SET has been answered

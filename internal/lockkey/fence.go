@@ -66,10 +66,10 @@ func (k *Key) agreeOnFence(ctx context.Context, result Result) Result {
 	k.fence = fence
 	result.Won, result.fenceConflict = fence != 0, result.Won && fence == 0
 	if fence > proposed { // otherwise every node with the key has already reached it
-		sendRaise(t.env, t.key, fence, t.timeout, false)
+		sendRaise(t.ctx, t.env, t.key, fence, t.timeout, false)
 	}
 	if hook := t.env.Hooks.Fenced; hook != nil {
-		hook(k.ctx, k.name, t.value.Token(), fence, rounds)
+		hook(t.ctx, k.name, t.value.Token(), fence, rounds)
 	}
 	return result
 }
@@ -106,13 +106,13 @@ func (r *round) fences() []int64 {
 
 // RaiseFence makes the nodes issue only tokens above fence for key.
 func RaiseFence(ctx context.Context, env *Env, key string, fence int64) Result {
-	return awaitVotes(ctx, env.Nodes.Activity.Draining, sendRaise(env, key, fence, env.Nodes.NodeTimeout, true))
+	return awaitVotes(ctx, env.Nodes.Activity.Draining, sendRaise(ctx, env, key, fence, env.Nodes.NodeTimeout, true))
 }
 
 // sendRaise uses a tracker of its own, so that it does not delay the lock's requests.
-func sendRaise(env *Env, key string, fence int64, timeout time.Duration, fallback bool) *round {
+func sendRaise(ctx context.Context, env *Env, key string, fence int64, timeout time.Duration, fallback bool) *round {
 	t := &tracker{}
-	t.init(env, key, "", timeout, 0)
+	t.init(ctx, env, key, "", timeout, 0)
 	r := newRound(t, t.fencedCommand(node.OpRaise, 0, fence), env.Nodes.Quorum)
 	r.addAll()
 	r.broadcast(fallback)

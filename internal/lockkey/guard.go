@@ -24,7 +24,7 @@ const (
 // the restart window, or 0 without the guard.
 func minUptime(op node.Op, window time.Duration) time.Duration {
 	switch op {
-	case node.OpAcquire, node.OpNumber:
+	case node.OpAcquire, node.OpReplace, node.OpNumber:
 		return window
 	case node.OpExtend:
 		return min(extendAfter, window)
@@ -45,8 +45,7 @@ func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
 	if nodes.RestartWindow == 0 || nodes.Now()-set.round.start <= confirmAfter {
 		return set
 	}
-	// An extension never shortens a key, so this one only checks that the key exists.
-	r := newRound(t, t.command(node.OpExtend, time.Millisecond), nodes.Quorum)
+	r := newRound(t, t.checkCommand(), nodes.Quorum)
 	r.minUptime = nodes.RestartWindow
 	r.suspects.forced.Store(true)
 	_, _, ballots := set.round.votes.Result()

@@ -12,7 +12,7 @@ import (
 // timed out. It returns an error if ctx ends or the client starts draining.
 func Inspect(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) ([]nodeset.Reply, error) {
 	t := &tracker{}
-	t.init(env, key, "", timeout, 0)
+	t.init(ctx, env, key, "", timeout, 0)
 	r := newRound(t, t.command(node.OpLook, 0), len(t.slots))
 	r.suspects.forced.Store(true)
 	for i := range r.requests {

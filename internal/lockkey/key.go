@@ -52,7 +52,6 @@ type Spec struct {
 // Enqueue, Start, Set and Rollback. The methods for a held lock are safe for concurrent use.
 type Key struct {
 	tracker tracker
-	ctx     context.Context
 	name    string
 	ttl     time.Duration
 	fence   int64
@@ -65,8 +64,8 @@ type Key struct {
 
 // New returns a key with a new token. It sends nothing.
 func New(spec *Spec) *Key {
-	k := &Key{ctx: spec.Context, name: spec.Name, ttl: spec.Terms.TTL}
-	k.tracker.init(spec.Env, spec.Key, token.New(spec.Owner), spec.NodeTimeout, spec.Terms.KeyLife())
+	k := &Key{name: spec.Name, ttl: spec.Terms.TTL}
+	k.tracker.init(spec.Context, spec.Env, spec.Key, token.New(spec.Owner), spec.NodeTimeout, spec.Terms.KeyLife())
 	return k
 }
 
@@ -80,7 +79,7 @@ func (k *Key) Value() token.Value { return k.tracker.value }
 func (k *Key) Fence() int64 { return k.fence }
 
 // Context returns a context with the values of the acquisition's. It is never cancelled.
-func (k *Key) Context() context.Context { return context.WithoutCancel(k.ctx) }
+func (k *Key) Context() context.Context { return context.WithoutCancel(k.tracker.ctx) }
 
 func (k *Key) nodes() *nodeset.Set { return k.tracker.env.Nodes }
 

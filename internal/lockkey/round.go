@@ -28,6 +28,8 @@ type round struct {
 	pending atomic.Int32  // unanswered requests
 	denied  atomic.Bool   // a node has another token
 
+	collects bool // every answer counts, because the round collects answers instead of votes
+
 	timing   timing
 	suspects suspects
 }
@@ -61,6 +63,7 @@ func (r *round) init(t *tracker, op operation, command node.Command, need int) {
 	r.tracker, r.op, r.command = t, op, command
 	r.requests, r.votes = make([]request, n), quorum.NewRound[ballot](n, need)
 	r.minUptime = minUptime(command.Op, t.env.Nodes.RestartWindow)
+	r.collects = command.Op.Deletes() || command.Op == node.OpLook
 }
 
 func (r *round) nodes() *nodeset.Set { return r.tracker.env.Nodes }
@@ -125,6 +128,9 @@ func (r *round) dispatch(req *request, closed, touched bool) {
 		r.timing.clearByNode(req.Index)
 	}
 }
+
+// Context provides the result of node.Request.Context.
+func (r *round) Context() context.Context { return context.WithoutCancel(r.tracker.ctx) }
 
 // Answered implements node.Receiver.
 func (r *round) Answered(answered *node.Request, a node.Answer) {
@@ -191,13 +197,11 @@ func (r *round) apply(req *request, b ballot, e effect, next *request) {
 	}
 }
 
-// count casts node i's vote. Deletes and inspections only collect answers, so for them
-// every answer counts.
+// count casts node i's vote.
 func (r *round) count(i int, b ballot) {
 	vote := quorum.Fault
 	switch {
-	case r.isTooYoung(b.Answer): // counts as a fault
-	case b.Vote == node.VoteYes || r.command.Op.Deletes() || r.command.Op == node.OpLook:
+	case r.collects, b.Vote == node.VoteYes && !r.isTooYoung(b.Answer):
 		vote = quorum.Yes
 	case b.Vote.Denies():
 		vote = quorum.No

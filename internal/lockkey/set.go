@@ -30,6 +30,11 @@ func (k *Key) Set(ctx context.Context) Result {
 		r = k.sendSet()
 	}
 	k.handoff = nil // a held lock must not retain the round
+	return k.awaitSet(ctx, r)
+}
+
+// awaitSet completes an attempt whose first round is r.
+func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
 	if result.Won {
 		result = k.confirmIfSlow(ctx, result)

@@ -1,6 +1,7 @@
 package lockkey
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 // there. A node gets a request only after the previous one was answered, timed out or was
 // withdrawn. Otherwise a delete could overtake the SET and leave a key that nobody holds.
 type tracker struct {
+	ctx      context.Context // passed to hooks and nodes for its values
 	env      *Env
 	key      string
 	value    token.Value
@@ -48,8 +50,8 @@ type effect struct {
 	repeat  bool // the request had already timed out, and still has no reply
 }
 
-func (t *tracker) init(env *Env, key string, value token.Value, timeout, life time.Duration) {
-	t.env, t.key, t.value, t.timeout, t.life = env, key, value, timeout, life
+func (t *tracker) init(ctx context.Context, env *Env, key string, value token.Value, timeout, life time.Duration) {
+	t.ctx, t.env, t.key, t.value, t.timeout, t.life = ctx, env, key, value, timeout, life
 	t.slots = make([]slot, len(env.Nodes.Members))
 }
 
@@ -66,6 +68,10 @@ func (t *tracker) deleteCommand() node.Command {
 	c.Pass = true
 	return c
 }
+
+// checkCommand returns a command that only asks whether the node has the token. It is an
+// extension, which never shortens a key.
+func (t *tracker) checkCommand() node.Command { return t.command(node.OpExtend, time.Millisecond) }
 
 // priority decides which of two requests waits for a busy node. A repair outranks an
 // extension, because the extension fails until the node has the key. Without that rule,

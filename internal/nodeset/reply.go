@@ -23,6 +23,16 @@ type Reply struct {
 	Restart *RestartError // set if the node is within its restart window, whatever its vote
 }
 
+// Count returns how many replies have a vote that matches.
+func Count(replies []Reply, matches func(node.Vote) bool) (n int) {
+	for _, r := range replies {
+		if matches(r.Vote) {
+			n++
+		}
+	}
+	return n
+}
+
 var (
 	errInvalidVote = errors.New("the node returned an invalid vote")
 	errNoReason    = errors.New("the node gave no reason")

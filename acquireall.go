@@ -1,0 +1,167 @@
+package redlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// AcquireAll acquires all of the named locks or none of them, and waits as [Client.Acquire]
+// does. If the locks are free, it takes one round trip. They are ordinary locks, which also
+// exclude the callers of Acquire.
+//
+// names may be in any order, and duplicates count once. There must be 1 to [MaxNames] distinct
+// names. Callers cannot deadlock, because a caller that waits for a name holds only names that
+// sort before it. AcquireAll keeps those alive while it waits, and acquires them again if they
+// are lost. Other clients see them as held, even if AcquireAll fails in the end.
+//
+// The error is that of the name that could not be acquired. WaitLimit applies to the whole
+// call, and SkipHeld and Attempts to the wait for each name.
+func (c *Client) AcquireAll(ctx context.Context, names []string, ttl time.Duration, call ...CallOption) (*LockSet, error) {
+	return c.acquireAll(ctx, names, ttl, call, true)
+}
+
+// TryAcquireAll is like [Client.AcquireAll], but returns [ErrHeld] instead of waiting for a holder.
+//
+// If it gets the first names but not the next, it tries that name again after 1 to 1.5 times
+// NodeTimeout. Otherwise two callers that each got some of the names would both give up.
+func (c *Client) TryAcquireAll(ctx context.Context, names []string, ttl time.Duration, call ...CallOption) (*LockSet, error) {
+	return c.acquireAll(ctx, names, ttl, call, false)
+}
+
+// DoAll is like [Client.Do], but acquires several locks as [Client.AcquireAll] does. The context
+// of fn is cancelled if any of them is lost.
+func (c *Client) DoAll(ctx context.Context, names []string, ttl time.Duration, fn func(ctx context.Context, locks *LockSet) error, call ...CallOption) error {
+	return do(ctx, c, firstName(names), ttl, call, fn, func() (*LockSet, error) { return c.AcquireAll(ctx, names, ttl, call...) })
+}
+
+// TryDoAll is like [Client.DoAll], but returns [ErrHeld] instead of waiting for a holder.
+func (c *Client) TryDoAll(ctx context.Context, names []string, ttl time.Duration, fn func(ctx context.Context, locks *LockSet) error, call ...CallOption) error {
+	return do(ctx, c, firstName(names), ttl, call, fn, func() (*LockSet, error) { return c.TryAcquireAll(ctx, names, ttl, call...) })
+}
+
+func firstName(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return names[0]
+}
+
+func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Duration, call []CallOption, wait bool) (*LockSet, error) {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if err := c.checkNames(ctx, names); err != nil {
+		return nil, err
+	}
+	if err := c.checkKeepAlive(ttl, call); err != nil {
+		return nil, err
+	}
+	a, err := c.beginAcquisition(ctx, opAcquire, names[0], ttl, call)
+	if err != nil {
+		return nil, err
+	}
+	defer a.end()
+
+	parts := make([]*part, len(names))
+	for i, name := range names {
+		parts[i] = &part{acquisition: a}
+		parts[i].name = name
+	}
+	if err := gather(parts, wait); err != nil {
+		inParallel(parts, (*part).drop)
+		return nil, err
+	}
+	set := &LockSet{}
+	for _, p := range parts {
+		p.lock.stopKeepAlive()
+		set.locks = append(set.locks, p.lock)
+	}
+	set.since = c.nodes.Now()
+	set.setInCall(false)
+	return set, nil
+}
+
+// checkNames checks the client and a list of distinct names.
+func (c *Client) checkNames(ctx context.Context, names []string) error {
+	if len(names) == 0 || len(names) > MaxNames {
+		return fmt.Errorf("redlock: %w: %d distinct names, want 1 to %d", ErrInvalid, len(names), MaxNames)
+	}
+	for _, name := range names {
+		if err := c.checkName(name); err != nil {
+			return err
+		}
+		if err := c.checkNotHeld(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// gather acquires parts, which are sorted by name. It tries them all at once. If one is missing,
+// it releases those that follow, waits for the missing one, and starts over with what it has.
+func gather(parts []*part, wait bool) error {
+	var fresh *part // just acquired, so it needs no extension
+	for {
+		errs := inParallel(parts, func(p *part) error {
+			if p == fresh {
+				return nil
+			}
+			return p.refresh()
+		})
+		i := slices.IndexFunc(parts, func(p *part) bool { return p.lock.Err() != nil })
+		if i < 0 {
+			return nil
+		}
+		fresh = parts[i]
+		if fresh.lock != nil {
+			errs[i] = fresh.lock.Err()
+		}
+		policy := fresh.opts.retryPolicy(true)
+		if !wait {
+			// A contender that lacks one of our names is about to release this one.
+			if contended := errors.Is(errs[i], ErrHeld) || errors.Is(errs[i], ErrSplit); i == 0 || !contended {
+				return errs[i]
+			}
+			policy.SkipHeld, policy.Attempts = true, 2
+		}
+		inParallel(parts[i:], (*part).drop)
+		if err := fresh.keep(fresh.runWith(policy)); err != nil {
+			return err
+		}
+	}
+}
+
+// A part is the acquisition of one name of a set.
+type part struct {
+	acquisition
+	lock *Lock // or nil
+}
+
+// refresh tries to acquire the name, or extends it if it is already held. The caller of
+// AcquireAll then gets a whole TTL, however long the wait was.
+func (p *part) refresh() error {
+	if p.lock != nil {
+		return p.lock.Extend(p.ctx, p.terms.TTL)
+	}
+	return p.keep(p.runWith(p.opts.retryPolicy(false)))
+}
+
+// keep takes the result of an acquisition. It keeps the lock alive, without limits, and
+// returns err.
+func (p *part) keep(lock *Lock, err error) error {
+	if p.lock = lock; lock != nil {
+		lock.setInCall(true)
+		_ = lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
+	}
+	return err
+}
+
+// drop releases the name if it is held. No work has run under it, so MinHold does not apply.
+func (p *part) drop() error {
+	lock := p.lock
+	if p.lock = nil; lock == nil {
+		return nil
+	}
+	return lock.releaseWith(p.ctx, 0)
+}

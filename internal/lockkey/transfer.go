@@ -1,0 +1,121 @@
+package lockkey
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/ledger"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// This file moves a held key between processes. One process calls Detach. Another adopts the
+// token, and either releases it or verifies and replaces it.
+
+// Detach stops all extension and repair of a held key, and leaves it on the nodes. It returns
+// the longest time that the key may still live.
+//
+// An acquisition returns at a quorum, so Detach waits for the remaining requests. Otherwise a
+// SET could arrive after the next holder's commands, and leave a key that nobody deletes.
+func (k *Key) Detach() (life time.Duration) {
+	t := &k.tracker
+	t.close()
+	b := &barrier{}
+	b.init(t, b, t.checkCommand(), 1)
+	b.left.Add(len(b.requests))
+	for i := range b.requests {
+		req := b.add(i)
+		req.To = b
+		t.submit(req)
+	}
+	b.left.Wait()
+	return t.keyLife()
+}
+
+// A barrier waits for the current requests of a closed tracker. Its own requests are never
+// sent: the tracker withdraws each one when its turn comes.
+type barrier struct {
+	round
+	left sync.WaitGroup
+}
+
+// Answered implements node.Receiver.
+func (b *barrier) Answered(req *node.Request, a node.Answer) {
+	if _, next := b.tracker.record(&b.requests[req.Index], a.Vote); next != nil {
+		b.tracker.resume(next)
+	}
+	b.left.Done()
+}
+
+// Adopt returns a key that another process has detached. Any node may hold it. Adopt does not
+// use spec.Owner and spec.Terms.
+func Adopt(spec *Spec, value token.Value, life time.Duration) *Key {
+	k := &Key{name: spec.Name}
+	k.tracker.init(spec.Context, spec.Env, spec.Key, value, spec.NodeTimeout, life)
+	for i := range k.tracker.slots {
+		k.tracker.slots[i].Entry = ledger.Adopted()
+	}
+	return k
+}
+
+// Verify asks whether a quorum holds an adopted key, and changes nothing. It counts only the
+// nodes whose votes Replace would count.
+func (k *Key) Verify(ctx context.Context) Result {
+	t, nodes := &k.tracker, k.nodes()
+	v := &verification{}
+	v.init(t, v, t.checkCommand(), len(t.slots))
+	v.collects, v.minUptime = true, nodes.RestartWindow
+	v.suspects.forced.Store(true)
+	v.addAll()
+	v.launch(0)
+	result := Result{Err: v.wait(ctx, nodes.Activity.Draining), round: &v.round}
+	result.Won = result.Err == nil && nodeset.Count(result.Replies(), isYes) >= nodes.Quorum
+	return result
+}
+
+func isYes(v node.Vote) bool { return v == node.VoteYes }
+
+// A verification ends early only if a quorum holds the key or cannot hold it. An ordinary vote
+// would end at a mix of denials and failures, which does not tell a lost key from an outage.
+type verification struct {
+	round
+	holders, denials atomic.Int32
+}
+
+func (v *verification) answered(_ int, a node.Answer, _ effect) {
+	held := isYes(a.Vote) && !v.isTooYoung(a) && int(v.holders.Add(1)) >= v.nodes().Quorum
+	lost := a.Vote.Denies() && int(v.denials.Add(1)) > v.nodes().Spare()
+	if held || lost {
+		v.votes.Close()
+	}
+}
+
+// Replace is like Set, but sets the key only on the nodes that hold old. A node replaces old
+// once, so at most one of several keys gets a quorum.
+func (k *Key) Replace(ctx context.Context, old *Key) Result {
+	command := k.setCommand()
+	command.Op, command.Old = node.OpReplace, string(old.Value())
+	r := newRound(&k.tracker, command, k.nodes().Quorum)
+	r.addAll()
+	r.broadcast(true)
+	return k.awaitSet(ctx, r)
+}
+
+// Spent reports whether a failed Replace has shown that old can no longer have a quorum.
+func (r Report) Spent(old *Key) bool {
+	gone := 0
+	for i, set := range r.Set {
+		// A node executes the replacement before the rollback, unless it was never sent.
+		rolledBack := r.Rollback != nil && executed(r.Rollback[i]) && r.Rollback[i].Found.Value != old.Value()
+		if executed(set) || rolledBack {
+			gone++
+		}
+	}
+	return gone > old.nodes().Spare()
+}
+
+// executed reports whether the node ran the command, whether or not its vote counted.
+func executed(r nodeset.Reply) bool { return isYes(r.Vote) || r.Vote.Denies() || r.Restart != nil }

@@ -1,0 +1,207 @@
+package redlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/retry"
+	"github.com/quorumlock/redlock/internal/ticket"
+	"github.com/quorumlock/redlock/node"
+)
+
+var (
+	errDetached = errors.New("it was detached")
+	errSpent    = errors.New("the failed exchange used up the ticket")
+)
+
+// Detach ends this handle without deleting the lock's keys, and returns a ticket with which
+// any client of the same nodes can call [Client.Resume] or [Client.ReleaseTicket]. Finish the
+// protected work first: the lock may have a new holder as soon as the ticket is delivered.
+//
+// Nobody extends a detached lock, so the ticket expires after about [Lock.Remaining]. Call
+// [Lock.Extend] first if it needs longer. [Options].MinHold no longer applies.
+//
+// The ticket is versioned text that is safe in URLs, JSON and shell arguments. Anyone who has
+// it can take over the lock. Afterward, [Lock.Err] and [Lock.Release] return [ErrReleased]. If
+// the lock is not held, Detach returns the result of Err and changes nothing.
+func (l *Lock) Detach() (string, error) {
+	if !l.valid() {
+		return "", invalidLock("Detach")
+	}
+	l.client.nodes.Activity.Enter()
+	defer l.client.nodes.Activity.Leave()
+	_ = l.check(l.now())
+
+	l.mu.Lock()
+	if l.reason != nil {
+		defer l.mu.Unlock()
+		return "", l.reason
+	}
+	call := &releaseCall{done: make(chan struct{})} // takes the place of a release
+	defer close(call.done)
+	l.release, l.released = call, true
+	call.err = l.endAndUnlock(ErrReleased, errDetached)
+
+	life := l.key.Detach()
+	l.place.Done()
+	return ticket.Ticket{Prefix: l.opts.KeyPrefix, Name: l.Name(), Value: l.key.Value(), Life: life}.Encode(), nil
+}
+
+// Resume takes over the lock that [Lock.Detach] has detached, for ttl from now. The lock gets
+// a new token and a greater fencing token. A ticket works once: if it is delivered twice, at
+// most one call succeeds.
+//
+// Resume takes two round trips, and does not retry. It first checks that a quorum has the
+// ticket's token, and then exchanges that token for the new one. If the exchange fails, Resume
+// deletes the new token, which may leave the lock free. ctx can interrupt only the check.
+//
+// The error wraps:
+//   - [ErrLost] if the ticket has expired or was used, even by this call. Another holder may
+//     have run.
+//   - [ErrNoQuorum] if too many nodes failed. Call Resume again. The ticket remains valid,
+//     unless the nodes failed during the exchange.
+//   - [ErrInvalid] if the ticket is malformed or has a different [Options].KeyPrefix.
+//   - [ErrClosed], or the error and cause of ctx.
+func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, call ...CallOption) (*Lock, error) {
+	t, err := c.parseTicket(ticket)
+	if err != nil {
+		return nil, err
+	}
+	a, err := c.beginAcquisition(ctx, opResume, t.Name, ttl, call)
+	if err != nil {
+		return nil, err
+	}
+	defer a.end()
+	spec, id := a.keySpec(), calls.Add(1)
+	return a.traced(id, func() (*Lock, error) {
+		old := lockkey.Adopt(&spec, t.Value, t.Life)
+		if err := a.verify(old); err != nil {
+			return nil, err
+		}
+		key := lockkey.New(&spec)
+		start := key.Start()
+		lock, err := a.exchange(old, key, start)
+		if hook := a.opts.Trace.Attempt; hook != nil {
+			hook(ctx, AttemptInfo{Name: a.name, Call: id, Token: key.Value().Token(), Try: 1, Elapsed: c.nodes.Now() - start, Err: err})
+		}
+		return lock, err
+	})
+}
+
+// verify returns an error unless a quorum holds old. Checking first keeps an outage or a
+// restart from using up the ticket.
+func (a *acquisition) verify(old *lockkey.Key) error {
+	nodes := a.client.nodes
+	connectWait, err := nodes.AwaitQuorum(a.ctx, nodes.Activity.Draining, nodes.ConnectTimeout)
+	if outage := new(nodeset.OutageError); errors.As(err, &outage) {
+		return a.interrupted(a.resumeError(outage.Replies, outage.Waited))
+	}
+	if err != nil {
+		return a.interrupted(a.newError())
+	}
+	switch votes := old.Verify(a.ctx); {
+	case votes.Err != nil:
+		return a.interrupted(a.newError())
+	case !votes.Won:
+		return a.resumeError(votes.Replies(), connectWait)
+	default:
+		return nil
+	}
+}
+
+// exchange replaces old with key. It is one attempt of the algorithm in run, so the validity
+// owes nothing to the previous holder.
+func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Lock, error) {
+	ctx := context.WithoutCancel(a.ctx) // an interruption would use up the ticket
+	votes := key.Replace(ctx, old)
+	now := a.client.nodes.Now()
+	validity, err := Validity(a.terms.TTL, now-start, *a.opts.Drift)
+	if votes.Won && err == nil && validity > a.terms.Margin {
+		if lock, ok := a.client.newLock(key, lease.New(a.terms, now, validity), a.opts, retry.Place{}); ok {
+			old.Discard() // from the nodes that missed the exchange
+			return lock, nil
+		}
+	}
+
+	report := key.Rollback(ctx, votes)
+	if report.Err != nil {
+		return nil, closedError(a.op, a.name)
+	}
+	failure := a.resumeError(report.Set, 0)
+	failure.Late, failure.Numbers = report.Late, report.FenceConflict
+	if !report.Spent(old) {
+		return nil, failure
+	}
+	old.Discard()
+	if errors.Is(failure.Class, ErrLost) {
+		return nil, failure
+	}
+	return nil, &endError{name: a.name, class: ErrLost, causes: []error{errSpent, failure}}
+}
+
+// resumeError describes a failed round of Resume.
+func (a *acquisition) resumeError(replies []nodeset.Reply, connectWait time.Duration) *QuorumError {
+	e := a.newError()
+	e.Class, e.Nodes, e.Connecting = ErrNoQuorum, nodeResults(replies), connectWait
+	if countDenials(replies) > a.client.nodes.Spare() {
+		e.Class = ErrLost
+	}
+	return e
+}
+
+// ReleaseTicket releases the lock that [Lock.Detach] has detached. It never affects a holder
+// that has resumed the ticket or acquired the lock since, and it leaves no MinHold marker.
+//
+// The error wraps [ErrLost] if the ticket has expired or was used, and [ErrNoQuorum] if too few
+// nodes confirmed, in which case the client keeps trying in the background. It may also wrap
+// [ErrInvalid], [ErrClosed], or the error and cause of ctx; nothing was sent then.
+func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
+	t, err := c.parseTicket(ticket)
+	if err != nil {
+		return err
+	}
+	if !c.nodes.Activity.TryEnter() {
+		return errClosed
+	}
+	defer c.nodes.Activity.Leave()
+	connectWait, err := c.connectFor(ctx, node.OpRelease, t.Name)
+	if err != nil {
+		return err
+	}
+	spec := lockkey.Spec{Env: &c.keys, Context: ctx, Name: t.Name, Key: c.opts.key(t.Name), NodeTimeout: c.opts.NodeTimeout}
+	key := lockkey.Adopt(&spec, t.Value, t.Life)
+	key.Retire(0)
+	result := key.Release(0).Wait()
+	switch {
+	case result.Err != nil:
+		return errClosed
+	case result.Held && result.Deleted:
+		return nil
+	}
+	failure := c.noQuorumError(node.OpRelease, t.Name, result.Replies(), connectWait)
+	if !result.Held {
+		failure.Class = ErrLost
+	}
+	return failure
+}
+
+// parseTicket checks both the client and a ticket.
+func (c *Client) parseTicket(text string) (ticket.Ticket, error) {
+	if !c.valid() {
+		return ticket.Ticket{}, errInvalidClient
+	}
+	t, err := ticket.Parse(text)
+	switch {
+	case err != nil:
+		return t, fmt.Errorf("redlock: %w: %w", ErrInvalid, err)
+	case t.Prefix != c.opts.KeyPrefix:
+		return t, fmt.Errorf("redlock: %w: the ticket is for key prefix %s, but Options.KeyPrefix is %s", ErrInvalid, quote.Name(t.Prefix), quote.Name(c.opts.KeyPrefix))
+	}
+	return t, c.opts.checkName(t.Name)
+}
