@@ -54,12 +54,8 @@ const (
 	OpQueue
 	// OpSwap behaves like OpAcquire, but also replaces a key that holds [Command.Old], in which
 	// case it answers VoteYes with [Answer.Replaced] set. If Key already holds Value, the node
-	// must not shorten the expiry.
+	// must not shorten the expiry. See also [Command.MustExist].
 	OpSwap
-	// OpReplace sets Key to Value with an expiry of TTL if Key holds [Command.Old], and answers
-	// VoteYes. Otherwise the answer is VoteAbsent, or VoteForeign with the current value. Unlike
-	// OpSwap, it must never create a key. The client uses it to resume a detached lock.
-	OpReplace
 
 	// OpCount is one more than the last operation. It is the length of an array indexed by Op.
 	OpCount
@@ -80,13 +76,12 @@ var ops = [OpCount]struct {
 	OpRaise:   {name: "raise"},
 	OpQueue:   {name: "queue", sets: true},
 	OpSwap:    {name: "swap", sets: true},
-	OpReplace: {name: "replace", sets: true},
 }
 
 // Known reports whether o is one of the operations of this package.
 func (o Op) Known() bool { return o > 0 && o < OpCount }
 
-// Sets reports whether o may store the command's value in a key that did not hold it.
+// Sets reports whether o may create a key.
 func (o Op) Sets() bool { return o.Known() && ops[o].sets }
 
 // Deletes reports whether o removes the command's value from the key, by deleting the key or
@@ -122,17 +117,21 @@ type Command struct {
 	Wait time.Duration
 	// First puts an OpQueue at the front of the queue.
 	First bool
-	// Old is the value that OpSwap and OpReplace replace. For OpQueue, it is a value that the
-	// client saw earlier: if Key still holds Old, the node answers without waiting, because the
-	// client only wants to know whether the holder has changed.
+	// MustExist makes OpSwap answer VoteAbsent instead of creating a key that does not exist.
+	// The client sets it to resume a detached lock. A node that ignores it is still safe, because
+	// the client counts a yes only with [Answer.Replaced].
+	MustExist bool
+	// Old is the value that OpSwap replaces. For OpQueue, it is a value that the client saw
+	// earlier: if Key still holds Old, the node answers without waiting, because the client only
+	// wants to know whether the holder has changed.
 	Old string
 
 	// Fences names the set of counters from which the node issues fencing tokens. The node
 	// stores the counters separately from lock keys, with no expiry. Fences is empty if fencing
 	// is disabled or the operation does not involve it. Otherwise:
-	//   - OpAcquire, OpHeal, OpSwap and OpReplace issue a token if they set the key, and OpNumber
-	//     issues one if Key holds Value. The token is max(Fence, counter+1). The node stores it in
-	//     the counter and returns it in Answer.Fence with VoteYes, so the tokens of a counter are
+	//   - OpAcquire, OpHeal and OpSwap issue a token if they set the key, and OpNumber issues
+	//     one if Key holds Value. The token is max(Fence, counter+1). The node stores it in the
+	//     counter and returns it in Answer.Fence with VoteYes, so the tokens of a counter are
 	//     strictly increasing.
 	//   - If that token would exceed MaxFence, the answer is VoteError.
 	//   - OpRaise, and OpExtend if it answers VoteYes, raise the counter to at least Fence and

@@ -75,7 +75,7 @@ type Answer struct {
 	Position int
 
 	// Fence is the fencing token that the node issued, in a VoteYes answer to OpAcquire, OpHeal,
-	// OpSwap, OpReplace or OpNumber with Command.Fences set. Otherwise it is zero.
+	// OpSwap or OpNumber with Command.Fences set. Otherwise it is zero.
 	Fence int64
 
 	// Replaced reports, in a VoteYes answer to OpSwap, that the key held Command.Old. If it is

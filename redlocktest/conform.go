@@ -18,9 +18,9 @@ import (
 // nothing happens too early, with a 1% tolerance for clock drift. It allows several seconds for
 // an expected event, so that a busy machine does not cause failures.
 //
-// A node may answer OpLook, OpMark, OpQueue, OpSwap and OpReplace with [node.ErrUnsupported], and
-// need not issue fencing tokens. The corresponding subtests are then skipped, with a message that
-// names the unavailable feature. If the node has Hang() and Resume() methods that make its server
+// A node may answer OpLook, OpMark, OpQueue and OpSwap with [node.ErrUnsupported], and need not
+// issue fencing tokens. The corresponding subtests are then skipped, with a message that names
+// the unavailable feature. If the node has Hang() and Resume() methods that make its server
 // unresponsive, like those of [Node], Conform also tests its behavior during a hang.
 func Conform(t *testing.T, open func(t *testing.T) node.Node) {
 	for _, r := range rules() {
@@ -59,8 +59,8 @@ func rules() []rule {
 		{"raise never lowers the counter", raiseRaises},
 		{"swap replaces the old value or nothing", swapReplaces},
 		{"swap gives numbers as acquire does", swapNumbers},
-		{"replace sets only a key that holds the old value", replaceNeedsOld},
-		{"replace issues fencing tokens", replaceNumbers},
+		{"swap with MustExist sets only a key that holds the old value", replaceNeedsOld},
+		{"swap with MustExist issues fencing tokens", replaceNumbers},
 		{"an unknown operation is an error and changes nothing", unknownOperation},
 
 		{"queue gives a key that is free at once", queueGivesFree},

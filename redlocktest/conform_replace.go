@@ -6,13 +6,14 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Rules for OpReplace. A node opts out by answering node.ErrUnsupported.
+// Rules for OpSwap with MustExist. A node opts out by answering node.ErrUnsupported, or by
+// ignoring the field.
 
-const noReplace = "the node does not support OpReplace: Client.Resume is unavailable"
+const noReplace = "the node does not support OpSwap: Client.Resume is unavailable"
 
 func replaceCommand(key, value, old string, ttl time.Duration) *node.Command {
-	c := command(node.OpReplace, key, value, ttl)
-	c.Old = old
+	c := swapCommand(key, value, old, ttl)
+	c.MustExist = true
 	return c
 }
 
@@ -25,6 +26,9 @@ func replaceNeedsOld(s *subject) {
 	if isUnsupported(a) {
 		s.Skip(noReplace)
 	}
+	if a.Vote == node.VoteYes && !a.Replaced {
+		s.Skip("the node ignores MustExist: a Client.Resume that fails may briefly create a key")
+	}
 	s.expect("replace of a free key", a, node.VoteAbsent)
 	s.expect("acquire after the replace of a free key", s.acquire(key, first, long), node.VoteYes)
 
@@ -32,7 +36,11 @@ func replaceNeedsOld(s *subject) {
 	s.expectHolder(key, first)
 
 	ttl, start := 150*time.Millisecond, time.Now()
-	s.expect("replace of the old value", replace(first, ttl), node.VoteYes)
+	a = replace(first, ttl)
+	s.expect("replace of the old value", a, node.VoteYes)
+	if !a.Replaced {
+		s.Error("replace of the old value does not set Answer.Replaced")
+	}
 	s.expect("release of the old value", s.release(key, first), node.VoteForeign)
 	s.expectExpiry(key, start, ttl)
 }

@@ -174,7 +174,7 @@ func answersReenter(s *subject) {
 // nodes.
 func commandUnchanged(s *subject) {
 	key, mine := s.key(), newValue()
-	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpHeal, node.OpRelease, node.OpLook, node.OpMark, node.OpQueue, node.OpSwap, node.OpReplace, 200} {
+	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpHeal, node.OpRelease, node.OpLook, node.OpMark, node.OpQueue, node.OpSwap, 200} {
 		c := command(op, key, mine, long)
 		ttl := c.TTL
 		several := []*sent{s.prepare(c, patience/2), s.prepare(c, patience/2), s.prepare(c, patience/2)}

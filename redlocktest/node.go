@@ -189,7 +189,7 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 				expires = max(expires, found.expires)
 			}
 			n.putLocked(c.Key, entry{c.Value, expires}, now)
-			answer.Replaced = ok && c.Op == node.OpSwap
+			answer.Replaced = ok
 		}
 		return answer
 	case !ok:
@@ -206,9 +206,9 @@ func (n *Node) applyLocked(c *Record, now time.Duration) node.Answer {
 // maySet reports whether c sets a key that has the value found, or that does not exist.
 func maySet(c *Record, found string, exists bool) bool {
 	if exists {
-		return (c.Op == node.OpSwap || c.Op == node.OpReplace) && found == c.Old
+		return c.Op == node.OpSwap && found == c.Old
 	}
-	return c.Op.Sets() && c.Op != node.OpReplace
+	return c.Op.Sets() && !c.MustExist
 }
 
 // numberLocked returns VoteYes, with the next fencing token if c requires one. It returns

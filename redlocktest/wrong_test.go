@@ -224,18 +224,14 @@ var wrongNodes = []struct {
 		return false
 	}}, "swap gives numbers as acquire does"},
 
-	{"replace creates an absent key", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpReplace && counting(n, r, func(c *node.Command) { c.Op = node.OpSwap }, nil)
-	}}, "replace sets only a key that holds the old value"},
-
-	{"replace ignores the old value", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
+	{"swap with MustExist ignores the old value", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
 		_, _, taken := n.Get(r.Key)
-		return r.Op == node.OpReplace && taken && set(n, r)
-	}}, "replace sets only a key that holds the old value"},
+		return r.MustExist && taken && set(n, r)
+	}}, "swap with MustExist sets only a key that holds the old value"},
 
-	{"replace issues no fencing token", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpReplace && counting(n, r, func(c *node.Command) { c.Fences = "" }, nil)
-	}}, "replace issues fencing tokens"},
+	{"swap with MustExist issues no fencing token", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
+		return r.MustExist && counting(n, r, func(c *node.Command) { c.Fences = "" }, nil)
+	}}, "swap with MustExist issues fencing tokens"},
 
 	{"queue takes our own key for another's", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
 		value, _, taken := n.Get(r.Key)

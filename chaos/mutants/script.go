@@ -25,7 +25,7 @@ var scriptMutants = []Mutant{
 	{
 		Name: "extension-creates", Breaks: "an extension sets a key that is not there, also after the release",
 		Edits: []Edit{{
-			"redlocktest/node.go", "case c.Op.Sets() && (!ok ||", "case (c.Op.Sets() || c.Op == node.OpExtend && !ok && hit(true)) && (!ok ||",
+			"redlocktest/node.go", "case maySet(c, found.value, ok):", "case maySet(c, found.value, ok) || c.Op == node.OpExtend && !ok && hit(true):",
 		}},
 		Trials: simulated("orphans", "late-sets"), Killers: []string{check.CheckHygiene},
 	},

@@ -24,7 +24,7 @@ const (
 // the restart window, or 0 without the guard.
 func minUptime(op node.Op, window time.Duration) time.Duration {
 	switch op {
-	case node.OpAcquire, node.OpReplace, node.OpNumber:
+	case node.OpAcquire, node.OpNumber:
 		return window
 	case node.OpExtend:
 		return min(extendAfter, window)

@@ -141,7 +141,7 @@ func (r *round) Answered(answered *node.Request, a node.Answer) {
 	}
 	a = nodeset.Sanitize(a)
 	e, next := r.tracker.record(req, a.Vote)
-	a = r.nodes().Members[req.Index].Identify(req.Op, requireFence(req.Command, a))
+	a = r.nodes().Members[req.Index].Identify(req.Op, requireFence(req.Command, requireReplaced(req.Command, a)))
 	r.apply(req, ballot{a, elapsed}, e, next)
 	pending := r.pending.Add(-1)
 	r.timing.clearByNode(req.Index)

@@ -96,12 +96,19 @@ func (v *verification) answered(_ int, a node.Answer, _ effect) {
 // Replace is like Set, but sets the key only on the nodes that hold old. A node replaces old
 // once, so at most one of several keys gets a quorum.
 func (k *Key) Replace(ctx context.Context, old *Key) Result {
-	command := k.setCommand()
-	command.Op, command.Old = node.OpReplace, string(old.Value())
-	r := newRound(&k.tracker, command, k.nodes().Quorum)
+	r := newRound(&k.tracker, k.setCommand(), k.nodes().Quorum)
+	r.command.Op, r.command.Old, r.command.MustExist = node.OpSwap, string(old.Value()), true
 	r.addAll()
 	r.broadcast(true)
 	return k.awaitSet(ctx, r)
+}
+
+// requireReplaced turns the yes of a node that ignored MustExist and created the key into a denial.
+func requireReplaced(c *node.Command, a node.Answer) node.Answer {
+	if c.MustExist && a.Vote == node.VoteYes && !a.Replaced {
+		a.Vote, a.Fence = node.VoteAbsent, 0
+	}
+	return a
 }
 
 // Spent reports whether a failed Replace has shown that old can no longer have a quorum.

@@ -44,12 +44,15 @@ var swapSource string
 //go:embed lua/replace.lua
 var replaceSource string
 
-// opPass stands for OpRelease with Pass, which has a script of its own: what knows of
-// queues takes longer.
-const opPass = node.OpCount
+// These variants of operations have scripts of their own, which keeps the common scripts short.
+const (
+	opPass    = node.OpCount + iota // OpRelease with Pass
+	opReplace                       // OpSwap with MustExist
+	scriptCount
+)
 
 // sources are the scripts by operation. Each new connection loads the common ones.
-var sources = compact([node.OpCount + 1]string{
+var sources = compact([scriptCount]string{
 	node.OpAcquire: acquireSource,
 	node.OpExtend:  extendSource,
 	node.OpRelease: releaseSource,
@@ -59,13 +62,13 @@ var sources = compact([node.OpCount + 1]string{
 	node.OpRaise:   raiseSource,
 	node.OpQueue:   turnsSource + queueSource,
 	node.OpSwap:    swapSource,
-	node.OpReplace: replaceSource,
 	opPass:         turnsSource + passSource,
+	opReplace:      replaceSource,
 })
 
 // compact removes comment lines and indentation, which would slow down each handshake. It keeps the
 // line numbers for the server's error messages.
-func compact(all [node.OpCount + 1]string) [node.OpCount + 1]string {
+func compact(all [scriptCount]string) [scriptCount]string {
 	for op, source := range all {
 		lines := strings.Split(source, "\n")
 		for i, line := range lines {
@@ -93,6 +96,8 @@ func scriptOf(c *node.Command) node.Op {
 	switch {
 	case c.Op == node.OpRelease && c.Pass:
 		return opPass
+	case c.Op == node.OpSwap && c.MustExist:
+		return opReplace
 	case c.Op != node.OpAcquire && c.Op != node.OpHeal:
 		return c.Op
 	case c.Fences != "":
@@ -110,7 +115,7 @@ func isSupported(c *node.Command) bool {
 }
 
 // scripts are the names under which a server keeps the scripts; "" where it has none.
-type scripts [node.OpCount + 1]string
+type scripts [scriptCount]string
 
 // appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is
 // empty. channel is where the server announces queue grants to this client.
@@ -140,7 +145,7 @@ func appendCommand(b []byte, c *node.Command, hash, channel string) []byte {
 	switch {
 	case c.Op == node.OpMark:
 		cmd.Add(c.Mark())
-	case c.Op == node.OpSwap, c.Op == node.OpReplace:
+	case c.Op == node.OpSwap:
 		cmd.Add(c.Old)
 	case c.Op == node.OpQueue && c.First:
 		cmd.Add(channel, "1")

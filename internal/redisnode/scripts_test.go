@@ -37,6 +37,7 @@ func TestNoOperationChangesAnotherOwnersKey(t *testing.T) {
 		"mark":           {Op: node.OpMark, TTL: 2 * ttl},
 		"number":         {Op: node.OpNumber, Fences: "fences"},
 		"swap":           {Op: node.OpSwap, TTL: 2 * ttl, Old: "previous"},
+		"replace":        {Op: node.OpSwap, TTL: 2 * ttl, Old: "previous", MustExist: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withConnectedNode(t, func(t *testing.T, f *fixture) {
