@@ -1,11 +1,14 @@
 package redlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/retry"
 )
 
 // AcquireAll acquires all of the named locks or none of them, and waits as [Client.Acquire]
@@ -101,32 +104,28 @@ func (c *Client) checkNames(ctx context.Context, names []string) error {
 // gather acquires parts, which are sorted by name. It tries them all at once. If one is missing,
 // it releases those that follow, waits for the missing one, and starts over with what it has.
 func gather(parts []*part, wait bool) error {
-	var fresh *part // just acquired, so it needs no extension
 	for {
-		errs := inParallel(parts, func(p *part) error {
-			if p == fresh {
-				return nil
-			}
-			return p.refresh()
-		})
+		// Trying the names after a contended one would only obstruct its next holder.
+		end := slices.IndexFunc(parts, (*part).isContended)
+		if end < 0 || !wait {
+			end = len(parts)
+		}
+		inParallel(parts[:end], (*part).refresh)
+
 		i := slices.IndexFunc(parts, func(p *part) bool { return p.lock.Err() != nil })
 		if i < 0 {
 			return nil
 		}
-		fresh = parts[i]
-		if fresh.lock != nil {
-			errs[i] = fresh.lock.Err()
-		}
-		policy := fresh.opts.retryPolicy(true)
+		missing, policy := parts[i], parts[i].opts.retryPolicy(true)
 		if !wait {
-			// A contender that lacks one of our names is about to release this one.
-			if contended := errors.Is(errs[i], ErrHeld) || errors.Is(errs[i], ErrSplit); i == 0 || !contended {
-				return errs[i]
+			if err := missing.cause(); i == 0 || !errors.Is(err, ErrHeld) && !errors.Is(err, ErrSplit) {
+				return err
 			}
+			// A contender that lacks an earlier name is about to release this one.
 			policy.SkipHeld, policy.Attempts = true, 2
 		}
 		inParallel(parts[i:], (*part).drop)
-		if err := fresh.keep(fresh.runWith(policy)); err != nil {
+		if err := missing.acquire(policy); err != nil {
 			return err
 		}
 	}
@@ -136,25 +135,37 @@ func gather(parts []*part, wait bool) error {
 type part struct {
 	acquisition
 	lock *Lock // or nil
+	err  error // of the last call of acquire
 }
 
-// refresh tries to acquire the name, or extends it if it is already held. The caller of
-// AcquireAll then gets a whole TTL, however long the wait was.
+// isContended reports whether the name is missing and other callers are known to want it.
+func (p *part) isContended() bool {
+	return p.lock == nil && p.client.scheduler.IsContended(p.opts.key(p.name))
+}
+
+// cause returns why the name is not held.
+func (p *part) cause() error { return cmp.Or(p.err, p.lock.Err()) }
+
+// refresh tries to acquire the name. If the name has been held for a while, refresh extends it,
+// so that the set begins with most of a TTL however long the wait was.
 func (p *part) refresh() error {
-	if p.lock != nil {
+	switch {
+	case p.lock == nil:
+		return p.acquire(p.opts.retryPolicy(false))
+	case p.lock.Remaining() < p.terms.Window()/10*9:
 		return p.lock.Extend(p.ctx, p.terms.TTL)
+	default:
+		return nil
 	}
-	return p.keep(p.runWith(p.opts.retryPolicy(false)))
 }
 
-// keep takes the result of an acquisition. It keeps the lock alive, without limits, and
-// returns err.
-func (p *part) keep(lock *Lock, err error) error {
-	if p.lock = lock; lock != nil {
-		lock.setInCall(true)
-		_ = lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
+// acquire acquires the name and keeps it alive without limits.
+func (p *part) acquire(policy retry.Policy) error {
+	if p.lock, p.err = p.runWith(policy); p.err == nil {
+		p.lock.setInCall(true)
+		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
 	}
-	return err
+	return p.err
 }
 
 // drop releases the name if it is held. No work has run under it, so MinHold does not apply.

@@ -62,6 +62,10 @@ func New(nodes *nodeset.Set, hooks Hooks) *Scheduler {
 // queued clients go first.
 func (s *Scheduler) Passed(key string) { s.waiters.Passed(key) }
 
+// IsContended reports whether a caller of this client holds or awaits key, or another client
+// has recently waited for it.
+func (s *Scheduler) IsContended(key string) bool { return s.waiters.IsContended(key) }
+
 // A waiter is what a caller leaves in the wait list for a handoff.
 type waiter struct {
 	spec lockkey.Spec

@@ -84,6 +84,15 @@ func (t *Table[W, F]) PassedAt(key string) (time.Duration, bool) {
 	return 0, false
 }
 
+// IsContended reports whether the list for key has an entry, or Passed was called recently.
+func (t *Table[W, F]) IsContended(key string) bool {
+	now := t.now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.lists[key]
+	return l != nil && (l.first != nil || l.isContended(now))
+}
+
 // isContended reports whether this client passed the lock to a queued client within
 // contendedFor or twice the last wait, whichever is longer.
 func (l *keyList[W, F]) isContended(now time.Duration) bool {

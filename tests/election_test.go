@@ -1,0 +1,169 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+const leaderTTL = 10 * time.Second
+
+// A candidate campaigns in the background, and leads until it is told to stop.
+type candidate struct {
+	cancel  context.CancelFunc
+	terms   atomic.Int32
+	leading atomic.Bool
+	result  chan error
+}
+
+// campaign starts a candidate whose function returns stopped(ctx).
+func campaign(t *testing.T, client *redlock.Client, stopped func(context.Context) error) *candidate {
+	ctx, cancel := context.WithCancel(t.Context())
+	c := &candidate{cancel: cancel, result: make(chan error, 1)}
+	go func() {
+		c.result <- client.Lead(ctx, caseKey, leaderTTL, func(ctx context.Context, _ *redlock.Lock) error {
+			c.terms.Add(1)
+			c.leading.Store(true)
+			defer c.leading.Store(false)
+			<-ctx.Done()
+			return stopped(ctx)
+		})
+	}()
+	synctest.Wait()
+	return c
+}
+
+func (c *fieldCase) leader() string {
+	c.t.Helper()
+	synctest.Wait()
+	owner, err := c.client.Leader(ctx, caseKey)
+	require.NoError(c.t, err)
+	return owner
+}
+
+func TestALeaderStaysUntilItResigns(t *testing.T) {
+	// These options of the client must neither end a campaign nor delay the successor.
+	options := func(owner string) *redlock.Options {
+		return &redlock.Options{Owner: owner, WaitLimit: time.Second, Attempts: 1, SkipHeld: true, MinHold: time.Hour}
+	}
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		assert.Empty(t, c.leader())
+		first := campaign(t, redlocktest.NewClient(t, c.nodes, options("first")), context.Context.Err)
+		second := campaign(t, redlocktest.NewClient(t, c.nodes, options("second")), context.Context.Err)
+		time.Sleep(10 * leaderTTL)
+		assert.Equal(t, "first", c.leader())
+		assert.Zero(t, second.terms.Load())
+
+		first.cancel()
+		require.ErrorIs(t, <-first.result, context.Canceled)
+		assert.Equal(t, "second", c.leader())
+		assert.True(t, second.leading.Load())
+		assert.EqualValues(t, 1, first.terms.Load())
+	})
+}
+
+func TestACrashedLeaderIsReplacedWithinOneTTLAndASecond(t *testing.T) {
+	for _, polling := range []bool{false, true} {
+		inFieldCase(t, 3, &redlock.Options{Polling: polling}, func(t *testing.T, c *fieldCase) {
+			crashing := c.contender("first")
+			first, second := campaign(t, crashing, context.Cause), campaign(t, c.client, context.Cause)
+			require.NoError(t, crashing.Close())
+			requireClass(t, redlock.ErrClosed, <-first.result)
+
+			time.Sleep(leaderTTL - time.Millisecond)
+			assert.Equal(t, "first", c.leader())
+			time.Sleep(time.Second + time.Millisecond)
+			assert.True(t, second.leading.Load())
+		})
+	}
+}
+
+func TestALeaderCampaignsAgainAfterALoss(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		leader := campaign(t, c.client, func(context.Context) error { return assert.AnError })
+		c.each((*redlocktest.Node).Down)
+		time.Sleep(leaderTTL)
+		require.False(t, leader.leading.Load())
+
+		c.each((*redlocktest.Node).Up)
+		time.Sleep(leaderTTL)
+		assert.True(t, leader.leading.Load())
+		assert.EqualValues(t, 2, leader.terms.Load())
+	})
+}
+
+func TestLeadSaysWhyItStopped(t *testing.T) {
+	for name, test := range map[string]struct {
+		stopped func(context.Context) error
+		failed  bool
+	}{
+		"nil":     {stopped: func(context.Context) error { return nil }},
+		"error":   {stopped: context.Context.Err},
+		"cause":   {stopped: context.Cause},
+		"failure": {stopped: func(context.Context) error { return assert.AnError }, failed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				cancelled := campaign(t, c.client, test.stopped)
+				cancelled.cancel()
+				cancelErr := <-cancelled.result
+				require.ErrorIs(t, cancelErr, context.Canceled)
+
+				shutDown := campaign(t, c.client, test.stopped)
+				require.NoError(t, c.client.Shutdown(ctx))
+				shutdownErr := <-shutDown.result
+				require.ErrorIs(t, shutdownErr, redlock.ErrClosed)
+
+				for _, err := range []error{cancelErr, shutdownErr} {
+					assert.Equal(t, test.failed, errors.Is(err, assert.AnError))
+				}
+				c.clean(0)
+			})
+		})
+	}
+}
+
+func TestLeadReturnsTheResultOfALeaderThatFinishes(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		for _, want := range []error{nil, assert.AnError} {
+			require.ErrorIs(t, c.client.Lead(ctx, caseKey, leaderTTL, func(context.Context, *redlock.Lock) error { return want }), want)
+			c.clean(0)
+		}
+	})
+}
+
+func TestLeadReturnsErrorsThatWaitingCannotFix(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		requireClass(t, redlock.ErrInvalid, c.client.Lead(ctx, caseKey, leaderTTL, nil))
+		c.each(func(n *redlocktest.Node) { n.Answer(node.ConfigError(assert.AnError)) })
+		requireClass(t, redlock.ErrNoQuorum, <-campaign(t, c.client, context.Cause).result)
+	})
+}
+
+func TestLeaderDoesNotGuessWhenNodesHaveFailed(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("first", time.Minute, c.nodes[0])
+		assert.Empty(t, c.leader(), "a minority")
+
+		c.nodes[1].Down()
+		_, err := c.client.Leader(ctx, caseKey)
+		requireClass(t, redlock.ErrNoQuorum, err)
+
+		occupy("first", time.Minute, c.nodes[2])
+		assert.Equal(t, "first", c.leader())
+		occupy("first"+node.MarkSuffix, time.Minute, c.nodes...)
+		assert.Empty(t, c.leader(), "a marker")
+	})
+}
