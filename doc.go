@@ -17,6 +17,9 @@
 // A lock prevents overlap, not repetition. A server whose timer fires after the job has
 // finished runs it again, unless you set [Options].MinHold or record completion in a store.
 //
+// [Client.DoAll] holds several names at once, [Lock.Detach] and [Client.Resume] move a lock to
+// another process, and [Client.Lead] elects a leader.
+//
 // # Guarantees
 //
 // No two clients hold the same lock at once, under these assumptions:

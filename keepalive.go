@@ -103,11 +103,8 @@ func (l *Lock) KeepAlive(k KeepAliveOptions) error {
 	return nil
 }
 
-// stopKeepAlive undoes KeepAlive. It waits for an extension that is in progress.
+// stopKeepAlive undoes KeepAlive. An extension that is in progress continues.
 func (l *Lock) stopKeepAlive() {
-	semaphore := l.extendSemaphore()
-	semaphore <- struct{}{}
-	defer func() { <-semaphore }()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.keepAlive != nil {
@@ -133,7 +130,7 @@ func (l *Lock) renew() {
 	if l.Err() != nil {
 		return
 	}
-	renewal, ok := l.nextRenewal()
+	k, renewal, ok := l.nextRenewal()
 	if !ok {
 		return
 	}
@@ -142,10 +139,9 @@ func (l *Lock) renew() {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.reason != nil {
+	if l.reason != nil || l.keepAlive != k {
 		return
 	}
-	k := l.keepAlive
 	terms, _ := l.opts.terms(l.lease.TTL) // checked when that TTL was requested
 	if err != nil {
 		k.timer.Reset(k.Failed(&l.lease, terms, now))
@@ -154,12 +150,12 @@ func (l *Lock) renew() {
 	}
 }
 
-func (l *Lock) nextRenewal() (lease.Renewal, bool) {
+func (l *Lock) nextRenewal() (k *keepAlive, renewal lease.Renewal, ok bool) {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.keepAlive == nil { // stopped after its timer had fired
-		return lease.Renewal{}, false
+	if k = l.keepAlive; k != nil { // it may have been stopped since its timer fired
+		renewal, ok = k.Next(&l.lease, now, l.opts.terms)
 	}
-	return l.keepAlive.Next(&l.lease, now, l.opts.terms)
+	return k, renewal, ok
 }

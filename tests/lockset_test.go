@@ -172,6 +172,27 @@ func TestANameLostDuringTheWaitIsAcquiredAgain(t *testing.T) {
 	})
 }
 
+func TestASetDoesNotWaitForARenewalInProgress(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.client = c.interceptedClient(&redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: 10 * time.Millisecond}},
+			func(_ int, conn node.Node, r *node.Request) {
+				if r.Op == node.OpExtend {
+					sendLate(conn, r, time.Second)
+					return
+				}
+				conn.Send(r)
+			})
+		blocker, result := c.block("b"), c.awaitABC(ctx)
+		time.Sleep(20 * time.Millisecond)
+		require.NoError(t, blocker.Release(ctx))
+		assert.Zero(t, caseTakes(func() {
+			_, err := result()
+			require.NoError(t, err)
+		}))
+		c.clean(4 * time.Second) // that renewal is the last
+	})
+}
+
 func TestAnInterruptedWaitReleasesItsNames(t *testing.T) {
 	opts := &redlock.Options{MinHold: time.Hour, ReleaseOnShutdown: true}
 	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
