@@ -49,6 +49,12 @@ linters:
             - github.com/quorumlock/redlock/quorum
             - github.com/quorumlock/redlock/internal/minheap
             - github.com/quorumlock/redlock/internal/token
+        ticket:
+          list-mode: lax
+          files: ["**/internal/ticket/*.go", "!$test"]
+          deny: *own
+          allow:
+            - github.com/quorumlock/redlock/internal/token
         leaves:
           list-mode: lax
           files: ["**/internal/lease/*.go", "**/internal/ledger/*.go", "**/internal/token/*.go", "**/internal/waitlist/*.go", "!$test"]

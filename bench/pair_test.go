@@ -61,20 +61,26 @@ func BenchmarkPair(b *testing.B) {
 func BenchmarkDistance(b *testing.B) {
 	process.Need(b)
 	for _, distance := range []time.Duration{time.Millisecond, 10 * time.Millisecond} {
-		var nodes []*redis.Options
-		for i, s := range process.Nodes(b, 5, process.Config{}) {
-			far, err := proxy.Start(s.Addr(), uint64(i))
-			require.NoError(b, err)
-			b.Cleanup(func() { far.Close() })
-			far.Add(proxy.Fault{Kind: proxy.Latency, Min: distance / 2})
-			nodes = append(nodes, &redis.Options{Addr: far.Addr()})
-		}
+		nodes := distantNodes(b, distance)
 		for _, goroutines := range []int{1, 16, 128} {
 			b.Run(fmt.Sprintf("rtt=%v/goroutines=%d", distance, goroutines), func(b *testing.B) {
 				measure(b, goroutines, ours(b, nodes))
 			})
 		}
 	}
+}
+
+// distantNodes starts five servers behind proxies that add the given round-trip time.
+func distantNodes(b *testing.B, distance time.Duration) []*redis.Options {
+	var nodes []*redis.Options
+	for i, s := range process.Nodes(b, 5, process.Config{}) {
+		far, err := proxy.Start(s.Addr(), uint64(i))
+		require.NoError(b, err)
+		b.Cleanup(func() { far.Close() })
+		far.Add(proxy.Fault{Kind: proxy.Latency, Min: distance / 2})
+		nodes = append(nodes, &redis.Options{Addr: far.Addr()})
+	}
+	return nodes
 }
 
 // measureFencing also reports for how many locks the nodes had to be asked twice for one number.

@@ -50,11 +50,11 @@ func (c *fieldCase) present() (names []string) {
 }
 
 // awaitABC starts to acquire a, b and c, and returns a function that waits for the result.
-func (c *fieldCase) awaitABC(ctx context.Context, call ...redlock.CallOption) func() (*redlock.LockSet, error) {
+func (c *fieldCase) awaitABC(ctx context.Context) func() (*redlock.LockSet, error) {
 	var set *redlock.LockSet
 	var group errgroup.Group
 	group.Go(func() (err error) {
-		set, err = c.client.AcquireAll(ctx, []string{"c", "b", "a"}, 3*time.Second, call...)
+		set, err = c.client.AcquireAll(ctx, []string{"c", "b", "a"}, 3*time.Second)
 		return err
 	})
 	synctest.Wait()

@@ -77,6 +77,21 @@ func TestConcurrentCallsTakeOneRoundTrip(t *testing.T) {
 	}
 }
 
+func TestASetOfFreeNamesTakesOneRoundTrip(t *testing.T) {
+	const rtt = 10 * time.Millisecond
+	onEachLoad(t, []int{10, redlock.MaxNames}, func(t *testing.T, count int, opts *redlock.Options) {
+		client := settledClient(t, withRTT(t, startEmbedded(t, 5), rtt), opts)
+		var names []string
+		for i := range count {
+			names = append(names, fmt.Sprint("job-", i))
+		}
+		start := time.Now()
+		_, err := client.AcquireAll(t.Context(), names, time.Minute)
+		require.NoError(t, err)
+		assert.Equal(t, rtt, time.Since(start))
+	})
+}
+
 func TestConcurrentCallsTakeOneRoundTripAfterIdlePeriods(t *testing.T) {
 	onEachLoad(t, []int{1, 2, 16}, func(t *testing.T, callers int, opts *redlock.Options) {
 		client := settledClient(t, withRTT(t, startEmbedded(t, 5), longRTT), opts)

@@ -1,0 +1,47 @@
+package main_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+)
+
+// BenchmarkSet measures the acquisition of free names on five servers that are 10 ms away. It
+// reports the median in round trips, which it measures in the same run with one Extend each.
+//
+//	go test -run - -bench Set ./bench
+func BenchmarkSet(b *testing.B) {
+	process.Need(b)
+	client, err := redlock.New(distantNodes(b, 10*time.Millisecond), &redlock.Options{NodeTimeout: time.Second})
+	require.NoError(b, err)
+	defer client.Close()
+	for _, count := range []int{1, 10, redlock.MaxNames} {
+		var names []string
+		for i := range count {
+			names = append(names, fmt.Sprint("name-", i))
+		}
+		b.Run(fmt.Sprint("names=", count), func(b *testing.B) {
+			var acquisitions, roundTrips []time.Duration
+			for b.Loop() {
+				began := time.Now()
+				set, err := client.AcquireAll(b.Context(), names, time.Minute)
+				acquired := time.Now()
+				require.NoError(b, err)
+				require.NoError(b, set.Lock(names[0]).Extend(b.Context(), time.Minute))
+				acquisitions, roundTrips = append(acquisitions, acquired.Sub(began)), append(roundTrips, time.Since(acquired))
+				require.NoError(b, set.Release(b.Context()))
+			}
+			slices.Sort(acquisitions)
+			slices.Sort(roundTrips)
+			acquisition := acquisitions[len(acquisitions)/2]
+			b.ReportMetric(float64(acquisition.Microseconds()), "p50-us")
+			b.ReportMetric(float64(acquisition)/float64(roundTrips[len(roundTrips)/2]), "round-trips")
+		})
+	}
+}
