@@ -120,35 +120,19 @@ func (c *claim) lefts() []time.Duration {
 // still has the value. A live holder notices at its next extension. In the replies, VoteYes
 // means that the node has the mark.
 func (c *claim) take(delay time.Duration) []reply {
-	replies := c.askWithRetries(&node.Command{Op: node.OpSwap, Key: c.key, Old: c.value, Value: c.mark(), TTL: delay})
-	// OpSwap also sets a missing key. Those marks are rolled back: they would block a lock that
-	// is free, or take nodes from a later holder.
-	created := &group{timeout: c.timeout}
+	replies := c.askWithRetries(&node.Command{Op: node.OpSwap, MustExist: true, Key: c.key, Old: c.value, Value: c.mark(), TTL: delay})
 	for i, r := range replies {
 		// The mark is already there after a lost reply, or after an earlier, partial unlock.
-		present := r.Vote == node.VoteForeign && r.Value == c.mark()
-		switch {
-		case r.Vote == node.VoteYes && !r.Replaced, present && c.replies[i].Vote == node.VoteAbsent:
-			created.nodes = append(created.nodes, c.nodes[i])
-			replies[i].Vote = node.VoteAbsent
-		case present:
+		if r.Vote == node.VoteForeign && r.Value == c.mark() {
 			replies[i].Vote = node.VoteYes
-		}
-	}
-	undone := created.askWithRetries(c.release(c.mark()))
-	for _, r := range undone {
-		if r.Vote.Failed() { // the node may keep the mark, so it must not count as empty
-			replies[slices.IndexFunc(replies, func(a reply) bool { return a.node == r.node })] = r
 		}
 	}
 	return replies
 }
 
 // free deletes value from the nodes that still have it, and passes the lock to the next waiter.
-func (c *claim) free(value string) []reply { return c.askWithRetries(c.release(value)) }
-
-func (c *claim) release(value string) *node.Command {
-	return &node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true}
+func (c *claim) free(value string) []reply {
+	return c.askWithRetries(&node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true})
 }
 
 // pass ends a take-over whose replies are given when its delay is over: the next gets the lock.
