@@ -18,7 +18,8 @@ import (
 // names may be in any order, and duplicates count once. There must be 1 to [MaxNames] distinct
 // names. Callers cannot deadlock, because a caller that waits for a name holds only names that
 // sort before it. AcquireAll keeps those alive while it waits, and acquires them again if they
-// are lost. Other clients see them as held, even if AcquireAll fails in the end.
+// are lost, so ttl must be several times NodeTimeout. Other clients see them as held, even if
+// AcquireAll fails in the end.
 //
 // The error is that of the name that could not be acquired. WaitLimit applies to the whole
 // call, and SkipHeld and Attempts to the wait for each name.
