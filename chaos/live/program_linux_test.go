@@ -39,7 +39,7 @@ type order struct {
 type program struct {
 	tb    testing.TB
 	cmd   *exec.Cmd
-	stdin io.Closer
+	stdin io.WriteCloser
 	lines chan string // of its standard output; closed at its end
 	ended chan struct{}
 	end   sync.Once
