@@ -39,9 +39,6 @@ var _ gocron.Locker = (*Locker)(nil)
 // late scheduler may find that the lock has expired, and repeat the run. [redlock.WaitAtMost]
 // changes the wait, which must stay below both ttl and minHold.
 //
-// If a job returns while no quorum is reachable, the minimum hold is not recorded, and the
-// client deletes the lock when the nodes are back. A waiting scheduler can then repeat the run.
-//
 // The error wraps [redlock.ErrInvalid] or [redlock.ErrClosed].
 func NewLocker(client *redlock.Client, ttl, minHold time.Duration, call ...redlock.CallOption) (*Locker, error) {
 	if minHold < time.Millisecond {

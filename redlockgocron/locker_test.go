@@ -118,7 +118,7 @@ func TestWaitDuringAnOutageDoesNotRepeatARun(t *testing.T) {
 	}
 }
 
-func TestReleaseDuringAnOutageLosesTheMinimumHold(t *testing.T) {
+func TestReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		f.work = time.Second
@@ -127,7 +127,7 @@ func TestReleaseDuringAnOutageLosesTheMinimumHold(t *testing.T) {
 		f.setQuorum((*redlocktest.Node).Down)
 		f.sleepUntil(2 * time.Second)
 		f.setQuorum((*redlocktest.Node).Up)
-		assert.Equal(t, []int{2, 1}, f.counts(2))
+		assert.Equal(t, []int{1, 1}, f.counts(2))
 	})
 }
 

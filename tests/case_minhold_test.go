@@ -162,6 +162,35 @@ func TestB95TheMinimumDoesNotBoundExtensions(t *testing.T) {
 }
 
 // Servers keep time in milliseconds, and refuse a key that is to live for none.
+func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
+	for name, test := range map[string]struct {
+		outage, free time.Duration
+		shutdown     bool
+	}{
+		"background cleanup": {outage: 5 * time.Second, free: time.Minute},
+		"shutdown":           {outage: 5 * time.Second, free: time.Minute, shutdown: true},
+		"after the hold":     {outage: 2 * time.Minute, free: 2 * time.Minute, shutdown: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, &redlock.Options{MinHold: time.Minute}, func(t *testing.T, c *fieldCase) {
+				lock := c.held(time.Hour)
+				c.each((*redlocktest.Node).Down)
+				began := time.Now()
+				requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
+				time.Sleep(test.outage - time.Since(began))
+				c.each((*redlocktest.Node).Up)
+				if test.shutdown {
+					require.NoError(t, c.client.Shutdown(t.Context()))
+				}
+
+				_, err := c.contender("next").Acquire(t.Context(), caseKey, time.Minute)
+				require.NoError(t, err)
+				assert.WithinRange(t, time.Now(), began.Add(test.free), began.Add(test.free+time.Second))
+			})
+		})
+	}
+}
+
 func TestALockWhoseMinimumIsAllButOverLeavesNoMark(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
 		lock := c.held(30 * time.Second)

@@ -42,6 +42,7 @@ func (k *Key) Release(markerTTL time.Duration) *Release {
 	command := k.tracker.deleteCommand()
 	if markerTTL > 0 {
 		command = k.tracker.command(node.OpMark, markerTTL)
+		k.tracker.markFor(markerTTL)
 	}
 	r := &Release{}
 	r.begin(&k.tracker, r, command)

@@ -26,6 +26,7 @@ type tracker struct {
 	slots   []slot        // by node; guarded by mu, like the following fields
 	life    time.Duration // the longest that a key lives once it is set
 	validTo time.Duration // when a released lock's keys may start to expire, or 0
+	markTo  time.Duration // the end of a released lock's minimum hold, or 0
 	closed  bool          // only deletes are sent from now on
 }
 
@@ -178,10 +179,18 @@ func (t *tracker) recordLocked(r *request, vote node.Vote) (e effect, next *requ
 func (t *tracker) startCleanup(i int, e ledger.Effect) {
 	t.mu.Lock()
 	t.slots[i].Reaped()
-	life := t.life
+	life, markTo := t.life, t.markTo
 	t.mu.Unlock()
 	command := t.deleteCommand()
-	t.env.Nodes.Members[i].Clean(nodeset.Leftover{Delete: &command, Life: life, SetInFlight: e.Open, Copies: e.Keys})
+	t.env.Nodes.Members[i].Clean(nodeset.Leftover{Delete: &command, Life: life, SetInFlight: e.Open, Copies: e.Keys, MarkUntil: markTo})
+}
+
+// markFor makes background cleanup write a marker instead of deleting, for the next d.
+func (t *tracker) markFor(d time.Duration) {
+	now := t.env.Nodes.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.markTo = now + d
 }
 
 // close stops all setting and extending. It returns false if the tracker was already closed.

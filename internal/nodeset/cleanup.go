@@ -73,11 +73,11 @@ func (m *Member) sendDeletes() {
 	m.mu.Lock()
 	if m.health.reach == reachable {
 		for _, t := range m.cleanup.take(maxDeletes, now) {
-			requests = append(requests, m.newDeleteLocked(t))
+			requests = append(requests, m.newDeleteLocked(t, now))
 		}
 	} else if m.probe.isFree(now) {
 		for _, t := range m.cleanup.take(1, now) {
-			m.probe.request = m.newDeleteLocked(t)
+			m.probe.request = m.newDeleteLocked(t, now)
 			requests = append(requests, m.probe.request)
 		}
 	}
@@ -89,9 +89,9 @@ func (m *Member) sendDeletes() {
 	}
 }
 
-func (m *Member) newDeleteLocked(t *task) *node.Request {
+func (m *Member) newDeleteLocked(t *task, now time.Duration) *node.Request {
 	raced := t.SetInFlight
-	r := &node.Request{Command: t.Delete, Timeout: m.set.NodeTimeout, Sent: time.Now()}
+	r := &node.Request{Command: t.command(now), Timeout: m.set.NodeTimeout, Sent: time.Now()}
 	r.To = node.ReceiverFunc(func(a node.Answer) {
 		a, now := Sanitize(a), m.set.Now()
 		m.Observe(r, Observation{Answer: a, Elapsed: time.Since(r.Sent)})

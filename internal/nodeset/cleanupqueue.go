@@ -126,9 +126,9 @@ func (q *cleanupQueue) answered(t *task, vote node.Vote, raced bool, now time.Du
 }
 
 // deletes returns the commands of all tasks, oldest first.
-func (q *cleanupQueue) deletes() (commands []*node.Command) {
+func (q *cleanupQueue) deletes(now time.Duration) (commands []*node.Command) {
 	for e := q.byAge.Front(); e != nil; e = e.Next() {
-		commands = append(commands, e.Value.(*task).Delete)
+		commands = append(commands, e.Value.(*task).command(now))
 	}
 	return commands
 }

@@ -61,7 +61,7 @@ func TestTheQueueMergesTasksAndDropsTheOldest(t *testing.T) {
 	}
 	assert.Equal(t, Pending, q.answered(oldest, node.VoteAbsent, false, time.Second), "a dropped task is not reported again")
 	assert.Equal(t, maxTasks, q.byDue.Len())
-	assert.Equal(t, "1", q.deletes()[0].Value)
+	assert.Equal(t, "1", q.deletes(0)[0].Value)
 }
 
 func TestOutstandingDeletesAreLimited(t *testing.T) {
@@ -77,7 +77,7 @@ func TestOutstandingDeletesAreLimited(t *testing.T) {
 		require.Equal(t, i >= maxDeletes/2, ok, "after %d answers", i)
 		require.Equal(t, Deleted, q.answered(task, node.VoteYes, false, time.Second))
 	}
-	assert.Len(t, q.deletes(), 1)
+	assert.Len(t, q.deletes(0), 1)
 }
 
 func TestFailedDeletesBackOffUntilTheNodeRecovers(t *testing.T) {

@@ -41,8 +41,9 @@ func (s *Set) Flush(ctx context.Context) (blocked []string) {
 
 // flush returns the deletes that the node did not confirm.
 func (m *Member) flush(ctx context.Context) []*node.Command {
+	now := m.set.Now()
 	m.mu.Lock()
-	deletes := m.cleanup.deletes()
+	deletes := m.cleanup.deletes(now)
 	m.mu.Unlock()
 	if len(deletes) == 0 || m.node.Connect(ctx) != nil {
 		return deletes

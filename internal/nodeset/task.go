@@ -25,6 +25,16 @@ type Leftover struct {
 	Life        time.Duration // the longest that the key lives once it is set
 	SetInFlight bool          // an unanswered SET may still arrive
 	Copies      int           // how many times the key may appear, one after the other
+	MarkUntil   time.Duration // the end of a released lock's minimum hold, or 0
+}
+
+// command returns the delete or, during the minimum hold, the command that writes the marker.
+func (l *Leftover) command(now time.Duration) *node.Command {
+	ttl := (l.MarkUntil - now).Truncate(time.Millisecond)
+	if ttl <= 0 {
+		return l.Delete
+	}
+	return &node.Command{Op: node.OpMark, Key: l.Delete.Key, Value: l.Delete.Value, TTL: ttl}
 }
 
 // A task repeats the delete for a leftover until the key is certainly gone.
@@ -57,6 +67,7 @@ func newTask(l Leftover, now time.Duration) *task {
 func (t *task) merge(newer *task) {
 	t.SetInFlight = t.SetInFlight || newer.SetInFlight
 	t.Copies, t.Life, t.began = max(t.Copies, newer.Copies), max(t.Life, newer.Life), newer.began
+	t.MarkUntil = max(t.MarkUntil, newer.MarkUntil)
 	if t.heardAt != 0 {
 		t.heardAt = newer.heardAt
 	}
