@@ -10,19 +10,21 @@ import (
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/retry"
 	"github.com/quorumlock/redlock/node"
 )
 
 // A Client acquires locks on a fixed set of nodes. It is safe for concurrent use, and one
-// per process is enough. Create it with [New], [Open] or [NewFrom], and end it with
-// [Client.Shutdown] or [Client.Close].
+// per process is enough. Create it with [New], [Open], [NewFromClients] or [NewFrom], and end
+// it with [Client.Shutdown] or [Client.Close].
 type Client struct {
 	opts      Options
 	nodes     *nodeset.Set
 	keys      lockkey.Env
 	scheduler *retry.Scheduler
 	renewals  lease.Limiter[*Lock]
+	hooked    []*redisnode.Node // the nodes that run go-redis hooks
 
 	mu    sync.Mutex
 	locks map[*Lock]struct{} // held; guarded by mu
@@ -119,6 +121,19 @@ func (c *Client) connectFor(ctx context.Context, op node.Op, name string) (time.
 		return 0, c.interruptedError(ctx, op, name, err)
 	}
 	return wasted, nil
+}
+
+// awaitHooks gives running go-redis hooks a second to return, so that a program that exits after
+// Shutdown has recorded its last commands.
+func (c *Client) awaitHooks(ctx context.Context) {
+	if len(c.hooked) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for _, n := range c.hooked {
+		n.AwaitHooks(ctx)
+	}
 }
 
 // register adds a held lock, unless the client is shutting down or closed.

@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -16,8 +17,14 @@ import (
 // New returns a client for the given Redis masters. opts may be nil. New does no I/O, so it
 // succeeds even if every node is down.
 //
-// The nodes must be independent servers. Redis Cluster, Sentinel and proxies do not qualify,
-// and two names for one server are detected only with Options.RestartGuard.
+// The nodes must be independent servers. The servers of one Redis Cluster and proxies do not
+// qualify, and two names for one server are detected only with Options.RestartGuard.
+//
+// A node may be a Sentinel group, given as the options of a client from redis.NewFailoverClient.
+// Keep that client open until this one is closed. A failover counts as the node losing its data,
+// and RestartGuard does not detect it. A single group is named "failoverclient". Several groups
+// are named by their positions in nodes, from "failoverclient-1", so list them in the same order
+// in every process.
 //
 // New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
 // (0 means RESP2), Username, Password, the three credentials providers, DB, ClientName and
@@ -26,18 +33,83 @@ import (
 // The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
 // number of nodes is not between 1 and [MaxNodes].
 func New(nodes []*redis.Options, opts *Options) (*Client, error) {
+	return newRedisClient(nodes, make([]*redis.Client, len(nodes)), opts)
+}
+
+// NewFromClients is like [New], but takes the options of existing go-redis clients, and shows
+// lock commands to their hooks. It opens its own connections, and never modifies or closes the
+// clients. A client may come from redis.NewFailoverClient.
+//
+// The hooks are those that a client has when NewFromClients is called. Their ProcessHook receives
+// each lock command as a *redis.Cmd, with the values of the acquisition's context. It runs in its
+// own goroutine and only observes: it cannot delay, change or suppress the command or its result.
+// While the hooks of 4,096 commands to one node have not returned, they miss further commands.
+// Hooks do not see dials, handshakes or queue notifications.
+//
+// [Client.Shutdown] waits up to a second for running hooks. [Client.Close] cancels their contexts.
+func NewFromClients(clients []*redis.Client, opts *Options) (*Client, error) {
+	nodes := make([]*redis.Options, len(clients))
+	for i, client := range clients {
+		switch {
+		case client == nil:
+			return nil, fmt.Errorf("redlock: %w: client %d of %d is nil", ErrInvalid, i+1, len(clients))
+		case reflect.ValueOf(client).Elem().IsZero():
+			return nil, fmt.Errorf("redlock: %w: client %d of %d is a zero redis.Client", ErrInvalid, i+1, len(clients))
+		}
+		nodes[i] = client.Options()
+	}
+	return newRedisClient(nodes, clients, opts)
+}
+
+// newRedisClient returns a client whose node i runs the hooks of hooks[i], unless that is nil.
+func newRedisClient(nodes []*redis.Options, hooks []*redis.Client, opts *Options) (*Client, error) {
 	o, err := opts.complete()
 	if err != nil {
 		return nil, err
 	}
-	made := make([]node.Node, len(nodes))
-	for i, n := range nodes {
-		if n == nil {
-			return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
-		}
-		made[i] = newRedisNode(n, &o)
+	if i := slices.Index(nodes, nil); i >= 0 {
+		return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
 	}
-	return newClient(made, o)
+	names, err := sentinelNames(nodes)
+	if err != nil {
+		return nil, err
+	}
+	made := make([]node.Node, len(nodes))
+	var hooked []*redisnode.Node
+	for i, opt := range nodes {
+		settings := o.redisSettings()
+		settings.Name, settings.Hooks = names[i], hooks[i]
+		n := redisnode.New(opt, settings)
+		made[i] = n
+		if hooks[i] != nil {
+			hooked = append(hooked, n)
+		}
+	}
+	c, err := newClient(made, o)
+	if err != nil {
+		return nil, err
+	}
+	c.hooked = hooked
+	return c, nil
+}
+
+// sentinelNames names the Sentinel groups among nodes if there are several, because go-redis
+// gives them all the same address. The map is keyed by index.
+func sentinelNames(nodes []*redis.Options) (map[int]string, error) {
+	names := map[int]string{}
+	for i, opt := range nodes {
+		if !redisnode.IsSentinel(opt) {
+			continue
+		}
+		if before := slices.IndexFunc(nodes[:i], func(other *redis.Options) bool { return redisnode.SameSentinel(other, opt) }); before >= 0 {
+			return nil, fmt.Errorf("redlock: %w: nodes %d and %d are the same failover client, want different Sentinel groups", ErrInvalid, before+1, i+1)
+		}
+		names[i] = fmt.Sprintf("failoverclient-%d", i+1)
+	}
+	if len(names) == 1 {
+		clear(names)
+	}
+	return names, nil
 }
 
 // Open is like [New], but takes URLs such as redis://user:password@host:6379/0, rediss://host
@@ -58,6 +130,8 @@ func Open(urls []string, opts *Options) (*Client, error) {
 // RedisNode returns the node that [New] would create for opt, so that a program can wrap it
 // and pass it to [NewFrom]. It does no I/O. It uses NodeTimeout, ConnectTimeout, TCPKeepAlive
 // and Fencing from opts, which may be nil. The error wraps [ErrInvalid].
+//
+// Every Sentinel group is named "failoverclient", so the wrappers of several groups must rename them.
 func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 	o, err := opts.complete()
 	if err != nil {
@@ -66,13 +140,11 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 	if opt == nil {
 		return nil, fmt.Errorf("redlock: %w: RedisNode of nil options", ErrInvalid)
 	}
-	return newRedisNode(opt, &o), nil
+	return redisnode.New(opt, o.redisSettings()), nil
 }
 
-func newRedisNode(opt *redis.Options, o *Options) node.Node {
-	return redisnode.New(opt, redisnode.Settings{
-		NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, TCPKeepAlive: o.TCPKeepAlive, Fencing: o.Fencing,
-	})
+func (o *Options) redisSettings() redisnode.Settings {
+	return redisnode.Settings{NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, TCPKeepAlive: o.TCPKeepAlive, Fencing: o.Fencing}
 }
 
 // NewFrom is like [New], but takes nodes of any kind. Their names must differ. The client

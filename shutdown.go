@@ -73,7 +73,9 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	// wait, in flush, therefore covers every lock that this list misses.
 	_ = activity.Wait(ctx)
 	held := c.held()
-	errs := []error{c.flush(ctx), leftError(held), c.Close()}
+	flushErr := c.flush(ctx)
+	c.awaitHooks(ctx)
+	errs := []error{flushErr, leftError(held), c.Close()}
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) == 1 {
 		return errs[0]
 	}

@@ -18,9 +18,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// What stands for several servers at once is no node: the compiler refuses it. (The
-// options of a client made by redis.NewFailoverClient are a master's, with a Dialer
-// that asks the Sentinels: nobody can tell.)
+// What stands for several servers at once is no node: the compiler refuses it.
 func TestB64AClusterIsNoNodeByItsType(t *testing.T) {
 	takes := reflect.TypeOf(redlock.New).In(0).Elem()
 	require.Equal(t, reflect.TypeFor[*redis.Options](), takes)

@@ -13,6 +13,7 @@ type call struct {
 	start   time.Time     // when it was queued, later when it was written; see deadline.go
 	timeout time.Duration
 	uptime  time.Duration // of the server, just before the call was written
+	seen    *observation  // nil unless hooks wait for the result
 
 	begun      bool // r.Begin has succeeded
 	withSource bool // its script is sent with EVAL instead of EVALSHA

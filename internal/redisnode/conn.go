@@ -27,9 +27,11 @@ type conn struct {
 	idleSince time.Duration // the same, on the sender's clock
 	progress  time.Time     // of the last reply that arrived in time
 	ping      pingState
-	auth      []string // an AUTH command to send
-	proven    bool     // a request has been answered
-	observed  bool     // retired early, and kept open to learn whether it replies; see lossHistory
+	auth      []string  // an AUTH command to send
+	proven    bool      // a request has been answered
+	observed  bool      // retired early, and kept open to learn whether it replies; see lossHistory
+	checking  bool      // checkMaster is running
+	checked   time.Time // when a Sentinel last was asked for the master
 }
 
 // pingState tracks the health check of an idle connection. Requests stay in the
@@ -129,6 +131,7 @@ func (c *conn) fail(err error) {
 	var results []result
 	for c.inFlight.len() > 0 {
 		if lost := c.inFlight.pop(); isAwaited(lost) {
+			lost.seen.fail(err)
 			results = append(results, result{r: lost.r, Answer: node.Answer{Vote: node.VoteUnknown, Err: err}})
 		}
 	}

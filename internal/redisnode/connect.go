@@ -165,6 +165,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 		err = c.open(withProgress(ctx, s.dialProgressed))
 	}
 	var results []result
+	installed := false
 	s.mu.Lock()
 	s.redial.ended(d)
 	switch {
@@ -173,7 +174,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 			c.cancel()
 		}
 	case err == nil:
-		s.conn = c
+		s.conn, c.checked, installed = c, d.since, true
 		s.redial.made(time.Since(d.since))
 		s.changeLocked()
 		c.markHeardLocked()
@@ -189,6 +190,9 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	}
 	s.mu.Unlock()
 	close(d.done)
+	if installed {
+		s.turns.follow(c.master)
+	}
 	s.deliver(results)
 }
 

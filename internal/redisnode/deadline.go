@@ -147,6 +147,7 @@ func (c *conn) timeOutLocked(overdue *call, scan *deadlineScan) {
 	if overdue.r == nil {
 		return
 	}
+	overdue.seen.fail(node.ErrTimeout)
 	scan.results = append(scan.results, result{r: overdue.r, Answer: node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}})
 	held := c.order.done(overdue)
 	for i := range held { // waiting for a silent server counts toward their timeouts

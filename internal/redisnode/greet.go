@@ -44,5 +44,6 @@ func (c *conn) open(ctx context.Context) (err error) {
 		c.cancel()
 		return s.openError(unusable)
 	}
+	s.observer.connected(c.scripts)
 	return nil
 }

@@ -30,6 +30,7 @@ func (s *sender) open(ctx context.Context, opt redis.Options, greet greeting, ro
 	}
 	progressOf(ctx)(accepted)
 	sock := newSocket(s.closeCtx, dialed)
+	sock.master = s.masterOf(dialed)
 	inTime := context.AfterFunc(ctx, sock.cancel)
 	if err = subscribeCredentials(sock.ctx, &opt, rotate); err == nil {
 		err = handshake(ctx, sock, &opt, greet)

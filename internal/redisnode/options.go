@@ -52,6 +52,9 @@ func ownOptions(opt *redis.Options, s Settings) *redis.Options {
 	if o.Dialer == nil || isDefaultDialer(o.Dialer) {
 		o.Dialer = dialer(o.TLSConfig, s.TCPKeepAlive, s.ConnectTimeout)
 	}
+	if IsSentinel(opt) {
+		o.Dialer = interruptible(opt.Dialer)
+	}
 	return o
 }
 

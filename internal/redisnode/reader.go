@@ -84,6 +84,7 @@ func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) 
 		a.Err = s.explain(a.Err)
 	}
 	if !answered.expired {
+		answered.seen.replied(reply)
 		s.queue.pushFront(c.order.done(answered)...)
 		if a.Err != nil && !answered.withSource && !c.isRetiredLocked() && redis.HasErrorPrefix(a.Err, "NOSCRIPT") {
 			answered.withSource = true

@@ -5,10 +5,12 @@
 // was written, and keep the connection after a timeout.
 //
 // A request passes through sender.go (the queue), writer.go and reader.go. deadline.go
-// decides timeouts, and connect.go and redial.go replace connections.
+// decides timeouts, and connect.go and redial.go replace connections. sentinel.go follows
+// failovers, and observe.go shows commands to go-redis hooks.
 package redisnode
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -30,6 +32,8 @@ type Settings struct {
 	ConnectTimeout time.Duration // an attempt to connect must come to a result within it
 	TCPKeepAlive   time.Duration // see redlock.Options
 	Fencing        bool          // commands will name counters: see node.Command
+	Name           string        // replaces the address as the name, if set
+	Hooks          *redis.Client // if set, the hooks that it has now observe the commands
 }
 
 // silence returns for how long a connection may have been silent that is used without asking
@@ -47,7 +51,7 @@ func New(opt *redis.Options, s Settings) *Node {
 	closeCtx, cancelClose := context.WithCancelCause(context.Background())
 	own := ownOptions(opt, s)
 	return &Node{
-		name:        addressOf(own),
+		name:        cmp.Or(s.Name, addressOf(own)),
 		sender:      newSender(closeCtx, own, s),
 		cancelClose: cancelClose,
 	}
@@ -84,6 +88,9 @@ func (n *Node) Send(r *node.Request) {
 
 // ReportUptime implements node.UptimeReporter.
 func (n *Node) ReportUptime() { n.sender.reportsUptime.Store(true) }
+
+// AwaitHooks returns when no hook of Settings.Hooks is running, or when ctx ends.
+func (n *Node) AwaitHooks(ctx context.Context) { n.sender.observer.wait(ctx) }
 
 // Close implements node.Node.
 func (n *Node) Close() error {

@@ -28,6 +28,7 @@ type sender struct {
 	clock    clock.Clock     // measures idle time, including system suspend
 	closeCtx context.Context // ends when the node is closed
 	turns    *turns
+	observer *observer // nil without Settings.Hooks
 
 	warmUntil     atomic.Int64 // on clock; see warmFor
 	reportsUptime atomic.Bool  // new connections read INFO server
@@ -45,6 +46,9 @@ type sender struct {
 func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) *sender {
 	s := &sender{options: opt, settings: settings, clock: clock.System(), closeCtx: closeCtx, changed: make(chan struct{})}
 	s.turns = newTurns(s)
+	if settings.Hooks != nil {
+		s.observer = newObserver(closeCtx, settings.Hooks)
+	}
 	context.AfterFunc(closeCtx, s.reviewQueue)
 	return s
 }
@@ -52,6 +56,7 @@ func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) 
 // send queues a request, or answers it with the reason why it cannot.
 func (s *sender) send(r *node.Request) {
 	if err := s.enqueue(r, r.Sent); err != nil {
+		s.observer.unsent(r, s.turns.channel, err)
 		r.Answer(notSent(err))
 	}
 }
@@ -157,7 +162,11 @@ func (s *sender) dialTimeoutLocked(now time.Time) error {
 // deliver answers requests. s.mu must not be held.
 func (s *sender) deliver(results []result) {
 	for i := range results {
-		switch res := &results[i]; {
+		res := &results[i]
+		if res.Vote == node.VoteNotSent {
+			s.observer.unsent(res.r, s.turns.channel, res.Err)
+		}
+		switch {
 		case res.late:
 			res.r.AnswerLate(res.Answer)
 		case res.r.Op == node.OpQueue:

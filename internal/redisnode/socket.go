@@ -21,6 +21,7 @@ type socket struct {
 	ctx     context.Context // ends when the socket is closed
 	cancel  context.CancelFunc
 	isQuiet func() bool // see peeker; nil if the connection is not a system socket
+	master  string      // see sender.masterOf
 
 	buf    []byte
 	parsed int // length of the consumed prefix of buf

@@ -77,9 +77,11 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 				hash = ""
 			}
 			next.begun, next.withSource, next.uptime = true, hash == "", uptime
+			start := len(batch)
+			batch = appendCommand(batch, next.r.Command, hash, s.turns.channel)
+			next.seen = s.observer.start(next.r, batch[start:])
 			c.order.sent(&next)
 			c.launchLocked(next, now)
-			batch = appendCommand(batch, next.r.Command, hash, s.turns.channel)
 		default:
 			withdrawn = append(withdrawn, result{r: next.r, Answer: notSent(node.ErrWithdrawn)})
 		}
@@ -114,6 +116,7 @@ func (c *conn) write(batch []byte) {
 		calls[i].start = now
 	}
 	c.unwritten = 0
+	c.startMasterCheckLocked(now)
 	s.mu.Unlock()
 	if err != nil {
 		c.fail(err)

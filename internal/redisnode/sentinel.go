@@ -1,0 +1,115 @@
+package redisnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"reflect"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// The Dialer of a go-redis failover client asks a Sentinel for the master and connects to it.
+// A node reconnects if the old master is down, silent or demoted. But the old master can also
+// keep accepting writes: for several seconds after a manual failover, and for as long as it
+// is cut off from the Sentinels. go-redis does not expose the Sentinels' announcements, so
+// a node that is in use calls the Dialer periodically and compares the addresses.
+
+// masterCheckInterval is the least time between those calls.
+const masterCheckInterval = time.Second
+
+var errMasterMoved = errors.New("the Sentinels name another master")
+
+// A dialFunc is the type of redis.Options.Dialer.
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// IsSentinel reports whether opt comes from redis.NewFailoverClient.
+func IsSentinel(opt *redis.Options) bool { return opt.Addr == "FailoverClient" && opt.Dialer != nil }
+
+// SameSentinel reports whether a and b come from one failover client. It also recognizes copies
+// of the client's options, because they share the closure in Dialer.
+func SameSentinel(a, b *redis.Options) bool {
+	// Two Values of a func type are equal only if they hold the same closure. Value.Pointer
+	// would compare the code, which all failover clients share.
+	return IsSentinel(a) && IsSentinel(b) && reflect.ValueOf(a.Dialer) == reflect.ValueOf(b.Dialer)
+}
+
+// interruptible returns a dialer that returns as soon as its context ends. With TLS, the Dialer
+// of a failover client ignores the context, and by default waits for a hung master forever.
+func interruptible(dial dialFunc) dialFunc {
+	type dialed struct {
+		conn net.Conn
+		err  error
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		results := make(chan dialed)
+		go func() {
+			conn, err := dial(ctx, network, addr)
+			select {
+			case results <- dialed{conn, err}:
+			case <-ctx.Done():
+				if err == nil {
+					_ = conn.Close()
+				}
+			}
+		}()
+		select {
+		case result := <-results:
+			return result.conn, result.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// masterOf returns the address of the server behind a dialed connection, or "" if the node
+// does not use Sentinel.
+func (s *sender) masterOf(dialed net.Conn) string {
+	if !IsSentinel(s.options) {
+		return ""
+	}
+	return fmt.Sprint(dialed.RemoteAddr())
+}
+
+// startMasterCheckLocked starts checkMaster if it is due.
+func (c *conn) startMasterCheckLocked(now time.Time) {
+	if c.master != "" && !c.checking && now.Sub(c.checked) >= masterCheckInterval {
+		c.checking = true
+		go c.checkMaster()
+	}
+}
+
+// checkMaster replaces the connections that do not lead to the current master. If the Sentinels
+// or the new master cannot be reached, the connections stay.
+func (c *conn) checkMaster() {
+	s := c.sender
+	ctx, cancel := context.WithTimeout(c.ctx, s.settings.ConnectTimeout)
+	defer cancel()
+	master := c.master
+	if dialed, err := s.options.Dialer(ctx, s.options.Network, s.options.Addr); err == nil {
+		master = s.masterOf(dialed)
+		_ = dialed.Close()
+		s.turns.follow(master)
+	}
+	var results []result
+	s.mu.Lock()
+	c.checking, c.checked = false, time.Now()
+	if master != c.master {
+		results = c.retireLocked(errMasterMoved)
+	}
+	s.mu.Unlock()
+	s.deliver(results)
+}
+
+// follow closes the listener unless it is connected to master. A master skips the waiters that
+// have no subscription on it.
+func (t *turns) follow(master string) {
+	t.mu.Lock()
+	listener := t.listener
+	t.mu.Unlock()
+	if listener != nil && listener.master != master {
+		t.lose(listener, errMasterMoved)
+	}
+}

@@ -1,0 +1,158 @@
+//go:build go1.25
+
+package redisnode_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A group is a node whose Dialer behaves like that of a failover client.
+type group struct {
+	fixture
+	replica *embedded.Node
+	master  atomic.Pointer[embedded.Node] // nil while the Sentinels are unreachable
+	stuck   atomic.Pointer[chan struct{}] // if set, a dial ignores its context until this is closed
+	open    atomic.Int64                  // connections
+}
+
+// A groupConn is a connection that knows its server's address.
+type groupConn struct {
+	net.Conn
+	server *embedded.Node
+	group  *group
+}
+
+func (c groupConn) RemoteAddr() net.Addr { return &net.UnixAddr{Name: c.server.Addr()} }
+
+func (c groupConn) Close() error {
+	c.group.open.Add(-1)
+	return c.Conn.Close()
+}
+
+func (g *group) dial(context.Context, string, string) (net.Conn, error) {
+	g.dials.Add(1)
+	master := g.master.Load()
+	if master == nil {
+		return nil, errors.New("all sentinels are unreachable")
+	}
+	if stuck := g.stuck.Load(); stuck != nil {
+		<-*stuck
+	}
+	conn, err := master.Dial(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	g.open.Add(1)
+	return groupConn{conn, master, g}, nil
+}
+
+func withGroup(t *testing.T, test func(t *testing.T, g *group)) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, stop := embedded.Start(2)
+		t.Cleanup(stop)
+		g := &group{replica: servers[1]}
+		g.server = servers[0]
+		g.master.Store(g.server)
+		g.Node = newNode(t, &redis.Options{Addr: "FailoverClient", Dialer: g.dial})
+		require.NoError(t, g.Connect(t.Context()))
+		test(t, g)
+	})
+}
+
+// use sends a command and lets the master check that it may have started finish.
+func (g *group) use(t *testing.T) {
+	t.Helper()
+	requireVote(t, node.VoteAbsent, g.release("unused", "ours"))
+	synctest.Wait()
+}
+
+func TestNodeLeavesAnOldMasterThatStillAcceptsWrites(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		waiter := queueBehindHolder(t, &g.fixture, "before")
+		g.master.Store(g.replica)
+		time.Sleep(time.Second)
+		g.use(t)
+		require.Len(t, waiter, 1, "the waiter stays on the old master")
+		assert.Error(t, requireVote(t, node.VoteQueued, waiter).Err)
+		assert.Zero(t, g.open.Load())
+		requireVote(t, node.VoteYes, g.acquire("after", "ours"))
+		assert.Equal(t, []string{"after"}, g.replica.Keys())
+	})
+}
+
+func TestSubscriptionMovesWithTheConnectionForCommands(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		queueBehindHolder(t, &g.fixture, "before")
+		g.Hang()
+		g.master.Store(g.replica)
+		requireVote(t, node.VoteUnknown, g.acquire("lost", "ours"))
+		time.Sleep(maxSilence + nodeTimeout)
+		g.use(t)
+
+		waiter := queueBehindHolder(t, &g.fixture, "after")
+		holder, _ := g.replica.Get("after")
+		passed := requireVote(t, node.VoteYes, g.send(node.Command{Op: node.OpRelease, Key: "after", Value: holder, Pass: true}))
+		assert.True(t, passed.Passed)
+		requireVote(t, node.VoteYes, waiter)
+	})
+}
+
+func TestMasterIsCheckedOncePerSecondOfUse(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		for range 30 {
+			time.Sleep(100 * time.Millisecond)
+			g.use(t)
+		}
+		time.Sleep(time.Hour)
+		assert.EqualValues(t, 1+3, g.dials.Load())
+		assert.EqualValues(t, 1, g.open.Load())
+	})
+}
+
+func TestPlainNodeIsNeverCheckedByDialing(t *testing.T) {
+	withConnectedNode(t, func(t *testing.T, f *fixture) {
+		time.Sleep(time.Second)
+		requireVote(t, node.VoteYes, f.acquire("job", "ours"))
+		synctest.Wait()
+		assert.EqualValues(t, 1, f.dials.Load())
+	})
+}
+
+func TestNodeKeepsItsMasterWhileTheSentinelsAreUnreachable(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		g.master.Store(nil)
+		for range 3 {
+			time.Sleep(time.Second)
+			g.use(t)
+		}
+		assert.EqualValues(t, 1+3, g.dials.Load())
+	})
+}
+
+func TestDialThatIgnoresItsContextDoesNotDisableTheQueue(t *testing.T) {
+	withGroup(t, func(t *testing.T, g *group) {
+		stuck := make(chan struct{})
+		g.stuck.Store(&stuck)
+		requireVote(t, node.VoteNotSent, g.send(node.Command{Op: node.OpQueue, Key: "job", Value: "waiter", TTL: ttl, Wait: node.MaxWait}))
+		g.stuck.Store(nil)
+		time.Sleep(connectTimeout)
+		queueBehindHolder(t, &g.fixture, "job")
+
+		close(stuck)
+		synctest.Wait()
+		assert.EqualValues(t, 2, g.open.Load(), "the late connection is closed")
+	})
+}
