@@ -21,7 +21,8 @@ import (
 )
 
 // BenchmarkPair measures acquire + release of names of their own over five
-// redis-server processes: ours, with and without fencing, and raw sockets as the limit.
+// redis-server processes: ours, with and without fencing, through NewFromClients, and raw
+// sockets as the limit.
 //
 //	go test -run - -bench Pair ./bench
 func BenchmarkPair(b *testing.B) {
@@ -46,6 +47,7 @@ func BenchmarkPair(b *testing.B) {
 	for _, goroutines := range []int{1, 16, 128, 1024} {
 		b.Run(fmt.Sprintf("goroutines=%d/raw", goroutines), func(b *testing.B) { measure(b, goroutines, limit(b)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock", goroutines), func(b *testing.B) { measure(b, goroutines, ours(b, nodes)) })
+		b.Run(fmt.Sprintf("goroutines=%d/redlock-clients", goroutines), func(b *testing.B) { measure(b, goroutines, fromClients(b, nodes)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-fencing", goroutines), func(b *testing.B) { measureFencing(b, goroutines, nodes) })
 	}
 	require.NoError(b, servers[4].Pause())
@@ -103,6 +105,22 @@ func with(b *testing.B, nodes []*redis.Options, opts redlock.Options) func(name 
 	opts.NodeTimeout = time.Second // two cores cannot answer 1,024 in 50 ms
 	client, err := redlock.New(nodes, &opts)
 	require.NoError(b, err)
+	return pairsOf(b, client)
+}
+
+// fromClients uses go-redis clients without hooks, which shows the cost of running the hook chain.
+func fromClients(b *testing.B, nodes []*redis.Options) func(name string) error {
+	clients := make([]*redis.Client, len(nodes))
+	for i, opt := range nodes {
+		clients[i] = redis.NewClient(opt)
+		b.Cleanup(func() { assert.NoError(b, clients[i].Close()) })
+	}
+	client, err := redlock.NewFromClients(clients, &redlock.Options{NodeTimeout: time.Second})
+	require.NoError(b, err)
+	return pairsOf(b, client)
+}
+
+func pairsOf(b *testing.B, client *redlock.Client) func(name string) error {
 	b.Cleanup(func() { assert.NoError(b, client.Shutdown(context.Background())) }) // the next run finds no key of this one
 	require.NoError(b, client.Connect(context.Background()))
 	return func(name string) error { return pair(client, name) }
