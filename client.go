@@ -33,7 +33,7 @@ type Client struct {
 // valid reports whether c came from a constructor.
 func (c *Client) valid() bool { return c != nil && c.nodes != nil }
 
-var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one made by New, Open or NewFrom", ErrInvalid)
+var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one made by New, Open, NewFromClients or NewFrom", ErrInvalid)
 
 // checkName checks both the client and a lock name.
 func (c *Client) checkName(name string) error {

@@ -74,6 +74,21 @@ func TestDetachWaitsForTheNodesBeyondTheQuorum(t *testing.T) {
 	})
 }
 
+func TestDetachWaitsForANodeThatIsSeveralRequestsBehind(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Minute)
+		synctest.Wait()
+		c.nodes[2].Delete(caseKey)
+		c.nodes[2].Slow(10 * time.Millisecond)
+		require.NoError(t, lock.Extend(ctx, time.Minute))
+		require.NoError(t, lock.Extend(ctx, time.Minute))
+		time.Sleep(15 * time.Millisecond) // the node has the second extension, and its repair waits
+		assert.Equal(t, 5*time.Millisecond, caseTakes(func() { detach(t, lock) }))
+		time.Sleep(time.Second)
+		assert.Zero(t, c.sent(node.OpHeal))
+	})
+}
+
 func TestALockThatHasEndedCannotBeDetached(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Second)

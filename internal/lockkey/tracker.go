@@ -2,6 +2,7 @@ package lockkey
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type tracker struct {
 	life    time.Duration // the longest that a key lives once it is set
 	validTo time.Duration // when a released lock's keys may start to expire, or 0
 	markTo  time.Duration // the end of a released lock's minimum hold, or 0
+	idle    chan struct{} // see drain; nil unless a caller waits
 	closed  bool          // only deletes are sent from now on
 }
 
@@ -159,6 +161,7 @@ func (t *tracker) recordLocked(r *request, vote node.Vote) (e effect, next *requ
 	case isCurrent:
 		next = s.next
 		s.current, s.next = next, nil
+		t.signalIdleLocked()
 	case s.next == r: // withdrawn while it waited
 		s.next = nil
 		if r.Op.Deletes() {
@@ -216,6 +219,24 @@ func (t *tracker) closeHeld(validTo time.Duration) {
 	t.mu.Unlock()
 	for _, r := range writes {
 		r.Withdraw(node.ErrWithdrawn)
+	}
+}
+
+// drain closes the tracker, and returns a channel that is closed when no node has a current
+// request. It may be called once.
+func (t *tracker) drain() <-chan struct{} {
+	idle := make(chan struct{})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closed, t.idle = true, idle
+	t.signalIdleLocked()
+	return idle
+}
+
+func (t *tracker) signalIdleLocked() {
+	if t.idle != nil && !slices.ContainsFunc(t.slots, func(s slot) bool { return s.current != nil }) {
+		close(t.idle)
+		t.idle = nil
 	}
 }
 

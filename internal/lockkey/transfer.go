@@ -2,7 +2,6 @@ package lockkey
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,33 +20,8 @@ import (
 // An acquisition returns at a quorum, so Detach waits for the remaining requests. Otherwise a
 // SET could arrive after the next holder's commands, and leave a key that nobody deletes.
 func (k *Key) Detach() (life time.Duration) {
-	t := &k.tracker
-	t.close()
-	b := &barrier{}
-	b.init(t, b, t.checkCommand(), 1)
-	b.left.Add(len(b.requests))
-	for i := range b.requests {
-		req := b.add(i)
-		req.To = b
-		t.submit(req)
-	}
-	b.left.Wait()
-	return t.keyLife()
-}
-
-// A barrier waits for the current requests of a closed tracker. Its own requests are never
-// sent: the tracker withdraws each one when its turn comes.
-type barrier struct {
-	round
-	left sync.WaitGroup
-}
-
-// Answered implements node.Receiver.
-func (b *barrier) Answered(req *node.Request, a node.Answer) {
-	if _, next := b.tracker.record(&b.requests[req.Index], a.Vote); next != nil {
-		b.tracker.resume(next)
-	}
-	b.left.Done()
+	<-k.tracker.drain()
+	return k.tracker.keyLife()
 }
 
 // Adopt returns a key that another process has detached. Any node may hold it. Adopt does not
