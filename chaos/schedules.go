@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
@@ -110,6 +111,12 @@ func (s *settings) runSchedules(ctx context.Context) (int, error) {
 		fmt.Fprintf(s.out, "data losses under a holder %d, timed recoveries from restarts %d, slowest %v after guard and drift\n",
 			t.sum.LossesWhileHeld, t.sum.Resumptions, t.sum.SlowestResume.Round(time.Millisecond))
 	}
+	if p.MaxWait > 0 {
+		for i, count := range t.sum.Counts() {
+			fmt.Fprintf(s.out, "%s %d, ", history.MixLabels[i], count)
+		}
+		fmt.Fprintf(s.out, "longest wait after the healing %v\n", t.sum.LongestWait.Round(time.Millisecond))
+	}
 	fmt.Fprintln(s.out)
 	return s.conclude(ctx, name, t)
 }
@@ -118,12 +125,18 @@ func (s *settings) runSchedules(ctx context.Context) (int, error) {
 const enoughSchedules = 50
 
 // proved returns the exit status of schedules that were all as promised: together they must have seen
-// each kind of fault that acted.
+// each kind of fault that acted and, if they transferred locks, each use of tickets and sets.
 func (s *settings) proved(t *tally) int {
 	status := exitAsPromised
 	for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
 		if t.seen[fault] == 0 && t.runs >= enoughSchedules {
 			fmt.Fprintf(s.out, "%s: %s was never seen to take effect\n", check.ProvedNothing, fault)
+			status = exitProvedNothing
+		}
+	}
+	for i, count := range t.sum.Counts() {
+		if count == 0 && t.sum.Transfers > 0 && t.runs >= enoughSchedules {
+			fmt.Fprintf(s.out, "%s: there were no %s\n", check.ProvedNothing, history.MixLabels[i])
 			status = exitProvedNothing
 		}
 	}

@@ -8,14 +8,17 @@ import (
 )
 
 const (
-	settleTries = 8               // rounds in which a TryAcquire settles a split
-	busy        = 4 * time.Second // what every call may take longer in real time
-	noScript    = "no-script"     // plan.NoScript
+	settleTries  = 8               // rounds in which a TryAcquire settles a split
+	finishRounds = 4               // in which Resume ends its exchange, or a failed set is released
+	busy         = 4 * time.Second // what every call may take longer in real time
+	noScript     = "no-script"     // plan.NoScript
 )
 
 // Durations finds calls that took longer than the library promises:
 //   - an acquisition returns within NodeTimeout of the end of its caller's context;
 //   - TryAcquire makes at most 8 rounds of NodeTimeout, with waits of at most RetryMax between them;
+//   - Resume and calls for a set may need four NodeTimeouts after the end of their context, and
+//     TryAcquireAll may try each name twice;
 //   - an extension takes a NodeTimeout, and may wait for two others of its lock;
 //   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in flight.
 //     It may also wait for one script of its client's other acquisitions of the same name.
@@ -51,11 +54,18 @@ func (x *index) durations() (wrong Findings) {
 			continue
 		}
 		e := &history.Event{Client: c.Client, Name: c.Name}
+		rounds, tries := time.Duration(1), time.Duration(1)
+		if !c.IsPlain() {
+			rounds = finishRounds
+		}
+		if c.Set != 0 {
+			tries = 2 * time.Duration(len(x.Locks))
+		}
 		if c.Ends > 0 {
-			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, x.Timeout, "went on, after its context had ended, to ask for")
+			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, rounds*x.Timeout, "went on, after its context had ended, to ask for")
 		}
 		if c.Try {
-			judge(e, c.Span, connecting(c.Client, c.Span)+settleTries*x.Timeout+(settleTries-1)*x.RetryMax, "tried to get")
+			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*x.Timeout+(settleTries-1)*x.RetryMax), "tried to get")
 		}
 	}
 	for i := range x.Events {

@@ -27,6 +27,10 @@ const (
 	CheckCost      = "cost"
 	CheckYoungVote = "young vote"
 	CheckResume    = "resumption"
+	CheckTicket    = "ticket"
+	CheckSet       = "lock set"
+	CheckDeadlock  = "deadlock"
+	CheckLeak      = "leak"
 )
 
 // A Finding is one thing that is wrong, or in Report.Notes one that is worth knowing.

@@ -62,6 +62,9 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	need(floors.Renewals, s.Work.Renewals, "extensions by keep-alive")
 	need(floors.Heals, s.Work.Heals, "keys given back to nodes")
 	need(floors.Returns, s.Work.Returns, "nodes that were used again after a fault")
+	for i, floor := range floors.Counts() {
+		need(floor, s.Mix.Counts()[i], history.MixLabels[i])
+	}
 	if x.Class != history.OutOfModel {
 		if broken := x.rates(); broken != "" {
 			missing = append(missing, broken)
@@ -148,6 +151,7 @@ func (x *index) count(s *Stats) {
 	s.Contended = x.Contended()
 	for i := range x.Events {
 		s.Work.Follow(&x.Events[i])
+		s.Mix.Follow(&x.Events[i])
 	}
 	s.Work.Returns = x.returns()
 	s.LossesWhileHeld = x.lossesWhileHeld()

@@ -30,7 +30,7 @@ type Dirt struct {
 //     nodes answered and that no message could be late: the network is reliable except for
 //     faults, every message arrives at most once (what is doubled may queue for the lock
 //     again, and get its key much later), and the last fault and the last crash were longer
-//     ago than a key lives.
+//     ago than a key lives. The keys of an unused ticket are exempt from this limit.
 func Hygiene(h *history.History) Dirt { return newIndex(h).hygiene() }
 
 func (x *index) hygiene() Dirt {
@@ -41,6 +41,7 @@ func (x *index) hygiene() Dirt {
 		b := &x.Beliefs[i]
 		believed[b.Token] = max(believed[b.Token], b.To)
 	}
+	tickets := x.ticketDuties()
 	type key struct {
 		node        int
 		name, token string
@@ -65,7 +66,7 @@ func (x *index) hygiene() Dirt {
 			}
 		case history.Found:
 			at := limit
-			if !strict {
+			if d, isTicket := tickets[e.Token]; !strict || isTicket && d.client == 0 {
 				at = max(limit, kept[k]+x.lease()+1)
 			}
 			switch {

@@ -29,7 +29,7 @@ func (x *index) idle() (wrong Findings) {
 			for _, i := range l.Calls {
 				c := &x.Calls[i]
 				s := history.Span{From: max(free.From, c.From), To: min(free.To, c.To)}
-				if c.Try || s.Length() <= limit {
+				if c.Try || c.Set != 0 || s.Length() <= limit {
 					continue
 				}
 				// Around it keys are being deleted, and set.

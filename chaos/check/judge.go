@@ -49,6 +49,9 @@ type Stats struct {
 
 	LossesWhileHeld int // how often a node lost its data while a client held a lock
 	Resumption      Resumption
+
+	Mix   history.Mix
+	Waits Waits
 }
 
 // A Report is what Judge finds.
@@ -82,7 +85,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 	revivals := x.revivals()
 	s.Overlaps, s.Revivals = overlaps.Count, revivals.Count
 	s.Damage, s.Progress, s.Skips, s.Dirt, s.Opinion = x.store(), x.liveness(), x.skip(), x.hygiene(), x.opinion()
-	s.Numbers, s.Resumption = x.fences(), x.resumption()
+	s.Numbers, s.Resumption, s.Waits = x.fences(), x.resumption(), x.waits()
 	r.Missing = x.honesty(floors, s)
 
 	dirt := s.Dirt.Foreign
@@ -94,14 +97,14 @@ func Judge(h *history.History, floors history.Floors) Report {
 	late := []Findings{
 		revivals, s.Opinion.Findings, s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, x.undone(), x.prolonged(),
 		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), slow, x.idle(), x.turns(), x.costs(),
-		x.deadlines(), x.youngVotes(), s.Resumption.Late,
+		x.deadlines(), x.youngVotes(), s.Resumption.Late, x.tickets(), x.sets(), s.Waits.Stuck, x.leaks(),
 	}
 	certain := count(never) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {
 		r.outOfModel(never, append(harm, s.Numbers.Small), late)
 	} else {
 		r.inModel(append(append(never, harm...), late...))
-		timing := count([]Findings{s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, slow}) + x.lateRecords()
+		timing := count([]Findings{s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, slow, s.Waits.Stuck}) + x.lateRecords()
 		certain += count(harm) + count(late) - timing
 	}
 	if Stalled(&h.Header) && certain == 0 {

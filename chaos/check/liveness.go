@@ -32,7 +32,8 @@ type Progress struct {
 //     to that time.
 //
 // With the restart guard, neither limit ends earlier than Bound after a quorum of nodes is old
-// enough to vote.
+// enough to vote. A call for a lock set may hold a name, or leave it free, while it waits for
+// another name. [Deadlocks] judges those times instead.
 func Liveness(h *history.History) Progress { return newIndex(h).liveness() }
 
 func (x *index) liveness() Progress {
@@ -46,6 +47,9 @@ func (x *index) liveness() Progress {
 	for _, n := range x.Locks {
 		healed := false
 		for _, s := range x.stretches(n) {
+			if x.setWaitsDuring(n, s.Span) {
+				continue
+			}
 			if x.Healed >= 0 && s.To > x.Healed {
 				healed = true
 				x.afterHealing(n, s, &p)

@@ -35,7 +35,7 @@ func (x *index) turns() (wrong Findings) {
 		}
 		for _, i := range l.Calls {
 			c := &x.Calls[i]
-			if c.Try || c.Polls || !calm(c.Span) {
+			if c.Try || c.Polls || c.Set != 0 || !calm(c.Span) {
 				continue
 			}
 			most := most + maxRun*x.gaveUpBefore(l, c)
@@ -80,7 +80,7 @@ func (x *index) gaveUpBefore(l *history.Lock, c *history.Call) (callers int) {
 // queues reports whether the lock was asked for by a caller that queues.
 func (x *index) queues(b *history.Belief) bool {
 	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
-	return c != nil && !c.Try && !c.Polls
+	return c != nil && !c.Try && !c.Polls && c.Set == 0
 }
 
 // undisturbed returns what reports whether no fault acted at all during s, nor for that long before.

@@ -104,7 +104,8 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 // timeout, and only where the network is quick by itself and no fault has acted on the client. A node
 // counts if no fault has acted on it since a while before the call: for as long as a request may still be
 // under way. With the restart guard, the node must also be old enough to count for an acquisition or an
-// extension. See confirming for calls under a lock.
+// extension. See confirming for calls under a lock. Resume is judged only if all nodes count, because
+// its ticket may depend on any of them.
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
@@ -137,7 +138,7 @@ func (x *index) outages() (wrong Findings) {
 			}
 			nodes = x.confirming(e, nodes, keys[e.Token], spared)
 		}
-		if len(nodes) < x.Quorum {
+		if len(nodes) < x.Quorum || c != nil && c.Ticket != "" && len(nodes) < x.Nodes {
 			continue
 		}
 		wrong.add(func() Finding {

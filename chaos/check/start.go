@@ -48,7 +48,7 @@ func (x *index) comparable(calls []int, faultsOf map[int]*history.Overlay) bool 
 	for _, i := range calls {
 		c := &x.Calls[i]
 		switch {
-		case !c.Try || c.Outcome == history.Pending || c.Outcome == history.Crashed:
+		case !c.Try || !c.IsPlain() || c.Outcome == history.Pending || c.Outcome == history.Crashed:
 			return false
 		case c.Outcome == history.Refused && c.Class != history.IsHeld && c.Class != history.IsSplit && (c.Class != history.NoQuorum || !x.Exact):
 			return false

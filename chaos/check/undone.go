@@ -17,6 +17,7 @@ import (
 // It is judged if nodes were watched, only faults lose or delay messages, and every message
 // arrives at most once and within a TTL: a SET that arrives after everything else lives for its
 // TTL. Keys of clients that crash and of locks that were never released are not judged.
+// For the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
 func Undone(h *history.History) Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left Findings) {
@@ -35,8 +36,12 @@ func (x *index) undone() (left Findings) {
 		fates[b.Token] = f
 	}
 	nodeFaults, limit := x.nodeFaults(), x.Timeout+x.Clean
+	dutyFor := x.duties()
 	for _, k := range x.Keys() {
 		f := fates[k.Token]
+		if d, ok := dutyFor(&k); ok {
+			f, k.Client = fate{over: d.from, held: d.client == 0}, d.client
+		}
 		if f.held || x.Crashes[k.Client] > 0 {
 			continue
 		}

@@ -12,9 +12,14 @@ type Call struct {
 	TTL            time.Duration
 	Ends           time.Duration // when its caller's context does; 0: not by itself
 	Try, Polls     bool
+	Ticket         string // of a call of Resume
+	Set            int    // of a call for several names; see Event
 	Outcome        Outcome
 	Class, Holder  string // of the error, if it was Refused
 }
+
+// IsPlain reports whether the call asks for a single name, and without a ticket.
+func (c *Call) IsPlain() bool { return c.Set == 0 && c.Ticket == "" }
 
 // An Outcome says how a call ended.
 type Outcome int
@@ -34,7 +39,7 @@ func (v *Intervals) begin(e *Event) {
 	l.Calls = append(l.Calls, i)
 	v.Calls = append(v.Calls, Call{
 		Span: Span{From: e.At}, Number: e.Call, Client: e.Client, Incarnation: v.Crashes[e.Client],
-		Name: e.Name, TTL: e.TTL, Try: e.Try, Polls: e.Polls, Ends: e.Until,
+		Name: e.Name, TTL: e.TTL, Try: e.Try, Polls: e.Polls, Ends: e.Until, Ticket: e.Ticket, Set: e.Set,
 	})
 }
 

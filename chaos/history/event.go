@@ -13,7 +13,8 @@ const (
 	// Begin: an acquisition of Name for TTL has begun. Call is its number. Try: by
 	// TryAcquire, which does not wait for the lock. Polls: it asks again and again instead of
 	// queueing. The caller's context ends at the true time
-	// Until; zero: not by itself.
+	// Until; zero: not by itself. A call of Resume has a Ticket. A call for several names has one
+	// Begin for each name, all with the same Set.
 	Begin Kind = "begin"
 	// Holds: the client believes from now on that it holds Name under Token, until the
 	// true time Until at the latest. It is recorded with the grant, and again whenever that
@@ -27,10 +28,10 @@ const (
 	Renews Kind = "renews"
 	// Failed: the acquisition that Begin began returned an error of Class. With
 	// Class Held, Holder names the owner that the error names ("" if it names
-	// none).
+	// none). For a Set, Count is the number of its locks that the client still holds.
 	Failed Kind = "failed"
-	// Release: the client calls Release for Token, and no longer believes that it holds the
-	// lock.
+	// Release: the client calls Release or Detach for Token, and no longer believes that it
+	// holds the lock.
 	Release Kind = "release"
 	// Released: that call, or the release of a lost lock, returned; it had begun at the true
 	// time Called. Class is its error's, "" for nil.
@@ -50,6 +51,24 @@ const (
 	// nothing until Wake.
 	Stall Kind = "stall"
 	Wake  Kind = "wake"
+)
+
+// What clients do with tickets and lock sets. Each of them names its Client.
+const (
+	// Detached: Detach returned a ticket for Token, and the client sends it to Count receivers.
+	Detached Kind = "detached"
+	// Resumed: Resume exchanged Ticket for the lock under Token.
+	Resumed Kind = "resumed"
+	// TicketReleased: ReleaseTicket returned for Ticket. The call began at the true time Called.
+	// Class is its error's, "" for nil.
+	TicketReleased Kind = "ticket released"
+	// WaitsHolding: the call for Set began to wait for Name while it held another name. It is
+	// recorded once per call.
+	WaitsHolding Kind = "waits holding"
+	// Lapsed: the call for Set lost its lock of Name, under Token and with TTL, before it returned.
+	Lapsed Kind = "lapsed"
+	// HoldsAll: the call for Set succeeded. It follows the Holds events of the set's names.
+	HoldsAll Kind = "holds all"
 )
 
 // What clients send, as far as it is recorded.
@@ -92,6 +111,8 @@ const (
 	// Deleted: the node deleted Token's key of Name at the request of By, a token: if that is
 	// another token, it is a violation.
 	Deleted Kind = "deleted"
+	// Replaced: the node agreed to replace the key of Ticket by Token's. A Kept event follows.
+	Replaced Kind = "replaced"
 	// Missing: the node was asked to prolong Token's key and had no key of that name.
 	Missing Kind = "missing"
 	// Started: the node's server process started. At the true time Until, its uptime on its own
@@ -136,6 +157,7 @@ const (
 	Closed   = "closed"
 	Context  = "context" // the caller's context ended
 	Invalid  = "invalid"
+	Sibling  = "sibling" // the error is about another name of the same set
 )
 
 // An Event is one thing that happened. Fields that its kind does not mention
@@ -156,6 +178,9 @@ type Event struct {
 	Within time.Duration `json:"within,omitempty"`
 	Called time.Duration `json:"called,omitempty"` // true time since the run began
 	Auto   bool          `json:"auto,omitempty"`
+
+	Ticket string `json:"ticket,omitempty"` // the token of a detached lock
+	Set    int    `json:"set,omitempty"`    // identifies a call for several names: the Call of its first Begin
 
 	Class  string `json:"class,omitempty"`
 	Holder string `json:"holder,omitempty"` // as Owner makes it

@@ -87,6 +87,9 @@ type Header struct {
 
 	// LateBy is how long after the end of a fault a request that it delayed may arrive.
 	LateBy time.Duration `json:"late_by,omitempty"`
+
+	// MaxWait is the time within which every call must return after the healing; 0: any time.
+	MaxWait time.Duration `json:"max_wait,omitempty"`
 }
 
 // Format is the version of the written form.

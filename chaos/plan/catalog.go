@@ -29,6 +29,8 @@ var Catalog = []Maker{
 	{"restart-late", restartLate},
 	{"restart-guard", restartGuard},
 	{RestartsName, restarts},
+	{TicketsSetsName, ticketsSets},
+	{TicketsSetsRestartsName, ticketsSetsRestarts},
 	{"drift", drift},
 	{"crash", crash},
 	{"short-pause", shortPause},

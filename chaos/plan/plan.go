@@ -75,6 +75,10 @@ type Plan struct {
 	// other; 0: as many as it takes.
 	MaxCost float64 `json:"max_cost,omitempty"`
 
+	// MaxWait is the time within which every call must return once the faults have ended; 0 means
+	// any time. With a limit, the network stays healed until the end of the run.
+	MaxWait time.Duration `json:"max_wait,omitempty"`
+
 	// KeepsPace says that the only faults of nodes are that a minority is down or hangs, so
 	// that locks must be granted about as fast as without them.
 	KeepsPace bool `json:"keeps_pace,omitempty"`
@@ -106,6 +110,14 @@ type Traffic struct {
 	// PauseInHandoff changes where the fault pause-client stops a client: in its next local
 	// handoff, after the requests have left, instead of before a write.
 	PauseInHandoff bool `json:"pause_in_handoff,omitempty"`
+
+	// PauseBeforeLook makes pause-client stop a worker before it checks its lock, instead of
+	// between the check and the write. A pause of any length then keeps assumption A4.
+	PauseBeforeLook bool `json:"pause_before_look,omitempty"`
+
+	Detach  float64 `json:"detach,omitempty"`  // share of single locks that end with Detach instead of Release
+	Sets    float64 `json:"sets,omitempty"`    // share of calls that ask for several names
+	Patient float64 `json:"patient,omitempty"` // share of waiting calls whose timeout exceeds Plan.MaxWait
 }
 
 // A Span is what a duration is drawn from, evenly.

@@ -16,6 +16,8 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan %q: %d TTLs and length %v, want some of both", p.Name, len(p.TTLs), p.Length)
 	case p.RestartGuard != 0 && p.RestartGuard < p.MaxTTL():
 		return fmt.Errorf("plan %q: restart guard %v, want 0 or at least the longest TTL, %v", p.Name, p.RestartGuard, p.MaxTTL())
+	case p.Traffic.Sets > 0 && (p.Names < 2 || p.MaxWait <= 0):
+		return fmt.Errorf("plan %q: lock sets with %d names and a MaxWait of %v, want at least 2 names and a limit", p.Name, p.Names, p.MaxWait)
 	case p.Class == history.OutOfModel == (p.Breaks == ""):
 		return fmt.Errorf("plan %q: class %q, but it breaks %q", p.Name, p.Class, p.Breaks)
 	}

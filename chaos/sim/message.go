@@ -66,9 +66,18 @@ func (l *link) sendLocked(r *node.Request) {
 // prolonging says how requests make a key last longer.
 var prolonging = map[node.Op]string{node.OpExtend: history.AnExtension, node.OpHeal: history.AHeal}
 
+// prolongs returns how the command makes a key last longer, or "" if it does not. Resume checks
+// a ticket with an extension of 1 ms, which does not count.
+func (c *Cluster) prolongs(command *node.Command) string {
+	if c.Plan.Traffic.Detach > 0 && command.TTL == time.Millisecond {
+		return ""
+	}
+	return prolonging[command.Op]
+}
+
 // recordProlonging records requests that make a key last longer.
 func (l *link) recordProlonging(r *node.Request) {
-	if how := prolonging[r.Op]; how != "" {
+	if how := l.sim.prolongs(r.Command); how != "" {
 		e := history.OfKey(history.Prolongs, l.server.number, l.server.nameOf(r.Key), r.Value, 0)
 		e.Text = how
 		l.sim.Log.Add(e)

@@ -62,6 +62,8 @@ var errDiskFull = errors.New("MISCONF simulated")
 func (s *server) writes(c *node.Command) bool {
 	value, left, ok := s.store.Get(c.Key)
 	switch {
+	case c.Op == node.OpReplace:
+		return ok && value == c.Old
 	case c.Op == node.OpSwap && value == c.Old:
 		return true
 	case c.Op.Sets():
@@ -100,8 +102,13 @@ func (s *server) execute(m *message) (answer node.Answer) {
 		e := history.OfKey(history.Deleted, s.number, s.nameOf(c.Key), c.Value, 0)
 		e.By, _, _ = strings.Cut(c.Value, "/")
 		s.sim.Log.Add(e)
+	case c.Op == node.OpReplace:
+		e := history.OfKey(history.Replaced, s.number, s.nameOf(c.Key), c.Value, 0)
+		e.Ticket, _, _ = strings.Cut(c.Old, "/")
+		s.sim.Log.Add(e)
+		s.recordKept(c.Key, answer.Fence, "")
 	default:
-		s.recordKept(c.Key, answer.Fence, prolonging[c.Op])
+		s.recordKept(c.Key, answer.Fence, s.sim.prolongs(&c))
 	}
 	if answer.Passed || answer.Vote == node.VoteQueued && answer.Value != s.kept[c.Key] {
 		s.tellLocked(s.recordKept(c.Key, 0, ""))

@@ -67,6 +67,10 @@ type Stats struct {
 	LossesWhileHeld int           `json:"losses_while_held,omitempty"`
 	Resumptions     int           `json:"resumptions,omitempty"`
 	SlowestResume   time.Duration `json:"slowest_resume,omitempty"` // a maximum, not a sum
+
+	// Of plans with tickets and lock sets; see check.Stats.
+	history.Mix
+	LongestWait time.Duration `json:"longest_wait,omitempty"` // a maximum, not a sum
 }
 
 // Add adds other.
@@ -86,6 +90,8 @@ func (s *Stats) Add(other Stats) {
 	s.LossesWhileHeld += other.LossesWhileHeld
 	s.Resumptions += other.Resumptions
 	s.SlowestResume = max(s.SlowestResume, other.SlowestResume)
+	s.Mix.Add(other.Mix)
+	s.LongestWait = max(s.LongestWait, other.LongestWait)
 }
 
 // plan returns the plan of a seed.
@@ -185,6 +191,7 @@ func resultOf(h *history.History, p *plan.Plan) Result {
 			LostUpdates: s.Damage.Lost, StaleWrites: s.Damage.Stale,
 			Fenced: numbers.Locks, Small: numbers.Small.Count, Misnumbered: numbers.Wrong.Count, Refused: numbers.Refused, FencedLost: numbers.Lost,
 			LossesWhileHeld: s.LossesWhileHeld, Resumptions: s.Resumption.Judged, SlowestResume: s.Resumption.Slowest,
+			Mix: s.Mix, LongestWait: s.Waits.Longest,
 		},
 	}
 	for _, f := range judged.Findings {

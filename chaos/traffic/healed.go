@@ -19,6 +19,7 @@ type healed struct {
 	grants     int                // in the whole run; guarded by mu
 	contention history.Contention // guarded by mu
 	work       history.Work       // guarded by mu
+	mix        history.Mix        // guarded by mu
 	isOver     bool               // enough is closed; guarded by mu
 }
 
@@ -41,6 +42,7 @@ func (h *healed) Follow(e *history.Event) {
 	defer h.mu.Unlock()
 	h.contention.Follow(e)
 	h.work.Follow(e)
+	h.mix.Follow(e)
 }
 
 // Granted implements [work.Progress].
@@ -53,7 +55,7 @@ func (h *healed) Granted(name string, attempts int) {
 	}
 	delete(h.missing, name)
 	if len(h.missing) == 0 && h.grants >= h.floors.Grants && attempts >= h.floors.Attempts && h.contention.Calls >= h.floors.Contended &&
-		h.work.Extensions >= h.floors.Extensions && h.work.Renewals >= h.floors.Renewals {
+		h.work.Extensions >= h.floors.Extensions && h.work.Renewals >= h.floors.Renewals && h.mix.Reaches(h.floors.Mix) {
 		close(h.enough)
 		h.isOver = true
 	}

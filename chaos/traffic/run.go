@@ -138,12 +138,14 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 	// another TTL. The faults resume for the final releases and the next round.
 	if c, ok := r.cluster.(cluster.NetworkHealer); ok {
 		resume := c.HealNetwork()
-		defer resume()
+		if r.Plan.MaxWait == 0 { // otherwise calls that still wait must return in time
+			defer resume()
+		}
 	}
 	r.Log.Add(history.Event{Kind: history.Healed})
 	r.healed.begin(r.Plan.LockNames())
 	if err == nil {
-		err = r.healed.wait(ctx, r.recovery())
+		err = r.healed.wait(ctx, max(r.recovery(), r.Plan.MaxWait))
 	}
 	return err
 }
@@ -201,8 +203,8 @@ func (r *run) header() history.Header {
 		Attempts: int(r.Attempts.Load()), Drift: r.Options.Drift.Factor, MaxTTL: r.Plan.MaxTTL(),
 		Bound: r.bound(), Clean: r.clean(), Timeout: r.Options.NodeTimeout,
 		Reliable: r.Plan.Network.IsReliable(), Prompt: r.Plan.IsPrompt(), Quick: r.Plan.IsQuick(r.Options.NodeTimeout),
-		MaxCost: r.Plan.MaxCost,
-		Margin:  r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
+		MaxCost: r.Plan.MaxCost, MaxWait: r.Plan.MaxWait,
+		Margin: r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
 	}

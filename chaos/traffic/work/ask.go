@@ -16,7 +16,10 @@ type ask struct {
 	call    int
 	name    string
 	ttl     time.Duration
-	try     bool // it does not wait for a holder
+	try     bool          // it does not wait for a holder
+	ticket  string        // the token of the lock that it resumes, or ""
+	set     int           // see history.Event
+	ends    time.Duration // the true time at which ctx ends; 0: not by itself
 	options []redlock.CallOption
 	ctx     context.Context
 	end     func() // frees what belongs to ctx
@@ -24,13 +27,32 @@ type ask struct {
 
 // ask draws the arguments of a call, and records that it begins.
 func (c *Client) ask(dice chance.Dice) *ask {
+	a := c.draw(dice, dice.ForText("try").Chance(c.run.Plan.Traffic.Try))
+	a.call = c.run.Log.NextCall()
+	c.begin(a)
+	return a
+}
+
+// begin records that the call begins.
+func (c *Client) begin(a *ask) {
+	c.record(history.Event{
+		Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(a.options), Until: a.ends,
+		Ticket: a.ticket, Set: a.set,
+	})
+}
+
+// draw draws the arguments of a call.
+func (c *Client) draw(dice chance.Dice, try bool) *ask {
 	p := c.run.Plan
 	a := &ask{
 		name: plan.NameOf(dice.ForText("name").Int(p.Names) + 1),
 		ttl:  p.TTLs[dice.ForText("ttl").Int(len(p.TTLs))],
-		try:  dice.ForText("try").Chance(p.Traffic.Try),
+		try:  try,
 	}
 	patience := dice.ForText("patience").In(p.Traffic.Patience.Ends())
+	if dice.ForText("patient").Chance(p.Traffic.Patient) {
+		patience += p.Length + p.MaxWait
+	}
 	if dice.ForText("options").Chance(p.Traffic.Options) {
 		a.options = drawOptions(dice.ForText("option"), a.ttl, patience)
 	}
@@ -39,22 +61,19 @@ func (c *Client) ask(dice chance.Dice) *ask {
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	a.ctx, a.end = ctx, cancel
-	ends := time.Duration(0) // when ctx does
 	if !a.try {
 		timed, stop := context.WithTimeout(ctx, patience)
 		a.ctx, a.end = timed, func() { stop(); cancel() }
-		ends = c.run.Log.Now() + patience
+		a.ends = c.run.Log.Now() + patience
 	}
 	if dice.ForText("cancel").Chance(p.Traffic.Cancel) {
 		when := dice.ForText("when").In(cancelAfter.Ends())
 		timer, end := time.AfterFunc(when, cancel), a.end
 		a.end = func() { timer.Stop(); end() }
-		if at := c.run.Log.Now() + when; ends == 0 || at < ends {
-			ends = at
+		if at := c.run.Log.Now() + when; a.ends == 0 || at < a.ends {
+			a.ends = at
 		}
 	}
-	a.call = c.run.Log.NextCall()
-	c.record(history.Event{Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(a.options), Until: ends})
 	return a
 }
 
@@ -71,12 +90,15 @@ func polls(options []redlock.CallOption) bool {
 }
 
 // refused records that the call has failed.
-func (c *Client) refused(a *ask, err error) {
+func (c *Client) refused(a *ask, err error) { c.record(c.failure(a, err)) }
+
+// failure returns the Failed event of the call.
+func (c *Client) failure(a *ask, err error) history.Event {
 	class, holder := classOf(err)
 	if q := (*redlock.QuorumError)(nil); class == history.IsHeld && errors.As(err, &q) && len(q.Nodes) == 0 {
 		holder = history.Owner(c.number) + c.run.Plan.Owner // another caller of this client: no node was asked
 	}
-	c.record(history.Event{Kind: history.Failed, Name: a.name, Call: a.call, Class: class, Holder: nameOf(holder, c.run.Plan.Owner)})
+	return history.Event{Kind: history.Failed, Name: a.name, Call: a.call, Set: a.set, Class: class, Holder: nameOf(holder, c.run.Plan.Owner)}
 }
 
 // drawOptions draws some of the options that a call may have.

@@ -58,7 +58,7 @@ func NewClient(r *Run, number, incarnation int) *Client {
 	options := r.Options
 	options.Clock, options.KeyPrefix, options.Fencing = c.clock, r.Plan.KeyPrefix, r.Plan.Fencing
 	options.Owner = history.Owner(number) + r.Plan.Owner
-	options.Trace = redlock.Traces(options.Trace, &redlock.Trace{Extended: c.extended, Attempt: c.attempted})
+	options.Trace = redlock.Traces(options.Trace, &redlock.Trace{Extended: c.extended, Attempt: c.attempted}, c.setTrace())
 	client, err := redlock.NewFrom(nodes, &options)
 	if err != nil {
 		panic(err) // a plan that passed Validate makes valid options
@@ -69,6 +69,7 @@ func NewClient(r *Run, number, incarnation int) *Client {
 
 // Begin starts the workers of a round.
 func (c *Client) Begin() error {
+	c.run.receivers.add(c)
 	for i := range c.run.Plan.WorkersOf(c.number) {
 		c.workers.Go(func() { c.work(i + 1) })
 	}

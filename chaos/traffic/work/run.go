@@ -31,6 +31,8 @@ type Run struct {
 
 	Over     atomic.Bool  // the round: workers release what they hold and end
 	Attempts atomic.Int64 // rounds of SETs
+
+	receivers receivers // of tickets
 }
 
 // A Cluster has the clients' connections and clocks; see package cluster.
@@ -85,6 +87,7 @@ func (r *Run) Begin(p *plan.Plan, seed uint64) {
 // hold and end.
 func (r *Run) End() {
 	r.Over.Store(true)
+	r.receivers.clear()
 	for i := range r.Gates {
 		r.Gates[i].Open()
 	}

@@ -47,6 +47,10 @@ func (c *Client) work(worker int) {
 			return
 		}
 		c.gate().pass()
+		if once.ForText("set").Chance(traffic.Sets) {
+			c.workOnSet(once)
+			continue
+		}
 		if once.ForText("do").Chance(traffic.Do) {
 			c.do(once)
 			continue
@@ -121,6 +125,9 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	}
 	c.checkLoss(h)
 	c.giveUp(h, history.Release)
+	if dice.ForText("detach").Chance(traffic.Detach) && c.detach(h, dice.ForText("ticket")) {
+		return
+	}
 	c.release(h)
 }
 
@@ -225,11 +232,17 @@ func (c *Client) update(h *heldLock, dice chance.Dice, length time.Duration, ext
 			// Also for less than the lock has left, which must not shorten it.
 			c.extend(h, dice.ForText("extend to"))
 		}
+		pausesFirst := c.run.Plan.Traffic.PauseBeforeLook
+		if pausesFirst {
+			c.gate().pass()
+		}
 		looked = c.run.Log.Now()
 		if h.lock.Err() != nil {
 			return
 		}
-		c.gate().passToWrite()
+		if !pausesFirst {
+			c.gate().passToWrite()
+		}
 		if c.ctx.Err() != nil {
 			return // a client that has crashed writes nothing
 		}

@@ -1,0 +1,98 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// leakTimeouts is how many NodeTimeouts a client has to delete a key on a healthy node.
+const leakTimeouts = 3
+
+// Leaks finds keys of tickets and lock sets that stayed on a healthy node for more than three
+// NodeTimeouts after a client became responsible for deleting them:
+//   - the keys of a ticket, when Resume has succeeded or ReleaseTicket has returned;
+//   - the keys that a call of Resume or for a set stored and did not return as a lock, when that
+//     call has returned.
+//
+// It needs simulated time, watched nodes and a quick network, and judges only keys during whose
+// life no fault acted on the node or the client. [Undone] has a longer limit that also applies
+// after faults, and [Hygiene] requires every key to expire, including those of unused tickets.
+func Leaks(h *history.History) Findings { return newIndex(h).leaks() }
+
+func (x *index) leaks() (left Findings) {
+	if !x.Exact || !x.Watched || !x.Quick {
+		return Findings{}
+	}
+	dutyFor, spared := x.duties(), x.spared(x.LateBy+x.Clean)
+	for _, k := range x.Keys() {
+		d, ok := dutyFor(&k)
+		due := max(k.From, d.from) + leakTimeouts*x.Timeout
+		if !ok || d.client == 0 || k.To <= due || !slices.Contains(spared(d.client, history.Span{From: k.From, To: due}), k.Node) {
+			continue
+		}
+		left.add(func() Finding {
+			return Finding{
+				Check: CheckLeak, Name: k.Name, From: due, To: k.To, Clients: []int{d.client}, Tokens: []string{k.Token},
+				Text: fmt.Sprintf("node %d kept the key of token %s until %v, but %s had to delete it by %v",
+					k.Node, short(k.Token), k.To, history.Owner(d.client), due),
+			}
+		})
+	}
+	left.sort()
+	return left
+}
+
+// A duty says which client must delete a key, and from when. Client 0 means that the key may
+// stay until it expires.
+type duty struct {
+	client int
+	from   time.Duration
+}
+
+// ticketDuties returns the duty for the token of every ticket.
+func (x *index) ticketDuties() map[string]duty {
+	duties := map[string]duty{}
+	for i := range x.Events {
+		switch e := &x.Events[i]; {
+		case e.Kind == history.Detached && duties[e.Token].client == 0:
+			duties[e.Token] = duty{}
+		case (e.Kind == history.Resumed || e.Kind == history.TicketReleased) && duties[e.Ticket].client == 0:
+			duties[e.Ticket] = duty{e.Client, e.At}
+		}
+	}
+	return duties
+}
+
+// duties returns a function that finds the duty for a key of a ticket, a Resume or a lock set.
+// The function reports false for other keys.
+func (x *index) duties() func(*history.Key) (duty, bool) {
+	tickets, granted := x.ticketDuties(), map[string]bool{}
+	for i := range x.Beliefs {
+		granted[x.Beliefs[i].Token] = true
+	}
+	type caller struct {
+		client int
+		name   string
+	}
+	calls := map[caller][]history.Span{}
+	for i := range x.Calls {
+		if c := &x.Calls[i]; !c.IsPlain() {
+			calls[caller{c.Client, c.Name}] = append(calls[caller{c.Client, c.Name}], c.Span)
+		}
+	}
+	return func(k *history.Key) (d duty, ok bool) {
+		if d, ok = tickets[k.Token]; ok || granted[k.Token] {
+			return d, ok
+		}
+		// The history does not say which call stored the key, so take the last that may have.
+		for _, call := range calls[caller{k.Client, k.Name}] {
+			if call.Meets(history.Span{From: k.From - x.Timeout, To: k.From}) {
+				d, ok = duty{k.Client, max(d.from, call.To)}, true
+			}
+		}
+		return d, ok
+	}
+}

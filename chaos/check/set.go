@@ -1,0 +1,75 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// Sets finds calls for several names that failed and still held a lock. In simulated time, it also
+// finds calls that lost a name while they waited, although nothing prevented its extension; the
+// conditions are those of [Renewals].
+func Sets(h *history.History) Findings { return newIndex(h).sets() }
+
+func (x *index) sets() (wrong Findings) {
+	isCalm := x.calm(x.lease() + 2*x.Timeout)
+	for i := range x.Events {
+		e := &x.Events[i]
+		text := ""
+		switch {
+		case e.Kind == history.Failed && e.Call == e.Set && e.Count > 0:
+			text = fmt.Sprintf("failed to get a set with %q, and still held %d of its locks", e.Name, e.Count)
+		case e.Kind == history.Lapsed && x.Exact && x.Reliable && e.TTL >= 3*x.Timeout && isCalm(e.Client, history.Span{From: e.At, To: e.At}):
+			text = fmt.Sprintf("lost %q (token %s) while it waited for the rest of a set, without a fault", e.Name, short(e.Token))
+		default:
+			continue
+		}
+		wrong.add(func() Finding {
+			f := result(e, text)
+			f.Check, f.From = CheckSet, e.At
+			return f
+		})
+	}
+	return wrong
+}
+
+// Waits says how long calls took once the faults had ended.
+type Waits struct {
+	Longest time.Duration // from Healed, or from the beginning of a later call
+	Stuck   Findings
+}
+
+// Deadlocks finds calls that took longer than Header.MaxWait after Healed. It judges only plans
+// with such a limit. Their patient callers would wait even longer, so no timeout hides a deadlock.
+func Deadlocks(h *history.History) Waits { return newIndex(h).waits() }
+
+func (x *index) waits() (w Waits) {
+	if x.MaxWait == 0 || x.Healed < 0 {
+		return w
+	}
+	for i := range x.Calls {
+		c := &x.Calls[i]
+		s := history.Span{From: max(c.From, x.Healed), To: c.To}
+		w.Longest = max(w.Longest, s.Length())
+		if s.Length() > x.MaxWait {
+			w.Stuck.add(func() Finding {
+				return Finding{
+					Check: CheckDeadlock, Name: c.Name, From: s.From, To: s.To, Clients: []int{c.Client},
+					Text: fmt.Sprintf("%s waited for %q for %v after the faults had ended, want at most %v",
+						history.Owner(c.Client), c.Name, s.Length(), x.MaxWait),
+				}
+			})
+		}
+	}
+	return w
+}
+
+// setWaitsDuring reports whether a call for a set with the lock's name waited at any time during s.
+func (x *index) setWaitsDuring(l *history.Lock, s history.Span) bool {
+	return x.MaxWait > 0 && slices.ContainsFunc(l.Calls, func(i int) bool {
+		c := &x.Calls[i]
+		return c.Set != 0 && !c.Try && c.Meets(s)
+	})
+}

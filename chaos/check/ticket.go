@@ -1,0 +1,54 @@
+package check
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+)
+
+// Tickets finds violations of the rules for transfers:
+//   - a ticket was resumed twice;
+//   - a ticket was resumed by a call that began after ReleaseTicket had returned nil;
+//   - a node agreed to a replacement without holding the ticket's key. Only simulated nodes
+//     record replacements.
+func Tickets(h *history.History) Findings { return newIndex(h).tickets() }
+
+func (x *index) tickets() (wrong Findings) {
+	resumed := map[string]bool{}
+	released := map[string]time.Duration{} // when ReleaseTicket first returned nil
+	stored := map[keySlot]*history.Event{} // the last Kept or Deleted event
+	for i := range x.Events {
+		e := &x.Events[i]
+		text := ""
+		switch e.Kind {
+		case history.Kept, history.Deleted:
+			stored[keySlot{e.Node, e.Name}] = e
+		case history.Replaced:
+			k := stored[keySlot{e.Node, e.Name}]
+			if k == nil || k.Kind == history.Deleted || k.Token != e.Ticket || k.Until != 0 && k.Until+deadlineRounding < e.At {
+				text = fmt.Sprintf("was replaced on node %d, which did not have its key", e.Node)
+			}
+		case history.TicketReleased:
+			if e.Class == history.OK && released[e.Ticket] == 0 {
+				released[e.Ticket] = e.At
+			}
+		case history.Resumed:
+			if b, at := x.BeliefOf(e), released[e.Ticket]; resumed[e.Ticket] {
+				text = "was resumed a second time, by " + history.Owner(e.Client)
+			} else if b != nil && at > 0 && at < b.Asked {
+				text = fmt.Sprintf("was resumed by %s after its release at %v", history.Owner(e.Client), at)
+			}
+			resumed[e.Ticket] = true
+		}
+		if text != "" {
+			wrong.add(func() Finding {
+				return Finding{
+					Check: CheckTicket, Name: e.Name, From: e.At, To: e.At, Clients: []int{e.Client}, Tokens: []string{e.Token},
+					Text: fmt.Sprintf("the ticket for %q (token %s) %s", e.Name, short(e.Ticket), text),
+				}
+			})
+		}
+	}
+	return wrong
+}

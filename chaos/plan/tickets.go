@@ -1,0 +1,64 @@
+package plan
+
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/testbed/chance"
+)
+
+// The names of the random plans for transfers and lock sets.
+const (
+	TicketsSetsName         = "tickets-sets"
+	TicketsSetsRestartsName = "tickets-sets-restarts"
+)
+
+// ticketsSets adds transfers and lock sets to [Random].
+func ticketsSets(seed uint64, nodes int) Plan {
+	d := chance.Dice(seed).ForText(TicketsSetsName)
+	p := Random(uint64(d), nodes)
+	p.Name, p.About = TicketsSetsName, "transfers and lock sets beside single locks, with random faults and client pauses"
+	// A leaked key shows only if it outlives the time that its client has to delete it.
+	stretch := []time.Duration{1, 1, 3, 8}[d.ForText("stretch").Int(4)]
+	before := p.MaxTTL()
+	for i := range p.TTLs {
+		p.TTLs[i] *= stretch
+	}
+	for i := range p.Steps {
+		if s := &p.Steps[i]; s.Fault == RestartLate && p.MaxTTL() > before {
+			s.Fault = Kill // the downtime is too short for the longer TTLs
+		}
+	}
+	p.addTicketsAndSets(d)
+	return p
+}
+
+// ticketsSetsRestarts adds transfers and lock sets to the plan "restarts".
+func ticketsSetsRestarts(seed uint64, nodes int) Plan {
+	d := chance.Dice(seed).ForText(TicketsSetsRestartsName)
+	p := restarts(uint64(d), nodes)
+	p.Name, p.About = TicketsSetsRestartsName, "transfers and lock sets while any number of nodes lose data, with Options.RestartGuard"
+	p.addTicketsAndSets(d)
+	return p
+}
+
+func (p *Plan) addTicketsAndSets(d chance.Dice) {
+	p.Expect = "no overlap, one holder per ticket, no deadlock, no leaked key"
+	p.Names = 3 + d.ForText("names").Int(2)
+	t := &p.Traffic
+	t.Detach, t.Sets, t.Patient, t.PauseBeforeLook = 0.5, 0.4, 0.5, true
+	if d.ForText("reliable").Chance(0.3) { // the strictest checks need a reliable network
+		p.Network = Network{Delay: p.Network.Delay}
+	}
+	if pause := d.ForText("pause"); pause.Chance(0.4) {
+		at := pause.ForText("at").In(0, p.Length/2)
+		p.Steps = append(p.Steps, Step{
+			Fault: PauseClient, Clients: some(pause, p.Clients, 1),
+			At: at, For: pause.ForText("for").In(gap, p.Length-gap-at),
+		})
+	}
+	// Each worker may hold a name first and leave it to expire. The rest is for the guard and backoff.
+	turn := t.Hold.Max + p.MaxTTL()
+	p.MaxWait = time.Duration(p.Clients*t.Workers)*turn + p.MinUptime() + time.Duration(max(p.Slowdown, 1))*4*time.Second
+	p.Floors.Mix = history.Mix{Transfers: 2, Doubles: 1, Sets: 2, SetWaits: 1}
+}
