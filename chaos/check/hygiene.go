@@ -114,7 +114,8 @@ func keyFinding(check string, e *history.Event, text string) Finding {
 }
 
 // Prolonged finds keys that a client extended or healed after it had called Release for
-// them: from then on it must only delete them. Only simulated clusters record requests.
+// them: from then on it must only delete them. Detach waits for outstanding requests, so
+// the same applies once it has returned. Only simulated clusters record requests.
 func Prolonged(h *history.History) Findings { return newIndex(h).prolonged() }
 
 func (x *index) prolonged() (wrong Findings) {
@@ -123,7 +124,7 @@ func (x *index) prolonged() (wrong Findings) {
 		e := &x.Events[i]
 		key := history.Holding{Client: e.Client, Token: e.Token}
 		switch {
-		case e.Kind == history.Release:
+		case e.Kind == history.Release && e.Ticket == "", e.Kind == history.Detached:
 			released[key] = true
 		case e.Kind == history.Prolongs && released[key]:
 			wrong.add(func() Finding {

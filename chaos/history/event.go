@@ -30,8 +30,8 @@ const (
 	// Class Held, Holder names the owner that the error names ("" if it names
 	// none). For a Set, Count is the number of its locks that the client still holds.
 	Failed Kind = "failed"
-	// Release: the client calls Release or Detach for Token, and no longer believes that it
-	// holds the lock.
+	// Release: the client calls Release for Token, and no longer believes that it holds the
+	// lock. If Ticket is set, it calls Detach instead.
 	Release Kind = "release"
 	// Released: that call, or the release of a lost lock, returned; it had begun at the true
 	// time Called. Class is its error's, "" for nil.

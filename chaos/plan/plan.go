@@ -115,7 +115,7 @@ type Traffic struct {
 	// between the check and the write. A pause of any length then keeps assumption A4.
 	PauseBeforeLook bool `json:"pause_before_look,omitempty"`
 
-	Detach  float64 `json:"detach,omitempty"`  // share of single locks that end with Detach instead of Release
+	Detach  float64 `json:"detach,omitempty"`  // share of locks that end with Detach, and of sets that detach one lock
 	Sets    float64 `json:"sets,omitempty"`    // share of calls that ask for several names
 	Patient float64 `json:"patient,omitempty"` // share of waiting calls whose timeout exceeds Plan.MaxWait
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/plan"
@@ -31,6 +32,10 @@ func (c milliseconds) Now() time.Duration { return c.Clock.Now().Truncate(time.M
 type clientClock struct {
 	clock.Clock
 	dice chance.Dice
+
+	// timers is nil unless the plan has lock sets. The locks of a set start equal timers at
+	// the same instant, and only a count can separate those.
+	timers *atomic.Uint64
 }
 
 func (c clientClock) AfterFunc(d time.Duration, f func()) clock.Timer {
@@ -38,7 +43,11 @@ func (c clientClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 }
 
 func (c clientClock) later(d time.Duration) time.Duration {
-	return d + c.dice.For(uint64(c.Now()), uint64(d)).In(jitter.Ends())
+	dice := c.dice.For(uint64(c.Now()), uint64(d))
+	if c.timers != nil {
+		dice = dice.For(c.timers.Add(1))
+	}
+	return d + dice.In(jitter.Ends())
 }
 
 // jitter separates events that would otherwise happen at the same instant.

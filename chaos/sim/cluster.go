@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
@@ -56,7 +57,11 @@ func (c *Cluster) Client(client int) ([]node.Node, clock.Clock) {
 		c.links = append(c.links, l)
 		nodes = append(nodes, l)
 	}
-	return nodes, clientClock{c.clocks.Of(client), c.dice.For(uint64(client)).ForText("timers")}
+	own := clientClock{Clock: c.clocks.Of(client), dice: c.dice.For(uint64(client)).ForText("timers")}
+	if c.Plan.Traffic.Sets > 0 {
+		own.timers = new(atomic.Uint64)
+	}
+	return nodes, own
 }
 
 // ClientRate implements [cluster.Cluster].

@@ -39,3 +39,7 @@ func (r *run) recovery() time.Duration {
 	}
 	return d
 }
+
+// healedLimit is how long the healed run may take to reach its floors. Transfers are rare in some
+// schedules, so plans with a MaxWait get several times that long.
+func (r *run) healedLimit() time.Duration { return max(r.recovery(), 8*r.Plan.MaxWait) }

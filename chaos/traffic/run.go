@@ -145,7 +145,7 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 	r.Log.Add(history.Event{Kind: history.Healed})
 	r.healed.begin(r.Plan.LockNames())
 	if err == nil {
-		err = r.healed.wait(ctx, max(r.recovery(), r.Plan.MaxWait))
+		err = r.healed.wait(ctx, r.healedLimit())
 	}
 	return err
 }

@@ -144,7 +144,10 @@ func (c *Client) setOver(h *heldLock) {
 }
 
 // giveUp records that the client does not believe in h any more.
-func (c *Client) giveUp(h *heldLock, kind history.Kind) {
+func (c *Client) giveUp(h *heldLock, kind history.Kind) { c.giveUpWith(h, history.Event{Kind: kind}) }
+
+// giveUpWith is like giveUp, but completes and records e.
+func (c *Client) giveUpWith(h *heldLock, e history.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	token := h.lock.Token()
@@ -152,5 +155,6 @@ func (c *Client) giveUp(h *heldLock, kind history.Kind) {
 		return
 	}
 	delete(c.holds, token)
-	c.recordLocked(history.Event{Kind: kind, Name: h.lock.Name(), Token: token})
+	e.Name, e.Token = h.lock.Name(), token
+	c.recordLocked(e)
 }

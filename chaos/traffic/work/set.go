@@ -97,7 +97,7 @@ func (c *Client) workOnSet(dice chance.Dice) {
 		if set, err = acquire(s.ctx, s.names, s.ttl, s.options...); err == nil {
 			keptAlive := dice.ForText("alive").Chance(c.run.Plan.Traffic.KeepAlive) && set.KeepAlive(redlock.KeepAliveOptions{}) == nil
 			held = c.holdSet(s, set, dice, keptAlive)
-			_ = set.Release(context.WithoutCancel(c.ctx)) // the leak check judges the effect
+			_ = set.Release(context.WithoutCancel(c.ctx)) // the hygiene check judges the effect
 		}
 	}
 	if held == nil {
@@ -112,7 +112,8 @@ func (c *Client) workOnSet(dice chance.Dice) {
 	}
 }
 
-// holdSet works under each lock of the set in turn. When it returns, the client has given up all of them.
+// holdSet works under each lock of the set in turn, and may detach one. It returns the others,
+// which the client has given up and must release.
 func (c *Client) holdSet(s *setCall, set *redlock.LockSet, dice chance.Dice, keptAlive bool) (held []*heldLock) {
 	s.granted.Store(true)
 	for _, a := range s.members {
@@ -135,6 +136,9 @@ func (c *Client) holdSet(s *setCall, set *redlock.LockSet, dice chance.Dice, kep
 	for i, h := range held {
 		c.update(h, dice.For(uint64(i)), length, false)
 		c.raise(h)
+	}
+	if dice.ForText("detach").Chance(traffic.Detach) && c.detach(held[0], dice.ForText("ticket")) {
+		held = held[1:]
 	}
 	for _, h := range held {
 		c.checkLoss(h)

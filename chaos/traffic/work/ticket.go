@@ -56,6 +56,8 @@ var receiverCounts = []int{0, 1, 1, 1, 1, 1, 2, 2, 2, 2}
 // detach detaches the lock and sends its ticket to up to two clients, which may include c. It
 // reports false if the lock was not held.
 func (c *Client) detach(h *heldLock, dice chance.Dice) bool {
+	c.checkLoss(h)
+	c.giveUpWith(h, history.Event{Kind: history.Release, Ticket: h.lock.Token()})
 	text, err := h.lock.Detach()
 	if err != nil {
 		return false

@@ -124,10 +124,10 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 		return
 	}
 	c.checkLoss(h)
-	c.giveUp(h, history.Release)
 	if dice.ForText("detach").Chance(traffic.Detach) && c.detach(h, dice.ForText("ticket")) {
 		return
 	}
+	c.giveUp(h, history.Release)
 	c.release(h)
 }
 

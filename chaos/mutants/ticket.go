@@ -1,0 +1,38 @@
+package main
+
+import (
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+// Bugs in transfers.
+var ticketMutants = []Mutant{
+	{
+		Name: "replace-creates-a-key", Breaks: "a node without the ticket's key stores the new token",
+		Edits:  []Edit{{"redlocktest.maySet", "c.Op != node.OpReplace", "(c.Op != node.OpReplace || hit(true))"}},
+		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
+	},
+	{
+		Name: "resume-without-a-quorum", Breaks: "Resume succeeds if a single node has exchanged the token",
+		Edits:  []Edit{{"Key.Replace", "k.nodes().Quorum", "hit(1)"}},
+		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
+	},
+	{
+		Name: "resume-skips-the-guard", Breaks: "a node that restarted from a snapshot votes in an exchange",
+		Edits: []Edit{
+			{"Key.Verify", "true, nodes.RestartWindow", "true, 0"},
+			{"Key.Replace", "r.addAll()", "r.minUptime = hit(time.Duration(0)); r.addAll()"},
+		},
+		Trials: simulated(plan.TicketsSetsRestartsName), Killers: []string{check.CheckYoungVote},
+	},
+	{
+		Name: "resume-keeps-a-failed-exchange", Breaks: "a Resume that lost the race leaves its token on a minority",
+		Edits:  []Edit{{"acquisition.exchange", "report := key.Rollback(ctx, votes)", "if hit(!votes.Won) { return nil, ErrLost }; report := key.Rollback(ctx, votes)"}},
+		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckLeak},
+	},
+	{
+		Name: "ticket-release-sends-nothing", Breaks: "ReleaseTicket returns nil and deletes nothing",
+		Edits:  []Edit{{"Client.ReleaseTicket", "key.Retire(0)", "if hit(true) { return nil }"}},
+		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckLeak},
+	},
+}
