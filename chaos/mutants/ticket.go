@@ -9,7 +9,7 @@ import (
 var ticketMutants = []Mutant{
 	{
 		Name: "replace-creates-a-key", Breaks: "a node without the ticket's key stores the new token",
-		Edits:  []Edit{{"redlocktest.maySet", "c.Op != node.OpReplace", "(c.Op != node.OpReplace || hit(true))"}},
+		Edits:  []Edit{{"redlocktest.maySet", "!c.MustExist", "(!c.MustExist || hit(true))"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
 	},
 	{

@@ -62,7 +62,7 @@ var errDiskFull = errors.New("MISCONF simulated")
 func (s *server) writes(c *node.Command) bool {
 	value, left, ok := s.store.Get(c.Key)
 	switch {
-	case c.Op == node.OpReplace:
+	case c.MustExist:
 		return ok && value == c.Old
 	case c.Op == node.OpSwap && value == c.Old:
 		return true
@@ -102,7 +102,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 		e := history.OfKey(history.Deleted, s.number, s.nameOf(c.Key), c.Value, 0)
 		e.By, _, _ = strings.Cut(c.Value, "/")
 		s.sim.Log.Add(e)
-	case c.Op == node.OpReplace:
+	case c.MustExist:
 		e := history.OfKey(history.Replaced, s.number, s.nameOf(c.Key), c.Value, 0)
 		e.Ticket, _, _ = strings.Cut(c.Old, "/")
 		s.sim.Log.Add(e)
