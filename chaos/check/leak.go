@@ -13,7 +13,8 @@ const leakTimeouts = 3
 
 // Leaks finds keys of tickets and lock sets that stayed on a healthy node for more than three
 // NodeTimeouts after a client became responsible for deleting them:
-//   - the keys of a ticket, when Resume has succeeded or ReleaseTicket has returned;
+//   - the keys of a ticket, when Resume has succeeded or ReleaseTicket has returned, except a key
+//     that a delayed request stored after Detach had returned, of which no client knows;
 //   - the keys that a call of Resume or for a set stored and did not return as a lock, when that
 //     call has returned.
 //
@@ -50,17 +51,21 @@ func (x *index) leaks() (left Findings) {
 type duty struct {
 	client int
 	from   time.Duration
+
+	detached time.Duration // when Detach returned, for the key of a ticket
 }
 
 // ticketDuties returns the duty for the token of every ticket.
 func (x *index) ticketDuties() map[string]duty {
 	duties := map[string]duty{}
 	for i := range x.Events {
-		switch e := &x.Events[i]; {
-		case e.Kind == history.Detached && duties[e.Token].client == 0:
-			duties[e.Token] = duty{}
-		case (e.Kind == history.Resumed || e.Kind == history.TicketReleased) && duties[e.Ticket].client == 0:
-			duties[e.Ticket] = duty{e.Client, e.At}
+		switch e := &x.Events[i]; e.Kind {
+		case history.Detached:
+			duties[e.Token] = duty{detached: e.At}
+		case history.Resumed, history.TicketReleased:
+			if d := duties[e.Ticket]; d.client == 0 {
+				duties[e.Ticket] = duty{e.Client, e.At, d.detached}
+			}
 		}
 	}
 	return duties
@@ -77,20 +82,24 @@ func (x *index) duties() func(*history.Key) (duty, bool) {
 		client int
 		name   string
 	}
-	calls := map[caller][]history.Span{}
-	for i := range x.Calls {
-		if c := &x.Calls[i]; !c.IsPlain() {
-			calls[caller{c.Client, c.Name}] = append(calls[caller{c.Client, c.Name}], c.Span)
+	calls := map[caller][]*history.Call{}
+	if slices.ContainsFunc(x.Calls, func(c history.Call) bool { return !c.IsPlain() }) {
+		for i := range x.Calls {
+			c := &x.Calls[i]
+			calls[caller{c.Client, c.Name}] = append(calls[caller{c.Client, c.Name}], c)
 		}
 	}
 	return func(k *history.Key) (d duty, ok bool) {
-		if d, ok = tickets[k.Token]; ok || granted[k.Token] {
+		if d, ok = tickets[k.Token]; ok && k.From > d.detached {
+			return duty{}, true
+		}
+		if ok || granted[k.Token] {
 			return d, ok
 		}
 		// The history does not say which call stored the key, so take the last that may have.
 		for _, call := range calls[caller{k.Client, k.Name}] {
 			if call.Meets(history.Span{From: k.From - x.Timeout, To: k.From}) {
-				d, ok = duty{k.Client, max(d.from, call.To)}, true
+				d, ok = duty{client: k.Client, from: max(d.from, call.To)}, ok || !call.IsPlain()
 			}
 		}
 		return d, ok

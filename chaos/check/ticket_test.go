@@ -83,6 +83,7 @@ func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 		"deleted in time":         {resumed().deletes(190, 1, "a", "a").ends(2000, 0), 0},
 		"deleted late":            {resumed().deletes(191, 1, "a", "a").ends(2000, 0), 1},
 		"released":                {detached().releasesTicket(30, 3, history.OK).ends(2000, 0), 1},
+		"stored after Detach":     {resumed().deletes(45, 1, "a", "a").keeps(50, 2, 1, "a", 1000).ends(2000, 0), 0},
 		"the node hangs":          {resumed().fault(50, "pause", 1, 0).ends(2000, 0), 0},
 		"the receiver crashes":    {resumed().fault(50, "crash-client", 0, 2).ends(2000, 0), 0},
 		"the sender crashes":      {resumed().fault(50, "crash-client", 0, 1).ends(2000, 0), 1},
@@ -92,7 +93,7 @@ func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 
 func TestOnlyAnUnusedTicketMayOutlastTheRun(t *testing.T) {
 	long := func(s *story) *story { // a key that outlives every other limit
-		return s.with(func(h *history.Header) { h.MaxTTL = ms(3000) }).keeps(2900, 1, 1, "a", 5000)
+		return s.with(func(h *history.Header) { h.MaxTTL = ms(3000) }).keeps(900, 1, 1, "a", 5000)
 	}
 	unused := func() *story { return long(detached()) }
 	used := func() *story { return long(detached()).releasesTicket(2950, 3, history.OK) }

@@ -24,7 +24,7 @@ var setMutants = []Mutant{
 	},
 	{
 		Name: "set-without-keep-alive", Breaks: "the names that a caller holds expire while it waits",
-		Edits:  []Edit{{"part.keep", "_ = lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1})", "reached()"}},
+		Edits:  []Edit{{"part.acquire", "_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1})", "reached()"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckSet},
 	},
 	{

@@ -117,7 +117,7 @@ type Traffic struct {
 
 	Detach  float64 `json:"detach,omitempty"`  // share of locks that end with Detach, and of sets that detach one lock
 	Sets    float64 `json:"sets,omitempty"`    // share of calls that ask for several names
-	Patient float64 `json:"patient,omitempty"` // share of waiting calls whose timeout exceeds Plan.MaxWait
+	Patient float64 `json:"patient,omitempty"` // share of calls with a TTL of 3 NodeTimeouts or more whose timeout exceeds Plan.MaxWait
 }
 
 // A Span is what a duration is drawn from, evenly.

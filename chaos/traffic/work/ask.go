@@ -50,7 +50,8 @@ func (c *Client) draw(dice chance.Dice, try bool) *ask {
 		try:  try,
 	}
 	patience := dice.ForText("patience").In(p.Traffic.Patience.Ends())
-	if dice.ForText("patient").Chance(p.Traffic.Patient) {
+	// With a shorter TTL, a few slow extensions make a call for a set lose its names and start over.
+	if a.ttl >= 3*c.run.Options.NodeTimeout && dice.ForText("patient").Chance(p.Traffic.Patient) {
 		patience += p.Length + p.MaxWait
 	}
 	if dice.ForText("options").Chance(p.Traffic.Options) {
