@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -12,10 +13,13 @@ import (
 //   - a ticket was resumed by a call that began after ReleaseTicket had returned nil;
 //   - a node agreed to a replacement without holding the ticket's key. Only simulated nodes
 //     record replacements.
+//
+// The first two rules do not apply once a delayed or duplicated request has stored the ticket's
+// key again on a node that had replaced or deleted it.
 func Tickets(h *history.History) Findings { return newIndex(h).tickets() }
 
 func (x *index) tickets() (wrong Findings) {
-	resumed := map[string]bool{}
+	resumed, storedAgain := map[string]bool{}, sync.OnceValue(x.storedAgain)
 	released := map[string]time.Duration{} // when ReleaseTicket first returned nil
 	stored := map[keySlot]*history.Event{} // the last Kept or Deleted event
 	for i := range x.Events {
@@ -34,9 +38,11 @@ func (x *index) tickets() (wrong Findings) {
 				released[e.Ticket] = e.At
 			}
 		case history.Resumed:
-			if b, at := x.BeliefOf(e), released[e.Ticket]; resumed[e.Ticket] {
+			switch b, at, again := x.BeliefOf(e), released[e.Ticket], storedAgain()[e.Ticket]; {
+			case again > 0 && again < e.At:
+			case resumed[e.Ticket]:
 				text = "was resumed a second time, by " + history.Owner(e.Client)
-			} else if b != nil && at > 0 && at < b.Asked {
+			case b != nil && at > 0 && at < b.Asked:
 				text = fmt.Sprintf("was resumed by %s after its release at %v", history.Owner(e.Client), at)
 			}
 			resumed[e.Ticket] = true
@@ -51,4 +57,23 @@ func (x *index) tickets() (wrong Findings) {
 		}
 	}
 	return wrong
+}
+
+// isResumed reports whether the belief began with a call of Resume.
+func (x *index) isResumed(b *history.Belief) bool {
+	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
+	return c != nil && c.Ticket != ""
+}
+
+// storedAgain returns, by token, when a node first stored a key that it had replaced or deleted.
+func (x *index) storedAgain() map[string]time.Duration {
+	again, removed := map[string]time.Duration{}, map[tokenOnNode]bool{}
+	for _, k := range x.Keys() {
+		at := tokenOnNode{k.Node, k.Token}
+		if removed[at] && again[k.Token] == 0 {
+			again[k.Token] = k.From
+		}
+		removed[at] = removed[at] || k.Ended != ""
+	}
+	return again
 }

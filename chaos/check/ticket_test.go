@@ -51,11 +51,13 @@ func requireCounts(t *testing.T, find func(*history.History) check.Findings, cas
 
 func TestATicketHasAtMostOneHolder(t *testing.T) {
 	requireCounts(t, check.Tickets, map[string]counted{
-		"one of two succeeds":        {detached().presents(30, 2).presents(31, 3).resumes(40, 2, "b").fails(41, 3, history.IsLost, 0), 0},
-		"two succeed in turn":        {detached().presents(30, 2).resumes(40, 2, "b").presents(90, 3).resumes(99, 3, "c"), 1},
-		"resumed after its release":  {detached().releasesTicket(30, 3, history.OK).presents(31, 2).resumes(40, 2, "b"), 1},
-		"resumed during its release": {detached().presents(29, 2).releasesTicket(30, 3, history.OK).resumes(40, 2, "b"), 0},
-		"after a failed release":     {detached().releasesTicket(30, 3, history.NoQuorum).presents(31, 2).resumes(40, 2, "b"), 0},
+		"one of two succeeds":         {detached().presents(30, 2).presents(31, 3).resumes(40, 2, "b").fails(41, 3, history.IsLost, 0), 0},
+		"two succeed in turn":         {detached().presents(30, 2).resumes(40, 2, "b").presents(90, 3).resumes(99, 3, "c"), 1},
+		"stored again in between":     {detached().presents(30, 2).keeps(35, 1, 2, "b", 50).resumes(40, 2, "b").keeps(60, 1, 1, "a", 900).presents(90, 3).resumes(99, 3, "c"), 0},
+		"stored late on another node": {detached().presents(30, 2).keeps(35, 1, 2, "b", 50).resumes(40, 2, "b").keeps(60, 2, 1, "a", 900).presents(90, 3).resumes(99, 3, "c"), 1},
+		"resumed after its release":   {detached().releasesTicket(30, 3, history.OK).presents(31, 2).resumes(40, 2, "b"), 1},
+		"resumed during its release":  {detached().presents(29, 2).releasesTicket(30, 3, history.OK).resumes(40, 2, "b"), 0},
+		"after a failed release":      {detached().releasesTicket(30, 3, history.NoQuorum).presents(31, 2).resumes(40, 2, "b"), 0},
 	})
 }
 

@@ -1,6 +1,7 @@
 // Package sim runs plans in simulated time: the real client, nodes in memory, and
 // a network and clocks that do what the seed says. The same plan and seed give the
-// same history, event for event, unless the runtime preempts a goroutine.
+// same history, event for event, unless the runtime preempts a goroutine or the plan
+// has lock sets.
 package sim
 
 import (
