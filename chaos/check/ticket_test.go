@@ -28,8 +28,8 @@ func (s *story) resumes(at, client int, token string) *story {
 		then(at, history.Event{Kind: history.Resumed, Client: client, Name: s.name, Token: token, Ticket: "a"})
 }
 
-func (s *story) releasesTicket(at, client int, class string) *story {
-	return s.then(at, history.Event{Kind: history.TicketReleased, Client: client, Name: s.name, Ticket: "a", Class: class})
+func (s *story) releasesTicket(at int, class string) *story {
+	return s.then(at, history.Event{Kind: history.TicketReleased, Client: 3, Name: s.name, Ticket: "a", Class: class})
 }
 
 func (s *story) replaces(at, node int) *story {
@@ -55,9 +55,9 @@ func TestATicketHasAtMostOneHolder(t *testing.T) {
 		"two succeed in turn":         {detached().presents(30, 2).resumes(40, 2, "b").presents(90, 3).resumes(99, 3, "c"), 1},
 		"stored again in between":     {detached().presents(30, 2).keeps(35, 1, 2, "b", 50).resumes(40, 2, "b").keeps(60, 1, 1, "a", 900).presents(90, 3).resumes(99, 3, "c"), 0},
 		"stored late on another node": {detached().presents(30, 2).keeps(35, 1, 2, "b", 50).resumes(40, 2, "b").keeps(60, 2, 1, "a", 900).presents(90, 3).resumes(99, 3, "c"), 1},
-		"resumed after its release":   {detached().releasesTicket(30, 3, history.OK).presents(31, 2).resumes(40, 2, "b"), 1},
-		"resumed during its release":  {detached().presents(29, 2).releasesTicket(30, 3, history.OK).resumes(40, 2, "b"), 0},
-		"after a failed release":      {detached().releasesTicket(30, 3, history.NoQuorum).presents(31, 2).resumes(40, 2, "b"), 0},
+		"resumed after its release":   {detached().releasesTicket(30, history.OK).presents(31, 2).resumes(40, 2, "b"), 1},
+		"resumed during its release":  {detached().presents(29, 2).releasesTicket(30, history.OK).resumes(40, 2, "b"), 0},
+		"after a failed release":      {detached().releasesTicket(30, history.NoQuorum).presents(31, 2).resumes(40, 2, "b"), 0},
 	})
 }
 
@@ -72,9 +72,10 @@ func TestAReplacementNeedsTheKeyOfTheTicket(t *testing.T) {
 }
 
 func TestDetachMaySendOutstandingRequestsUntilItReturns(t *testing.T) {
+	extension := history.Event{Kind: history.Prolongs, Node: 2, Client: 1, Name: "job", Token: "a", Text: history.AnExtension}
 	requireCounts(t, check.Prolonged, map[string]counted{
-		"during Detach": {detached().gives(15, 2, 1, "a").inOrder(), 0},
-		"after Detach":  {detached().gives(21, 2, 1, "a"), 1},
+		"during Detach": {detached().then(15, extension).inOrder(), 0},
+		"after Detach":  {detached().then(21, extension), 1},
 	})
 }
 
@@ -84,7 +85,7 @@ func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 		"unused":                  {detached().ends(2000, 0), 0},
 		"deleted in time":         {resumed().deletes(190, 1, "a", "a").ends(2000, 0), 0},
 		"deleted late":            {resumed().deletes(191, 1, "a", "a").ends(2000, 0), 1},
-		"released":                {detached().releasesTicket(30, 3, history.OK).ends(2000, 0), 1},
+		"released":                {detached().releasesTicket(30, history.OK).ends(2000, 0), 1},
 		"stored after Detach":     {resumed().deletes(45, 1, "a", "a").keeps(50, 2, 1, "a", 1000).ends(2000, 0), 0},
 		"the node hangs":          {resumed().fault(50, "pause", 1, 0).ends(2000, 0), 0},
 		"the receiver crashes":    {resumed().fault(50, "crash-client", 0, 2).ends(2000, 0), 0},
@@ -95,10 +96,10 @@ func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 
 func TestOnlyAnUnusedTicketMayOutlastTheRun(t *testing.T) {
 	long := func(s *story) *story { // a key that outlives every other limit
-		return s.with(func(h *history.Header) { h.MaxTTL = ms(3000) }).keeps(900, 1, 1, "a", 5000)
+		return s.with(func(h *history.Header) { h.MaxTTL = ms(3000) }).keeps(900, 1, 1, "a", 3900).keeps(2900, 1, 1, "a", 5000)
 	}
 	unused := func() *story { return long(detached()) }
-	used := func() *story { return long(detached()).releasesTicket(2950, 3, history.OK) }
+	used := func() *story { return long(detached()).releasesTicket(2950, history.OK) }
 	orphans := func(h *history.History) check.Findings { return check.Hygiene(h).Orphans }
 	requireCounts(t, orphans, map[string]counted{
 		"unused":                {unused().calm(3100).finds(4200, 1, "a", 5000), 0},
