@@ -13,6 +13,11 @@ var ticketMutants = []Mutant{
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
 	},
 	{
+		Name: "detach-does-not-wait", Breaks: "Detach returns while requests of its lock are outstanding",
+		Edits:  []Edit{{"Key.Detach", "b.left.Wait()", "reached()"}},
+		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckHygiene},
+	},
+	{
 		Name: "resume-without-a-quorum", Breaks: "Resume succeeds if a single node has exchanged the token",
 		Edits:  []Edit{{"Key.Replace", "k.nodes().Quorum", "hit(1)"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
