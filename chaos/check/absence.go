@@ -40,7 +40,7 @@ func (x *index) absences() (wrong Findings) {
 			case set[place{node, b.Token}], !isCalm(b.Client, asked):
 				missed[u] = 0
 				continue
-			case x.isResumed(b):
+			case x.callOf(b).Ticket != "":
 				continue // Resume stores its key only on nodes that had the ticket's
 			case keys[place{node, b.Name}].Count(asked) > 0:
 				continue // another key was in the way

@@ -77,6 +77,9 @@ func (x *index) notHealed(healed map[place][]time.Duration, wrong *Findings) {
 				if e.Class != history.OK || m.At < e.Called || b == nil || b.To <= due || !isCalm(e.Client, history.Span{From: e.Called, To: due}) {
 					continue
 				}
+				if x.callOf(b).Set != 0 && m.At <= b.From+x.Timeout {
+					continue // it may answer an extension that AcquireAll began and abandoned
+				}
 				if slices.ContainsFunc(healed[place{m.Node, m.Token}], func(at time.Duration) bool { return at >= m.At && at <= due }) {
 					continue
 				}

@@ -22,6 +22,14 @@ func newIndex(h *history.History) *index {
 	return x
 }
 
+// callOf returns the call that began the belief, or a zero Call if it is unknown.
+func (x *index) callOf(b *history.Belief) history.Call {
+	if c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client}); c != nil {
+		return *c
+	}
+	return history.Call{}
+}
+
 // lease returns how long a key of the longest TTL in use may live.
 func (x *index) lease() time.Duration { return x.grown(x.MaxTTL) }
 

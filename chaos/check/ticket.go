@@ -59,12 +59,6 @@ func (x *index) tickets() (wrong Findings) {
 	return wrong
 }
 
-// isResumed reports whether the belief began with a call of Resume.
-func (x *index) isResumed(b *history.Belief) bool {
-	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
-	return c != nil && c.Ticket != ""
-}
-
 // storedAgain returns, by token, when a node first stored a key that it had replaced or deleted.
 func (x *index) storedAgain() map[string]time.Duration {
 	again, removed := map[string]time.Duration{}, map[tokenOnNode]bool{}

@@ -14,7 +14,7 @@ var ticketMutants = []Mutant{
 	},
 	{
 		Name: "detach-does-not-wait", Breaks: "Detach returns while requests of its lock are outstanding",
-		Edits:  []Edit{{"Key.Detach", "b.left.Wait()", "reached()"}},
+		Edits:  []Edit{{"Key.Detach", "<-k.tracker.drain()", "hit(k.tracker.drain())"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckHygiene},
 	},
 	{
