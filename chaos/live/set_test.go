@@ -20,7 +20,10 @@ func TestOverlappingSetsAreExclusiveAndTheirFencesIncrease(t *testing.T) {
 		masters := l.start(t, 3)
 		opts := patient()
 		opts.Fencing, opts.RetryMax = true, 100*time.Millisecond
-		clients := []*redlock.Client{connected(t, masters, opts), connected(t, masters, opts), connected(t, masters, opts)}
+		var clients []*redlock.Client
+		for range 3 {
+			clients = append(clients, newClient(t, options(masters), opts))
+		}
 
 		var holders [names]atomic.Int32
 		var fences [names]atomic.Int64
