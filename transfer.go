@@ -55,8 +55,9 @@ func (l *Lock) Detach() (string, error) {
 }
 
 // Resume takes over the lock that [Lock.Detach] has detached, for ttl from now. The lock gets
-// a new token and a greater fencing token. A ticket works once: if it is delivered twice, at
-// most one call succeeds. Simultaneous calls can all fail, which frees the lock.
+// a new token and a greater fencing token. If a ticket is delivered twice, at most one call
+// succeeds, unless the network replays the lock's earlier writes after the first holder has
+// finished. Simultaneous calls can all fail, which frees the lock.
 //
 // Resume takes two round trips, and does not retry. It first checks that a quorum has the
 // ticket's token, and then exchanges that token for the new one. If the exchange fails, Resume

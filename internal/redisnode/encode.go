@@ -41,8 +41,8 @@ var queueSource string
 //go:embed lua/swap.lua
 var swapSource string
 
-//go:embed lua/replace.lua
-var replaceSource string
+//go:embed lua/exists.lua
+var existsSource string
 
 // These variants of operations have scripts of their own, which keeps the common scripts short.
 const (
@@ -63,7 +63,7 @@ var sources = compact([scriptCount]string{
 	node.OpQueue:   turnsSource + queueSource,
 	node.OpSwap:    swapSource,
 	opPass:         turnsSource + passSource,
-	opReplace:      replaceSource,
+	opReplace:      existsSource + swapSource,
 })
 
 // compact removes comment lines and indentation, which would slow down each handshake. It keeps the

@@ -55,6 +55,14 @@ func TestNoOperationChangesAnotherOwnersKey(t *testing.T) {
 	}
 }
 
+func TestASwapWithMustExistCreatesNothing(t *testing.T) {
+	withConnectedNode(t, func(t *testing.T, f *fixture) {
+		swap := node.Command{Op: node.OpSwap, MustExist: true, Key: "job", Value: "ours", Old: "previous", TTL: ttl, Fences: "fences"}
+		requireVote(t, node.VoteAbsent, f.send(swap))
+		assert.Empty(t, f.server.Keys())
+	})
+}
+
 func TestFlushedScriptsAreResentInKeyOrder(t *testing.T) {
 	withConnectedNode(t, func(t *testing.T, f *fixture) {
 		f.server.Unload()
