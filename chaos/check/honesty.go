@@ -62,7 +62,7 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	need(floors.Renewals, s.Work.Renewals, "extensions by keep-alive")
 	need(floors.Heals, s.Work.Heals, "keys given back to nodes")
 	need(floors.Returns, s.Work.Returns, "nodes that were used again after a fault")
-	for i, floor := range floors.Counts() {
+	for i, floor := range floors.Mix.Counts() {
 		need(floor, s.Mix.Counts()[i], history.MixLabels[i])
 	}
 	if x.Class != history.OutOfModel {

@@ -11,7 +11,7 @@ type Floors struct {
 	EachFault int `json:"each_fault,omitempty"` // of each kind in the plan, that were seen to take effect
 	Crashes   int `json:"crashes,omitempty"`    // of holders after which the lock had to be free in time
 	Work
-	Mix
+	Mix Mix `json:"mix,omitzero"`
 
 	// LossesWhileHeld is how often a node must lose its data while a client holds a lock.
 	LossesWhileHeld int `json:"losses_while_held,omitempty"`
