@@ -11,7 +11,8 @@ import (
 // Lead campaigns in the named election, and runs fn while this caller is the leader. The leader
 // is the holder of the named lock, so Lead is [Client.Do] in a loop: if the lock is lost, the
 // context of fn is cancelled, and Lead campaigns again once fn has returned. A leader that
-// crashes is replaced when its ttl expires.
+// crashes is replaced when its ttl expires. fn can also step down and campaign again, by
+// releasing the lock.
 //
 // Lead resigns and returns when:
 //   - fn returns while it is still the leader. The result is that of Do.
