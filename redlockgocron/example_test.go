@@ -81,7 +81,8 @@ func exampleClient() *redlock.Client {
 	for _, n := range redlocktest.Nodes(3) {
 		nodes = append(nodes, n)
 	}
-	client, err := redlock.NewFrom(nodes, nil)
+	// The long timeout keeps the output independent of CPU load.
+	client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 5 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}
