@@ -18,7 +18,7 @@ const (
 	opResume  = "resume"
 )
 
-// An acquisition is one call's effort to get one name. redlock.go has its algorithm.
+// An acquisition is the state of one call for one lock name. Its run method is in redlock.go.
 type acquisition struct {
 	client *Client
 	op     string

@@ -29,8 +29,10 @@ var (
 // that has timed out reaches its node after the ticket was used, that key is left to expire.
 //
 // The ticket is versioned text that is safe in URLs, JSON and shell arguments. Anyone who has
-// it can take over the lock. Afterward, [Lock.Err] and [Lock.Release] return [ErrReleased]. If
-// the lock is not held, Detach returns the result of Err and changes nothing.
+// it can take over the lock.
+//
+// After Detach, [Lock.Err] and [Lock.Release] return [ErrReleased]. If the lock is not held,
+// Detach returns the result of Err and changes nothing.
 func (l *Lock) Detach() (string, error) {
 	if !l.valid() {
 		return "", invalidLock("Detach")
@@ -118,7 +120,7 @@ func (a *acquisition) verify(old *lockkey.Key) error {
 }
 
 // exchange replaces old with key. It is one attempt of the algorithm in run, so the validity
-// owes nothing to the previous holder.
+// counts from start and does not depend on the previous holder's.
 func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Lock, error) {
 	ctx := context.WithoutCancel(a.ctx) // an interruption would use up the ticket
 	votes := key.Replace(ctx, old)
@@ -162,7 +164,8 @@ func (a *acquisition) resumeError(replies []nodeset.Reply, connectWait time.Dura
 //
 // The error wraps [ErrLost] if the ticket has expired or was used, and [ErrNoQuorum] if too few
 // nodes confirmed, in which case the client keeps trying in the background. It may also wrap
-// [ErrInvalid], [ErrClosed], or the error and cause of ctx; nothing was sent then.
+// [ErrInvalid], [ErrClosed], or the error and cause of ctx. ctx limits only the wait for
+// connections.
 func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	t, err := c.parseTicket(ticket)
 	if err != nil {

@@ -17,8 +17,9 @@ import (
 // Detach stops all extension and repair of a held key, and leaves it on the nodes. It returns
 // the longest time that the key may still live.
 //
-// An acquisition returns at a quorum, so Detach waits for the remaining requests. Otherwise a
-// SET could arrive after the next holder's commands, and leave a key that nobody deletes.
+// An acquisition returns as soon as a quorum has answered, so Detach waits for the remaining
+// requests. Otherwise a SET could arrive after the next holder's commands, and leave a key that
+// nobody deletes.
 func (k *Key) Detach() (life time.Duration) {
 	<-k.tracker.drain()
 	return k.tracker.keyLife()

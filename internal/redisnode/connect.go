@@ -107,7 +107,7 @@ func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut e
 func (s *sender) awaitReady(ctx context.Context, began, deadline time.Time) (decided bool, err error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	// Seek at least once, even if ctx has just ended: later calls still need the connection.
+	// Start a dial even if ctx has just ended, because later calls still need the connection.
 	for first := true; first || ctx.Err() == nil; first = false {
 		changed, d, err := s.seek(began)
 		if err != nil || changed == nil {
