@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB01DriftAndElapsedTimeAreSubtracted(t *testing.T) {
+func TestDriftAndElapsedTimeAreSubtracted(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
 		for _, slow := range []time.Duration{0, time.Nanosecond, time.Millisecond, 200 * time.Millisecond} {
 			for _, ttl := range []time.Duration{time.Second, 30 * time.Second} {
@@ -56,7 +56,7 @@ func (c *fieldCase) coversValidity(lock *redlock.Lock) {
 }
 
 // The answer that makes the quorum is the one whose time counts.
-func TestB01ValidityCountsToTheDecidingAnswer(t *testing.T) {
+func TestValidityCountsToTheDecidingAnswer(t *testing.T) {
 	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
 		for i, n := range c.nodes {
 			n.Slow(time.Duration(10*i+7) * time.Millisecond)
@@ -69,7 +69,7 @@ func TestB01ValidityCountsToTheDecidingAnswer(t *testing.T) {
 	})
 }
 
-func TestB02AWaiterGetsItsWholeValidity(t *testing.T) {
+func TestAWaiterGetsItsWholeValidity(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 45 * time.Millisecond} {
 		t.Run(slow.String(), func(t *testing.T) {
 			var trace caseTrace
@@ -101,7 +101,7 @@ func TestB02AWaiterGetsItsWholeValidity(t *testing.T) {
 	}
 }
 
-func TestB03AQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
+func TestAQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
 	const ttl = 200 * time.Millisecond
 	const limit = ttl - 4*time.Millisecond - ttl/10 // elapsed, with nothing left but StopMargin
 	opts := &redlock.Options{NodeTimeout: 400 * time.Millisecond}
@@ -130,7 +130,7 @@ func TestB03AQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
 	}
 }
 
-func TestB03AnExtensionThatAgreesTooLateIsALoss(t *testing.T) {
+func TestAnExtensionThatAgreesTooLateIsALoss(t *testing.T) {
 	const ttl = 200 * time.Millisecond
 	inFieldCase(t, 3, &redlock.Options{NodeTimeout: 400 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
 		lock := c.held(ttl)
@@ -198,7 +198,7 @@ func testRefusedTTLs(t *testing.T, opts *redlock.Options, ttls ...time.Duration)
 	}
 }
 
-func TestB04ATTLUnderAMillisecondIsRefused(t *testing.T) {
+func TestATTLUnderAMillisecondIsRefused(t *testing.T) {
 	testRefusedTTLs(t, &redlock.Options{Drift: &redlock.Drift{}, StopMargin: 1}, 30, 1, 999*time.Microsecond, time.Millisecond-1)
 	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
 		_, err := c.client.TryAcquire(t.Context(), caseKey, 30)
@@ -206,7 +206,7 @@ func TestB04ATTLUnderAMillisecondIsRefused(t *testing.T) {
 	})
 }
 
-func TestB04ATTLIsRoundedDownAndCountsAsSent(t *testing.T) {
+func TestATTLIsRoundedDownAndCountsAsSent(t *testing.T) {
 	for ttl, sent := range map[time.Duration]time.Duration{
 		time.Millisecond:             time.Millisecond,
 		1500 * time.Microsecond:      time.Millisecond,
@@ -230,13 +230,13 @@ func TestB04ATTLIsRoundedDownAndCountsAsSent(t *testing.T) {
 	}
 }
 
-func TestB06ATTLThatWouldMeanForeverIsRefused(t *testing.T) {
+func TestATTLThatWouldMeanForeverIsRefused(t *testing.T) {
 	testRefusedTTLs(t, nil, 0, -1, -time.Millisecond, -time.Second, -time.Hour,
 		math.MinInt64, math.MaxInt64, redlock.MaxTTL+1)
 }
 
 // No command can leave a key forever, whatever happens to the lock.
-func TestB06NoKeyIsEverWithoutATTL(t *testing.T) {
+func TestNoKeyIsEverWithoutATTL(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: 3100 * time.Millisecond}))
@@ -258,7 +258,7 @@ func TestB06NoKeyIsEverWithoutATTL(t *testing.T) {
 	})
 }
 
-func TestB08NodeTimeoutDoesNotDependOnTheTTL(t *testing.T) {
+func TestNodeTimeoutDoesNotDependOnTheTTL(t *testing.T) {
 	for _, ttl := range []time.Duration{caseTimeout, time.Second, 30 * time.Second, time.Hour} {
 		t.Run(ttl.String(), func(t *testing.T) {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -283,7 +283,7 @@ func TestB08NodeTimeoutDoesNotDependOnTheTTL(t *testing.T) {
 	}
 }
 
-func TestB09ATTLThatDriftUsesUpIsRefused(t *testing.T) {
+func TestATTLThatDriftUsesUpIsRefused(t *testing.T) {
 	drift := &redlock.Drift{Factor: 0.5, Fixed: 50 * time.Millisecond} // of 100 ms: all
 	opts := &redlock.Options{Drift: drift, StopMargin: time.Millisecond, RetryMin: time.Second}
 	testRefusedTTLs(t, opts, 2*time.Millisecond, 99*time.Millisecond, 100*time.Millisecond, 101*time.Millisecond, 102*time.Millisecond)
@@ -297,7 +297,7 @@ func TestB09ATTLThatDriftUsesUpIsRefused(t *testing.T) {
 	}
 }
 
-func TestB09DriftOutsideOfItsRangeIsRefusedAtConstruction(t *testing.T) {
+func TestDriftOutsideOfItsRangeIsRefusedAtConstruction(t *testing.T) {
 	nodes := func() []node.Node { return []node.Node{redlocktest.NewNode("n", nil)} }
 	for _, factor := range []float64{0, 0.01, math.Nextafter(1, 0)} {
 		client, err := redlock.NewFrom(nodes(), &redlock.Options{Drift: &redlock.Drift{Factor: factor}})

@@ -38,7 +38,7 @@ var lostReplies = map[string]func(n *redlocktest.Node){
 	"the command is late, too": func(n *redlocktest.Node) { n.DeliverLate(1, 30*time.Millisecond) },
 }
 
-func TestB10AKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
+func TestAKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
 	for fault, lose := range lostReplies {
 		for _, count := range []int{1, 3, 5} {
 			t.Run(fmt.Sprint(fault, " ", count), func(t *testing.T) {
@@ -69,7 +69,7 @@ func TestB10AKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
 	}
 }
 
-func TestB11AnAttemptThatTimedOutLeavesNothing(t *testing.T) {
+func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	type ending struct {
 		ctx   func(t *testing.T) (context.Context, context.CancelFunc)
 		after time.Duration
@@ -112,7 +112,7 @@ func TestB11AnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestB12ASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
+func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 	const ttl = 10 * time.Second
 	for _, delay := range []time.Duration{500 * time.Millisecond, 5 * time.Second} {
 		t.Run(delay.String(), func(t *testing.T) {
@@ -169,7 +169,7 @@ func (n *queueNode) open() {
 }
 
 // The best undo is one of what was never sent.
-func TestB12ASetThatWasNotSentIsWithdrawn(t *testing.T) {
+func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
 	for name, end := range map[string]func(c *fieldCase, lock *redlock.Lock){
 		"release": func(c *fieldCase, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
 		"undo":    nil, // the attempt fails
@@ -199,7 +199,7 @@ func TestB12ASetThatWasNotSentIsWithdrawn(t *testing.T) {
 }
 
 // What the network delivers after everything else lives for its TTL.
-func TestB12ASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
+func TestASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
 	const ttl = 10 * time.Second
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.nodes[0].Down()
@@ -215,7 +215,7 @@ func TestB12ASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
 	})
 }
 
-func TestB13AFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
+func TestAFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
 	for fault, lose := range lostReplies {
 		t.Run(fault, func(t *testing.T) {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -238,7 +238,7 @@ func TestB13AFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
 
 // The release of the first attempt does not reach the node, so the second finds
 // a key of its own client.
-func TestB15AnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
+func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 	for name, retry := range map[string]func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error){
 		"TryAcquire": func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error) {
 			return c.TryAcquire(ctx, caseKey, time.Minute)
@@ -276,7 +276,7 @@ func TestB15AnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 }
 
 // Even on a quorum a key that the client knows for its own orphan is no holder.
-func TestB15OurOwnOrphanIsNoHolder(t *testing.T) {
+func TestOurOwnOrphanIsNoHolder(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {

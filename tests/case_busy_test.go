@@ -19,7 +19,7 @@ import (
 
 // Whatever keeps a waiter from the lock, it tries as often as its waits allow. What
 // that costs its process is measured in chaos/live.
-func TestB39AWaiterIsNoBusyLoop(t *testing.T) {
+func TestAWaiterIsNoBusyLoop(t *testing.T) {
 	const wait = 10 * time.Second
 	readOnly := errors.New("READONLY You can't write against a read only replica")
 	for name, c := range map[string]struct {

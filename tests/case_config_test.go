@@ -21,7 +21,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB61TheQuorumIsTheMajorityOfAnyNumberOfNodes(t *testing.T) {
+func TestTheQuorumIsTheMajorityOfAnyNumberOfNodes(t *testing.T) {
 	for count := 1; count <= 7; count++ {
 		for missing := range count + 1 {
 			for how, fail := range map[string]func(n *redlocktest.Node){
@@ -93,7 +93,7 @@ func (c *fieldCase) behindCuts() (*redlock.Client, []*atomic.Bool) {
 }
 
 // Whatever part of the nodes two clients see, at most one of them holds.
-func TestB62TheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
+func TestTheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
 	for _, count := range []int{2, 3, 4, 5} {
 		inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
 			first, firstCuts := c.behindCuts()
@@ -136,7 +136,7 @@ func TestB62TheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
 	}
 }
 
-func TestB62ConstructionNeedsNoNode(t *testing.T) {
+func TestConstructionNeedsNoNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		for _, n := range nodes {
@@ -152,7 +152,7 @@ func TestB62ConstructionNeedsNoNode(t *testing.T) {
 	})
 }
 
-func TestB63NodesThatAreMissingOrTwiceAreRefused(t *testing.T) {
+func TestNodesThatAreMissingOrTwiceAreRefused(t *testing.T) {
 	server := redlocktest.NewNode("node", nil)
 	alias := redlocktest.NewNode("node", nil)
 	other := redlocktest.NewNode("other", nil)
@@ -196,7 +196,7 @@ func TestB63NodesThatAreMissingOrTwiceAreRefused(t *testing.T) {
 	requireClass(t, redlock.ErrInvalid, err)
 }
 
-func TestB63ANilOrZeroClientIsRefused(t *testing.T) {
+func TestANilOrZeroClientIsRefused(t *testing.T) {
 	for name, client := range map[string]*redlock.Client{"nil": nil, "zero": new(redlock.Client)} {
 		for call, do := range callsWithTTL {
 			if call == "Extend" {
@@ -210,7 +210,7 @@ func TestB63ANilOrZeroClientIsRefused(t *testing.T) {
 	}
 }
 
-func TestB66ThePrefixIsPartOfEveryKey(t *testing.T) {
+func TestThePrefixIsPartOfEveryKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
 		locks := map[string]*redlock.Lock{}
@@ -240,7 +240,7 @@ func TestB66ThePrefixIsPartOfEveryKey(t *testing.T) {
 	})
 }
 
-func TestB66PrefixAndNameAreJoinedWithNothingBetween(t *testing.T) {
+func TestPrefixAndNameAreJoinedWithNothingBetween(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
 		one := redlocktest.NewClient(t, nodes, &redlock.Options{KeyPrefix: "a:"})
@@ -252,7 +252,7 @@ func TestB66PrefixAndNameAreJoinedWithNothingBetween(t *testing.T) {
 	})
 }
 
-func TestB67ANameMayHaveAnyBytes(t *testing.T) {
+func TestANameMayHaveAnyBytes(t *testing.T) {
 	every := make([]byte, 256)
 	for i := range every {
 		every[i] = byte(i)
@@ -282,7 +282,7 @@ func TestB67ANameMayHaveAnyBytes(t *testing.T) {
 	})
 }
 
-func TestB67ANameThatIsEmptyOrTooLongIsRefused(t *testing.T) {
+func TestANameThatIsEmptyOrTooLongIsRefused(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		for _, name := range []string{
 			"", strings.Repeat("n", redlock.MaxName+1), strings.Repeat("n", 1<<20), caseKey + " (waiting)",
@@ -311,7 +311,7 @@ func TestB67ANameThatIsEmptyOrTooLongIsRefused(t *testing.T) {
 	})
 }
 
-func TestB99AnIPv6AddressMayLackItsPort(t *testing.T) {
+func TestAnIPv6AddressMayLackItsPort(t *testing.T) {
 	name := func(url string) string {
 		client, err := redlock.Open([]string{url}, nil)
 		require.NoError(t, err, url)

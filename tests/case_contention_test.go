@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB34WaitersDoNotRetryInStep(t *testing.T) {
+func TestWaitersDoNotRetryInStep(t *testing.T) {
 	for name, opts := range map[string]redlock.Options{
 		"defaults": {RetryMin: 10 * time.Millisecond, RetryMax: time.Second},
 		"narrow":   {RetryMin: 50 * time.Millisecond, RetryMax: 200 * time.Millisecond},
@@ -67,7 +67,7 @@ func TestB34WaitersDoNotRetryInStep(t *testing.T) {
 	}
 }
 
-func TestB36EveryCallHasItsOwnAttempts(t *testing.T) {
+func TestEveryCallHasItsOwnAttempts(t *testing.T) {
 	const callers = 64
 	for _, attempts := range []int{1, 2, 4} {
 		t.Run(fmt.Sprint(attempts), func(t *testing.T) {
@@ -101,7 +101,7 @@ func requireHeldBy(t *testing.T, owner string, err error) {
 	assert.Equal(t, owner, requireQuorumError(t, redlock.ErrHeld, err).Holder())
 }
 
-func TestB37TheWaitEndsWithItsContext(t *testing.T) {
+func TestTheWaitEndsWithItsContext(t *testing.T) {
 	const limit = time.Second
 	for name, fault := range map[string]struct {
 		make  func(c *fieldCase)
@@ -141,7 +141,7 @@ func TestB37TheWaitEndsWithItsContext(t *testing.T) {
 }
 
 // The first acquisition of a client may have to wait for connections, too.
-func TestB37TheWaitForConnectionsEndsWithTheContext(t *testing.T) {
+func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each((*redlocktest.Node).Hang)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -154,7 +154,7 @@ func TestB37TheWaitForConnectionsEndsWithTheContext(t *testing.T) {
 	})
 }
 
-func TestB40AFreeLockTakesOneRoundTrip(t *testing.T) {
+func TestAFreeLockTakesOneRoundTrip(t *testing.T) {
 	const roundTrip = 7 * time.Millisecond
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
@@ -176,7 +176,7 @@ func TestB40AFreeLockTakesOneRoundTrip(t *testing.T) {
 	})
 }
 
-func TestB40NothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
+func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 	const roundTrip = 7 * time.Millisecond
 	for _, attempts := range []int{1, 3} {
 		for _, free := range []bool{true, false} {

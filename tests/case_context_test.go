@@ -38,7 +38,7 @@ var contextEnds = map[string]struct {
 	}, []error{context.DeadlineExceeded, errShift}},
 }
 
-func TestB41TheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
+func TestTheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
 	const after = 100 * time.Millisecond
 	for name, phase := range map[string]struct {
 		make  func(c *fieldCase)
@@ -85,7 +85,7 @@ func TestB41TheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
 	}
 }
 
-func TestB41AnEndedContextSendsNothing(t *testing.T) {
+func TestAnEndedContextSendsNothing(t *testing.T) {
 	for how, ends := range contextEnds {
 		t.Run(how, func(t *testing.T) {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -115,7 +115,7 @@ func TestB41AnEndedContextSendsNothing(t *testing.T) {
 	}
 }
 
-func TestB42NoWaitIsBoundedByTheTTL(t *testing.T) {
+func TestNoWaitIsBoundedByTheTTL(t *testing.T) {
 	for _, ttl := range []time.Duration{20 * time.Millisecond, 500 * time.Millisecond} {
 		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 			occupy("holder", time.Minute, c.nodes...)
@@ -133,7 +133,7 @@ func TestB42NoWaitIsBoundedByTheTTL(t *testing.T) {
 	}
 }
 
-func TestB44TheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
+func TestTheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
 	for how, ends := range contextEnds {
 		t.Run(how, func(t *testing.T) {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -166,7 +166,7 @@ func TestB44TheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
 }
 
 // The work's own context is what a lock's context is made of.
-func TestB44AContextOfTheLockEndsWithEither(t *testing.T) {
+func TestAContextOfTheLockEndsWithEither(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Second)
 		parent, cancelParent := context.WithCancel(t.Context())

@@ -26,7 +26,7 @@ var faults = map[string]func(n *redlocktest.Node){
 	"broken": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING dataset in memory")) },
 }
 
-func TestB74HeldIsToldFromUnreachable(t *testing.T) {
+func TestHeldIsToldFromUnreachable(t *testing.T) {
 	for name, fail := range faults {
 		for _, count := range []int{1, 2, 3, 4, 5} {
 			for held := range count + 1 {
@@ -66,7 +66,7 @@ func TestB74HeldIsToldFromUnreachable(t *testing.T) {
 // Contenders have taken some nodes each and are about to give them up: nobody
 // holds the lock, and no outage is to be reported. Other nodes may be slower than
 // those, and one may be down.
-func TestB74ASplitIsNeitherHeldNorAnOutage(t *testing.T) {
+func TestASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 	for _, down := range []int{0, 1} {
 		for _, slow := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
 			for _, rest := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
@@ -107,7 +107,7 @@ func TestB74ASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 	}
 }
 
-func TestB75ReleaseAndExtendSayWhatHappened(t *testing.T) {
+func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
 	own := redlock.ErrReleased // of the whole handle, not of what happened to it
 	for name, what := range map[string]struct {
 		make            func(c *fieldCase, lock *redlock.Lock)
@@ -190,7 +190,7 @@ func TestB75ReleaseAndExtendSayWhatHappened(t *testing.T) {
 
 // Whatever fails, on however many nodes: there is a lock or an error, never
 // both, never neither, and every error has a class or is the context's.
-func TestB76ThereIsALockOrAnError(t *testing.T) {
+func TestThereIsALockOrAnError(t *testing.T) {
 	all := map[string]func(n *redlocktest.Node){
 		"held":      func(n *redlocktest.Node) { occupy("holder", time.Hour, n) },
 		"forgetful": (*redlocktest.Node).Forget,
@@ -258,7 +258,7 @@ func hasClass(err error) bool {
 	return false
 }
 
-func TestB77WhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 	noperm := "NOPERM this user has no permissions to run the 'set' command"
 	for name, c := range map[string]struct {
 		err   error
@@ -299,7 +299,7 @@ func TestB77WhatWaitingCannotCureEndsTheWait(t *testing.T) {
 }
 
 // One node that is set up wrongly does not keep anybody from waiting.
-func TestB77OneWrongNodeDoesNotEndTheWait(t *testing.T) {
+func TestOneWrongNodeDoesNotEndTheWait(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.nodes[0].Answer(errors.New("NOPERM"))
 		occupy("holder", 5*time.Second, c.nodes[1:]...)
@@ -309,7 +309,7 @@ func TestB77OneWrongNodeDoesNotEndTheWait(t *testing.T) {
 	})
 }
 
-func TestB77AKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
+func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
 	const ttl = 3 * time.Second
 	for _, every := range []time.Duration{2668 * time.Millisecond, ttl, time.Hour} {
 		inFieldCase(t, 3, &redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: every}}, func(t *testing.T, c *fieldCase) {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB23AnExtensionNeverBringsALostLockBack(t *testing.T) {
+func TestAnExtensionNeverBringsALostLockBack(t *testing.T) {
 	const ttl = 200 * time.Millisecond
 	for name, lose := range map[string]func(c *fieldCase, lock *redlock.Lock){
 		"it ran out": func(c *fieldCase, _ *redlock.Lock) {
@@ -62,7 +62,7 @@ func TestB23AnExtensionNeverBringsALostLockBack(t *testing.T) {
 	}
 }
 
-func TestB23OnlyAQuorumHealsANodeThatForgot(t *testing.T) {
+func TestOnlyAQuorumHealsANodeThatForgot(t *testing.T) {
 	for _, forgetful := range []int{1, 2} {
 		inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
 			lock := c.held(time.Second)
@@ -87,7 +87,7 @@ func requireLost(t *testing.T, lock *redlock.Lock) {
 	assertDone(t, true, lock.Done())
 }
 
-func TestB31AnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
+func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 	const ttl = time.Second
 	for name, slow := range map[string]struct {
 		nodes int
@@ -140,7 +140,7 @@ func (c clockOfLateTimers) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return c.Clock.AfterFunc(d+c.late, f)
 }
 
-func TestB31LateTimersProlongNothing(t *testing.T) {
+func TestLateTimersProlongNothing(t *testing.T) {
 	const ttl = time.Second
 	const lost = ttl - ttl/100 - 2*time.Millisecond - ttl/10
 	type question struct {
@@ -178,7 +178,7 @@ func TestB31LateTimersProlongNothing(t *testing.T) {
 	}
 }
 
-func TestB33AfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
+func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
 	own := errors.New("the work was broken off")
 	for name, lose := range map[string]func(n *redlocktest.Node){
 		"forgot": (*redlocktest.Node).Forget,

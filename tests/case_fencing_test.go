@@ -21,7 +21,7 @@ import (
 // Without Options.Fencing there are no numbers. What is promised then: names leave nothing
 // behind, and no token comes twice. With it there is one key for all names.
 
-func TestB83NamesLeaveNoKeys(t *testing.T) {
+func TestNamesLeaveNoKeys(t *testing.T) {
 	const names = 10_000
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		touched := map[string]bool{}
@@ -45,7 +45,7 @@ func TestB83NamesLeaveNoKeys(t *testing.T) {
 	})
 }
 
-func TestB83WithFencingAllNamesShareOneKey(t *testing.T) {
+func TestWithFencingAllNamesShareOneKey(t *testing.T) {
 	const names = 10_000
 	inFieldCase(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fieldCase) {
 		for i := range names {
@@ -68,7 +68,7 @@ func TestB83WithFencingAllNamesShareOneKey(t *testing.T) {
 	})
 }
 
-func TestB83NamesLeaveNothingInTheClient(t *testing.T) {
+func TestNamesLeaveNothingInTheClient(t *testing.T) {
 	const names = 10_000
 	synctest.Test(t, func(t *testing.T) {
 		client := yesClient(t, 3, nil)
@@ -107,7 +107,7 @@ func (n *register) Send(r *node.Request) {
 
 // Each attempt is made on two of three nodes, of which one refuses now and then;
 // now one of them forgets everything, now two.
-func TestB84NoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
+func TestNoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
 	const attempts = 20_000
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)

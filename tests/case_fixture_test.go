@@ -19,9 +19,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The tests in the case_*_test.go files are reports from the field about lock
-// libraries in many languages, retold for this one. Each is named after its
-// number and covers the kind of failure, not the one example.
+// The case_*_test.go files cover kinds of bug that users have reported in lock
+// libraries for many languages.
 
 const (
 	caseKey     = "settle:2026-06-30"

@@ -76,7 +76,7 @@ var errNoPerm = node.ConfigError(errors.New("NOPERM this user has no permissions
 
 // A minority is broken; all goes well; and somebody hears of it before the next node
 // breaks.
-func TestB89ABrokenMinorityIsToldOnceAndCanBeAskedFor(t *testing.T) {
+func TestABrokenMinorityIsToldOnceAndCanBeAskedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		conns := make([]node.Node, len(nodes))
@@ -134,13 +134,13 @@ func TestB89ABrokenMinorityIsToldOnceAndCanBeAskedFor(t *testing.T) {
 	})
 }
 
-func TestB89HealthOfNoClientIsEmpty(t *testing.T) {
+func TestHealthOfNoClientIsEmpty(t *testing.T) {
 	var none *redlock.Client
 	assert.Empty(t, none.Health())
 	assert.Empty(t, new(redlock.Client).Health())
 }
 
-func TestB89TheLatencyIsThatOfTheLatestAnswer(t *testing.T) {
+func TestTheLatencyIsThatOfTheLatestAnswer(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.nodes[0].Slow(7 * time.Millisecond)
 		require.NoError(t, c.held(time.Minute).Release(t.Context()))
@@ -150,7 +150,7 @@ func TestB89TheLatencyIsThatOfTheLatestAnswer(t *testing.T) {
 }
 
 // A node that hung and then refuses is down. It does not answer again.
-func TestB89ANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
+func TestANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		var log healthLog
@@ -180,7 +180,7 @@ func TestB89ANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 
 // A node that cannot be reached says so in two ways: it refuses, or takes longer to
 // connect than a command may. That is one trouble, not two that follow each other.
-func TestB89ANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
+func TestANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
 	for _, c := range []struct {
 		first, then node.Answer
 		told        string
@@ -212,7 +212,7 @@ func TestB89ANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
 }
 
 // What others write into a key is shown, and forges nothing.
-func TestB100AForeignValueForgesNoLine(t *testing.T) {
+func TestAForeignValueForgesNoLine(t *testing.T) {
 	token := strings.Repeat("0123456789", 4)
 	for name, value := range map[string]string{
 		"no token":       "x/worker-1\n\tb:6379: yes after 1ms\x1b[31m",
@@ -257,7 +257,7 @@ func isPrintable(s string) bool {
 }
 
 // The value of another library has no owner, although it may have a slash.
-func TestB100AValueOfAnotherLibraryHasNoOwner(t *testing.T) {
+func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 	for _, value := range []string{"dGhpcyBp/cyBhIHRva2Vu+A==", "worker/1", strings.Repeat("A", 40) + "/who", strings.Repeat("a", 40)} {
 		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 			c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
@@ -270,7 +270,7 @@ func TestB100AValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 }
 
 // An empty value holds as any other does.
-func TestB100AnEmptyValueHolds(t *testing.T) {
+func TestAnEmptyValueHolds(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each(func(n *redlocktest.Node) { n.Set(caseKey, "", time.Minute) })
 		took := caseTakes(func() {
@@ -283,7 +283,7 @@ func TestB100AnEmptyValueHolds(t *testing.T) {
 }
 
 // The text of a server's error is shown, and forges nothing.
-func TestB100AnErrorOfAServerForgesNoLine(t *testing.T) {
+func TestAnErrorOfAServerForgesNoLine(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each(func(n *redlocktest.Node) {
 			n.Answer(errors.New("ERR\n\tb:6379: yes\x1b[31m" + strings.Repeat("x", 10_000)))

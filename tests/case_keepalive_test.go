@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB26NothingIsExtendedAfterRelease(t *testing.T) {
+func TestNothingIsExtendedAfterRelease(t *testing.T) {
 	const rounds = 500
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		random := rand.New(rand.NewPCG(26, 0))
@@ -74,7 +74,7 @@ var hiccups = map[string]struct{ make, mend func(n *redlocktest.Node) }{
 	},
 }
 
-func TestB29AFailedExtensionIsTriedAgainInTime(t *testing.T) {
+func TestAFailedExtensionIsTriedAgainInTime(t *testing.T) {
 	for name, fault := range hiccups {
 		t.Run(name, func(t *testing.T) {
 			var trace caseTrace
@@ -100,7 +100,7 @@ func TestB29AFailedExtensionIsTriedAgainInTime(t *testing.T) {
 }
 
 // Waiting a whole interval after a failure would be too late.
-func TestB29AFailedExtensionIsTriedAgainSooner(t *testing.T) {
+func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
 	for name, fault := range hiccups {
 		t.Run(name, func(t *testing.T) {
 			var trace caseTrace
@@ -119,7 +119,7 @@ func TestB29AFailedExtensionIsTriedAgainSooner(t *testing.T) {
 	}
 }
 
-func TestB29AnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
+func TestAnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
 	for name, fault := range hiccups {
 		t.Run(name, func(t *testing.T) {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -140,7 +140,7 @@ func TestB29AnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
 	}
 }
 
-func TestB30TheLockAfterALostOneIsKeptAlive(t *testing.T) {
+func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
 	const ttl = 3 * time.Second
 	for name, lose := range map[string]func(c *fieldCase, lock *redlock.Lock){
 		"nodes down": func(c *fieldCase, _ *redlock.Lock) {
@@ -185,7 +185,7 @@ func TestB30TheLockAfterALostOneIsKeptAlive(t *testing.T) {
 	}
 }
 
-func TestB32KeepAliveEndsAtItsCap(t *testing.T) {
+func TestKeepAliveEndsAtItsCap(t *testing.T) {
 	const ttl = 3 * time.Second
 	for name, capped := range map[string]struct {
 		caps redlock.KeepAliveOptions
@@ -242,7 +242,7 @@ func TestB32KeepAliveEndsAtItsCap(t *testing.T) {
 }
 
 // A cap that was raised is no reason for what happens later.
-func TestB32ARaisedCapIsNotBlamed(t *testing.T) {
+func TestARaisedCapIsNotBlamed(t *testing.T) {
 	const ttl = 3 * time.Second
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(ttl)
@@ -261,7 +261,7 @@ func TestB32ARaisedCapIsNotBlamed(t *testing.T) {
 }
 
 // The TTL is the holder's, however much a cap cut off the last extension.
-func TestB32ARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
+func TestARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {
@@ -281,7 +281,7 @@ func TestB32ARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
 }
 
 // A holder needs as long to stop, however much a cap cut off the last extension.
-func TestB32ACapLeavesTheHolderItsTimeToStop(t *testing.T) {
+func TestACapLeavesTheHolderItsTimeToStop(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(10 * time.Second)
 		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the second extension is for 2.5 s
@@ -293,7 +293,7 @@ func TestB32ACapLeavesTheHolderItsTimeToStop(t *testing.T) {
 }
 
 // No cap, and an interval that is short against the TTL, or even its drift.
-func TestB32WithoutACapNothingIsCapped(t *testing.T) {
+func TestWithoutACapNothingIsCapped(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {

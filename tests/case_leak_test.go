@@ -29,7 +29,7 @@ func caseGoroutines() int {
 	return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "synctest bubble")
 }
 
-func TestB27LocksLeaveNoGoroutines(t *testing.T) {
+func TestLocksLeaveNoGoroutines(t *testing.T) {
 	const rounds = 1500
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		require.NoError(t, c.held(time.Second).Release(t.Context()))
@@ -67,7 +67,7 @@ func TestB27LocksLeaveNoGoroutines(t *testing.T) {
 	})
 }
 
-func TestB27AHeldLockHasNoGoroutine(t *testing.T) {
+func TestAHeldLockHasNoGoroutine(t *testing.T) {
 	const locks = 1000
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		require.NoError(t, c.held(time.Second).Release(t.Context()))
@@ -90,7 +90,7 @@ func TestB27AHeldLockHasNoGoroutine(t *testing.T) {
 }
 
 // Nothing of the client refers to a lock that has ended.
-func TestB27AnEndedLockIsForgotten(t *testing.T) {
+func TestAnEndedLockIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := redlocktest.New(t, 3)
 		forget := map[string]func() weak.Pointer[redlock.Lock]{
@@ -152,7 +152,7 @@ func (t *countedTimer) Reset(d time.Duration) bool {
 	return pending
 }
 
-func TestB27ALockLeavesNoTimer(t *testing.T) {
+func TestALockLeavesNoTimer(t *testing.T) {
 	for name, end := range map[string]func(c *fieldCase, lock *redlock.Lock){
 		"released": func(c *fieldCase, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
 		"denied": func(c *fieldCase, lock *redlock.Lock) {

@@ -20,7 +20,7 @@ import (
 const minHold = time.Second
 
 // The job is over in 5 ms, and the other servers' timers are 20 and 40 ms late.
-func TestB95AShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
+func TestAShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		runs := 0
 		var trace caseTrace
@@ -55,7 +55,7 @@ func TestB95AShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
 	})
 }
 
-func TestB95TheMinimumCountsFromTheAcquisition(t *testing.T) {
+func TestTheMinimumCountsFromTheAcquisition(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
 		other := c.contender("other")
 		for _, held := range []time.Duration{0, 400 * time.Millisecond, minHold, 2 * minHold} {
@@ -77,7 +77,7 @@ func TestB95TheMinimumCountsFromTheAcquisition(t *testing.T) {
 }
 
 // A release that has to be repeated leaves the mark that it has left.
-func TestB95ARepeatedReleaseLeavesTheMark(t *testing.T) {
+func TestARepeatedReleaseLeavesTheMark(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
 		lock := c.held(30 * time.Second)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
@@ -97,7 +97,7 @@ func TestB95ARepeatedReleaseLeavesTheMark(t *testing.T) {
 
 // A minority that is away does not matter; what the client hunts there is the key, never
 // a mark.
-func TestB95AQuorumOfMarksIsEnough(t *testing.T) {
+func TestAQuorumOfMarksIsEnough(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: 10 * minHold}, func(t *testing.T, c *fieldCase) {
 		lock := c.held(30 * time.Second)
 		c.nodes[0].Hang()
@@ -113,7 +113,7 @@ func TestB95AQuorumOfMarksIsEnough(t *testing.T) {
 }
 
 // What failed leaves no mark.
-func TestB95AFailedAttemptLeavesNoMark(t *testing.T) {
+func TestAFailedAttemptLeavesNoMark(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
 		occupy("holder", time.Hour, c.nodes[:2]...)
 		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
@@ -122,7 +122,7 @@ func TestB95AFailedAttemptLeavesNoMark(t *testing.T) {
 	})
 }
 
-func TestB95AnInvalidMinimumIsRefused(t *testing.T) {
+func TestAnInvalidMinimumIsRefused(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		for _, hold := range []time.Duration{-1, math.MaxInt64} {
 			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(hold))
@@ -133,7 +133,7 @@ func TestB95AnInvalidMinimumIsRefused(t *testing.T) {
 	})
 }
 
-func TestB95TheMinimumMayExceedTheTTL(t *testing.T) {
+func TestTheMinimumMayExceedTheTTL(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		const hold = 2700 * time.Millisecond
 		lock, err := c.client.TryAcquire(t.Context(), caseKey, 2*time.Second, redlock.HoldAtLeast(hold))
@@ -148,7 +148,7 @@ func TestB95TheMinimumMayExceedTheTTL(t *testing.T) {
 
 // The minimum is one of the acquisition: an extension may be shorter, as the last one
 // before a cap is.
-func TestB95TheMinimumDoesNotBoundExtensions(t *testing.T) {
+func TestTheMinimumDoesNotBoundExtensions(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock, err := c.client.TryAcquire(t.Context(), caseKey, 9*time.Second, redlock.HoldAtLeast(9*time.Second))
 		require.NoError(t, err)

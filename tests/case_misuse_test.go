@@ -24,7 +24,7 @@ import (
 )
 
 // All options are the same, so that nothing but the token tells attempts apart.
-func TestB68EveryAttemptHasATokenOfItsOwn(t *testing.T) {
+func TestEveryAttemptHasATokenOfItsOwn(t *testing.T) {
 	const goroutines = 60
 	opts := &redlock.Options{Owner: "one and the same", Polling: true, RetryMin: time.Millisecond, RetryMax: 5 * time.Millisecond}
 	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
@@ -62,7 +62,7 @@ func TestB68EveryAttemptHasATokenOfItsOwn(t *testing.T) {
 	})
 }
 
-func TestB70EveryRoundAsksEveryNodeOnce(t *testing.T) {
+func TestEveryRoundAsksEveryNodeOnce(t *testing.T) {
 	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
 		conns := make([]node.Node, len(c.nodes))
 		for i, n := range c.nodes {
@@ -102,7 +102,7 @@ func TestB70EveryRoundAsksEveryNodeOnce(t *testing.T) {
 	})
 }
 
-func TestB70TheOptionsOfTheCallerAreHis(t *testing.T) {
+func TestTheOptionsOfTheCallerAreHis(t *testing.T) {
 	given := &redis.Options{Addr: "127.0.0.1:1", MaxRetries: 3, ReadTimeout: time.Hour, PoolSize: 7}
 	before := *given
 	opts := &redlock.Options{Drift: &redlock.Drift{Factor: 0.1}}
@@ -117,7 +117,7 @@ func TestB70TheOptionsOfTheCallerAreHis(t *testing.T) {
 }
 
 // What the caller does to the options later changes nothing.
-func TestB70OptionsAreCopied(t *testing.T) {
+func TestOptionsAreCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opts := &redlock.Options{Drift: &redlock.Drift{Factor: 0.1}, KeyPrefix: "a:"}
 		nodes := redlocktest.Nodes(1)
@@ -130,7 +130,7 @@ func TestB70OptionsAreCopied(t *testing.T) {
 	})
 }
 
-func TestB71EveryAcquisitionStartsAfresh(t *testing.T) {
+func TestEveryAcquisitionStartsAfresh(t *testing.T) {
 	const ttl = time.Second
 	for name, end := range map[string]func(t *testing.T, lock *redlock.Lock){
 		"released": func(t *testing.T, lock *redlock.Lock) { require.NoError(t, lock.Release(t.Context())) },
@@ -163,7 +163,7 @@ func TestB71EveryAcquisitionStartsAfresh(t *testing.T) {
 	}
 }
 
-func TestB71ALockIsNotReentrant(t *testing.T) {
+func TestALockIsNotReentrant(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Minute)
 		for range 3 {
@@ -176,7 +176,7 @@ func TestB71ALockIsNotReentrant(t *testing.T) {
 	})
 }
 
-func TestB72AnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
+func TestAnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Second)
 		ctx, cancel := lock.Context(t.Context())
@@ -201,7 +201,7 @@ func TestB72AnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
 	})
 }
 
-func TestB72KeepAliveOutlivesExtensionsByHand(t *testing.T) {
+func TestKeepAliveOutlivesExtensionsByHand(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, by := range []time.Duration{time.Second, 10 * time.Second, ttl, 5 * time.Minute} {
 		for name, at := range map[string]time.Duration{"between": time.Second, "at the same time": ttl/3 - caseDrift(ttl)} {
@@ -221,7 +221,7 @@ func TestB72KeepAliveOutlivesExtensionsByHand(t *testing.T) {
 }
 
 // An interval that the TTL of an extension by hand has no room for.
-func TestB72KeepAliveFitsItselfToAShorterTTL(t *testing.T) {
+func TestKeepAliveFitsItselfToAShorterTTL(t *testing.T) {
 	const ttl = 30 * time.Second
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(ttl)
@@ -233,7 +233,7 @@ func TestB72KeepAliveFitsItselfToAShorterTTL(t *testing.T) {
 	})
 }
 
-func TestB73NothingRunsWithoutTheLock(t *testing.T) {
+func TestNothingRunsWithoutTheLock(t *testing.T) {
 	for name, without := range map[string]struct {
 		make func(c *fieldCase)
 		want error
@@ -257,7 +257,7 @@ func TestB73NothingRunsWithoutTheLock(t *testing.T) {
 	})
 }
 
-func TestB73DoReleasesHoweverItsFunctionEnds(t *testing.T) {
+func TestDoReleasesHoweverItsFunctionEnds(t *testing.T) {
 	failed := errors.New("failed")
 	for name, end := range map[string]func() error{
 		"nil":    func() error { return nil },
@@ -290,7 +290,7 @@ func TestB73DoReleasesHoweverItsFunctionEnds(t *testing.T) {
 	}
 }
 
-func TestB73ANilOrZeroLockIsSafe(t *testing.T) {
+func TestANilOrZeroLockIsSafe(t *testing.T) {
 	for _, lock := range []*redlock.Lock{nil, new(redlock.Lock)} {
 		// By design it is an invalid argument, not a lock that was lost.
 		requireClass(t, redlock.ErrInvalid, lock.Release(t.Context()))

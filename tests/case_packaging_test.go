@@ -159,7 +159,7 @@ func isOutside(path string) bool {
 	return err == nil || strings.HasPrefix(filepath.Base(path), ".")
 }
 
-func TestB79AConsumerGetsGoRedisAndNothingElse(t *testing.T) {
+func TestAConsumerGetsGoRedisAndNothingElse(t *testing.T) {
 	t.Parallel()
 	c := fromProxy(t)
 	c.run("mod", "tidy")
@@ -176,7 +176,7 @@ func TestB79AConsumerGetsGoRedisAndNothingElse(t *testing.T) {
 	assert.ElementsMatch(t, vendored, required)
 }
 
-func TestB81AnEmptyModuleCacheIsEnough(t *testing.T) {
+func TestAnEmptyModuleCacheIsEnough(t *testing.T) {
 	t.Parallel()
 	assert.Empty(t, goMod(t, repository).Replace, "a consumer would not have it")
 	c := fromProxy(t)
@@ -185,7 +185,7 @@ func TestB81AnEmptyModuleCacheIsEnough(t *testing.T) {
 	assert.Empty(t, goMod(t, c.dir).Replace)
 }
 
-func TestB81AConsumerBuildsAndVets(t *testing.T) {
+func TestAConsumerBuildsAndVets(t *testing.T) {
 	t.Parallel()
 	c := fromHere(t)
 	c.run("vet", ".")
@@ -193,7 +193,7 @@ func TestB81AConsumerBuildsAndVets(t *testing.T) {
 }
 
 // The newest go-redis is the one that CI tests with.
-func TestB82AConsumerMayHaveTheLowestOrTheNewestGoRedis(t *testing.T) {
+func TestAConsumerMayHaveTheLowestOrTheNewestGoRedis(t *testing.T) {
 	t.Parallel()
 	m := goMod(t, repository)
 	lowest := m.version(goRedis)
@@ -219,7 +219,7 @@ func TestB82AConsumerMayHaveTheLowestOrTheNewestGoRedis(t *testing.T) {
 	}
 }
 
-func TestB82TheREADMEStatesTheLowestGo(t *testing.T) {
+func TestTheREADMEStatesTheLowestGo(t *testing.T) {
 	lowest := strings.TrimSuffix(goMod(t, repository).Go, ".0")
 	for _, document := range []string{"README.md", "CONTRIBUTING.md"} {
 		for _, stated := range submatches(read(t, filepath.Join(repository, document)), `\bGo (1\.[0-9.]*[0-9])`) {

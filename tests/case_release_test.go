@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestB16WhatALateHolderDoesLeavesTheNextHolderAlone(t *testing.T) {
+func TestWhatALateHolderDoesLeavesTheNextHolderAlone(t *testing.T) {
 	for name, act := range map[string]func(t *testing.T, c *fieldCase, late *redlock.Lock){
 		"release": func(t *testing.T, c *fieldCase, late *redlock.Lock) {
 			requireClass(t, redlock.ErrLost, late.Release(t.Context()))
@@ -76,7 +76,7 @@ func (c *fieldCase) keeps(lock *redlock.Lock, left time.Duration) {
 }
 
 // The network is what is late here: the release was in time.
-func TestB16AReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
+func TestAReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(200 * time.Millisecond)
 		c.each(func(n *redlocktest.Node) { n.DeliverLate(1, 500*time.Millisecond) })
@@ -89,7 +89,7 @@ func TestB16AReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
 }
 
 // The keys run out while their deletion is on its way: that is no loss. Before the end it is one.
-func TestB16AReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
+func TestAReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
 	for before, want := range map[time.Duration]error{time.Millisecond: nil, 100 * time.Millisecond: redlock.ErrLost} {
 		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 			lock := c.held(200 * time.Millisecond)
@@ -106,7 +106,7 @@ func TestB16AReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
 
 // An extension is on its way before the deletion, and is the first to find that the key has run
 // out.
-func TestB16AReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
+func TestAReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		occupy("another", time.Hour, c.nodes[2])
 		lock := c.held(200 * time.Millisecond)
@@ -121,7 +121,7 @@ func TestB16AReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
 	})
 }
 
-func TestB17AReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
+func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 	for name, fault := range map[string]struct {
 		make func(n *redlocktest.Node)
 		took time.Duration
@@ -153,7 +153,7 @@ func TestB17AReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 	}
 }
 
-func TestB18ReleaseIgnoresThatTheContextEnded(t *testing.T) {
+func TestReleaseIgnoresThatTheContextEnded(t *testing.T) {
 	for name, ended := range map[string]func(ctx context.Context) (context.Context, context.CancelFunc){
 		"cancelled": func(ctx context.Context) (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(ctx)
@@ -182,7 +182,7 @@ func TestB18ReleaseIgnoresThatTheContextEnded(t *testing.T) {
 	}
 }
 
-func TestB18DoReleasesThoughItsContextEnded(t *testing.T) {
+func TestDoReleasesThoughItsContextEnded(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		ctx, cancel := context.WithCancel(t.Context())
 		err := c.client.Do(ctx, caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
@@ -195,7 +195,7 @@ func TestB18DoReleasesThoughItsContextEnded(t *testing.T) {
 	})
 }
 
-func TestB19OnlyOneReleaseSucceeds(t *testing.T) {
+func TestOnlyOneReleaseSucceeds(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond} {
 		for _, callers := range []int{2, 50} {
 			t.Run(fmt.Sprint(slow, callers), func(t *testing.T) {
@@ -232,7 +232,7 @@ func TestB19OnlyOneReleaseSucceeds(t *testing.T) {
 	}
 }
 
-func TestB19AReleaseThatWasNotConfirmedCanBeRepeated(t *testing.T) {
+func TestAReleaseThatWasNotConfirmedCanBeRepeated(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Minute)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
@@ -243,7 +243,7 @@ func TestB19AReleaseThatWasNotConfirmedCanBeRepeated(t *testing.T) {
 	})
 }
 
-func TestB21ALockBelongsToNoGoroutine(t *testing.T) {
+func TestALockBelongsToNoGoroutine(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		const ttl = time.Second
 		c.each(func(n *redlocktest.Node) { n.Slow(time.Millisecond) })
@@ -278,7 +278,7 @@ func TestB21ALockBelongsToNoGoroutine(t *testing.T) {
 	})
 }
 
-func TestB22AReleaseDoesNotWaitForHungNodes(t *testing.T) {
+func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 	for _, count := range []int{3, 5} {
 		for hung := range count + 1 {
 			t.Run(fmt.Sprint(hung, " of ", count), func(t *testing.T) {
@@ -313,7 +313,7 @@ func TestB22AReleaseDoesNotWaitForHungNodes(t *testing.T) {
 
 // A node that never granted the lock does not know that others lost it, however
 // soon it answers.
-func TestB49ReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
+func TestReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		client := redlocktest.NewClient(t, nodes, nil)
@@ -334,7 +334,7 @@ func TestB49ReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
 }
 
 // A node that was known to have lost the lock confirms nothing either.
-func TestB49ReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
+func TestReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		lock, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)

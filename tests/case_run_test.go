@@ -36,7 +36,7 @@ func toldByREADME(err error) string {
 	}
 }
 
-func TestB90TheErrorTellsWhetherTheFunctionRan(t *testing.T) {
+func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		other := c.contender("other")
 		busy, err := other.TryAcquire(t.Context(), "inner", time.Minute)
@@ -76,7 +76,7 @@ func TestB90TheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 
 // A run whose lock was lost after a failed extension has run: that a quorum failed is
 // the reason of the loss, not the failure to acquire.
-func TestB90ARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
+func TestARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		err := c.client.TryDo(t.Context(), caseKey, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
 			c.each((*redlocktest.Node).Down)
@@ -97,7 +97,7 @@ func TestB90ARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
 // The nodes are away for five seconds at the second at which the job starts.
 // In an errgroup the error of one job is the cause for which the others' context ends. A
 // job that waited for nodes meanwhile has neither run nor been skipped.
-func TestB90TheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
+func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		busy, err := c.contender("other").TryAcquire(t.Context(), "busy", time.Minute)
 		require.NoError(t, err)
@@ -119,7 +119,7 @@ func TestB90TheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
 	})
 }
 
-func TestB87AnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
+func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each((*redlocktest.Node).Down)
 		time.AfterFunc(5*time.Second, func() { c.each((*redlocktest.Node).Up) })
@@ -148,7 +148,7 @@ func TestB87AnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 	})
 }
 
-func TestB87WithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
+func TestWithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each((*redlocktest.Node).Down)
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -162,7 +162,7 @@ func TestB87WithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
 }
 
 // What an attempt leaves that fails itself looks like a holder for a moment.
-func TestB87ATokenThatIsGoneAtTheSecondLookWasNoHolder(t *testing.T) {
+func TestATokenThatIsGoneAtTheSecondLookWasNoHolder(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		occupy("failing", time.Minute, c.nodes[:2]...)
 		time.AfterFunc(caseTimeout/2, func() {
@@ -194,7 +194,7 @@ func TestB87ATokenThatIsGoneAtTheSecondLookWasNoHolder(t *testing.T) {
 }
 
 // Without SkipHeld the servers that were not first take over from one that crashed.
-func TestB87WaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
+func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		occupy("crashed", 10*time.Second, c.nodes...)
 		start := time.Now()
@@ -204,7 +204,7 @@ func TestB87WaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
 	})
 }
 
-func TestB102TheWaitLimitDoesNotBoundTheWork(t *testing.T) {
+func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		require.NoError(t, c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
 			time.Sleep(time.Hour)
@@ -251,7 +251,7 @@ func TestB102TheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 
 // One program has a short lock and a long one, one that it waits for and one that it
 // does not, over one set of connections.
-func TestB101SettingsAreThoseOfTheCall(t *testing.T) {
+func TestSettingsAreThoseOfTheCall(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{Owner: "all"}, func(t *testing.T, c *fieldCase) {
 		short, err := c.client.TryAcquire(t.Context(), "short", 200*time.Millisecond, func(o *redlock.Options) {
 			o.NodeTimeout, o.StopMargin, o.Owner = 5*time.Millisecond, 10*time.Millisecond, "short"
@@ -289,7 +289,7 @@ func TestB101SettingsAreThoseOfTheCall(t *testing.T) {
 }
 
 // The same lock again under its own context would wait for itself.
-func TestB97ALockIsRefusedUnderItsOwnContext(t *testing.T) {
+func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		again := func(ctx context.Context) (errs []error) {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -337,7 +337,7 @@ func TestB97ALockIsRefusedUnderItsOwnContext(t *testing.T) {
 // A process cannot take over a lock by its value. It waits for the name, and the one
 // before releases it when the other has said that it waits: in between nobody else may
 // come if both order themselves by the store, as they must anyway.
-func TestB98ALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
+func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		first := c.held(time.Minute)
 		next := c.contender("next")

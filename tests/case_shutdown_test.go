@@ -20,7 +20,7 @@ import (
 
 // Acquisitions under way are broken off, and what they sent is deleted before Shutdown
 // returns.
-func TestB96ShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
+func TestShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 30 * time.Millisecond} {
 		for after := time.Duration(0); after < 2*slow+time.Millisecond; after += slow/3 + time.Microsecond {
 			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -46,7 +46,7 @@ func TestB96ShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestB96AWaiterIsToldThatItWasBrokenOff(t *testing.T) {
+func TestAWaiterIsToldThatItWasBrokenOff(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		occupy("holder", time.Hour, c.nodes...)
 		ended := make(chan error)
@@ -68,7 +68,7 @@ func TestB96AWaiterIsToldThatItWasBrokenOff(t *testing.T) {
 	})
 }
 
-func TestB96LocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
+func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		client := c.contender("deployed")
 		release := func(o *redlock.Options) { o.ReleaseOnShutdown = true }
@@ -101,7 +101,7 @@ func TestB96LocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 }
 
 // The lock of a run is not taken away from its function.
-func TestB96ShutdownWaitsForARunAlsoWithReleaseOnShutdown(t *testing.T) {
+func TestShutdownWaitsForARunAlsoWithReleaseOnShutdown(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		client := redlocktest.NewClient(t, c.nodes, &redlock.Options{ReleaseOnShutdown: true})
 		ran := make(chan error, 1)

@@ -82,7 +82,7 @@ func (m *meter) trace() *redlock.Trace {
 	}
 }
 
-func TestB93WaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
+func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
 	var m meter
 	inFieldCase(t, 3, &redlock.Options{Trace: m.trace(), RetryMax: 20 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
 		ctx := context.WithValue(t.Context(), meterKey{}, "caller")

@@ -151,7 +151,7 @@ func (s *fenceStorm) judge(t *testing.T, says string) {
 	}
 }
 
-func TestB84FencesAreOrderedWhateverHappensToNodesLocksAndClocks(t *testing.T) {
+func TestFencesAreOrderedWhateverHappensToNodesLocksAndClocks(t *testing.T) {
 	grants, again, refused := 0, int64(0), int64(0)
 	for seed := range uint64(3) {
 		for _, count := range []int{1, 3, 4, 5} {

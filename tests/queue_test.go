@@ -293,7 +293,7 @@ func TestACrowdOfOneClientLetsOthersIn(t *testing.T) {
 	})
 }
 
-func TestB94AGreedyClientDoesNotStarveOthers(t *testing.T) {
+func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 	for _, way := range []struct {
 		name    string
 		acquire func(*redlock.Client, context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error)

@@ -18,12 +18,12 @@ import (
 // A reply is lost, or the connection ends in its place, after the server has
 // carried out the SET. go-redis by itself would send it again, and report our own
 // key as somebody else's.
-func TestB10LostReplyIsNeverHeldByAnother(t *testing.T) {
+func TestLostReplyIsNeverHeldByAnother(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testLostReply, fakeTime, functional)
 }
 
-func TestSoakB10LostReplyIsNeverHeldByAnother(t *testing.T) {
+func TestSoakLostReplyIsNeverHeldByAnother(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testLostReply, realTime)
 }
@@ -73,12 +73,12 @@ func testLostReply(t *testing.T, l layer) {
 	}
 }
 
-func TestB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
+func TestAcquireWithoutAnAnswerIsUndone(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testUnansweredAcquire, fakeTime)
 }
 
-func TestSoakB11AcquireWithoutAnAnswerIsUndone(t *testing.T) {
+func TestSoakAcquireWithoutAnAnswerIsUndone(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testUnansweredAcquire, realTime)
 }
@@ -103,7 +103,7 @@ func testUnansweredAcquire(t *testing.T, l layer) {
 	require.NoError(l.timing, lock.Release(context.Background()))
 }
 
-func TestB16LateReleaseLeavesTheNextHolderAlone(t *testing.T) {
+func TestLateReleaseLeavesTheNextHolderAlone(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		a, b := connected(t, masters, patient()), connected(t, masters, patient())
@@ -124,7 +124,7 @@ func TestB16LateReleaseLeavesTheNextHolderAlone(t *testing.T) {
 	})
 }
 
-func TestB17ReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
+func TestReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		client := connected(t, masters, patient())
@@ -144,7 +144,7 @@ func TestB17ReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 	})
 }
 
-func TestB18ReleaseUnderAnEndedContextDeletesTheKeys(t *testing.T) {
+func TestReleaseUnderAnEndedContextDeletesTheKeys(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		client := connected(t, masters, patient())
@@ -161,7 +161,7 @@ func TestB18ReleaseUnderAnEndedContextDeletesTheKeys(t *testing.T) {
 	})
 }
 
-func TestB24ExtendAndReleaseOfAnExpiredLockSayLost(t *testing.T) {
+func TestExtendAndReleaseOfAnExpiredLockSayLost(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		for _, resp := range []int{2, 3} {
 			masters := l.start(t, 3)
@@ -205,12 +205,12 @@ func TestB24ExtendAndReleaseOfAnExpiredLockSayLost(t *testing.T) {
 
 // The application's connections are all taken, and nobody waits for them: the
 // lock has its own.
-func TestB57TheCallersPoolDoesNotMatter(t *testing.T) {
+func TestTheCallersPoolDoesNotMatter(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testExhaustedCallerPool, functional)
 }
 
-func TestSoakB57TheCallersPoolDoesNotMatter(t *testing.T) {
+func TestSoakTheCallersPoolDoesNotMatter(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testExhaustedCallerPool, realTime)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // What stands for several servers at once is no node: the compiler refuses it.
-func TestB64AClusterIsNoNodeByItsType(t *testing.T) {
+func TestAClusterIsNoNodeByItsType(t *testing.T) {
 	takes := reflect.TypeOf(redlock.New).In(0).Elem()
 	require.Equal(t, reflect.TypeFor[*redis.Options](), takes)
 	server := reflect.TypeFor[node.Node]()
@@ -35,7 +35,7 @@ func TestB64AClusterIsNoNodeByItsType(t *testing.T) {
 
 // The servers of one cluster are no independent masters: one of them keeps the key,
 // and the others say so, instead of being counted for it.
-func TestB64TheServersOfAClusterGiveNoLock(t *testing.T) {
+func TestTheServersOfAClusterGiveNoLock(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	var masters []master

@@ -94,7 +94,7 @@ func TestALockCostsTwoCommandsANodeWithAndWithoutFencing(t *testing.T) {
 	}
 }
 
-func TestB83TenThousandFencedNamesLeaveOneKeyOfLessThan300kB(t *testing.T) {
+func TestTenThousandFencedNamesLeaveOneKeyOfLessThan300kB(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	const names, workers = 10_000, 32
@@ -146,7 +146,7 @@ func TestAServerThatLostItsScriptsGivesItsVoteAtOnce(t *testing.T) {
 	})
 }
 
-// As without fencing: see B52. What cannot be counted is extended all the same.
+// A server at maxmemory cannot raise a fencing counter, which must not fail the extension.
 func TestFullServersTakeNoFencedLockButExtendAndReleaseOne(t *testing.T) {
 	t.Parallel()
 	process.Need(t)

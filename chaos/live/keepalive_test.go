@@ -17,7 +17,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// B29
 func TestKeepAliveHoldsThroughAnOutageShorterThanTheValidity(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testShortOutage, fakeTime)
@@ -163,7 +162,7 @@ func testLongOutage(t *testing.T, l layer) {
 		m.Resume()
 	}
 
-	// B30: the next lock of the name is kept alive as the first was.
+	// The next lock of the name is kept alive as the first was.
 	next, err := client.Acquire(context.Background(), "job", ttl)
 	require.NoError(t, err)
 	require.NoError(l.timing, next.KeepAlive(redlock.KeepAliveOptions{}))
@@ -178,11 +177,11 @@ func testLongOutage(t *testing.T, l layer) {
 
 // Locks are released at random moments of their keep-alive. MONITOR shows that
 // nothing of a token is extended after its release, and that no key comes back.
-func TestB26NothingIsExtendedAfterARelease(t *testing.T) {
+func TestNothingIsExtendedAfterARelease(t *testing.T) {
 	onLayers(t, testReleaseStopsKeepAlive, functional)
 }
 
-func TestSoakB26NothingIsExtendedAfterARelease(t *testing.T) {
+func TestSoakNothingIsExtendedAfterARelease(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testReleaseStopsKeepAlive, realTime)
 }
@@ -237,11 +236,11 @@ func testReleaseStopsKeepAlive(t *testing.T, l layer) {
 	require.Greater(t, total, at*each, "too few extensions to prove anything")
 }
 
-func TestB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
+func TestNothingIsLeftRunningOfManyLocks(t *testing.T) {
 	onLayers(t, testManyLocksLeaveNothingRunning, fakeTime)
 }
 
-func TestSoakB27NothingIsLeftRunningOfManyLocks(t *testing.T) {
+func TestSoakNothingIsLeftRunningOfManyLocks(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testManyLocksLeaveNothingRunning, realTime)
 }

@@ -483,9 +483,9 @@ func traffic(ctx context.Context, t *testing.T, client *redlock.Client) {
 	}
 }
 
-// B66: two applications share the servers under prefixes of their own, and touch
+// Two applications share the servers under prefixes of their own, and touch
 // nothing else.
-func TestB66EveryKeyHasItsClientsPrefix(t *testing.T) {
+func TestEveryKeyHasItsClientsPrefix(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	masters := startServers(t, 3, process.Config{})

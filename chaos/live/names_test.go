@@ -16,7 +16,7 @@ import (
 
 // A name that was locked once leaves nothing on a server, released or not: there are
 // no counters that would have to outlive their locks.
-func TestB83NamesLeaveNothingOnAServer(t *testing.T) {
+func TestNamesLeaveNothingOnAServer(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	const names, at, ttl = 10_000, 50, time.Hour

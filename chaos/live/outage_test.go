@@ -213,7 +213,7 @@ func throughput(t require.TestingT, client *redlock.Client, window time.Duration
 	return grants.Load()
 }
 
-func TestB22ReleaseDoesNotWaitForAHungNode(t *testing.T) {
+func TestReleaseDoesNotWaitForAHungNode(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		client, other := connected(t, masters, l.quick()), connected(t, masters, l.quick())
@@ -233,12 +233,12 @@ func TestB22ReleaseDoesNotWaitForAHungNode(t *testing.T) {
 
 // The caller's go-redis options are plain: nothing in them bounds a command in
 // less than 5 s.
-func TestB43ContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
+func TestContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testCommandTimeouts, fakeTime)
 }
 
-func TestSoakB43ContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
+func TestSoakContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testCommandTimeouts, realTime)
 }
@@ -293,7 +293,7 @@ func testCommandTimeouts(t *testing.T, l layer) {
 	eventuallyClean(t, masters, bound)
 }
 
-func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
+func TestOneBadNodeIsNoObstacle(t *testing.T) {
 	bad := map[string]func(t *testing.T, m master, o *redis.Options){
 		"refused": func(_ *testing.T, m master, _ *redis.Options) { m.Down() },
 		"unresolvable": func(_ *testing.T, _ master, o *redis.Options) {
@@ -343,11 +343,11 @@ func TestB46OneBadNodeIsNoObstacle(t *testing.T) {
 	})
 }
 
-func TestB47OneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
+func TestOneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
 	onLayers(t, testHungAndRefusedNode, fakeTime)
 }
 
-func TestSoakB47OneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
+func TestSoakOneHungAndOneRefusedNodeSlowNobodyDown(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testHungAndRefusedNode, realTime)
 }
@@ -386,12 +386,12 @@ func testHungAndRefusedNode(t *testing.T, l layer) {
 	l.goroutinesBack(goroutines+3, nodeTimeout+time.Second) // attempts to connect
 }
 
-func TestB48WithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
+func TestWithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testNoNodes, fakeTime)
 }
 
-func TestSoakB48WithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
+func TestSoakWithoutNodesThereIsNoQuorumAndAnEnd(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testNoNodes, realTime)
 }

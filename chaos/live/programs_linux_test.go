@@ -89,12 +89,12 @@ func discard(p *program) {
 	}
 }
 
-func TestB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+func TestNextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testKilledHolder, functional)
 }
 
-func TestSoakB38NextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+func TestSoakNextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testKilledHolder, realTime)
 }

@@ -129,7 +129,7 @@ func (l layer) quiet() *redlock.Options {
 
 // The first command after an outage gets the nodes as they are, not the error that
 // they had.
-func TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
+func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	type step struct {
@@ -179,12 +179,12 @@ func TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 }
 
 // The network forgot the connections without a word. The job runs all the same.
-func TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+func TestConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 	t.Parallel()
 	onEachCabling(t, testForgottenConnections, fakeTime)
 }
 
-func TestSoakB86ConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+func TestSoakConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 	soak.Only(t)
 	onEachCabling(t, testForgottenConnections, realTime)
 }
@@ -274,12 +274,12 @@ func TestOnlyAConnectionThatWasSilentForLongIsAsked(t *testing.T) {
 
 // All nodes are healthy; their servers closed what was idle, and connecting anew takes
 // several slow round trips.
-func TestB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+func TestServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
 	t.Parallel()
 	onEachCabling(t, testDistantServersCloseConnections, fakeTime, functional)
 }
 
-func TestSoakB88ServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+func TestSoakServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
 	soak.Only(t)
 	onEachCabling(t, testDistantServersCloseConnections, realTime)
 }

@@ -193,12 +193,12 @@ func tellings() []telling {
 	}
 }
 
-func TestB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestOnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testErrorsThatEndTheWait, functional)
 }
 
-func TestSoakB91OnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestSoakOnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testErrorsThatEndTheWait, realTime)
 }
@@ -236,7 +236,7 @@ func testErrorsThatEndTheWait(t *testing.T, l layer) {
 
 // With a provider of credentials, a refused login is weather: the next connection asks
 // it again.
-func TestB92ARotatedPasswordIsAskedForAgain(t *testing.T) {
+func TestARotatedPasswordIsAskedForAgain(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	const rotated = 300 * time.Millisecond // by then the provider knows
@@ -293,7 +293,7 @@ func TestB92ARotatedPasswordIsAskedForAgain(t *testing.T) {
 
 // A connection that was logged out is of no use: it is replaced, and the new one logs
 // in with what the provider says now.
-func TestB92AConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
+func TestAConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
 	t.Parallel()
 	var out atomic.Bool
 	var asked, logins atomic.Int32

@@ -13,7 +13,7 @@ import (
 // Out of model: A2 says that a master which restarts without its keys stays away
 // for the longest TTL. As long as it does nobody else gets in; when it does not
 // there are two holders, and the first learns of it as soon as it asks.
-func TestB49AMasterThatForgotAndCameBackTooSoonMakesTwoHolders(t *testing.T) {
+func TestAMasterThatForgotAndCameBackTooSoonMakesTwoHolders(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		for learns, ask := range map[string]func(lock *redlock.Lock) error{
 			"Extend": func(lock *redlock.Lock) error { return lock.Extend(context.Background(), time.Minute) },

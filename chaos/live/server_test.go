@@ -29,12 +29,12 @@ func says(t *testing.T, err error, m master, word string) {
 	require.Contains(t, n.Err.Error(), word, "%v", err)
 }
 
-func TestB51EvictedKeysAreALoss(t *testing.T) {
+func TestEvictedKeysAreALoss(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testEviction, functional)
 }
 
-func TestSoakB51EvictedKeysAreALoss(t *testing.T) {
+func TestSoakEvictedKeysAreALoss(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testEviction, realTime)
 }
@@ -72,7 +72,7 @@ func testEviction(t *testing.T, l layer) {
 	}
 }
 
-func TestB52FullServersTakeNoLockButExtendAndReleaseOne(t *testing.T) {
+func TestFullServersTakeNoLockButExtendAndReleaseOne(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	masters := startServers(t, 3, process.Config{})
@@ -112,12 +112,12 @@ func TestB52FullServersTakeNoLockButExtendAndReleaseOne(t *testing.T) {
 	}
 }
 
-func TestB53ServersThatCannotSaveAreNamed(t *testing.T) {
+func TestServersThatCannotSaveAreNamed(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testFailedSave, functional)
 }
 
-func TestSoakB53ServersThatCannotSaveAreNamed(t *testing.T) {
+func TestSoakServersThatCannotSaveAreNamed(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testFailedSave, realTime)
 }
@@ -169,7 +169,7 @@ func testFailedSave(t *testing.T, l layer) {
 	eventuallyClean(t, masters, bound)
 }
 
-func TestB55ForgottenScriptsAreNoticedByNobody(t *testing.T) {
+func TestForgottenScriptsAreNoticedByNobody(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		client := connected(t, masters, patient())
@@ -195,7 +195,7 @@ func TestB55ForgottenScriptsAreNoticedByNobody(t *testing.T) {
 	})
 }
 
-func TestB55RestartedServersAreNoticedByNobody(t *testing.T) {
+func TestRestartedServersAreNoticedByNobody(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	masters := durable(t, 3)
@@ -221,7 +221,7 @@ func TestB55RestartedServersAreNoticedByNobody(t *testing.T) {
 
 // A master fails over: its name leads to a new server, and the old one becomes a
 // replica, which accepts connections and refuses to write.
-func TestB58NameThatMovesIsFollowedWithoutARestart(t *testing.T) {
+func TestNameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	masters := startServers(t, 4, process.Config{})
@@ -263,12 +263,12 @@ func TestB58NameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 	eventuallyClean(t, []master{second, third, promoted}, bound)
 }
 
-func TestB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
+func TestAuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testHandshakeFailures, functional)
 }
 
-func TestSoakB59AuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
+func TestSoakAuthenticationAndProtocolFailuresAreNodeErrors(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testHandshakeFailures, realTime)
 }
@@ -336,12 +336,12 @@ func testHandshakeFailures(t *testing.T, l layer) {
 
 // Waiting cannot cure a server that refuses the command itself: Acquire without an
 // end says why, instead of trying forever.
-func TestB77RefusedCommandsEndTheWait(t *testing.T) {
+func TestRefusedCommandsEndTheWait(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testRefusedCommands, functional)
 }
 
-func TestSoakB77RefusedCommandsEndTheWait(t *testing.T) {
+func TestSoakRefusedCommandsEndTheWait(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testRefusedCommands, realTime)
 }

@@ -15,7 +15,7 @@ import (
 
 // Programs that are stopped while they acquire leave nothing that would keep the next
 // ones out for an hour.
-func TestB96ShutdownsDuringAcquisitionsLeaveNoKeys(t *testing.T) {
+func TestShutdownsDuringAcquisitionsLeaveNoKeys(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		for i := range 60 {

@@ -45,12 +45,12 @@ func cpuTime() time.Duration {
 }
 
 // A waiter in a process of its own, which does nothing else.
-func TestB39AWaiterCostsNextToNothing(t *testing.T) {
+func TestAWaiterCostsNextToNothing(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testWaiterCost, functional)
 }
 
-func TestSoakB39AWaiterCostsNextToNothing(t *testing.T) {
+func TestSoakAWaiterCostsNextToNothing(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testWaiterCost, realTime)
 }

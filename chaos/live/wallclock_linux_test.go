@@ -21,7 +21,7 @@ import (
 // Servers expire keys by their wall clock. One whose clock is set costs a vote, so
 // many that the others are no quorum cost the lock, and its holder learns of it from
 // its next extension.
-func TestB60AServerWhoseClockIsSetCostsAVote(t *testing.T) {
+func TestAServerWhoseClockIsSetCostsAVote(t *testing.T) {
 	t.Parallel()
 	skew.Need(t)
 	for _, c := range []struct {
@@ -75,12 +75,12 @@ func TestB60AServerWhoseClockIsSetCostsAVote(t *testing.T) {
 
 // The wall clock of a client moves by two hours between any two readings, and its
 // lock lives exactly as long as another.
-func TestB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
+func TestAClientWhoseClockIsSetNoticesNothing(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testClientClockJumps, functional)
 }
 
-func TestSoakB60AClientWhoseClockIsSetNoticesNothing(t *testing.T) {
+func TestSoakAClientWhoseClockIsSetNoticesNothing(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testClientClockJumps, realTime)
 }

@@ -66,7 +66,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "keep-alive-begins-late", Breaks: "keep-alive begins an interval after the call, not after the last grant",
 		Edits:  []Edit{{"Schedule.Start", "min(max(granted+every-now, 0), every)", "hit(every + 0*granted)"}},
-		Trials: byTest("TestB32ARaisedCapGivesTheWholeTTLAgain"), Killers: []string{killTest},
+		Trials: byTest("TestARaisedCapGivesTheWholeTTLAgain"), Killers: []string{killTest},
 	},
 	{
 		Name: "failed-extension-counts", Breaks: "an extension that failed uses up MaxCount",
@@ -76,12 +76,12 @@ var blindMutants = []Mutant{
 	{
 		Name: "retry-window-stays", Breaks: "the waits between attempts do not grow",
 		Edits:  []Edit{{"planner.backOff", "2*max(p.window, p.RetryMin)", "hit(max(p.window, 2*p.RetryMin))"}},
-		Trials: byTest("TestB39AWaiterIsNoBusyLoop"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterIsNoBusyLoop"), Killers: []string{killTest},
 	},
 	{
 		Name: "random-waits-alike", Breaks: "random waits are half of their window each time",
 		Edits:  []Edit{{"Value.Jitter", "time.Duration(random % uint64(limit))", "hit(limit/2) + time.Duration(0*random)"}},
-		Trials: byTest("TestB34WaitersDoNotRetryInStep"), Killers: []string{killTest},
+		Trials: byTest("TestWaitersDoNotRetryInStep"), Killers: []string{killTest},
 	},
 	{
 		Name: "timeout-of-the-client", Breaks: "a round has the NodeTimeout of the client, not that of the call",
@@ -96,7 +96,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "heal-after-release", Breaks: "a heal that had to wait is sent after the release",
 		Edits:  []Edit{{"round.dispatch", "req.Op.Deletes()", "req.Op.Deletes() || req.Op == node.OpHeal && hit(true)"}},
-		Trials: byTest("TestB26NothingIsExtendedAfterRelease"), Killers: []string{killTest},
+		Trials: byTest("TestNothingIsExtendedAfterRelease"), Killers: []string{killTest},
 	},
 	{
 		Name: "margin-cut-short", Breaks: "the keys of a lost lock are deleted while its holder may still be stopping",
@@ -111,22 +111,22 @@ var blindMutants = []Mutant{
 	{
 		Name: "shutdown-releases-runs", Breaks: "Shutdown releases the lock of a function of Do that still runs",
 		Edits:  []Edit{{"redlock.Client.Shutdown", "!l.isInCall()", "(!l.isInCall() || hit(true))"}},
-		Trials: byTest("TestB96ShutdownWaitsForARunAlsoWithReleaseOnShutdown"), Killers: []string{killTest},
+		Trials: byTest("TestShutdownWaitsForARunAlsoWithReleaseOnShutdown"), Killers: []string{killTest},
 	},
 	{
 		Name: "shutdown-does-not-wait", Breaks: "Shutdown does not wait for the last of what is under way",
 		Edits:  []Edit{{"Activity.Wait", "a.running == 0", "a.running <= hit(1)"}},
-		Trials: byTest("TestB96ShutdownDuringAnAcquisitionLeavesNothing"), Killers: []string{killTest},
+		Trials: byTest("TestShutdownDuringAnAcquisitionLeavesNothing"), Killers: []string{killTest},
 	},
 	{
 		Name: "minimum-from-the-release", Breaks: "MinHold counts from the release, not from the acquisition",
 		Edits:  []Edit{{"State.MarkerTTL", "s.Since+minHold-now", "hit(minHold)"}},
-		Trials: byTest("TestB95TheMinimumCountsFromTheAcquisition"), Killers: []string{killTest},
+		Trials: byTest("TestTheMinimumCountsFromTheAcquisition"), Killers: []string{killTest},
 	},
 	{
 		Name: "held-at-first-sight", Breaks: "SkipHeld takes an attempt that is about to fail for a holder",
 		Edits:  []Edit{{"planner.next", "&& stayed", "&& (stayed || hit(true))"}},
-		Trials: byTest("TestB87ATokenThatIsGoneAtTheSecondLookWasNoHolder"), Killers: []string{killTest},
+		Trials: byTest("TestATokenThatIsGoneAtTheSecondLookWasNoHolder"), Killers: []string{killTest},
 	},
 	{
 		Name: "searches-do-not-hurry", Breaks: "searches for keys go on with their pauses when their node answers again",
@@ -154,7 +154,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "old-clock-reading", Breaks: "whether an extension came too late is judged by the time when it began",
 		Edits:  []Edit{{"Lock.extend", "l.check(now)", "l.check(hit(start))"}},
-		Trials: byTest("TestB31LateTimersProlongNothing"), Killers: []string{killTest},
+		Trials: byTest("TestLateTimersProlongNothing"), Killers: []string{killTest},
 	},
 	{
 		Name: "unsent-set-counts", Breaks: "a SET that was never sent counts as one that may still arrive",
@@ -165,7 +165,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "failed-extension-waits", Breaks: "an extension that failed is tried again only when the next would be due",
 		Edits:  []Edit{{"Schedule.Failed", "min(s.interval(t), max((state.LostAt-now)/4, minRetryDelay))", "hit(s.interval(t))"}},
-		Trials: byTest("TestB29AFailedExtensionIsTriedAgainSooner"), Killers: []string{killTest},
+		Trials: byTest("TestAFailedExtensionIsTriedAgainSooner"), Killers: []string{killTest},
 	},
 	{
 		Name: "far-holder-unseen", Breaks: "an attempt does not wait for the undo that tells who holds, if the nodes are far away",

@@ -24,7 +24,7 @@ var powerMutants = []Mutant{
 	{
 		Name: "maxhold-ignored", Breaks: "a lock is kept alive for longer than MaxHold",
 		Edits:  []Edit{{"Schedule.Next", "left <= t.TTL", "left <= t.TTL && hit(false)"}},
-		Trials: byTest("TestB32ACapLeavesTheHolderItsTimeToStop"), Killers: []string{killTest},
+		Trials: byTest("TestACapLeavesTheHolderItsTimeToStop"), Killers: []string{killTest},
 	},
 	{
 		Name: "do-does-not-keep-alive", Breaks: "the lock of a function of Do is not extended",

@@ -17,7 +17,7 @@ var resultMutants = []Mutant{
 	{
 		Name: "acquire-ignores-context", Breaks: "a caller whose context ends waits for the next attempt all the same",
 		Edits:  []Edit{{"Loop.sleep", "l.await(ctx,", "l.await(hit(context.WithoutCancel(ctx)),"}},
-		Trials: byTest("TestB37TheWaitEndsWithItsContext"), Killers: []string{killTest},
+		Trials: byTest("TestTheWaitEndsWithItsContext"), Killers: []string{killTest},
 	},
 	{
 		Name: "suspects-never-forced", Breaks: "nodes that were late are left alone although the others cannot make a quorum",

@@ -7,7 +7,7 @@ var silenceMutants = []Mutant{
 		Edits: []Edit{
 			{"internal/redisnode/conn.go", ">= c.sender.settings.silence()", ">= c.sender.settings.silence() && hit(false)"},
 		},
-		Trials: byLiveTest("TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
 	},
 	{
 		Name: "yesterdays-error", Breaks: "a request or a wait for a connection fails with the error of an earlier attempt, however old",
@@ -18,7 +18,7 @@ var silenceMutants = []Mutant{
 			},
 			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},
 		},
-		Trials: byLiveSubtests("TestB85TheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
+		Trials: byLiveSubtests("TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
 	},
 	{
 		Name: "no-wait-for-connections", Breaks: "an acquisition does not wait for connections to a quorum",

@@ -59,7 +59,7 @@ var undoMutants = []Mutant{
 	{
 		Name: "held-by-an-own-orphan", Breaks: "a key of the client's own failed attempt counts as a holder",
 		Edits:  []Edit{{"classifier.classify", "!c.isOrphan(r.Found.Value)", "(!c.isOrphan(r.Found.Value) || hit(true))"}},
-		Trials: byTest("TestB15OurOwnOrphanIsNoHolder"), Killers: []string{killTest},
+		Trials: byTest("TestOurOwnOrphanIsNoHolder"), Killers: []string{killTest},
 	},
 	{
 		Name: "own-orphan-forgotten-at-once", Breaks: "an own orphan is forgotten as soon as its undo is answered, while attempts may just have met it",

@@ -89,7 +89,7 @@ var connMutants = []Mutant{
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\ns.changeLocked()\nc.wakeWriter()"},
 		},
-		Trials: byLiveTest("TestB86ConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
 	},
 	{
 		Name: "withdrawn-request-sent", Breaks: "a request that was withdrawn while it waited is sent all the same",

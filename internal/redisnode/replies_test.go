@@ -14,7 +14,7 @@ import (
 )
 
 // Real servers answer most of these in the tests of the chaos module.
-func TestB77ConfigurationErrorsAreMarked(t *testing.T) {
+func TestConfigurationErrorsAreMarked(t *testing.T) {
 	provider := func(context.Context) (string, string, error) { return "user", "password", nil }
 	for reply, want := range map[string]struct{ config, withProvider bool }{
 		"NOPERM this user has no permissions to run the 'set' command":              {true, true},

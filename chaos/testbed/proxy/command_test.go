@@ -42,7 +42,7 @@ func TestDropReplyHasTheRequestCarriedOut(t *testing.T) {
 		w.silent()
 		acted(t, p, proxy.DropReply, 1)
 
-		// As go-redis sees it: B10 and B11.
+		// The same fault, as go-redis sees it.
 		p.Heal()
 		p.Add(proxy.Fault{Kind: proxy.DropReply, Count: 1})
 		o := optionsFor(p)
@@ -170,7 +170,7 @@ func TestLateDeliverStallsTheConnectionOfAClientThatStays(t *testing.T) {
 // holdSet keeps a late SET back until the test has prepared for it, however long that takes.
 var holdSet = proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer, Commands: []string{"SET"}}
 
-// B12: the SET comes after the release.
+// The SET arrives after the release.
 func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
 	for _, test := range []struct {
 		name string
