@@ -24,11 +24,12 @@ import (
 // Keep that client open until this one is closed. A failover counts as the node losing its data,
 // and RestartGuard does not detect it. A single group is named "failoverclient". Several groups
 // are named by their positions in nodes, from "failoverclient-1", so list them in the same order
-// in every process.
+// in every process. Two failover clients for one group are detected only with RestartGuard.
 //
 // New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
 // (0 means RESP2), Username, Password, the three credentials providers, DB, ClientName and
-// OnConnect. The result of (*redis.Client).Options is accepted.
+// OnConnect. The result of (*redis.Client).Options is accepted. Each update from a streaming
+// credentials provider sends AUTH, and with any provider a refused login is retried.
 //
 // The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
 // number of nodes is not between 1 and [MaxNodes].
@@ -44,7 +45,11 @@ func New(nodes []*redis.Options, opts *Options) (*Client, error) {
 // each lock command as a *redis.Cmd, with the values of the acquisition's context. It runs in its
 // own goroutine and only observes: it cannot delay, change or suppress the command or its result.
 // While the hooks of 4,096 commands to one node have not returned, they miss further commands.
-// Hooks do not see dials, handshakes or queue notifications.
+// Hooks may run out of order, the durations that they measure are approximate, and their panics
+// are not recovered.
+//
+// Hooks see a null reply, as for a held lock, as redis.Nil. They do not see dials, handshakes,
+// queue notifications, replies that arrive after the timeout, or commands that the client skips.
 //
 // [Client.Shutdown] waits up to a second for running hooks. [Client.Close] cancels their contexts.
 func NewFromClients(clients []*redis.Client, opts *Options) (*Client, error) {

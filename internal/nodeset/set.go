@@ -1,7 +1,3 @@
-// Package nodeset tracks the nodes of one client: their health, their connections, and the
-// keys that the client may have left on them. It knows nothing about acquiring locks.
-//
-// No mutex in this package is held while a hook runs or a request is sent.
 package nodeset
 
 import (

@@ -1,12 +1,3 @@
-// Package redisnode implements node.Node for a Redis master.
-//
-// go-redis performs the handshake of each connection. The package then uses the socket
-// directly, because it must write while replies are outstanding, know whether a command
-// was written, and keep the connection after a timeout.
-//
-// A request passes through sender.go (the queue), writer.go and reader.go. deadline.go
-// decides timeouts, and connect.go and redial.go replace connections. sentinel.go follows
-// failovers, and observe.go shows commands to go-redis hooks.
 package redisnode
 
 import (

@@ -1,8 +1,3 @@
-// Package retry decides when an acquisition makes its next attempt, and why the last one
-// failed. Between attempts a caller waits behind other callers of its client, waits in a
-// node's queue, or backs off.
-//
-// Nothing here affects safety. Waiting only decides who tries; a quorum decides who holds.
 package retry
 
 import (

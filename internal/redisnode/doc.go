@@ -1,0 +1,19 @@
+// Package redisnode implements node.Node for a Redis master.
+//
+// go-redis performs the handshake of each connection. The package then uses the socket
+// directly, because it must write while replies are outstanding, know whether a command
+// was written, and keep the connection after a timeout.
+//
+// A request passes through sender.go (the queue), writer.go and reader.go. deadline.go
+// decides timeouts, and connect.go and redial.go replace connections. sentinel.go follows
+// failovers, and observe.go shows commands to go-redis hooks.
+//
+// # Replacing connections
+//
+// A timeout alone does not close a connection, but continued silence does. For the next 10 s
+// the node then reconnects at the first timeout, unless a replaced connection replies late.
+// If a dial takes over 1 s, another starts in parallel, up to five. A call that lacks a quorum
+// skips the backoff between dials. For a minute after a dial or connection has gone silent,
+// calls wait for a new dial only 4 node timeouts (8 if the node never connected), or twice
+// the last handshake time if that is longer.
+package redisnode

@@ -1,0 +1,24 @@
+// Package retry decides when an acquisition makes its next attempt, and why the last one
+// failed. Between attempts a caller waits behind other callers of its client, waits in a
+// node's queue, or backs off.
+//
+// Nothing here affects safety. Waiting only decides who tries; a quorum decides who holds.
+//
+// # Failed attempts
+//
+// SET NX does not report whose key is in the way, but the rollback does, so the caller waits
+// up to one NodeTimeout for it. Ignoring the client's own leftover keys:
+//
+//   - One other value on a quorum is a holder.
+//   - One other value that could have a quorum together with the silent nodes is retried. It
+//     counts as a holder if it persists for NodeTimeout or until the last attempt.
+//   - Too many errors or timeouts, or too little validity, mean that there is no quorum.
+//   - Anything else is a split vote, and is retried. After the last attempt it counts as no
+//     quorum if the silent nodes could hide a holder.
+//
+// # Fairness
+//
+// After its release has woken another client, a client yields. For at least a second, its
+// Acquire queues without trying first, and its TryAcquire waits until RetryMin has passed.
+// A waiter that loses the attempt after its grant returns to the front of the queue.
+package retry
