@@ -21,7 +21,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The job that several servers start at the same time: one does it.
+// Several servers start this program at the same time, and one of them runs the job.
 func Example() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := nightly(ctx)
