@@ -54,12 +54,35 @@ Go programs can use the library instead: github.com/quorumlock/redlock.
    redlock once -period day nightly /opt/settle   run once per day
    redlock inspect nightly                        show the holder
 
-Durations need a unit: 500ms, 90s, 15m, 6h, 7d or 2w. A flag overrides its
-environment variable.
+For shell completion, add this line to .bashrc (zsh, fish and pwsh also
+work):
 
-For shell completion, add this line to .bashrc (zsh, fish and pwsh also work):
+   source <(redlock completion bash)
 
-   source <(redlock completion bash)`
+INPUT FORMATS:
+   address   redis://[USER:PASSWORD@]HOST[:PORT][/DB], rediss://... for TLS,
+             unix:///PATH or HOST:PORT. With TLS, every address needs a
+             scheme.
+   nodes     Up to 64 addresses, separated by commas, semicolons or white
+             space. Quotes, YAML bullets and JSON brackets are allowed. A #
+             after a separator starts a comment, which ends at the newline
+             or, in a one-line -nodes, at the next comma. If -nodes is
+             repeated, single addresses accumulate and the last of several
+             lists wins; mixing the two forms is an error.
+   password  Percent-encoded in an address, or one plain line in
+             -password-file. Error messages never show passwords.
+   duration  500ms, 90s, 1.5h, 7d, 2w or "1 hour 30 min". A day is 24 hours.
+   boolean   true, yes, on, 1 or their opposites, as in -fencing=false.
+   file      UTF-8 or UTF-16.
+
+A flag overrides its environment variable, and an empty variable counts as
+unset. White space and quotes around a value are ignored. Around -prefix or a
+job's lock name they are an error, because trimming them could select a key
+that other clients do not use. The prefix must not contain control characters.
+inspect and unlock accept any name.
+
+On Windows, run and once exit with status 64. The other commands are untested
+there: unlock writes no metrics file, and doctor ignores file permissions.`
 
 // Run runs the command line, which starts with the program's name, and returns the exit status.
 func Run(args []string, in io.Reader, out, errs io.Writer) int {

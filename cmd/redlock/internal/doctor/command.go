@@ -30,37 +30,15 @@ type settings struct {
 func Command() *cli.Command {
 	s := &settings{masters: &masters.Settings{}, ttl: 30 * time.Second, watch: 2 * time.Second}
 	return &cli.Command{
-		Name:      "doctor",
-		Usage:     "check that the nodes are configured safely for locking",
-		UsageText: "redlock doctor [flags]",
-		Description: `Checks the configuration, clock, permissions and latency of each node. Each
-finding states the problem, the fix, and the relevant section of
-docs/runbook.md.
-
-   export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
-   redlock doctor -ttl 1m
-
-Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
-and then deletes it. With -read-only it writes nothing, and lists the checks
-that it skipped.
-
-With -restart-guard, doctor checks that the lock user can read each node's
-uptime, and lists the nodes that do not vote yet.
-
-A check that cannot run, for example for lack of a permission, is UNKNOWN. A
-setting that the server hides from every user, as managed services do, is a
-warning: check that setting in the provider's console.
-
-EXIT STATUS:
-   0    no finding is worse than a warning
-   64   invalid flags or arguments
-   69   fewer than a quorum of nodes are reachable
-   78   a check failed, or its result is UNKNOWN`,
+		Name:        "doctor",
+		Usage:       "check that the nodes are configured safely for locking",
+		UsageText:   "redlock doctor [options]",
+		Description: help,
 		Flags: append(s.masters.Flags(),
 			s.masters.GuardFlag(),
-			input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "`duration` of the longest TTL in use"}),
+			input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "longest TTL that any client uses, as a `duration`"}),
 			input.Duration(&s.watch, input.Spec{Name: "watch", Usage: "`duration` to sample the clocks"}),
-			input.String(&s.user, input.Spec{Name: "doctor-user", Env: "REDLOCK_DOCTOR_USER", Usage: "`USER:PASSWORD` for reading settings"}),
+			input.String(&s.user, input.Spec{Name: "doctor-user", Env: "REDLOCK_DOCTOR_USER", Usage: "`USER:PASSWORD` for reading server settings; :PASSWORD selects the default user"}),
 			input.Bool(&s.scan, input.Spec{Name: "scan", Usage: "scan the prefix for keys without an expiry"}),
 			input.Bool(&s.readOnly, input.Spec{Name: "read-only", Usage: "send no writes; skip the checks that need them"}),
 			input.Bool(&s.json, input.Spec{Name: "json", Usage: "print the report as JSON"}),

@@ -202,11 +202,10 @@ func TestTheFingerprintIsThatOfNodesAndPrefix(t *testing.T) {
 	assert.NotEqual(t, f.fingerprint(), healthy(5).fingerprint())
 }
 
-func TestTheDocsHaveAllFindings(t *testing.T) {
-	docs, err := os.ReadFile("../../../../docs/command.md")
-	require.NoError(t, err)
-	_, table, _ := strings.Cut(string(docs), "| finding |")
+func TestHelpListsAllFindings(t *testing.T) {
+	_, table, _ := strings.Cut(Command().Description, "FINDINGS:\n")
+	table, _, _ = strings.Cut(table, "\n\n")
 	for _, c := range append(slices.Clone(checks), check{id: "unread"}, check{id: "hidden"}) {
-		assert.Regexp(t, `(?m)^\|[^|]*\b`+c.id+`\b`, table)
+		assert.Regexp(t, `(?m)^   (\w+, )*`+c.id+`\b`, table)
 	}
 }

@@ -8,8 +8,17 @@ snapshot: a lock can change hands right after it is read.
    settle:2026-06  held   server-2:4711  5/5    18.6s (02:04:11)    2, next server-1:812
 
 FREE AT THE LATEST is when the lock expires unless its holder extends it.
-WAITING shows "-" if the Redis user may not run ZRANGE. Names and owners that
-contain unprintable characters are shown as quoted Go strings.
+WAITING shows "-" if nobody waits or the Redis user may not run ZRANGE. Names
+and owners that contain unprintable characters are shown as quoted Go
+strings.
+
+With -watch, the column EXTENDED shows whether the holder extended the lock.
+Holders extend every third of their TTL by default, so watch for longer than
+that: 11s for a TTL of 30s.
+
+-all needs the SCAN permission. With -q, inspect prints nothing and reports
+through its exit status. It warns about failing nodes and, with
+-restart-guard, about restarted nodes, which may lack the key of a held lock.
 
 STATES:
    free       no node that replied has the key
@@ -37,12 +46,15 @@ Run it with only the name to see the holder and the full command:
    redlock unlock settle:2026-06
    redlock unlock settle:2026-06 -token 50c45abe77a7b3b5a2a376971d95120b8224bdda/server-2:4711
 
-Unlock first watches the lock for a third of its remaining TTL, and stops if
-the holder extends it. After you confirm, unlock atomically replaces the
-value with a mark on each node that still has the value. The mark blocks all
-clients for a delay, so that a live holder can notice the loss and stop. Then
-the next waiter gets the lock. If you interrupt the delay, the mark expires
-by itself.
+Unlock first watches the lock for a third of its remaining TTL plus 1s, and
+at least for -watch. It gives up if the holder extends the lock, or if the
+lock would expire before the delay ends. It then asks you to type the lock
+name; scripts pass -yes and -reason instead.
+
+Unlock atomically replaces the value with a marker on each node that still
+has the value. The marker blocks all clients for -delay, so that a live
+holder can notice the loss and has 6s to stop. Then the next waiter gets the
+lock. If you interrupt the delay, the marker expires by itself.
 
 For a lock with 1h left, the watch and the delay take about 40m. If you are
 certain that the holder is dead, add these flags to finish in a second. They
@@ -57,15 +69,24 @@ the job uses -period:
 
    redlock unlock 'settle#done:2026-12-25'
 
+One remaining copy of a record makes "once" skip the job, so if a node fails,
+repeat the command when the node is back.
+
+-metrics-file writes redlock_forced_unlocks_total. Do not share the file with
+"run" or "once".
+
 EXIT STATUS:
    0    the -token value was removed, or no node that replied has it
    64   invalid flags or arguments, no -token, or not confirmed
    69   fewer than a quorum of nodes replied
    75   the lock was not freed: the holder is alive, the lock expires soon,
-        or a mark blocks it
+        or a marker blocks it
    77   the nodes rejected the credentials or denied permission
 
 LIMITS:
    A live holder that cannot reach the nodes, or that never extends its lock,
    does not notice the unlock. It can run concurrently with the next holder
-   until its lease expires. Unlock prints that time before it asks you.`
+   until its lease expires. Unlock prints that time before it asks you.
+
+   Unlock has no restart guard, and node restarts can erase the marker before
+   the delay ends.`

@@ -34,7 +34,7 @@ func (u *unlocking) warn(c *claim, delay time.Duration) {
 	where := fmt.Sprintf("%d of %d nodes", len(lefts), len(c.nodes))
 	switch {
 	case isForcedMark(c.value):
-		fmt.Fprintf(u.errs, "An earlier unlock of %s left its mark on %s.\n", c.owner(), where)
+		fmt.Fprintf(u.errs, "An earlier unlock of %s left its marker on %s.\n", c.owner(), where)
 	case c.hasHolder():
 		fmt.Fprintf(u.errs, "%s has the lock on %s.\n", c.owner(), where)
 	default:

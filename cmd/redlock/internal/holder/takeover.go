@@ -78,7 +78,7 @@ func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
 	// Repeating the command that set a forced mark must not cut its default delay short.
 	case isForcedMark(c.value) && (!u.evenIfAlive || u.delay == 0 && u.value != c.value):
 		r.Outcome = outcomeSoonFree
-		return exit.Errorf(exit.Held, "an earlier unlock removed %s, and its mark still blocks the lock; %s.\n%s", c.owner(), expiry(left), fastPath)
+		return exit.Errorf(exit.Held, "an earlier unlock removed %s, and its marker still blocks the lock; %s.\n%s", c.owner(), expiry(left), fastPath)
 	case isMark(c.value) && !u.evenIfAlive:
 		r.Outcome = outcomeSoonFree
 		return exit.Errorf(exit.Held, "%s released the lock, but its minimum hold time still blocks it; %s. Wait, or add -even-if-alive", c.owner(), expiry(left))

@@ -45,7 +45,7 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "plan",
 		Usage:     "calculate the TTL and node timeout for a job",
-		UsageText: "redlock plan [flags]",
+		UsageText: "redlock plan [options]",
 		Description: `Prints the recommended TTL, node timeout and restart guard, the number of
 Redis commands that a job needs, and the expected downtime with 1, 3 and 5
 nodes. If other clients use a longer TTL, pass it as -restart-guard.
@@ -55,6 +55,10 @@ nodes. If other clients use a longer TTL, pass it as -restart-guard.
 Without -rtt, plan measures the write latency of the nodes in -nodes. It
 writes a probe key (the prefix plus "redlock-doctor:...") to each node and
 then deletes it.
+
+TTLs are rounded up to a multiple of 5s. The outage is assumed to start just
+before an extension is due, and nodes are assumed to fail independently. The
+default restart guard is the longer of the two planned TTLs.
 
 EXIT STATUS:
    0    a plan was printed

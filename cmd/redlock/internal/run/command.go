@@ -70,14 +70,14 @@ func (s *settings) command(name, usage, help string, flags []cli.Flag) *cli.Comm
 func (s *settings) flags() []cli.Flag {
 	s.ttl, s.heldExit = 30*time.Second, int(exit.Held)
 	return append([]cli.Flag{
-		input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "`duration` for which the lock outlives a crash; the job may run longer"}),
+		input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "the lock expires this `duration` after its last extension; the job may run longer"}),
 		input.Var(&s.wait, parseWait, input.Spec{Name: "wait", Env: "REDLOCK_WAIT", Usage: "`duration` to wait for the lock, or forever", Default: "0s"}),
 		input.Bool(&s.skipHeld, input.Spec{Name: "skip-held", Env: "REDLOCK_SKIP_HELD", Usage: "with -wait: wait for unreachable nodes, but not for another holder"}),
 		input.Duration(&s.grace, input.Spec{Name: "grace", Env: "REDLOCK_GRACE", Usage: "`duration` between SIGTERM and SIGKILL", Default: "5s, or -ttl/4 if shorter"}),
 		input.Duration(&s.timeout, input.Spec{Name: "timeout", Env: "REDLOCK_TIMEOUT", Usage: "stop the job after this `duration`", Default: "none"}),
 		input.Int(&s.heldExit, 0, 255, input.Spec{Name: "held-exit", Env: "REDLOCK_HELD_EXIT", Usage: "exit `status` if the lock is held, even by a crashed host"}),
 		input.Bool(&s.failInterrupted, input.Spec{Name: "fail-interrupted", Env: "REDLOCK_FAIL_INTERRUPTED", Usage: "treat a job that a signal interrupted as failed, even if it exits 0"}),
-		input.Choice(&s.leftovers, []job.Leftovers{job.Leave, job.Await, job.Kill}, input.Spec{Name: "leftovers", Env: "REDLOCK_LEFTOVERS", Usage: "`action` for processes that outlive the job: warn, wait or kill"}),
+		input.Choice(&s.leftovers, []job.Leftovers{job.Leave, job.Await, job.Kill}, input.Spec{Name: "leftovers", Env: "REDLOCK_LEFTOVERS", Usage: "`action` for processes that outlive the job: warn, wait (keep the lock) or kill"}),
 		input.Bool(&s.fencing, input.Spec{Name: "fencing", Env: "REDLOCK_FENCING", Usage: "pass a fencing token to the job in REDLOCK_FENCE"}),
 		input.String(&s.result, input.Spec{Name: "result", Env: "REDLOCK_RESULT", Usage: "write the outcome to this `file` as JSON"}),
 		input.String(&s.metrics, input.Spec{Name: "metrics-file", Env: "REDLOCK_METRICS_FILE", Usage: "update this `file` (at most 32 MiB) for node_exporter's textfile collector"}),

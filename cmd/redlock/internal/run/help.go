@@ -8,8 +8,7 @@ nothing unless standard error is a terminal, so cron sends no mail.
    redlock run nightly /opt/settle --all
 
 Flags go before NAME. Everything after NAME is the job, which runs without a
-shell and inherits the caller's files and terminal. Its environment has
-REDLOCK_NAME, REDLOCK_TOKEN and REDLOCK_TTL_MS.
+shell and inherits the caller's files and terminal.
 
 The lock is extended until the job exits. If extensions keep failing, the job
 and its child processes get SIGTERM, and SIGKILL after -grace, before the
@@ -19,7 +18,30 @@ If a node can restart without its data, set -restart-guard to the longest TTL
 on every client. A node then does not vote for that long after it starts. If
 that leaves no quorum, redlock waits for up to -wait and then exits with 69.
 
-Signals are forwarded to the job, and the lock is held until the job exits.
+If a node refuses the connection or the credentials while a quorum works,
+redlock logs a warning. It reports a silent node only after -connect-timeout.
+
+Locks are not reentrant: a nested redlock for the same lock exits at once with
+75, or with 64 if it has -wait. This check needs the token variables below,
+which sudo and env -i remove.
+
+JOB ENVIRONMENT:
+   REDLOCK_NAME          the lock name
+   REDLOCK_TTL_MS        the TTL in milliseconds
+   REDLOCK_TOKEN         a random value that identifies this acquisition
+   REDLOCK_FENCE         with -fencing, the fencing token
+   REDLOCK_OUTER_TOKENS  in a nested invocation, the enclosing locks' tokens
+
+SIGNALS:
+   SIGTERM, SIGINT, SIGQUIT and SIGHUP cancel the wait for the lock. Once the
+   job runs, they go to its process group, and the lock is held until the
+   group exits. If the job then exits 0, redlock logs a warning, or exits with
+   128 + n under -fail-interrupted. It cannot see signals sent only to the
+   job. SIGUSR1, SIGUSR2 and SIGWINCH go to the job's process only.
+
+   On a terminal, the job shares the caller's process group and gets Ctrl-C
+   directly, so a foreground redlock does not forward SIGINT or SIGQUIT.
+   Ctrl-Z stops the extensions, so the job is killed before the lock expires.
 
 EXIT STATUS:
    the job's own, 128 + n if signal n ended it, or
@@ -34,7 +56,29 @@ EXIT STATUS:
    126  the job is not executable
    127  the job was not found
 
-Use -result to tell these from the job's own status.
+-held-exit does not apply if nobody won the lock, or if the holder is running
+another period. In an outage, the status is 75 instead of 69 if a node still
+has another holder's key. With -restart-guard, the status is 77 if the nodes
+refuse INFO server.
+
+RESULT FILE:
+   Use -result to distinguish these statuses from the job's own. The fields
+   v, name, outcome, exit, began, ended and extensions are always present.
+   These appear when they apply: error, holder, token, fence, period,
+   recorded_failure, child_exit, child_signal, interrupted, leftovers,
+   least_remaining_ms and nodes. nodes[].votes_at is the time from which a
+   restarted node votes. docs/command.md lists the values of outcome.
+
+METRICS FILE:
+   redlock_run_ended_timestamp_seconds        the last end of each outcome
+   redlock_run_known_since_timestamp_seconds  the first invocation's start
+   redlock_run_exit_status                    of the last invocation
+   redlock_run_duration_seconds               of the last invocation
+   redlock_run_extensions                     of the last invocation
+   redlock_run_least_remaining_seconds        of the last invocation
+
+Each metric has the label "lock", and the first also has "outcome". Only one
+host runs the job, so take the maximum end time across hosts.
 
 LIMITS:
    A host that starts after the job has finished runs it again. To prevent
@@ -44,7 +88,16 @@ LIMITS:
    0.1 s of resuming. Use -fencing to reject its writes in that interval.
 
    redlock may be unable to kill another user's processes, and it cannot stop
-   work that the job started elsewhere, such as a database query.`
+   work that the job started elsewhere, such as a database query. The log and
+   -result list the processes that survive.
+
+   If the guard process, job-guard, is killed, the kernel kills the job and
+   redlock kills its descendants. The descendants can outlive the lock if
+   redlock is killed too, or is starved of CPU. Both processes take the highest
+   priority where permitted, and "pkill redlock" does not match the guard.
+
+   On macOS and BSD, only the job's process group is stopped, and the
+   deadline follows the wall clock.`
 
 const onceHelp = `Runs JOB as redlock run does, unless it is recorded as done for the current
 period. A successful run writes that record. A late run or a retry counts for
@@ -54,20 +107,55 @@ the period in which it was started, and never suppresses the next one.
    redlock once -period day -tz Europe/Berlin -wait 6h nightly /opt/settle
    redlock once -period day -tz Europe/Berlin -for 2026-06-30 nightly /opt/settle
 
-The job's environment has REDLOCK_PERIOD (an ID such as 2026-06-30, 2026-W27
-or 2026-06), REDLOCK_PERIOD_START and REDLOCK_PERIOD_END. Weeks start on
-Monday. Every host needs the same -period, -tz and -offset.
-
 With -wait, the other hosts wait for the result, and one of them takes over
-if the job fails or its host crashes. If the holder is not running the same
-period, once waits for it even without -wait, for up to the length of the
-period.
+if the job fails or its host crashes. Without -wait, they exit with 75.
 
-Without -period, -keep skips the job for a fixed duration after the start of
-a successful run, so a late run can suppress the next scheduled one.
+If the holder is running another period, or is a redlock run, once waits for
+it even with -skip-held. It waits for -wait, or else for the length of the
+period, and then exits with 75 and an error that names the missed period.
 
-To run a job again, remove its record: redlock unlock 'NAME#done:ID' for
--period, or redlock unlock 'NAME#done' for -keep.
+JOB ENVIRONMENT:
+   REDLOCK_PERIOD        the period's ID: 2026-06-30, 2026-W27 or 2026-06;
+                         for a length that is not whole days, the start in
+                         UTC, such as 2026-06-30T02:00:00Z
+   REDLOCK_PERIOD_START  inclusive, such as 2026-06-30T00:00:00+02:00
+   REDLOCK_PERIOD_END    exclusive
+
+PERIODS:
+   Every host needs the same -period, -tz and -offset. Weeks start on Monday.
+   A duration can be 1s to 366d, and counts from 2024-01-01 00:00 in -tz, so
+   15m and 6h align with the clock. -offset 2h or 02:00 starts days at 02:00,
+   and -offset -1d starts weeks on Sunday. The executable includes the time
+   zone database as a fallback. -skew allows for timers that fire early.
+
+   Periods longer than an hour follow the local clock, so daylight saving
+   time can make a day last 23 or 25 hours. A start that the clock skips
+   moves to the end of the gap, and a repeated start uses its first
+   occurrence. Periods of an hour or less follow elapsed time.
+
+   If the job calls redlock once for its own steps, with other lock names and
+   the same -period, -tz and -offset, the steps use the job's period. They
+   log a warning if that is not the current period. Unset REDLOCK_PERIOD
+   before starting a daemon that calls redlock once.
+
+RECORDS:
+   A record lasts 100 periods, at least an hour and at most ten years; -keep
+   can lengthen that. -for takes an ID or a time with a UTC offset. It skips
+   a period that is done, and rejects one that has not started. If the record
+   would have expired, once logs a warning and runs the job.
+
+   A failed job leaves no record, so the next invocation runs it again. With
+   -keep-failed, a failure is recorded too, unless the job never started or
+   lost its lock. Later invocations then report the failure and skip the job.
+
+   Without -period, -keep skips the job for a fixed duration after the start
+   of a successful run, so a late run can suppress the next scheduled one. A
+   host with both flags also writes the -keep record, limited to the end of
+   the period. -period adopts a -keep record whose run ended in the current
+   period.
+
+   To run a job again, remove its record: redlock unlock 'NAME#done:ID' for
+   -period, or redlock unlock 'NAME#done' for -keep.
 
 EXIT STATUS:
    0    the job succeeded, here or in a recorded run; -keep with -keep-failed
@@ -83,5 +171,9 @@ LIMITS:
    that has the record loses it or is unreachable, or if redlock is killed
    between the end of the job and writing the record. If a second run does
    harm, also store REDLOCK_PERIOD in the job's own transaction.
+
+   During an outage, once retries writing the record for the lock's remaining
+   validity, or for -connect-timeout if that is longer, and then exits with
+   73.
 
    -restart-guard protects the lock, but not the records.`

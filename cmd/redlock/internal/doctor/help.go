@@ -1,0 +1,106 @@
+package doctor
+
+const help = `Checks the configuration, clock, permissions and latency of each node. Each
+finding states the problem, the fix, and the relevant section of
+docs/runbook.md.
+
+   export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
+   redlock doctor -ttl 1m
+
+Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
+and then deletes it. With -read-only it writes nothing, and lists the checks
+that it skipped, which do not affect the exit status.
+
+With -restart-guard, doctor checks that the lock user can read each node's
+uptime, and lists the nodes that do not vote yet.
+
+A check that cannot run, for example for lack of a permission, is UNKNOWN. A
+setting that the server hides from every user, as managed services do, is a
+warning: check that setting in the provider's console. Without CONFIG, that
+includes appendfsync and no-appendfsync-on-rewrite. Redis 6 always causes
+such warnings, because it lacks ACL DRYRUN and latency statistics.
+
+FINDINGS:
+   reach        a node is unreachable
+   refused      a node rejects writes
+   twins        two addresses reach one server
+   shared       nodes share data
+   balancer     one address reaches several servers
+   hosts        nodes share a host
+   count        there is one node, an even number, or more than seven
+   secret       every local user can read the passwords
+   role         a node is a replica or has one
+   mode         a node belongs to a cluster
+   version      a node is older than Redis 6.0
+   eviction     a node can evict locks
+   evicted      a node has evicted keys
+   memory       a node is nearly full
+   restart, persistence, fsync
+                a restart or a power failure can lose locks, and
+                -restart-guard is not set
+   guard        with -restart-guard, the lock user cannot read the uptime
+   young        with -restart-guard, a node does not vote yet
+   records      with -restart-guard, a restart loses the records of "once"
+   endless      with -scan, keys under the prefix have no expiry
+   fences       a node has lost fencing counters
+   offset       the clocks differ
+   step         a clock jumps
+   rate         a clock runs too fast or too slow
+   rights       the lock user lacks a permission for locking
+   queues       the lock user lacks a permission for queueing
+   fencing      the lock user lacks a permission for fencing
+   commands     the server has disabled a required command
+   power        the lock user can run FLUSHALL or CONFIG SET
+   open         a node requires no password
+   latency      writes are slow compared with the node timeout
+   slow         a command, a fork or the disk has blocked a server
+   unread       a missing permission or an error prevented a check
+   hidden       the server hides a setting from every user
+
+NODE ERRORS:
+   connection refused
+      The server is down. If it lost data, wait for the longest TTL before
+      starting it.
+   no answer within the node timeout; not asked: it did not answer in time
+      Compare redis-cli --latency with the node timeout. Look for a stopped
+      process, a slow or full disk, long scripts and packet loss.
+   no answer
+      The other nodes decided first. No action is needed.
+   i/o timeout; no connection within the connect timeout; still connecting
+      Packets are dropped or TLS hangs. Check firewalls and certificates.
+   DB index is out of range
+      Correct the database number in the address.
+   MOVED; CROSSSLOT; SELECT is not allowed in cluster mode; READONLY
+      The server is a cluster member or a replica. Use standalone masters.
+   DENIED
+      The server is in protected mode. Set a password.
+   NOAUTH; WRONGPASS
+      Check the user name and the password.
+   NOPERM; ACL failure in script; The user executing the script can't
+      The ACL lacks a command or the key pattern.
+   the restart guard needs INFO server
+      Grant +info|server. The reply must have run_id and uptime_in_seconds.
+   same server as
+      Two addresses reach one server. Correct the list on every client.
+   foreign (value ...)
+      Another program uses the key. Set a prefix.
+   OOM
+      Add memory. Held locks can still be extended and released.
+   LOADING
+      Wait for the server to load its data.
+   MISCONF
+      The server cannot write to its disk.
+   no fence is left
+      A fencing counter was set to its maximum.
+
+JSON:
+   The findings unread and hidden list the incomplete checks in "checks", and
+   hidden lists the settings in "hidden". A node that does not vote yet has
+   "votes_at". With -read-only, "read_only" is true, "skipped" names the
+   skipped checks, and "write_p50_ms" and "write_p99_ms" are 0.
+
+EXIT STATUS:
+   0    no finding is worse than a warning
+   64   invalid flags or arguments
+   69   fewer than a quorum of nodes are reachable
+   78   a check failed, or its result is UNKNOWN`
