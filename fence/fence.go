@@ -23,12 +23,44 @@
 // On MySQL and MariaDB, TRUNCATE and other DDL statements commit implicitly, which ends
 // the claim; see [Guard.Claim].
 //
+// # Isolation levels
+//
+// The default levels are safe if the claim is the transaction's first statement. A claim that
+// waits for another transaction is then accepted or rejected by its token, with two exceptions.
+// On PostgreSQL under REPEATABLE READ or SERIALIZABLE, it fails with "could not serialize access"
+// whatever its token. On SQLite, it fails if the wait exceeds busy_timeout.
+//
+// The effect of a read before the claim depends on the level:
+//
+//   - READ COMMITTED, the default of PostgreSQL: that read may be stale, but reads after the
+//     claim are current.
+//   - REPEATABLE READ or SERIALIZABLE on PostgreSQL: the claim fails with a serialization error
+//     if another holder claimed in between.
+//   - REPEATABLE READ on MySQL and MariaDB, their default: even reads after the claim may be
+//     stale. With innodb_snapshot_isolation, MariaDB returns error 1020 instead.
+//   - SQLite: the claim fails at once with "database is locked" if another transaction wrote in
+//     between.
+//
+// # Limits
+//
+//   - A holder that pauses inside a transaction blocks the next holder's claim. That is safe, but
+//     stalls the job. Set idle_in_transaction_session_timeout (PostgreSQL) or
+//     idle_transaction_timeout (MariaDB) below the lock's TTL. To limit the next holder's wait,
+//     use lock_timeout, innodb_lock_wait_timeout or the claim's context.
+//   - A writer that does not claim, such as a manual script, is never rejected.
+//   - A guard protects one database. A job that writes to two must claim in both.
+//   - Claims of several names can deadlock. Claim them in the same order everywhere.
+//   - A replica may lack the previous holder's writes. Use the primary for reads on which a write
+//     depends.
+//   - The tests run on PostgreSQL, MariaDB and SQLite. The MySQL dialect is tested only on MariaDB.
+//
 // # When a claim is rejected
 //
 // After [ErrStale], roll back, stop the work and release the lock. Retrying with the same token
-// cannot succeed. If the lock's Err method still returns nil, the Redis masters may have lost
-// their fencing counters. To recover, call Client.RaiseFence with [StaleError.Have], then
-// acquire the lock again.
+// cannot succeed. If the lock's Err method still returns nil, either the client has not yet
+// noticed a newer holder, or the Redis nodes have lost their fencing counters. In both cases,
+// call Client.RaiseFence with [StaleError.Have], then acquire the lock again. Never continue with
+// the old lock.
 //
 // The package depends only on database/sql, and also accepts fencing tokens from other sources,
 // such as the revision of an etcd key.
@@ -70,7 +102,15 @@ func (e *StaleError) Unwrap() error { return ErrStale }
 //		"UPDATE settlement SET amount = $1, fence = $2 WHERE day = $3 AND fence <= $2", amount, token, day))
 //
 // Check returns an error that wraps [ErrStale] if no row was affected, which means that the row
-// has a greater token or does not exist. A non-nil err is returned unchanged.
+// has a greater token or does not exist. A non-nil err is returned unchanged. To
+// distinguish the two cases, use [Verify], or an upsert on PostgreSQL and SQLite:
+//
+//	INSERT INTO settlement AS s (day, amount, fence) VALUES ($1, $2, $3)
+//	ON CONFLICT (day) DO UPDATE SET amount = EXCLUDED.amount, fence = EXCLUDED.fence
+//	WHERE s.fence <= EXCLUDED.fence
+//
+// Compare with <=, unless each lock may write only once. With <, the statement also rejects the
+// holder's own second write, and its retry after a lost commit reply.
 //
 // MySQL does not count a row as affected if the update leaves its values unchanged, unless the
 // connection asks for found rows (clientFoundRows=true in the DSN of go-sql-driver/mysql). With
@@ -100,6 +140,12 @@ func Check(result sql.Result, err error) error {
 //
 //	row := tx.QueryRowContext(ctx, "SELECT fence FROM settlement WHERE day = ? FOR UPDATE", day)
 //	err := fence.Verify(row, "settle:2026-06-30", lock.Fence())
+//
+// On MySQL and MariaDB, a guarded upsert has this form:
+//
+//	INSERT INTO settlement (day, amount, fence) VALUES (?, ?, ?)
+//	ON DUPLICATE KEY UPDATE amount = IF(fence <= VALUES(fence), VALUES(amount), amount),
+//	fence = GREATEST(fence, VALUES(fence))
 //
 // Verify returns nil if the stored token equals token, and a [*StaleError] with the given lock
 // name if it is greater. It returns another error if the stored token is smaller, as in a column

@@ -78,7 +78,8 @@ func (g Guard) FenceSQL() string { return g.must().fence }
 // On MySQL and MariaDB, TRUNCATE, CREATE, ALTER, DROP, LOCK TABLES and similar statements
 // commit implicitly. That ends the claim, and later statements of tx commit one by one,
 // unguarded. Use DELETE instead of TRUNCATE, and run DDL outside tx. On MariaDB, Claim
-// fails if tx has already ended in this way; on MySQL it cannot tell.
+// fails if tx has already ended in this way, so a second Claim before Commit detects the
+// mistake, but cannot undo the writes. On MySQL, Claim cannot detect it.
 //
 // Roll back tx after any error. The possible errors are:
 //
