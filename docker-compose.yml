@@ -3,51 +3,45 @@
 #   docker-compose up -d        (or: docker compose up -d)
 #   docker-compose down -v      (deletes their data too)
 #
-# The settings are those of a master that votes on locks, for production too.
-# What is not: five masters on one machine share its power, its disk and its
-# clock. Give each a machine of its own, and no replica that takes over: a
-# replica that lacks the last writes has forgotten locks that are held.
+# These server settings also suit production. There, give each master its own
+# machine and no failover, because a replica can lack recent locks.
 
 x-master: &master
-  # Any image with redis-server as its entry point and redis-cli, glibc rather
-  # than musl if the chaos suite is to skew its clock.
+  # Any image with redis-cli, and with redis-server as its entry point. The chaos
+  # suite can skew its clock only if it uses glibc.
   image: ${REDLOCK_IMAGE:-redis:8}
   command:
     - --dir
     - /data
-    # A master that restarts must still know the locks it granted, or a second
-    # client gets a quorum while the first still holds: every write is on disk
-    # before it is answered.
+    # Sync each write before replying. A master that loses a key in a restart can
+    # grant the lock to a second client.
     - --appendonly
     - "yes"
     - --appendfsync
     - always
-    # Also while the log is being rewritten (no: do not leave fsync out).
+    # Keep syncing while the append-only file is rewritten.
     - --no-appendfsync-on-rewrite
     - "no"
-    # A log whose end is missing may lack granted locks. Rather than start
-    # without them, stay away until somebody has looked at it.
+    # Refuse to start from a truncated file, which may lack locks.
     - --aof-load-truncated
     - "no"
-    # Snapshots would only repeat the log.
+    # The append-only file makes snapshots unnecessary.
     - --save
     - ""
-    # When memory is full refuse new locks. Any other policy deletes keys, that
-    # is, locks that are held.
+    # Refuse new locks when memory is full. Other policies evict held locks.
     - --maxmemory
     - 128mb
     - --maxmemory-policy
     - noeviction
-    # No password: the ports below are open to this machine only.
+    # There is no password, so the ports are bound to loopback.
     - --protected-mode
     - "no"
-  # Safe only because nothing is forgotten. A master that comes back without its
-  # keys (no append-only log, a new volume) must stay away for at least the
-  # longest TTL in use. Without a log, set the restart guard on every client
-  # (-restart-guard, Options.RestartGuard), which enforces that delay.
+  # An immediate restart is safe only because the data persists. Without
+  # persistence, set the restart guard on every client (-restart-guard,
+  # Options.RestartGuard).
   restart: unless-stopped
   healthcheck:
-    # -e: an error reply, as while the log is being loaded, is a failure.
+    # With -e, an error reply such as LOADING fails the check.
     test: ["CMD", "redis-cli", "-e", "ping"]
     interval: 1s
     timeout: 1s
@@ -75,7 +69,7 @@ services:
     ports: ["127.0.0.1:7105:6379"]
     volumes: ["data5:/data"]
 
-# One each: masters that share data are one master. They outlive the containers.
+# Each master needs its own volume.
 volumes:
   data1:
   data2:
