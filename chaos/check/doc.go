@@ -1,8 +1,59 @@
-// Package check judges runs of the chaos suite. Every check is a pure function of a
-// run's history: it has no clock, does no I/O and always gives the same answer for the
-// same history, so a written history can be judged again at any time.
+// Package check finds violations in the history of a chaos run. Every check is a pure function
+// of the history, so a saved history can be checked again at any time.
 //
-// Judge runs all checks. Whether their findings are a violation depends on the class of
-// the plan, which follows from the faults that the plan injects and never from what was
-// observed: that would be circular.
+// [Judge] runs the checks and returns a verdict. Whether a finding is a violation depends on the
+// class of the plan. The class follows from the faults that the plan injects, never from what
+// was observed, which would be circular.
+//
+// # Checks
+//
+// The comment of each function states its limits and exemptions.
+//
+//   - Mutual exclusion: [Overlaps], [Revivals], [Store], [Deadlines] and [YoungVotes].
+//     [Porcupine] checks linearizability independently, and must agree with Overlaps.
+//   - Fencing tokens: [Fences].
+//   - Results of calls: [Looks], [Lies], [FalseLosses], [Outages] and [Skip].
+//   - Progress: [Liveness], [Resume], [Durations] and [GrantRate].
+//   - Keep-alive and repair: [Losses], [Renewals], [Upkeeps], [Heals] and [Absences].
+//   - Waiting: [Idle], [Order] and [Costs].
+//   - Cleanup: [Hygiene], [Undone], [Prolonged] and [Leaks].
+//   - Transfers and lock sets: [Tickets], [Sets] and [Deadlocks].
+//   - Enough activity for a conclusive run: [Honesty]. A fault counts only if an independent
+//     observation verified it, such as the kernel's process state, the proxy's message count
+//     or the server's TIME.
+//
+// # Limits
+//
+// The checks read their limits from the [history.Header]:
+//
+//   - Bound, the allowance for retries, is two RetryMax plus eight NodeTimeouts, tripled in real
+//     time, plus the workload's longest hold and pauses.
+//   - Clean, the time to delete the keys of a failed attempt, is NodeTimeout plus 1 s. It is
+//     doubled in real time, and 2.5 s longer on the wire backend to allow for reconnects.
+//   - MaxWait, the deadlock limit, is the longest TTL and hold time for each worker, plus the
+//     restart guard and its drift, plus 4 s, multiplied in schedules that are slowed down.
+//   - MaxCost is 2.2 commands per node and grant in the plan "crowd", plus 1/N for the queue node.
+//   - Quick, the condition for reporting a false outage, means that only faults lose, duplicate
+//     or hold back messages, that a round trip takes at most 0.9 of the shortest NodeTimeout,
+//     and that the shortest TTL exceeds six round trips. On the sim backend, whose connections
+//     have only one batch in flight, the factor is 0.45.
+//
+// A client may overtake a queued waiter of another client 18 times, or 36 times if some callers
+// do not queue. Each earlier caller of the waiter's own client that gives up allows 9 more.
+//
+// Recovery has no time bound on a lossy network, so a run suspends the plan's random message
+// loss, duplication and late delivery when its faults end.
+//
+// # Stalls
+//
+// Header.Noise is the longest time for which a real-time run was not scheduled. After a stall
+// of a NodeTimeout or more, a run is inconclusive if it has only timing findings:
+//
+//   - findings of the liveness, deadlock, grant rate, skip and duration checks;
+//   - keys that were rolled back late;
+//   - an extension that was recorded late by at most the stall plus NodeTimeout;
+//   - no damage in a plan that breaks an assumption.
+//
+// After a stall of 500 ms or more, a run without findings is inconclusive too. Any other finding
+// is a violation regardless of stalls.
 package check

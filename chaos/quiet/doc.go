@@ -1,5 +1,16 @@
-// Package quiet is a soak for jobs that run once in a while. Between two jobs servers close idle
-// connections, networks forget them, and nodes restart or are down for a while; the first command
-// afterwards must not fail because of any of that. It uses real connections and real time, with
-// idle timeouts of a few seconds.
+// Package quiet tests jobs that run rarely, whose first command meets connections that have
+// been idle for a long time:
+//
+//	go run ./chaos -plan quiet
+//
+// It uses redis-server processes in real time and shortens idle timeouts to seconds. Between
+// two jobs, servers close idle connections, proxies drop them silently as a NAT or load balancer
+// does, and nodes restart or stay down. Groups of three nodes run concurrently, with and without
+// TLS and network latency. In each group three clients contend for every job, and one client
+// also holds a lock across several idle periods.
+//
+// While a quorum is healthy, every job must run exactly once and no call may fail. A run with too
+// few of these faults is inconclusive. The chaos command uses a NodeTimeout of 300 ms, because
+// all processes share one machine. A stall of half that time also makes the run inconclusive,
+// unless a job ran twice.
 package quiet
