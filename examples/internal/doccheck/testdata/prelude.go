@@ -4,12 +4,10 @@ package prelude
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql"
 	_ "errors"
 	_ "fmt"
 	_ "log"
-	"log/slog"
 	_ "net/http"
 	_ "os"
 	_ "os/signal"
@@ -20,7 +18,6 @@ import (
 	"time"
 
 	_ "github.com/go-co-op/gocron/v2"
-	"github.com/jackc/pgx/v5"
 	_ "github.com/prometheus/client_golang/prometheus"
 	_ "github.com/redis/go-redis/extra/redisotel/v9"
 	_ "github.com/redis/go-redis/v9"
@@ -28,7 +25,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	_ "github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/fence"
+	_ "github.com/quorumlock/redlock/fence"
 	_ "github.com/quorumlock/redlock/redlockgocron"
 	_ "github.com/quorumlock/redlock/redlockotel"
 	_ "github.com/quorumlock/redlock/redlockprom"
@@ -36,29 +33,17 @@ import (
 )
 
 var (
-	ctx    context.Context
-	err    error
-	logger *slog.Logger
-	t      *testing.T
+	ctx context.Context
+	t   *testing.T
+	db  *sql.DB
 
-	urls      []string
-	sentinels map[string][]string
-	tlsConfig *tls.Config
-	client    *redlock.Client
-	lock      *redlock.Lock
-	name      string
-	ticket    string
-	ttl       time.Duration
-
-	db    *sql.DB
-	tx    *sql.Tx
-	pgxTx pgx.Tx
-	guard fence.Guard
-	day   string
+	urls   []string
+	client *redlock.Client
+	lock   *redlock.Lock
+	name   string
+	ttl    time.Duration
 
 	// The application's work.
-	settle  func(context.Context, *redlock.Lock) error
-	compact func(context.Context) error
-	pay     func(ctx context.Context, fromFence, toFence int64) error
-	write   func()
+	settle func(context.Context, *redlock.Lock) error
+	write  func()
 )
