@@ -26,7 +26,7 @@ func TestSoakB103TheWholeStoryRestrictedToFIPS(t *testing.T) {
 
 // testStoryCommands performs the story's lock operations without its short timeouts.
 func testStoryCommands(t *testing.T, urls string) {
-	client, err := newFleet(urls, time.Minute).connect(&redlock.Options{NodeTimeout: time.Minute})
+	client, err := newNodeSet(urls, time.Minute).connect(&redlock.Options{NodeTimeout: time.Minute})
 	require.NoError(t, err)
 	defer client.Close()
 	lock, err := client.Acquire(t.Context(), "job", time.Hour)

@@ -2,28 +2,28 @@ package main
 
 import "sync"
 
-// A ledger is the store that the job writes to. It records which period is done,
-// and by whom: the lock cannot know that, it only keeps two from working on it at
-// the same time. In a real store done and settle are reads and writes of one
-// transaction.
+// A ledger is the store that the job writes to. It records which periods are done, because the
+// lock only prevents concurrent runs. In a real store, write this record in the same
+// transaction as the job's results.
 //
-// The ledger also watches over the promise, which a real store need not.
+// The ledger also counts runs and overlaps for the example's verdict.
 type ledger struct {
 	mu       sync.Mutex
 	doneBy   map[string]string // server by period; guarded by mu
-	working  int               // how many are at it; guarded by mu
-	runs     int               // how many have been; guarded by mu
-	overlaps int               // how many began while another was at it; guarded by mu
+	working  int               // runs in progress; guarded by mu
+	runs     int               // runs started; guarded by mu
+	overlaps int               // runs started during another run; guarded by mu
 }
 
-// done returns who has done the period; "" if nobody has.
+// done returns the server that completed the period, or "" if none has.
 func (l *ledger) done(period string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.doneBy[period]
 }
 
-// begin counts a run and returns what ends it. by is "" if it did not finish.
+// begin records the start of a run. The caller must call end with the server's name, or with
+// "" if the run did not complete.
 func (l *ledger) begin(period string) (end func(by string)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,7 +46,7 @@ func (l *ledger) begin(period string) (end func(by string)) {
 	}
 }
 
-// counts returns how many worked, and how many of them while another did.
+// counts returns the number of runs, and how many of them started during another run.
 func (l *ledger) counts() (runs, overlaps int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,17 +1,18 @@
-// Command nightly is the job that several servers start at the same time, told
-// as a story.
+// Command nightly shows how a lock protects a scheduled job that several servers start at the
+// same time.
 //
-// Three servers contend for the lock of one job. One gets it and works, longer
-// than the lock's TTL, while the lock is extended and a node dies; the two others
-// skip. A fourth server starts when the job has finished. It gets the lock, since
-// nobody holds it, finds in the store that the period is done, and does nothing:
-// a lock stops overlap, not repetition.
+// Three servers compete for the job's lock. One acquires the lock and works for longer than
+// its TTL, extending it while a node crashes. The other two skip the job. A fourth server
+// starts after the job has finished. It acquires the free lock, finds the job recorded as done
+// in the store, and does nothing: a lock prevents concurrent runs, but only the store can
+// prevent a repeated run.
 //
 //	go run ./examples/nightly
 //	go run ./examples/nightly -nodes redis://127.0.0.1:7101,redis://127.0.0.1:7102,redis://127.0.0.1:7103
 //
-// Without -nodes the nodes are inside the process and nothing needs to be
-// installed. The exit status is 1 if the job was not done exactly once.
+// Without -nodes, the example uses in-memory nodes and needs no Redis server. The last line is
+// PASS (exit status 0) if the job ran exactly once, and FAIL (exit status 1) otherwise. A
+// usage error exits with status 2.
 package main
 
 import (
@@ -22,6 +23,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"time"
 )
 
@@ -34,22 +36,21 @@ func main() {
 	case errors.Is(err, errUsage):
 		os.Exit(2)
 	default:
-		fmt.Fprintln(os.Stderr, "nightly:", err)
 		os.Exit(1)
 	}
 }
 
-// errUsage: the arguments are wrong, and the user was told.
-var errUsage = errors.New("wrong usage")
+// errUsage means that the arguments are invalid and the usage message has been printed.
+var errUsage = errors.New("invalid arguments")
 
-// run tells the story on out. It returns an error that wraps errBroken if the
-// job was not done exactly once.
+// run runs the scenario and prints its events and verdict to out. The error wraps errNotOnce
+// if the job did not run exactly once.
 func run(ctx context.Context, out io.Writer, args []string) error {
 	flags := flag.NewFlagSet("nightly", flag.ContinueOnError)
 	flags.SetOutput(out)
-	urls := flags.String("nodes", "", "URLs of independent Redis masters, with commas between (default: five nodes inside this process)")
-	wait := flags.Duration("wait", time.Minute, "how long a server waits for nodes that are out of reach; it never waits for another server")
-	job := flags.String("job", "settle:2026-06-30", "name of the job and its period, which is the lock's name")
+	urls := flags.String("nodes", "", "comma-separated `URLs` of independent Redis masters (default: five in-memory nodes)")
+	wait := flags.Duration("wait", time.Minute, "how long a server retries while no quorum is reachable; it never waits for a held lock")
+	job := flags.String("job", "settle:2026-06-30", "lock `name`: the job and the period that it processes")
 	if err := flags.Parse(args); err != nil {
 		return errors.Join(errUsage, err)
 	}
@@ -64,6 +65,10 @@ func run(ctx context.Context, out io.Writer, args []string) error {
 		return errUsage
 	}
 
-	fleet := newFleet(*urls, *wait)
-	return tell(ctx, newStory(out), fleet, *job)
+	if err := runScenario(ctx, newEventLog(out), newNodeSet(*urls, *wait), *job); err != nil {
+		fmt.Fprintln(out, "\nFAIL:", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return err
+	}
+	fmt.Fprintf(out, "\nPASS: %d servers started the job, and it ran exactly once\n", contenders+1)
+	return nil
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -25,8 +24,8 @@ func TestOneServerWorksTheOthersSkipAndTheLateOneFindsItDone(t *testing.T) {
 		var out strings.Builder
 		require.NoError(t, run(t.Context(), &out, nil), out.String())
 		requireStory(t, out.String())
-		require.Contains(t, out.String(), "node-1    is killed")
-		require.Contains(t, out.String(), "one server did the job, once")
+		require.Contains(t, out.String(), "node-1    crashed")
+		require.Regexp(t, `\nPASS: .* ran exactly once\n$`, out.String())
 	})
 }
 
@@ -54,9 +53,9 @@ func soakStory(t *testing.T, urls string) {
 	timing := soak.Begin(t)
 	err := run(t.Context(), &out, []string{"-nodes", urls, "-job", "bill:2026-07"})
 	told := out.String()
-	require.Equal(t, urls != "", strings.Contains(told, "no node is killed: they are not ours"), told)
+	require.Equal(t, urls != "", strings.Contains(told, "the node crash is skipped"), told)
 	require.NotContains(t, fmt.Sprint(err), "overlapped", told)
-	recorded := strings.Count(told, "records bill:2026-07 as done")
+	recorded := strings.Count(told, "recorded bill:2026-07 as done")
 	require.LessOrEqual(t, recorded, 1, told)
 
 	require.NoError(timing, err, told)
@@ -64,10 +63,12 @@ func soakStory(t *testing.T, urls string) {
 	requireStory(timing, told)
 }
 
-func TestAStoryWithoutNodesIsABrokenPromise(t *testing.T) {
+func TestUnreachableNodesEndInFail(t *testing.T) {
 	missing := fmt.Sprintf("unix://%[1]s/1,unix://%[1]s/2,unix://%[1]s/3", t.TempDir())
-	err := run(t.Context(), io.Discard, []string{"-wait", "100ms", "-nodes", missing})
-	require.ErrorIs(t, err, errBroken)
+	var out strings.Builder
+	err := run(t.Context(), &out, []string{"-wait", "100ms", "-nodes", missing})
+	require.ErrorIs(t, err, errNotOnce)
+	require.Regexp(t, `\nFAIL: .* ran 0 times\n$`, out.String())
 }
 
 func TestAnInterruptedStoryEndsWithTheInterruption(t *testing.T) {
@@ -94,12 +95,13 @@ func TestVerdictFindsOverlapRepetitionAndIdleness(t *testing.T) {
 		play  func(l *ledger)
 		wrong string
 	}{
-		"once":  {func(l *ledger) { l.begin("p")("a") }, ""},
-		"never": {func(*ledger) {}, "0 servers did the job"},
+		"once":       {func(l *ledger) { l.begin("p")("a") }, ""},
+		"never":      {func(*ledger) {}, "ran 0 times"},
+		"incomplete": {func(l *ledger) { l.begin("p")("") }, "did not complete"},
 		"twice, one after the other": {func(l *ledger) {
 			l.begin("p")("a")
 			l.begin("p")("b")
-		}, "2 servers did the job"},
+		}, "ran 2 times"},
 		"twice, at the same time": {func(l *ledger) {
 			end := l.begin("p")
 			l.begin("p")("b")
@@ -110,12 +112,12 @@ func TestVerdictFindsOverlapRepetitionAndIdleness(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := new(ledger)
 			c.play(l)
-			err := verdict(newStory(io.Discard), l)
+			err := verdict(l, "p")
 			if c.wrong == "" {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorIs(t, err, errBroken)
+			require.ErrorIs(t, err, errNotOnce)
 			require.ErrorContains(t, err, c.wrong)
 		})
 	}
@@ -123,9 +125,9 @@ func TestVerdictFindsOverlapRepetitionAndIdleness(t *testing.T) {
 
 var (
 	starts  = regexp.MustCompile(`(server-\d) +step 1 of`)
-	skips   = regexp.MustCompile(`(server-\d) +skips: held by (server-\d)`)
-	finds   = regexp.MustCompile(`server-4 +finds it recorded as done by (server-\d), and does nothing`)
-	extends = regexp.MustCompile(`step 8 of 8, extensions so far: [3-9],`)
+	skips   = regexp.MustCompile(`(server-\d) +skipped the job: the lock is held by (server-\d)`)
+	finds   = regexp.MustCompile(`server-4 +nothing to do: (server-\d) already completed the job`)
+	extends = regexp.MustCompile(`step 8 of 8 \(extensions: [3-9],`)
 )
 
 // requireStory checks that exactly one server worked, that the two others of

@@ -1,19 +1,19 @@
-// Command observe shows what operators see of a lock: a log, metrics for Prometheus and
-// spans of OpenTelemetry.
+// Command observe shows how to monitor locks with logs, Prometheus metrics and OpenTelemetry
+// spans.
 //
-// A server runs a job twice under its lock. The first time a node dies and comes back without
-// its data, which the log tells and an alert would. The second time another server has the
-// lock. Then two of three nodes are gone.
+// A server starts a job three times. During the first run, a node crashes and restarts without
+// its data. The second run is skipped because another server holds the lock. The third run
+// fails because two of the three nodes are unavailable.
 //
 //	go run ./examples/observe
 //	curl http://127.0.0.1:9150/metrics        # while it runs, or add -stay
 //
-// The nodes are inside the process, and nothing needs to be installed.
+// The example uses in-memory nodes and needs no Redis server. The last line is PASS (exit
+// status 0) if the runs and the metrics are as expected, and FAIL (exit status 1) otherwise.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -35,67 +35,77 @@ import (
 
 func main() {
 	address := flag.String("listen", "127.0.0.1:9150", "serve the metrics on this `address`")
-	stay := flag.Bool("stay", false, "go on serving the metrics until an interrupt")
+	stay := flag.Bool("stay", false, "keep serving the metrics until interrupted")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx, os.Stdout, *address, *stay)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "observe:", err)
 		os.Exit(1)
 	}
 }
 
-// run tells the story on out, and then shows the spans and the metrics.
-func run(ctx context.Context, out io.Writer, address string, stay bool) error {
+// run serves the metrics on address, runs the scenario, and prints its log, spans and metrics
+// to out. The last line is the verdict. If stay is true and the scenario passes, run keeps
+// serving until ctx is done.
+func run(ctx context.Context, out io.Writer, address string, stay bool) (err error) {
+	defer func() {
+		if err != nil {
+			fmt.Fprintln(out, "\nFAIL:", err)
+		}
+	}()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot serve the metrics, choose another address with -listen: %w", err)
 	}
 	registry := prometheus.NewRegistry()
 	server := &http.Server{Handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}), ReadHeaderTimeout: time.Second}
 	defer server.Close()
 	go func() { _ = server.Serve(listener) }() // until Close
 	url := fmt.Sprintf("http://%s/metrics", listener.Addr())
-	fmt.Fprintf(out, "The log; metrics are on %s\n\n", url)
 
+	fmt.Fprint(out, introduction)
 	if err := observe(ctx, out, registry); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nThe metrics without histograms, as curl %s shows them:\n\n", url)
-	if err := scrape(ctx, out, url); err != nil {
+	fmt.Fprintf(out, "\nMain metrics (%s has all of them):\n\n", url)
+	if err := checkMetrics(ctx, out, url); err != nil {
 		return err
 	}
 	if stay {
-		fmt.Fprintf(out, "\nserving %s until an interrupt\n", url)
+		fmt.Fprintf(out, "\nServing %s until you press Ctrl-C.\n", url)
+	}
+	fmt.Fprintln(out, "\nPASS: all three runs ended as expected, and the metrics show every injected fault")
+	if stay {
 		<-ctx.Done()
 	}
 	return nil
 }
 
-// observe runs the story, prints its log and spans, and records its metrics in registry.
+// observe runs the scenario, prints its log and spans, and records its metrics in registry.
 func observe(ctx context.Context, out io.Writer, registry prometheus.Registerer) error {
 	spans := &printer{}
 	tracers := trace.NewTracerProvider(trace.WithSyncer(spans))
-	// This is all that a program needs.
+	// Pass these hooks as Options.Trace. A program needs no other setup.
 	hooks := redlock.Traces(
 		redlock.LogTrace(newLogger(out)),
 		redlockprom.New(registry, &redlockprom.Options{Lock: job}).Trace(),
 		redlockotel.New(&redlockotel.Options{TracerProvider: tracers}).Trace(),
 	)
-	if err := tell(ctx, hooks, tracers.Tracer("observe")); err != nil {
+	fmt.Fprint(out, "\nLog:\n\n")
+	if err := runScenario(ctx, hooks, tracers.Tracer("observe")); err != nil {
 		return err
 	}
 	if err := tracers.Shutdown(ctx); err != nil {
 		return err
 	}
 
-	fmt.Fprint(out, "\nThe spans, those of a job together:\n\n")
+	fmt.Fprint(out, "\nSpans, grouped by run:\n\n")
 	spans.print(out)
 	return nil
 }
 
-// newLogger returns a logger whose lines fit a terminal.
+// newLogger returns a logger with short timestamps, rounded durations and no lock tokens.
 func newLogger(out io.Writer) *slog.Logger {
 	start := time.Now()
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{
@@ -113,6 +123,3 @@ func newLogger(out io.Writer) *slog.Logger {
 		},
 	}))
 }
-
-// errStory: what was to happen did not.
-var errStory = errors.New("the story went another way")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestTheLogTheSpansAndTheMetricsTellTheSameStory(t *testing.T) {
 	})
 	server := httptest.NewServer(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	defer server.Close()
-	require.NoError(t, scrape(t.Context(), &out, server.URL))
+	require.NoError(t, checkMetrics(t.Context(), &out, server.URL))
 	requireStory(t, out.String())
 }
 
@@ -31,12 +32,27 @@ func TestSoakTheStoryInRealTime(t *testing.T) {
 	timing := soak.Begin(t)
 	require.NoError(timing, run(t.Context(), &out, "127.0.0.1:0", false), out.String())
 	requireStory(timing, out.String())
+	require.Regexp(timing, `\nPASS: .*\n$`, out.String())
+}
+
+func TestMissingSamplesAreAnError(t *testing.T) {
+	server := httptest.NewServer(promhttp.HandlerFor(prometheus.NewRegistry(), promhttp.HandlerOpts{}))
+	defer server.Close()
+	require.ErrorContains(t, checkMetrics(t.Context(), io.Discard, server.URL), "lack the sample")
+}
+
+func TestAnAddressInUseEndsInFail(t *testing.T) {
+	server := httptest.NewServer(nil)
+	defer server.Close()
+	var out strings.Builder
+	require.Error(t, run(t.Context(), &out, server.Listener.Addr().String(), false))
+	require.Regexp(t, `\nFAIL: .*-listen.*\n$`, out.String())
 }
 
 func requireStory(t require.TestingT, told string) {
 	for _, want := range []string{
 		`level=WARN msg="node had forgotten a key" node=node-3`,
-		`redlock_node_forgotten_total{node="node-3"} 1`,
+		`redlock_node_forgotten_total{node="node-3"} 1`, `redlock_node_up{node="node-1"} 0`,
 		`outcome=held`, `redlock_acquisitions_total{lock="settle",result="held"} 1`, `holder=server-2`,
 		`level=ERROR msg="lock not acquired" lock=settle:2026-06-30 outcome=no_quorum`,
 		`redlock_acquisitions_total{lock="settle",result="no_quorum"} 1`, `error.type=no_quorum`,

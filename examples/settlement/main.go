@@ -1,18 +1,19 @@
-// Command settlement is a batch on a real database, told as a story: package batch, on
-// three servers, meets what locks cannot prevent.
+// Command settlement runs the job of package batch on three servers and a real PostgreSQL
+// database, and injects the faults that a lock alone cannot handle.
 //
-// A server is killed between two steps, and the next one goes on from there. One stands
-// still with a write on its way, which is refused when it arrives. Redis loses a majority,
-// so that two servers hold the lock at the same time. It loses everything, when a server
-// whose clock is a day behind is to do a day again. In the end the tables are compared
-// with those of a single run to which nothing has happened.
+// A server is killed between two steps, and the next server resumes its work. A server is
+// paused just before a write, and the database rejects the late write. A majority of the Redis
+// masters lose their data, so two servers hold the lock at once. All masters lose their data
+// before a server with a slow clock reruns a day. Finally, the tables are compared with those
+// of a run without faults.
 //
 //	go run ./examples/settlement
 //	go run ./examples/settlement -dsn postgres://user@host/database
 //
-// Without -dsn it starts a PostgreSQL server in a temporary folder, if one is installed. In
-// yours it makes two schemas, and removes them. The Redis masters are inside the process.
-// The exit status is 1 if anything has come differently, and 2 if the story could not begin.
+// Without -dsn, the example starts the installed PostgreSQL server in a temporary directory.
+// With -dsn, it creates two schemas in that database and drops them afterwards. The Redis
+// masters run in-process. The last line is PASS (exit status 0) or FAIL (exit status 1, or 2
+// if PostgreSQL cannot be started). A usage error also exits with status 2.
 package main
 
 import (
@@ -23,46 +24,51 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/testbed/postgres"
 )
 
-// atMost bounds the story, which takes about 10 seconds.
+// atMost is the timeout of the scenario, which normally takes about 10 seconds.
 const atMost = 3 * time.Minute
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx, os.Stdout, os.Args[1:])
 	stop()
-	os.Exit(statusOf(err, os.Stderr))
+	os.Exit(conclude(err, os.Stdout))
 }
 
 var (
-	errUsage    = errors.New("wrong usage") // the user was told
-	errNoServer = errors.New("no PostgreSQL server can be started here; start one, or name a database with -dsn")
+	errUsage    = errors.New("invalid arguments") // the usage message has been printed
+	errNoServer = errors.New("cannot start PostgreSQL; install it, or name a database with -dsn")
 )
 
-// statusOf returns the exit status for what run returned, and says why it is not 0.
-func statusOf(err error, errs io.Writer) (status int) {
+// conclude prints the verdict for the result of run, and returns the exit status.
+func conclude(err error, out io.Writer) (status int) {
 	switch {
-	case err == nil || errors.Is(err, flag.ErrHelp):
+	case err == nil:
+		fmt.Fprintln(out, "\nPASS: despite the four faults, the settlement is identical to a run without faults")
+		return 0
+	case errors.Is(err, flag.ErrHelp):
 		return 0
 	case errors.Is(err, errUsage):
 		return 2
 	}
-	fmt.Fprintln(errs, "settlement:", err)
+	fmt.Fprintln(out, "\nFAIL:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	if errors.Is(err, errNoServer) {
 		return 2
 	}
 	return 1
 }
 
-// run tells the story on out, and returns an error if it has come differently.
+// run runs the scenario and prints its events to out. It returns an error if a server behaves
+// unexpectedly or the faults change the result.
 func run(ctx context.Context, out io.Writer, args []string) (err error) {
 	flags := flag.NewFlagSet("settlement", flag.ContinueOnError)
 	flags.SetOutput(out)
-	dsn := flags.String("dsn", "", "PostgreSQL database to use, as URL or as keywords and values (default: a server of its own)")
+	dsn := flags.String("dsn", "", "PostgreSQL connection string, as a URL or as keyword=value pairs (default: start a temporary server)")
 	if err := flags.Parse(args); err != nil {
 		return errors.Join(errUsage, err)
 	}
@@ -78,8 +84,8 @@ func run(ctx context.Context, out io.Writer, args []string) (err error) {
 		if err != nil {
 			return fmt.Errorf("%w: %w", errNoServer, err)
 		}
-		defer server.Stop() //nolint:errcheck // its folder is removed later if not now
+		defer server.Stop() //nolint:errcheck // a leftover directory is removed later
 		*dsn = server.DSN()
 	}
-	return tell(ctx, out, *dsn, realTime)
+	return runScenario(ctx, out, *dsn, realTime)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log"
 	"strings"
@@ -33,7 +34,7 @@ func TestTheStoryComesAsToldAndLeavesNothing(t *testing.T) {
 	var told strings.Builder
 	ctx, cancel := context.WithTimeout(t.Context(), atMost)
 	defer cancel()
-	err := tell(ctx, &told, dsn, simulated)
+	err := runScenario(ctx, &told, dsn, simulated)
 	t.Log("\n" + told.String())
 	require.NoError(t, err)
 
@@ -65,7 +66,7 @@ func TestAnotherResultThanWithoutFaultsIsABrokenPromise(t *testing.T) {
 	m, err := startMasters(3)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, m.stop()) }()
-	s := &story{timing: simulated, out: log.New(io.Discard, "", 0), masters: m, box: box}
+	s := &scenario{timing: simulated, out: log.New(io.Discard, "", 0), masters: m, box: box}
 	require.ErrorIs(t, s.verdict(t.Context()), errBroken)
 }
 
@@ -73,6 +74,14 @@ func TestADatabaseThatCannotBeReachedIsAnError(t *testing.T) {
 	empty := t.TempDir()
 	err := run(t.Context(), io.Discard, []string{"-dsn", "user=nobody host=" + empty})
 	require.ErrorContains(t, err, empty)
+}
+
+func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
+	var pass, fail strings.Builder
+	require.Equal(t, 0, conclude(nil, &pass))
+	require.Regexp(t, `^\nPASS: .*\n$`, pass.String())
+	require.Equal(t, 1, conclude(errors.Join(errDiffers, errForbidden), &fail))
+	require.Regexp(t, `^\nFAIL: .*changed the settlement.*\n$`, fail.String())
 }
 
 func TestWrongUsageIsExplained(t *testing.T) {
@@ -88,7 +97,7 @@ func TestWithoutPostgreSQLItSaysWhatToInstall(t *testing.T) {
 	postgres.Folders = t.TempDir()
 	t.Setenv("PATH", t.TempDir())
 	var told strings.Builder
-	require.Equal(t, 2, statusOf(run(t.Context(), io.Discard, nil), &told))
+	require.Equal(t, 2, conclude(run(t.Context(), io.Discard, nil), &told))
 	require.Contains(t, told.String(), "name a database with -dsn")
 	require.Contains(t, told.String(), "install PostgreSQL; Debian: apt install postgresql")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 )
 
-// masters are Redis masters inside this process, which others reach on loopback ports.
+// masters are in-process Redis masters that the server processes reach on loopback ports.
 type masters struct {
 	nodes     []*embedded.Node
 	stopNodes func()
@@ -31,7 +31,7 @@ func startMasters(n int) (*masters, error) {
 	return m, nil
 }
 
-// urls returns where the masters are.
+// urls returns the URLs of the masters.
 func (m *masters) urls() (urls []string) {
 	for _, l := range m.listeners {
 		urls = append(urls, "redis://"+l.Addr().String())
@@ -39,7 +39,7 @@ func (m *masters) urls() (urls []string) {
 	return urls
 }
 
-// forget makes the first n masters lose all that they have.
+// forget deletes all data of the first n masters.
 func (m *masters) forget(n int) {
 	for _, node := range m.nodes[:n] {
 		node.Forget()
@@ -62,7 +62,7 @@ func (m *masters) stop() error {
 	return err
 }
 
-// serve hands connections to a node until the listener is closed.
+// serve proxies connections to node until the listener is closed.
 func serve(l net.Listener, node *embedded.Node) {
 	for {
 		client, err := l.Accept()
@@ -79,7 +79,7 @@ func serve(l net.Listener, node *embedded.Node) {
 	}
 }
 
-// forward copies until one of the two is closed, and closes both.
+// forward copies until either connection is closed, and then closes both.
 func forward(to, from net.Conn) {
 	_, _ = io.Copy(to, from)
 	_ = to.Close()

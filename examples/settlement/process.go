@@ -16,18 +16,18 @@ import (
 // errForbidden means that a server took a step that the guards must prevent.
 var errForbidden = fmt.Errorf("%w: forbidden step", errBroken)
 
-// A server is the process that carries out an order, as the story sees it.
+// A server is the handle of a child process that runs a task.
 type server struct {
 	*process.Child
-	story *story
-	name  string
-	in    *os.File
-	lines chan string // what it says; closed when it has ended
+	scenario *scenario
+	name     string
+	in       *os.File
+	lines    chan string // its output; closed when it exits
 }
 
-// start starts a server. The story ends it, if nothing else does.
-func (s *story) start(o order) (*server, error) {
-	text, err := json.Marshal(o)
+// start starts a server. runScenario kills the servers that are still running at the end.
+func (s *scenario) start(t task) (*server, error) {
+	text, err := json.Marshal(t)
 	if err != nil {
 		return nil, err
 	}
@@ -48,55 +48,55 @@ func (s *story) start(o order) (*server, error) {
 	if err = errors.Join(err, stdin.Close(), stdout.Close()); err != nil {
 		return nil, errors.Join(err, in.Close(), out.Close())
 	}
-	server := &server{Child: child, story: s, name: o.Name, in: in, lines: make(chan string, 1000)}
+	server := &server{Child: child, scenario: s, name: t.Name, in: in, lines: make(chan string, 1000)}
 	s.servers = append(s.servers, server)
 	go server.listen(out)
 	return server, nil
 }
 
-// listen tells what the server says.
+// listen prints the server's output and copies it to s.lines.
 func (s *server) listen(out *os.File) {
 	defer close(s.lines)
 	defer out.Close()
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		s.story.line(s.name, lines.Text())
+		s.scenario.line(s.name, lines.Text())
 		s.lines <- lines.Text()
 	}
 }
 
-// until returns when the server says something that begins with a text, and an error if it
-// ends, or says anything that must not come before.
+// until waits for an output line that starts with text. It returns an error if the server
+// exits first, or prints a line that starts with one of never.
 func (s *server) until(ctx context.Context, text string, never ...string) error {
 	for {
 		select {
 		case line, more := <-s.lines:
 			if !more {
-				return fmt.Errorf("%w: %s has ended, and not said %q", errBroken, s.name, text)
+				return fmt.Errorf("%w: %s exited without printing %q", errBroken, s.name, text)
 			}
 			if strings.HasPrefix(line, text) {
 				return nil
 			}
 			for _, n := range never {
 				if strings.HasPrefix(line, n) {
-					return fmt.Errorf("%w: %s said %q before %q", errForbidden, s.name, line, text)
+					return fmt.Errorf("%w: %s printed %q before %q", errForbidden, s.name, line, text)
 				}
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s to say %q: %w", s.name, text, context.Cause(ctx))
+			return fmt.Errorf("waiting for %s to print %q: %w", s.name, text, context.Cause(ctx))
 		}
 	}
 }
 
-// proceed lets a server go on that waits, or is going to.
+// proceed releases a server from its WaitAt message, even if it has not reached it yet.
 func (s *server) proceed() error {
 	_, err := s.in.WriteString("\n")
 	return err
 }
 
-// end ends the server if it is still there.
+// end kills the server if it is still running.
 func (s *server) end() {
 	_ = s.Kill()
 	_ = s.in.Close()
-	for range s.lines { // what it said last is told
+	for range s.lines { // wait until its remaining output is printed
 	}
 }

@@ -23,83 +23,83 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// An order is what a server, a process of its own, has to do.
-type order struct {
+// A task configures a server, which runs as a child process.
+type task struct {
 	DSN, Schema string
 	Masters     []string
 	Name        string
 	Day         string
-	Again       bool          // the day is registered, and to be done anew
+	Again       bool          // rerun a day that is already registered
 	TTL         time.Duration // of the lock
 	NodeTimeout time.Duration
-	Chunk       int           // merchants at once
-	Behind      time.Duration // its clock
-	WaitAt      string        // the message after which it waits for a line on its standard input
+	Chunk       int           // merchants per transaction
+	Behind      time.Duration // how far its wall clock is behind
+	WaitAt      string        // log message after which it waits for a line on standard input
 	Skip        time.Duration // how far its clock advances during that wait
-	Unaware     bool          // its writes are on their way when the lock is lost
+	Unaware     bool          // keep writing after the lock is lost
 }
 
 const role = "settlement-server"
 
-func init() { reexec.Register(role, obey) }
+func init() { reexec.Register(role, serverMain) }
 
-// obey is the main function of a server.
-func obey(argument string) (status int) {
-	var o order
-	if err := json.Unmarshal([]byte(argument), &o); err != nil {
+// serverMain is the main function of a server.
+func serverMain(argument string) (status int) {
+	var t task
+	if err := json.Unmarshal([]byte(argument), &t); err != nil {
 		fmt.Println(err)
 		return 2
 	}
 	skewed := clock.NewSkewed(nil)
-	skewed.StepWall(-o.Behind)
-	log := slog.New(&teller{waitAt: o.WaitAt, resumed: func() { skewed.Step(o.Skip) }})
-	err := o.settle(context.Background(), skewed, log)
+	skewed.StepWall(-t.Behind)
+	log := slog.New(&lineHandler{waitAt: t.WaitAt, resumed: func() { skewed.Step(t.Skip) }})
+	err := t.settle(context.Background(), skewed, log)
 	switch {
 	case err == nil:
-		fmt.Println("is done")
+		fmt.Println("finished")
 		return 0
 	case errors.Is(err, fence.ErrStale):
-		fmt.Println("is refused:", err)
+		fmt.Println("rejected by the database:", err)
 	default:
-		fmt.Println("fails:", err)
+		fmt.Println("failed:", err)
 	}
 	return 1
 }
 
-// settle does the day, as a program would that uses package batch.
-func (o order) settle(ctx context.Context, c clock.Clock, log *slog.Logger) error {
-	pool, err := sandbox.Connect(ctx, o.DSN, o.Schema)
+// settle settles the day. It shows how a program uses package batch.
+func (t task) settle(ctx context.Context, c clock.Clock, log *slog.Logger) error {
+	pool, err := sandbox.Connect(ctx, t.DSN, t.Schema)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	locks, err := redlock.Open(o.Masters, &redlock.Options{
+	locks, err := redlock.Open(t.Masters, &redlock.Options{
 		Fencing:     true,
-		Owner:       o.Name,
+		Owner:       t.Name,
 		Clock:       c,
-		NodeTimeout: o.NodeTimeout,
+		NodeTimeout: t.NodeTimeout,
 	})
 	if err != nil {
 		return err
 	}
-	defer locks.Shutdown(ctx) //nolint:errcheck // nothing is held any more
-	job := &batch.Job{Locks: locks, DB: pool, TTL: o.TTL, Attempts: 5, Chunk: o.Chunk, Log: log}
-	if o.Unaware {
+	defer locks.Shutdown(ctx) //nolint:errcheck // no lock is held by then
+	job := &batch.Job{Locks: locks, DB: pool, TTL: t.TTL, Attempts: 5, Chunk: t.Chunk, Log: log}
+	if t.Unaware {
 		job.DB = unaware{pool}
 	}
-	if !o.Again {
-		return job.Run(ctx, o.Day)
+	if !t.Again {
+		return job.Run(ctx, t.Day)
 	}
-	r, err := batch.Find(ctx, pool, o.Day)
+	r, err := batch.Find(ctx, pool, t.Day)
 	if err != nil {
 		return err
 	}
-	return job.Rerun(ctx, o.Day, r.Version)
+	return job.Rerun(ctx, t.Day, r.Version)
 }
 
-// A teller is a slog.Handler that prints a line for each record. At one of them it stops,
-// and with it all who have something to log, until there is a line to read.
-type teller struct {
+// A lineHandler is a slog.Handler that prints one line per record. After the message waitAt,
+// it blocks all logging goroutines until it reads a line from standard input.
+type lineHandler struct {
 	resumed func() // called after the wait
 
 	mu     sync.Mutex
@@ -107,10 +107,10 @@ type teller struct {
 }
 
 // Enabled implements slog.Handler.
-func (*teller) Enabled(context.Context, slog.Level) bool { return true }
+func (*lineHandler) Enabled(context.Context, slog.Level) bool { return true }
 
 // Handle implements slog.Handler.
-func (t *teller) Handle(_ context.Context, r slog.Record) error {
+func (t *lineHandler) Handle(_ context.Context, r slog.Record) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	line := []string{r.Message}
@@ -128,15 +128,14 @@ func (t *teller) Handle(_ context.Context, r slog.Record) error {
 	return err
 }
 
-// WithAttrs implements slog.Handler; nobody here uses it.
-func (t *teller) WithAttrs([]slog.Attr) slog.Handler { return t }
+// WithAttrs implements slog.Handler. The example does not use it.
+func (t *lineHandler) WithAttrs([]slog.Attr) slog.Handler { return t }
 
-// WithGroup implements slog.Handler; nobody here uses it.
-func (t *teller) WithGroup(string) slog.Handler { return t }
+// WithGroup implements slog.Handler. The example does not use it.
+func (t *lineHandler) WithGroup(string) slog.Handler { return t }
 
-// An unaware database carries out what it is given though the context has ended. It
-// stands for the worst moment in which a process can be stopped: it has just seen that it
-// holds the lock, and nothing keeps its write from being sent.
+// An unaware database ignores context cancellation. It simulates the worst moment for a pause:
+// the process has just checked its lock, and nothing can stop its write.
 type unaware struct{ batch.DB }
 
 // Begin implements batch.DB.

@@ -15,23 +15,23 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// A DB is a *pgxpool.Pool, or something else that begins transactions.
+// A DB is a *pgxpool.Pool, or any other type that begins transactions.
 type DB interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 }
 
-// A holder works on a day while it holds the day's lock, or believes so.
+// A holder works on a day under the day's lock, which may have expired unnoticed.
 type holder struct {
 	*Job
 	day   string
 	name  string // of the lock
-	token int64  // its fence
+	token int64  // the lock's fencing token
 }
 
-// claimed runs fn in a transaction that fails if a newer holder has been here. It may run
-// it several times: see repeat.
+// claimed runs fn in a transaction that fails if a newer holder has made a claim. It may call
+// fn more than once; see retry.
 func (h *holder) claimed(ctx context.Context, fn func(tx pgx.Tx) error) error {
-	return repeat(ctx, func() error {
+	return retry(ctx, func() error {
 		return pgx.BeginFunc(ctx, h.DB, func(tx pgx.Tx) error {
 			if err := h.claim(ctx, tx); err != nil {
 				return err
@@ -41,8 +41,8 @@ func (h *holder) claimed(ctx context.Context, fn func(tx pgx.Tx) error) error {
 	})
 }
 
-// claim is the first statement of a transaction: until its end no other holder comes in
-// between, and no older one after it.
+// claim must be the first statement of a transaction. It blocks other holders until the
+// transaction ends, and makes later claims of older holders fail.
 func (h *holder) claim(ctx context.Context, tx pgx.Tx) error {
 	err := tx.QueryRow(ctx, guard.ClaimSQL(), h.name, h.token).Scan(nil)
 	if !errors.Is(err, pgx.ErrNoRows) {
@@ -55,8 +55,8 @@ func (h *holder) claim(ctx context.Context, tx pgx.Tx) error {
 	return stale
 }
 
-// heartbeat shows until ctx ends that the holder is alive. Its error ends the work: there
-// is a newer holder, or the database has taken no sign of life for as long as the lock's TTL.
+// heartbeat repeats the claim until ctx is done. It returns an error, which cancels the work,
+// if there is a newer holder or if a heartbeat fails or takes longer than the TTL.
 func (h *holder) heartbeat(ctx context.Context) error {
 	every := time.NewTicker(h.TTL / 3)
 	defer every.Stop()
@@ -78,19 +78,19 @@ func (h *holder) beat(ctx context.Context) error {
 	return h.claimed(ctx, func(pgx.Tx) error { return nil })
 }
 
-// Limits of repetition: about 3 seconds. The next run goes on where this one gives up.
+// Retries stop after about 3 seconds. The next run resumes the unfinished work.
 const (
 	tries     = 9
 	firstWait = 10 * time.Millisecond
 )
 
-// repeat runs a transaction again if its connection broke, or if the database asks for
-// it. It may have been committed, so a repetition must do no harm.
-func repeat(ctx context.Context, transaction func() error) error {
+// retry runs a transaction, and retries it with backoff after a transient error. A failed
+// attempt may have committed, so the transaction must be idempotent.
+func retry(ctx context.Context, transaction func() error) error {
 	wait := firstWait
 	for try := 1; ; try++ {
 		err := transaction()
-		if err == nil || try == tries || ctx.Err() != nil || !passing(err) {
+		if err == nil || try == tries || ctx.Err() != nil || !transient(err) {
 			return err
 		}
 		select {
@@ -102,17 +102,17 @@ func repeat(ctx context.Context, transaction func() error) error {
 	}
 }
 
-// passing reports whether an error says nothing about the work: the connection broke, or
-// could not be made, or the transaction is to be repeated.
-func passing(err error) bool {
-	var answer *pgconn.PgError
-	if errors.As(err, &answer) {
-		return strings.HasPrefix(answer.Code, "40") || // a deadlock, for example
-			strings.HasPrefix(answer.Code, "08") || // a connection failed, as a proxy may say
-			strings.HasPrefix(answer.Code, "57P") || // the server stops or starts
-			answer.Code == "53300" || // too_many_connections
-			answer.Code == "55P03" || // lock_timeout
-			answer.Code == "25P03" // idle_in_transaction_session_timeout
+// transient reports whether err is a connection failure or another error after which the
+// transaction can be retried.
+func transient(err error) bool {
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) {
+		return strings.HasPrefix(pgErr.Code, "40") || // a deadlock, for example
+			strings.HasPrefix(pgErr.Code, "08") || // a connection failure, possibly reported by a proxy
+			strings.HasPrefix(pgErr.Code, "57P") || // the server is shutting down or starting
+			pgErr.Code == "53300" || // too_many_connections
+			pgErr.Code == "55P03" || // lock_timeout
+			pgErr.Code == "25P03" // idle_in_transaction_session_timeout
 	}
 	var network net.Error
 	return errors.As(err, &network) || errors.Is(err, io.ErrUnexpectedEOF) || pgconn.SafeToRetry(err)

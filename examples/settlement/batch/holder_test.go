@@ -14,6 +14,6 @@ func TestWhatPassesIsNoFailureOfTheWork(t *testing.T) {
 		"40P01": true, "08006": true, "57P01": true, "53300": true, "55P03": true, "25P03": true,
 		"23514": false, "42P01": false, "53100": false,
 	} {
-		assert.Equal(t, want, passing(fmt.Errorf("claim: %w", &pgconn.PgError{Code: code})), code)
+		assert.Equal(t, want, transient(fmt.Errorf("claim: %w", &pgconn.PgError{Code: code})), code)
 	}
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A State is how far a day's batch has come.
+// A State is the progress of a day's settlement.
 type State string
 
-// The states. A holder of the lock takes a day from Deleting to Registered. If its work
-// fails the state says where, and if it dies the state stays: the next holder goes on
-// from there. After Job.Attempts holders the day is Abandoned, until [Job.Rerun].
+// A lock holder moves a day from Deleting to Registered. An error sets the matching failed
+// state, and a crash leaves the state unchanged. In both cases the next holder resumes from
+// that state. After Job.Attempts holders, the day is Abandoned until [Job.Rerun].
 const (
-	Deleting          State = "deleting" // the rows of an earlier run
+	Deleting          State = "deleting" // removing the rows of an earlier run
 	Deleted           State = "deleted"
-	Registering       State = "registering" // the new rows
+	Registering       State = "registering" // writing the new rows
 	Registered        State = "registered"
 	FailedDeleting    State = "failed_deleting"
 	FailedRegistering State = "failed_registering"
 	Abandoned         State = "abandoned"
 )
 
-// resumed has where the next holder goes on.
+// resumed maps each unfinished state to the state in which the next holder resumes.
 var resumed = map[State]State{
 	Deleting:          Deleting,
 	FailedDeleting:    Deleting,
@@ -34,26 +34,26 @@ var resumed = map[State]State{
 }
 
 var (
-	// ErrAbandoned means that the day has failed too often. The column error of batch_run
-	// says why.
+	// ErrAbandoned means that the day has failed too often. The column batch_run.error has the
+	// most recent failure.
 	ErrAbandoned = errors.New("batch: the day was abandoned")
 
-	// ErrMoved means that the day is not where its reader has seen it.
-	ErrMoved = errors.New("batch: the day has changed meanwhile")
+	// ErrMoved means that the day's state has changed since the caller read it.
+	ErrMoved = errors.New("batch: the day was changed concurrently")
 )
 
 // A Run is a day's row in batch_run.
 type Run struct {
 	State   State
-	Version int64 // 1 more with every change
-	Attempt int64 // how many holders of the lock have worked on it
+	Version int64 // incremented by every update
+	Attempt int64 // number of lock holders that have worked on the day
 }
 
 func (r Run) String() string {
 	return fmt.Sprintf("%s (version %d, attempt %d)", r.State, r.Version, r.Attempt)
 }
 
-// Find returns how far a day is; pgx.ErrNoRows if no batch of it was ever begun.
+// Find returns the day's progress, or pgx.ErrNoRows if the day was never started.
 func Find(ctx context.Context, db DB, day string) (r Run, err error) {
 	err = pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
 		r, err = find(ctx, tx, day)
@@ -67,7 +67,7 @@ func find(ctx context.Context, tx pgx.Tx, day string) (r Run, err error) {
 	return r, err
 }
 
-// load returns the day's run, which it creates if there is none.
+// load returns the day's run, and creates it if necessary.
 func (h *holder) load(ctx context.Context) (r Run, err error) {
 	err = h.claimed(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, createRun, h.day); err != nil {
@@ -79,9 +79,9 @@ func (h *holder) load(ctx context.Context) (r Run, err error) {
 	return r, err
 }
 
-// move takes a run from where it was found to its next state, and returns it as it is
-// then. What must happen exactly once belongs in this transaction: a repetition finds
-// that the run has moved, and does nothing.
+// move changes the state of a run and returns the updated run. Updates that must happen
+// exactly once belong in this transaction, because a retry finds the state already changed and
+// does nothing.
 func (h *holder) move(ctx context.Context, from Run, to State, attempt int64, why error) (Run, error) {
 	next := Run{State: to, Version: from.Version + 1, Attempt: attempt}
 	err := h.claimed(ctx, func(tx pgx.Tx) error {
@@ -101,9 +101,9 @@ func (h *holder) move(ctx context.Context, from Run, to State, attempt int64, wh
 	return next, nil
 }
 
-// requireRun returns nil if the run is where this holder wanted to take it: then it has
-// done so, in a transaction whose commit was not answered. Nobody else could have, since
-// the run was read under the same fence.
+// requireRun returns nil if the run equals want. In that case this holder's earlier
+// transaction committed and only the reply was lost. No other holder can have made the change,
+// because the run was read under the same fencing token.
 func (h *holder) requireRun(ctx context.Context, tx pgx.Tx, want Run) error {
 	r, err := find(ctx, tx, h.day)
 	if err == nil && r != want {
@@ -112,7 +112,7 @@ func (h *holder) requireRun(ctx context.Context, tx pgx.Tx, want Run) error {
 	return err
 }
 
-// account keeps what is owed in step with the days that are registered.
+// account keeps the table owed equal to the total of the registered days.
 func (h *holder) account(ctx context.Context, tx pgx.Tx, from, to State) error {
 	sign := 0
 	switch {
@@ -127,7 +127,7 @@ func (h *holder) account(ctx context.Context, tx pgx.Tx, from, to State) error {
 	return err
 }
 
-// text returns what the column error gets.
+// text returns the value for the column batch_run.error.
 func text(err error) *string {
 	if err == nil {
 		return nil

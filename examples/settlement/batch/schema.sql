@@ -1,4 +1,4 @@
--- What a day's batch reads.
+-- The input of the job.
 CREATE TABLE merchant (
 	id bigint PRIMARY KEY,
 	fee bigint NOT NULL CHECK (fee BETWEEN 0 AND 10000) -- hundredths of a percent
@@ -11,8 +11,8 @@ CREATE TABLE payment (
 );
 CREATE INDEX ON payment (day, merchant);
 
--- What it writes: a row for every merchant, also for those without payments, with the
--- fence of its writer.
+-- The output: one row per day and merchant, including merchants without payments. fence is the
+-- fencing token of the writer.
 CREATE TABLE settlement_daily (
 	day date NOT NULL,
 	merchant bigint NOT NULL REFERENCES merchant,
@@ -21,17 +21,17 @@ CREATE TABLE settlement_daily (
 	fence bigint NOT NULL CHECK (fence > 0),
 	PRIMARY KEY (day, merchant)
 );
--- What is owed for all registered days: each is added once.
+-- The total of all registered days. Each day is added exactly once.
 CREATE TABLE owed (amount bigint NOT NULL);
 INSERT INTO owed VALUES (0);
 
--- How far each day is.
+-- The progress of each day.
 CREATE TABLE batch_run (
 	day date PRIMARY KEY,
 	state text NOT NULL CHECK (state IN ('deleting', 'deleted', 'registering', 'registered',
 		'failed_deleting', 'failed_registering', 'abandoned')),
-	version bigint NOT NULL, -- 1 more with every change of the row
-	attempt bigint NOT NULL, -- how many holders of the lock have worked on it
-	error text, -- why it has failed the last time
+	version bigint NOT NULL, -- incremented by every update
+	attempt bigint NOT NULL, -- number of lock holders that have worked on the day
+	error text, -- the most recent failure
 	changed_at timestamptz NOT NULL DEFAULT now()
 );

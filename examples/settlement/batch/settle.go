@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// settle does what is left of the day.
+// settle runs the day's remaining steps.
 func (h *holder) settle(ctx context.Context) error {
 	r, err := h.resume(ctx)
 	for err == nil && r.State != Registered {
@@ -21,7 +21,7 @@ func (h *holder) settle(ctx context.Context) error {
 	return err
 }
 
-// resume returns the run, with this holder counted if there is something left to do.
+// resume loads the run and, if the day is unfinished, counts this holder as an attempt.
 func (h *holder) resume(ctx context.Context) (Run, error) {
 	r, err := h.load(ctx)
 	to, unfinished := resumed[r.State]
@@ -38,7 +38,7 @@ func (h *holder) resume(ctx context.Context) (Run, error) {
 	}
 }
 
-// restart takes a day that is done with back to the beginning.
+// restart resets a registered or abandoned day to its first state.
 func (h *holder) restart(ctx context.Context, version int64) error {
 	r, err := h.load(ctx)
 	if err != nil {
@@ -51,7 +51,7 @@ func (h *holder) restart(ctx context.Context, version int64) error {
 	return err
 }
 
-// step does the work of a state, and returns the run in the next one.
+// step does the work of the current state and returns the run in its next state.
 func (h *holder) step(ctx context.Context, r Run) (Run, error) {
 	switch r.State {
 	case Deleting:
@@ -63,22 +63,22 @@ func (h *holder) step(ctx context.Context, r Run) (Run, error) {
 	}
 }
 
-// do works, and takes the run to the next state or to that of failure. It leaves the run
-// where it is if the error is none of the work's.
+// do calls work and moves the run to next, or to failed if work returns an error. It leaves
+// the state unchanged after a cancellation, a stale token or a transient error.
 func (h *holder) do(ctx context.Context, r Run, work func(context.Context) error, next, failed State) (Run, error) {
 	err := work(ctx)
 	switch {
 	case err == nil:
 		return h.move(ctx, r, next, r.Attempt, nil)
-	case ctx.Err() != nil || errors.Is(err, fence.ErrStale) || passing(err):
+	case ctx.Err() != nil || errors.Is(err, fence.ErrStale) || transient(err):
 		return r, err
 	default:
-		_, unsaid := h.move(ctx, r, failed, r.Attempt, err)
-		return r, errors.Join(err, unsaid)
+		_, moveErr := h.move(ctx, r, failed, r.Attempt, err)
+		return r, errors.Join(err, moveErr)
 	}
 }
 
-// deleteRows removes what an earlier run of the day has registered, in short transactions.
+// deleteRows deletes the rows of an earlier run of the day, in short transactions.
 func (h *holder) deleteRows(ctx context.Context) error {
 	for {
 		var deleted int64
@@ -90,15 +90,15 @@ func (h *holder) deleteRows(ctx context.Context) error {
 		if err != nil || deleted == 0 {
 			return err
 		}
-		h.Log.InfoContext(ctx, "has deleted", "rows", deleted)
+		h.Log.InfoContext(ctx, "removed old rows", "rows", deleted)
 	}
 }
 
-// atOnce is how many chunks are registered at the same time.
-const atOnce = 4
+// concurrency is the number of chunks that are written concurrently.
+const concurrency = 4
 
-// registerRows writes a row for every merchant. It also writes those that an earlier
-// holder has written: that one may have seen other payments.
+// registerRows writes a row for every merchant. It overwrites the rows of an earlier holder,
+// which may have read different payments.
 func (h *holder) registerRows(ctx context.Context) error {
 	var merchants []int64
 	err := h.read(ctx, func(tx pgx.Tx) error {
@@ -111,7 +111,7 @@ func (h *holder) registerRows(ctx context.Context) error {
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(concurrency)
 	for chunk := range slices.Chunk(merchants, h.Chunk) {
 		group.Go(func() error { return h.registerChunk(ctx, chunk) })
 	}
@@ -123,15 +123,14 @@ func (h *holder) registerChunk(ctx context.Context, merchants []int64) error {
 	if err != nil {
 		return err
 	}
-	h.Log.InfoContext(ctx, "registers", "from", merchants[0], "to", merchants[len(merchants)-1])
+	h.Log.InfoContext(ctx, "writing rows", "first_merchant", merchants[0], "last_merchant", merchants[len(merchants)-1])
 	return h.write(ctx, s)
 }
 
 // settlements are new rows of settlement_daily, by column.
 type settlements struct{ merchants, payments, amounts []int64 }
 
-// compute adds up what merchants get: their payments less the fee, which is rounded for
-// each payment.
+// compute sums each merchant's payments, less the fee. The fee is rounded per payment.
 func (h *holder) compute(ctx context.Context, merchants []int64) (s settlements, err error) {
 	err = h.read(ctx, func(tx pgx.Tx) error {
 		s = settlements{}
@@ -155,9 +154,10 @@ func (h *holder) compute(ctx context.Context, merchants []int64) (s settlements,
 	return s, err
 }
 
-// write writes rows, all or none. It needs no claim: the statement carries its guard.
+// write writes the rows atomically. It needs no claim, because the statement checks the
+// fencing token of each row.
 func (h *holder) write(ctx context.Context, s settlements) error {
-	err := repeat(ctx, func() error {
+	err := retry(ctx, func() error {
 		return pgx.BeginFunc(ctx, h.DB, func(tx pgx.Tx) error {
 			written, err := tx.Exec(ctx, register, h.day, h.token, s.merchants, s.payments, s.amounts)
 			if err == nil && written.RowsAffected() < int64(len(s.merchants)) {
@@ -169,7 +169,7 @@ func (h *holder) write(ctx context.Context, s settlements) error {
 	if !errors.Is(err, fence.ErrStale) {
 		return err
 	}
-	// A claim fails as well, and tells whose fence is newer.
+	// A claim fails too, and its error includes the newer token.
 	if newer := h.claimed(ctx, func(pgx.Tx) error { return nil }); newer != nil {
 		return newer
 	}
@@ -178,5 +178,5 @@ func (h *holder) write(ctx context.Context, s settlements) error {
 
 // read runs fn in a transaction that writes nothing.
 func (h *holder) read(ctx context.Context, fn func(tx pgx.Tx) error) error {
-	return repeat(ctx, func() error { return pgx.BeginFunc(ctx, h.DB, fn) })
+	return retry(ctx, func() error { return pgx.BeginFunc(ctx, h.DB, fn) })
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// guard is the table batch_lock: for each lock's name the greatest fence that has come,
-// and in claimed_at when its holder was last heard of.
+// guard describes the table batch_lock. For each lock name, it stores the highest fencing
+// token seen and, in claimed_at, the time of the holder's last claim or heartbeat.
 var guard = fence.Guard{Dialect: fence.PostgreSQL, Table: "batch_lock"}
 
 //go:embed schema.sql
@@ -21,13 +21,13 @@ ON CONFLICT (day) DO NOTHING`
 
 	findRun = `SELECT state, version, attempt FROM batch_run WHERE day = $1`
 
-	// moveRun changes a run that is still where its reader found it. The version tells
-	// two visits to the same state apart.
+	// moveRun is a compare-and-swap on a run. The version distinguishes two visits to the same
+	// state.
 	moveRun = `UPDATE batch_run
 SET state = $4, version = version + 1, attempt = $5, error = coalesce($6, error), changed_at = now()
 WHERE day = $1 AND state = $2 AND version = $3`
 
-	// addToOwed is no statement to be carried out twice.
+	// addToOwed is not idempotent.
 	addToOwed = `UPDATE owed SET amount = amount + $2 *
 (SELECT coalesce(sum(amount), 0)::bigint FROM settlement_daily WHERE day = $1)`
 
@@ -40,7 +40,7 @@ WHERE day = $1 AND state = $2 AND version = $3`
 LEFT JOIN payment p ON p.merchant = m.id AND p.day = $1
 WHERE m.id = ANY ($2) ORDER BY m.id`
 
-	// register writes rows, and writes them again, but not over those of a newer holder.
+	// register inserts or overwrites rows, except rows written by a newer holder.
 	register = `INSERT INTO settlement_daily AS s (day, merchant, payments, amount, fence)
 SELECT $1, merchant, payments, amount, $2
 FROM unnest($3::bigint[], $4::bigint[], $5::bigint[]) AS new (merchant, payments, amount)

@@ -1,4 +1,4 @@
-// Package sandbox makes payments to try the batch on, in a schema of their own.
+// Package sandbox creates a temporary schema with sample payments for package batch.
 package sandbox
 
 import (
@@ -20,15 +20,15 @@ type Sandbox struct {
 	Schema string
 }
 
-// Size is how much a new Sandbox has of everything.
+// Size specifies how much sample data a new Sandbox has.
 type Size struct {
 	Days      []string
-	Merchants int // of which the last gets no payment; at least 2
+	Merchants int // at least 2; the last merchant gets no payments
 	Payments  int // per day
 }
 
-// New makes a schema in the database, with merchants and payments that are the same each
-// time. It fails if the schema exists. The caller must call Remove.
+// New creates a schema with deterministic merchants and payments. It fails if the schema
+// exists. The caller must call Remove.
 func New(ctx context.Context, dsn, schema string, size Size) (*Sandbox, error) {
 	s, err := create(ctx, dsn, schema)
 	if err != nil {
@@ -42,8 +42,8 @@ func New(ctx context.Context, dsn, schema string, size Size) (*Sandbox, error) {
 	return s, nil
 }
 
-// Copy makes a second schema with the same merchants and payments, of which nothing is
-// settled. The caller must call Remove.
+// Copy creates a second schema with the same merchants and payments, none of them settled. The
+// caller must call Remove.
 func (s *Sandbox) Copy(ctx context.Context) (*Sandbox, error) {
 	c, err := create(ctx, s.DSN, s.Schema+"_copy")
 	if err != nil {
@@ -66,19 +66,19 @@ func create(ctx context.Context, dsn, schema string) (*Sandbox, error) {
 	}
 	s := &Sandbox{Pool: pool, DSN: dsn, Schema: schema}
 	if _, err := s.Exec(ctx, "CREATE SCHEMA "+pgx.Identifier{schema}.Sanitize()); err != nil {
-		pool.Close() // the schema is not ours to remove
-		return nil, fmt.Errorf("make a schema to play in: %w", err)
+		pool.Close() // do not drop a schema that already existed
+		return nil, fmt.Errorf("create the sandbox schema: %w", err)
 	}
 	if _, err := s.Exec(ctx, batch.Schema()); err != nil {
 		s.Remove()
-		return nil, fmt.Errorf("make the tables: %w", err)
+		return nil, fmt.Errorf("create the tables: %w", err)
 	}
 	return s, nil
 }
 
-// Connect returns connections whose tables are those of a schema. The server ends those
-// that stand still in a transaction, for others may wait for it. The limit is 2 s
-// unless dsn sets idle_in_transaction_session_timeout.
+// Connect returns a connection pool that uses the tables of schema. PostgreSQL closes
+// connections that are idle in a transaction, because they may block other servers. The
+// timeout is 2 s unless dsn sets idle_in_transaction_session_timeout.
 func Connect(ctx context.Context, dsn, schema string) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
@@ -103,30 +103,30 @@ FROM unnest($1::text[]) WITH ORDINALITY d (day, n), generate_series(1, $3::int) 
 	return err
 }
 
-// Remove removes the schema, with all that is in it, and ends the connections.
+// Remove drops the schema with its tables, and closes the pool.
 func (s *Sandbox) Remove() {
-	// The context of the caller may have ended, and the schema must go all the same.
+	// The schema must be dropped even if the caller's context is done.
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	_, _ = s.Exec(ctx, "DROP SCHEMA "+pgx.Identifier{s.Schema}.Sanitize()+" CASCADE")
 	s.Close()
 }
 
-// A Result is what has come of all days.
+// A Result summarizes the settlement of all days.
 type Result struct {
 	Rows     int64 // in settlement_daily
-	Payments int64 // their sums
+	Payments int64 // summed over those rows, as is Amount
 	Amount   int64
 	Owed     int64
-	Digest   string // of each row but for its fence
+	Digest   string // of all rows, without the fence column
 }
 
-// String leaves out the digest.
+// String formats the result without its digest.
 func (r Result) String() string {
 	return fmt.Sprintf("%d rows with %d payments, sum %d, owed %d", r.Rows, r.Payments, r.Amount, r.Owed)
 }
 
-// Result returns what the tables have now.
+// Result summarizes the current contents of the tables.
 func (s *Sandbox) Result(ctx context.Context) (r Result, err error) {
 	err = s.QueryRow(ctx, `SELECT count(*), coalesce(sum(payments), 0)::bigint, coalesce(sum(amount), 0)::bigint,
 (SELECT amount FROM owed), md5(coalesce(string_agg(concat_ws(' ', day, merchant, payments, amount), ',' ORDER BY day, merchant), ''))

@@ -14,18 +14,26 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
+const introduction = `server-1 starts a job three times, under a lock on three in-memory nodes:
+  1. node-3 crashes and restarts without its data. The job keeps its lock and completes.
+  2. server-2 holds the lock. The job is skipped.
+  3. node-1 is down and node-2 hangs. There is no quorum, so the job does not run.
+The warnings and the error in the log are expected.
+`
+
 const (
 	ttl  = 10 * time.Second
-	rest = time.Second // after each step of the job, in which its lock is extended
+	rest = time.Second // pause after each step of the job, long enough for an extension
 )
 
-// job makes a label of a lock's name: settle of settle:2026-06-30.
+// job maps a lock name to a metric label of low cardinality: "settle:2026-06-30" becomes
+// "settle".
 func job(name string) string {
 	before, _, _ := strings.Cut(name, ":")
 	return before
 }
 
-// connect returns a client of its own for a server.
+// connect returns a new client. Each server has its own, as separate processes would.
 func connect(nodes []*redlocktest.Node, opts *redlock.Options) (*redlock.Client, error) {
 	conns := make([]node.Node, len(nodes))
 	for i, n := range nodes {
@@ -34,8 +42,9 @@ func connect(nodes []*redlocktest.Node, opts *redlock.Options) (*redlock.Client,
 	return redlock.NewFrom(conns, opts)
 }
 
-// tell makes happen what is to be seen.
-func tell(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error {
+// runScenario performs the three runs of the introduction. It returns an error if a run has an
+// unexpected result.
+func runScenario(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error {
 	nodes := redlocktest.Nodes(3)
 	server, err := connect(nodes, &redlock.Options{
 		Owner: "server-1", Trace: hooks, KeepAlive: redlock.KeepAliveOptions{Every: rest / 2},
@@ -50,7 +59,7 @@ func tell(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error 
 	}
 	defer other.Close()
 
-	// settle is a job with a span of its own, in which those of the lock are.
+	// settle runs the job in its own span, which becomes the parent of the lock's spans.
 	settle := func(day string, work func(context.Context) error) error {
 		ctx, span := tracer.Start(ctx, "settle "+day)
 		defer span.End()
@@ -61,7 +70,7 @@ func tell(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error 
 		return steps(ctx, func() {}, nodes[2].Down, func() { nodes[2].Forget(); nodes[2].Up() }, func() {})
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("run 1 did not complete: %w", err)
 	}
 
 	lock, err := other.TryAcquire(ctx, "settle:2026-06-30", ttl)
@@ -70,7 +79,7 @@ func tell(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error 
 	}
 	skipped := settle("2026-06-30", func(context.Context) error { return nil })
 	if !errors.Is(skipped, redlock.ErrHeld) {
-		return fmt.Errorf("%w: %w", errStory, skipped)
+		return unexpected(2, skipped, redlock.ErrHeld)
 	}
 	if err := lock.Release(ctx); err != nil {
 		return err
@@ -80,12 +89,19 @@ func tell(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error 
 	nodes[1].Hang()
 	failed := settle("2026-06-30", func(context.Context) error { return nil })
 	if !errors.Is(failed, redlock.ErrNoQuorum) {
-		return fmt.Errorf("%w: %w", errStory, failed)
+		return unexpected(3, failed, redlock.ErrNoQuorum)
 	}
 	return nil
 }
 
-// steps does one thing after the other, with time for an extension after each.
+func unexpected(run int, got, want error) error {
+	if got == nil {
+		return fmt.Errorf("run %d acquired the lock, want %w", run, want)
+	}
+	return fmt.Errorf("run %d returned %w, want %w", run, got, want)
+}
+
+// steps calls the functions in order and pauses after each.
 func steps(ctx context.Context, all ...func()) error {
 	for _, step := range all {
 		step()

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -15,8 +13,8 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 )
 
-// A printer keeps spans until they are printed. A program would have an exporter to its
-// collector in this place.
+// A printer collects spans in order to print them. A real program would export them to its
+// collector instead.
 type printer struct {
 	mu    sync.Mutex
 	spans []trace.ReadOnlySpan // guarded by mu
@@ -33,7 +31,7 @@ func (p *printer) ExportSpans(_ context.Context, spans []trace.ReadOnlySpan) err
 // Shutdown implements trace.SpanExporter.
 func (p *printer) Shutdown(context.Context) error { return nil }
 
-// print shows the spans in the order in which they began, each under its parent.
+// print prints the spans by start time, each under its parent.
 func (p *printer) print(out io.Writer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,24 +67,4 @@ func attributes(all []attribute.KeyValue) string {
 		words = append(words, name+"="+a.Value.Emit())
 	}
 	return strings.Join(words, " ")
-}
-
-// scrape prints the metrics that are neither zero nor part of a histogram.
-func scrape(ctx context.Context, out io.Writer, url string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
-		line := lines.Text()
-		if !strings.HasPrefix(line, "#") && !strings.Contains(line, "_bucket{") && !strings.HasSuffix(line, " 0") {
-			fmt.Fprintln(out, line)
-		}
-	}
-	return nil
 }
