@@ -1,12 +1,12 @@
-# Alerts for the metrics of package redlockprom and of the command's -metrics-file.
-# A failure sets off one of them, but for an outage that lasts until locks are lost: then
-# RedlockLockLost comes beside RedlockOutage, since the jobs that had them need a look.
+# Prometheus alerts for the metrics of package redlockprom and of the CLI's -metrics-file.
+# Each failure fires one alert. The exception is an outage that lasts until locks expire: it
+# fires both RedlockOutage and RedlockLockLost, because the affected jobs need checking.
 #
 #   promtool check rules docs/alerts.yaml
 #   promtool test rules docs/alerts_test.yaml
 #
-# go test -run Hour ./redlockprom shows that each comes in time, and no other, when real
-# clients meet the failure.
+# go test -run Hour ./redlockprom injects node and client failures, and checks that the
+# expected alert fires in time and that no other alert fires.
 groups:
   - name: redlock
     rules:
@@ -16,12 +16,12 @@ groups:
           unless
           sum by (job, instance) (increase(redlock_tries_total{result=~"ok|held"}[2m])) > 0
         for: 1m
-        keep_firing_for: 15m # where jobs try seldom
+        keep_firing_for: 15m # keeps firing between the attempts of infrequent jobs
         labels:
           severity: critical
         annotations:
           summary: No lock can be acquired on {{ $labels.instance }}
-          description: For two minutes no attempt has found a quorum of nodes that answer.
+          description: No attempt has reached a quorum of nodes in time for two minutes.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockoutage
 
       - alert: RedlockNoSpareNode
@@ -38,8 +38,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: If one more node fails, {{ $labels.instance }} gets no lock
-          description: "{{ $value }} nodes are down or have just restarted, which is as many as a quorum can do without."
+          summary: One more node failure will stop {{ $labels.instance }} from acquiring locks
+          description: "{{ $value }} nodes are down or excluded by the restart guard. The quorum cannot tolerate another failure."
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknosparenode
 
       - alert: RedlockNodeDown
@@ -54,7 +54,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} is down for {{ $labels.instance }}
-          description: It does not answer, or refuses commands. Nobody waits for it, and others can still fail.
+          description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
 
       - alert: RedlockNodeForgets
@@ -62,8 +62,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} has lost keys of locks that are held
-          description: It was flushed, evicts keys, or was restarted without its data. If others do so too, two clients can hold one lock.
+          summary: Node {{ $labels.node }} lost the keys of held locks
+          description: The node was flushed, evicted keys, or restarted without its data. If more nodes lose keys, two clients can hold the same lock.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodeforgets
 
       - alert: RedlockLockLost
@@ -71,13 +71,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has lost a lock that it held"
-          description: Another client may have worked at the same time.
+          summary: "{{ $labels.instance }} lost a lock while holding it"
+          description: Another client may have run the protected work concurrently.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocklocklost
 
       - alert: RedlockCallersWait
-        # With the label lock this is about each lock. Without it, another lock that is
-        # acquired on the same instance hides one that is not.
+        # With the lock label, this rule is evaluated per lock. Without the label, acquiring any lock
+        # on the same instance suppresses the alert.
         expr: |
           redlock_waiting > 0
           unless on (job, instance, lock)
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} callers on {{ $labels.instance }} wait for a lock, and none gets it"
-          description: Another client has held it, or taken it again and again, for ten minutes.
+          summary: "{{ $value }} callers on {{ $labels.instance }} are blocked waiting for a lock"
+          description: Another client has held or repeatedly reacquired the lock for ten minutes.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockcallerswait
 
       - alert: RedlockStaleWrite
@@ -97,14 +97,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} went on writing to {{ $labels.store }} without its lock"
-          description: The store has refused the write.
+          summary: "{{ $labels.instance }} tried to write to {{ $labels.store }} after losing its lock"
+          description: The store rejected the write because its fencing token was stale.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockstalewrite
 
       - alert: RedlockJobOverdue
-        # For jobs that run once a day on any of several machines. Of a name such as
-        # settle:2026-06-30 only what is before the colon counts. A job that was never done is
-        # overdue a day after the first try.
+        # For daily jobs that may run on any of several hosts. Lock names are grouped by the part
+        # before the first colon, so settle:2026-06-30 counts as settle. A job that has never
+        # succeeded is overdue 26 hours after its first attempt.
         expr: |
           time() - (
             max by (name) (label_replace(redlock_run_ended_timestamp_seconds{outcome="done"}, "name", "$1", "lock", "([^:]+).*"))
@@ -114,6 +114,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Job {{ $labels.name }} was last done {{ $value | humanizeDuration }} ago, or never
-          description: It was skipped, or it fails, on all machines.
+          summary: Job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}
+          description: The job was skipped or failed on every host.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue

@@ -1,12 +1,12 @@
-# What the other test cannot simulate, since no client of the library is part of it:
+# Rule tests for the cases that redlockprom/alerts_test.go does not simulate:
 #
 #   promtool test rules docs/alerts_test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-  - name: a job that one of two machines did yesterday, and none today
+  - name: a job that succeeded yesterday, but on neither host today
     interval: 1h
-    input_series: # the first machine has done it after an hour, the second one at the start
+    input_series: # host a last succeeded at 1h, and host b at 0h
       - series: redlock_run_ended_timestamp_seconds{instance="a", lock="nightly", outcome="done"}
         values: 0 3600x40
       - series: redlock_run_ended_timestamp_seconds{instance="b", lock="nightly", outcome="done"}
@@ -21,8 +21,8 @@ tests:
         exp_alerts:
           - exp_labels: {name: nightly, severity: critical}
             exp_annotations:
-              summary: Job nightly was last done 1d 3h 0m 0s ago, or never
-              description: It was skipped, or it fails, on all machines.
+              summary: Job nightly has not succeeded for 1d 3h 0m 0s
+              description: The job was skipped or failed on every host.
               runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue
 
   - name: a job that never succeeds, with a date in its name
@@ -43,7 +43,7 @@ tests:
         eval_time: 27h
         exp_samples: [{labels: '{alertname="RedlockJobOverdue", name="settle"}', value: 1}]
 
-  - name: an outage that jobs meet every five minutes
+  - name: an outage with one attempt every five minutes
     interval: 30s
     input_series:
       - series: redlock_tries_total{job="settle", instance="a", result="no_quorum"}
@@ -53,7 +53,7 @@ tests:
         eval_time: 22m
         exp_samples: [{labels: '{alertname="RedlockOutage", alertstate="firing", instance="a", job="settle", severity="critical"}', value: 16}]
 
-  - name: of three nodes, one restarts once on instance a, and again and again on instance b
+  - name: one of three nodes restarts once on instance a, and repeatedly on instance b
     interval: 1m
     input_series:
       - {series: 'redlock_node_up{instance="a", node="1"}', values: 1x20}
@@ -71,7 +71,7 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="RedlockNoSpareNode", instance="b"}', value: 1}]
 
-  - name: a store that refuses a write
+  - name: a store that rejects a write
     interval: 1m
     input_series:
       - series: redlock_stale_writes_total{job="settle", instance="a", store="ledger"}

@@ -18,15 +18,15 @@ type chart struct {
 	lines       []line
 }
 
-// palette is told apart also by those who see red and green alike.
+// palette is safe for red-green colour blindness.
 var palette = []color.RGBA{
 	{0, 114, 178, 255}, {230, 159, 0, 255}, {0, 158, 115, 255}, {213, 94, 0, 255},
 	{204, 121, 167, 255}, {86, 180, 233, 255}, {90, 90, 90, 255},
 }
 
-// draw draws the charts, two beside each other.
+// draw writes the charts to a PNG file, in two columns.
 func draw(charts []*chart, last time.Duration, file string) error {
-	const columns, width, height = 2, 15 * vg.Centimeter, 6.2 * vg.Centimeter
+	const columns, width, height = 2, 17 * vg.Centimeter, 6.2 * vg.Centimeter
 	rows := (len(charts) + columns - 1) / columns
 	canvas := vgimg.NewWith(vgimg.UseWH(columns*width, vg.Length(rows)*height), vgimg.UseDPI(110))
 	grid := vgdraw.Tiles{
@@ -34,11 +34,15 @@ func draw(charts []*chart, last time.Duration, file string) error {
 		PadTop: 3 * vg.Millimeter, PadBottom: 3 * vg.Millimeter, PadLeft: 3 * vg.Millimeter, PadRight: 5 * vg.Millimeter,
 	}
 	for i, c := range charts {
-		p, err := c.plot(last)
+		p, legend, err := c.plot(last)
 		if err != nil {
 			return err
 		}
-		p.Draw(grid.At(vgdraw.New(canvas), i%columns, i/columns))
+		// The legend has its own column, so that it cannot cover the data.
+		const legendWidth = 3.4 * vg.Centimeter
+		tile := grid.At(vgdraw.New(canvas), i%columns, i/columns)
+		p.Draw(vgdraw.Crop(tile, 0, -legendWidth, 0, 0))
+		legend.Draw(vgdraw.Crop(tile, tile.Size().X-legendWidth+3*vg.Millimeter, 0, 0, -7*vg.Millimeter))
 	}
 	f, err := os.Create(file)
 	if err != nil {
@@ -50,15 +54,15 @@ func draw(charts []*chart, last time.Duration, file string) error {
 	return f.Close()
 }
 
-func (c *chart) plot(last time.Duration) (*plot.Plot, error) {
-	p := plot.New()
+func (c *chart) plot(last time.Duration) (*plot.Plot, *plot.Legend, error) {
+	p, legend := plot.New(), plot.NewLegend()
 	p.Title.Text = c.title
 	p.Title.Padding = 2 * vg.Millimeter
 	p.X.Min, p.X.Max, p.Y.Min = 0, last.Seconds(), 0
 	p.X.Label.Text = "seconds"
-	p.Legend.Top = true
-	p.Legend.TextStyle.Font.Size = 9
-	p.Legend.Padding = 0.8 * vg.Millimeter
+	legend.Top, legend.Left = true, true
+	legend.TextStyle.Font.Size = 9
+	legend.Padding = 0.8 * vg.Millimeter
 	grid := plotter.NewGrid()
 	grid.Vertical.Color, grid.Horizontal.Color = color.Gray{230}, color.Gray{230}
 	p.Add(grid)
@@ -74,18 +78,21 @@ func (c *chart) plot(last time.Duration) (*plot.Plot, error) {
 		}
 		drawn, err := plotter.NewLine(points)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		drawn.Color, drawn.Width = palette[i%len(palette)], 1.2
 		p.Add(drawn)
 		if len(c.lines) <= len(palette) {
-			p.Legend.Add(l.name, drawn)
+			legend.Add(l.name, drawn)
 		}
 	}
+	if len(c.lines) > len(palette) { // colours repeat, so they cannot identify a series
+		legend.Add(fmt.Sprintf("%d series", len(c.lines)))
+	}
 	p.X.Min, p.X.Max = 0, last.Seconds()
-	p.Y.Min, p.Y.Max = 0, max(most*1.45, 1e-3) // room for the legend
+	p.Y.Min, p.Y.Max = 0, max(most*1.1, 1e-3)
 	p.Y.Tick.Marker = ticks{c.unit}
-	return p, nil
+	return p, &legend, nil
 }
 
 // ticks writes values in the panel's unit.

@@ -1,10 +1,9 @@
-// Command dashboard draws the panels of docs/dashboard.json with what a Prometheus has
-// recorded, where there is no Grafana. It made the picture of the runbook:
+// Command dashboard renders the panels of docs/dashboard.json as a PNG, using data from
+// Prometheus. It does not need Grafana. To regenerate the runbook's picture, let Prometheus
+// scrape 127.0.0.1:9151 every second and run:
 //
 //	go run ./chaos -backend process -nodes 3 -clients 3 -duration 100s -metrics 127.0.0.1:9151
 //	go run ./bench/dashboard -prometheus http://127.0.0.1:9090 -last 2m -out docs/pictures/dashboard.png
-//
-// with a Prometheus that scrapes the first address each second.
 package main
 
 import (
@@ -17,11 +16,11 @@ import (
 )
 
 func main() {
-	file := flag.String("dashboard", "docs/dashboard.json", "the dashboard's `file`")
-	server := flag.String("prometheus", "http://127.0.0.1:9090", "`URL` of a Prometheus")
-	end := flag.Int64("end", time.Now().Unix(), "time at the right edge, in seconds since 1970")
-	last := flag.Duration("last", time.Hour, "length of the time shown")
-	out := flag.String("out", "dashboard.png", "the picture's `file`")
+	file := flag.String("dashboard", "docs/dashboard.json", "Grafana dashboard `file`")
+	server := flag.String("prometheus", "http://127.0.0.1:9090", "`URL` of the Prometheus server")
+	end := flag.Int64("end", time.Now().Unix(), "end of the time range, as Unix time in seconds")
+	last := flag.Duration("last", time.Hour, "length of the time range")
+	out := flag.String("out", "dashboard.png", "output PNG `file`")
 	flag.Parse()
 	if err := run(*file, &source{*server, time.Unix(*end, 0), *last}, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "dashboard:", err)
@@ -29,7 +28,7 @@ func main() {
 	}
 }
 
-// A panel is as much of Grafana's as is drawn.
+// A panel holds the fields of a Grafana panel that this command draws.
 type panel struct {
 	Title       string
 	FieldConfig struct{ Defaults struct{ Unit string } }
