@@ -1,6 +1,6 @@
 package main
 
-// Settings that several runs have.
+// Settings shared by several runs.
 var (
 	threeAttempts = Setting{Nodes: 3, Attempts: 3}
 	threeLeased   = Setting{Nodes: 3, Attempts: 3, Leased: true}
@@ -13,64 +13,64 @@ var (
 // A Group is a part of the table.
 type Group struct {
 	Title   string
-	Refuted bool // all of its runs are expected to be refuted; else all must hold
+	Refuted bool // whether every run must find a counterexample, or none may
 	Runs    []Run
 }
 
 // Catalog returns all runs.
 func Catalog() []Group {
 	return []Group{
-		{"The algorithm, which must hold:", false, algorithm},
-		{"Weaker variants, which must be refuted:", true, weaker},
-		{"Beyond the assumptions, where the algorithm must be refuted:", true, beyond},
+		{"The algorithm (no counterexample expected):", false, algorithm},
+		{"Deliberately weakened variants (counterexamples expected):", true, weaker},
+		{"The algorithm with an assumption deliberately broken (counterexamples expected):", true, beyond},
 	}
 }
 
 var algorithm = []Run{
-	{Name: "any-time", Setting: threeAttempts, Shows: "keys may vanish at any instant: fences need no exclusion"},
-	{Name: "any-time-apart", Setting: Setting{Nodes: 3, Attempts: 3, Clocks: apart}, Shows: "the same with clocks that disagree"},
-	{Name: "any-time-doubled", Setting: Setting{Nodes: 3, Attempts: 3, Doubled: 1}, Shows: "the same with a command that is delivered twice"},
-	{Name: "leased", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart}, Shows: "all theorems, where the lock itself is right"},
-	{Name: "leased-doubled", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Doubled: 1}, Shows: "a command that is delivered twice"},
-	{Name: "leased-stripe", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Others: 2}, Shows: "other names count in the same stripe"},
-	{Name: "leased-four", Setting: Setting{Nodes: 3, Attempts: 4, Leased: true}, Shows: "one more attempt"},
+	{Name: "any-time", Setting: threeAttempts, Shows: "keys may expire at any time: tokens do not depend on mutual exclusion"},
+	{Name: "any-time-apart", Setting: Setting{Nodes: 3, Attempts: 3, Clocks: apart}, Shows: "any-time with skewed clocks"},
+	{Name: "any-time-doubled", Setting: Setting{Nodes: 3, Attempts: 3, Doubled: 1}, Shows: "any-time with a duplicated command"},
+	{Name: "leased", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart}, Shows: "all four properties, when no key expires early"},
+	{Name: "leased-doubled", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Doubled: 1}, Shows: "a duplicated command"},
+	{Name: "leased-stripe", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Others: 2}, Shows: "other locks share the fencing counter"},
+	{Name: "leased-four", Setting: Setting{Nodes: 3, Attempts: 4, Leased: true}, Shows: "four attempts"},
 	{Name: "leased-five-nodes", Setting: Setting{Nodes: 5, Attempts: 3, Leased: true}, Shows: "five nodes"},
-	{Name: "doubled", Setting: Setting{Nodes: 3, Attempts: 2, Clocks: apart, Doubled: 2}, Shows: "two commands that are delivered twice"},
-	{Name: "stripe", Setting: Setting{Nodes: 3, Attempts: 2, Clocks: apart, Others: 3}, Shows: "other names count in the same stripe"},
-	{Name: "even", Setting: Setting{Nodes: 4, Attempts: 2, Clocks: apart}, Shows: "four nodes, of which three are a quorum"},
+	{Name: "doubled", Setting: Setting{Nodes: 3, Attempts: 2, Clocks: apart, Doubled: 2}, Shows: "two duplicated commands"},
+	{Name: "stripe", Setting: Setting{Nodes: 3, Attempts: 2, Clocks: apart, Others: 3}, Shows: "other locks share the fencing counter"},
+	{Name: "even", Setting: Setting{Nodes: 4, Attempts: 2, Clocks: apart}, Shows: "four nodes with a quorum of three"},
 	{Name: "five-nodes", Setting: Setting{Nodes: 5, Attempts: 2, Clocks: apart}, Shows: "five nodes"},
-	{Name: "five-forget", Setting: Setting{Nodes: 5, Attempts: 2, Forgets: 2}, Shows: "two of five forget: right where A5 holds"},
-	{Name: "forget", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 1}, Shows: "one of three forgets: right where A5 holds"},
-	{Name: "forget-twice", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 2}, Full: true, Shows: "the same, once more"},
-	{Name: "forget-between", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 1, When: betweenAttempts}, Regardless: true, Shows: "a node forgets within A5, between attempts: always right"},
-	{Name: "slack", Setting: threeRenewed, Regardless: true, Shows: "extensions and heals teach: nodes forget as A2 allows, always right"},
-	{Name: "spread", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart, Forgets: 1, When: withinKeys, Spread: true}, Regardless: true, Claims: order, Shows: "not-extended, once the fence has been spread to all nodes: always right"},
-	{Name: "clocks", Setting: Setting{Nodes: 3, Attempts: 2, Forgets: 4, Clocks: right}, Regardless: true, Claims: order, Shows: "all counters are lost, and right clocks keep the order"},
-	{Name: "clocks-three", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 3, Clocks: right}, Regardless: true, Claims: order, Full: true, Shows: "the same with one more attempt"},
-	{Name: "raise-fence", Setting: threeRestored, Regardless: true, Claims: order, Shows: "all counters are lost, and RaiseFence gives the order back"},
+	{Name: "five-forget", Setting: Setting{Nodes: 5, Attempts: 2, Forgets: 2}, Shows: "two of five nodes lose their data: correct whenever A5 holds"},
+	{Name: "forget", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 1}, Shows: "one of three nodes loses its data: correct whenever A5 holds"},
+	{Name: "forget-twice", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 2}, Full: true, Shows: "forget with a second data loss"},
+	{Name: "forget-between", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 1, When: betweenAttempts}, Regardless: true, Shows: "a data loss within A5, between attempts: always correct"},
+	{Name: "slack", Setting: threeRenewed, Regardless: true, Shows: "extensions and repairs raise counters, so data loss within A2 is safe"},
+	{Name: "spread", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart, Forgets: 1, When: withinKeys, Spread: true}, Regardless: true, Claims: order, Shows: "not-extended, after the token has reached all nodes: always correct"},
+	{Name: "clocks", Setting: Setting{Nodes: 3, Attempts: 2, Forgets: 4, Clocks: right}, Regardless: true, Claims: order, Shows: "all counters are lost, and correct clocks preserve the order"},
+	{Name: "clocks-three", Setting: Setting{Nodes: 3, Attempts: 3, Forgets: 3, Clocks: right}, Regardless: true, Claims: order, Full: true, Shows: "clocks with three attempts"},
+	{Name: "raise-fence", Setting: threeRestored, Regardless: true, Claims: order, Shows: "all counters are lost, and RaiseFence restores the order"},
 }
 
 var weaker = []Run{
-	{Name: "W1-greatest", Setting: threeLeased, Rules: Rules{Fence: greatest}, Shows: "counters only, and the greatest number of a quorum is the fence"},
-	{Name: "W2-greatest-clocks", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart}, Rules: Rules{Fence: greatest}, Shows: "the same with numbers from clocks"},
-	{Name: "W3-raised", Setting: twoAttempts, Rules: Rules{Fence: raised, AnyKey: true}, Shows: "the greatest, after a quorum has raised its counters to it"},
-	{Name: "W3-raised-leased", Setting: threeLeased, Rules: Rules{Fence: raised, AnyKey: true}, Shows: "the same where the lock itself is right"},
-	{Name: "W4-raised-own", Setting: twoAttempts, Rules: Rules{Fence: raised}, Shows: "raised only where the key is still there"},
-	{Name: "W5-raised-above", Setting: Setting{Nodes: 3, Attempts: 2, Doubled: 1}, Rules: Rules{Fence: raised, Above: true}, Shows: "and counting only nodes that gave no greater number"},
+	{Name: "W1-greatest", Setting: threeLeased, Rules: Rules{Fence: greatest}, Shows: "the token is the highest counter in a quorum"},
+	{Name: "W2-greatest-clocks", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart}, Rules: Rules{Fence: greatest}, Shows: "W1 with clocks as lower bounds"},
+	{Name: "W3-raised", Setting: twoAttempts, Rules: Rules{Fence: raised, AnyKey: true}, Shows: "the token is the highest counter, written back to a quorum"},
+	{Name: "W3-raised-leased", Setting: threeLeased, Rules: Rules{Fence: raised, AnyKey: true}, Shows: "W3 when no key expires early"},
+	{Name: "W4-raised-own", Setting: twoAttempts, Rules: Rules{Fence: raised}, Shows: "W3, writing back only to nodes that still have the key"},
+	{Name: "W5-raised-above", Setting: Setting{Nodes: 3, Attempts: 2, Doubled: 1}, Rules: Rules{Fence: raised, Above: true}, Shows: "W4, counting only nodes that issued no higher number"},
 	{Name: "W6-no-increment", Setting: twoAttempts, Rules: Rules{Repeats: true}, Shows: "max(counter, floor) without + 1"},
 	{Name: "W7-half", Setting: Setting{Nodes: 4, Attempts: 2}, Rules: Rules{Quorum: 2}, Shows: "half of the nodes as a quorum"},
-	{Name: "W8-any-key", Setting: threeLeased, Rules: Rules{AnyKey: true}, Shows: "a second round that does not ask for the key"},
-	{Name: "W9-expiry", Setting: oneForgets, Rules: Rules{Expires: true}, Regardless: true, Shows: "counters with a TTL, where clocks are no help"},
-	{Name: "W11-heal-only", Setting: threeRenewed, Rules: Rules{HealOnly: true}, Regardless: true, Shows: "a heal that does not raise the counter"},
-	{Name: "extend-only", Setting: threeRenewed, Rules: Rules{ExtendOnly: true}, Regardless: true, Shows: "an extension that does not raise the counter"},
-	{Name: "raise-less", Setting: threeRestored, Regardless: true, Rules: Rules{RaiseLess: true}, Claims: order, Shows: "RaiseFence on one node less than a quorum"},
-	{Name: "agree-less", Setting: Setting{Nodes: 5, Attempts: 2}, Rules: Rules{Agree: 2}, Shows: "a number that one node less than a quorum gave"},
+	{Name: "W8-any-key", Setting: threeLeased, Rules: Rules{AnyKey: true}, Shows: "the second round does not check the lock key"},
+	{Name: "W9-expiry", Setting: oneForgets, Rules: Rules{Expires: true}, Regardless: true, Shows: "counters expire, and clocks do not advance"},
+	{Name: "W11-heal-only", Setting: threeRenewed, Rules: Rules{HealOnly: true}, Regardless: true, Shows: "a repair does not raise the counter"},
+	{Name: "extend-only", Setting: threeRenewed, Rules: Rules{ExtendOnly: true}, Regardless: true, Shows: "an extension does not raise the counter"},
+	{Name: "raise-less", Setting: threeRestored, Regardless: true, Rules: Rules{RaiseLess: true}, Claims: order, Shows: "RaiseFence waits for one node fewer than a quorum"},
+	{Name: "agree-less", Setting: Setting{Nodes: 5, Attempts: 2}, Rules: Rules{Agree: 2}, Shows: "one node fewer than a quorum agrees on the token"},
 }
 
 var beyond = []Run{
-	{Name: "W10-forget", Setting: oneForgets, Regardless: true, Claims: order, Shows: "order although more nodes forget than A5 allows"},
-	{Name: "W12-forget-distinct", Setting: oneForgets, Regardless: true, Claims: distinct, Shows: "unlike fences although a node forgets between two numbers"},
-	{Name: "not-extended", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart, Forgets: 1, When: withinKeys}, Regardless: true, Claims: order, Shows: "a node forgets as A2 allows, but before the others know the fence"},
-	{Name: "two-holders", Setting: twoAttempts, Claims: exclusion, Shows: "keys vanish early: two holders, whose fences any-time shows to be right"},
-	{Name: "late-grant", Setting: twoAttempts, Claims: succession, Shows: "keys vanish early: an attempt that began first is granted after a newer one"},
+	{Name: "W10-forget", Setting: oneForgets, Regardless: true, Claims: order, Shows: "more nodes lose their data than A5 allows: tokens can decrease"},
+	{Name: "W12-forget-distinct", Setting: oneForgets, Regardless: true, Claims: distinct, Shows: "a node loses its data between two grants: tokens can repeat"},
+	{Name: "not-extended", Setting: Setting{Nodes: 3, Attempts: 3, Leased: true, Clocks: apart, Forgets: 1, When: withinKeys}, Regardless: true, Claims: order, Shows: "a data loss within A2, before the other nodes have the token"},
+	{Name: "two-holders", Setting: twoAttempts, Claims: exclusion, Shows: "keys expire early: two holders, with valid tokens (see any-time)"},
+	{Name: "late-grant", Setting: twoAttempts, Claims: succession, Shows: "keys expire early: an older attempt is granted after a newer one"},
 }

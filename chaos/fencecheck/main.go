@@ -1,14 +1,16 @@
-// Command fencecheck checks the algorithm that gives locks their fences, in every order in which a few
-// attempts, messages and faults can follow each other. It knows a model of the algorithm, not the code.
+// Command fencecheck is a model checker for the fencing token algorithm. It explores every
+// interleaving of a few attempts, messages and faults. It checks a model, not the library's
+// code.
 //
-//	go run ./chaos/fencecheck                all runs that take about a minute together
-//	go run ./chaos/fencecheck -list          what each of them shows
-//	go run ./chaos/fencecheck -run leased    those whose name matches
-//	go run ./chaos/fencecheck -full          those with up to 16 million states too
+//	go run ./chaos/fencecheck                the default runs, in about a minute
+//	go run ./chaos/fencecheck -list          describe each run
+//	go run ./chaos/fencecheck -run leased    the runs whose name matches
+//	go run ./chaos/fencecheck -full          include the runs with up to 16 million states
 //
-// The algorithm must hold, and weaker variants of it must be refuted: that shows that the checker finds what
-// is wrong. The exit status is 0 if all runs ended like that, 1 if one did not, 2 if the program could not
-// run.
+// The algorithm must have no counterexample. Each weakened variant must have one, which
+// validates the checker. The last line is PASS (exit status 0) if every run has the expected
+// result, and FAIL (exit status 1) otherwise. An interrupted check and a usage error exit with
+// status 2.
 package main
 
 import (
@@ -34,7 +36,7 @@ func main() {
 	status, err := s.run(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "fencecheck:", err)
+		fmt.Println("\nFAIL: the check did not finish:", err)
 		status = exitCannotRun
 	}
 	os.Exit(status)

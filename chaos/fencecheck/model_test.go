@@ -74,7 +74,7 @@ func replay(r *Run, steps []step) []walk {
 
 func TestAShortestTraceIsReadable(t *testing.T) {
 	found := searched(t, Run{Setting: threeLeased, Rules: Rules{Fence: greatest}})
-	require.Equal(t, "n1:A=1  A gives up  n1:B=2  n2:B=1  B granted 2  B ends  n2:C=2  n3:C=1  C granted 2", written(found.trace))
+	require.Equal(t, "n1:A=1  A aborts  n1:B=2  n2:B=1  B granted 2  B releases  n2:C=2  n3:C=1  C granted 2", written(found.trace))
 }
 
 // What the model notes for the theorems must say the same as the theorems themselves, in runs that hold and

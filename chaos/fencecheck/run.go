@@ -1,54 +1,53 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A Run asks whether claims hold for an algorithm in a setting.
+// A Run checks properties of one variant of the algorithm in one setting.
 type Run struct {
 	Name  string
-	Shows string // in a few words
+	Shows string // description for -list
 	Setting
 	Rules
 	Claims     claims // 0: all that the setting allows
-	Regardless bool   // order and distinct are claimed also where nodes forget more than A5 allows
+	Regardless bool   // check order and distinct even if nodes lose more data than A5 allows
 	Full       bool   // has many millions of states: only with -full, or by name
 }
 
-// A Setting is what may happen. In each, attempts begin at any time, commands arrive at any time after they
-// were sent or never, also when their attempt is over, and clients hear the replies in any order or never.
+// A Setting defines the possible events. In every setting, attempts start at any time, and
+// commands and replies may be lost, reordered, or delayed beyond the end of their attempt.
 type Setting struct {
 	Nodes    int
 	Attempts int
 	Clocks   clocks
-	// Leased keeps a node's key until the attempt that set it is over, as A1 and A2 promise. Without it, keys
-	// vanish at any instant.
+	// Leased keeps a node's key until its attempt has ended, as A1 and A2 guarantee. Otherwise
+	// keys may expire at any time.
 	Leased  bool
-	Renewed bool // holders extend their lock, and heal it
-	// Restored has a client call RaiseFence with the greatest fence so far after nodes have forgotten, before
-	// the next attempt. The call counts as one.
+	Renewed bool // holders extend and repair their lock
+	// Restored makes a client call RaiseFence with the highest token so far, after nodes have
+	// lost their data and before the next attempt. The call counts as an attempt.
 	Restored bool
 
-	Doubled int // number of commands that nodes carry out once more
-	Others  int // number of times that a node gives a number to another name of the stripe
-	Forgets int // number of times that a node forgets all it had
+	Doubled int // number of commands that are delivered twice
+	Others  int // number of tokens issued to other locks that share the counter
+	Forgets int // number of times that a node loses all its data
 	When    when
-	Spread  bool // all nodes have heard of a fence above what they were asked for, before anything else happens
+	Spread  bool // a token above the requested lower bound reaches all nodes before any other event
 }
 
-// clocks are what the clients' wall clocks show. The checker has small numbers instead of microseconds.
+// clocks models the clients' wall clocks, with small numbers instead of microseconds.
 type clocks uint8
 
 const (
-	equal clocks = iota // they stand still: only the counters make numbers grow
+	equal clocks = iota // constant, so only the counters increase tokens
 	apart               // each attempt's clock is behind or ahead
 	right               // ahead of every fence so far
 )
 
-// when says when nodes may forget.
+// when restricts the times at which nodes may lose their data.
 type when uint8
 
 const (
@@ -58,9 +57,10 @@ const (
 	withinKeys           // while a quorum of other nodes has the holder's key, as A2 allows
 )
 
-// Rules are what an algorithm does differently from that of the lock, which is the zero value: a node gives
-// max(counter + 1, floor), and the fence is a number that a quorum gave. If the first quorum did not give
-// the same one, each node that still has the key gives another number, above all those that the client saw.
+// Rules describe how a variant differs from the library's algorithm, which is the zero value.
+// In that algorithm, a node returns max(counter + 1, floor), and the token is a number that a
+// quorum returned. If the first quorum disagrees, each node that still has the key returns a
+// new number above all the numbers that the client has seen.
 type Rules struct {
 	Fence      fenceRule
 	Above      bool // Raised: a node counts only if it had not itself given a greater number
@@ -91,15 +91,15 @@ func (s Setting) String() string {
 			parts = append(parts, text)
 		}
 	}
-	add(s.Clocks == apart, "clocks apart")
-	add(s.Clocks == right, "clocks right")
-	add(s.Spread, "fences spread")
-	add(s.Leased, "leased")
-	add(s.Renewed, "renewed")
+	add(s.Clocks == apart, "skewed clocks")
+	add(s.Clocks == right, "correct clocks")
+	add(s.Spread, "token on all nodes")
+	add(s.Leased, "no early expiry")
+	add(s.Renewed, "extensions")
 	add(s.Restored, "RaiseFence")
-	add(s.Doubled > 0, fmt.Sprintf("%d x doubled", s.Doubled))
-	add(s.Others > 0, fmt.Sprintf("%d x other names", s.Others))
-	add(s.Forgets > 0, fmt.Sprintf("%d x forgets", s.Forgets)+[]string{"", " between attempts", " once extended", " within A2"}[s.When])
+	add(s.Doubled > 0, words.Plural(s.Doubled, "duplicate"))
+	add(s.Others > 0, words.Plural(s.Others, "token")+" for other locks")
+	add(s.Forgets > 0, words.Plural(s.Forgets, "wipe")+[]string{"", " between attempts", " after an extension", " within A2"}[s.When])
 	return strings.Join(parts, ", ")
 }
 
@@ -122,7 +122,7 @@ func (r *Run) agree() int {
 // keepers returns how many nodes must keep a fence by A5.
 func (r *Run) keepers() int { return r.Nodes - r.quorum() + 1 }
 
-// claims returns what is checked.
+// claims returns the properties to check.
 func (r *Run) claims() claims {
 	switch {
 	case r.Claims != 0:

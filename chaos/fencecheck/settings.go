@@ -8,26 +8,29 @@ import (
 	"regexp"
 )
 
-// settings are what the flags say.
+// settings holds the parsed flags.
 type settings struct {
 	out io.Writer // results
 	err io.Writer // progress and errors
 
-	groups []Group // with the runs that are to be checked
-	limit  int     // number of states after which a run is given up
+	groups []Group // only the selected runs
+	limit  int     // maximum number of states per run
 	list   bool
 }
 
-const usage = `Checks the algorithm of fences in every order of events: go run ./chaos/fencecheck [flags]
+const usage = `Usage: go run ./chaos/fencecheck [flags]
 
-  go run ./chaos/fencecheck -list          what each run shows
-  go run ./chaos/fencecheck -run leased    runs whose name matches
-  go run ./chaos/fencecheck -run '^W'      the weaker variants, each with a shortest trace that refutes it
-  go run ./chaos/fencecheck -full          the runs with up to 16 million states too, in 1.2 GB
+Explores every interleaving of attempts, messages and faults in a model of the fencing token
+algorithm. Weakened variants must produce a counterexample, which validates the checker.
+
+  go run ./chaos/fencecheck -list          describe each run
+  go run ./chaos/fencecheck -run leased    check the runs whose name matches
+  go run ./chaos/fencecheck -run '^W'      print a shortest counterexample for each W variant
+  go run ./chaos/fencecheck -full          include runs of up to 16 million states (needs 1.2 GB)
 
 `
 
-// parse reads the command line. If done, the program is over with the status.
+// parse parses the command line. If done is true, the program must exit with status.
 func parse(args []string, out, errs io.Writer) (s *settings, status int, done bool) {
 	s = &settings{out: out, err: errs}
 	flags := flag.NewFlagSet("fencecheck", flag.ContinueOnError)
@@ -35,13 +38,13 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.Usage = func() {
 		fmt.Fprint(errs, usage)
 		flags.PrintDefaults()
-		fmt.Fprint(errs, "\nExit status: 0 as expected, 1 a run was not, 2 could not run.\n")
+		fmt.Fprint(errs, "\nExit status: 0 PASS, 1 FAIL (a run had an unexpected result), 2 usage error or interrupted.\n")
 	}
 	var pattern string
 	var full bool
-	flags.StringVar(&pattern, "run", "", "only runs whose name matches this regular `expression`, the large ones too")
-	flags.IntVar(&s.limit, "states", 40_000_000, "number of states after which a run ends; a million takes about 75 MB")
-	flags.BoolVar(&full, "full", false, "check the large runs too")
+	flags.StringVar(&pattern, "run", "", "check only the runs whose name matches this regular `expression`, including large runs")
+	flags.IntVar(&s.limit, "states", 40_000_000, "maximum number of states per run; a million states need about 75 MB")
+	flags.BoolVar(&full, "full", false, "include the large runs")
 	flags.BoolVar(&s.list, "list", false, "list the runs")
 	err := flags.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
@@ -51,13 +54,14 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 		return nil, exitCannotRun, true
 	}
 	if err := s.choose(pattern, full || s.list, flags.Args()); err != nil {
-		fmt.Fprintf(errs, "fencecheck: %v; -h helps\n", err)
+		fmt.Fprintf(errs, "fencecheck: %v; run with -h for usage\n", err)
 		return nil, exitCannotRun, true
 	}
 	return s, 0, false
 }
 
-// choose keeps the runs that match. Without a pattern it leaves the large ones out, unless full.
+// choose selects the runs that match pattern. Without a pattern, it omits the large runs
+// unless full is true.
 func (s *settings) choose(pattern string, full bool, rest []string) error {
 	if len(rest) > 0 {
 		return fmt.Errorf("unknown argument %q", rest[0])

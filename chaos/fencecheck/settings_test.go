@@ -19,12 +19,12 @@ func TestTheExitStatusSaysWhetherRunsEndedAsExpected(t *testing.T) {
 		status  int
 		says    string
 	}{
-		{right, false, 1e6, exitAsExpected, "yes         holds: order, distinct"},
+		{right, false, 1e6, exitAsExpected, "holds: order, distinct\n"},
 		{right, true, 1e6, exitUnexpected, "UNEXPECTED, holds"},
 		{wrong, true, 1e6, exitAsExpected, "\n    n1:A=1  n2:A=1  A granted 1  n1:B=1  n2:B=1  B granted 1\n"},
-		{wrong, false, 1e6, exitUnexpected, "UNEXPECTED, refuted: order, distinct"},
+		{wrong, false, 1e6, exitUnexpected, "UNEXPECTED, violates: order, distinct"},
 		{wrong, true, 5, exitUnexpected, "UNEXPECTED, holds"}, // not found in so few states
-		{right, false, 5, exitAsExpected, "steps"},
+		{right, false, 5, exitAsExpected, "1 stopped at the -states limit"},
 	} {
 		var out bytes.Buffer
 		s := settings{out: &out, err: io.Discard, limit: c.limit, groups: []Group{{"", c.refuted, []Run{c.run}}}}
@@ -32,6 +32,8 @@ func TestTheExitStatusSaysWhetherRunsEndedAsExpected(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c.status, status, out.String())
 		require.Contains(t, out.String(), c.says)
+		verdict := map[int]string{exitAsExpected: "PASS", exitUnexpected: "FAIL"}[status]
+		require.Regexp(t, `\n`+verdict+`: .*\n$`, out.String())
 	}
 }
 

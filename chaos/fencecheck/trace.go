@@ -5,17 +5,21 @@ import (
 	"strings"
 )
 
-// legend explains the words of the table.
-const legend = `order       a fence is greater than those of all locks that were granted before its attempt began
-distinct    no two locks have the same fence
-succession  a fence is greater than those of all locks that are over
-exclusion   there is one holder at a time
+// legend explains the terms of the output.
+const legend = `Model check of the fencing token algorithm. Properties:
+  order       a token is higher than those of all locks granted before its attempt started
+  distinct    no two locks have the same token
+  succession  a token is higher than those of all locks that have ended
+  exclusion   there is at most one holder at a time
 
-n1:A=2      node 1 gives attempt A the number 2, with the key or, when A asks again, for the key that it has
-n1:A>=2     node 1 raises its counter to 2, if it is less
+Notation (docs/guarantees.md defines the assumptions A2 and A5):
+  n1:A=2       node 1 issues the number 2 to attempt A, in the first round or in a retry
+  n1:A>=2      node 1 raises its counter to at least 2 for attempt A
+  A granted 2  attempt A acquires the lock with token 2
+  wipe         a node loses all its data
 `
 
-// written returns the steps as a line that people can follow.
+// written formats a trace on one line.
 func written(steps []step) string {
 	words := make([]string, len(steps))
 	for i, s := range steps {
@@ -32,17 +36,17 @@ func (s step) String() string {
 	case raises:
 		return fmt.Sprintf("%s:%s>=%d", node, name, s.number)
 	case settles:
-		return fmt.Sprintf("%s asks again for %d", name, s.number)
+		return fmt.Sprintf("%s retries with %d", name, s.number)
 	case grants:
 		return fmt.Sprintf("%s granted %d", name, s.number)
 	case releases:
-		return name + " ends"
+		return name + " releases"
 	case givesUp:
-		return name + " gives up"
+		return name + " aborts"
 	case extends:
 		return fmt.Sprintf("%s:%s extended, counter %d", node, name, s.number)
 	case heals:
-		return fmt.Sprintf("%s:%s healed, counter %d", node, name, s.number)
+		return fmt.Sprintf("%s:%s repaired, counter %d", node, name, s.number)
 	case restores:
 		return fmt.Sprintf("%s raises to %d", name, s.number)
 	case restored:
@@ -50,7 +54,7 @@ func (s step) String() string {
 	case counts:
 		return fmt.Sprintf("%s:other=%d", node, s.number)
 	case forgets:
-		return node + " forgets"
+		return node + " wiped"
 	}
 	panic(fmt.Sprintf("step %d has no text", s.kind))
 }

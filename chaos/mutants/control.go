@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// A control shows that what was found with a mutant is the mutant's doing: the unchanged lock must pass
-// the same trial with the same seeds.
+// A control confirms that the mutant caused a finding: the unmodified library must pass the
+// same trial with the same seeds.
 type control struct {
 	clean *program
 
@@ -21,7 +21,7 @@ type run struct {
 	first, last int
 }
 
-// check returns an error if the unchanged lock does not pass either.
+// check returns an error if the unmodified library fails too.
 func (c *control) check(ctx context.Context, r *result) error {
 	if err := c.once(ctx, run{r.trial, 0, r.trial.seeds(leastSeeds)}); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (c *control) check(ctx context.Context, r *result) error {
 	return nil
 }
 
-// once carries out a run, unless that was done before.
+// once performs a run and caches its result.
 func (c *control) once(ctx context.Context, what run) error {
 	c.mu.Lock()
 	f := c.runs[what]
@@ -50,5 +50,5 @@ func (c *control) run(ctx context.Context, what run) error {
 	if err != nil || r.found == nil {
 		return err
 	}
-	return fmt.Errorf("the unchanged lock does not pass %s with seed %d: %s: %s", what.trial, r.found.seed, r.found.check, r.found.why)
+	return fmt.Errorf("the unmodified library fails %s with seed %d: %s: %s", what.trial, r.found.seed, r.found.check, r.found.why)
 }

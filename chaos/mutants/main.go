@@ -1,19 +1,20 @@
-// Command mutants plants bugs in the lock, one at a time, and shows that the chaos suite finds each of
-// them. A mutant that survives shows a gap in the suite.
+// Command mutants is a mutation tester. It injects bugs (mutants) into the library, one at a
+// time, and checks that the test suite detects (kills) each of them. A surviving mutant shows
+// a gap in the suite.
 //
-//	go run ./chaos/mutants              all of them
-//	go run ./chaos/mutants -list        what they break, and which checks may find it
-//	go run ./chaos/mutants -check       report those that are stale or do not compile
-//	go run ./chaos/mutants -run undo    those whose name matches
+//	go run ./chaos/mutants              run all mutants
+//	go run ./chaos/mutants -list        describe each mutant and the checks that may kill it
+//	go run ./chaos/mutants -check       report mutants that are stale or do not compile
+//	go run ./chaos/mutants -run undo    run the mutants whose name matches
 //
-// It does not change the repository's files: mutants are built with go build -overlay. The exit status is
-// 0 if every mutant was killed, 1 if one survived or was not reached, 2 if the program could not run: a
-// mutant does not fit the source any more, or the suite finds something in the unchanged lock.
+// Mutants are built with go build -overlay, so no file changes. The last line is PASS (exit
+// status 0) if every mutant was killed, and FAIL (exit status 1) if a mutant survived or was
+// never executed. It is FAIL with exit status 2 if the mutants could not be tested, for
+// example because one is stale or the unmodified library fails a check.
 package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/signal"
 )
@@ -34,7 +35,7 @@ func main() {
 	status, err := s.run(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "mutants:", err)
+		s.printError(err)
 		status = exitCannotRun
 	}
 	os.Exit(status)

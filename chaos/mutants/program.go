@@ -76,7 +76,7 @@ func (p *program) wasReached() bool {
 func moduleFolder(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/quorumlock/redlock").Output()
 	if err != nil {
-		return "", fmt.Errorf("go list: %w (want to be run within the module)", err)
+		return "", fmt.Errorf("go list: %w (run this command inside the repository)", err)
 	}
 	return strings.TrimSpace(string(bytes.TrimSpace(out))), nil
 }

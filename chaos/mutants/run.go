@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // An outcome is the result for a mutant.
@@ -17,12 +19,12 @@ type outcome struct {
 	mutant *Mutant
 	result
 	reached bool
-	took    time.Duration // building what it does not share, and running
+	took    time.Duration // time to run the mutant, and to build it if it is not in the shared program
 }
 
 func (o *outcome) killed() bool { return o.found != nil && o.reached }
 
-// run does what the flags say, and returns the exit status.
+// run tests the selected mutants and returns the exit status.
 func (s *settings) run(ctx context.Context) (status int, err error) {
 	if s.list {
 		return exitAllKilled, s.printList()
@@ -37,7 +39,7 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	if s.check {
-		fmt.Fprintf(s.out, "%d mutants apply and compile\n", len(s.mutants))
+		fmt.Fprintf(s.out, "PASS: %d of %s applied and compiled; none was run\n", len(s.mutants), words.Plural(len(s.mutants), "mutant"))
 		return exitAllKilled, nil
 	}
 	folder, err := os.MkdirTemp("", "redlock-mutants-*")
@@ -71,7 +73,7 @@ func programs(ctx context.Context, lib *library, folder string, mutants []Mutant
 	if err != nil {
 		return nil, err
 	}
-	common, err := newBuild(ctx, lib.dir, filepath.Join(folder, "shared"), "the program with many mutants", files, scheduler)
+	common, err := newBuild(ctx, lib.dir, filepath.Join(folder, "shared"), "the shared mutant program", files, scheduler)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +99,8 @@ func (m *Mutant) alone(ctx context.Context, lib *library, folder string, schedul
 	return newBuild(ctx, lib.dir, folder, fmt.Sprintf("mutant %q", m.Name), files, scheduler)
 }
 
-// tryAll tries all mutants, and prints them in order. The first program is the unchanged one.
+// tryAll tests all mutants and prints their results in order. programs[0] is the unmodified
+// program.
 func (s *settings) tryAll(ctx context.Context, programs []*program) ([]outcome, error) {
 	s.printHead()
 	outcomes := make([]outcome, len(s.mutants))
@@ -125,7 +128,7 @@ func (s *settings) tryAll(ctx context.Context, programs []*program) ([]outcome, 
 	return outcomes, g.Wait()
 }
 
-// try tries one mutant: first a few seeds of each plan, and then the others.
+// try tests one mutant, first with a few seeds of each plan and then with the remaining seeds.
 func (s *settings) try(ctx context.Context, m *Mutant, p *program, unchanged *control) (outcome, error) {
 	start := time.Now()
 	o := outcome{mutant: m}

@@ -11,12 +11,12 @@ import (
 	"text/tabwriter"
 )
 
-// settings are what the flags say.
+// settings holds the parsed flags.
 type settings struct {
 	out io.Writer
 	err io.Writer
 
-	mutants  []Mutant // those that are to run
+	mutants  []Mutant // the selected mutants
 	seeds    int
 	minSeeds int
 	parallel int
@@ -24,23 +24,36 @@ type settings struct {
 	check    bool
 }
 
-// parse reads the command line. If done, the program is over with the status.
+const usage = `Usage: go run ./chaos/mutants [flags]
+
+Injects bugs (mutants) into the library, one at a time, and checks that the test suite detects
+(kills) each of them. A mutant runs until a check kills it or its seeds are exhausted. The
+unmodified library must pass the same plan with the same seeds. No file is changed.
+
+`
+
+const exitStatuses = `
+Exit status:
+  0  every mutant was killed
+  1  a mutant survived, or its code was never executed
+  2  usage error, or the mutants could not be tested
+`
+
+// parse parses the command line. If done is true, the program must exit with status.
 func parse(args []string, out, errs io.Writer) (s *settings, status int, done bool) {
 	s = &settings{out: out, err: errs}
 	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	flags.SetOutput(errs)
 	flags.Usage = func() {
-		fmt.Fprint(errs, "Plants bugs in the lock and shows that the chaos suite finds them: go run ./chaos/mutants [flags]\n\n"+
-			"Each mutant is run until a check kills it or the seeds are used up. The unchanged lock must pass the same plan\n"+
-			"with the same seeds.\n\n")
+		fmt.Fprint(errs, usage)
 		flags.PrintDefaults()
-		fmt.Fprint(errs, "\nExit status: 0 all killed, 1 one survived or was not reached, 2 could not run.\n")
+		fmt.Fprint(errs, exitStatuses)
 	}
 	var pattern string
-	flags.StringVar(&pattern, "run", "", "only mutants whose name matches this regular `expression`")
-	flags.IntVar(&s.seeds, "seeds", 240, "number of seeds to run of each plan")
-	flags.IntVar(&s.minSeeds, "min-seeds", 1, "number of seeds to run even after a kill, to see how many of them find the mutant")
-	flags.IntVar(&s.parallel, "parallel", min(runtime.GOMAXPROCS(0), 4), "number of mutants to run at a time")
+	flags.StringVar(&pattern, "run", "", "test only the mutants whose name matches this regular `expression`")
+	flags.IntVar(&s.seeds, "seeds", 240, "maximum number of seeds per plan")
+	flags.IntVar(&s.minSeeds, "min-seeds", 1, "minimum number of seeds to run, even after a kill, to measure the detection rate")
+	flags.IntVar(&s.parallel, "parallel", min(runtime.GOMAXPROCS(0), 4), "number of mutants to test concurrently")
 	flags.BoolVar(&s.list, "list", false, "list the mutants")
 	flags.BoolVar(&s.check, "check", false, "report all mutants that are stale or do not compile, and run none")
 	err := flags.Parse(args)
@@ -51,7 +64,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 		return nil, exitCannotRun, true
 	}
 	if err := s.choose(pattern, flags.Args()); err != nil {
-		fmt.Fprintf(errs, "mutants: %v; -h helps\n", err)
+		fmt.Fprintf(errs, "mutants: %v; run with -h for usage\n", err)
 		return nil, exitCannotRun, true
 	}
 	return s, 0, false
@@ -85,7 +98,7 @@ func (s *settings) choose(pattern string, rest []string) error {
 // printList lists the mutants.
 func (s *settings) printList() error {
 	out := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "MUTANT\tWHAT IT BREAKS\tMAY BE KILLED BY\tPLANS")
+	fmt.Fprintln(out, "MUTANT\tINJECTED BUG\tMAY BE KILLED BY\tPLANS")
 	for _, m := range s.mutants {
 		var plans []string
 		for _, t := range m.Trials {

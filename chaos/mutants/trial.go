@@ -77,7 +77,7 @@ func (p *program) attempt(ctx context.Context, r *result, until int, counts judg
 }
 
 var (
-	errTooLong = errors.New("a schedule is not over after " + longest.String())
+	errTooLong = errors.New("a schedule did not finish within " + longest.String())
 	errEnough  = errors.New("enough seeds")
 )
 
@@ -102,7 +102,7 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ju
 	}
 	if maker, _ := plan.Named(r.trial.Plan); maker.Make(1, nodes).KeepsPace && r.rates.TooSlow() {
 		cost, _ := r.rates.Cost()
-		r.add(counts, 0, fmt.Sprintf("faults of a minority cost %.0f %% of the grants per second", 100*cost), check.CheckRate)
+		r.add(counts, 0, fmt.Sprintf("faults on a minority of nodes reduced throughput by %.0f %%", 100*cost), check.CheckRate)
 	}
 	return nil
 }
