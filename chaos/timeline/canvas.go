@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A canvas is a layer of the picture, as SVG. Places are in pixels from the upper
-// left corner.
+// A canvas is one SVG layer of the picture. Coordinates are in pixels from the top left
+// corner.
 type canvas struct {
 	out *svgo.SVG
 	svg bytes.Buffer
@@ -25,7 +25,7 @@ func newCanvas() *canvas {
 	return c
 }
 
-// begin begins a group. A pointer on it shows the title.
+// begin opens a group whose tooltip is title.
 func (c *canvas) begin(id, title string) {
 	c.out.Gid(id)
 	if title != "" {
@@ -35,7 +35,7 @@ func (c *canvas) begin(id, title string) {
 
 func (c *canvas) end() { c.out.Gend() }
 
-// titled draws something. A pointer on it shows the title.
+// titled calls draw in a group whose tooltip is title.
 func (c *canvas) titled(title string, draw func()) {
 	if title == "" {
 		draw()
@@ -51,7 +51,7 @@ func (c *canvas) box(class string, x, y, w, h float64, fill, edge color.NRGBA, t
 	c.frame(class, x, y, w, h, fill, edge, 1, title)
 }
 
-// frame is box with an edge of that thickness.
+// frame is like box, with a border of the given thickness.
 func (c *canvas) frame(class string, x, y, w, h float64, fill, edge color.NRGBA, thick float64, title string) {
 	c.titled(title, func() { c.out.Rect(x, y, w, h, style(class, fill, edge, thick)...) })
 }
@@ -66,15 +66,30 @@ func (c *canvas) line(class string, colour color.NRGBA, thick float64, points ..
 	c.out.Polyline(xs, ys, style(class, none, colour, thick)...)
 }
 
-// text writes t from x on, on the base line y.
+// An anchor is the point of a text that its x coordinate refers to.
+type anchor string
+
+const (
+	anchorStart  anchor = "start"
+	anchorMiddle anchor = "middle"
+	anchorEnd    anchor = "end"
+)
+
+// text draws t left-aligned at x, on the baseline y.
 func (c *canvas) text(class string, x, y float64, t string, size float64, bold bool, colour color.NRGBA) {
+	c.anchored(anchorStart, class, x, y, t, size, bold, colour)
+}
+
+// anchored is like text, but the viewer aligns t at x using its own font metrics.
+func (c *canvas) anchored(at anchor, class string, x, y float64, t string, size float64, bold bool, colour color.NRGBA) {
 	t = words.Clean(t)
 	if t == "" {
 		return
 	}
-	attributes := append(style(class, colour, none, 0), fmt.Sprintf(`font-size="%.3g"`, size),
-		// With any font of the viewer, text is as wide as it was measured here.
-		fmt.Sprintf(`textLength="%.1f" lengthAdjust="spacingAndGlyphs"`, wide(t, size, bold)))
+	attributes := append(style(class, colour, none, 0), fmt.Sprintf(`font-size="%.3g"`, size))
+	if at != anchorStart {
+		attributes = append(attributes, fmt.Sprintf(`text-anchor="%s"`, at))
+	}
 	if bold {
 		attributes = append(attributes, `font-weight="bold"`)
 	}
@@ -111,7 +126,7 @@ func style(class string, fill, edge color.NRGBA, thick float64) []string {
 	return all
 }
 
-// paint returns an attribute that paints with c.
+// paint returns the attributes that set the fill or stroke to c.
 func paint(what string, c color.NRGBA) string {
 	switch c.A {
 	case 0:

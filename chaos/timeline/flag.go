@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A flag is something in a lane that has a label: a fault, a finding, a crash.
+// A flag is a labelled event in a lane: a fault, a finding or a crash.
 type flag struct {
 	history.Span
 	label   string
@@ -19,7 +19,8 @@ type flag struct {
 	class   string
 	instant bool
 	row     int
-	labelAt float64 // -1: there is no room for it
+	labelAt float64 // -1 if the label does not fit
+	anchor  anchor  // of the label
 	inside  bool    // the label is in the bar
 }
 
@@ -53,7 +54,7 @@ func (p *painter) flagsOf(l *track, client bool) []flag {
 			f.title += " to " + words.Instant(s.To)
 		}
 		for _, seen := range slices.Compact(slices.Sorted(slices.Values(s.looks))) {
-			f.title += "; confirmed: " + seen
+			f.title += "; verified: " + seen
 		}
 		add(f)
 	}
@@ -76,9 +77,8 @@ func (p *painter) flagsOf(l *track, client bool) []flag {
 	return all
 }
 
-// place gives every flag a row, so that neither bars nor labels meet, and
-// returns how many rows there are. Where that takes too many rows, the rest
-// lose their labels.
+// place assigns the flags to rows so that no bars or labels collide, and returns the number of
+// rows. Flags that do not fit into flagRows rows lose their labels.
 func (p *painter) place(flags []flag) int {
 	slices.SortStableFunc(flags, func(a, b flag) int { return cmp.Compare(a.From, b.From) })
 	var ends []float64
@@ -89,12 +89,12 @@ func (p *painter) place(flags []flag) int {
 		f.instant = f.instant || right-left < 4 // too short for a bar
 		f.inside = !f.instant && right-left >= need+8
 		end := right + 4
-		f.labelAt = left + 4
+		f.labelAt, f.anchor = left+4, anchorStart
 		if !f.inside {
 			f.labelAt = max(right, left+3) + 6
-			if f.labelAt+need > p.axis.right { // it would leave the picture: to the left
-				f.labelAt = left - 9 - need
-				left = f.labelAt
+			if f.labelAt+need > p.axis.right { // no room on the right
+				f.labelAt, f.anchor = left-9, anchorEnd
+				left = f.labelAt - need
 			} else {
 				end = f.labelAt + need + 6
 			}
@@ -114,8 +114,8 @@ func (p *painter) place(flags []flag) int {
 	return len(ends)
 }
 
-// paintFlags paints placed flags from y down. Moments are drawn on to bottom,
-// so that one sees what they meet.
+// paintFlags draws placed flags from y downwards. An instant gets a line down to bottom, to
+// show which bars it crosses.
 func (p *painter) paintFlags(flags []flag, y, bottom float64) {
 	for i := range flags {
 		f := &flags[i]
@@ -140,12 +140,12 @@ func (p *painter) paintFlags(flags []flag, y, bottom float64) {
 			}
 		}
 		if f.labelAt >= 0 {
-			p.lanes.text("label", f.labelAt, top+11, f.label, smallSize, false, words)
+			p.lanes.anchored(f.anchor, "label", f.labelAt, top+11, f.label, smallSize, false, words)
 		}
 	}
 }
 
-// glyph paints the sign of a moment.
+// glyph draws the symbol of an instant.
 func (p *painter) glyph(c *canvas, class string, x, y float64, title string) {
 	const r = 5.5
 	diamond := []point{{x, y - r}, {x + r, y}, {x, y + r}, {x - r, y}}
@@ -189,7 +189,7 @@ func (p *painter) notes() {
 	}
 	p.section("FINDINGS", "")
 	p.y -= 16
-	p.lanes.begin("findings", "what the checkers found")
+	p.lanes.begin("findings", "other findings of the checker")
 	rows := p.place(flags)
 	bottom := p.y + float64(rows)*flagHeight
 	p.paintFlags(flags, p.y, bottom)
@@ -203,8 +203,7 @@ func (p *painter) clip(s history.Span) (left, right float64) { return p.axis.x(s
 // visible reports whether s is shown, at least in part.
 func (p *painter) visible(s history.Span) bool { return s.Meets(p.cut.Span) }
 
-// within returns the indices of bars that are shown, at most as many as can be
-// told apart.
+// within returns the visible bars, up to a limit.
 func (p *painter) within(bars []bar) []bar {
 	var some []bar
 	for i := range bars {
@@ -215,5 +214,5 @@ func (p *painter) within(bars []bar) []bar {
 	return some[:min(len(some), 4*crowded)]
 }
 
-// isIn reports whether a moment is shown.
+// isIn reports whether an instant is shown.
 func (p *painter) isIn(at time.Duration) bool { return p.cut.From <= at && at <= p.cut.To }

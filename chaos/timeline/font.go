@@ -3,6 +3,7 @@ package timeline
 import (
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	xfont "golang.org/x/image/font"
 	"gonum.org/v1/plot/font"
@@ -11,21 +12,27 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// fonts are Liberation Sans, which is as wide as Arial and Helvetica: text that is measured here
-// also fits if a viewer has only those.
+// fonts holds Liberation Sans, the picture's preferred font.
 var fonts = sync.OnceValue(func() *font.Cache { return font.NewCache(liberation.Collection()) })
 
-// wide returns how wide t is.
+// fallbackRoom is the extra width reserved per character, in em. A viewer without Liberation
+// Sans or Arial substitutes another font, usually DejaVu Sans, which is about 0.1 em wider per
+// character. The textLength attribute cannot prevent that, because librsvg ignores it.
+const fallbackRoom = 0.125
+
+// wide returns the width to reserve for t. The rendered text is usually narrower, so centered
+// and right-aligned text must use canvas.anchored instead of subtracting this width.
 func wide(t string, size float64, bold bool) float64 {
 	f := font.Font{Typeface: "Liberation", Variant: "Sans"}
 	if bold {
 		f.Weight = xfont.WeightBold
 	}
 	face := fonts().Lookup(f, font.Length(size))
-	return face.Width(words.Clean(t)).Points()
+	t = words.Clean(t)
+	return face.Width(t).Points() + fallbackRoom*size*float64(utf8.RuneCountInString(t))
 }
 
-// fitting returns t, shortened to a width; "" if next to nothing of it fits.
+// fitting truncates t to width. It returns "" if fewer than four characters fit.
 func fitting(t string, width, size float64, bold bool) string {
 	t = words.Clean(t)
 	if wide(t, size, bold) <= width {
@@ -40,7 +47,7 @@ func fitting(t string, width, size float64, bold bool) string {
 	return ""
 }
 
-// wrapped returns t in lines of at most width.
+// wrapped breaks t into lines no wider than width.
 func wrapped(t string, width, size float64, bold bool) []string {
 	var lines []string
 	current := ""

@@ -13,17 +13,17 @@ import (
 // title returns plan, seed, class and verdict.
 func (p *painter) title() string {
 	h := p.run.History
-	parts := []string{"Plan " + cmp.Or(h.Plan, "without a name"), fmt.Sprintf("seed %d", h.Seed)}
+	parts := []string{"Plan " + cmp.Or(h.Plan, "(unnamed)"), fmt.Sprintf("seed %d", h.Seed)}
 	if h.Class != "" {
 		parts = append(parts, string(h.Class))
 	}
 	if p.run.Verdict != "" {
-		parts = append(parts, "verdict: "+p.run.Verdict)
+		parts = append(parts, "result: "+p.run.Verdict)
 	}
 	return strings.Join(parts, " · ")
 }
 
-// heading writes the title, what was seen, and which part of the run is shown.
+// heading draws the title, the summary, and a line about the part of the run that is shown.
 func (p *painter) heading(clients, nodes int) {
 	p.y = margin
 	write := func(id, text string, size float64, bold bool, c string, below float64) {
@@ -44,22 +44,22 @@ func (p *painter) heading(clients, nodes int) {
 	p.y += 4
 }
 
-// seen says in one sentence what was seen of the run.
+// seen summarizes the run's result.
 func (p *painter) seen() string {
 	run, t := &p.run, p.t
 	m := run.First(report.Overlap, t.name)
 	if m == nil {
 		return p.calm()
 	}
-	s := fmt.Sprintf("%s believed that they held %s at the same time, for %s from %s on",
-		both(m.Clients), words.Quoted(m.Name), words.Length(m.To-m.From), words.About(m.From, t.end))
+	s := fmt.Sprintf("Lock %s was held concurrently by %s for %s, starting at %s",
+		words.Quoted(m.Name), holders(m.Clients), words.Length(m.To-m.From), words.About(m.From, t.end))
 	if f, place := t.cause(m); f != nil {
-		s += fmt.Sprintf("; the last fault before it: %s %s at %s", f.fault, place, words.About(f.From, t.end))
+		s += fmt.Sprintf(". Preceding fault: %s %s at %s", f.fault, place, words.About(f.From, t.end))
 	}
 	return s + "."
 }
 
-// calm is seen for a run without an overlap of the lock.
+// calm returns the summary of a run in which the lock had no overlap.
 func (p *painter) calm() string {
 	run, t := &p.run, p.t
 	grants, faults := 0, 0
@@ -73,17 +73,17 @@ func (p *painter) calm() string {
 			grants++
 		}
 	}
-	s := fmt.Sprintf("%s to %s under %s", words.Plural(grants, "grant"), words.Plural(len(t.clients), "client"), words.Plural(faults, "fault"))
+	s := fmt.Sprintf("%s to %s, with %s", words.Plural(grants, "grant"), words.Plural(len(t.clients), "client"), words.Plural(faults, "fault"))
 	switch other := run.First("", ""); {
 	case run.Count(report.Overlap) > 0:
-		return s + ": two clients did believe at once, but not in " + words.Quoted(t.name) + "."
+		return s + ". Another lock had an overlap, but " + words.Quoted(t.name) + " had none."
 	case other != nil:
-		return fmt.Sprintf("%s: no two clients believed at once that they held the same lock; found: %s.", s, p.others())
+		return fmt.Sprintf("%s. No two clients held the same lock at the same time. Also found: %s.", s, p.others())
 	}
-	return s + ": at no time did two clients believe that they held the same lock."
+	return s + ". No two clients held the same lock at the same time."
 }
 
-// others counts the findings that are no overlaps.
+// others counts the findings other than overlaps.
 func (p *painter) others() string {
 	var parts []string
 	for _, kind := range []report.MarkKind{report.LostUpdate, report.StaleWrite, report.Note} {
@@ -97,25 +97,22 @@ func (p *painter) others() string {
 	return words.Listed(parts)
 }
 
-// both names the owners of an overlap.
-func both(clients []int) string {
+// holders names the holders of an overlap.
+func holders(clients []int) string {
 	switch {
 	case len(clients) == 0:
-		return "Two clients"
+		return "two clients"
 	case len(clients) == 1, len(clients) == 2 && clients[0] == clients[1]:
-		return "Two workers of " + history.Owner(clients[0]) + " both"
+		return "two workers of " + history.Owner(clients[0])
 	}
 	names := make([]string, len(clients))
 	for i, c := range clients {
 		names[i] = history.Owner(c)
 	}
-	if len(clients) == 2 {
-		return words.Listed(names) + " both"
-	}
-	return words.Listed(names) + " all"
+	return words.Listed(names)
 }
 
-// cause returns the last fault that had begun before m, and where.
+// cause returns the last fault that started before m, and its target.
 func (t *tracks) cause(m *report.Mark) (f *episode, place string) {
 	f = t.lastEpisode(m.From)
 	for _, n := range sorted(t.nodes) {
@@ -135,7 +132,7 @@ func (t *tracks) cause(m *report.Mark) (f *episode, place string) {
 	return nil, ""
 }
 
-// shown says what of the run is drawn.
+// shown describes the part of the run that is drawn.
 func (p *painter) shown(clients, nodes int) string {
 	h := p.run.History
 	of := func(drawn, all int, noun string) string {
@@ -146,7 +143,7 @@ func (p *painter) shown(clients, nodes int) string {
 	}
 	s := fmt.Sprintf("Shown: %s", p.lock())
 	if p.names > 1 {
-		s += fmt.Sprintf(" (one of %d locks; holding another is a thin grey line)", p.names)
+		s += fmt.Sprintf(" (one of %d locks)", p.names)
 	}
 	if p.cut.why == "" {
 		s += ", the whole run of " + words.Length(p.t.end)
@@ -164,15 +161,15 @@ func (p *painter) shown(clients, nodes int) string {
 	return s + "."
 }
 
-// overview paints the whole run as a strip, and which part of it is shown.
+// overview draws the whole run as a strip, and marks the part that is shown.
 func (p *painter) overview() {
 	if p.cut.why == "" {
 		return
 	}
 	whole := axis{history.Span{From: 0, To: max(p.t.end, 1)}, p.axis.left, p.axis.right}
 	const height = 14
-	p.lanes.begin("overview", "the whole run, and which part of it is shown")
-	p.lanes.text("section", margin, p.y+height-3, "THE WHOLE RUN", smallSize, true, ink)
+	p.lanes.begin("overview", "the whole run, with faults in grey and overlaps in red; the box marks the part shown below")
+	p.lanes.text("section", margin, p.y+height-3, "WHOLE RUN", smallSize, true, ink)
 	p.lanes.box("overview", whole.left, p.y, whole.right-whole.left, height, stripe, laneEdge, "")
 	for _, all := range []map[int]*track{p.t.nodes, p.t.clients} {
 		p.overviewFaults(all, whole, p.y+height)
@@ -187,13 +184,13 @@ func (p *painter) overview() {
 	w := max(4, whole.x(p.cut.To)-left)
 	p.lanes.box("window", left-1, p.y-2, w+2, height+4, none, ink, "shown below")
 	p.lanes.end()
-	// Two lines lead the eye from the part to the whole width below.
+	// Two lines connect the marked part to the full-width view below.
 	p.back.line("zoom", laneEdge, 1, point{left, p.y + height + 2}, point{p.axis.left, p.y + height + 16})
 	p.back.line("zoom", laneEdge, 1, point{left + w, p.y + height + 2}, point{p.axis.right, p.y + height + 16})
 	p.y += height + 18
 }
 
-// overviewFaults paints when faults acted, each pixel once.
+// overviewFaults draws the faults on the strip, skipping those that cover the same pixels.
 func (p *painter) overviewFaults(all map[int]*track, whole axis, bottom float64) {
 	painted := map[int]bool{}
 	for _, l := range sorted(all) {

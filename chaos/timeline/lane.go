@@ -27,11 +27,10 @@ func (p *painter) ground(height float64, striped bool) {
 
 // caption names a row of a lane, at the right end of the label column.
 func (p *painter) caption(y float64, text string) {
-	x := margin + labelWidth - 8 - wide(text, smallSize, false)
-	p.lanes.text("caption", x, y, text, smallSize, false, quiet)
+	p.lanes.anchored(anchorEnd, "caption", margin+labelWidth-8, y, text, smallSize, false, quiet)
 }
 
-// clientLane paints what a client waited for, believed and did.
+// clientLane draws a client's acquire calls, holds, critical sections and faults.
 func (p *painter) clientLane(c *track, striped bool) {
 	flags := p.flagsOf(c, true)
 	rows := p.place(flags)
@@ -76,8 +75,8 @@ func (p *painter) clientLane(c *track, striped bool) {
 	p.y = end
 }
 
-// levels stacks bars that overlap, which happens when two workers of one client
-// believe at once, and returns how many levels there are, at least 1.
+// levels stacks overlapping bars, which occur when two workers of one client hold the lock at
+// once. It returns each bar's level and the number of levels, at least 1.
 func levels(bars []bar) (level []int, height int) {
 	var ends []time.Duration
 	for i := range bars {
@@ -111,7 +110,7 @@ func (p *painter) waits(c *track, y float64) {
 	}
 }
 
-// belief paints one belief, with its words if there is room.
+// belief draws one period in which a client held the lock.
 func (p *painter) belief(b *bar, y float64) {
 	left, right := p.clip(b.Span)
 	p.used["belief"] = true
@@ -119,8 +118,8 @@ func (p *painter) belief(b *bar, y float64) {
 	p.lanes.box("belief", left, y+1, max(1.5, right-left), barHeight-2, colour, dark(colour), b.title)
 }
 
-// works paints what a client did under its locks, in the bar of each, and
-// beyond its end if it went on.
+// works draws a client's critical sections inside the bars of its holds. A section that
+// outlasts its lock extends beyond the bar.
 func (p *painter) works(c *track, beliefs []bar, levels []int, y float64) {
 	for _, b := range p.within(c.works) {
 		level := 0
@@ -135,7 +134,7 @@ func (p *painter) works(c *track, beliefs []bar, levels []int, y float64) {
 	}
 }
 
-// outlines frames in red what a client believes during an overlap.
+// outlines draws a red frame around a client's hold during an overlap.
 func (p *painter) outlines(client int, top, bottom float64) {
 	for _, m := range p.overlaps() {
 		if slices.Contains(m.Clients, client) {
@@ -145,7 +144,7 @@ func (p *painter) outlines(client int, top, bottom float64) {
 	}
 }
 
-// nodeLane paints what was done to a node, whose keys it kept, and its clock.
+// nodeLane draws a node's faults, keys and clock offset.
 func (p *painter) nodeLane(n *track, striped bool) {
 	flags := p.flagsOf(n, false)
 	rows := p.place(flags)
@@ -177,7 +176,7 @@ func (p *painter) nodeLane(n *track, striped bool) {
 	p.y = end
 }
 
-// key paints a key that a node kept, with its owner if there is room.
+// key draws a lock key on a node, with its owner's name if that fits.
 func (p *painter) key(b *bar, y float64) {
 	left, right := p.clip(b.Span)
 	colour := p.colourOf(b.owner)

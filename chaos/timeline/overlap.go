@@ -8,10 +8,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// labelRows is how many rows of labels overlaps get.
+// labelRows is the maximum number of rows of overlap labels.
 const labelRows = 3
 
-// overlaps returns the overlaps of the lock that are shown, by time.
+// overlaps returns the visible overlaps of the lock, sorted by time.
 func (p *painter) overlaps() []*report.Mark {
 	var all []*report.Mark
 	for i := range p.run.Marks {
@@ -24,9 +24,9 @@ func (p *painter) overlaps() []*report.Mark {
 	return all[:min(len(all), crowded)]
 }
 
-// overlapWords returns the owners and the length of an overlap.
+// overlapWords returns the label of an overlap: its holders and its duration.
 func (p *painter) overlapWords(m *report.Mark) string {
-	return "OVERLAP: " + both(m.Clients) + " believe, " + words.Length(m.To-m.From)
+	return "OVERLAP: " + holders(m.Clients) + ", " + words.Length(m.To-m.From)
 }
 
 // overlapLabels writes labels for the overlaps above the lanes, and returns the overlaps.
@@ -40,7 +40,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 	var ends []float64
 	unnamed := 0
 	for _, m := range all {
-		label := p.overlapWords(m)
+		label := fitting(p.overlapWords(m), p.axis.right-p.axis.left-12, textSize, true)
 		w := wide(label, textSize, true) + 12
 		left, right := p.clip(m.Span())
 		x := min(max((left+right-w)/2, p.axis.left), p.axis.right-w)
@@ -56,7 +56,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 		ends[row] = x + w
 		y := p.y + 4 + float64(row)*height
 		p.front.box("overlap", x, y, w, height-3, red, none, m.Text)
-		p.front.text("overlap-label", x+6, y+12.5, label, textSize, true, white)
+		p.front.anchored(anchorMiddle, "overlap-label", x+w/2, y+12.5, label, textSize, true, white)
 	}
 	p.lanes.text("section", margin, p.y+17, "OVERLAPS", textSize, true, red)
 	if unnamed > 0 {

@@ -1,5 +1,5 @@
-// Package timeline draws a run as a picture: which client believed what when, whose
-// keys the nodes kept, and which faults acted.
+// Package timeline draws a chaos run as an SVG picture: when each client held the lock, which
+// keys each node stored, and when faults were injected.
 package timeline
 
 import (
@@ -21,18 +21,17 @@ import (
 const (
 	pictureWidth = 1280.0
 	margin       = 20.0
-	labelWidth   = 128.0 // the column with names of lanes
+	labelWidth   = 128.0 // the column of lane names
 	titleSize    = 17.0
 	sayingSize   = 14.0
 	textSize     = 12.0
 	smallSize    = 11.0
 )
 
-// maxLanes is how many clients, and how many nodes, are drawn.
+// maxLanes is the maximum number of client lanes, and of node lanes.
 const maxLanes = 20
 
-// A painter draws a run from top to bottom. Layers are painted one over the
-// other: behind the lanes, the lanes, before them.
+// A painter draws a run from top to bottom, in three layers: background, lanes and foreground.
 type painter struct {
 	back, lanes, front *canvas
 
@@ -41,15 +40,16 @@ type painter struct {
 	t      *tracks
 	cut    cut
 	axis   axis
-	names  int                 // of locks in the run
+	names  int                 // number of locks in the run
 	colour map[int]color.NRGBA // by client
 	y      float64
-	used   map[string]bool // what the legend has to explain
+	used   map[string]bool // classes that need a legend entry
 }
 
-// Write draws the run as SVG: when each client believed that it held the lock, which keys each node
-// kept, and the faults of both. A pointer on a thing shows its details. Of a long run it shows one
-// lock and the most interesting part, and says so. Errors are those of w.
+// Write draws the run as SVG: when each client held the lock, which keys each node stored, and
+// the faults of both. Tooltips give the details. For a long run, the picture shows one lock
+// around the first finding or fault, and its heading says so. Write returns only errors from
+// w.
 func Write(w io.Writer, run report.Run) error {
 	run = run.Complete()
 	v := run.History.Intervals()
@@ -76,7 +76,7 @@ func (p *painter) paint() {
 
 	top := p.y
 	p.notes()
-	p.section("CLIENTS", "what each of them believes about "+p.lock())
+	p.section("CLIENTS", "when each client considers itself the holder of "+p.lock())
 	for i, c := range clients {
 		p.clientLane(c, i%2 == 0)
 	}
@@ -94,7 +94,7 @@ func (p *painter) paint() {
 // write puts the layers together.
 func (p *painter) write(w io.Writer) error {
 	height := p.y + margin/2
-	var all bytes.Buffer // svgo loses the errors of its writer
+	var all bytes.Buffer // svgo ignores write errors
 	out := svgo.New(&all)
 	out.Start(pictureWidth, height, fmt.Sprintf(`viewBox="0 0 %.0f %.0f"`, pictureWidth, height),
 		`role="img"`, `font-family="Liberation Sans, Arial, Helvetica, sans-serif"`)
@@ -108,8 +108,8 @@ func (p *painter) write(w io.Writer) error {
 	return err
 }
 
-// chosen returns the lanes to be drawn, by number: all, or those with findings
-// and then those where most happens.
+// chosen returns at most maxLanes lanes, sorted by number. It prefers lanes with findings, and
+// then the busiest lanes.
 func (p *painter) chosen(all map[int]*track) []*track {
 	some := sorted(all)
 	if len(some) <= maxLanes {
@@ -134,7 +134,7 @@ func (p *painter) chosen(all map[int]*track) []*track {
 	return some
 }
 
-// section begins a group of lanes with a line that says how to read it.
+// section starts a group of lanes with a name and a one-line explanation.
 func (p *painter) section(name, reading string) {
 	p.y += 22
 	p.lanes.text("section", margin, p.y-5, name, textSize, true, ink)
@@ -142,12 +142,12 @@ func (p *painter) section(name, reading string) {
 	if reading == "" {
 		return
 	}
-	// The grid and the bands of overlaps pass behind the words.
-	p.lanes.box("reading", p.axis.left-2, p.y-17, wide(reading, textSize, false)+6, 16, sheer(white, 0.1), none, "")
+	// The grid and the bands of overlaps pass behind the text.
+	p.lanes.box("reading", p.axis.left-2, p.y-17, p.axis.right-p.axis.left+4, 16, sheer(white, 0.3), none, "")
 	p.lanes.text("reading", p.axis.left, p.y-5, reading, textSize, false, quiet)
 }
 
-// lock returns what the picture is about.
+// lock names the lock that the picture shows.
 func (p *painter) lock() string {
 	if p.t.name == "" {
 		return "the lock"
@@ -155,26 +155,26 @@ func (p *painter) lock() string {
 	return "lock " + words.Quoted(p.t.name)
 }
 
-// rule says how nodes make a holder.
+// rule returns the explanation of the node lanes.
 func (p *painter) rule() string {
 	h := p.run.History
 	if len(p.t.nodes) == 0 {
 		return "none"
 	}
-	rule := fmt.Sprintf("a client with its key on %d of %d nodes holds the lock; bars: whose key a node keeps", h.Quorum, h.Nodes)
+	rule := fmt.Sprintf("whose lock key each node stores; a quorum is %d of %d nodes", h.Quorum, h.Nodes)
 	for _, n := range p.t.nodes {
 		if len(n.keys) > 0 {
 			return rule
 		}
 	}
-	return "what was done to them (whose keys they kept was not recorded)"
+	return "injected faults (lock keys were not recorded)"
 }
 
-// grid paints the true time, from top down, and its axis under the lanes.
+// grid draws the time grid from top downwards, and the axis under the lanes.
 func (p *painter) grid(top float64) {
 	all, unit := p.axis.ticks()
 	bottom := p.y + 4
-	p.front.begin("axis", "true time since the run began")
+	p.front.begin("axis", "time since the start of the run")
 	last := p.axis.left - 100
 	for _, t := range all {
 		x := p.axis.x(t.at)
@@ -185,11 +185,11 @@ func (p *painter) grid(top float64) {
 			continue
 		}
 		last = x + w/2
-		p.front.text("time", x-w/2, bottom+18, t.label, textSize, false, ink)
+		p.front.anchored(anchorMiddle, "time", x, bottom+18, t.label, textSize, false, ink)
 	}
 	p.front.line("axis", ink, 1, point{p.axis.left, bottom}, point{p.axis.right, bottom})
-	label := "true time since the run began, in " + unit + " (the observer's clock, not that of a client or a node)"
-	p.front.text("axis-label", (p.axis.left+p.axis.right-wide(label, textSize, false))/2, bottom+35, label, textSize, false, quiet)
+	label := "time since the start of the run, in " + unit + " (reference clock, unaffected by clock faults)"
+	p.front.anchored(anchorMiddle, "axis-label", (p.axis.left+p.axis.right)/2, bottom+35, label, textSize, false, quiet)
 	p.front.end()
 	p.y = bottom + 44
 }

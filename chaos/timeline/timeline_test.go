@@ -113,7 +113,7 @@ func TestEveryClientAndNodeHasALane(t *testing.T) {
 
 func TestAnOverlapIsRedAndNamesBothOwners(t *testing.T) {
 	all := draw(t, sample.Kleppmann())
-	assert.Equal(t, []string{"OVERLAP: client-1 and client-2 both believe, 900 ms"}, texts(all, "overlap-label"))
+	assert.Equal(t, []string{"OVERLAP: client-1 and client-2, 900 ms"}, texts(all, "overlap-label"))
 	reds, frames := 0, 0
 	for i := range all {
 		if all[i].Attr["class"] == "overlap" {
@@ -126,9 +126,9 @@ func TestAnOverlapIsRedAndNamesBothOwners(t *testing.T) {
 	}
 	assert.Equal(t, 2, frames, "one around each belief")
 	assert.Equal(t, 6, reds, "the band, its two edges, its label, and the frames")
-	assert.Contains(t, texts(all, "seen")[0], `client-1 and client-2 both believed that they held "settle:2026-06-30"`)
+	assert.Contains(t, texts(all, "seen")[0], `Lock "settle:2026-06-30" was held concurrently by client-1 and client-2`)
 	assert.Contains(t, texts(all, "seen")[0], "clock-jump on node 3 at 0.9 s")
-	assert.Equal(t, []string{"Plan node-clock-jump · seed 7 · out of model · verdict: unsafe by design, detected"}, texts(all, "title"))
+	assert.Equal(t, []string{"Plan node-clock-jump · seed 7 · out of model · result: unsafe by design, detected"}, texts(all, "title"))
 }
 
 func TestRedIsForOverlapsOnly(t *testing.T) {
@@ -168,9 +168,9 @@ func TestFindingsAreMarkedInTheLaneOfTheirClient(t *testing.T) {
 func TestTheLegendExplainsWhatIsDrawnAndNothingElse(t *testing.T) {
 	for _, meaning := range texts(draw(t, sample.Calm()), "meaning") {
 		assert.NotContains(t, meaning, "fault")
-		assert.NotContains(t, meaning, "two owners")
+		assert.NotContains(t, meaning, "overlap")
 	}
-	assert.Contains(t, texts(draw(t, sample.Kleppmann()), "meaning"), "two owners believe at once: mutual exclusion is broken")
+	assert.Contains(t, texts(draw(t, sample.Kleppmann()), "meaning"), "overlap: two holders at the same time")
 }
 
 func TestALongRunIsShownAroundItsFirstOverlap(t *testing.T) {

@@ -11,16 +11,16 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A bar is something that lasted.
+// A bar is an event with a duration.
 type bar struct {
 	history.Span
 	token string
 	owner int    // a client; 0: unknown
-	ended string // how, for people
-	title string // all about it, for people
+	ended string // how it ended, as display text
+	title string // tooltip
 }
 
-// An episode is a fault on one node or client, with all connections that it acted on.
+// An episode is a fault on one node or client, including all connections that it affected.
 type episode struct {
 	history.Span
 	fault string
@@ -31,13 +31,13 @@ type episode struct {
 // isMoment reports whether the episode has no duration.
 func (s *episode) isMoment() bool { return s.To <= s.From }
 
-// A reading is a measured clock.
+// A reading is a measured clock offset.
 type reading struct {
 	at     time.Duration
 	offset time.Duration
 }
 
-// A track is what happened to one client or node.
+// A track holds the events of one client or node.
 type track struct {
 	number   int
 	episodes []episode
@@ -60,7 +60,7 @@ type tracks struct {
 	end     time.Duration // of the run
 }
 
-// lanes limits how many lanes there are: a history may be from any source.
+// lanes limits the number of lanes, because a history is untrusted input.
 const lanes = 1000
 
 // follow makes the tracks for the lock called name.
@@ -126,13 +126,13 @@ func (t *tracks) waits(v *history.Intervals) {
 		c := t.client(call.Client)
 		c.waits = append(c.waits, bar{
 			Span: call.Span, owner: call.Client, ended: ended,
-			title: fmt.Sprintf("%s asks for %s with TTL %v: %s after %s",
+			title: fmt.Sprintf("%s tries to acquire %s with TTL %v: %s after %s",
 				history.Owner(call.Client), words.Quoted(call.Name), call.TTL, ended, words.Length(call.Length())),
 		})
 	}
 }
 
-// beliefs finds from when to when each client believed that it held the lock.
+// beliefs collects the periods in which each client considered itself the holder.
 func (t *tracks) beliefs(v *history.Intervals) {
 	for i := range v.Beliefs {
 		b := &v.Beliefs[i]
@@ -141,15 +141,15 @@ func (t *tracks) beliefs(v *history.Intervals) {
 		case b.Ended == history.Release:
 			one.ended = "released"
 		case b.Ended == history.Lost:
-			one.ended = "seen as lost"
+			one.ended = "reported as lost"
 		case b.Ended == history.Crash:
 			one.ended = "crashed"
 		case b.To > t.end:
-			one.To, one.ended = t.end, "to the end of the run"
+			one.To, one.ended = t.end, "until the end of the run"
 		default:
-			one.ended = "ran out"
+			one.ended = "expired"
 		}
-		one.title = fmt.Sprintf("%s believes that it holds %s, %s to %s (%s), %s; token %s", history.Owner(b.Client),
+		one.title = fmt.Sprintf("%s holds %s, %s to %s (%s), %s; token %s", history.Owner(b.Client),
 			words.Quoted(b.Name), words.Instant(one.From), words.Instant(one.To), words.Length(one.Length()), one.ended, words.Short(b.Token))
 		c := t.client(b.Client)
 		if b.Name == t.name {
@@ -160,22 +160,22 @@ func (t *tracks) beliefs(v *history.Intervals) {
 	}
 }
 
-// keys finds whose key each node kept when.
+// keys collects the lock keys that each node stored.
 func (t *tracks) keys(v *history.Intervals) {
 	for _, k := range v.Keys() {
 		if k.Name != t.name {
 			continue
 		}
-		ended, owner := "ran out by its clock", "an attempt that failed"
+		ended, owner := "expired on the node's clock", "a failed attempt"
 		switch {
 		case k.Ended == history.Deleted:
 			ended = "deleted"
 		case k.Ended == history.Kept:
 			// No deletion was recorded, but the key must have gone: the node would not have
 			// set the next one otherwise.
-			ended = "gone then at the latest"
+			ended = "removed no later than that"
 		case k.To >= t.end:
-			ended = "to the end of the run"
+			ended = "until the end of the run"
 		}
 		if k.Client > 0 {
 			owner = history.Owner(k.Client)
@@ -183,7 +183,7 @@ func (t *tracks) keys(v *history.Intervals) {
 		n := t.node(k.Node)
 		n.keys = append(n.keys, bar{
 			Span: k.Span, token: k.Token, owner: k.Client, ended: ended,
-			title: fmt.Sprintf("node %d keeps the key of %s, %s to %s, %s; token %s", k.Node,
+			title: fmt.Sprintf("node %d stores the key of %s, %s to %s, %s; token %s", k.Node,
 				owner, words.Instant(k.From), words.Instant(k.To), ended, words.Short(k.Token)),
 		})
 	}

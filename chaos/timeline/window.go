@@ -61,7 +61,7 @@ func (t *tracks) window(run *report.Run) cut {
 	if !t.crowded(whole) {
 		return cut{Span: whole}
 	}
-	at, why := time.Duration(0), "the beginning"
+	at, why := time.Duration(0), "the start of the run"
 	if s := t.firstEpisode(); s != nil {
 		at, why = s.From, "around the first fault"
 	}

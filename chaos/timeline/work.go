@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// works finds what clients did under the lock, from reading the store to writing.
+// works collects the clients' critical sections, from the read of the store to the write.
 func (t *tracks) works(v *history.Intervals) {
 	read := map[history.Holding]*history.Event{}
 	end := func(h history.Holding, at time.Duration, wrote bool, ended string) {
@@ -20,12 +20,12 @@ func (t *tracks) works(v *history.Intervals) {
 		}
 		delete(read, h)
 		if b := v.BeliefOf(r); !wrote && b != nil && r.At <= b.To {
-			at = min(at, b.To) // nothing shows that it went on after that
+			at = min(at, b.To) // there is no evidence that the work outlasted the lock
 		}
 		c := t.client(h.Client)
 		c.works = append(c.works, bar{
 			Span: history.Span{From: r.At, To: at}, token: h.Token, owner: h.Client, ended: ended,
-			title: fmt.Sprintf("%s works, %s to %s: %s", history.Owner(h.Client), words.Instant(r.At), words.Instant(at), ended),
+			title: fmt.Sprintf("critical section of %s, %s to %s: %s", history.Owner(h.Client), words.Instant(r.At), words.Instant(at), ended),
 		})
 	}
 	for i := range v.Events {
@@ -53,7 +53,7 @@ func (t *tracks) works(v *history.Intervals) {
 	}
 }
 
-// stalls finds when clients were stopped, and when they crashed.
+// stalls finds the pauses and crashes of the clients.
 func (t *tracks) stalls(v *history.Intervals) {
 	since := map[int]time.Duration{}
 	wake := func(client int, at time.Duration) {
@@ -65,7 +65,7 @@ func (t *tracks) stalls(v *history.Intervals) {
 		c := t.client(client)
 		c.stalls = append(c.stalls, bar{
 			Span: history.Span{From: from, To: at}, owner: client,
-			title: fmt.Sprintf("%s is stopped, %s to %s", history.Owner(client), words.Instant(from), words.Instant(at)),
+			title: fmt.Sprintf("%s is paused, %s to %s", history.Owner(client), words.Instant(from), words.Instant(at)),
 		})
 	}
 	for i := range v.Events {
@@ -87,7 +87,7 @@ func (t *tracks) stalls(v *history.Intervals) {
 	}
 }
 
-// byTime sorts bars by their beginning, and equal ones in the same way in each run.
+// byTime sorts bars by start time, and breaks ties deterministically.
 func byTime(bars []bar) {
 	slices.SortFunc(bars, func(a, b bar) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To),

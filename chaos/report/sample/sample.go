@@ -1,5 +1,4 @@
-// Package sample has runs that are written by hand, and ones that no run would make,
-// for the tests of tables and pictures.
+// Package sample provides scripted and random runs for the tests of reports and timelines.
 package sample
 
 import (
@@ -15,7 +14,7 @@ import (
 
 const ms = time.Millisecond
 
-// A Script writes histories by hand.
+// A Script builds a history event by event.
 type Script struct {
 	h     history.History
 	calls int
@@ -33,8 +32,9 @@ func (s *Script) Add(at time.Duration, e history.Event) {
 	s.h.Events = append(s.h.Events, e)
 }
 
-// Session lets a client ask at from, hold at held until end, and release at
-// released. The nodes keep its key from held on.
+// Session adds an acquire call that starts at from and succeeds at held. The lock is valid
+// until end, and is released at released unless that is 0. The given nodes store its key.
+// Session returns the lock's token.
 func (s *Script) Session(client int, name string, from, held, end, released time.Duration, nodes ...int) string {
 	s.calls++
 	token := fmt.Sprintf("%08x/%s", s.calls*0x1234567, history.Owner(client))
@@ -55,27 +55,27 @@ func (s *Script) Session(client int, name string, from, held, end, released time
 	return token
 }
 
-// Refused lets a client ask in vain.
+// Refused adds an acquire call that fails because holder has the lock.
 func (s *Script) Refused(client int, name string, from, to time.Duration, holder int) {
 	s.calls++
 	s.Add(from, history.Event{Kind: history.Begin, Client: client, Name: name, Call: s.calls, TTL: 2 * time.Second})
 	s.Add(to, history.Event{Kind: history.Failed, Client: client, Name: name, Call: s.calls, Class: history.IsHeld, Holder: history.Owner(holder)})
 }
 
-// Work lets a client read the store, and write to it later.
+// Work adds a read of the store and a later write.
 func (s *Script) Work(client int, name, token string, read, write time.Duration, based, version int, until time.Duration) {
 	s.Add(read, history.Event{Kind: history.Read, Client: client, Name: name, Token: token, Version: based})
 	s.Add(write, history.Event{Kind: history.Write, Client: client, Name: name, Token: token, Based: based, Version: version, Until: until})
 }
 
-// Fault adds a fault that is seen and healed; to is 0 if it has no duration.
+// Fault adds a verified fault. to is 0 for an instant fault.
 func (s *Script) Fault(name string, node, client int, from, to time.Duration) {
 	s.Add(from, history.Event{Kind: history.Fault, Fault: name, Node: node, Client: client})
 	s.Add(from+ms, history.Event{Kind: history.Seen, Fault: name, Node: node, Client: client, Text: "looked"})
 	s.Add(max(from, to), history.Event{Kind: history.Heal, Fault: name, Node: node, Client: client})
 }
 
-// Done returns the history, which ends then.
+// Done ends the history at end and returns it.
 func (s *Script) Done(end time.Duration) *history.History {
 	s.Add(end-100*ms, history.Event{Kind: history.Healed})
 	s.Add(end, history.Event{Kind: history.End})
@@ -83,7 +83,7 @@ func (s *Script) Done(end time.Duration) *history.History {
 	return &s.h
 }
 
-// Calm is a run without any trouble.
+// Calm is a run without faults.
 func Calm() report.Run {
 	s := NewScript(history.Header{Plan: "calm", Class: "in model", Backend: "sim", Seed: 1, Nodes: 5, Quorum: 3, Clients: 3, Watched: true})
 	at, version := 20*ms, 0
@@ -113,7 +113,7 @@ func Kleppmann() report.Run {
 	one := s.Session(1, name, 100*ms, 160*ms, 2100*ms, 2050*ms, 1, 2, 3)
 	s.Refused(2, name, 350*ms, 520*ms, 1)
 	s.Fault("clock-jump", 3, 0, 900*ms, 0)
-	// The node's key ends when its clock is set.
+	// The node's key expires when its clock is stepped.
 	s.Add(900*ms, history.Event{Kind: history.Kept, Node: 3, Name: name, Token: one, Until: 900 * ms})
 	two := s.Session(2, name, 1050*ms, 1150*ms, 3100*ms, 2400*ms, 3, 4, 5)
 	s.Work(1, name, one, 300*ms, 1700*ms, 0, 1, 2100*ms)
@@ -198,10 +198,10 @@ func Violated(seed uint64, length time.Duration, overlaps int) report.Run {
 	return run
 }
 
-// Empty is the header of a run in which nothing happened.
+// Empty is the header of a run without events.
 var Empty = history.Header{Nodes: 3, Quorum: 2, Clients: 2}
 
-// Stalled is a holder that sleeps past its end and writes.
+// Stalled is a run in which a holder is paused until its lock has expired, and then writes.
 func Stalled() report.Run {
 	s := NewScript(history.Header{Plan: "pause-holder", Class: "out of model", Backend: "embedded", Seed: 4, Nodes: 3, Quorum: 2, Clients: 2, Watched: true})
 	one := s.Session(1, "job", 10*ms, 30*ms, 330*ms, 0, 1, 2, 3)
@@ -220,8 +220,8 @@ func Stalled() report.Run {
 	}}
 }
 
-// Anything returns a history and findings that no run would make: a report has
-// to survive what a bug in a run records.
+// Anything returns a random, usually invalid history with findings. Reports must handle
+// whatever a buggy run records.
 func Anything(seed uint64) report.Run {
 	dice := rand.New(rand.NewPCG(seed, 2))
 	kinds := []history.Kind{history.Begin, history.Holds, history.Failed, history.Release, history.Released, history.Lost,
