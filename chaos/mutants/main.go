@@ -11,6 +11,11 @@
 // status 0) if every mutant was killed, and FAIL (exit status 1) if a mutant survived or was
 // never executed. It is FAIL with exit status 2 if the mutants could not be tested, for
 // example because one is stale or the unmodified library fails a check.
+//
+// Trials also overlay the runtime to make scheduling reproducible, so the first run recompiles
+// the standard library. One mutation is omitted because it is equivalent: task.merge in
+// internal/nodeset could take the newer expectation instead of the larger, since the newer one
+// comes from the node's ledger.
 package main
 
 import (

@@ -14,17 +14,17 @@ import (
 
 // In a process that allows only what FIPS 140-3 approves, SHA-1 panics. The servers
 // name their scripts themselves.
-func TestB103TheStoryInAProcessRestrictedToFIPS(t *testing.T) {
+func TestTheScenarioInAProcessRestrictedToFIPS(t *testing.T) {
 	forEachFleet(t, withFIPSOnly(testStoryCommands))
 }
 
-// The story cannot use fake time here: the FIPS entropy source measures clock jitter.
-func TestSoakB103TheWholeStoryRestrictedToFIPS(t *testing.T) {
+// The scenario cannot use fake time here: the FIPS entropy source measures clock jitter.
+func TestSoakTheWholeScenarioRestrictedToFIPS(t *testing.T) {
 	soak.Only(t)
 	forEachFleet(t, withFIPSOnly(soakStory))
 }
 
-// testStoryCommands performs the story's lock operations without its short timeouts.
+// testStoryCommands performs the scenario's lock operations without its short timeouts.
 func testStoryCommands(t *testing.T, urls string) {
 	client, err := newNodeSet(urls, time.Minute).connect(&redlock.Options{NodeTimeout: time.Minute})
 	require.NoError(t, err)
