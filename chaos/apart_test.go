@@ -29,7 +29,9 @@ func command(t *testing.T, args ...string) (status int, out string) {
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
-	return cmd.ProcessState.ExitCode(), string(data)
+	status = cmd.ProcessState.ExitCode()
+	requireOneVerdict(t, status, string(data))
+	return status, string(data)
 }
 
 // Holders that are processes of their own are stopped by the kernel for longer
@@ -43,8 +45,8 @@ func TestSoakStoppedProcessWritesLateOnceAndThenKnowsOfItsLoss(t *testing.T) {
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "long-pause", "-out", folder)
 	require.NotEqual(t, exitCannotRun, status, out)
 	late, stopped := guarded(t, readHistory(t, folder)) // must hold in an inconclusive run too
-	requireAsPromised(t, status, out)
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan long-pause")
+	requirePass(t, status, out)
+	require.Contains(t, out, "Plan long-pause, seed 1 (assumption broken): expected violation\n")
 	require.Positive(t, stopped, "locks whose end passed while their holder was stopped")
 	require.Positive(t, late, "late writes")
 	t.Logf("%d locks ended while their holder was stopped, %d late writes\n%s", stopped, late, out)
@@ -96,6 +98,6 @@ func TestSoakKilledProcessesLeaveNothingThatIsNotExplained(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "crash", "-out", filepath.Join(t.TempDir(), "report"))
-	requireAsPromised(t, status, out)
+	requirePass(t, status, out)
 	t.Log(out)
 }

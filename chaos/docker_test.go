@@ -16,9 +16,9 @@ func TestSoakAShortAttackOnContainers(t *testing.T) {
 	soak.Only(t)
 	image := docker.Need(t)
 	status, out := chaos(t, "-backend", "docker", "-image", image, "-duration", "8s", "-faults", "kill,restart-late,pause,cut,clock-rate")
-	requireAsPromised(t, status, out)
-	require.Contains(t, out, "AS PROMISED: plan attack")
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan ")
+	requirePass(t, status, out)
+	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "(assumption broken): expected violation\n")
 	for _, fault := range []string{"kill", "restart-late", "pause", "cut", "clock-rate"} {
 		require.Contains(t, out, "\n"+fault+" ", "struck")
 	}

@@ -24,9 +24,9 @@ func TestRandomRestartsAreSafeWithTheGuard(t *testing.T) {
 	}
 	for _, nodes := range []string{"1", "3", "5"} {
 		status, out := chaos(t, "-backend", "sim", "-nodes", nodes, "-plan", plan.RestartsName, "-schedules", count)
-		require.Equal(t, exitAsPromised, status, out)
+		require.Equal(t, exitPass, status, out)
 		require.Contains(t, out, "overlaps 0")
-		require.Regexp(t, `data losses under a holder [1-9]\d*, timed recoveries from restarts [1-9]`, out)
+		require.Regexp(t, `data losses while a lock was held [1-9]\d*, recoveries from restarts [1-9]`, out)
 	}
 }
 
@@ -34,8 +34,8 @@ func TestTheGuardPreventsOverlapsOnTheRealTransport(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]check.Verdict{"restart-forget": check.UnsafeDetected, "restart-guard": check.AsPromised} {
 		status, out := chaos(t, "-backend", "wire", "-nodes", "3", "-plan", name, "-schedules", "2")
-		require.Equal(t, exitAsPromised, status, out)
-		require.Contains(t, out, "2 of 2 schedules: "+string(want))
+		require.Equal(t, exitPass, status, out)
+		require.Contains(t, out, "2 of 2 schedules: "+want.Label()+"\n")
 	}
 }
 
@@ -85,10 +85,10 @@ func TestAFullRestartIsSafeWithTheGuardInRealTime(t *testing.T) {
 func TestSoakTheSameRestartsOverlapOnlyWithoutTheGuard(t *testing.T) {
 	soak.Only(t)
 	onRealTimeBackends(t, func(t *testing.T, args ...string) {
-		for name, want := range map[string]string{"restart-forget": "UNSAFE BY DESIGN, DETECTED", "restart-guard": "AS PROMISED"} {
+		for name, want := range map[string]string{"restart-forget": "the checker detected the expected violation", "restart-guard": "no violation"} {
 			status, out := command(t, append(args, "-nodes", "3", "-plan", name, "-out", filepath.Join(t.TempDir(), "report"))...)
-			requireAsPromised(t, status, out)
-			require.Contains(t, out, want+": plan "+name)
+			requirePass(t, status, out)
+			require.Contains(t, out, "PASS: "+want)
 		}
 	})
 }

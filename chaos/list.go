@@ -1,54 +1,61 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
 // printList lists faults and plans.
-func (s *settings) printList() (int, error) {
-	clusters, cannot := map[string]cluster.Cluster{}, ""
+func (s *settings) printList() error {
+	clusters, unavailable := map[string]cluster.Cluster{}, []string(nil)
 	for _, backend := range backends {
 		if backend == "sim" || backend == "urls" { // nothing to probe
 			continue
 		}
 		c, err := s.probe(backend)
 		if err != nil {
-			cannot += fmt.Sprintf("\n-backend %s: %v", backend, err)
+			unavailable = append(unavailable, fmt.Sprintf("-backend %s is unavailable: %v", backend, err))
 			continue
 		}
 		defer c.Close()
 		clusters[backend] = c
 	}
-	out := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "FAULT\tRUNS ON\tWHAT HAPPENS")
+	faults := table.New("FAULT", "BACKENDS", "EFFECT")
 	for _, f := range plan.Faults {
-		fmt.Fprintf(out, "%s\t%s\t%s\n", f.Name, strings.Join(where(clusters, f), " "), f.About)
+		faults.Add(f.Name, cmp.Or(strings.Join(where(clusters, f), " "), "none on this machine"), f.About)
 	}
-	if cannot != "" {
-		fmt.Fprintln(out, cannot)
+	if err := faults.WriteText(s.out); err != nil {
+		return err
 	}
-	fmt.Fprintln(out, "\nPLAN\tCLASS\tWHAT IS ATTACKED\tEXPECTED")
+	for _, text := range unavailable {
+		s.say("\n%s", text)
+	}
+	s.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
+	kept, broken := table.New("PLAN", "SCENARIO", "EXPECTED"), table.New("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
 	for _, m := range plan.Catalog {
-		p := m.Make(s.seed, s.nodes)
-		class := string(p.Class)
-		if p.Breaks != "" {
-			class += " (" + p.Breaks + ")"
+		if p := m.Make(s.seed, s.nodes); p.Class == history.OutOfModel {
+			broken.Add(p.Name, p.Breaks, p.About, p.Expect)
+		} else {
+			kept.Add(p.Name, p.About, p.Expect)
 		}
-		fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", p.Name, class, p.About, p.Expect)
 	}
-	fmt.Fprintf(out, "%s\tin model\t%s\t%s\n", quietPlan, "real connections that are silent between jobs: closed, forgotten, cut by restarts and outages; -backend process", "every job runs once, and no call fails because of earlier trouble")
-	return exitAsPromised, out.Flush()
+	kept.Add(quietPlan, "idle connections are closed, dropped or broken by restarts and outages between jobs (-backend process)", quietExpect)
+	if err := kept.WriteText(s.out); err != nil {
+		return err
+	}
+	s.say("\nPlans that deliberately break an assumption; the checker must detect the violation:")
+	return broken.WriteText(s.out)
 }
 
-// where returns the backends that can do the fault here, now.
+// where returns the backends that support the fault on this machine.
 func where(clusters map[string]cluster.Cluster, f plan.Fault) (names []string) {
 	for _, name := range backends {
 		c := clusters[name]
@@ -63,7 +70,7 @@ func where(clusters map[string]cluster.Cluster, f plan.Fault) (names []string) {
 	return names
 }
 
-// probe returns a cluster of one node, to be asked what it can do.
+// probe returns a one-node cluster, to query which faults the backend supports.
 func (s *settings) probe(backend string) (cluster.Cluster, error) {
 	p := plan.Plan{Name: "probe", Nodes: 1}
 	setup := cluster.Setup{Plan: &p, Log: history.NewRecorder(func() time.Duration { return 0 })}

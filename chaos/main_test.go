@@ -36,10 +36,9 @@ func chaos(t *testing.T, args ...string) (status int, out string) {
 	}
 	s, status, done := parse(args, &stdout, &stderr)
 	if !done {
-		var err error
-		if status, err = s.run(context.Background()); err != nil {
-			stdout.WriteString(err.Error())
-			status = exitCannotRun
+		status = s.execute(context.Background())
+		if !s.list {
+			requireOneVerdict(t, status, stdout.String())
 		}
 	}
 	return status, stdout.String() + stderr.String()
@@ -58,13 +57,13 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 		"-schedules 10":               "want a number above 0 and sim",
 		"-plan nonsense":              "is unknown, see -list",
 		"-faults kill,nonsense":       `"nonsense" is unknown`,
-		"-faults flush":               "the default attack does not have it; these plans do: crowd-trouble, slack, taught, flush-majority",
-		"-faults kill,clock-strobe":   "these plans do: clock-strobe",
+		"-faults flush":               "not part of the default run; plans that use it: crowd-trouble, slack, taught, flush-majority",
+		"-faults kill,clock-strobe":   "plans that use it: clock-strobe",
 		"-faults cut":                 "-faults: cut: not possible on this backend",
-		"-plan calm -matrix":          "want one of them",
-		"-plan calm -duration 10s":    "is for the default attack",
+		"-plan calm -matrix":          "mutually exclusive",
+		"-plan calm -duration 10s":    "applies only to the default run",
 		"-servers valkey":             "want process",
-		"-client-processes -matrix":   "want a backend in real time",
+		"-client-processes -matrix":   "needs a real-time backend",
 		"-nonsense":                   "flag provided but not defined",
 		"nonsense":                    `unknown argument "nonsense"`,
 		"-replay no/such/file":        "no such file",
@@ -74,7 +73,7 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 		"-backend urls":               "with 0 -urls",
 		"-urls URL":                   "-backend embedded with 1 -urls",
 		"-yes":                        "want urls",
-		"-metrics :0 -backend sim":    "-metrics is for clients in this process and in real time",
+		"-metrics :0 -backend sim":    "-metrics needs in-process clients and a real-time backend",
 		"-backend urls -urls URL,URL": "want 3, 5 or 7",
 		"-backend urls -nodes 5 -urls URL,URL,URL": "-nodes 5 with 3 -urls",
 		"-backend process -servers no-such-server": "executable file not found",
@@ -87,42 +86,47 @@ func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
 
 func TestHelpSaysWhatTheExitStatusMeans(t *testing.T) {
 	status, out := chaos(t, "-h")
-	require.Equal(t, exitAsPromised, status)
-	require.Contains(t, out, "0 as promised, 1 violation, 2 could not run, 3 proved nothing")
+	require.Equal(t, exitPass, status)
+	require.Regexp(t, `(?s)0  PASS.*1  FAIL.*2  INCONCLUSIVE.*3  INCONCLUSIVE`, out)
+	require.Contains(t, out, "Phase 2 deliberately breaks an assumption")
+	requireFitsTerminal(t, out)
 }
 
 func TestListNamesEveryFaultAndPlan(t *testing.T) {
 	t.Parallel()
 	status, out := chaos(t, "-list")
-	require.Equal(t, exitAsPromised, status)
+	require.Equal(t, exitPass, status)
 	for _, f := range plan.Faults {
 		require.Contains(t, out, f.Name)
 	}
 	for _, m := range plan.Catalog {
 		require.Contains(t, out, m.Name)
 	}
+	requireFitsTerminal(t, out)
 }
 
 func TestASimulatedPlanCanBeReplayedFromItsReport(t *testing.T) {
 	t.Parallel()
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := chaos(t, "-backend", "sim", "-plan", "clock-jump", "-seed", "7", "-out", folder)
-	require.Equal(t, exitAsPromised, status, out)
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED")
+	require.Equal(t, exitPass, status, out)
+	require.Contains(t, out, "PASS: the checker detected the expected violation (plan clock-jump, seed 7). Report: "+folder)
 	for _, file := range []string{report.SummaryFile, report.HistoryFile, report.TimelineFile, report.PorcupineFile} {
 		require.FileExists(t, filepath.Join(folder, file))
 	}
 	first := summary(t, folder)
 	require.Positive(t, first.Counts.Overlaps)
+	require.Equal(t, "unsafe by design, detected", first.Verdict)
+	require.Equal(t, "out of model", first.Class)
 
 	again := filepath.Join(t.TempDir(), "again")
 	status, out = chaos(t, "-backend", "sim", "-replay", filepath.Join(folder, report.HistoryFile), "-out", again)
-	require.Equal(t, exitAsPromised, status, out)
+	require.Equal(t, exitPass, status, out)
 	require.Equal(t, first.History, summary(t, again).History, "the hash of the history")
 
 	status, out = chaos(t, "-backend", "sim", "-replay", filepath.Join(folder, report.HistoryFile), "-out", folder)
 	require.Equal(t, exitCannotRun, status, out)
-	require.Contains(t, out, "it has the history that is to be replayed")
+	require.Contains(t, out, "it contains the history being replayed")
 }
 
 func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
@@ -154,11 +158,11 @@ func TestPlansOfConnectionsNeedConnections(t *testing.T) {
 		for _, schedules := range []string{"0", "5"} {
 			status, out := chaos(t, "-backend", "sim", "-plan", name, "-schedules", schedules)
 			require.Equal(t, exitCannotRun, status, out)
-			require.Contains(t, out, "plan "+name+": not possible on this backend: it needs real connections, and sim has none; -backend wire has")
+			require.Contains(t, out, "plan "+name+": not possible on this backend: it needs real connections; use -backend wire")
 		}
 	}
 	status, out := chaos(t, "-backend", "wire", "-plan", "idle", "-schedules", "3")
-	require.Equal(t, exitAsPromised, status, out)
+	require.Equal(t, exitPass, status, out)
 }
 
 func summary(t *testing.T, folder string) (s report.Summary) {
@@ -175,7 +179,7 @@ func TestSimulatedSchedulesAreAsPromised(t *testing.T) {
 		count = "50"
 	}
 	status, out := chaos(t, "-backend", "sim", "-schedules", count)
-	require.Equal(t, exitAsPromised, status, out)
+	require.Equal(t, exitPass, status, out)
 	require.Contains(t, out, "overlaps 0")
 	t.Log(out)
 }
@@ -186,8 +190,9 @@ func TestTheMatrixIsAsPromised(t *testing.T) {
 	}
 	t.Parallel()
 	status, out := chaos(t, "-matrix", "-nodes", "3")
-	require.Equal(t, exitAsPromised, status, out)
-	require.Contains(t, out, "every line is as promised")
+	require.Equal(t, exitPass, status, out)
+	require.Contains(t, out, "PASS: all 20 plans gave the expected result")
+	requireFitsTerminal(t, out)
 }
 
 // The real client, go-redis and the scripts, in real time.
@@ -195,11 +200,12 @@ func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 	soak.Only(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := chaos(t, "-duration", "5s", "-out", folder, "-metrics", "127.0.0.1:0")
-	requireAsPromised(t, status, out)
-	require.Contains(t, out, "AS PROMISED: plan attack")
-	require.Contains(t, out, "AS PROMISED: plan high-rtt")
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan clock-jump")
-	require.Contains(t, out, "clock of")
+	requirePass(t, status, out)
+	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "Plan high-rtt, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "Plan clock-jump, seed 1 (assumption broken): expected violation\n")
+	require.Contains(t, out, "skewed clock")
+	require.Contains(t, out, "PASS: no violation in phase 1, and the checker detected the one forced in phase 2")
 	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)
 	require.Equal(t, "clock-jump", summary(t, filepath.Join(folder, "clock-jump")).Plan)
 	requireAcquisitionMetrics(t, out)
@@ -212,8 +218,9 @@ func TestAnInterruptedRunSaysSo(t *testing.T) {
 	require.False(t, done)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_, err := s.run(ctx)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.Equal(t, exitCannotRun, s.execute(ctx))
+	requireOneVerdict(t, exitCannotRun, out.String())
+	require.Contains(t, out.String(), "INCONCLUSIVE: interrupted")
 }
 
 // A violation is made smaller: the plan that is left still shows it.
@@ -225,7 +232,7 @@ func TestAViolationIsShrunk(t *testing.T) {
 	job := sim.Job{Data: &p, First: 1, Count: 1}
 	var bad sim.Result
 	require.NoError(t, sim.Start(context.Background(), job, func(r sim.Result) { bad = r }))
-	require.Equal(t, exitViolation, exitOf(bad.Verdict))
+	require.Equal(t, exitFail, exitOf(bad.Verdict))
 
 	path, err := shrink(context.Background(), "sim", t.TempDir(), &p, &bad)
 	require.NoError(t, err)

@@ -31,7 +31,7 @@ func (s *settings) serveMetrics() error {
 // checkMetrics returns an error if the clients do not run in this process, in real time.
 func (s *settings) checkMetrics() error {
 	if s.metrics != "" && (s.apart || isSimulated(s.backend) || s.matrix && !s.chosen["backend"] || s.plan == quietPlan) {
-		return errors.New("-metrics is for clients in this process and in real time")
+		return errors.New("-metrics needs in-process clients and a real-time backend")
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// judge judges a run of the plan, and also its pace if the plan has to keep it.
+// judge checks a run of the plan, including its throughput if the plan requires that.
 func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.Rates) {
 	judged = check.Judge(h, p.Floors)
 	if !p.KeepsPace {
@@ -26,16 +26,16 @@ func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.R
 	return judged, rates
 }
 
-// pace says how many grants a minority that was down or hung cost; "" if that is unknown.
+// pace describes the throughput lost while a minority was down or hung, or returns "" if it is unknown.
 func pace(r check.Rates) string {
 	cost, ok := r.Cost()
 	if !ok {
 		return ""
 	}
-	line := fmt.Sprintf("with a minority down or hung %.3g grants/s, otherwise %.3g: that costs %.0f %%, want %.0f %% at most",
+	line := fmt.Sprintf("throughput: %.3g grants/s with a minority down or hung, %.3g otherwise (%.0f%% lower, limit %.0f%%)",
 		float64(r.StruckGrants)/r.StruckTime.Seconds(), float64(r.CalmGrants)/r.CalmTime.Seconds(), 100*max(cost, 0), 100*check.MaxCost)
 	if cost > check.MaxCost && !r.TooSlow() {
-		line += "; with so few grants this may be chance"
+		line += "; too few grants for this to be significant"
 	}
 	return line
 }

@@ -47,7 +47,7 @@ func TestGrantingThatAMinorityStopsIsAViolation(t *testing.T) {
 	require.Equal(t, check.AsPromised, judged.Verdict, "%v", judged.Findings)
 	judged, rates := judge(h, &plan.Plan{KeepsPace: true})
 	require.Equal(t, check.Violation, judged.Verdict)
-	require.Contains(t, judged.Why, "otherwise 20: that costs 98 %, want 20 % at most")
+	require.Contains(t, judged.Why, "20 otherwise (98% lower, limit 20%)")
 	require.Equal(t, judged.Why, pace(rates))
 	require.Empty(t, pace(check.Rates{}))
 

@@ -5,21 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/quiet"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // quietPlan is the plan that package quiet runs.
 const quietPlan = "quiet"
 
+// quietExpect is its expected result.
+const quietExpect = "every job runs once, and no call fails because of a stale connection"
+
 // quietTimeout is the NodeTimeout of its clients: all servers and clients are on one machine, which
 // may be too busy for the default of 50 ms.
 const quietTimeout = 300 * time.Millisecond
 
-// validateQuiet returns which value is invalid with -plan quiet.
+// validateQuiet returns an error for a flag that is invalid with -plan quiet.
 func (s *settings) validateQuiet() error {
 	if s.jobs < 1 {
 		return fmt.Errorf("-jobs %d, want at least 1", s.jobs)
@@ -29,18 +32,18 @@ func (s *settings) validateQuiet() error {
 	}
 	for name := range s.chosen {
 		if !slices.Contains([]string{"plan", "jobs", "seed", "backend"}, name) {
-			return fmt.Errorf("-%s with -plan %s, which has only -jobs and -seed", name, quietPlan)
+			return fmt.Errorf("-%s with -plan %s, which accepts only -jobs and -seed", name, quietPlan)
 		}
 	}
 	return nil
 }
 
-// runQuiet runs the soak and prints what came of it.
-func (s *settings) runQuiet(ctx context.Context) (int, error) {
-	fmt.Fprintf(s.out, "The claim: the first command after a silence works, whatever happened to connections and nodes meanwhile.\n"+
-		"The attack: %d jobs that three servers try to run, on redis-servers that close idle connections and behind\n"+
-		"proxies that forget them, near and 26 ms away, in plain text and with TLS; restarts and outages during the\n"+
-		"silences. NodeTimeout %v, seed %d.\n\n", s.jobs, quietTimeout, s.seed)
+// runQuiet runs the quiet plan and prints its results.
+func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
+	s.say("Plan %s: three servers compete for each of %d jobs. Between jobs, Redis closes idle connections, "+
+		"proxies drop them silently, and nodes restart or go down. Nodes are local or 26 ms away, with and without TLS. "+
+		"NodeTimeout %v, seed %d.", quietPlan, s.jobs, quietTimeout, s.seed)
+	s.say("Expected: %s.\n", quietExpect)
 	started, printed := time.Now(), time.Now()
 	progress := make(chan int, 1)
 	ended := make(chan struct{})
@@ -65,36 +68,39 @@ func (s *settings) runQuiet(ctx context.Context) (int, error) {
 	close(progress)
 	<-ended
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
 	wrong, missing := judgeQuiet(h, s.jobs, quietTimeout)
 	if err := s.printQuiet(h); err != nil {
-		return 0, err
+		return outcome{}, err
 	}
+	const shown = 10
+	s.printDetails(slices.Concat(wrong[:min(len(wrong), shown)], missing[:min(len(missing), shown)]))
 	switch {
 	case len(wrong) > 0:
-		const show = 10
-		fmt.Fprintf(s.out, "\nVIOLATION, %d:\n%s\n", len(wrong), strings.Join(wrong[:min(len(wrong), show)], "\n"))
-		return exitViolation, nil
+		return outcome{status: exitFail, reason: words.Plural(len(wrong), "violation") + ": a job did not run exactly once, or a call failed"}, nil
+	case len(missing) > 0 && quietStalled(h, quietTimeout):
+		return outcome{status: exitInconclusive, reason: missing[0], advice: "rerun when it is idle"}, nil
 	case len(missing) > 0:
-		fmt.Fprintf(s.out, "\nproved nothing:\n%s\n", strings.Join(missing, "\n"))
-		return exitProvedNothing, nil
+		return outcome{status: exitInconclusive, reason: missing[0], advice: "try another -seed"}, nil
 	}
-	fmt.Fprintln(s.out, "\nas promised: every job ran once, and no call failed because of earlier trouble")
-	return exitAsPromised, nil
+	return outcome{status: exitPass, reason: words.Plural(s.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
 }
 
-// judgeQuiet returns the violations of a run, and the reasons why it proves nothing. A stall
-// of half the clients' timeout is such a reason, because it can make any call fail.
+// quietStalled reports whether the machine stalled for half the clients' timeout, which can make any
+// call fail.
+func quietStalled(h *quiet.History, timeout time.Duration) bool { return h.Stall >= timeout/2 }
+
+// judgeQuiet returns the violations of a run, and the reasons why it is inconclusive.
 func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missing []string) {
 	wrong, missing = quiet.Check(h), quiet.Floors(h, jobs)
-	if h.Stall < timeout/2 || quiet.RanTwice(h) && len(wrong) > 0 {
+	if !quietStalled(h, timeout) || quiet.RanTwice(h) && len(wrong) > 0 {
 		return wrong, missing
 	}
-	return nil, slices.Concat([]string{fmt.Sprintf("the machine stalled for %v", h.Stall)}, wrong, missing)
+	return nil, slices.Concat([]string{stalled(h.Stall).reason}, wrong, missing)
 }
 
-// printQuiet prints the figures of a soak.
+// printQuiet prints the run's totals.
 func (s *settings) printQuiet(h *quiet.History) error {
 	outcomes := map[quiet.Outcome]int{}
 	var begun []time.Duration
@@ -123,14 +129,14 @@ func (s *settings) printQuiet(h *quiet.History) error {
 	}{
 		{"jobs", quiet.Jobs(h)},
 		{"ran", outcomes[quiet.Ran]},
-		{"skipped: held", outcomes[quiet.Held]},
-		{"no quorum", outcomes[quiet.NoQuorum]},
-		{"failed otherwise", outcomes[quiet.Failed]},
-		{"from the call to the job, p50, p99, longest", fmt.Sprint(at(0.5), ", ", at(0.99), ", ", at(1))},
-		{"extensions and releases after a silence", fmt.Sprint(first["extend"], ", ", first["release"])},
-		{"idle connections closed by servers, forgotten by proxies", fmt.Sprint(h.Closed, ", ", h.Forgotten)},
-		{"restarts, silences with all nodes down, jobs with one away", fmt.Sprint(h.Restarts, ", ", h.Blackouts, ", ", h.Short)},
-		{"connections made", h.Dials},
+		{"skipped because the lock was held", outcomes[quiet.Held]},
+		{"failed with ErrNoQuorum", outcomes[quiet.NoQuorum]},
+		{"failed with another error", outcomes[quiet.Failed]},
+		{"job start latency: p50, p99, max", fmt.Sprint(at(0.5), ", ", at(0.99), ", ", at(1))},
+		{"extensions, releases after an idle period", fmt.Sprint(first["extend"], ", ", first["release"])},
+		{"idle connections closed by servers, dropped by proxies", fmt.Sprint(h.Closed, ", ", h.Forgotten)},
+		{"restarts, full outages, jobs with a minority down", fmt.Sprint(h.Restarts, ", ", h.Blackouts, ", ", h.Short)},
+		{"connections opened", h.Dials},
 	} {
 		fmt.Fprintf(out, "%s\t%v\n", row.what, row.is)
 	}

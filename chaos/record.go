@@ -105,7 +105,7 @@ func (s *settings) simulated(ctx context.Context, p *plan.Plan, seed uint64) (*h
 func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 	counts := log.Counts()
 	return report.Status{
-		Done: int(log.Now().Seconds()), Total: int(p.Length.Seconds()), Unit: "s",
+		Done: int(log.Now().Seconds()), Total: int(p.Length.Seconds()), Unit: "s", Unchecked: true,
 		Grants: max(counts[history.Begin]-counts[history.Failed]-counts[history.Crash], 0), Faults: counts[history.Fault],
 	}
 }

@@ -14,9 +14,9 @@ func TestTheDefaultRunFindsNoFalseOutageAtHighRTT(t *testing.T) {
 	folder := t.TempDir()
 	s, _, done := parse([]string{"-out", folder}, &out, &out)
 	require.False(t, done)
-	status, err := s.runHighRTT(t.Context())
+	o, err := s.runHighRTT(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, out.String(), "up to 45ms")
 	require.Equal(t, "high-rtt", summary(t, filepath.Join(folder, "high-rtt")).Plan)
-	require.Equal(t, exitAsPromised, status, out.String())
+	require.Equal(t, exitPass, o.status, out.String())
 }

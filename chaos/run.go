@@ -2,15 +2,14 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/check"
@@ -18,23 +17,25 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/timeline"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// run does what the flags say, and returns the exit status.
-func (s *settings) run(ctx context.Context) (status int, err error) {
-	if s.backend == "urls" && !s.list {
-		if goOn, err := s.announce(); err != nil || !goOn {
-			return exitCannotRun, err
+// run runs the mode that the flags select. With an error, only the outcome's report is meaningful.
+func (s *settings) run(ctx context.Context) (outcome, error) {
+	if s.backend == "urls" {
+		if err := s.announce(); err != nil {
+			return outcome{}, err
+		}
+		if !s.yes {
+			return outcome{status: exitCannotRun, reason: "nothing was run", advice: "add -yes to run against these servers"}, nil
 		}
 	}
-	if s.metrics != "" && !s.list {
+	if s.metrics != "" {
 		if err := s.serveMetrics(); err != nil {
-			return exitCannotRun, err
+			return outcome{}, err
 		}
 	}
 	switch {
-	case s.list:
-		return s.printList()
 	case s.plan == quietPlan:
 		return s.runQuiet(ctx)
 	case s.matrix:
@@ -42,21 +43,36 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 	case s.replay != "":
 		p, seed, err := readPlan(s.replay)
 		if err != nil {
-			return 0, err
+			return outcome{}, err
 		}
+		s.introduce(p)
 		return s.runPlan(ctx, p, seed)
 	case s.schedules > 0:
 		return s.runSchedules(ctx)
 	case s.plan != "" || isSimulated(s.backend):
-		name := s.plan
-		if name == "" {
-			name = "random"
-		}
-		maker, _ := plan.Named(name)
-		p := maker.Make(s.seed, s.nodes)
-		return s.runPlan(ctx, &p, s.seed)
+		p := s.selectedPlan(s.seed)
+		s.introduce(p)
+		return s.runPlan(ctx, p, s.seed)
 	default:
-		return s.runAttack(ctx)
+		return s.runDefault(ctx)
+	}
+}
+
+// selectedPlan returns the plan that -plan names, which is random by default.
+func (s *settings) selectedPlan(seed uint64) *plan.Plan {
+	maker, _ := plan.Named(cmp.Or(s.plan, "random"))
+	p := maker.Make(seed, s.nodes)
+	return &p
+}
+
+// introduce prints what a plan does and which result is expected.
+func (s *settings) introduce(p *plan.Plan) {
+	s.say("Plan %s on %s, backend %s: %s.", p.Name, words.Plural(p.Nodes, "node"), s.backend, cmp.Or(p.About, "no description"))
+	if p.Class == history.OutOfModel {
+		s.say("This plan deliberately breaks assumption %s (docs/guarantees.md) to validate the checker.", p.Breaks)
+	}
+	if p.Expect != "" {
+		s.say("Expected: %s.", p.Expect)
 	}
 }
 
@@ -82,94 +98,40 @@ func readPlan(path string) (*plan.Plan, uint64, error) {
 	return &p, seed, p.Validate()
 }
 
-// runAttack runs the default attack, the check for false outages, and then a plan that breaks an assumption.
-func (s *settings) runAttack(ctx context.Context) (int, error) {
-	fmt.Fprintf(s.out, "The claim: as long as the assumptions of docs/guarantees.md hold, no two clients believe at one time\n"+
-		"that they hold the same lock. The attack: %v on %d %s nodes with %d clients, seed %d.\n\n",
-		s.duration, s.nodes, s.backend, s.clients, s.seed)
-	c, err := s.probe(s.backend)
-	if err != nil {
-		return 0, err
-	}
-	can := func(fault string) bool { return c.Can(fault) == nil }
-	for _, fault := range s.faults {
-		if err := c.Can(fault); err != nil {
-			return 0, errors.Join(fmt.Errorf("-faults: %w", err), c.Close())
-		}
-	}
-	attack := plan.Attack(s.seed, s.nodes, s.clients, s.duration, s.faults, can)
-	maker := s.breaker(can)
-	if err := c.Close(); err != nil {
-		return 0, err
-	}
-	if s.isSoak() {
-		return s.runSoak(ctx, can)
-	}
-	status, err := s.runPlan(ctx, &attack, s.seed)
-	if err != nil || status == exitViolation {
-		return status, err
-	}
-	// Simulated time gives a verdict even if a stall made the attack inconclusive.
-	if status, err := s.runHighRTT(ctx); err != nil || status != exitAsPromised {
-		return status, err
-	}
-	if status != exitAsPromised {
-		fmt.Fprintf(s.out, "\n%s: plan %s, see above\n", check.ProvedNothing, attack.Name)
-		return status, nil
-	}
-	broken := maker.Make(s.seed, s.nodes)
-	fmt.Fprintf(s.out, "\nThe same checks where assumption %s does not hold: %s.\n\n", broken.Breaks, broken.About)
-	return s.runPlan(ctx, &broken, s.seed)
-}
-
-// breaker returns a plan out of model that the backend can do, to follow the attack.
-func (s *settings) breaker(can func(string) bool) (maker plan.Maker) {
-	for _, name := range []string{"clock-jump", "restart-forget", "client-slow"} {
-		maker, _ = plan.Named(name)
-		p := maker.Make(s.seed, s.nodes)
-		if !slices.ContainsFunc(p.Faults(), func(fault string) bool { return !can(fault) }) {
-			break
-		}
-	}
-	return maker
-}
-
 // runPlan runs one plan, writes the report and prints the result.
-func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (int, error) {
+func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outcome, error) {
 	path, err := s.path(p)
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
 	folder, err := report.OpenFolder(path)
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
 	h, err := s.record(ctx, p, seed)
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
 	judged, rates := judge(h, p)
-	status := exitOf(judged.Verdict)
 	run := s.reported(h, &judged, path)
 	run.Pace = pace(rates)
 	summary, err := folder.Write(run, pictures(run))
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
+	fmt.Fprintln(s.out)
 	if err := summary.WriteText(s.out); err != nil {
-		return 0, err
+		return outcome{report: path}, err
 	}
-	fmt.Fprintf(s.out, "\nreport: %s\n", path)
-	if status != exitAsPromised {
-		for _, missing := range judged.Missing {
-			fmt.Fprintln(s.out, "missing:", missing)
-		}
-		fmt.Fprintln(s.out, "again: ", run.Replay)
+	if !judged.Verdict.OK() {
+		s.printDetails(judged.Missing)
 	}
-	return status, nil
+	o := resultOf(h, &judged).outcome()
+	o.report = path
+	return o, nil
 }
 
-// pictures returns what draws the run.
+// pictures returns the functions that draw the run.
 func pictures(run report.Run) report.Pictures {
 	return report.Pictures{
 		Timeline:  func(w io.Writer) error { return timeline.Write(w, run) },
@@ -177,12 +139,12 @@ func pictures(run report.Run) report.Pictures {
 	}
 }
 
-// path returns the folder for the plan's report: the folder of the flag, or one within it, since the
-// default attack makes three reports. It is never the folder of the history that is replayed.
+// path returns the folder for the plan's report: -out itself, or a subfolder, because the default
+// run writes three reports. It is never the folder of the history being replayed.
 func (s *settings) path(p *plan.Plan) (string, error) {
 	if s.chosen["out"] && (s.plan != "" || s.replay != "" || isSimulated(s.backend)) {
 		if s.hasReplayed(s.folder) {
-			return "", fmt.Errorf("-out %s: it has the history that is to be replayed; choose another folder", s.folder)
+			return "", fmt.Errorf("-out %s: it contains the history being replayed; choose another folder", s.folder)
 		}
 		return s.folder, nil
 	}
@@ -234,17 +196,6 @@ func (s *settings) apartFlag() string {
 		return " -client-processes"
 	}
 	return ""
-}
-
-func exitOf(v check.Verdict) int {
-	switch {
-	case v.OK():
-		return exitAsPromised
-	case v == check.ProvedNothing:
-		return exitProvedNothing
-	default:
-		return exitViolation
-	}
 }
 
 func (s *settings) isTerminal() bool {

@@ -13,9 +13,11 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // A tally adds up the results of schedules.
@@ -26,7 +28,7 @@ type tally struct {
 	true     time.Duration
 	seen     map[string]int
 	verdicts map[check.Verdict]int
-	worst    *sim.Result // the first that is not as promised; nil: none
+	worst    *sim.Result // the first with the worst verdict; nil if all passed
 }
 
 func newTally() *tally {
@@ -48,7 +50,7 @@ func (t *tally) add(r sim.Result) {
 	}
 }
 
-// rank orders verdicts by how bad they are.
+// rank orders verdicts from best to worst.
 func rank(v check.Verdict) int {
 	return slices.Index([]check.Verdict{check.ProvedNothing, check.Unexpected, check.Violation}, v)
 }
@@ -69,16 +71,12 @@ func schedule(ctx context.Context, t *tally, backend, name string, nodes int, fi
 }
 
 // runSchedules runs many schedules in simulated time.
-func (s *settings) runSchedules(ctx context.Context) (int, error) {
-	name := s.plan
-	if name == "" {
-		name = "random"
+func (s *settings) runSchedules(ctx context.Context) (outcome, error) {
+	p := s.selectedPlan(s.seed)
+	if err := canSimulate(s.backend, p); err != nil {
+		return outcome{}, err
 	}
-	maker, _ := plan.Named(name)
-	p := maker.Make(s.seed, s.nodes)
-	if err := canSimulate(s.backend, &p); err != nil {
-		return 0, err
-	}
+	s.introduce(p)
 	t, start := newTally(), time.Now()
 	stop := report.Progress(s.err, s.isTerminal(), func() report.Status {
 		t.mu.Lock()
@@ -92,79 +90,117 @@ func (s *settings) runSchedules(ctx context.Context) (int, error) {
 			Grants: t.sum.Grants, Faults: faults, Overlaps: t.sum.Overlaps,
 		}
 	})
-	err := schedule(ctx, t, s.backend, name, s.nodes, s.seed, s.schedules)
+	err := schedule(ctx, t, s.backend, p.Name, s.nodes, s.seed, s.schedules)
 	stop()
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
-	took := time.Since(start)
-	fmt.Fprintf(s.out, "plan %s, %d nodes, seeds %d to %d\n\n", name, s.nodes, s.seed, s.seed+uint64(s.schedules)-1)
-	for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
-		fmt.Fprintf(s.out, "%-18s %9d times seen to take effect\n", fault, t.seen[fault])
+	if err := s.printTally(p, t, time.Since(start)); err != nil {
+		return outcome{}, err
 	}
-	fmt.Fprintf(s.out, "\nschedules %d (%.0f/s), simulated hours %.1f, attempts %d, acquisitions %d, contended %d, grants %d\n",
-		t.runs, float64(t.runs)/took.Seconds(), t.true.Hours(), t.sum.Attempts, t.sum.Calls, t.sum.Contended, t.sum.Grants)
-	fmt.Fprintf(s.out, "overlaps %d, lost updates %d, stale writes %d\n", t.sum.Overlaps, t.sum.LostUpdates, t.sum.StaleWrites)
-	fmt.Fprintf(s.out, "locks with a fence %d: wrong %d, too small without A5 %d, refused by the store %d, lost updates there %d\n",
-		t.sum.Fenced, t.sum.Misnumbered, t.sum.Small, t.sum.Refused, t.sum.FencedLost)
+	if t.worst != nil {
+		return s.explainWorst(ctx, t.worst)
+	}
+	if missing := t.missing(); len(missing) > 0 {
+		s.printDetails(missing)
+		return outcome{status: exitInconclusive, reason: missing[0], advice: "raise -schedules"}, nil
+	}
+	found := "no violation"
+	if p.Class == history.OutOfModel {
+		found = "the checker detected the expected violation"
+	}
+	return outcome{status: exitPass, reason: fmt.Sprintf("%s in %s of plan %s", found, words.Plural(t.runs, "schedule"), p.Name)}, nil
+}
+
+// printTally prints the totals of all schedules.
+func (s *settings) printTally(p *plan.Plan, t *tally, took time.Duration) error {
+	if len(t.seen) > 0 {
+		faults := table.New("fault", ">verified")
+		for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
+			faults.Add(fault, words.Thousands(t.seen[fault]))
+		}
+		fmt.Fprintln(s.out)
+		if err := faults.WriteText(s.out); err != nil {
+			return err
+		}
+	}
+	s.say("\nschedules %d (seeds %d to %d, %.0f/s), simulated time %s",
+		t.runs, s.seed, s.seed+uint64(s.schedules)-1, float64(t.runs)/took.Seconds(), words.Length(t.true))
+	s.say("acquire calls %d, contended %d, attempts %d, grants %d", t.sum.Calls, t.sum.Contended, t.sum.Attempts, t.sum.Grants)
+	s.say("overlaps %d, lost updates %d, stale writes %d", t.sum.Overlaps, t.sum.LostUpdates, t.sum.StaleWrites)
+	s.say("fencing tokens %d: out of order %d, too small while A5 was broken %d", t.sum.Fenced, t.sum.Misnumbered, t.sum.Small)
+	s.say("fenced store: rejections %d, lost updates %d", t.sum.Refused, t.sum.FencedLost)
 	if p.RestartGuard > 0 {
-		fmt.Fprintf(s.out, "data losses under a holder %d, timed recoveries from restarts %d, slowest %v after guard and drift\n",
-			t.sum.LossesWhileHeld, t.sum.Resumptions, t.sum.SlowestResume.Round(time.Millisecond))
+		s.say("data losses while a lock was held %d, recoveries from restarts %d", t.sum.LossesWhileHeld, t.sum.Resumptions)
+		s.say("slowest recovery %v after the restart guard and its drift allowance", t.sum.SlowestResume.Round(time.Millisecond))
 	}
 	if p.MaxWait > 0 {
 		for i, count := range t.sum.Counts() {
-			fmt.Fprintf(s.out, "%s %d, ", history.MixLabels[i], count)
+			s.say("%s %d", history.MixLabels[i], count)
 		}
-		fmt.Fprintf(s.out, "longest wait after the healing %v\n", t.sum.LongestWait.Round(time.Millisecond))
+		s.say("longest wait after the faults %v", t.sum.LongestWait.Round(time.Millisecond))
 	}
 	fmt.Fprintln(s.out)
-	return s.conclude(ctx, name, t)
+	for _, v := range slices.Sorted(maps.Keys(t.verdicts)) {
+		s.say("%d of %d schedules: %s", t.verdicts[v], t.runs, v.Label())
+	}
+	return nil
 }
 
-// enoughSchedules is how many schedules show each kind of fault that they have, however short they are.
+// enoughSchedules is the number of schedules from which each injected fault must have taken effect
+// at least once.
 const enoughSchedules = 50
 
-// proved returns the exit status of schedules that were all as promised: together they must have seen
-// each kind of fault that acted and, if they transferred locks, each use of tickets and sets.
-func (s *settings) proved(t *tally) int {
-	status := exitAsPromised
+// missing returns what the schedules as a whole failed to exercise: a fault that never took effect or,
+// if they transferred locks, a use of tickets or lock sets.
+func (t *tally) missing() (missing []string) {
+	if t.runs < enoughSchedules {
+		return nil
+	}
 	for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
-		if t.seen[fault] == 0 && t.runs >= enoughSchedules {
-			fmt.Fprintf(s.out, "%s: %s was never seen to take effect\n", check.ProvedNothing, fault)
-			status = exitProvedNothing
+		if t.seen[fault] == 0 {
+			missing = append(missing, fmt.Sprintf("fault %s never took effect", fault))
 		}
 	}
 	for i, count := range t.sum.Counts() {
-		if count == 0 && t.sum.Transfers > 0 && t.runs >= enoughSchedules {
-			fmt.Fprintf(s.out, "%s: there were no %s\n", check.ProvedNothing, history.MixLabels[i])
-			status = exitProvedNothing
+		if count == 0 && t.sum.Transfers > 0 {
+			missing = append(missing, "there were no "+history.MixLabels[i])
 		}
 	}
-	return status
+	return missing
 }
 
-// conclude prints the verdicts. For a violation it finds the smallest plan that shows it.
-func (s *settings) conclude(ctx context.Context, name string, t *tally) (int, error) {
-	for _, v := range slices.Sorted(maps.Keys(t.verdicts)) {
-		fmt.Fprintf(s.out, "%d of %d schedules: %s\n", t.verdicts[v], t.runs, v)
+// explainWorst prints how to replay the worst schedule. For a violation it also writes a minimized plan.
+func (s *settings) explainWorst(ctx context.Context, worst *sim.Result) (outcome, error) {
+	p := s.selectedPlan(worst.Seed)
+	r := simulatedResult(p.Name, worst)
+	s.printReplay(s.backend, r)
+	o := r.outcome()
+	if worst.Verdict != check.Violation {
+		return o, nil
 	}
-	if t.worst == nil {
-		return s.proved(t), nil
+	path, err := shrink(ctx, s.backend, s.folder, p, worst)
+	if err != nil {
+		return outcome{}, err
 	}
-	w := t.worst
-	fmt.Fprintf(s.out, "seed %d: %s: %s\nagain: go run ./chaos -backend %s -nodes %d -plan %s -seed %d\n",
-		w.Seed, w.Verdict, w.Why, s.backend, s.nodes, name, w.Seed)
-	if s.backend == "wire" {
-		fmt.Fprintln(s.out, "the lock draws its pauses before new connections from no seed: it may take several runs")
+	fmt.Fprintf(s.out, "Minimized: go run ./chaos -backend %s -replay %s\n", s.backend, path)
+	o.report = path
+	return o, nil
+}
+
+func simulatedResult(name string, of *sim.Result) result {
+	r := result{plan: name, seed: of.Seed, verdict: of.Verdict, why: of.Why, grants: of.Stats.Grants}
+	if len(of.Checks) > 0 {
+		r.check = of.Checks[0]
 	}
-	if w.Verdict == check.Violation {
-		maker, _ := plan.Named(name)
-		p := maker.Make(w.Seed, s.nodes)
-		path, err := shrink(ctx, s.backend, s.folder, &p, w)
-		if err != nil {
-			return 0, err
-		}
-		fmt.Fprintf(s.out, "shrunk: go run ./chaos -backend %s -replay %s\n", s.backend, path)
+	return r
+}
+
+// printReplay prints why a run of a named plan did not pass, and the command that repeats it.
+func (s *settings) printReplay(backend string, r result) {
+	s.say("Plan %s, seed %d: %s: %s", r.plan, r.seed, r.verdict.Label(), r.why)
+	fmt.Fprintf(s.out, "Replay: go run ./chaos -backend %s%s -nodes %d -plan %s -seed %d\n", backend, s.backendFlags(), s.nodes, r.plan, r.seed)
+	if backend == "wire" {
+		s.say("Reconnect backoff is not seeded, so reproducing this may take several runs.")
 	}
-	return exitOf(w.Verdict), nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// settings are what the flags say.
+// settings holds the parsed flags.
 type settings struct {
 	out io.Writer // results
 	err io.Writer // progress and errors
@@ -38,8 +38,8 @@ type settings struct {
 	urls      []string
 	prefix    string // of keys, with urls
 	yes       bool
-	metrics   string         // address to serve them on; "": nowhere
-	trace     *redlock.Trace // that counts them
+	metrics   string         // listen address; empty if disabled
+	trace     *redlock.Trace // records the metrics
 
 	chosen map[string]bool // flags that were given
 }
@@ -49,42 +49,58 @@ var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}
 // isSimulated reports whether the backend runs in simulated time.
 func isSimulated(backend string) bool { return backend == "sim" || backend == "wire" }
 
-// parse reads the command line. If done, the program is over with the status.
+const backendHelp = `where the nodes run:
+  embedded  in this process
+  sim       simulated nodes and network, in simulated time
+  wire      like sim, but with the real transport and Lua scripts
+  process   local redis-server processes
+  docker    containers
+  urls      your own servers; see -urls
+`
+
+const exitStatusHelp = `
+The last line of a run gives the verdict, the reason and the report's location. Exit status:
+  0  PASS          no violation, or the expected violation if the plan breaks an assumption
+  1  FAIL          a violation, or an expected violation that was not detected
+  2  INCONCLUSIVE  the run could not start or was interrupted (also used for invalid flags)
+  3  INCONCLUSIVE  the machine stalled, or the run had too little activity
+`
+
+// parse parses the command line. If done is true, the program should exit with status.
 func parse(args []string, out, errs io.Writer) (s *settings, status int, done bool) {
 	s = &settings{out: out, err: errs, chosen: map[string]bool{}}
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	flags.SetOutput(errs)
 	flags.Usage = func() {
-		fmt.Fprint(errs, "Attacks the lock and judges the result: go run ./chaos [flags]\n\n"+
-			"Without flags it attacks nodes inside the process for half a minute, checks for false outages at high\n"+
-			"round-trip times, and then breaks an assumption to show that the same checks find two holders.\n\n")
+		fmt.Fprint(errs, "Usage: go run ./chaos [flags]\n\n", introduction, aboutPhase2,
+			"-plan, -schedules, -matrix and -replay run instead of these two phases.\n\n")
 		flags.PrintDefaults()
-		fmt.Fprint(errs, "\nExit status: 0 as promised, 1 violation, 2 could not run, 3 proved nothing.\n")
+		fmt.Fprint(errs, exitStatusHelp)
 	}
 	var faults, binaries, images, urls string
-	flags.StringVar(&s.backend, "backend", "embedded", "what to attack: "+strings.Join(backends, ", "))
-	flags.IntVar(&s.nodes, "nodes", 5, "how many nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
-	flags.IntVar(&s.clients, "clients", 4, "how many clients, in the default attack")
-	flags.DurationVar(&s.duration, "duration", 25*time.Second, "length of the default attack, without the healing after it")
-	flags.DurationVar(&s.round, "round", time.Minute, "length of a round: an attack of at least two rounds is a soak, which is judged round by round and may take days")
-	flags.Uint64Var(&s.seed, "seed", 1, "seed for all randomness")
-	flags.StringVar(&faults, "faults", "", "comma-separated faults to limit the default attack to; see -list")
+	flags.StringVar(&s.backend, "backend", "embedded", backendHelp)
+	flags.IntVar(&s.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
+	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run")
+	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run injects faults; recovery takes a few seconds more")
+	flags.DurationVar(&s.round, "round", time.Minute, "length of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
+	flags.Uint64Var(&s.seed, "seed", 1, "random seed")
+	flags.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
 	flags.StringVar(&s.plan, "plan", "", "run one plan; see -list")
 	flags.IntVar(&s.jobs, "jobs", 500, "with -plan "+quietPlan+": number of jobs")
-	flags.IntVar(&s.schedules, "schedules", 0, "with -backend sim or wire: number of schedules to run of the plan (default: random), with seeds from -seed on")
-	flags.BoolVar(&s.matrix, "matrix", false, "run plans that keep and that break each assumption, in simulated time unless -backend is given")
-	flags.BoolVar(&s.list, "list", false, "list faults and plans, and where they can run")
-	flags.StringVar(&s.replay, "replay", "", "run the plan in this `file` again: a history.jsonl, or a plan as JSON")
-	flags.StringVar(&s.folder, "out", "", "`folder` for the report (default: chaos-report); the default attack creates three folders in it")
-	flags.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server programs, which the nodes run in turn")
-	flags.BoolVar(&s.apart, "client-processes", false, "run every client as a process of its own, which faults kill and stop with signals; not in simulated time")
-	flags.StringVar(&images, "image", "redis:8", "with -backend docker: comma-separated images, which the nodes run in turn")
-	flags.StringVar(&urls, "urls", "", "with -backend urls: comma-separated URLs of your own masters, redis://user:password@host:port/db (default: the environment variable "+urlsEnv+")")
-	flags.BoolVar(&s.yes, "yes", false, "with -backend urls: run; without it the program only prints what it would do")
-	flags.StringVar(&s.metrics, "metrics", "", "serve the clients' metrics for Prometheus on this `address`, such as 127.0.0.1:9151")
+	flags.IntVar(&s.schedules, "schedules", 0, "with -backend sim or wire: run -plan (default: random) this many times,\nwith consecutive seeds starting at -seed")
+	flags.BoolVar(&s.matrix, "matrix", false, "run plans that keep and break each assumption, on -backend sim by default")
+	flags.BoolVar(&s.list, "list", false, "list the faults, the backends that support them, and the plans")
+	flags.StringVar(&s.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON")
+	flags.StringVar(&s.folder, "out", "", "`folder` for the report (default: chaos-report); the default run writes three subfolders")
+	flags.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server binaries, assigned to nodes round-robin")
+	flags.BoolVar(&s.apart, "client-processes", false, "run each client in its own process, killed and paused with signals; not with sim or wire")
+	flags.StringVar(&images, "image", "redis:8", "with -backend docker: comma-separated images, one per node, round-robin")
+	flags.StringVar(&urls, "urls", "", "with -backend urls: comma-separated URLs of your Redis primaries,\nredis://user:password@host:port/db (default: $"+urlsEnv+")")
+	flags.BoolVar(&s.yes, "yes", false, "with -backend urls: confirm the run; without it, only print what would be done")
+	flags.StringVar(&s.metrics, "metrics", "", "serve the clients' Prometheus metrics on this `address`, such as 127.0.0.1:9151")
 	err := flags.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		return nil, exitAsPromised, true
+		return nil, exitPass, true
 	}
 	if err != nil {
 		return nil, exitCannotRun, true
@@ -93,7 +109,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	s.faults, s.binaries, s.images = split(faults), split(binaries), split(images)
 	s.own(split(urls))
 	if err := s.validate(flags.Args()); err != nil {
-		fmt.Fprintf(errs, "chaos: %v; -h helps\n", err)
+		fmt.Fprintf(errs, "chaos: %v; see -h\n", err)
 		return nil, exitCannotRun, true
 	}
 	if s.folder == "" {
@@ -106,7 +122,7 @@ func split(list string) []string {
 	return slices.DeleteFunc(strings.Split(list, ","), func(s string) bool { return s == "" })
 }
 
-// validate returns which value is invalid.
+// validate returns an error for the first invalid flag.
 func (s *settings) validate(rest []string) error {
 	switch {
 	case len(rest) > 0:
@@ -130,7 +146,7 @@ func (s *settings) validate(rest []string) error {
 	case s.schedules < 0 || s.schedules > 0 && !isSimulated(s.backend):
 		return fmt.Errorf("-schedules %d with -backend %s, want a number above 0 and sim or wire", s.schedules, s.backend)
 	case s.apart && (isSimulated(s.backend) || s.matrix && !s.chosen["backend"]):
-		return errors.New("-client-processes in simulated time, want a backend in real time")
+		return errors.New("-client-processes needs a real-time backend")
 	case len(s.binaries) > 0 && s.backend != "process":
 		return fmt.Errorf("-servers with -backend %s, want process", s.backend)
 	case s.chosen["image"] && s.backend != "docker" && !s.list:
@@ -144,7 +160,7 @@ func (s *settings) validate(rest []string) error {
 			return fmt.Errorf("-faults %q is unknown, see -list", name)
 		}
 		if f.Drawn == plan.ByName {
-			return fmt.Errorf("-faults %s: the default attack does not have it; these plans do: %s", name, strings.Join(plansWith(name), ", "))
+			return fmt.Errorf("-faults %s: not part of the default run; plans that use it: %s", name, strings.Join(plansWith(name), ", "))
 		}
 	}
 	if err := s.checkMetrics(); err != nil {
@@ -166,19 +182,19 @@ func (s *settings) validate(rest []string) error {
 		}
 	}
 	if modes > 1 {
-		return errors.New("-plan, -matrix, -list and -replay: want one of them")
+		return errors.New("-plan, -matrix, -list and -replay are mutually exclusive")
 	}
 	for _, name := range []string{"faults", "duration", "round", "clients"} {
 		if s.chosen[name] && (modes > 0 || isSimulated(s.backend)) {
-			return fmt.Errorf("-%s is for the default attack, in real time", name)
+			return fmt.Errorf("-%s applies only to the default run on a real-time backend", name)
 		}
 	}
 	return nil
 }
 
-// plansWith returns the names of the plans that have the fault.
+// plansWith returns the names of the plans that use the fault.
 func plansWith(fault string) (names []string) {
-	const seeds = 20 // some plans draw their faults
+	const seeds = 20 // some plans choose their faults at random
 	for _, m := range plan.Catalog {
 		for seed := range uint64(seeds) {
 			p := m.Make(seed, 5)

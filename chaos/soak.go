@@ -14,26 +14,26 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic"
 )
 
-// isSoak reports whether the attack takes so long that it is judged in rounds.
+// isSoak reports whether the run is long enough to be checked in rounds.
 func (s *settings) isSoak() bool { return s.duration >= 2*s.round }
 
 // errSoakOver ends a soak at its first violation.
 var errSoakOver = errors.New("a round was a violation")
 
-// runSoak attacks in rounds, on the same nodes and with the same clients. Each round is judged at its
-// end; then only a line about it is kept.
-func (s *settings) runSoak(ctx context.Context, can func(string) bool) (int, error) {
+// runSoak injects faults in rounds, on the same nodes and clients. Each round is checked when it ends,
+// and only its totals are kept.
+func (s *settings) runSoak(ctx context.Context, can func(string) bool) (outcome, error) {
 	path := s.folder
 	if !s.chosen["out"] {
 		path += "/soak"
 	}
 	folder, err := report.OpenFolder(path)
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
 	rounds := int(s.duration / s.round)
 	planOf := func(number int) plan.Plan {
-		// Healing and calm come after the attack, within the round.
+		// Recovery and cleanup follow the faults and are part of the round.
 		const rest = 6 * time.Second
 		length := max(s.duration/time.Duration(rounds)-rest, 4*time.Second)
 		p := plan.Attack(s.seed+uint64(number-1), s.nodes, s.clients, length, s.faults, can)
@@ -44,8 +44,10 @@ func (s *settings) runSoak(ctx context.Context, can func(string) bool) (int, err
 	setup := s.setup(&first, s.seed)
 	c, err := s.newCluster(s.backend, setup)
 	if err != nil {
-		return 0, err
+		return outcome{}, err
 	}
+	s.say("Soak test: %v of faults in %d rounds on %d %s nodes with %d clients, seed %d.", s.duration, rounds, s.nodes, s.backend, s.clients, s.seed)
+	s.say("All assumptions hold. Each round is checked for violations and for memory and goroutine leaks.")
 	k := &soakRun{settings: s, folder: folder, plan: &first}
 	stop := report.Progress(s.err, s.isTerminal(), func() report.Status { return k.status(setup.Log) })
 	err = traffic.Soak(ctx, setup, c, func(number int) (*plan.Plan, uint64) {
@@ -58,19 +60,19 @@ func (s *settings) runSoak(ctx context.Context, can func(string) bool) (int, err
 	}, k.judge)
 	stop()
 	if err != nil && !errors.Is(err, errSoakOver) {
-		return 0, err
+		return outcome{report: k.worst.report}, err
 	}
 	return k.conclude()
 }
 
-// A soakRun is the state of a soak under way.
+// A soakRun is the state of a running soak test.
 type soakRun struct {
 	*settings
 	folder *report.Folder
-	worst  int // exit status
-	why    string
+	worst  outcome // of the reported round
+	why    string  // the details of worst, unless it is a pass
 
-	own, clients history.Use // the most in the first rounds
+	own, clients history.Use // peak use in the warm-up rounds
 
 	mu   sync.Mutex
 	plan *plan.Plan  // of this round; guarded by mu
@@ -83,8 +85,8 @@ func (k *soakRun) begin(p *plan.Plan) {
 	k.plan = p
 }
 
-// judge judges a round. The report is about the last round, or about the first of those with the worst
-// verdict.
+// judge checks a round. The report describes the first round with the worst verdict, or the last
+// round if all passed.
 func (k *soakRun) judge(r traffic.Round) error {
 	h := r.History
 	h.Backend = k.backend
@@ -92,17 +94,17 @@ func (k *soakRun) judge(r traffic.Round) error {
 	floors := k.plan.Floors
 	k.mu.Unlock()
 	judged := check.Judge(h, floors)
-	status := exitOf(judged.Verdict)
+	o := resultOf(h, &judged).outcome()
 	run := k.reported(h, &judged, k.folder.Path())
 	summary := report.Summarize(run)
-	if status == exitAsPromised && k.worst == exitAsPromised || severity(status) > severity(k.worst) {
+	if k.worst.status == exitPass || severity(o.status) > severity(k.worst.status) {
 		var err error
 		if summary, err = k.folder.Write(run, pictures(run)); err != nil {
 			return err
 		}
 	}
 	line := report.SoakRound{
-		Round: r.Number, Seed: h.Seed, Seconds: summary.Seconds, Verdict: summary.Verdict, Exit: status,
+		Round: r.Number, Seed: h.Seed, Seconds: summary.Seconds, Verdict: summary.Verdict, Exit: o.status,
 		Events: len(h.Events), Counts: summary.Counts, Attacks: summary.Attacks, Own: r.Own,
 	}
 	for _, c := range r.Clients {
@@ -110,85 +112,67 @@ func (k *soakRun) judge(r traffic.Round) error {
 	}
 	why := judged.Why
 	if grown := k.grown(&line); grown != "" {
-		line.Verdict, line.Exit = grown, exitViolation
-		status, why = exitViolation, grown
+		line.Verdict, line.Exit = grown, exitFail
+		o, why = outcome{status: exitFail, reason: grown}, grown
 	}
-	if severity(status) > severity(k.worst) {
-		k.worst, k.why = status, fmt.Sprintf("round %d (seed %d): %s", r.Number, h.Seed, why)
+	if severity(o.status) > severity(k.worst.status) {
+		k.worst, k.why = o, fmt.Sprintf("Round %d (seed %d): %s", r.Number, h.Seed, why)
 	}
+	k.worst.report = k.folder.Path()
 	k.mu.Lock()
 	k.sum.Add(line)
 	k.mu.Unlock()
 	if err := k.folder.AppendRound(line); err != nil {
 		return err
 	}
-	if status == exitViolation {
+	if o.status == exitFail {
 		return errSoakOver
 	}
 	return nil
 }
 
-// grown returns "" or what a program at rest uses more of than it did after the first rounds, in which
-// everything is created that lasts: memory, or goroutines of a client's process. (The goroutines of this
-// process are in the history, where the checks judge them.)
+// grown describes a leak, or returns "". It compares idle memory, and the goroutines of client
+// processes, with the warm-up rounds. Package check covers this process's goroutines.
 func (k *soakRun) grown(r *report.SoakRound) string {
 	const warm = 2
 	if r.Round <= warm {
 		k.own, k.clients = k.own.Most(r.Own), k.clients.Most(r.Clients)
 		return ""
 	}
-	// Histories, of which one is in memory, are of unlike length, and a client
-	// may have a connection more than it had then.
+	// Allow for the history in memory, whose length varies, and for an extra connection per client.
 	grew := func(heap, usual uint64) bool { return heap > usual+usual/2+8<<20 }
 	switch {
 	case grew(r.Own.Heap, k.own.Heap):
-		return fmt.Sprintf("memory at rest has grown from %d bytes to %d", k.own.Heap, r.Own.Heap)
+		return fmt.Sprintf("idle heap grew from %d to %d bytes", k.own.Heap, r.Own.Heap)
 	case grew(r.Clients.Heap, k.clients.Heap):
-		return fmt.Sprintf("a client's memory at rest has grown from %d bytes to %d", k.clients.Heap, r.Clients.Heap)
+		return fmt.Sprintf("a client's idle heap grew from %d to %d bytes", k.clients.Heap, r.Clients.Heap)
 	case r.Clients.Goroutines > k.clients.Goroutines+16:
-		return fmt.Sprintf("a client's goroutines at rest have grown from %d to %d", k.clients.Goroutines, r.Clients.Goroutines)
+		return fmt.Sprintf("a client's idle goroutines grew from %d to %d", k.clients.Goroutines, r.Clients.Goroutines)
 	}
 	return ""
 }
 
-// severity orders exit statuses by how bad they are.
-func severity(status int) int {
-	switch status {
-	case exitAsPromised:
-		return 0
-	case exitProvedNothing:
-		return 1
-	default:
-		return 2
-	}
-}
-
-// status returns how far the soak has got, and what it uses.
+// status returns the soak's progress and resource use.
 func (k *soakRun) status(log *history.Recorder) report.Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	status := statusOf(log, k.plan)
 	status.Total = int(k.duration.Seconds())
-	status.Overlaps = k.sum.Overlaps()
+	status.Overlaps, status.Unchecked = k.sum.Overlaps(), false
 	status.Now = history.CurrentUse()
 	return status
 }
 
-func (k *soakRun) conclude() (int, error) {
+func (k *soakRun) conclude() (outcome, error) {
+	fmt.Fprintln(k.out)
 	if err := k.sum.WriteText(k.out); err != nil {
-		return 0, err
+		return k.worst, err
 	}
-	fmt.Fprintf(k.out, "\nreport: %s (%s has a line for each round)\n", k.folder.Path(), report.RoundsFile)
-	verdict := "AS PROMISED"
-	switch k.worst {
-	case exitViolation:
-		verdict = "VIOLATION"
-	case exitProvedNothing:
-		verdict = "PROVED NOTHING"
+	k.say("The report's %s has one line per round.", report.RoundsFile)
+	if k.worst.status == exitPass {
+		k.worst.reason = fmt.Sprintf("no violation and no leak in a soak test of %v (seed %d)", k.duration, k.seed)
+	} else {
+		k.say("%s", k.why)
 	}
-	if k.why != "" {
-		verdict += ": " + k.why
-	}
-	fmt.Fprintf(k.out, "%s: soak of %v, seed %d (exit status %d)\n", verdict, k.duration, k.seed, k.worst)
 	return k.worst, nil
 }

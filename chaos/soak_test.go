@@ -15,15 +15,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// requireAsPromised ends a soak test unless the command exited with status 0. "Proved nothing"
+// requirePass ends a soak test unless the command exited with status 0. Status 3
 // is inconclusive, and any other status fails the test.
-func requireAsPromised(t *testing.T, status int, out string) {
+func requirePass(t *testing.T, status int, out string) {
 	t.Helper()
-	if status == exitProvedNothing {
-		soak.Inconclusive(t, "the run proved nothing")
+	if status == exitInconclusive {
+		soak.Inconclusive(t, "the run was inconclusive")
 		t.Skip(out)
 	}
-	require.Equal(t, exitAsPromised, status, out)
+	require.Equal(t, exitPass, status, out)
 }
 
 // What a soak leaves, in memory and on disk, is one round, however many there
@@ -33,9 +33,9 @@ func TestSoakIsJudgedRoundByRound(t *testing.T) {
 	process.Need(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := command(t, "-backend", "process", "-clients", "2", "-duration", "20s", "-round", "10s", "-out", folder)
-	requireAsPromised(t, status, out)
+	requirePass(t, status, out)
 	require.Contains(t, out, "2 rounds in ")
-	require.Contains(t, out, "AS PROMISED: soak of 20s, seed 1 (exit status 0)")
+	require.Contains(t, out, "PASS: no violation and no leak in a soak test of 20s (seed 1). Report: "+folder)
 
 	rounds, err := os.Open(filepath.Join(folder, report.RoundsFile))
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestSoakIsJudgedRoundByRound(t *testing.T) {
 		last = report.SoakRound{}
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &last))
 		require.Equal(t, number, last.Round)
-		require.Equal(t, exitAsPromised, last.Exit)
+		require.Equal(t, exitPass, last.Exit)
 		require.Positive(t, last.Counts.Grants)
 	}
 	require.Equal(t, 2, number)
@@ -75,7 +75,7 @@ func TestGrowingResourceUseInASoakIsAViolation(t *testing.T) {
 	require.Empty(t, k.grown(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
 	require.Empty(t, k.grown(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
 	require.Empty(t, k.grown(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))
-	require.Contains(t, k.grown(line(4, history.Use{Heap: 22 * mb}, history.Use{})), "memory at rest has grown from 9437184 bytes to 23068672")
-	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Heap: 10 * mb})), "a client's memory at rest has grown")
-	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Goroutines: 29})), "a client's goroutines at rest have grown from 12 to 29")
+	require.Contains(t, k.grown(line(4, history.Use{Heap: 22 * mb}, history.Use{})), "idle heap grew from 9437184 to 23068672 bytes")
+	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Heap: 10 * mb})), "a client's idle heap grew")
+	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Goroutines: 29})), "a client's idle goroutines grew from 12 to 29")
 }

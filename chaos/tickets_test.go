@@ -18,8 +18,8 @@ func TestTransfersAndLockSetsPassRandomSchedules(t *testing.T) {
 	for _, name := range []string{plan.TicketsSetsName, plan.TicketsSetsRestartsName} {
 		for _, nodes := range []string{"3", "5"} {
 			status, out := chaos(t, "-backend", "sim", "-nodes", nodes, "-plan", name, "-schedules", count)
-			require.Equal(t, exitAsPromised, status, out)
-			require.Regexp(t, `transfers [1-9]\d*, double deliveries [1-9].*lock sets [1-9]\d*, waits with part of a set [1-9]`, out)
+			require.Equal(t, exitPass, status, out)
+			require.Regexp(t, `(?s)transfers [1-9]\d*\nduplicated tickets [1-9].*lock sets [1-9]\d*\nwaits holding part of a set [1-9]`, out)
 		}
 	}
 }

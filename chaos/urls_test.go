@@ -113,9 +113,9 @@ func TestSoakAShortAttackOnUserSuppliedMasters(t *testing.T) {
 		status, out = chaos(t, "-backend", "urls", "-yes", "-duration", "8s")
 		return out
 	})
-	requireAsPromised(t, status, out)
-	require.Contains(t, out, "AS PROMISED: plan attack")
-	require.Contains(t, out, "UNSAFE BY DESIGN, DETECTED: plan client-slow")
+	requirePass(t, status, out)
+	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "Plan client-slow, seed 1 (assumption broken): expected violation\n")
 	for i, s := range servers {
 		require.Greater(t, touched[i], 100, "%v was used", s)
 		require.Equal(t, []string{"job-1"}, master(t, s).Keys(t.Context(), "*").Val())
@@ -136,7 +136,7 @@ func requireOnlyPrefixTouched(t *testing.T, servers []*process.Server, run func(
 
 	out := run()
 	require.NotContains(t, out, secret)
-	prefix := regexp.MustCompile(`begin with (redlock-chaos:[a-z0-9]+:);`).FindStringSubmatch(out)[1]
+	prefix := regexp.MustCompile(`with the prefix (redlock-chaos:[a-z0-9]+:);`).FindStringSubmatch(out)[1]
 	t.Log(out)
 
 	touched := make([]int, len(servers))
@@ -194,7 +194,7 @@ func TestUserSuppliedMastersAreLeftAloneWithoutYes(t *testing.T) {
 	status, out := chaos(t, "-backend", "urls")
 	require.Equal(t, exitCannotRun, status)
 	require.Contains(t, out, addr+", database 0, user chaos")
-	require.Contains(t, out, "Nothing has been done")
+	require.Contains(t, out, "INCONCLUSIVE: nothing was run; add -yes")
 	require.NotContains(t, out, secret)
 }
 
@@ -209,7 +209,7 @@ func TestMastersThatCannotBeUsedAreNamed(t *testing.T) {
 		return out
 	}
 	again := strings.Replace(urls[1], "127.0.0.1", "localhost", 1)
-	require.Contains(t, run(urls[0], urls[1], again), "master 3 (localhost:"+again[strings.LastIndex(again, ":")+1:len(again)-2]+", database 2, user chaos) has the key of an earlier one")
+	require.Contains(t, run(urls[0], urls[1], again), "server 3 (localhost:"+again[strings.LastIndex(again, ":")+1:len(again)-2]+", database 2, user chaos) has the key of an earlier one")
 	require.Contains(t, run(urls[0], urls[1], urls[1]), "nodes 2 and 3 are both")
 	require.Contains(t, run(urls[0], urls[1], "redis://"+secret+"@[:1"), "not shown, it may hold a password")
 	require.Contains(t, run(urls[0], urls[1], strings.Replace(urls[2], secret, "wrong"+secret[:1], 1)), "WRONGPASS")
@@ -218,7 +218,7 @@ func TestMastersThatCannotBeUsedAreNamed(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, run(urls[:3]...), "can't run this command")
 	require.NoError(t, servers[1].Kill())
-	require.Contains(t, run(slices.Concat(urls[:2], urls[3:4])...), "master 2 ("+servers[1].Addr())
+	require.Contains(t, run(slices.Concat(urls[:2], urls[3:4])...), "server 2 ("+servers[1].Addr())
 }
 
 func TestTheMatrixNamesWhatABackendCannotDo(t *testing.T) {
@@ -238,7 +238,9 @@ func testMatrixOnURLs(t *testing.T, supported ...trial) {
 	trials = append([]trial{{"A2 broken: a majority is flushed", "flush-majority"}}, supported...)
 	_, urls := ownMasters(t)
 	status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls[:3], ","), "-yes", "-matrix")
-	requireAsPromised(t, status, out)
-	require.Contains(t, out, "flush: not possible on this backend: it would change a master that is not ours")
-	require.Contains(t, out, "every line that urls can do is as promised, which is not flush-majority (urls, 3 nodes")
+	requirePass(t, status, out)
+	require.Contains(t, strings.Join(strings.Fields(out), " "), "flush: not possible on this backend: it would modify a user-supplied server")
+	require.Contains(t, out, "flush-majority: skipped")
+	require.Contains(t, out, "Backend urls, 3 nodes")
+	require.Contains(t, out, "gave the expected result; skipped 1 that this backend cannot run")
 }

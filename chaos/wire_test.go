@@ -16,7 +16,7 @@ func TestTheRealWireIsAsPromisedInSimulatedTime(t *testing.T) {
 	}
 	for _, name := range []string{"random", "connections"} {
 		status, out := chaos(t, "-backend", "wire", "-plan", name, "-schedules", count)
-		require.Equal(t, exitAsPromised, status, out)
+		require.Equal(t, exitPass, status, out)
 		require.Contains(t, out, "overlaps 0")
 	}
 }

@@ -49,7 +49,7 @@ func (x *index) absences() (wrong Findings) {
 				wrong.add(func() Finding {
 					return Finding{
 						Check: CheckUpkeep, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
-						Text: fmt.Sprintf("%s was granted %d locks in a row without node %d, which answers", history.Owner(b.Client), missedInARow, node),
+						Text: fmt.Sprintf("%s was granted %d locks in a row without node %d, although that node was healthy", history.Owner(b.Client), missedInARow, node),
 					}
 				})
 			}

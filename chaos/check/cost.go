@@ -38,7 +38,7 @@ func (x *index) costs() (wrong Findings) {
 		wrong.add(func() Finding {
 			return Finding{
 				Check: CheckCost, From: first.At, To: last.At,
-				Text: fmt.Sprintf("a node got %.0f commands for %d locks, want at most %v for each", commands, grants, x.MaxCost),
+				Text: fmt.Sprintf("a node received %.0f commands for %d grants, want at most %v per grant", commands, grants, x.MaxCost),
 			}
 		})
 	}

@@ -48,7 +48,7 @@ func Draw(h *history.History, w io.Writer) error {
 		for _, j := range s.beliefs {
 			b := &x.Beliefs[j]
 			beliefs = append(beliefs, porcupine.Annotation{
-				Tag: history.Owner(b.Client) + " believes", Start: int64(b.From), End: int64(b.To),
+				Tag: history.Owner(b.Client) + " holds", Start: int64(b.From), End: int64(b.To),
 				Description:     fmt.Sprintf("%q, token %s", b.Name, short(b.Token)),
 				Details:         fmt.Sprintf("%v to %v", b.From, b.To),
 				BackgroundColor: colour,

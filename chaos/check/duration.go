@@ -62,10 +62,10 @@ func (x *index) durations() (wrong Findings) {
 			tries = 2 * time.Duration(len(x.Locks))
 		}
 		if c.Ends > 0 {
-			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, rounds*x.Timeout, "went on, after its context had ended, to ask for")
+			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, rounds*x.Timeout, "ignored its cancelled context and kept acquiring")
 		}
 		if c.Try {
-			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*x.Timeout+(settleTries-1)*x.RetryMax), "tried to get")
+			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*x.Timeout+(settleTries-1)*x.RetryMax), "was acquiring")
 		}
 	}
 	for i := range x.Events {

@@ -107,9 +107,9 @@ func (x *index) compare(before []numbered, b *numbered, m *memory, n *Numbers) {
 
 // The rules.
 const (
-	isOrder      = "it had asked after that"
-	isDistinct   = "no two locks may have the same"
-	isSuccession = "it held the lock after that"
+	isOrder      = "the later request must get the larger token"
+	isDistinct   = "fencing tokens must be unique"
+	isSuccession = "the later holder must have the larger token"
 )
 
 // rule returns why the fence of b, which returned after a, must not be that of a, or less; "" if nothing
@@ -132,11 +132,11 @@ func (x *index) rule(a, b *numbered) string {
 func misnumbered(a, b *numbered, rule string) Finding {
 	f := Finding{
 		Check: CheckFence, Name: b.name, From: a.To, To: b.To, Clients: []int{b.lock.Client}, Tokens: []string{b.lock.Token},
-		Text: fmt.Sprintf("%s got %q with the fence %d, and RaiseFence had named %d before", history.Owner(b.lock.Client), b.name, b.fence, a.fence),
+		Text: fmt.Sprintf("%s acquired %q with fencing token %d after RaiseFence(%d)", history.Owner(b.lock.Client), b.name, b.fence, a.fence),
 	}
 	if a.lock != nil {
 		f.Clients, f.Tokens = append(f.Clients, a.lock.Client), append(f.Tokens, a.lock.Token)
-		f.Text = fmt.Sprintf("%s got %q with the fence %d, and %s had got it with %d: %s",
+		f.Text = fmt.Sprintf("%s acquired %q with fencing token %d, and %s had token %d: %s",
 			history.Owner(b.lock.Client), b.name, b.fence, history.Owner(a.lock.Client), a.fence, rule)
 	}
 	return f
@@ -160,7 +160,7 @@ func (x *index) guarded(m *memory, n *Numbers) {
 			if read[lock] != versions[e.Name] {
 				n.Lost++
 				if m.forgot(history.Span{To: e.At}) < m.shared {
-					n.Wrong.add(func() Finding { return writing(e, nil, "lost an update of %q in the store that compares fences") })
+					n.Wrong.add(func() Finding { return writing(e, nil, "lost an update of %q in the fenced store") })
 				}
 			}
 			versions[e.Name]++

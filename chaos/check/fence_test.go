@@ -156,7 +156,7 @@ func TestAWrongFenceNamesBothLocks(t *testing.T) {
 	f := check.Fences(&s.History).Wrong.List[0]
 	require.Equal(t, []int{2, 1}, f.Clients)
 	require.Equal(t, []string{"b", "a"}, f.Tokens)
-	require.Equal(t, `client-2 got "job" with the fence 4, and client-1 had got it with 5: it had asked after that`, f.Text)
+	require.Equal(t, `client-2 acquired "job" with fencing token 4, and client-1 had token 5: the later request must get the larger token`, f.Text)
 }
 
 // Fences that are too small because of a broken A5 are the damage that the plan is to show, and wrong ones

@@ -36,7 +36,7 @@ func (x *index) heals() (wrong Findings) {
 			healed[place{e.Node, e.Token}] = append(healed[place{e.Node, e.Token}], e.At)
 			if n := agreed(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
 				wrong.add(func() Finding {
-					return keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d was given back the key of token %%s when only %d nodes had agreed to extend it", n))
+					return keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n))
 				})
 			}
 		}
@@ -84,7 +84,7 @@ func (x *index) notHealed(healed map[place][]time.Duration, wrong *Findings) {
 					continue
 				}
 				wrong.add(func() Finding {
-					return keyFinding(CheckUpkeep, m, "node %d had lost the key of token %s when its lock was extended, and was not given it again")
+					return keyFinding(CheckUpkeep, m, "node %d was missing the key of token %s when its lock was extended, and was not repaired")
 				})
 			}
 			delete(missing, e.Token)

@@ -38,11 +38,11 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	var missing []string
 	need := func(floor, got int, what string) {
 		if got < floor {
-			missing = append(missing, fmt.Sprintf("%d %s, want at least %d", got, what, floor))
+			missing = append(missing, fmt.Sprintf("too few %s (%d, need %d)", what, got, floor))
 		}
 	}
 	if !x.InOrder {
-		missing = append(missing, "the events are not in the order of their times")
+		missing = append(missing, "the events are not in chronological order")
 	}
 	seen := 0
 	for _, f := range s.Faults {
@@ -50,18 +50,18 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	}
 	need(floors.Attempts, x.Attempts, "attempts")
 	need(floors.Grants, s.Grants, "grants")
-	need(floors.Contended, s.Contended, "contended acquisitions")
-	need(floors.Faults, seen, "faults that were seen to take effect")
-	need(floors.Healed, s.GrantsHealed, "grants after everything was healed")
+	need(floors.Contended, s.Contended, "contended acquire calls")
+	need(floors.Faults, seen, "verified faults")
+	need(floors.Healed, s.GrantsHealed, "grants after the faults ended")
 	for _, fault := range x.faultKinds() {
-		need(floors.EachFault, s.Faults[fault].Seen, fmt.Sprintf("times that %s was seen to take effect", fault))
+		need(floors.EachFault, s.Faults[fault].Seen, fmt.Sprintf("verified %s faults", fault))
 	}
-	need(floors.Crashes, s.Progress.Judged, "crashes of holders after which the lock had to be free in time")
-	need(floors.LossesWhileHeld, s.LossesWhileHeld, "data losses of nodes while a lock was held")
-	need(floors.Extensions, s.Work.Extensions, "extensions by hand")
-	need(floors.Renewals, s.Work.Renewals, "extensions by keep-alive")
-	need(floors.Heals, s.Work.Heals, "keys given back to nodes")
-	need(floors.Returns, s.Work.Returns, "nodes that were used again after a fault")
+	need(floors.Crashes, s.Progress.Judged, "recoveries from a holder's crash")
+	need(floors.LossesWhileHeld, s.LossesWhileHeld, "data losses while a lock was held")
+	need(floors.Extensions, s.Work.Extensions, "manual extensions")
+	need(floors.Renewals, s.Work.Renewals, "keep-alive renewals")
+	need(floors.Heals, s.Work.Heals, "repaired keys")
+	need(floors.Returns, s.Work.Returns, "nodes reused after a fault")
 	for i, floor := range floors.Mix.Counts() {
 		need(floor, s.Mix.Counts()[i], history.MixLabels[i])
 	}
@@ -111,7 +111,7 @@ func (x *index) rates() string {
 	if client >= (1-x.Drift)*node*(1-1e-9) {
 		return ""
 	}
-	return fmt.Sprintf("assumption A1 was not kept: the fastest node's clock (%s) ran at %.4f, the slowest client's (%s) at %.4f of true time, more than the drift factor %v covers",
+	return fmt.Sprintf("assumption A1 (clock drift) did not hold: the fastest node's clock (%s) ran at %.4f, the slowest client's (%s) at %.4f of real time, which exceeds the drift factor %v",
 		known("node", fastest), node, known("client", slowest), client, x.Drift)
 }
 

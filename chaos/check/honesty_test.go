@@ -29,8 +29,8 @@ func TestWhatARunMustHaveSeen(t *testing.T) {
 
 	require.Empty(t, check.Honesty(&s.History, history.Floors{Grants: 3, Contended: 1, Faults: 1}))
 	require.Equal(t, []string{
-		"3 grants, want at least 4", "1 contended acquisitions, want at least 2",
-		"1 faults that were seen to take effect, want at least 2", "0 grants after everything was healed, want at least 1",
+		"too few grants (3, need 4)", "too few contended acquire calls (1, need 2)",
+		"too few verified faults (1, need 2)", "too few grants after the faults ended (0, need 1)",
 	}, check.Honesty(&s.History, history.Floors{Grants: 4, Contended: 2, Faults: 2, Healed: 1}))
 }
 

@@ -75,7 +75,7 @@ func (x *index) hygiene() Dirt {
 			case x.Calm < 0 || e.At < x.Calm || believed[e.Token] >= e.At:
 			case e.At >= at:
 				d.Orphans.add(func() Finding {
-					return leftover(e, "node %d still had the key of token %s, "+(e.At-x.Calm).String()+" after everything was released")
+					return leftover(e, "node %d still had the key of token %s, "+(e.At-x.Calm).String()+" after all locks were released")
 				})
 			default:
 				d.Lingering++
@@ -128,7 +128,7 @@ func (x *index) prolonged() (wrong Findings) {
 			released[key] = true
 		case e.Kind == history.Prolongs && released[key]:
 			wrong.add(func() Finding {
-				return leftover(e, "node %d was sent "+e.Text+" of token %s after its release")
+				return leftover(e, "node %d was sent "+displayed(e.Text)+" of token %s after its release")
 			})
 		}
 	}

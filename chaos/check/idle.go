@@ -75,7 +75,7 @@ func (x *index) free(keys []history.Key, limit time.Duration) (long []history.Sp
 func idle(c *history.Call, s history.Span, limit time.Duration) Finding {
 	return Finding{
 		Check: CheckIdle, Name: c.Name, From: s.From, To: s.To, Clients: []int{c.Client},
-		Text: fmt.Sprintf("%s waited for %q, and a quorum of nodes had no key of it for %v, want a grant or an attempt within %v",
+		Text: fmt.Sprintf("%s waited for %q while it was free on a quorum of nodes for %v, want a grant or an attempt within %v",
 			history.Owner(c.Client), c.Name, s.Length(), limit),
 	}
 }

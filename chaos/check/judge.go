@@ -115,7 +115,7 @@ func Judge(h *history.History, floors history.Floors) Report {
 
 func (r *Report) inModel(all []Findings) {
 	if r.Stats.Opinion.Result == Unknown {
-		r.Missing = append(r.Missing, "the lock model came to no result within its limit")
+		r.Missing = append(r.Missing, "the linearizability check reached its limit")
 	}
 	r.Findings = list(all)
 	switch n := count(all); {
@@ -124,7 +124,7 @@ func (r *Report) inModel(all []Findings) {
 	case len(r.Missing) > 0:
 		r.Verdict, r.Why = ProvedNothing, r.Missing[0]
 	default:
-		r.Verdict, r.Why = AsPromised, fmt.Sprintf("%d grants, %d contended attempts, no overlap, no lost update", r.Stats.Grants, r.Stats.Contended)
+		r.Verdict, r.Why = AsPromised, fmt.Sprintf("%d grants, %d contended acquire calls, no overlap, no lost update", r.Stats.Grants, r.Stats.Contended)
 	}
 }
 
@@ -134,21 +134,21 @@ func (r *Report) outOfModel(never, harm, late []Findings) {
 	switch {
 	case count(never) > 0:
 		r.Findings = list(append(never, harm...))
-		r.Verdict, r.Why = Violation, "no assumption excuses this: "+r.Findings[0].Text
+		r.Verdict, r.Why = Violation, "the broken assumption does not explain this: "+r.Findings[0].Text
 	case count(harm) > 0 || lost > 0:
 		r.Findings = list(harm)
-		r.Verdict, r.Why = UnsafeDetected, fmt.Sprintf("%d overlaps, %d lost updates, %d stale writes, %d fences too small", r.Stats.Overlaps, lost, r.Stats.Damage.Stale, small)
+		r.Verdict, r.Why = UnsafeDetected, fmt.Sprintf("%d overlaps, %d lost updates, %d stale writes, %d fencing tokens too small", r.Stats.Overlaps, lost, r.Stats.Damage.Stale, small)
 	case len(r.Missing) > 0:
 		r.Verdict, r.Why = ProvedNothing, r.Missing[0]
 	default:
-		r.Verdict, r.Why = Unexpected, "no overlap and no lost update, though an assumption was broken"
+		r.Verdict, r.Why = Unexpected, "no overlap and no lost update, although an assumption was broken"
 	}
 }
 
 func goroutines(x *index, n int) (f Findings) {
 	if n > 0 {
 		f.add(func() Finding {
-			return Finding{Check: CheckHygiene, From: x.End, To: x.End, Text: fmt.Sprintf("%d goroutines were left running", n)}
+			return Finding{Check: CheckHygiene, From: x.End, To: x.End, Text: fmt.Sprintf("%d goroutines leaked", n)}
 		})
 	}
 	return f

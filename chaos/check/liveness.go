@@ -74,7 +74,7 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	}
 	if limit := max(x.lease()+redial, x.quorumVotesAt(s.From)-s.From) + x.Bound; s.Length() > limit {
 		p.Stuck.add(func() Finding {
-			return stuck(n.Name, s.Span, nil, fmt.Sprintf("after everything was healed, want a grant within %v", limit))
+			return stuck(n.Name, s.Span, nil, fmt.Sprintf("after the faults ended, want a grant within %v", limit))
 		})
 	}
 }
@@ -163,7 +163,7 @@ func (x *index) stretches(n *history.Lock) []stretch {
 func stuck(name string, s history.Span, b *history.Belief, text string) Finding {
 	f := Finding{
 		Check: CheckLiveness, Name: name, From: s.From, To: s.To,
-		Text: fmt.Sprintf("%q was asked for and free for %v, and not granted, %s", name, s.To-s.From, text),
+		Text: fmt.Sprintf("%q was requested and free for %v, but not granted, %s", name, s.To-s.From, text),
 	}
 	if b != nil {
 		f.Clients, f.Tokens = []int{b.Client}, []string{b.Token}

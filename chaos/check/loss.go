@@ -47,15 +47,15 @@ func (x *index) losses() Findings {
 		switch {
 		case struck[b.Client]:
 		case b.Grant && b.Until <= b.From:
-			add(b, "had ended when it was granted")
+			add(b, "had already expired when it was granted")
 		case b.Grant && !b.Extended && b.Until-b.From < x.Margin-instantly:
-			add(b, fmt.Sprintf("had %v left when it was granted, and counts as lost %v before its end", b.Until-b.From, x.Margin))
+			add(b, fmt.Sprintf("had %v left when it was granted, but counts as lost %v before it expires", b.Until-b.From, x.Margin))
 		case b.Ended == "" && b.Until+instantly < x.End && (!b.Closed || b.ClosedAt > b.Until+instantly):
-			add(b, fmt.Sprintf("ended at %v, and its holder was not notified", b.Until))
+			add(b, fmt.Sprintf("expired at %v, and its holder was not notified", b.Until))
 		case b.Ended == history.Lost && b.To > b.Until-x.Margin+instantly:
-			add(b, fmt.Sprintf("was lost %v before its end, want %v", b.Until-b.To, x.Margin))
+			add(b, fmt.Sprintf("was reported lost %v before its expiry, want %v", b.Until-b.To, x.Margin))
 		case b.MovedBack > 0:
-			add(b, fmt.Sprintf("ended %v earlier after an extension", b.MovedBack))
+			add(b, fmt.Sprintf("expired %v earlier after an extension", b.MovedBack))
 		case b.Ended == history.Lost && x.Watched && b.To < b.Until-x.margin():
 			if keys == nil {
 				keys = x.keysByToken()
@@ -67,7 +67,7 @@ func (x *index) losses() Findings {
 				}
 			}
 			if kept >= x.Quorum {
-				add(b, fmt.Sprintf("was lost %v before its end, although %d of %d nodes kept the key", b.Until-b.To, kept, x.Nodes))
+				add(b, fmt.Sprintf("was reported lost %v before its expiry, although %d of %d nodes kept the key", b.Until-b.To, kept, x.Nodes))
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (x *index) turns() (wrong Findings) {
 				wrong.add(func() Finding {
 					return Finding{
 						Check: CheckOrder, Name: c.Name, From: c.From, To: c.To, Clients: []int{c.Client, client},
-						Text: fmt.Sprintf("%s queued for %q for %v, and meanwhile %d later callers of %s got it, want at most %d",
+						Text: fmt.Sprintf("%s queued for %q for %v while %d later callers of %s acquired it, want at most %d",
 							history.Owner(c.Client), c.Name, c.Length(), passes, history.Owner(client), most),
 					}
 				})

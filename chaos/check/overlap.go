@@ -26,7 +26,7 @@ func (x *index) revivals() (all Findings) {
 		all.add(func() Finding {
 			return Finding{
 				Check: CheckOverlap, Name: r.Name, From: r.From, To: r.To, Clients: []int{r.Client}, Tokens: []string{r.Token},
-				Text: fmt.Sprintf("token %s of %s %s", short(r.Token), history.Owner(r.Client), r.Text),
+				Text: fmt.Sprintf("token %s of %s %s", short(r.Token), history.Owner(r.Client), displayed(r.Text)),
 			}
 		})
 	}
@@ -65,7 +65,7 @@ func overlap(a, b *history.Belief) Finding {
 	return Finding{
 		Check: CheckOverlap, Name: a.Name, From: from, To: to,
 		Clients: []int{a.Client, b.Client}, Tokens: []string{a.Token, b.Token},
-		Text: fmt.Sprintf("%s (token %s) and %s (token %s) both believed for %v that they held %q",
+		Text: fmt.Sprintf("%s (token %s) and %s (token %s) overlapped for %v as holders of %q",
 			history.Owner(a.Client), short(a.Token), history.Owner(b.Client), short(b.Token), to-from, a.Name),
 	}
 }

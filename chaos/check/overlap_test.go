@@ -24,7 +24,7 @@ func TestOverlapsAreFoundWithBothOwnersAndTheirTime(t *testing.T) {
 	require.Equal(t, ms(400), f.To)
 	require.Equal(t, []int{1, 2}, f.Clients)
 	require.Equal(t, []string{"one", "two"}, f.Tokens)
-	require.Contains(t, f.Text, "client-1 (token one) and client-2 (token two) both believed for 100ms")
+	require.Contains(t, f.Text, "client-1 (token one) and client-2 (token two) overlapped for 100ms")
 }
 
 func TestWhatOverlapsAndWhatDoesNot(t *testing.T) {

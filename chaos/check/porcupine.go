@@ -84,7 +84,7 @@ func (x *index) opinion() Opinion {
 func (o *Opinion) dissent(overlaps Findings) (f Findings) {
 	if o.Result != Unknown && (o.Result == Illegal) != (overlaps.Count > 0) {
 		f.add(func() Finding {
-			return Finding{Check: CheckPorcupine, Text: fmt.Sprintf("porcupine finds the history %s, but %d beliefs overlap: one of the checks is wrong",
+			return Finding{Check: CheckPorcupine, Text: fmt.Sprintf("the linearizability check finds the history %s, but there are %d overlaps: one of the two checks is wrong",
 				o.Result, overlaps.Count)}
 		})
 	}
@@ -94,7 +94,7 @@ func (o *Opinion) dissent(overlaps Findings) (f Findings) {
 func (x *index) illegal(n *history.Lock, s segment) Finding {
 	return Finding{
 		Check: CheckPorcupine, Name: n.Name, From: s.start, To: s.end,
-		Text: fmt.Sprintf("no order of acquires and releases explains these %d holders of %q", len(s.beliefs), n.Name),
+		Text: fmt.Sprintf("the acquires and releases of these %d holders of %q are not linearizable", len(s.beliefs), n.Name),
 	}
 }
 

@@ -86,7 +86,7 @@ func TestDrawShowsTheSurroundingsOfAnOverlap(t *testing.T) {
 	var page bytes.Buffer
 	require.NoError(t, check.Draw(&s.History, &page))
 	require.True(t, strings.Contains(page.String(), "<html"), "the page lacks %q", "<html")
-	for _, shown := range []string{"t2500.", "t2501.", "t2498.", "client-2 believes", "held by client-2"} {
+	for _, shown := range []string{"t2500.", "t2501.", "t2498.", "client-2 holds", "held by client-2"} {
 		require.True(t, strings.Contains(page.String(), shown), "the page lacks %q", shown)
 	}
 	require.False(t, strings.Contains(page.String(), "t3000."), "the page shows what is far away")

@@ -42,9 +42,9 @@ func (x *index) renewals() (wrong Findings) {
 			of[holding] = &renewal{Event: e}
 		case r == nil:
 		case e.Kind == history.Holds && r.exceeds(e):
-			text = fmt.Sprintf("was extended %d times, to %v, and its client allowed less", r.times, e.Until)
+			text = fmt.Sprintf("was extended %d times, to %v, which exceeds its client's limit", r.times, e.Until)
 		case e.Kind == history.Lost && r.Count == 0 && r.Until == 0 && x.isCalm(e, nodeFaults):
-			text = "was lost although it was kept alive and nothing was in the way"
+			text = "was lost although it was kept alive and no fault interfered"
 		}
 		if text != "" {
 			wrong.add(func() Finding {

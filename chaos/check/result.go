@@ -27,15 +27,15 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 		}
 		why, called := "", ends.firstRelease(e)
 		if end, passed := ends.passed(e, called, 0); passed {
-			why = fmt.Sprintf("it had ended at %v", end)
+			why = fmt.Sprintf("it had expired at %v", end)
 		} else if b := x.BeliefOf(e); keys != nil && b != nil {
 			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}); had < x.Quorum {
-				why = fmt.Sprintf("no more than %d of %d nodes can still have had its key", had, x.Nodes)
+				why = fmt.Sprintf("at most %d of %d nodes could still have had its key", had, x.Nodes)
 			}
 		}
 		if why != "" {
 			wrong.add(func() Finding {
-				return result(e, fmt.Sprintf("released %q (token %s) at %v with nil, but %s", e.Name, short(e.Token), e.Called, why))
+				return result(e, fmt.Sprintf("released %q (token %s) at %v without an error, but %s", e.Name, short(e.Token), e.Called, why))
 			})
 		}
 	}
@@ -92,7 +92,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 		}
 		if len(kept) >= x.Quorum {
 			wrong.add(func() Finding {
-				return result(e, fmt.Sprintf("released %q (token %s) at %v and was told that it had lost it, but %d of %d nodes had its key", e.Name, short(e.Token), e.Called, len(kept), x.Nodes))
+				return result(e, fmt.Sprintf("released %q (token %s) at %v and got ErrLost, but %d of %d nodes had its key", e.Name, short(e.Token), e.Called, len(kept), x.Nodes))
 			})
 		}
 	}
@@ -123,7 +123,7 @@ func (x *index) outages() (wrong Findings) {
 		called, what := history.Span{From: e.Called, To: e.At}, string(e.Kind)
 		c := x.CallOf(e)
 		if c != nil {
-			called.From, what = c.From, "asked for"
+			called.From, what = c.From, "requested"
 		}
 		nodes := spared(e.Client, called)
 		switch {
@@ -142,7 +142,7 @@ func (x *index) outages() (wrong Findings) {
 			continue
 		}
 		wrong.add(func() Finding {
-			f := result(e, fmt.Sprintf("%s %q and was told that there is no quorum, from %v to %v: %d of %d nodes answered", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
+			f := result(e, fmt.Sprintf("%s %q and got ErrNoQuorum, from %v to %v, although %d of %d nodes were healthy", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
 			f.From = called.From
 			return f
 		})

@@ -20,9 +20,9 @@ func (x *index) sets() (wrong Findings) {
 		text := ""
 		switch {
 		case e.Kind == history.Failed && e.Call == e.Set && e.Count > 0:
-			text = fmt.Sprintf("failed to get a set with %q, and still held %d of its locks", e.Name, e.Count)
+			text = fmt.Sprintf("failed to acquire a lock set with %q, but still held %d of its locks", e.Name, e.Count)
 		case e.Kind == history.Lapsed && x.Exact && x.Reliable && e.TTL >= 3*x.Timeout && isCalm(e.Client, history.Span{From: e.At, To: e.At}):
-			text = fmt.Sprintf("lost %q (token %s) while it waited for the rest of a set, without a fault", e.Name, short(e.Token))
+			text = fmt.Sprintf("lost %q (token %s) without a fault while it waited for the rest of a lock set", e.Name, short(e.Token))
 		default:
 			continue
 		}

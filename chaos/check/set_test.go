@@ -59,5 +59,5 @@ func TestEveryCallReturnsWithinMaxWaitOfTheHealing(t *testing.T) {
 func TestARunWithTooFewTransfersOrSetsProvesNothing(t *testing.T) {
 	s := detached().presents(30, 2).resumes(40, 2, "b")
 	floors := history.Floors{Mix: history.Mix{Transfers: 1, Doubles: 1, Sets: 1, SetWaits: 1}}
-	require.Equal(t, []string{"0 lock sets, want at least 1", "0 waits with part of a set, want at least 1"}, check.Honesty(&s.History, floors))
+	require.Equal(t, []string{"too few lock sets (0, need 1)", "too few waits holding part of a set (0, need 1)"}, check.Honesty(&s.History, floors))
 }

@@ -61,13 +61,13 @@ func (x *index) skip() Skips {
 			var why string
 			switch {
 			case c.Holder == "":
-				why = "another client holds it, without a name"
+				why = "an unnamed client holds it"
 			case !known:
-				why = fmt.Sprintf("%q holds it, which is not in this run", c.Holder)
+				why = fmt.Sprintf("%q holds it, but that owner is not part of this run", c.Holder)
 			case holder == c.Client && !m.excuses(x, i, nodeFaults):
-				why = "it holds the lock itself, but it neither held it nor had another call for it"
+				why = "it holds the lock itself, but it neither held the lock nor had another call in progress"
 			case holder != c.Client && !m.had(holder, c.Span):
-				why = fmt.Sprintf("%s holds it, which neither held it during the call nor might have", c.Holder)
+				why = fmt.Sprintf("%s holds it, but that client cannot have held it during the call", c.Holder)
 			default:
 				continue
 			}

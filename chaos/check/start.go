@@ -74,7 +74,7 @@ func (x *index) oneHolds(n *history.Lock, calls []int, end time.Duration, s *Ski
 	s.Wrong.add(func() Finding {
 		return Finding{
 			Check: CheckSkip, Name: n.Name, From: from, To: end, Clients: clients,
-			Text: fmt.Sprintf("%d clients tried together for %q, which was free, and none of them got it", len(clients), n.Name),
+			Text: fmt.Sprintf("%d clients tried concurrently to acquire %q, which was free, and all failed", len(clients), n.Name),
 		}
 	})
 }

@@ -48,7 +48,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		d.Writes++
 		b := x.BeliefOf(e)
 		if b == nil || b.Name != n.Name {
-			d.Violations.add(func() Finding { return writing(e, nil, "wrote to %q under a token that it was never granted") })
+			d.Violations.add(func() Finding { return writing(e, nil, "wrote to %q with a token that it was never granted") })
 		}
 		inTime[i] = i
 		if x.Late(e) > 0 {
@@ -62,7 +62,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		if i > 0 && x.Events[n.Writes[i-1]].Version != before {
 			// The store itself is broken, so what follows from it means nothing.
 			d.Violations.add(func() Finding {
-				return writing(e, nil, fmt.Sprintf("made version %d of %%q, which does not follow the last one", e.Version))
+				return writing(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version))
 			})
 			continue
 		}
@@ -77,12 +77,12 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		switch {
 		case e.Based > before || before-e.Based > i:
 			d.Violations.add(func() Finding {
-				return writing(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which the history does not have", e.Version, e.Based))
+				return writing(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which is not in the history", e.Version, e.Based))
 			})
 		case inTime[i-1] >= first:
 			other := &x.Events[n.Writes[inTime[i-1]]]
 			d.Violations.add(func() Finding {
-				return writing(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and lost version %d of %s: both in time",
+				return writing(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and overwrote version %d of %s, both with a valid lock",
 					e.Version, e.Based, other.Version, history.Owner(other.Client)))
 			})
 		}

@@ -61,5 +61,5 @@ func TestALostUpdateNamesBothWriters(t *testing.T) {
 	require.Equal(t, []string{"b", "a"}, f.Tokens)
 	require.Equal(t, ms(20), f.From)
 	require.Equal(t, ms(30), f.To)
-	require.Equal(t, `client-2 wrote version 2 of "job", based on 0, and lost version 1 of client-1: both in time`, f.Text)
+	require.Equal(t, `client-2 wrote version 2 of "job", based on 0, and overwrote version 1 of client-1, both with a valid lock`, f.Text)
 }

@@ -57,7 +57,7 @@ func (x *index) undone() (left Findings) {
 			left.add(func() Finding {
 				return Finding{
 					Check: CheckHygiene, Name: k.Name, From: k.From, To: k.To, Clients: []int{k.Client}, Tokens: []string{k.Token},
-					Text: fmt.Sprintf("node %d kept the key of token %s of %s until %v, without a holder: it had to be deleted by %v",
+					Text: fmt.Sprintf("node %d kept the orphaned key of token %s of %s until %v, want it deleted by %v",
 						k.Node, short(k.Token), history.Owner(k.Client), k.To, due),
 				}
 			})

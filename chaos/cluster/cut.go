@@ -15,7 +15,7 @@ type detachable interface {
 }
 
 // ErrNoNetwork is why a network cannot be taken away.
-var ErrNoNetwork = fmt.Errorf("%s: %w: the nodes have no network of their own; %s does it in front of them", plan.Cut, ErrCannot, plan.Partition)
+var ErrNoNetwork = fmt.Errorf("%s: %w: the nodes have no network of their own; use %s, which cuts the link at a proxy", plan.Cut, ErrCannot, plan.Partition)
 
 // canCut returns why the servers' networks cannot be taken away.
 func (c *proxied) canCut() error {

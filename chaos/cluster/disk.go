@@ -15,7 +15,7 @@ type fillable interface {
 }
 
 // errNoDisk is why no disk is full.
-var errNoDisk = fmt.Errorf("%s: %w: its nodes' disks are out of reach", plan.DiskFull, ErrCannot)
+var errNoDisk = fmt.Errorf("%s: %w: it has no access to the nodes' disks", plan.DiskFull, ErrCannot)
 
 // canFill returns why the servers' disks cannot be full.
 func (c *proxied) canFill() error {

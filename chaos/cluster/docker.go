@@ -62,7 +62,7 @@ func (n *dockerServer) begin(engine *docker.Engine, image string) (err error) {
 	n.Container, err = engine.Start(context.Background(), config)
 	if err != nil {
 		if n.missing == nil && !errors.Is(err, docker.ErrUnavailable) {
-			err = fmt.Errorf("%w\n(with a clock that can be set, which needs an image with glibc: not alpine)", err)
+			err = fmt.Errorf("%w\n(clock faults need an image with glibc, not Alpine)", err)
 		}
 		return err
 	}
@@ -79,7 +79,7 @@ func (n *dockerServer) proveClock() error {
 	defer n.control.Jump(-time.Hour)
 	offset, err := n.offset()
 	if err == nil && offset < time.Minute {
-		err = errors.New("the image's server does not load the library that sets its clock")
+		err = errors.New("the image's server does not load the clock-skew library")
 	}
 	return err
 }

@@ -27,14 +27,14 @@ import (
 // loopback, which log in themselves.
 func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	if s.Plan.KeyPrefix == "" {
-		return nil, errors.New("user-supplied masters need a prefix for keys")
+		return nil, errors.New("user-supplied servers need a key prefix")
 	}
 	masters, err := Masters(urls)
 	if err != nil {
 		return nil, err
 	}
 	if s.Plan.Nodes > len(masters) {
-		return nil, fmt.Errorf("the plan has %d nodes, want as many URLs, not %d", s.Plan.Nodes, len(masters))
+		return nil, fmt.Errorf("the plan needs %d nodes, got %d URLs", s.Plan.Nodes, len(masters))
 	}
 	if err := tryOut(masters[:s.Plan.Nodes], s.Plan.KeyPrefix); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func Masters(urls []string) (masters []Master, err error) {
 	for _, u := range urls {
 		options, err := redis.ParseURL(u)
 		if err != nil {
-			return nil, errors.New("a URL that go-redis cannot read") // Open would have said so
+			return nil, errors.New("go-redis cannot parse a URL") // Open would have said so
 		}
 		masters = append(masters, Master{options})
 	}
@@ -75,7 +75,7 @@ func (m Master) String() string {
 	}
 	switch {
 	case m.options.TLSConfig != nil && m.options.TLSConfig.InsecureSkipVerify:
-		b.WriteString(", TLS without a check of the certificate")
+		b.WriteString(", TLS without certificate verification")
 	case m.options.TLSConfig != nil:
 		b.WriteString(", TLS")
 	}
@@ -124,14 +124,14 @@ func tryOut(masters []Master, prefix string) error {
 		defer client.Close()
 		lock, err := client.TryAcquire(ctx, "hello", 10*time.Second)
 		if errors.Is(err, redlock.ErrHeld) {
-			return fmt.Errorf("master %d (%v) has the key of an earlier one: they are the same server, or share data", i+1, m)
+			return fmt.Errorf("server %d (%v) has the key of an earlier one: they are the same server, or share data", i+1, m)
 		}
 		if err != nil {
-			return fmt.Errorf("master %d (%v): %w", i+1, m, err)
+			return fmt.Errorf("server %d (%v): %w", i+1, m, err)
 		}
 		defer func() { _ = lock.Release(ctx) }() // otherwise it expires
 		if err := lock.Extend(ctx, 10*time.Second); err != nil {
-			return fmt.Errorf("master %d (%v): %w", i+1, m, err)
+			return fmt.Errorf("server %d (%v): %w", i+1, m, err)
 		}
 		server := &urlServer{Master: m, looks: redis.NewClient(m.clear())}
 		var ttl, fastest time.Duration
@@ -143,10 +143,10 @@ func tryOut(masters []Master, prefix string) error {
 		}
 		_ = server.close()
 		if err != nil || !ok || ttl <= 0 {
-			return fmt.Errorf("master %d (%v): looking for a key with GET and PTTL: found %v with TTL %v: %w", i+1, m, ok, ttl, cmp.Or(err, errors.New("want the lock's")))
+			return fmt.Errorf("server %d (%v): reading the test key with GET and PTTL: found %v with TTL %v: %w", i+1, m, ok, ttl, cmp.Or(err, errors.New("want the test lock's key")))
 		}
 		if fastest > patience {
-			return fmt.Errorf("master %d (%v) takes %v to answer, more than the clients' timeout of %v: run this on the machine or network of your clients", i+1, m, fastest, patience)
+			return fmt.Errorf("server %d (%v) takes %v to answer, more than the clients' timeout of %v: run chaos on your clients' machine or network", i+1, m, fastest, patience)
 		}
 	}
 	return nil
@@ -175,7 +175,7 @@ func CanURLs(fault string) error {
 }
 
 // errNotOurs is why no fault acts on a master itself.
-var errNotOurs = fmt.Errorf("%w: it would change a master that is not ours", ErrCannot)
+var errNotOurs = fmt.Errorf("%w: it would modify a user-supplied server", ErrCannot)
 
 func (u *urlServer) kill() error              { return errNotOurs }
 func (u *urlServer) start(bool) error         { return errNotOurs }

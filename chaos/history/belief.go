@@ -61,7 +61,7 @@ func (v *Intervals) holds(e *Event) {
 	case b == nil:
 		v.believe(e, nil)
 	case e.Call != 0 && b.Call != 0 && e.Call != b.Call || e.Name != b.Name:
-		v.revive(e, b, "was granted a second time: tokens are for one attempt")
+		v.revive(e, b, "was granted twice, but each attempt must use a new token")
 		v.believe(e, nil)
 	case b.Closed:
 		if e.At <= b.ClosedAt {

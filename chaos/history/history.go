@@ -48,6 +48,21 @@ const (
 	OutOfModel Class = "out of model"
 )
 
+// Label returns the class's display name. Histories and reports in JSON contain the class's value
+// instead.
+func (c Class) Label() string {
+	switch c {
+	case InModel:
+		return "assumptions hold"
+	case Slack:
+		return "tolerated data loss"
+	case OutOfModel:
+		return "assumption broken"
+	default:
+		return string(c)
+	}
+}
+
 // A Header says what was run. It is the first line of a written history.
 type Header struct {
 	Format   int             `json:"format"` // Format

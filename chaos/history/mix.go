@@ -12,7 +12,7 @@ type Mix struct {
 
 // MixLabels describe the results of [Mix.Counts], in the same order.
 var MixLabels = [...]string{
-	"transfers", "double deliveries", "dropped tickets", "released tickets", "lock sets", "waits with part of a set",
+	"transfers", "duplicated tickets", "dropped tickets", "released tickets", "lock sets", "waits holding part of a set",
 }
 
 // Counts returns the fields of m.

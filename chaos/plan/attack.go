@@ -12,8 +12,8 @@ import (
 // reports whether the cluster can do a fault.
 func Attack(seed uint64, nodes, clients int, length time.Duration, faults []string, can func(string) bool) Plan {
 	p := base("attack", nodes)
-	p.About = "everything that the assumptions allow, one fault after the other"
-	p.Expect = "one holder at a time; granting goes on while a minority is struck"
+	p.About = "every fault that the assumptions allow, one at a time"
+	p.Expect = "one holder at a time; grants continue while a minority of nodes is faulty"
 	p.Clients, p.Names, p.Length = clients, 2, length
 	p.TTLs = []time.Duration{300 * time.Millisecond, 800 * time.Millisecond, 1500 * time.Millisecond}
 	p.Traffic.Workers, p.Traffic.Cancel = 2, 0.1

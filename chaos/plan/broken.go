@@ -35,8 +35,8 @@ func rivals(name string, nodes int) (p Plan, middle int) {
 func clockJump(seed uint64, nodes int) Plan {
 	p, middle := rivals("clock-jump", nodes)
 	p.Breaks = "A1"
-	p.About = "the clock of the node that both quorums share jumps past the TTL (Kleppmann)"
-	p.Expect = "two holders: the key ran out on that node while its holder was right to believe in it"
+	p.About = "the clock of the node that two quorums share jumps past the TTL (Kleppmann's scenario)"
+	p.Expect = "two holders: the key expires on that node while the first holder's lock is still valid"
 	p.repeat(seed, 0, 700*time.Millisecond, func(chance.Dice) Step {
 		return Step{Fault: ClockJump, Nodes: []int{middle}, By: 2 * time.Second}
 	})
@@ -46,7 +46,7 @@ func clockJump(seed uint64, nodes int) Plan {
 func flushMajority(seed uint64, nodes int) Plan {
 	p := base("flush-majority", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A2"
-	p.About = "a majority loses its keys at once (FLUSHALL, eviction, failover to replicas)"
+	p.About = "a majority of nodes loses its keys at once (FLUSHALL, eviction, failover to replicas)"
 	p.Expect = "two holders"
 	p.Traffic.Hold = Span{300 * time.Millisecond, 600 * time.Millisecond}
 	p.repeat(seed, 0, 450*time.Millisecond, func(d chance.Dice) Step { return Step{Fault: Flush, Nodes: p.majority(d)} })
@@ -56,8 +56,8 @@ func flushMajority(seed uint64, nodes int) Plan {
 func clockFast(seed uint64, nodes int) Plan {
 	p := base("clock-fast", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A1"
-	p.About = "the clocks of a majority run at three times their rate"
-	p.Expect = "two holders: keys last a third of what was asked for"
+	p.About = "the clocks of a majority of nodes run three times too fast"
+	p.Expect = "two holders: keys expire after a third of their TTL"
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{400 * time.Millisecond, 700 * time.Millisecond}, 0, 0
 	p.repeat(seed, 2*time.Second, 100*time.Millisecond, func(d chance.Dice) Step {
 		return Step{Fault: ClockRate, Nodes: p.majority(d), Rate: 3}
@@ -68,8 +68,8 @@ func clockFast(seed uint64, nodes int) Plan {
 func clientSlow(_ uint64, nodes int) Plan {
 	p := base("client-slow", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A1"
-	p.About = "a client's clock runs at a third of its rate"
-	p.Expect = "two holders: it believes in its lock three times too long"
+	p.About = "a client's clock runs three times too slow"
+	p.Expect = "two holders: the client considers its lock valid for three times too long"
 	p.Clients, p.Length, p.Floors.Faults = 2, 10*time.Second, 1
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{1200 * time.Millisecond, 2 * time.Second}, 0, 0
 	p.Traffic.Patience = Span{3 * time.Second, 5 * time.Second}
@@ -80,7 +80,7 @@ func clientSlow(_ uint64, nodes int) Plan {
 func clockStrobe(_ uint64, nodes int) Plan {
 	p, middle := rivals("clock-strobe", nodes)
 	p.Breaks = "A1"
-	p.About = "the clock of the node that both quorums share jumps past the TTL and back, again and again"
+	p.About = "the clock of the node that two quorums share repeatedly jumps past the TTL and back"
 	p.Expect = "two holders: the key expires on that node as soon as its clock is ahead"
 	p.Steps = append(p.Steps, Step{Fault: ClockStrobe, At: 300 * time.Millisecond, For: p.Length - 600*time.Millisecond, Nodes: []int{middle}, By: 2 * time.Second})
 	return p
@@ -89,8 +89,8 @@ func clockStrobe(_ uint64, nodes int) Plan {
 func clientBack(seed uint64, nodes int) Plan {
 	p := base("client-back", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A1"
-	p.About = "a client's clock is set back while it holds the lock"
-	p.Expect = "two holders: it believes in its lock until its clock has caught up"
+	p.About = "a client's clock is stepped back while it holds the lock"
+	p.Expect = "two holders: the client considers its lock valid until its clock catches up"
 	p.Clients, p.Length = 2, 10*time.Second
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{1200 * time.Millisecond, 2 * time.Second}, 0, 0
 	p.Traffic.Patience = Span{3 * time.Second, 5 * time.Second}
@@ -103,8 +103,8 @@ func clientBack(seed uint64, nodes int) Plan {
 func unlikeLists(_ uint64, nodes int) Plan {
 	p := base("unlike-lists", nodes)
 	p.Class, p.Breaks, p.Clients = history.OutOfModel, "A0", 2
-	p.About = "two clients are configured with lists of nodes that are not the same"
-	p.Expect = "two holders: two quorums without a node in common"
+	p.About = "two clients are configured with different node lists"
+	p.Expect = "two holders: the two quorums are disjoint"
 	all, half := upTo(nodes), nodes/2
 	p.Members = [][]int{all[:half], all[half:]}
 	p.Floors.Faults = 0
@@ -114,8 +114,8 @@ func unlikeLists(_ uint64, nodes int) Plan {
 func longPause(seed uint64, nodes int) Plan {
 	p := base("long-pause", nodes)
 	p.Class, p.Breaks = history.OutOfModel, "A4"
-	p.About = "holders stop between looking at the lock and writing, for longer than it is valid"
-	p.Expect = "stale writes and lost updates: the store has to refuse them, no lock can"
+	p.About = "holders pause between checking the lock and writing, for longer than the lock is valid"
+	p.Expect = "stale writes and lost updates, which only the store can reject"
 	p.TTLs = []time.Duration{400 * time.Millisecond} // long before the end of a pause others can write
 	p.pauses(seed, 1200*time.Millisecond)
 	return p

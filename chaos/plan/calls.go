@@ -8,8 +8,8 @@ import (
 
 func calls(seed uint64, nodes int) Plan {
 	p := base("calls", nodes)
-	p.About = "all ways to ask for a lock and to keep it: Do, options of a call, limits, two goroutines on one lock"
-	p.Expect = "one holder at a time; a lock is kept alive for as long as it may be, and no longer"
+	p.About = "every way to acquire and keep a lock: Do, per-call options, limits, two goroutines on one lock"
+	p.Expect = "one holder at a time; keep-alive continues up to its limit and no longer"
 	p.Names, p.Length = 2, 10*time.Second
 	p.TTLs = []time.Duration{190 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond}
 	p.Traffic.Workers, p.Traffic.Hold = 2, Span{0, 1200 * time.Millisecond}
@@ -38,8 +38,8 @@ func even(seed uint64, nodes int) Plan {
 		nodes = 1
 	}
 	p := base("even", nodes)
-	p.About = "an even number of nodes, or a single one; clients with another drift allowance, with a prefix and odd owners"
-	p.Expect = "one holder at a time: half of the nodes are no quorum"
+	p.About = "an even number of nodes, or a single node; clients with a custom drift allowance, a key prefix and unusual owner names"
+	p.Expect = "one holder at a time: half of the nodes is not a quorum"
 	p.KeyPrefix, p.Owner = oddPrefix, oddOwner
 	p.Drift = 0.03
 	for range nodes {

@@ -127,7 +127,7 @@ func (p *Plan) repeat(seed uint64, each, pause time.Duration, step func(d chance
 
 func calm(_ uint64, nodes int) Plan {
 	p := base("calm", nodes)
-	p.About, p.Expect = "nothing: the lock at work", "one holder at a time; every call does what it is for"
+	p.About, p.Expect = "normal operation without faults", "one holder at a time; every call behaves as documented"
 	p.TTLs = []time.Duration{300 * time.Millisecond, 800 * time.Millisecond}
 	p.Traffic.Hold.Max, p.Traffic.Extend = 500*time.Millisecond, 0.5 // beyond a TTL
 	p.Floors.Faults, p.Floors.Extensions, p.Floors.Renewals = 0, 1, 1
@@ -136,7 +136,7 @@ func calm(_ uint64, nodes int) Plan {
 
 func network(seed uint64, nodes int) Plan {
 	p := base("network", nodes)
-	p.About = "A3 assumes nothing: messages are lost, doubled, delayed beyond every limit"
+	p.About = "messages are lost, duplicated and delayed without bound (A3)"
 	p.Expect = "one holder at a time"
 	p.Network.DropRequest, p.Network.DropReply, p.Network.Duplicate, p.Network.Delayed = 0.03, 0.03, 0.03, 0.03
 	p.Network.Late = Span{5 * time.Millisecond, 600 * time.Millisecond}
@@ -148,17 +148,17 @@ func network(seed uint64, nodes int) Plan {
 }
 
 func kill(seed uint64, nodes int) Plan {
-	return ofMinorities(seed, nodes, "kill", Kill, "a minority is killed and comes back with its keys")
+	return ofMinorities(seed, nodes, "kill", Kill, "a minority of nodes is killed and restarts with its keys")
 }
 
 func pause(seed uint64, nodes int) Plan {
-	return ofMinorities(seed, nodes, "pause", Pause, "a minority hangs, and then carries out what it was sent")
+	return ofMinorities(seed, nodes, "pause", Pause, "a minority of nodes hangs, then executes the pending requests")
 }
 
 // ofMinorities makes a plan whose fault acts on one minority after the other.
 func ofMinorities(seed uint64, nodes int, name, fault, about string) Plan {
 	p := base(name, nodes)
-	p.About, p.Expect = about, "one holder at a time, and no pause in granting"
+	p.About, p.Expect = about, "one holder at a time; grants continue without interruption"
 	p.KeepsPace, p.Floors.Returns = true, 3
 	p.repeat(seed, 700*time.Millisecond, 300*time.Millisecond, func(d chance.Dice) Step { return Step{Fault: fault, Nodes: p.minority(d)} })
 	return p
@@ -166,7 +166,7 @@ func ofMinorities(seed uint64, nodes int, name, fault, about string) Plan {
 
 func partition(seed uint64, nodes int) Plan {
 	p := base("partition", nodes)
-	p.About = "each client is cut off from other nodes, sometimes from most of them"
+	p.About = "each client is partitioned from different nodes, sometimes from a majority"
 	p.Expect = "one holder at a time; a client that cannot reach a quorum loses its lock in time"
 	p.repeat(seed, 300*time.Millisecond, 100*time.Millisecond, func(d chance.Dice) Step {
 		return Step{Fault: Partition, Nodes: some(d, p.Nodes, 1+d.Int(p.Quorum())), Clients: some(d.For(1), p.Clients, 1+d.For(2).Int(2))}
@@ -176,14 +176,14 @@ func partition(seed uint64, nodes int) Plan {
 
 func majorityDown(seed uint64, nodes int) Plan {
 	p := base("majority-down", nodes)
-	p.About, p.Expect = "a majority is killed and comes back with its keys", "no grant meanwhile, grants soon afterwards"
+	p.About, p.Expect = "a majority of nodes is killed and restarts with its keys", "no grants during the outage; grants resume soon after it"
 	p.repeat(seed, time.Second, time.Second, func(d chance.Dice) Step { return Step{Fault: Kill, Nodes: p.majority(d)} })
 	return p
 }
 
 func errors(seed uint64, nodes int) Plan {
 	p := base("errors", nodes)
-	p.About, p.Expect = "nodes answer LOADING, OOM, READONLY, NOSCRIPT, BUSY, MISCONF, NOPERM", "one holder at a time"
+	p.About, p.Expect = "nodes reply with LOADING, OOM, READONLY, NOSCRIPT, BUSY, MISCONF or NOPERM", "one holder at a time"
 	p.repeat(seed, 300*time.Millisecond, 200*time.Millisecond, func(d chance.Dice) Step {
 		return Step{Fault: ErrorReply, Nodes: p.majority(d), Reply: randomReplies[d.For(1).Int(len(randomReplies))]}
 	})
@@ -192,8 +192,8 @@ func errors(seed uint64, nodes int) Plan {
 
 func diskFull(seed uint64, nodes int) Plan {
 	p := base("disk-full", nodes)
-	p.About = "nodes cannot write to their disks: they refuse to set, extend and delete keys, and answer what only reads"
-	p.Expect = "one holder at a time; a lock that cannot be released is free at its end"
+	p.About = "nodes cannot write to disk: they reject writes and still serve reads"
+	p.Expect = "one holder at a time; a lock that cannot be released is free when it expires"
 	p.repeat(seed, 350*time.Millisecond, 250*time.Millisecond, func(d chance.Dice) Step {
 		if d.For(1).Chance(0.5) {
 			return Step{Fault: DiskFull, Nodes: p.majority(d)}
@@ -205,7 +205,7 @@ func diskFull(seed uint64, nodes int) Plan {
 
 func transport(seed uint64, nodes int) Plan {
 	p := base("transport", nodes)
-	p.About = "everything is held up and then delivered, and connections end in the middle of replies"
+	p.About = "traffic stalls and arrives in a burst, and connections close in the middle of replies"
 	p.Expect = "one holder at a time"
 	p.repeat(seed, 250*time.Millisecond, 150*time.Millisecond, func(d chance.Dice) Step {
 		return Step{Fault: []string{HoldUp, CutReply}[d.For(1).Int(2)], Nodes: p.majority(d)}
@@ -215,8 +215,8 @@ func transport(seed uint64, nodes int) Plan {
 
 func restartLate(seed uint64, nodes int) Plan {
 	p := base("restart-late", nodes)
-	p.About = "a minority dies and comes back empty, after more than the longest TTL"
-	p.Expect = "one holder at a time: whatever was forgotten had run out"
+	p.About = "a minority of nodes is killed and restarts empty after more than the longest TTL"
+	p.Expect = "one holder at a time: the lost keys had already expired"
 	p.repeat(seed, p.MaxTTL()+p.MaxTTL()/20, 200*time.Millisecond, func(d chance.Dice) Step {
 		return Step{Fault: RestartLate, Nodes: p.minority(d)}
 	})
@@ -225,7 +225,7 @@ func restartLate(seed uint64, nodes int) Plan {
 
 func drift(_ uint64, nodes int) Plan {
 	p := base("drift", nodes)
-	p.About = "clocks at the edge of what A1 allows: nodes 1 % faster than clients"
+	p.About = "clock drift at the limit of A1: nodes run 1% faster than clients"
 	p.Expect = "one holder at a time"
 	// Long TTLs and short ways: what an error of the drift allowance is long, messages are not.
 	p.TTLs, p.Length = []time.Duration{300 * time.Millisecond, time.Second}, 15*time.Second
@@ -248,7 +248,7 @@ func drift(_ uint64, nodes int) Plan {
 
 func crash(seed uint64, nodes int) Plan {
 	p := base("crash", nodes)
-	p.About, p.Expect = "clients die without a word and start again", "their locks are free within the TTL"
+	p.About, p.Expect = "clients crash without releasing their locks, and restart", "their locks are free within the TTL"
 	p.TTLs, p.Length, p.Floors.Crashes = []time.Duration{300 * time.Millisecond}, 10*time.Second, 3
 	p.repeat(seed, 0, 900*time.Millisecond, func(d chance.Dice) Step { // long enough for the next grant
 		if d.For(1).Chance(0.2) {
@@ -270,7 +270,7 @@ func (p *Plan) pauses(seed uint64, each time.Duration) {
 
 func shortPause(seed uint64, nodes int) Plan {
 	p := base("short-pause", nodes)
-	p.About = "A4 kept: holders stop between looking at the lock and writing, for less than it is valid"
+	p.About = "holders pause between checking the lock and writing, but the lock stays valid (A4)"
 	p.Expect = "no lost update"
 	p.pauses(seed, 300*time.Millisecond)
 	return p
@@ -279,8 +279,8 @@ func shortPause(seed uint64, nodes int) Plan {
 func slack(seed uint64, nodes int) Plan {
 	p := base("slack", nodes)
 	p.Class = history.Slack
-	p.About = "what A2 leaves: all nodes had confirmed the lock, and all that a quorum can do without forget it"
-	p.Expect = "no overlap; the holder puts its key back with the next extension"
+	p.About = "all nodes confirm the lock, then as many nodes lose the key as A2 tolerates"
+	p.Expect = "no overlap; the holder's next extension repairs the key"
 	// The first client gets the lock without contention, so from all nodes, and keeps it; the
 	// others start later and ask all the time.
 	p.Traffic = Traffic{

@@ -10,8 +10,8 @@ import (
 // so long that one without an owner is noticed.
 func connections(seed uint64, nodes int) Plan {
 	p := longLeases("connections", nodes)
-	p.About = "connections end, are forgotten and lose their scripts, while they are silent and in the middle of requests"
-	p.Expect = "one holder at a time, and no key without an owner"
+	p.About = "connections are closed or silently dropped and nodes lose their scripts, both while idle and during requests"
+	p.Expect = "one holder at a time; no orphaned keys"
 	p.Connected, p.TTLs = true, []time.Duration{10 * time.Second}
 	p.Fencing = seed%2 == 0 // the commands of both on the wire
 	p.Floors.EachFault = 0  // a connection that is forgotten may never be used again
@@ -36,8 +36,8 @@ func connections(seed uint64, nodes int) Plan {
 func idle(seed uint64, nodes int) Plan {
 	p := together(seed, nodes)
 	p.Name, p.Connected, p.Fencing = "idle", true, seed%2 == 0
-	p.About = "every node restarts while nobody asks it anything; then holders release, and clients try for a free lock at the same time"
-	p.Expect = "no call fails because of the connections that ended"
+	p.About = "every node restarts while idle; then holders release, and clients race for a free lock"
+	p.Expect = "no call fails because of a stale connection"
 	p.Traffic.Beat, p.Traffic.Hold = 400*time.Millisecond, Span{20 * time.Millisecond, 560 * time.Millisecond}
 	p.Length, p.Floors.Faults = 6*time.Second, 2
 	p.repeat(seed, 20*time.Millisecond, 380*time.Millisecond, func(chance.Dice) Step {

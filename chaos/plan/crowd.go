@@ -11,8 +11,8 @@ import (
 // callers.
 func crowd(seed uint64, nodes int) Plan {
 	p := base("crowd", nodes)
-	p.About = "16 clients want one lock, begin at once, and come again as soon as they have had it"
-	p.Expect = "they get it in turn, and a node gets about two commands for each lock"
+	p.About = "16 clients contend for one lock, starting together and requesting it again right after each release"
+	p.Expect = "clients acquire the lock in turn, at about two commands per node per grant"
 	hold := []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}[seed%3]
 	p.Clients, p.TTLs, p.Length = 16, []time.Duration{5 * time.Second}, 2500*time.Millisecond
 	p.Network.Delay = Span{200 * time.Microsecond, time.Millisecond}
@@ -29,8 +29,8 @@ func crowd(seed uint64, nodes int) Plan {
 func crowdMixed(seed uint64, nodes int) Plan {
 	p := crowd(seed, nodes)
 	p.Name = "crowd-mixed"
-	p.About = "some of a crowd queue, some ask again and again, some only once, and every third gives up"
-	p.Expect = "one holder at a time; who queues is not passed over for ever"
+	p.About = "of many contenders some queue, some poll, some try once, and every third gives up"
+	p.Expect = "one holder at a time; no queued waiter starves"
 	p.Clients, p.Fencing, p.MaxCost = 8, true, 0
 	p.Traffic.Think.Max, p.Traffic.Try, p.Traffic.Polling, p.Traffic.Cancel = 20*time.Millisecond, 0.2, 0.2, 0.3
 	return p
@@ -41,8 +41,8 @@ func crowdMixed(seed uint64, nodes int) Plan {
 func crowdTrouble(seed uint64, nodes int) Plan {
 	p := crowd(seed, nodes)
 	p.Name, p.Class = "crowd-trouble", history.Slack
-	p.About = "a crowd, whose nodes, messages and clients are struck one after the other: also the node on which it queues, and clients that have just got their turn"
-	p.Expect = "one holder at a time, and whenever a quorum can be reached somebody gets the lock"
+	p.About = "many contenders under node, network and client faults, including faults of the queue node and of waiters that were just granted the lock"
+	p.Expect = "one holder at a time; grants continue whenever a quorum is reachable"
 	p.Clients, p.Length, p.Fencing, p.MaxCost, p.Floors.Faults = 6, 6*time.Second, seed%2 == 0, 0, 2
 	p.Floors.EachFault = 0
 	p.Traffic.Cancel = []float64{0, 0.3}[seed/2%2]

@@ -12,8 +12,8 @@ var hoursApart = []time.Duration{0, -3 * time.Hour, 2 * time.Hour}
 
 func wallClocks(seed uint64, nodes int) Plan {
 	p := base("wall-clocks", nodes)
-	p.About = "clients' times of day are hours apart, and a minority is killed and comes back with its data"
-	p.Expect = "one holder at a time, and fences in the order of the locks: the nodes' counters are enough"
+	p.About = "clients' wall clocks are hours apart, and a minority of nodes is killed and restarts with its data"
+	p.Expect = "one holder at a time; the nodes' counters keep fencing tokens increasing"
 	p.ClientWalls = hoursApart
 	// Fences take a second round here, which must not make the validity longer: holders believe in their
 	// locks to the very end, others ask all the time, and messages take long.
@@ -28,8 +28,8 @@ func wallClocks(seed uint64, nodes int) Plan {
 func taught(seed uint64, nodes int) Plan {
 	p := base("taught", nodes)
 	p.Class = history.Slack
-	p.About = "minorities take turns in losing keys and counters, each when the others have the lock; clients' times of day are hours apart"
-	p.Expect = "fences in the order of the locks: a node that is given its key again learns how far the others had counted"
+	p.About = "one minority after another loses its keys and counters while the other nodes have the lock; clients' wall clocks are hours apart"
+	p.Expect = "fencing tokens increase: repairing a key also restores the node's counter"
 	p.ClientWalls, p.Length = hoursApart, 10*time.Second
 	p.Traffic = Traffic{
 		Workers: 1, Think: Span{0, 20 * time.Millisecond}, Hold: Span{300 * time.Millisecond, 900 * time.Millisecond},
@@ -47,8 +47,8 @@ func taught(seed uint64, nodes int) Plan {
 func evictMajority(seed uint64, nodes int) Plan {
 	p := flushMajority(seed, nodes)
 	p.Name = "evict-majority"
-	p.About = "a majority loses the keys of its locks at once, and not the counters of fences; clients' times of day are hours apart"
-	p.Expect = "two holders, of whom the store refuses the older"
+	p.About = "a majority of nodes evicts its lock keys but keeps its fencing counters; clients' wall clocks are hours apart"
+	p.Expect = "two holders; the fenced store rejects the older one"
 	p.ClientWalls = hoursApart
 	for i := range p.Steps {
 		p.Steps[i].Fault = Evict
@@ -58,8 +58,8 @@ func evictMajority(seed uint64, nodes int) Plan {
 
 func rightClocks(seed uint64, nodes int) Plan {
 	p := base("right-clocks", nodes)
-	p.About = "all nodes lose the counters of fences, and clients' times of day are right"
-	p.Expect = "fences in the order of the locks: the clocks are enough"
+	p.About = "all nodes lose their fencing counters, and clients' wall clocks are correct"
+	p.Expect = "the wall clocks keep fencing tokens increasing"
 	p.loseFences(seed)
 	return p
 }
@@ -72,8 +72,8 @@ func (p *Plan) loseFences(seed uint64) {
 func lostFences(seed uint64, nodes int) Plan {
 	p := base("lost-fences", nodes)
 	p.Class, p.Breaks, p.Length = history.OutOfModel, "A5", 10*time.Second
-	p.About = "all nodes lose the counters of fences, and most clients' times of day are a day behind"
-	p.Expect = "fences that are too small: the store refuses their locks, and RaiseFence ends that"
+	p.About = "all nodes lose their fencing counters, and most clients' wall clocks are a day behind"
+	p.Expect = "fencing tokens are too small: the store rejects them until RaiseFence is called"
 	p.ClientWalls = []time.Duration{-24 * time.Hour, -25 * time.Hour}
 	p.loseFences(seed)
 	return p

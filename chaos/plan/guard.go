@@ -29,8 +29,8 @@ func sharedNodeRestarts(name string, nodes int) Plan {
 func restartForget(_ uint64, nodes int) Plan {
 	p := sharedNodeRestarts("restart-forget", nodes)
 	p.Breaks = "A2"
-	p.About = "the node that both quorums share restarts empty within the TTL"
-	p.Expect = "two holders: the node gave its vote twice"
+	p.About = "the node that two quorums share restarts empty within the TTL"
+	p.Expect = "two holders: the node votes twice"
 	return p
 }
 

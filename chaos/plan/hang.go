@@ -11,8 +11,8 @@ import (
 // that only the next lock can find out that it answers again.
 func longHang(seed uint64, nodes int) Plan {
 	p := base("long-hang", nodes)
-	p.About = "a node hangs for longer than its clients look for keys there, and then answers again"
-	p.Expect = "one holder at a time; the node takes part again within a second or so"
+	p.About = "a node hangs for longer than clients retry their cleanup, then recovers"
+	p.Expect = "one holder at a time; the node is used again within about a second"
 	p.TTLs, p.Length = []time.Duration{300 * time.Millisecond}, 10*time.Second
 	p.Traffic.Try, p.Traffic.Hold.Max = 0.9, 60*time.Millisecond
 	p.Floors.Returns = 1
@@ -26,8 +26,8 @@ func longHang(seed uint64, nodes int) Plan {
 // nodes that they have given up on.
 func inTurns(seed uint64, nodes int) Plan {
 	p := base("in-turns", nodes)
-	p.About = "nodes cannot be reached for a while; soon after they answer again, others are down for moments"
-	p.Expect = "one holder at a time; every call finds the quorum that is there"
+	p.About = "some nodes are unreachable; soon after they recover, others fail briefly"
+	p.Expect = "one holder at a time; every call reaches a quorum if one is available"
 	p.Clients, p.Names, p.TTLs, p.Length = 4, 6, []time.Duration{3 * time.Second}, 8*time.Second
 	p.Traffic.Workers, p.Traffic.Think = 3, Span{0, 20 * time.Millisecond}
 	p.Traffic.Extend, p.Traffic.KeepAlive, p.Traffic.Abandon = 0.8, 0, 0

@@ -19,8 +19,8 @@ func longLeases(name string, nodes int) Plan {
 func cancel(seed uint64, nodes int) Plan {
 	p := longLeases("cancel", nodes)
 	p.Fencing = seed%2 == 0 // without it a refusal does not name the holder
-	p.About = "callers change their minds at any time, also in the middle of a round"
-	p.Expect = "no key without an owner: what they began is undone"
+	p.About = "callers cancel at any time, including in the middle of an attempt"
+	p.Expect = "no orphaned keys: cancelled attempts are rolled back"
 	p.Length, p.Names, p.Traffic.Cancel, p.Traffic.Think = 5*time.Second, 1, 0.7, Span{0, 5 * time.Millisecond}
 	p.Floors.Faults = 0
 	return p
@@ -30,8 +30,8 @@ func cancel(seed uint64, nodes int) Plan {
 // meets the keys of that one, and hears so when they are gone and there is no time left to ask again.
 func farAway(_ uint64, nodes int) Plan {
 	p := longLeases("far-away", nodes)
-	p.About = "nodes are far away, and callers change their minds and ask again before what they began is undone"
-	p.Expect = "no client takes its own leftover for a holder"
+	p.About = "nodes have high latency, and callers cancel and retry before the rollback finishes"
+	p.Expect = "no client mistakes its own leftover key for another holder"
 	p.Length, p.Names = 3*time.Second, 1
 	p.Network.Delay = Span{9 * time.Millisecond, 12 * time.Millisecond}
 	p.Traffic.Try, p.Traffic.Cancel, p.Traffic.Think = 0.9, 0.7, Span{0, 5 * time.Millisecond}
@@ -42,8 +42,8 @@ func farAway(_ uint64, nodes int) Plan {
 func orphans(seed uint64, nodes int) Plan {
 	p := longLeases("orphans", nodes)
 	p.Fencing = seed%2 == 0 // without it a refusal does not name the holder
-	p.About = "short faults, after each of which there is time to clear up"
-	p.Expect = "no key without an owner, soon after the node answers again"
+	p.About = "short faults, each followed by time for cleanup"
+	p.Expect = "no orphaned keys soon after the node recovers"
 	p.Traffic.Cancel, p.Traffic.Hold.Max, p.Traffic.Extend = 0.2, 250*time.Millisecond, 0.8
 	faults := []string{DropRequest, DropReply, LateDeliver, LateDeliver, Pause, Partition, Reset, Slow}
 	// A fault outlasts the longest hold. A shorter one can fall into a time without any command.
@@ -59,8 +59,8 @@ func orphans(seed uint64, nodes int) Plan {
 
 func lateSets(seed uint64, nodes int) Plan {
 	p := longLeases("late-sets", nodes)
-	p.About = "what clients send arrives when they have given it up, and replies get lost, while locks are extended and released"
-	p.Expect = "no key without an owner; a release says what happened to the lock"
+	p.About = "requests arrive after their timeout and replies are lost, while locks are extended and released"
+	p.Expect = "no orphaned keys; Release reports the lock's real state"
 	p.Names, p.Traffic.Workers, p.TTLs = 6, 2, []time.Duration{10 * time.Second}
 	p.Traffic.Hold, p.Traffic.Extend, p.Traffic.KeepAlive = Span{100 * time.Millisecond, 250 * time.Millisecond}, 1, 0
 	p.Floors.Extensions = 1
@@ -78,8 +78,8 @@ func lateSets(seed uint64, nodes int) Plan {
 
 func together(_ uint64, nodes int) Plan {
 	p := base("together", nodes)
-	p.About = "clients try for a free lock at the same time, as servers do that start one job"
-	p.Expect = "one of them gets it: they do not all point at each other"
+	p.About = "clients race for a free lock, like servers that start the same cron job"
+	p.Expect = "one client acquires it: a split vote does not make all of them skip"
 	p.Clients = 6                                                    // two cannot split an odd number of nodes
 	p.Network.Delay = Span{200 * time.Microsecond, time.Millisecond} // the first SET is from another client on each node
 	p.Traffic = Traffic{Workers: 1, Beat: 300 * time.Millisecond, Think: Span{0, 20 * time.Microsecond}, Hold: Span{20 * time.Millisecond, 100 * time.Millisecond}, Try: 1}
@@ -89,7 +89,7 @@ func together(_ uint64, nodes int) Plan {
 
 func fastAlike(seed uint64, nodes int) Plan {
 	p := base("fast-alike", nodes)
-	p.About = "all clocks, of nodes and clients, run a third too fast: A1 asks only that they run alike"
+	p.About = "all node and client clocks run a third too fast; A1 only requires similar rates"
 	p.Expect = "one holder at a time"
 	for i := range nodes {
 		p.NodeRates = append(p.NodeRates, 1.3*(0.996+0.008*chance.Dice(seed).ForText("fast").For(uint64(i)).Fraction()))
@@ -104,7 +104,7 @@ func fastAlike(seed uint64, nodes int) Plan {
 
 func longWork(seed uint64, nodes int) Plan {
 	p := base("long-work", nodes)
-	p.About = "holders work for several TTLs, through faults, and live by their extensions"
+	p.About = "holders work for several TTLs under faults and depend on extensions"
 	p.Expect = "one holder at a time; a lock that is not extended is lost in time"
 	p.TTLs, p.StopMargin, p.Length = []time.Duration{250 * time.Millisecond, 400 * time.Millisecond}, 1, 10*time.Second
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{100 * time.Millisecond, 1500 * time.Millisecond}, 0.4, 0.9
@@ -126,8 +126,8 @@ func longWork(seed uint64, nodes int) Plan {
 
 func shortLeases(seed uint64, nodes int) Plan {
 	p := base("short-leases", nodes)
-	p.About = "TTLs that a round can use up"
-	p.Expect = "one holder at a time; no lock that is over already"
+	p.About = "TTLs so short that one attempt can use them up"
+	p.Expect = "one holder at a time; no lock is granted already expired"
 	p.TTLs, p.StopMargin = []time.Duration{25 * time.Millisecond, 40 * time.Millisecond}, 1
 	p.Traffic.Hold = Span{0, 60 * time.Millisecond}
 	p.Network.Delay.Max = 17 * time.Millisecond
@@ -141,8 +141,8 @@ func shortLeases(seed uint64, nodes int) Plan {
 func hungNode(seed uint64, nodes int) Plan {
 	p := together(seed, nodes)
 	p.Name, p.KeepsPace = "hung-node", true
-	p.About = "a node hangs for long, while clients try together for a lock that each needs for a moment"
-	p.Expect = "one holder at a time, and granting goes on at its pace: no client waits for the node"
+	p.About = "a node hangs for a long time while clients contend for a lock that each holds briefly"
+	p.Expect = "one holder at a time; throughput holds, because no client waits for the hung node"
 	p.Clients, p.Length, p.Floors.Faults = 5, 5*time.Second, 1
 	p.Traffic.Beat, p.Traffic.Hold = 20*time.Millisecond, Span{0, time.Millisecond}
 	p.Steps = []Step{{Fault: Pause, At: 2400 * time.Millisecond, For: 2500 * time.Millisecond, Nodes: some(chance.Dice(seed).ForText(p.Name), nodes, 1)}}

@@ -16,8 +16,8 @@ func Random(seed uint64, nodes int) Plan {
 	d := chance.Dice(seed).ForText("plan")
 	p := Plan{
 		Name: "random", Class: history.InModel,
-		About:  "everything that the assumptions allow, drawn from the seed",
-		Expect: "no overlap, no orphan, progress after healing",
+		About:  "random faults that the assumptions allow, chosen by the seed",
+		Expect: "no overlap, no orphaned keys, and grants resume after the faults",
 		Nodes:  nodes, Clients: 3 + d.ForText("clients").Int(3), Names: 1 + d.ForText("names").Int(2),
 	}
 	for i := range 1 + d.ForText("how many ttls").Int(3) {

@@ -20,7 +20,7 @@ func restarts(seed uint64, nodes int) Plan {
 	p := Random(uint64(d), nodes)
 	p.Name = RestartsName
 	p.About = "any number of nodes restart empty or from a stale snapshot, with Options.RestartGuard and random faults"
-	p.Expect = "no overlap, no vote of a young node, and a grant within the guard, its drift and 2 s of a full restart"
+	p.Expect = "no overlap, no vote from a recently restarted node, and a grant within the restart guard, its drift allowance and 2 s after all nodes restart"
 	p.Length = d.ForText("length").In(700*time.Millisecond, 1600*time.Millisecond)
 	p.RestartGuard = p.MaxTTL()
 	if d.ForText("longer guard").Chance(0.3) {

@@ -4,8 +4,8 @@ import "time"
 
 func shorter(_ uint64, nodes int) Plan {
 	p := base("shorter", nodes)
-	p.About = "holders extend locks for less than they have left"
-	p.Expect = "one holder at a time: neither the lock nor its keys end earlier than before"
+	p.About = "holders extend locks by a TTL shorter than the remaining validity"
+	p.Expect = "one holder at a time; the extension shortens neither the lock nor its keys"
 	p.TTLs = []time.Duration{300 * time.Millisecond, 2 * time.Second}
 	p.Traffic.Hold, p.Traffic.Think = Span{500 * time.Millisecond, 1500 * time.Millisecond}, Span{0, 20 * time.Millisecond}
 	p.Traffic.Extend, p.Traffic.KeepAlive = 0.9, 0

@@ -17,7 +17,7 @@ const (
 func ticketsSets(seed uint64, nodes int) Plan {
 	d := chance.Dice(seed).ForText(TicketsSetsName)
 	p := Random(uint64(d), nodes)
-	p.Name, p.About = TicketsSetsName, "transfers and lock sets beside single locks, with random faults and client pauses"
+	p.Name, p.About = TicketsSetsName, "transfers, lock sets and single locks, with random faults and client pauses"
 	// A leaked key shows only if it outlives the time that its client has to delete it.
 	stretch := []time.Duration{1, 1, 3, 8}[d.ForText("stretch").Int(4)]
 	before := p.MaxTTL()

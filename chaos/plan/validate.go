@@ -13,7 +13,7 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan %q: %d nodes, %d clients, %d names, %d workers, want at least one of each",
 			p.Name, p.Nodes, p.Clients, p.Names, p.Traffic.Workers)
 	case len(p.TTLs) == 0 || p.Length <= 0:
-		return fmt.Errorf("plan %q: %d TTLs and length %v, want some of both", p.Name, len(p.TTLs), p.Length)
+		return fmt.Errorf("plan %q: %d TTLs and length %v, want at least one TTL and a positive length", p.Name, len(p.TTLs), p.Length)
 	case p.RestartGuard != 0 && p.RestartGuard < p.MaxTTL():
 		return fmt.Errorf("plan %q: restart guard %v, want 0 or at least the longest TTL, %v", p.Name, p.RestartGuard, p.MaxTTL())
 	case p.Traffic.Sets > 0 && (p.Names < 2 || p.MaxWait <= 0):
@@ -36,29 +36,29 @@ func (s *Step) validate(p *Plan) error {
 	}
 	for _, n := range s.Nodes {
 		if n < 1 || n > p.Nodes {
-			return fmt.Errorf("%s of node %d, there are %d", s.Fault, n, p.Nodes)
+			return fmt.Errorf("%s targets node %d, but there are only %d", s.Fault, n, p.Nodes)
 		}
 	}
 	for _, c := range s.Clients {
 		if c < 1 || c > p.Clients {
-			return fmt.Errorf("%s of client %d, there are %d", s.Fault, c, p.Clients)
+			return fmt.Errorf("%s targets client %d, but there are only %d", s.Fault, c, p.Clients)
 		}
 	}
 	switch {
 	case fault.On.OfClients() && len(s.Clients) == 0:
-		return fmt.Errorf("%s of no client", s.Fault)
+		return fmt.Errorf("%s targets no client", s.Fault)
 	case !fault.On.OfClients() && len(s.Nodes) == 0:
-		return fmt.Errorf("%s of no node", s.Fault)
+		return fmt.Errorf("%s targets no node", s.Fault)
 	case s.At < 0 || s.For < 0 || s.At+s.For > p.Length:
-		return fmt.Errorf("%s from %v for %v, the plan lasts %v", s.Fault, s.At, s.For, p.Length)
+		return fmt.Errorf("%s starts at %v and lasts %v, but the plan lasts %v", s.Fault, s.At, s.For, p.Length)
 	case fault.Instant != (s.For == 0):
-		return fmt.Errorf("%s for %v", s.Fault, s.For)
+		return fmt.Errorf("%s has an invalid duration of %v", s.Fault, s.For)
 	case fault.Uses&UsesRate != 0 && s.Rate <= 0:
 		return fmt.Errorf("%s with rate %v, want above 0", s.Fault, s.Rate)
 	case fault.Uses&UsesBy != 0 && s.By == 0:
-		return fmt.Errorf("%s by nothing", s.Fault)
+		return fmt.Errorf("%s needs a nonzero \"by\"", s.Fault)
 	case fault.Uses&UsesReply != 0 && s.Reply == "":
-		return fmt.Errorf("%s without a reply", s.Fault)
+		return fmt.Errorf("%s needs a \"reply\"", s.Fault)
 	}
 	return nil
 }

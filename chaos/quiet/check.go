@@ -46,7 +46,7 @@ func Check(h *History) (wrong []string) {
 			wrong = append(wrong, fmt.Sprintf("%s, %s: ran %d times, want once", k.group, k.job, ran))
 		}
 		if len(calls) > h.Servers {
-			wrong = append(wrong, fmt.Sprintf("%s, %s: %d calls of %d servers", k.group, k.job, len(calls), h.Servers))
+			wrong = append(wrong, fmt.Sprintf("%s, %s: %d calls from %d servers", k.group, k.job, len(calls), h.Servers))
 		}
 	}
 	return wrong
@@ -92,17 +92,17 @@ func Floors(h *History, jobs int) (missing []string) {
 		got, want int
 	}{
 		{"jobs", Jobs(h), jobs},
-		{"calls for jobs", calls["job"], jobs * h.Servers},
+		{"job calls", calls["job"], jobs * h.Servers},
 		{"idle connections closed by servers", h.Closed, jobs / 2},
-		{"idle flows forgotten", h.Forgotten, jobs / 2},
-		{"restarts during silences", h.Restarts, jobs / 20},
-		{"silences with all nodes down", h.Blackouts, jobs / 40},
-		{"jobs with a minority away", h.Short, jobs / 40},
-		{"extensions after a silence", calls["extend"], jobs / 20},
-		{"releases after a silence", calls["release"], jobs / 20},
+		{"idle connections dropped by proxies", h.Forgotten, jobs / 2},
+		{"restarts while idle", h.Restarts, jobs / 20},
+		{"idle periods with all nodes down", h.Blackouts, jobs / 40},
+		{"jobs with a minority down", h.Short, jobs / 40},
+		{"extensions after an idle period", calls["extend"], jobs / 20},
+		{"releases after an idle period", calls["release"], jobs / 20},
 	} {
 		if f.got < f.want {
-			missing = append(missing, fmt.Sprintf("%s: %d, want %d", f.what, f.got, f.want))
+			missing = append(missing, fmt.Sprintf("too few %s (%d, need %d)", f.what, f.got, f.want))
 		}
 	}
 	return missing

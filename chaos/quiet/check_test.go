@@ -31,7 +31,7 @@ func TestCheckFindsWhatIsWrong(t *testing.T) {
 		"never":           {func(h *quiet.History) { h.Calls[1].Outcome = quiet.Held }, "ran 0 times"},
 		"no quorum":       {func(h *quiet.History) { h.Calls[0].Outcome = quiet.NoQuorum }, "server 1: job failed"},
 		"another failure": {func(h *quiet.History) { h.Calls[2].Outcome = quiet.Failed }, "server 3: job failed"},
-		"a call too many": {func(h *quiet.History) { h.Calls = append(h.Calls, h.Calls[0]) }, "4 calls of 3 servers"},
+		"a call too many": {func(h *quiet.History) { h.Calls = append(h.Calls, h.Calls[0]) }, "4 calls from 3 servers"},
 		"a failed extend": {func(h *quiet.History) {
 			h.Calls = append(h.Calls, quiet.Call{Group: "g", Job: "long", Op: "extend", Outcome: quiet.NoQuorum})
 		}, "extend failed"},
@@ -67,10 +67,10 @@ func TestNothingIsPromisedWhileAQuorumIsAway(t *testing.T) {
 
 func TestFloorsNameWhatWasNotMet(t *testing.T) {
 	h := good()
-	assert.Contains(t, quiet.Floors(h, 2), "jobs: 1, want 2")
+	assert.Contains(t, quiet.Floors(h, 2), "too few jobs (1, need 2)")
 	h.Closed, h.Forgotten, h.Restarts, h.Blackouts, h.Short = 20, 20, 2, 1, 1
 	missing := quiet.Floors(h, 40)
-	assert.Contains(t, missing, "extensions after a silence: 0, want 2")
+	assert.Contains(t, missing, "too few extensions after an idle period (0, need 2)")
 	assert.NotContains(t, missing, "restarts during silences")
 	for _, spoil := range []func(){
 		func() { h.Closed-- }, func() { h.Forgotten-- }, func() { h.Restarts-- }, func() { h.Blackouts-- }, func() { h.Short-- },

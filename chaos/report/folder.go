@@ -28,7 +28,7 @@ const (
 const part = ".part"
 
 // ErrNotOurs means that a folder has files that are not from a report.
-var ErrNotOurs = errors.New("it has files that are not from a report of a chaos run; choose another folder, or empty it")
+var ErrNotOurs = errors.New("it contains files that are not part of a chaos report; empty it or choose another folder")
 
 // A Folder is where a report goes.
 type Folder struct{ path string }

@@ -3,6 +3,8 @@ package report
 import (
 	"io"
 
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -14,24 +16,24 @@ type Line struct {
 	Grants      int
 	Overlaps    int
 	LostUpdates int
-	FencedLost  int    // updates that were lost in a store that compares fences
-	Verdict     string // "safe", "unsafe by design, detected", "UNEXPECTED"
+	FencedLost  int    // updates lost in a store that checks fencing tokens
+	Verdict     string // a check.Verdict, shown by its label, or any other text
 }
 
 // A Matrix shows what happens if each assumption is kept, and if it is broken.
 type Matrix []Line
 
 // WriteText writes the matrix for a terminal.
-func (m Matrix) WriteText(w io.Writer) error { return m.table().text(w) }
+func (m Matrix) WriteText(w io.Writer) error { return m.table().WriteText(w) }
 
-// WriteMarkdown writes the matrix for a page.
-func (m Matrix) WriteMarkdown(w io.Writer) error { return m.table().markdown(w) }
+// WriteMarkdown writes the matrix as Markdown.
+func (m Matrix) WriteMarkdown(w io.Writer) error { return m.table().WriteMarkdown(w) }
 
-func (m Matrix) table() *table {
-	t := newTable("assumption", "plan", ">grants", ">overlaps", ">lost updates", ">lost updates, fenced", "verdict")
+func (m Matrix) table() *table.Table {
+	t := table.New("assumption", "plan", ">grants", ">overlaps", ">lost\nupdates", ">lost if\nfenced", "result")
 	for i := range m {
 		l := &m[i]
-		t.add(l.Assumption, l.Plan, words.Thousands(l.Grants), words.Thousands(l.Overlaps), words.Thousands(l.LostUpdates), words.Thousands(l.FencedLost), l.Verdict)
+		t.Add(l.Assumption, l.Plan, words.Thousands(l.Grants), words.Thousands(l.Overlaps), words.Thousands(l.LostUpdates), words.Thousands(l.FencedLost), check.Verdict(l.Verdict).Label())
 	}
 	return t
 }

@@ -11,14 +11,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A Status says how far a run has got.
+// A Status is the progress of a run.
 type Status struct {
 	Done, Total int    // Total 0: unknown
 	Unit        string // "schedules", "s"
 	Grants      int
 	Faults      int
 	Overlaps    int
-	Now         history.Use // 0: unknown
+	Now         history.Use // zero if unknown
+
+	// Unchecked means that the history has not been checked yet, so Overlaps is not shown.
+	Unchecked bool
 }
 
 // quietly is how often progress is printed where lines cannot be replaced.
@@ -35,12 +38,14 @@ func Terminal(f *os.File) bool {
 // Another goroutine calls read, one call at a time. Errors of w are ignored: progress must not stop
 // a run.
 func Progress(w io.Writer, live bool, read func() Status) (stop func()) {
-	began := time.Now()
+	began, previous := time.Now(), ""
 	print := func(last bool) {
 		line := read().line(time.Since(began))
 		switch {
+		case !live && last && line == previous:
 		case !live:
 			_, _ = fmt.Fprintln(w, line)
+			previous = line
 		case last:
 			_, _ = fmt.Fprint(w, "\r\x1b[K"+line+"\n")
 		default:
@@ -73,13 +78,16 @@ func Progress(w io.Writer, live bool, read func() Status) (stop func()) {
 	}
 }
 
-// line returns s as words, after a time of running.
+// line formats s for a run that started ran ago.
 func (s Status) line(ran time.Duration) string {
 	line := words.Thousands(s.Done)
 	if s.Total > 0 {
 		line += " of " + words.Thousands(s.Total)
 	}
 	line += " " + s.Unit
+	if s.Unit == "s" && s.Total > 0 && s.Done > s.Total { // Total does not include the recovery
+		line = words.Thousands(s.Done) + " s, finishing"
+	}
 	// A rate of seconds per second says nothing.
 	if seconds := ran.Seconds(); s.Unit != "s" && seconds >= 1 && s.Done > 0 {
 		rate := float64(s.Done) / seconds
@@ -88,7 +96,10 @@ func (s Status) line(ran time.Duration) string {
 			line += ", " + words.Length(time.Duration(float64(left)/rate*float64(time.Second)).Round(time.Second)) + " left"
 		}
 	}
-	line = fmt.Sprintf("%s: %s, %s, %s", line, words.Plural(s.Grants, "grant"), words.Plural(s.Faults, "fault"), words.Plural(s.Overlaps, "overlap"))
+	line = fmt.Sprintf("%s: %s, %s", line, words.Plural(s.Grants, "grant"), words.Plural(s.Faults, "fault"))
+	if !s.Unchecked {
+		line += ", " + words.Plural(s.Overlaps, "overlap")
+	}
 	if s.Now != (history.Use{}) {
 		line += fmt.Sprintf("; %s, %s", megabytes(s.Now.Heap), words.Plural(s.Now.Goroutines, "goroutine"))
 	}

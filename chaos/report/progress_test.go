@@ -40,3 +40,16 @@ func TestProgressElsewhereIsPlainLines(t *testing.T) {
 		assert.Equal(t, "10 s: 5 grants, 0 faults, 0 overlaps\n20 s: 5 grants, 0 faults, 0 overlaps\n25 s: 5 grants, 0 faults, 0 overlaps\n", out.String())
 	})
 }
+
+func TestProgressNeverCountsPastThePlannedTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		began := time.Now()
+		stop := report.Progress(&out, false, func() report.Status {
+			return report.Status{Done: int(time.Since(began).Seconds()), Total: 15, Unit: "s", Unchecked: true}
+		})
+		time.Sleep(20500 * time.Millisecond)
+		stop()
+		assert.Equal(t, "10 of 15 s: 0 grants, 0 faults\n20 s, finishing: 0 grants, 0 faults\n", out.String())
+	})
+}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -69,48 +70,41 @@ func (s *Soak) Add(r SoakRound) {
 	s.rounds = append(s.rounds, r)
 }
 
-// Overlaps returns how many there were.
+// Overlaps returns the number of overlaps in all rounds.
 func (s *Soak) Overlaps() int { return s.counts.Overlaps }
 
-// WriteText writes the tables of the soak: the faults, and what the program used at the beginning,
-// in the middle and at the end.
+// WriteText writes the soak's tables: the faults, and resource use after the first, middle and last
+// round.
 func (s *Soak) WriteText(w io.Writer) error {
 	var out bytes.Buffer // no error until the end
-	t := newTable("attacked with", ">times", ">seen", ">acted for", ">grants meanwhile", ">next grant at worst after")
+	t := table.New("fault", ">verified/injected", ">duration", ">grants/s during", ">slowest recovery")
 	for _, fault := range slices.Sorted(maps.Keys(s.attacks)) {
 		a := s.attacks[fault]
-		acted, meanwhile := "a moment", "-"
-		if a.ActedMS > 0 {
-			acted, meanwhile = words.Length(ofMillis(a.ActedMS)), words.Thousands(a.Grants)
-		}
-		worst := words.Length(ofMillis(a.RecoveryMax))
-		if a.Recovered < a.Struck {
-			worst = fmt.Sprintf("never (%d of %d)", a.Struck-a.Recovered, a.Struck)
-		}
-		t.add(fault, words.Thousands(a.Struck), words.Thousands(a.Seen), acted, meanwhile, worst)
+		t.Add(fault, a.verified(), a.duration(), a.rate(), a.slowestRecovery())
 	}
-	if len(t.rows) > 0 {
-		_ = t.text(&out)
-		out.WriteByte('\n')
+	if len(s.attacks) > 0 {
+		_ = t.WriteText(&out)
+		out.WriteString(faultLegend + "\n")
 	}
-	t = newTable("at rest after", ">heap", ">goroutines", ">a client's heap", ">goroutines", ">events judged", ">grants")
+	t = table.New("idle after", ">heap", ">goroutines", ">client heap", ">client goroutines", ">events checked", ">grants")
 	for _, i := range s.shown() {
 		r := &s.rounds[i]
 		client, goroutines := "-", "-"
 		if r.Clients != (history.Use{}) {
 			client, goroutines = megabytes(r.Clients.Heap), words.Thousands(r.Clients.Goroutines)
 		}
-		t.add(fmt.Sprintf("round %d of %d", r.Round, len(s.rounds)), megabytes(r.Own.Heap), words.Thousands(r.Own.Goroutines),
+		t.Add(fmt.Sprintf("round %d of %d", r.Round, len(s.rounds)), megabytes(r.Own.Heap), words.Thousands(r.Own.Goroutines),
 			client, goroutines, words.Thousands(r.Events), words.Thousands(r.Counts.Grants))
 	}
-	_ = t.text(&out)
+	_ = t.WriteText(&out)
 	sum := Summary{Counts: s.counts}
-	fmt.Fprintf(&out, "\n%s in %s, judged after each: %s\n", words.Plural(len(s.rounds), "round"), words.Length(time.Duration(s.seconds*float64(time.Second))), sum.found())
+	fmt.Fprintf(&out, "\n%s in %s:\n%s\n", words.Plural(len(s.rounds), "round"),
+		words.Length(time.Duration(s.seconds*float64(time.Second))), words.Paragraph("", sum.found()))
 	_, err := w.Write(out.Bytes())
 	return err
 }
 
-// shown returns the first round, that in the middle and the last.
+// shown returns the indexes of the first, middle and last round.
 func (s *Soak) shown() []int {
 	last := len(s.rounds) - 1
 	if last < 0 {

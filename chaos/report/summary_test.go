@@ -24,7 +24,7 @@ func TestASummaryCountsBeforeDuringAndAfterTheFaults(t *testing.T) {
 	s.Fault("kill", 2, 0, 250*ms, 450*ms) // grants at 304 and 405 meanwhile, the next at 506
 	s.Fault("kill", 3, 0, 350*ms, 450*ms)
 	s.Fault("flush", 1, 0, 610*ms, 0) // a moment; the next at 708
-	sum := report.Summarize(report.Run{History: s.Done(1100 * ms), Verdict: "safe", Contended: 4})
+	sum := report.Summarize(report.Run{History: s.Done(1100 * ms), Verdict: "as promised", Contended: 4})
 
 	assert.Equal(t, 10, sum.Counts.Grants)
 	assert.Equal(t, 10, sum.Counts.Acquisitions)
@@ -74,28 +74,25 @@ func TestTheTablesOfARun(t *testing.T) {
 	sum := report.Summarize(run)
 	var out strings.Builder
 	require.NoError(t, sum.WriteText(&out))
-	assert.Equal(t, `attacked with  where   times  seen  acted for  grants/s before  meanwhile  after  next grant after its end  at worst
-clock-jump     node 3      1     1   a moment                0          -      2                    250 ms    250 ms
+	assert.Equal(t, `fault       targets  verified/  duration  grants/s                  slowest
+                      injected              before  during  after  recovery
+clock-jump  node 3         1/1   instant         0       -      2    250 ms
+(verified: observed to take effect; recovery: time from the end of a fault to the next grant)
 
-                     time  grants  grants/s  acquired within (p50)     p99
-before the faults  900 ms       1      1.11                  60 ms   60 ms
-during the faults     2 s       2         1                 100 ms  150 ms
-after the faults   100 ms       0         0                      -       -
-the whole run         3 s       3         1                 100 ms  150 ms
+period         duration  grants  grants/s  acquire p50  acquire p99
+before faults    900 ms       1      1.11        60 ms        60 ms
+during faults       2 s       2         1       100 ms       150 ms
+after faults     100 ms       0         0            -            -
+whole run           3 s       3         1       100 ms       150 ms
 
-clock of  measured  ahead by at least  at most  at last
-node 1          10                  0        0        0
-node 2          10                  0        0        0
-node 3          10                  0    +20 s    +20 s
-node 4          10                  0        0        0
-node 5          10                  0        0        0
+skewed clock  samples  min offset  max offset  last offset
+node 3             10           0       +20 s        +20 s
 
-5 acquisitions (3 contended), 3 grants, 1 overlap, 1 lost update, 0 stale writes
-  overlap at 1.15 s for 900 ms in "settle:2026-06-30", client-1 and client-2: both hold
-  lost update at 1.95 s in "settle:2026-06-30", client-2: version 2 is based on 0, so version 1 is lost
-again: go run ./chaos -plan node-clock-jump -seed 7
-
-UNSAFE BY DESIGN, DETECTED: plan node-clock-jump, seed 7 (out of model): 3 grants, 1 overlap, 1 lost update (exit status 0)
+5 acquire calls (3 contended), 3 grants, 1 overlap, 1 lost update, 0 stale writes
+  overlap at 1.15 s for 900 ms on lock "settle:2026-06-30", client-1 and client-2
+  lost update at 1.95 s on lock "settle:2026-06-30", client-2: overwrote unread version 1
+Replay: go run ./chaos -plan node-clock-jump -seed 7
+Plan node-clock-jump, seed 7 (assumption broken): expected violation
 `, out.String())
 }
 
@@ -109,26 +106,27 @@ func TestManyFindingsArePrintedShort(t *testing.T) {
 	assert.Equal(t, 12_345, sum.Counts.Notes)
 	var out strings.Builder
 	require.NoError(t, sum.WriteText(&out))
-	assert.Equal(t, 5, strings.Count(out.String(), "note at 0 s: bad thing\n"))
-	assert.Contains(t, out.String(), "and 12,340 more\n")
+	assert.Equal(t, 3, strings.Count(out.String(), "finding at 0 s: bad thing\n"))
+	assert.Contains(t, out.String(), "and 12,342 more\n")
 }
 
 func TestTheMatrix(t *testing.T) {
 	m := report.Matrix{
-		{Assumption: "all kept", Plan: "calm", Grants: 12345, Verdict: "safe"},
+		{Assumption: "all kept", Plan: "calm", Grants: 12345, Verdict: "as promised"},
 		{Assumption: "A1 broken: a node's clock is set", Plan: "a|b", Grants: 9, Overlaps: 3, LostUpdates: 1, FencedLost: 2, Verdict: "unsafe by design, detected"},
 	}
 	var text, page strings.Builder
 	require.NoError(t, m.WriteText(&text))
 	require.NoError(t, m.WriteMarkdown(&page))
-	assert.Equal(t, `assumption                        plan  grants  overlaps  lost updates  lost updates, fenced  verdict
-all kept                          calm  12,345         0             0                     0  safe
-A1 broken: a node's clock is set  a|b        9         3             1                     2  unsafe by design, detected
+	assert.Equal(t, `assumption                        plan  grants  overlaps     lost  lost if  result
+                                                          updates   fenced
+all kept                          calm  12,345         0        0        0  no violation
+A1 broken: a node's clock is set  a|b        9         3        1        2  expected violation
 `, text.String())
-	assert.Equal(t, `| assumption | plan | grants | overlaps | lost updates | lost updates, fenced | verdict |
+	assert.Equal(t, `| assumption | plan | grants | overlaps | lost updates | lost if fenced | result |
 | --- | --- | ---: | ---: | ---: | ---: | --- |
-| all kept | calm | 12,345 | 0 | 0 | 0 | safe |
-| A1 broken: a node's clock is set | a\|b | 9 | 3 | 1 | 2 | unsafe by design, detected |
+| all kept | calm | 12,345 | 0 | 0 | 0 | no violation |
+| A1 broken: a node's clock is set | a\|b | 9 | 3 | 1 | 2 | expected violation |
 `, page.String())
 }
 
@@ -136,7 +134,7 @@ func TestWritesThatTheHistoryTellsOfAreCountedOnce(t *testing.T) {
 	sum := report.Summarize(sample.Stalled())
 	assert.Equal(t, 1, sum.Counts.StaleWrites)
 	assert.Equal(t, 1, sum.Counts.LostUpdates, "found by a checker, too")
-	assert.Equal(t, "195 ms after its lock's end", sum.Findings[0].Text)
+	assert.Equal(t, "195 ms after its lock expired", sum.Findings[0].Text)
 }
 
 func TestFindingsThatAreCountedOnly(t *testing.T) {

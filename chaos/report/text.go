@@ -5,90 +5,109 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // shownFindings is how many findings are printed; the folder has more.
-const shownFindings = 5
+const shownFindings = 3
 
-// WriteText writes the tables of a run for people: the faults, the grants meanwhile, the findings,
-// and at the end the verdict.
+// faultLegend explains the columns of the fault tables.
+const faultLegend = "(verified: observed to take effect; recovery: time from the end of a fault to the next grant)\n"
+
+// WriteText writes a run's results for a terminal: tables of faults, throughput and clock offsets,
+// the first findings, and the verdict.
 func (s *Summary) WriteText(w io.Writer) error {
 	var out bytes.Buffer // no error until the end
 	if len(s.Attacks) > 0 {
-		_ = s.attackTable().text(&out)
-		out.WriteByte('\n')
+		_ = s.attackTable().WriteText(&out)
+		out.WriteString(faultLegend + "\n")
 	}
-	_ = s.phaseTable().text(&out)
-	if len(s.Clocks) > 0 {
+	_ = s.phaseTable().WriteText(&out)
+	if skewed := slices.DeleteFunc(slices.Clone(s.Clocks), Clock.isExact); len(skewed) > 0 {
 		out.WriteByte('\n')
-		_ = s.clockTable().text(&out)
+		_ = clockTable(skewed).WriteText(&out)
 	}
 	if s.Pace != "" {
-		fmt.Fprintf(&out, "\n%s\n", s.Pace)
+		fmt.Fprintf(&out, "\n%s\n", words.Paragraph("", s.Pace))
 	}
-	fmt.Fprintf(&out, "\n%s\n", s.found())
+	fmt.Fprintf(&out, "\n%s\n", words.Paragraph("", s.found()))
 	for i := range s.Findings[:min(len(s.Findings), shownFindings)] {
-		fmt.Fprintf(&out, "  %s\n", s.Findings[i].line())
+		fmt.Fprintln(&out, words.Paragraph("  ", s.Findings[i].line()))
 	}
 	all := s.Counts.Overlaps + s.Counts.LostUpdates + s.Counts.StaleWrites + s.Counts.Notes
 	if left := all - shownFindings; left > 0 {
 		fmt.Fprintf(&out, "  and %s more\n", words.Thousands(left))
 	}
 	if s.Replay != "" && (s.Exit != 0 || all > 0) {
-		fmt.Fprintf(&out, "again: %s\n", s.Replay)
+		fmt.Fprintf(&out, "Replay: %s\n", s.Replay)
 	}
-	fmt.Fprintf(&out, "\n%s\n", s.VerdictLine())
+	fmt.Fprintln(&out, s.VerdictLine())
 	_, err := w.Write(out.Bytes())
 	return err
 }
 
-// VerdictLine returns the last line of a run.
+// VerdictLine returns the plan, the seed and the verdict's display name in one line.
 func (s *Summary) VerdictLine() string {
-	line := fmt.Sprintf("%s: plan %s, seed %d", strings.ToUpper(cmp.Or(s.Verdict, "no verdict")), cmp.Or(s.Plan, "without a name"), s.Seed)
+	line := fmt.Sprintf("Plan %s, seed %d", cmp.Or(s.Plan, "without a name"), s.Seed)
 	if s.Class != "" {
-		line += " (" + s.Class + ")"
+		line += " (" + history.Class(s.Class).Label() + ")"
 	}
-	return fmt.Sprintf("%s: %s, %s, %s (exit status %d)", line, words.Plural(s.Counts.Grants, "grant"),
-		words.Plural(s.Counts.Overlaps, "overlap"), words.Plural(s.Counts.LostUpdates, "lost update"), s.Exit)
+	return line + ": " + cmp.Or(check.Verdict(s.Verdict).Label(), "no verdict")
 }
 
-func (s *Summary) attackTable() *table {
-	t := newTable("attacked with", "where", ">times", ">seen", ">acted for", ">grants/s before", ">meanwhile", ">after", ">next grant after its end", ">at worst")
+func (s *Summary) attackTable() *table.Table {
+	t := table.New("fault", "targets", ">verified/\ninjected", ">duration", ">grants/s\nbefore", ">\nduring", ">\nafter", ">slowest\nrecovery")
 	for i := range s.Attacks {
 		a := &s.Attacks[i]
-		acted, meanwhile := "a moment", "-"
-		if a.ActedMS > 0 {
-			acted, meanwhile = words.Length(ofMillis(a.ActedMS)), words.Digits(float64(a.Grants)/ofMillis(a.ActedMS).Seconds())
-		}
-		middle, worst := "never", "never"
-		if a.Recovered > 0 {
-			middle, worst = words.Length(ofMillis(a.RecoveryP50)), words.Length(ofMillis(a.RecoveryMax))
-			if a.Recovered < a.Struck {
-				worst = fmt.Sprintf("never (%d of %d)", a.Struck-a.Recovered, a.Struck)
-			}
-		}
-		t.add(a.Fault, a.Where, words.Thousands(a.Struck), words.Thousands(a.Seen), acted, words.Digits(a.Before), meanwhile, words.Digits(a.After), middle, worst)
+		t.Add(a.Fault, a.Where, a.verified(), a.duration(), words.Digits(a.Before), a.rate(), words.Digits(a.After), a.slowestRecovery())
 	}
 	return t
 }
 
-// clockTable shows how far clocks were measured to be ahead of the true time.
-func (s *Summary) clockTable() *table {
-	t := newTable("clock of", ">measured", ">ahead by at least", ">at most", ">at last")
-	for i := range s.Clocks {
-		c := &s.Clocks[i]
-		t.add(c.Of, words.Thousands(c.Measured), words.Signed(ofMillis(c.LowMS)), words.Signed(ofMillis(c.HighMS)), words.Signed(ofMillis(c.LastMS)))
+func (a *Attack) verified() string { return words.Thousands(a.Seen) + "/" + words.Thousands(a.Struck) }
+
+func (a *Attack) duration() string {
+	if a.ActedMS <= 0 {
+		return "instant"
+	}
+	return words.Length(ofMillis(a.ActedMS))
+}
+
+// rate returns the grants per second while the fault was active.
+func (a *Attack) rate() string {
+	if a.ActedMS <= 0 {
+		return "-"
+	}
+	return words.Digits(perSecond(a.Grants, ofMillis(a.ActedMS)))
+}
+
+func (a *Attack) slowestRecovery() string {
+	if a.Recovered < a.Struck {
+		return fmt.Sprintf("never (%d/%d)", a.Struck-a.Recovered, a.Struck)
+	}
+	return words.Length(ofMillis(a.RecoveryMax))
+}
+
+func (c Clock) isExact() bool { return c.LowMS == 0 && c.HighMS == 0 }
+
+// clockTable shows the measured offsets of clocks from real time.
+func clockTable(clocks []Clock) *table.Table {
+	t := table.New("skewed clock", ">samples", ">min offset", ">max offset", ">last offset")
+	for i := range clocks {
+		c := &clocks[i]
+		t.Add(c.Of, words.Thousands(c.Measured), words.Signed(ofMillis(c.LowMS)), words.Signed(ofMillis(c.HighMS)), words.Signed(ofMillis(c.LastMS)))
 	}
 	return t
 }
 
-func (s *Summary) phaseTable() *table {
-	t := newTable("", ">time", ">grants", ">grants/s", ">acquired within (p50)", ">p99")
+func (s *Summary) phaseTable() *table.Table {
+	t := table.New("period", ">duration", ">grants", ">grants/s", ">acquire p50", ">acquire p99")
 	add := func(name string, p *Phase) {
 		rate, middle, most := "-", "-", "-"
 		if p.Seconds > 0 {
@@ -97,21 +116,21 @@ func (s *Summary) phaseTable() *table {
 		if p.Grants > 0 {
 			middle, most = words.Length(ofMillis(p.P50)), words.Length(ofMillis(p.P99))
 		}
-		t.add(name, words.Length(time.Duration(p.Seconds*float64(time.Second))), words.Thousands(p.Grants), rate, middle, most)
+		t.Add(name, words.Length(time.Duration(p.Seconds*float64(time.Second))), words.Thousands(p.Grants), rate, middle, most)
 	}
 	if len(s.Attacks) > 0 {
-		add("before the faults", &s.Before)
-		add("during the faults", &s.During)
-		add("after the faults", &s.After)
+		add("before faults", &s.Before)
+		add("during faults", &s.During)
+		add("after faults", &s.After)
 	}
-	add("the whole run", &s.All)
+	add("whole run", &s.All)
 	return t
 }
 
 // found returns the counts in one line.
 func (s *Summary) found() string {
 	c := &s.Counts
-	line := fmt.Sprintf("%s (%s contended), %s, %s, %s, %s", words.Plural(c.Acquisitions, "acquisition"), words.Thousands(c.Contended),
+	line := fmt.Sprintf("%s (%s contended), %s, %s, %s, %s", words.Plural(c.Acquisitions, "acquire call"), words.Thousands(c.Contended),
 		words.Plural(c.Grants, "grant"), words.Plural(c.Overlaps, "overlap"), words.Plural(c.LostUpdates, "lost update"), words.Plural(c.StaleWrites, "stale write"))
 	if c.Notes > 0 {
 		line += ", " + words.Plural(c.Notes, "other finding")
@@ -121,12 +140,16 @@ func (s *Summary) found() string {
 
 // line returns a finding as one line.
 func (f *Finding) line() string {
-	line := fmt.Sprintf("%s at %s", f.Kind, words.Instant(ofMillis(f.FromMS)))
+	kind := string(f.Kind)
+	if f.Kind == Note {
+		kind = "finding"
+	}
+	line := fmt.Sprintf("%s at %s", kind, words.Instant(ofMillis(f.FromMS)))
 	if f.ToMS > f.FromMS {
 		line += " for " + words.Length(ofMillis(f.ToMS-f.FromMS))
 	}
 	if f.Name != "" {
-		line += " in " + words.Quoted(f.Name)
+		line += " on lock " + words.Quoted(f.Name)
 	}
 	if len(f.Clients) > 0 {
 		names := make([]string, len(f.Clients))
@@ -135,7 +158,7 @@ func (f *Finding) line() string {
 		}
 		line += ", " + words.Listed(names)
 	}
-	if f.Text != "" {
+	if f.Text != "" && f.Kind != Overlap { // an overlap's text would repeat the line
 		line += ": " + words.Clean(f.Text)
 	}
 	return line

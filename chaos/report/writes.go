@@ -8,8 +8,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// writes marks the stale writes and lost updates of h. That is no judgement:
-// package check decides whether the lock is to blame.
+// writes marks the stale writes and lost updates of h. Package check decides whether
+// they are violations.
 func writes(h *history.History) (all []Mark) {
 	v := h.Intervals()
 	for i := range v.Events {
@@ -19,11 +19,11 @@ func writes(h *history.History) (all []Mark) {
 		}
 		m := Mark{Name: e.Name, From: e.At, To: e.At, Clients: []int{e.Client}}
 		if late := v.Late(e); late > 0 {
-			m.Kind, m.Text = StaleWrite, words.Length(late)+" after its lock's end"
+			m.Kind, m.Text = StaleWrite, words.Length(late)+" after its lock expired"
 			all = append(all, m)
 		}
 		if lost := e.Version - 1; e.Based != lost {
-			m.Kind, m.Text = LostUpdate, fmt.Sprintf("version %d is based on %d, so %s lost", e.Version, e.Based, versions(e.Based+1, lost))
+			m.Kind, m.Text = LostUpdate, "overwrote unread "+versions(e.Based+1, lost)
 			all = append(all, m)
 		}
 	}
@@ -32,9 +32,9 @@ func writes(h *history.History) (all []Mark) {
 
 func versions(from, to int) string {
 	if from >= to {
-		return fmt.Sprintf("version %d is", to)
+		return fmt.Sprintf("version %d", to)
 	}
-	return fmt.Sprintf("versions %d to %d are", from, to)
+	return fmt.Sprintf("versions %d to %d", from, to)
 }
 
 // Complete returns run with a mark for each stale write and lost update, once.

@@ -83,7 +83,7 @@ func Can(fault string) error {
 	case fault == plan.Cut:
 		return cluster.ErrNoNetwork
 	case fault == plan.NoScript, f.On == plan.Messages && !slices.Contains(carried, f.Kind()):
-		return fmt.Errorf("%s: %w: it has no real connections; -backend wire has", fault, cluster.ErrCannot)
+		return fmt.Errorf("%s: %w: it needs real connections; use -backend wire", fault, cluster.ErrCannot)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func Can(fault string) error {
 // CanRun returns nil if a simulated cluster can run the plan, or why it would prove nothing.
 func CanRun(p *plan.Plan) error {
 	if p.Connected {
-		return fmt.Errorf("plan %s: %w: it needs real connections, and sim has none; -backend wire has", p.Name, cluster.ErrCannot)
+		return fmt.Errorf("plan %s: %w: it needs real connections; use -backend wire", p.Name, cluster.ErrCannot)
 	}
 	for _, fault := range p.Faults() {
 		if err := Can(fault); err != nil {

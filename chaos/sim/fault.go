@@ -18,7 +18,7 @@ func (c *Cluster) Begin(s *plan.Step, target int) (end func(), err error) {
 	case plan.ClientClocks:
 		return c.clocks.Begin(s, target), nil
 	case plan.Clients:
-		return nil, fmt.Errorf("%s: %w: the traffic does that", s.Fault, cluster.ErrCannot)
+		return nil, fmt.Errorf("%s: %w: client faults are injected by package traffic", s.Fault, cluster.ErrCannot)
 	}
 	if err := Can(s.Fault); err != nil {
 		return nil, err

@@ -101,7 +101,7 @@ func (j *Job) plan(seed uint64) (*plan.Plan, error) {
 	}
 	maker, ok := plan.Named(j.Plan)
 	if !ok {
-		return nil, fmt.Errorf("sim: no plan is called %q", j.Plan)
+		return nil, fmt.Errorf("sim: unknown plan %q", j.Plan)
 	}
 	p := maker.Make(seed, j.Nodes)
 	return &p, p.Validate()

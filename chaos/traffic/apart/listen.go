@@ -33,13 +33,13 @@ func (p *Process) listen(out *os.File) {
 		if how == nil {
 			how = errTooEarly
 		}
-		p.starter.failed(fmt.Errorf("apart: the process of %s ended by itself: %w\n%s", history.Owner(p.number), how, p.errs.String()))
+		p.starter.failed(fmt.Errorf("apart: the process of %s exited unexpectedly: %w\n%s", history.Owner(p.number), how, p.errs.String()))
 	}
 	_ = p.in.Close()
 	close(p.ended)
 }
 
-var errTooEarly = errors.New("exit status 0, without an order to leave")
+var errTooEarly = errors.New("exit status 0 without a request to exit")
 
 func (p *Process) handle(m *message) {
 	p.mu.Lock()

@@ -98,13 +98,13 @@ func (p *Process) order(o order) error {
 	p.waiting[o.Number] = done
 	p.mu.Unlock()
 	if err := p.orders.write(o); err != nil {
-		return fmt.Errorf("apart: order to %s: %w", history.Owner(p.number), err)
+		return fmt.Errorf("apart: request to %s: %w", history.Owner(p.number), err)
 	}
 	select {
 	case <-done:
 		return nil
 	case <-p.ended:
-		return fmt.Errorf("apart: %s ended before it had carried out an order", history.Owner(p.number))
+		return fmt.Errorf("apart: %s exited before it completed a request", history.Owner(p.number))
 	}
 }
 
