@@ -170,7 +170,7 @@ func (k *soakRun) conclude() (outcome, error) {
 	}
 	k.say("The report's %s has one line per round.", report.RoundsFile)
 	if k.worst.status == exitPass {
-		k.worst.reason = fmt.Sprintf("no violation and no leak in a soak test of %v (seed %d)", k.duration, k.seed)
+		k.worst.reason = fmt.Sprintf("no violation in a soak test of %v (seed %d)", k.duration, k.seed)
 	} else {
 		k.say("%s", k.why)
 	}

@@ -35,7 +35,7 @@ func TestSoakIsJudgedRoundByRound(t *testing.T) {
 	status, out := command(t, "-backend", "process", "-clients", "2", "-duration", "20s", "-round", "10s", "-out", folder)
 	requirePass(t, status, out)
 	require.Contains(t, out, "2 rounds in ")
-	require.Contains(t, out, "PASS: no violation and no leak in a soak test of 20s (seed 1). Report: "+folder)
+	require.Contains(t, out, "PASS: no violation in a soak test of 20s (seed 1). Report: "+folder)
 
 	rounds, err := os.Open(filepath.Join(folder, report.RoundsFile))
 	require.NoError(t, err)
