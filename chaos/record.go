@@ -17,15 +17,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic"
 )
 
-// setup returns what a cluster in real time is made from. Its clock starts when it is first read:
-// creating the cluster may take a while.
+// setup returns the configuration of a real-time cluster. Its clock starts when it is first read,
+// because creating the cluster may take a while.
 func (s *settings) setup(p *plan.Plan, seed uint64) cluster.Setup {
 	start := sync.OnceValue(time.Now)
 	log := history.NewRecorder(func() time.Duration { return time.Since(start()) })
 	return cluster.Setup{Plan: p, Seed: seed, Apart: s.apart, Log: log, Trace: s.trace}
 }
 
-// record carries the plan out on the backend.
+// record runs the plan on the backend and returns its history.
 func (s *settings) record(ctx context.Context, p *plan.Plan, seed uint64) (*history.History, error) {
 	if isSimulated(s.backend) {
 		return s.simulated(ctx, p, seed)
@@ -101,7 +101,7 @@ func (s *settings) simulated(ctx context.Context, p *plan.Plan, seed uint64) (*h
 	return history.Decode(f)
 }
 
-// statusOf returns how far a run in real time has got.
+// statusOf returns the progress of a real-time run.
 func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 	counts := log.Counts()
 	return report.Status{

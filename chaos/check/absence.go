@@ -9,10 +9,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Absences finds nodes that a client does not use any more although they answer: of three locks in a
-// row that it was granted, none was set on the node, where no other key was in the way. A client asks a
-// node that was late again after a second at most, so this is judged if no fault has acted for that
-// long; and only if nodes were watched and are quick.
+// Absences finds healthy nodes that a client has stopped using: three consecutive grants left the
+// node out, although no other key blocked it. A client retries a slow node within one second, so
+// the check applies only after a second without faults, and only if the history is Watched and
+// Quick.
 func Absences(h *history.History) Findings { return newIndex(h).absences() }
 
 // missedInARow is how many grants must have left a node out.
@@ -74,8 +74,8 @@ func (x *index) keysByPlace() map[place]*history.Overlay {
 	return by
 }
 
-// returns counts the faults of nodes, among those that lasted, after which a client set a key on the
-// node before the next fault there.
+// returns counts the lasting node faults after which a client set a key on the node before that
+// node's next fault.
 func (x *index) returns() (count int) {
 	away := map[int]time.Duration{} // the end of the last fault of nodes that were not used since
 	next := 0

@@ -7,11 +7,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// knownAfter is how long it takes until clients that want one lock know of each other.
+// knownAfter is the time that contenders for a lock need to detect each other.
 const knownAfter = time.Second
 
-// Costs finds a run in which nodes got more than MaxCost commands for each lock, from the first second
-// on until the attack was over.
+// Costs finds a run in which nodes received more than MaxCost commands per grant, measured from the
+// first second until the faults ended.
 func Costs(h *history.History) Findings { return newIndex(h).costs() }
 
 func (x *index) costs() (wrong Findings) {

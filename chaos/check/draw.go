@@ -18,9 +18,9 @@ const (
 	drawnParts  = 6  // segments
 )
 
-// Draw writes porcupine's picture of a history as an HTML page. It shows the surroundings of
-// overlaps if there are any, and otherwise the beginning. There is a row for each client, by
-// number, and below these rows their beliefs.
+// Draw writes porcupine's visualization of a history as an HTML page. It shows the events around
+// overlaps, or the start of the run if there are none. Each client has a row, and the times at
+// which it held a lock are shown below the rows.
 func Draw(h *history.History, w io.Writer) error {
 	x := newIndex(h)
 	var bad, good []segment
@@ -73,8 +73,8 @@ func Draw(h *history.History, w io.Writer) error {
 	return nil
 }
 
-// overlapping cuts the segment down to what is to be drawn, and reports whether
-// beliefs in it overlap.
+// overlapping trims the segment to the part that is drawn, and reports whether it contains an
+// overlap.
 func (x *index) overlapping(s *segment) bool {
 	at, end := -1, s.start
 	for i, j := range s.beliefs {

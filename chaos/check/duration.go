@@ -151,7 +151,8 @@ func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
 	}
 }
 
-// allowed returns how long something may take that the library promises within limit.
+// allowed returns the time limit to enforce for an operation that the library promises within
+// limit.
 func (x *index) allowed(limit time.Duration) time.Duration {
 	if x.Exact {
 		return x.grown(limit) + time.Millisecond

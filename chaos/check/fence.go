@@ -8,30 +8,29 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Numbers are what a run showed about the fences of its locks, and what became of a store that
-// compares them.
+// Numbers are a run's results for fencing tokens and for the fenced store.
 type Numbers struct {
 	Locks   int // that had a fence
 	Refused int // locks that the store refused
 	Lost    int // updates that were lost in that store all the same
 
-	// Small are locks whose fence is too small because assumption A5 was broken.
+	// Small are locks whose fencing token is too small because assumption A5 was broken.
 	Small Findings
-	// Wrong are fences that repeat or are too small though A5 was kept, and lost updates that no
-	// broken assumption explains.
+	// Wrong are fencing tokens that repeat or are too small although A5 held, and lost updates that
+	// no broken assumption explains.
 	Wrong Findings
 }
 
-// Fences compares locks by what is promised of their fences:
-//   - order: a lock's fence is greater than those of all locks that had been acquired when its
-//     acquisition began, and than those that RaiseFence had named by then;
-//   - distinct: no two locks have the same;
-//   - succession: in model, of two locks that are held one after the other the later has the
-//     greater fence, also if its acquisition began first.
+// Fences checks three properties of fencing tokens:
+//   - order: a lock's token is greater than the tokens of all locks acquired before its acquisition
+//     began, and than every value passed to RaiseFence by then;
+//   - uniqueness: no two locks have the same token;
+//   - succession: while the assumptions hold, the later of two consecutive holders has the greater
+//     token, even if its acquisition began first.
 //
-// All three rest on A5: enough nodes remember how far they had counted, or the later client's time
-// of day was ahead of the earlier fence. Whether that was so follows from what was done to the run:
-// which nodes had lost their counters, and when, and how far clients' clocks were apart.
+// All three depend on A5: enough nodes keep their counters, or the later client's wall clock is
+// ahead of the earlier token. The check derives whether A5 held from the injected faults: which
+// nodes lost their counters and when, and how far apart the clients' clocks were.
 func Fences(h *history.History) Numbers { return newIndex(h).fences() }
 
 func (x *index) fences() (n Numbers) {
@@ -45,8 +44,8 @@ func (x *index) fences() (n Numbers) {
 	return n
 }
 
-// A numbered is a lock with a fence, or a fence that RaiseFence has named: from the beginning of the
-// call to its return.
+// A numbered is a lock with a fencing token, or a value passed to RaiseFence. Its span is the
+// duration of the call.
 type numbered struct {
 	history.Span
 	name  string
@@ -54,7 +53,7 @@ type numbered struct {
 	lock  *history.Belief // nil: RaiseFence
 }
 
-// numbered returns what has a fence of the name, in the order in which the calls returned.
+// numbered returns the lock's fencing tokens in the order in which the calls returned.
 func (x *index) numbered(l *history.Lock) (all []numbered) {
 	for _, i := range l.Beliefs {
 		if b := &x.Beliefs[i]; b.Grant && b.Fence > 0 {
@@ -69,7 +68,7 @@ func (x *index) numbered(l *history.Lock) (all []numbered) {
 	return all
 }
 
-// order looks at each lock of a name. Nearly always its fence is the greatest so far, and all is well.
+// order checks each grant of a lock. In the common case its token is the greatest so far.
 func (x *index) order(l *history.Lock, m *memory, n *Numbers) {
 	all, greatest := x.numbered(l), int64(0)
 	for i := range all {
@@ -84,7 +83,7 @@ func (x *index) order(l *history.Lock, m *memory, n *Numbers) {
 	}
 }
 
-// compare looks for one before b whose fence should be smaller than that of b, and is not.
+// compare looks for an earlier token that should be smaller than b's but is not.
 func (x *index) compare(before []numbered, b *numbered, m *memory, n *Numbers) {
 	var small *numbered
 	why := ""
@@ -112,8 +111,8 @@ const (
 	isSuccession = "the later holder must have the larger token"
 )
 
-// rule returns why the fence of b, which returned after a, must not be that of a, or less; "" if nothing
-// says so.
+// rule returns the rule that requires b's token to exceed or differ from a's, or "" if there is
+// none. b returned after a.
 func (x *index) rule(a, b *numbered) string {
 	switch {
 	case a.To < b.From:
@@ -122,7 +121,8 @@ func (x *index) rule(a, b *numbered) string {
 		return ""
 	case a.fence == b.fence:
 		return isDistinct
-	// A client that was stopped before it could say that it had the lock may have got it long before.
+	// A client that was paused before it recorded the grant may have acquired the lock much
+	// earlier.
 	case x.Class != history.OutOfModel && a.lock.To <= b.To && a.lock.Length() > 0 && b.lock.Length() > 0:
 		return isSuccession
 	}
@@ -142,8 +142,8 @@ func misnumbered(a, b *numbered, rule string) Finding {
 	return f
 }
 
-// guarded follows the store that refuses locks whose fence is too small. Its cells change with every
-// write that is not refused.
+// guarded replays the fenced store, which rejects tokens that are too small. Only accepted writes
+// change its cells.
 func (x *index) guarded(m *memory, n *Numbers) {
 	versions, read, refused := map[string]int{}, map[history.Holding]int{}, map[history.Holding]bool{}
 	for i := range x.Events {

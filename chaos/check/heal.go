@@ -8,13 +8,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Heals judges how holders give their key back to nodes that have lost it. It finds
-//   - a node that had lost the key when the lock was extended, and was not given it again although a
-//     quorum agreed to the extension: judged if nodes are quick and no fault acts around that time;
-//   - a key that was given back before a quorum had agreed: if others hold the lock, it keeps them
-//     out.
+// Heals checks how holders repair their key on nodes that have lost it. It finds
+//   - a node that was missing the key during a successful extension and was not repaired; this
+//     applies if the history is Quick and no fault is active around that time;
+//   - a key that was repaired before a quorum had confirmed the extension, which could block
+//     another holder.
 //
-// Only simulated clusters record requests, and what nodes do not have.
+// Only simulated clusters record requests and missing keys.
 func Heals(h *history.History) Findings { return newIndex(h).heals() }
 
 // A place is a node's key, of a token or of a name.
@@ -46,7 +46,7 @@ func (x *index) heals() (wrong Findings) {
 	return wrong
 }
 
-// agreed returns how many nodes have prolonged the key since then.
+// agreed returns the number of nodes that have extended the key since the given time.
 func agreed(kept []*history.Event, since time.Duration) int {
 	nodes := map[int]bool{}
 	for _, e := range slices.Backward(kept) {
@@ -58,7 +58,7 @@ func agreed(kept []*history.Event, since time.Duration) int {
 	return len(nodes)
 }
 
-// notHealed finds nodes that should have been given a key back.
+// notHealed finds nodes whose key should have been repaired.
 func (x *index) notHealed(healed map[place][]time.Duration, wrong *Findings) {
 	if !x.Quick {
 		return

@@ -8,14 +8,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A FaultCount says how often a fault acted, and how often it was seen to take effect.
+// A FaultCount counts how often a fault was injected, and how often its effect was verified.
 type FaultCount struct{ Struck, Seen int }
 
-// Honesty returns what a run lacks to prove anything, in words; nil if it lacks nothing.
+// Honesty returns the reasons why a run is inconclusive, or nil if it reaches all floors.
 //
-// A run in model must also have kept the assumption about clock rates (A1), as far as
-// clocks were measured: if they drifted further than the drift factor covers, a run
-// without findings says nothing about the promise.
+// A run that keeps the assumptions must also satisfy A1 as far as clocks were measured: if they
+// drifted by more than the drift factor, the absence of findings says nothing about the guarantee.
 func Honesty(h *history.History, floors history.Floors) []string {
 	x := newIndex(h)
 	var s Stats
@@ -24,7 +23,7 @@ func Honesty(h *history.History, floors history.Floors) []string {
 	return x.honesty(floors, &s)
 }
 
-// faultKinds returns the faults that the plan has, and those that acted, sorted.
+// faultKinds returns the planned and the injected faults, sorted.
 func (x *index) faultKinds() []string {
 	kinds := slices.Clone(x.Header.Faults)
 	for i := range x.Faults {
@@ -122,7 +121,7 @@ func known(what string, number int) string {
 	return fmt.Sprintf("%s %d", what, number)
 }
 
-// count fills in what happened, as opposed to what was wrong.
+// count fills in the activity counts of s.
 func (x *index) count(s *Stats) {
 	s.Events, s.Names, s.Attempts = len(x.Events), len(x.Locks), len(x.Calls)
 	s.Failed, s.Faults = map[string]int{}, map[string]FaultCount{}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Dirt is what a run left behind or should not have touched.
+// Dirt is what a run leaked or wrongly deleted.
 type Dirt struct {
 	Orphans    Findings // keys without a holder, found after they must be gone
 	Foreign    Findings // keys that were deleted for another token
@@ -87,8 +87,8 @@ func (x *index) hygiene() Dirt {
 	return d
 }
 
-// orphanLimit returns the time from which on no key without a holder may be found, and
-// whether it applies even if the node was seen to set the key later.
+// orphanLimit returns the time after which no orphaned key may exist, and whether the limit applies
+// even if the node set the key later.
 func (x *index) orphanLimit() (at time.Duration, strict bool) {
 	expired := x.lease() + 1 // a key may still be found at the instant of its expiry
 	lastFault := max(x.LastFault(), x.lastCrash())
@@ -98,10 +98,12 @@ func (x *index) orphanLimit() (at time.Duration, strict bool) {
 	return max(x.Calm, lastFault) + expired, false
 }
 
-// leftover makes the finding about a key that should not be. text has verbs for node and token.
+// leftover returns the finding for a key that should not exist. text is a format with verbs for the
+// node and the token.
 func leftover(e *history.Event, text string) Finding { return keyFinding(CheckHygiene, e, text) }
 
-// keyFinding makes the finding of a check about a key. text has verbs for node and token.
+// keyFinding returns a check's finding about a key. text is a format with verbs for the node and
+// the token.
 func keyFinding(check string, e *history.Event, text string) Finding {
 	f := Finding{
 		Check: check, Name: e.Name, From: e.At, To: max(e.At, e.Until), Tokens: []string{e.Token},
@@ -113,9 +115,9 @@ func keyFinding(check string, e *history.Event, text string) Finding {
 	return f
 }
 
-// Prolonged finds keys that a client extended or healed after it had called Release for
-// them: from then on it must only delete them. Detach waits for outstanding requests, so
-// the same applies once it has returned. Only simulated clusters record requests.
+// Prolonged finds keys that a client extended or repaired after it had called Release, when it may
+// only delete them. Detach waits for outstanding requests, so the same applies once it has
+// returned. Only simulated clusters record requests.
 func Prolonged(h *history.History) Findings { return newIndex(h).prolonged() }
 
 func (x *index) prolonged() (wrong Findings) {
@@ -135,7 +137,7 @@ func (x *index) prolonged() (wrong Findings) {
 	return wrong
 }
 
-// lastCrash returns when the last client crashed: no client deletes what it left.
+// lastCrash returns the time of the last client crash. Nobody deletes a crashed client's keys.
 func (x *index) lastCrash() (last time.Duration) {
 	for i := range x.Events {
 		if x.Events[i].Kind == history.Crash {

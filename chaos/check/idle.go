@@ -8,10 +8,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Idle finds lost wake-ups: a caller of Acquire waited, a quorum of the nodes that it could reach
-// had no key of the lock, and nobody got it, for longer than a waiter pauses at most. It judges
-// only simulated time, and only if nodes were watched. With the restart guard, only nodes that are old
-// enough to vote count toward that quorum.
+// Idle finds lost wake-ups: a caller of Acquire was waiting, the lock was free on a quorum of the
+// nodes that it could reach, and nobody acquired the lock for longer than a waiter's maximum
+// backoff. It applies only to Watched histories in simulated time. With the restart guard, only
+// nodes that are old enough to vote count toward that quorum.
 func Idle(h *history.History) Findings { return newIndex(h).idle() }
 
 func (x *index) idle() (wrong Findings) {
@@ -47,11 +47,11 @@ func (x *index) idle() (wrong Findings) {
 	return wrong
 }
 
-// pause returns how long a waiter may do nothing although the lock is free.
+// pause returns how long a waiter may stay idle while the lock is free.
 func (x *index) pause() time.Duration { return x.RetryMax + 2*x.Timeout }
 
-// free returns the times, longer than limit, during which a quorum of nodes had none of the keys,
-// which are those of one lock, by their beginning.
+// free returns the spans longer than limit during which a quorum of nodes had none of the keys. The
+// keys belong to one lock and are sorted by start time.
 func (x *index) free(keys []history.Key, limit time.Duration) (long []history.Span) {
 	changes := make([]change, 0, 2*len(keys))
 	for i := range keys {

@@ -11,20 +11,20 @@ type Verdict string
 
 // The verdicts.
 const (
-	// AsPromised: the plan keeps the assumptions, and nothing was wrong.
+	// AsPromised: the plan keeps the assumptions, and there was no violation.
 	AsPromised Verdict = "as promised"
-	// Violation: something was wrong that no broken assumption excuses.
+	// Violation: there is a finding that no broken assumption explains.
 	Violation Verdict = "violation"
-	// UnsafeDetected: the plan breaks an assumption, and the damage was seen.
+	// UnsafeDetected: the plan breaks an assumption, and the expected violation was detected.
 	UnsafeDetected Verdict = "unsafe by design, detected"
-	// Unexpected: the plan breaks an assumption, and no damage was seen.
+	// Unexpected: the plan breaks an assumption, but no violation was detected.
 	Unexpected Verdict = "UNEXPECTED: nothing was detected"
-	// ProvedNothing: nothing was wrong, but too little happened for that to mean
-	// anything.
+	// ProvedNothing: the run is inconclusive, because it had too little activity or the machine
+	// stalled.
 	ProvedNothing Verdict = "proved nothing"
 )
 
-// OK reports whether the run showed what it was to show.
+// OK reports whether the run had the expected result.
 func (v Verdict) OK() bool { return v == AsPromised || v == UnsafeDetected }
 
 // Stats are the numbers of a run.
@@ -54,7 +54,7 @@ type Stats struct {
 	Waits Waits
 }
 
-// A Report is what Judge finds.
+// A Report is the result of [Judge].
 type Report struct {
 	Verdict  Verdict
 	Why      string    // in one line
@@ -66,16 +66,14 @@ type Report struct {
 
 // Judge runs all checks and returns a verdict.
 //
-// For a plan in model, or in A2's slack, any finding is a violation. A plan out of model
-// must do damage: beliefs that overlap, updates that are lost, or fences that are too small. If locks are granted late
-// or keys are deleted late in such a run, the broken assumption is to blame and not the
-// library. Some findings no assumption excuses, so they are always violations: deleting
-// another token's key, setting a key without a TTL, leaving goroutines behind, and fences that are
-// wrong although what they rest on was kept. A plan of an
-// unknown class is judged as one in model.
+// If the plan keeps the assumptions (classes InModel and Slack, or an unknown class), any finding
+// is a violation. A plan that breaks an assumption must cause overlaps, lost updates or fencing
+// tokens that are too small. Late grants and late deletions in such a run are attributed to the
+// broken assumption. Some findings are violations in every plan: deleting another token's key,
+// setting a key without a TTL, leaking goroutines, and wrong fencing tokens while A5 held.
 //
-// A run that [Stalled] proves nothing if only checks that depend on time limits failed, or if
-// the stall lasted half a second or longer. Safety violations count regardless of stalls.
+// A run that [Stalled] is inconclusive if only checks that depend on time limits failed, or if the
+// stall lasted half a second or longer. Safety violations count regardless of stalls.
 func Judge(h *history.History, floors history.Floors) Report {
 	x := newIndex(h)
 	var r Report

@@ -10,7 +10,7 @@ import (
 // redial is how often go-redis retries a node that was down.
 const redial = time.Second
 
-// Progress says whether locks were granted when they had to be.
+// Progress is the result of the liveness check.
 type Progress struct {
 	Healed   int           // names that were asked for after everything was healed
 	Recovery time.Duration // the longest wait of one of them for its first grant
@@ -19,21 +19,19 @@ type Progress struct {
 	Stuck    Findings
 }
 
-// Liveness looks for locks that were asked for and free, and yet not granted.
+// Liveness finds locks that were requested and free, but not granted.
 //
-// A lock is asked for during every call, and during pauses of up to Bound between two
-// calls, since clients may poll. It is stuck while it is asked for and no client believes
-// that it holds it. It must not be stuck
-//   - after Healed for longer than the sum of the longest TTL in use on the slowest clock
-//     (a key that arrived with the heal may live that long), one second (go-redis dials
-//     once per second) and Bound;
-//   - after the crash of its holder for longer than that lock's TTL on the slowest clock
-//     and Bound. This is judged only if no other fault acts from the crash to the grant, or
-//     to that time.
+// A lock counts as requested during every call, and during gaps of up to Bound between two calls,
+// because clients may poll. It is stuck while it is requested and has no holder. It must not be
+// stuck
+//   - after Healed for longer than the sum of the longest TTL on the slowest clock (a key delivered
+//     as the faults end may live that long), one second (go-redis dials once per second) and Bound;
+//   - after its holder's crash for longer than the lock's TTL on the slowest clock plus Bound. This
+//     applies only if no other fault is active between the crash and the grant or that limit.
 //
 // With the restart guard, neither limit ends earlier than Bound after a quorum of nodes is old
 // enough to vote. A call for a lock set may hold a name, or leave it free, while it waits for
-// another name. [Deadlocks] judges those times instead.
+// another name. [Deadlocks] checks those times instead.
 func Liveness(h *history.History) Progress { return newIndex(h).liveness() }
 
 func (x *index) liveness() Progress {
@@ -66,7 +64,7 @@ func (x *index) liveness() Progress {
 	return p
 }
 
-// afterHealing judges the part of a stretch after Healed.
+// afterHealing checks the part of a stretch after Healed.
 func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	s.From = max(s.From, x.Healed)
 	if s.first {
@@ -79,7 +77,7 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	}
 }
 
-// afterCrash judges a stretch after the crash of the lock's holder.
+// afterCrash checks a stretch that follows the crash of the lock's holder.
 func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s history.Span) bool, p *Progress) {
 	b := s.after
 	if s.afterwards {
@@ -103,7 +101,7 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 	}
 }
 
-// A stretch is a time during which a lock is asked for and has no holder.
+// A stretch is a span during which a lock is requested and has no holder.
 type stretch struct {
 	history.Span
 	after      *history.Belief // the one that ended last before; nil: none
@@ -111,7 +109,7 @@ type stretch struct {
 	first      bool            // it is the first after Healed
 }
 
-// stretches returns those of a lock, by time.
+// stretches returns a lock's stretches in chronological order.
 func (x *index) stretches(n *history.Lock) []stretch {
 	calls := make([]history.Span, len(n.Calls))
 	for i, c := range n.Calls {

@@ -7,19 +7,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Losses looks for holders that the library told something wrong about the end of their
-// lock. It judges only simulated time (Header.Exact), in which nothing but the library can
-// be late. It finds
-//   - a lock that had ended when it was granted, or counted as lost already;
-//   - a lock whose announced end passed before its holder was notified;
-//   - a lock that counted as held for longer than until StopMargin before its end;
-//   - an extension that moved the end back;
-//   - and, if nodes were watched, a lock that was reported as lost earlier than StopMargin,
-//     a tenth of the TTL, before its end, although a quorum of the nodes had kept the key
-//     for NodeTimeout.
+// Losses finds holders that were misinformed about the expiry or loss of their lock. It applies
+// only to simulated time (Header.Exact), where only the library can be late. It finds
+//   - a lock that had expired, or already counted as lost, when it was granted;
+//   - a lock that expired before its holder was notified;
+//   - a lock that still counted as held less than StopMargin before its expiry;
+//   - an extension that moved the expiry earlier;
+//   - in a Watched history, a lock that was reported lost more than StopMargin (a tenth of the TTL)
+//     before its expiry, although a quorum of nodes had kept the key for NodeTimeout.
 //
-// Clients that a fault acted on are left out: a paused client notices late, and setting a
-// clock moves every end.
+// Clients with faults are excluded: a paused client notices late, and a clock step moves every
+// expiry.
 func Losses(h *history.History) Findings { return newIndex(h).losses() }
 
 func (x *index) losses() Findings {
@@ -82,8 +80,8 @@ func (x *index) keysByToken() map[string][]history.Key {
 	return by
 }
 
-// instantly is how late timers of simulated clients may run.
+// instantly is how late the timers of simulated clients may fire.
 const instantly = 100 * time.Microsecond
 
-// margin is how long before its end a lock may be reported as lost.
+// margin is how long before its expiry a lock may be reported as lost.
 func (x *index) margin() time.Duration { return x.grown(x.MaxTTL/10) + time.Millisecond }

@@ -8,15 +8,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Order finds callers that queued for a lock and were passed over by more callers of one other client
-// than that may have before them: those to whom the lock goes on within the client, and those who
-// asked at the moment of a handover. It judges only simulated time, and no call during which a fault
-// acted, or shortly before.
+// Order finds queued callers that were overtaken by too many later callers of another client. Local
+// handoffs and requests at the moment of a handoff may overtake. The check applies only to
+// simulated time, and skips calls during or shortly after a fault.
 func Order(h *history.History) Findings { return newIndex(h).turns() }
 
-// How many later callers of one other client may get the lock before a caller that queues: two
-// runs within that client, four where callers that do not queue come in between, and one for each
-// caller of its own client that gave up before it, with the client's place in the queue.
+// The limit on later callers of one other client that may overtake a queued caller: two sequences
+// of local handoffs, four if callers that do not queue intervene, and one more for each earlier
+// caller of its own client that gave up the client's place in the queue.
 const (
 	maxRun         = 9
 	maxPasses      = 2 * maxRun
@@ -53,7 +52,7 @@ func (x *index) turns() (wrong Findings) {
 	return wrong
 }
 
-// passedBy returns the other client whose later callers passed c over most often, and how often.
+// passedBy returns the client whose later callers overtook c most often, and that count.
 func (x *index) passedBy(l *history.Lock, c *history.Call) (client, passes int) {
 	by := map[int]int{}
 	for _, i := range l.Beliefs {
@@ -67,7 +66,7 @@ func (x *index) passedBy(l *history.Lock, c *history.Call) (client, passes int) 
 	return client, passes
 }
 
-// gaveUpBefore returns how many callers of the same client that were before c have failed while c waited.
+// gaveUpBefore returns the number of earlier callers of the same client that failed while c waited.
 func (x *index) gaveUpBefore(l *history.Lock, c *history.Call) (callers int) {
 	for _, i := range l.Calls {
 		if o := &x.Calls[i]; o.Client == c.Client && o.Outcome == history.Refused && o.From < c.From && o.To > c.From && o.To < c.To {
@@ -77,13 +76,14 @@ func (x *index) gaveUpBefore(l *history.Lock, c *history.Call) (callers int) {
 	return callers
 }
 
-// queues reports whether the lock was asked for by a caller that queues.
+// queues reports whether the lock was requested by a caller that queues.
 func (x *index) queues(b *history.Belief) bool {
 	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
 	return c != nil && !c.Try && !c.Polls && c.Set == 0
 }
 
-// undisturbed returns what reports whether no fault acted at all during s, nor for that long before.
+// undisturbed returns a function that reports whether no fault was active during s or the given
+// time before it.
 func (x *index) undisturbed(before time.Duration) func(s history.Span) bool {
 	all := &history.Overlay{}
 	for i := range x.Faults {

@@ -7,17 +7,16 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Overlaps finds every two beliefs in the same lock that have time in common, including
-// two of one client: the library promises that there are none. A belief that ends at the
-// instant at which another begins does not overlap it.
+// Overlaps finds every pair of beliefs in the same lock that overlap in time, including two of the
+// same client. A belief that ends at the instant at which another begins does not overlap it.
 //
-// In simulated time it is exact. In real time the recorded beliefs begin after the grant
-// and end before the release, so it may miss an overlap as short as scheduling noise, and
-// never reports one that did not happen.
+// In simulated time the check is exact. In real time a recorded belief begins after the grant and
+// ends before the release, so the check may miss an overlap as short as scheduling noise, but it
+// has no false positives.
 func Overlaps(h *history.History) Findings { return newIndex(h).overlaps() }
 
-// Revivals finds tokens that a client held again after it had released or lost them or
-// after their end had passed, and tokens that were granted twice.
+// Revivals finds tokens that a client held again after a release, a loss or their expiry, and
+// tokens that were granted twice.
 func Revivals(h *history.History) Findings { return newIndex(h).revivals() }
 
 func (x *index) revivals() (all Findings) {

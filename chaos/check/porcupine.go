@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A Result is what the lock model says of a history.
+// A Result is the verdict of the linearizability check.
 type Result string
 
 // The results.
@@ -20,7 +20,7 @@ const (
 	Unknown Result = "unknown" // the search ended at its limit of steps
 )
 
-// An Opinion is what porcupine thinks of a history.
+// An Opinion is the result of [Porcupine].
 type Opinion struct {
 	Result     Result
 	Operations int
@@ -80,7 +80,8 @@ func (x *index) opinion() Opinion {
 	return o
 }
 
-// dissent finds that both opinions differ, which is a bug in one of the checks.
+// dissent returns a finding if porcupine and the overlap check disagree, which is a bug in one of
+// them.
 func (o *Opinion) dissent(overlaps Findings) (f Findings) {
 	if o.Result != Unknown && (o.Result == Illegal) != (overlaps.Count > 0) {
 		f.add(func() Finding {
@@ -170,7 +171,7 @@ const (
 	free    = -1 // the state of a lock that no belief has
 )
 
-// step is the lock.
+// step is the lock's sequential specification.
 func step(state, input any) (bool, any) {
 	op, holder := input.(operation), state.(int)
 	switch {

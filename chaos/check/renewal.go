@@ -6,12 +6,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Renewals looks for locks that were kept alive, but not as their client had asked. It
-// judges only simulated time, and no client that a fault acted on. It finds
-//   - a lock that was extended more often than its client allowed, or for longer;
-//   - a lock without such a limit that was lost although nothing was in the way: the
-//     network is reliable, and no fault acted on a node for as long as a lock lasts. TTLs
-//     of less than three times NodeTimeout are left out: a few slow answers use them up.
+// Renewals checks keep-alive. It applies only to simulated time, and to clients without faults. It
+// finds
+//   - a lock that was extended more often, or for longer, than its client allowed;
+//   - a lock without such a limit that was lost although the network was reliable and no node had a
+//     fault for the length of a lease. TTLs below three times NodeTimeout are excluded, because a
+//     few slow replies use them up.
 func Renewals(h *history.History) Findings { return newIndex(h).renewals() }
 
 // A renewal is a lock that is kept alive.
@@ -20,7 +20,7 @@ type renewal struct {
 	times          int // it was extended since
 }
 
-// exceeds reports whether the extension e is more than the client allowed.
+// exceeds reports whether the extension e exceeds the client's limit.
 func (r *renewal) exceeds(e *history.Event) bool {
 	r.times++
 	return r.Count > 0 && r.times > r.Count || r.Until > 0 && e.Until > r.Until+instantly
@@ -58,7 +58,7 @@ func (x *index) renewals() (wrong Findings) {
 	return wrong
 }
 
-// isCalm reports whether nothing can have kept the lock that was lost from being extended.
+// isCalm reports whether no fault can have prevented the extension of the lost lock.
 func (x *index) isCalm(lost *history.Event, nodeFaults history.Spans) bool {
 	b := x.BeliefOf(lost)
 	if b == nil || b.TTL < 3*x.Timeout || !x.Reliable {

@@ -8,11 +8,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Lies finds releases that returned nil although somebody else may have held the lock: it had
-// ended before the first call, or fewer nodes than a quorum can still have had its key. That is judged
-// if nodes were watched and the network is reliable; a node counts as one that may have had the key
-// if a fault that lasted acted on it since the lock was asked for, since then the client may not
-// have heard of the loss. No broken assumption excuses what this finds.
+// Lies finds releases that returned nil although another client may have held the lock: it had
+// expired before the first call, or fewer than a quorum of nodes could still have had its key. The
+// second case applies if the history is Watched and Reliable. A node that had a lasting fault since
+// the lock was requested counts as having the key, because the client may not have learned of the
+// loss. These findings are violations even if an assumption is broken.
 func Lies(h *history.History) Findings { return newIndex(h).lies(newIndex(h).ends()) }
 
 func (x *index) lies(ends *ends) (wrong Findings) {
@@ -42,8 +42,8 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 	return wrong
 }
 
-// mayHave returns how many nodes had one of the lock's keys at some time during its release, or
-// may have, for all that its client knows.
+// mayHave returns the number of nodes that had the lock's key during its release, or may have had
+// it as far as the client knows.
 func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}
@@ -60,9 +60,9 @@ func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.
 	return len(nodes)
 }
 
-// FalseLosses finds releases that said that the lock had been lost although it had not: its end had not come
-// when it was first released, and a quorum of nodes had kept its key since it was granted. It judges only
-// simulated time, and only if nodes were watched.
+// FalseLosses finds releases that wrongly reported a lost lock: it had not expired at the first
+// release, and a quorum of nodes had kept its key since the grant. It applies only to Watched
+// histories in simulated time.
 func FalseLosses(h *history.History) Findings { return newIndex(h).falseLosses(newIndex(h).ends()) }
 
 func (x *index) falseLosses(ends *ends) (wrong Findings) {
@@ -99,13 +99,13 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 	return wrong
 }
 
-// Outages finds calls that failed with "no quorum" although a quorum of nodes could have given it to them,
-// whatever happened to the others. It judges only simulated time, since a busy machine may exceed any
-// timeout, and only where the network is quick by itself and no fault has acted on the client. A node
-// counts if no fault has acted on it since a while before the call: for as long as a request may still be
-// under way. With the restart guard, the node must also be old enough to count for an acquisition or an
-// extension. See confirming for calls under a lock. Resume is judged only if all nodes count, because
-// its ticket may depend on any of them.
+// Outages finds calls that failed with "no quorum" although a quorum of nodes was healthy. It
+// applies only to simulated time, since a busy machine may exceed any timeout, and only if the
+// history is Quick and the client had no fault. A node is healthy if it had no fault during the
+// call, nor for as long before it as a request can stay in flight. With the restart guard, the node
+// must also be old enough to count for an acquisition or an extension. See confirming for
+// extensions and releases. Resume is checked only if all nodes are healthy, because its ticket may
+// depend on any of them.
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
@@ -150,10 +150,10 @@ func (x *index) outages() (wrong Findings) {
 	return wrong
 }
 
-// confirming returns those of nodes that can agree to an extension, or confirm a release: they had the
-// lock's key when it was called, and at the end of an extension. A release is also confirmed by a node without
-// the key, unless a fault has acted on it since the lock was asked for: then the key may still be on its way
-// there.
+// confirming returns the nodes that can confirm an extension or a release: they had the lock's key
+// at the start of the call and, for an extension, at its end. A node without the key also confirms
+// a release, unless it had a fault since the lock was requested, in which case the key may still be
+// in flight.
 func (x *index) confirming(e *history.Event, nodes []int, keys []history.Key, spared func(client int, s history.Span) []int) (able []int) {
 	var always []int
 	if b := x.BeliefOf(e); e.Kind == history.Released && b != nil {
@@ -170,7 +170,7 @@ func (x *index) confirming(e *history.Event, nodes []int, keys []history.Key, sp
 	return able
 }
 
-// result makes the finding about the result of a call.
+// result returns a finding about the result of a call.
 func result(e *history.Event, text string) Finding {
 	f := Finding{Check: CheckResult, Name: e.Name, From: e.Called, To: e.At, Clients: []int{e.Client}, Text: history.Owner(e.Client) + " " + text}
 	if e.Token != "" {

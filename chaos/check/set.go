@@ -41,8 +41,8 @@ type Waits struct {
 	Stuck   Findings
 }
 
-// Deadlocks finds calls that took longer than Header.MaxWait after Healed. It judges only plans
-// with such a limit. Their patient callers would wait even longer, so no timeout hides a deadlock.
+// Deadlocks finds calls that took longer than Header.MaxWait after Healed. It applies only to plans
+// with such a limit. Their callers' timeouts are longer, so no timeout hides a deadlock.
 func Deadlocks(h *history.History) Waits { return newIndex(h).waits() }
 
 func (x *index) waits() (w Waits) {

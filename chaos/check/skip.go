@@ -13,27 +13,25 @@ type Skips struct {
 	Wrong  Findings
 }
 
-// Skip looks for clients that were refused without a reason. A call that fails with class
-// "held" names an owner, which must have held the lock at some time during the call, or might
-// have: it believed that it held it, its acquisition or release was under way, or nodes may
-// have kept a key of it. How long nodes may keep a key is known
+// Skip finds clients that were wrongly refused a lock. A call that fails with class "held" names an
+// owner, which must have held the lock at some time during the call, or might have: it believed
+// that it held the lock, its acquisition or release was in progress, or nodes may have kept its
+// key. The lifetime of a key is known
 //   - from the nodes, if the history is Watched: from Kept to Deleted, to the next key of that
 //     name, or to Until;
-//   - otherwise from the TTL: for the longest TTL in use on the slowest clock and NodeTimeout,
-//     after the call failed or the belief ended, or after the end of a fault of nodes that
-//     acted at that time, since it may deliver messages late.
+//   - otherwise from the TTL: the longest TTL on the slowest clock plus NodeTimeout, counted from
+//     the failure of the call, the end of the belief, or the end of a node fault that was active
+//     then and may deliver messages late.
 //
-// A client that names itself must mean another lock of its own, or one of an earlier
-// incarnation: a key that its own failed attempt left behind is an orphan and has no holder.
-// The client can only fail to know such a key if the network may duplicate messages, or delay
-// them for longer than the client looks for orphans.
+// A client that names itself must refer to another lock of its own or of an earlier incarnation: a
+// key left by its own failed attempt is an orphan and has no holder. The client may fail to
+// recognize such a key only if the network can duplicate messages, or delay them for longer than
+// the client tracks orphans.
 //
-// If several clients begin within NodeTimeout to try for a free lock without waiting, one of
-// them must get it: they must not all name each other as the holder. This is judged if the
-// network is reliable, no fault acts, the restart guard excludes no node, and no other call
-// begins before all of them have ended;
-// in real time only if all of them failed with "held", because a busy machine may exceed any
-// timeout.
+// If several clients try for a free lock within NodeTimeout of each other without waiting, one of
+// them must acquire it. This applies if the network is reliable, no fault is active, the restart
+// guard excludes no node, and no other call begins before all of them have ended. In real time it
+// applies only if all of them failed with "held", because a busy machine may exceed any timeout.
 func Skip(h *history.History) Skips { return newIndex(h).skip() }
 
 func (x *index) skip() Skips {

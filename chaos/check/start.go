@@ -9,8 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// together looks for groups of clients that tried for a free lock together and did not get
-// it.
+// together finds groups of clients that raced for a free lock and all failed.
 func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s *Skips) {
 	if !x.Reliable {
 		return
@@ -39,8 +38,8 @@ func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s
 	}
 }
 
-// comparable reports whether the calls are those of several clients that were able to get the
-// lock and did not wait for it.
+// comparable reports whether the calls come from several clients that were able to acquire the lock
+// and did not wait for it.
 func (x *index) comparable(calls []int, faultsOf map[int]*history.Overlay) bool {
 	if len(calls) < 2 {
 		return false
@@ -79,9 +78,9 @@ func (x *index) oneHolds(n *history.Lock, calls []int, end time.Duration, s *Ski
 	})
 }
 
-// wasTooSlow reports whether the call failed although a quorum of nodes had set its key: the
-// answers came when the lease was used up, or after NodeTimeout. The others are right to take its
-// client for the holder, and so nobody gets the lock. In a quick network it cannot happen.
+// wasTooSlow reports whether the call failed although a quorum of nodes had set its key, because
+// the replies arrived after the lease or NodeTimeout had passed. The other clients correctly see
+// its client as the holder, so nobody acquires the lock. This cannot happen in a Quick history.
 func (x *index) wasTooSlow(c *history.Call) bool {
 	if x.Quick || !x.Watched || c.Class != history.NoQuorum {
 		return false

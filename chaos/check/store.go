@@ -6,11 +6,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Damage is what writes under locks did to the store.
+// Damage counts the incorrect writes to the store.
 type Damage struct {
 	Writes int
-	// Stale counts the writes that came after the end of their lock: assumption A4 was
-	// broken by a process that was stopped. No lock can prevent this, so it is no violation.
+	// Stale counts the writes after their lock's expiry: a paused process broke assumption A4. No
+	// lock can prevent this, so it is not a violation.
 	Stale int
 	// Lost counts the writes that overwrote updates that their writer had not read.
 	Lost int
@@ -19,17 +19,17 @@ type Damage struct {
 	Violations Findings
 }
 
-// Store looks for lost updates: writes of a version that do not build on the one
-// before (Based is not Version-1).
+// Store finds lost updates: writes that are not based on the previous version (Based is not
+// Version-1).
 //
-// A write that loses updates overwrites the writes between the version that it had read and
-// its own. A broken A4 explains this
+// Such a write overwrites every write between the version that it read and its own. A broken A4
+// explains this
 //   - if the write is stale: its client wrote after it had lost the lock;
-//   - or if all writes in between are stale: they should not have been written.
+//   - or if all overwritten writes are stale.
 //
-// If the write and one of those in between were both in time, then both clients held the lock
-// between the read and the write: a violation. See [history.Intervals.Late] for which writes
-// are stale.
+// If the write and one of the overwritten writes both had a valid lock, two clients held the lock
+// between the read and the write, which is a violation. See [history.Intervals.Late] for which
+// writes are stale.
 func Store(h *history.History) Damage { return newIndex(h).store() }
 
 func (x *index) store() Damage {
@@ -60,7 +60,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		}
 		before := e.Version - 1
 		if i > 0 && x.Events[n.Writes[i-1]].Version != before {
-			// The store itself is broken, so what follows from it means nothing.
+			// The store itself is inconsistent, so further findings would be meaningless.
 			d.Violations.add(func() Finding {
 				return writing(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version))
 			})
@@ -89,8 +89,8 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 	}
 }
 
-// writing makes the finding about a write, and the one that it overwrote. text
-// has a verb for the name.
+// writing returns the finding for a write and the write that it overwrote. text is a format with a
+// verb for the name.
 func writing(e, other *history.Event, text string) Finding {
 	f := Finding{
 		Check: CheckStore, Name: e.Name, From: e.At, To: e.At,

@@ -7,17 +7,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Undone looks for keys without a holder that their client has not deleted, although it is
-// alive and the node answers. The client has NodeTimeout for the attempt, and Header.Clean for
-// deleting its keys. This time begins with the last of these events:
+// Undone finds orphaned keys that their client did not delete, although it is alive and the node is
+// healthy. The client has NodeTimeout for the attempt and Header.Clean for the rollback, counted
+// from the last of these events:
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
-//   - the last fault of nodes or the network ended.
+//   - the last node or network fault ended.
 //
-// It is judged if nodes were watched, only faults lose or delay messages, and every message
-// arrives at most once and within a TTL: a SET that arrives after everything else lives for its
-// TTL. Keys of clients that crash and of locks that were never released are not judged.
-// For the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
+// The check applies if the history is Watched, Reliable and Prompt, because a SET that arrives
+// after the rollback lives for its TTL. It skips the keys of crashed clients and of locks that were
+// never released. For the keys of tickets and lock sets, [Leaks] describes which client is
+// responsible, and from when.
 func Undone(h *history.History) Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left Findings) {

@@ -7,17 +7,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A detachable server has a network of its own, which can be taken away.
+// A detachable server has its own network, which can be disconnected.
 type detachable interface {
 	cut() error
 	join() error
 	isCut() (bool, error)
 }
 
-// ErrNoNetwork is why a network cannot be taken away.
+// ErrNoNetwork means that the servers have no network of their own to disconnect.
 var ErrNoNetwork = fmt.Errorf("%s: %w: the nodes have no network of their own; use %s, which cuts the link at a proxy", plan.Cut, ErrCannot, plan.Partition)
 
-// canCut returns why the servers' networks cannot be taken away.
+// canCut returns an error if the servers' networks cannot be disconnected.
 func (c *proxied) canCut() error {
 	if _, ok := c.servers[0].(detachable); !ok {
 		return ErrNoNetwork
@@ -25,8 +25,7 @@ func (c *proxied) canCut() error {
 	return nil
 }
 
-// cut takes the server's network away. The proxies then see what clients of a machine that has
-// lost its network see.
+// cut disconnects the server's network. To the proxies, its host appears unreachable.
 func (c *proxied) cut(s *plan.Step, node int) (end func(), err error) {
 	server, ok := c.servers[node-1].(detachable)
 	if !ok {

@@ -14,10 +14,10 @@ type fillable interface {
 	isFull() (bool, error) // it refuses to change keys
 }
 
-// errNoDisk is why no disk is full.
+// errNoDisk means that the backend cannot fill a server's disk.
 var errNoDisk = fmt.Errorf("%s: %w: it has no access to the nodes' disks", plan.DiskFull, ErrCannot)
 
-// canFill returns why the servers' disks cannot be full.
+// canFill returns an error if the servers' disks cannot be filled.
 func (c *proxied) canFill() error {
 	if _, ok := c.servers[0].(fillable); !ok {
 		return errNoDisk

@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
 )
 
-// NewDocker returns a cluster of containers, each with an address of its own. The nodes run the
-// images in turn.
+// NewDocker returns a cluster of containers, each with its own address. Images are assigned to
+// nodes round-robin.
 func NewDocker(s Setup, images []string) (Cluster, error) {
 	engine, err := docker.Open()
 	if err != nil {
@@ -43,7 +43,7 @@ type dockerServer struct {
 	folder *scratch.Folder
 }
 
-// Where the clock's library and its control are in a container.
+// Paths of the clock-skew library and its control file in a container.
 const (
 	libraryInside = "/redlock/skew.so"
 	controlInside = "/redlock/skew"
@@ -72,8 +72,8 @@ func (n *dockerServer) begin(engine *docker.Engine, image string) (err error) {
 	return nil
 }
 
-// proveClock returns nil if the server's clock obeys. A server that is linked
-// statically does not load the library.
+// proveClock returns nil if the server's clock can be skewed. A statically linked server does not
+// load the library.
 func (n *dockerServer) proveClock() error {
 	n.control.Jump(time.Hour)
 	defer n.control.Jump(-time.Hour)

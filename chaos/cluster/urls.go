@@ -17,14 +17,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// NewURLs returns a cluster of user-supplied masters. Faults are made on this side only, by
-// the proxies in front of the masters and by the clients. The masters receive no commands other
-// than those of the lock, GET and PTTL, and only for keys that begin with the plan's KeyPrefix,
-// which expire after a TTL at most.
+// NewURLs returns a cluster of user-supplied servers. Faults are injected only on the client side,
+// by proxies and in the clients. The servers receive only the lock's commands, GET and PTTL, and
+// only for keys with the plan's KeyPrefix, which expire within a TTL.
 //
-// A proxy must be able to read messages, so TLS ends in it: it uses TLS to the master, checks the
-// master's certificate as the URL says, and uses plain text to the clients on this machine's
-// loopback, which log in themselves.
+// A proxy must be able to read messages, so it terminates TLS: it connects to the server with TLS,
+// verifies the certificate as the URL specifies, and serves plain text on loopback. Clients
+// authenticate themselves.
 func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	if s.Plan.KeyPrefix == "" {
 		return nil, errors.New("user-supplied servers need a key prefix")
@@ -46,10 +45,10 @@ func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	return newProxied(s, servers)
 }
 
-// A Master is a user-supplied one.
+// A Master is a user-supplied server.
 type Master struct{ options *redis.Options }
 
-// Masters reads URLs as redlock.Open does. Errors do not contain them.
+// Masters parses URLs as redlock.Open does. Errors do not contain the URLs.
 func Masters(urls []string) (masters []Master, err error) {
 	client, err := redlock.Open(urls, nil) // checks the URLs, and does not connect yet
 	if err != nil {
@@ -66,7 +65,7 @@ func Masters(urls []string) (masters []Master, err error) {
 	return masters, nil
 }
 
-// String returns what may be printed: no password.
+// String describes the server without its password.
 func (m Master) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, database %d", m.options.Addr, m.options.DB)
@@ -104,12 +103,12 @@ func (m Master) clear() *redis.Options {
 	}
 }
 
-// patience is the clients' NodeTimeout, the default.
+// patience is the clients' NodeTimeout, which is the default.
 const patience = 50 * time.Millisecond
 
-// tryOut acquires and releases a lock on each master alone, so that a master that is down or far
-// away, or whose user lacks a right, is named in advance. Since it holds all of these locks at the
-// same time, it notices if two URLs lead to the same keys.
+// tryOut acquires and releases a lock on each server separately, to report in advance a server that
+// is down or too slow, or whose user lacks a permission. It holds all of these locks at once, so it
+// also detects two URLs that lead to the same data.
 func tryOut(masters []Master, prefix string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -165,8 +164,8 @@ func (u *urlServer) contact() Contact {
 
 func (u *urlServer) can(fault string) error { return CanURLs(fault) }
 
-// CanURLs returns nil if a cluster of user-supplied masters can do the fault, or [ErrCannot]
-// with the reason.
+// CanURLs returns nil if a cluster of user-supplied servers supports the fault, or [ErrCannot] with
+// the reason.
 func CanURLs(fault string) error {
 	if f, _ := plan.Find(fault); f.On.OfClients() || f.On == plan.Messages {
 		return nil
@@ -174,7 +173,7 @@ func CanURLs(fault string) error {
 	return fmt.Errorf("%s: %w", fault, errNotOurs)
 }
 
-// errNotOurs is why no fault acts on a master itself.
+// errNotOurs rejects faults that would modify a server.
 var errNotOurs = fmt.Errorf("%w: it would modify a user-supplied server", ErrCannot)
 
 func (u *urlServer) kill() error              { return errNotOurs }
@@ -189,7 +188,7 @@ func (u *urlServer) rate(float64) error       { return errNotOurs }
 func (u *urlServer) isDown() (bool, error)    { return false, errNotOurs }
 func (u *urlServer) isPaused() (bool, error)  { return false, errNotOurs }
 
-// offset would need TIME, which the lock does not need a right for.
+// offset would need TIME, a permission that the lock does not require.
 func (u *urlServer) offset() (time.Duration, error) { return 0, errNotOurs }
 
 func (u *urlServer) get(key string) (value string, ttl time.Duration, ok bool, err error) {

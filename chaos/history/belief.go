@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// A Belief is a time during which a client believes that it holds a lock: from the
-// first Holds event of a token to the first of Release, Lost, the client's Crash and
-// the end that the Holds events up to then announced. That end may move both ways
-// while the belief lasts.
+// A Belief is a span during which a client believes that it holds a lock. It starts at a token's
+// first Holds event and ends at the earliest of Release, Lost, the client's Crash and the expiry
+// that the latest Holds event announced. The expiry may move in either direction while the belief
+// lasts.
 type Belief struct {
 	Span
 	Holding
@@ -32,8 +32,8 @@ type Belief struct {
 	ClosedAt time.Duration
 }
 
-// A Holding identifies a client's lock. Tokens are unique in a right run; where a
-// bug makes them equal, two clients are still two.
+// A Holding identifies a client's lock. It includes the client so that two holders stay distinct
+// even if a bug makes their tokens equal.
 type Holding struct {
 	Client int
 	Token  string
@@ -141,9 +141,9 @@ func (v *Intervals) BeliefOf(e *Event) *Belief {
 	return &v.Beliefs[of[i-1]]
 }
 
-// Late returns by how much a Write event came after its holder's end: the end that
-// the event carries, or that of the belief, whichever was first. Zero or less: it
-// was in time. A late write is a broken A4, which no lock can prevent.
+// Late returns how long after its lock's expiry a Write event happened; zero or less means in time.
+// The expiry is the earlier of the event's and the belief's. A late write breaks A4, which no lock
+// can prevent.
 func (v *Intervals) Late(write *Event) time.Duration {
 	end := time.Duration(math.MaxInt64)
 	if write.Until != 0 {

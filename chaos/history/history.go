@@ -32,19 +32,18 @@ func OfKey(kind Kind, node int, name, value string, until time.Duration) Event {
 	return Event{Kind: kind, Node: node, Name: name, Token: token, Client: client, Until: until}
 }
 
-// A Class says what a plan promises, and so how its runs are judged. It follows from
-// the faults that the plan injects, never from what a run of it showed.
+// A Class states whether a plan keeps the assumptions, and so how its runs are checked. It depends
+// on the faults that the plan injects, never on the results of a run.
 type Class string
 
 const (
 	// InModel plans keep every assumption: no two clients may ever believe that they
 	// hold the same lock.
 	InModel Class = "in model"
-	// Slack plans use up what assumption A2 leaves: nodes forget a lock that more nodes
-	// than a quorum had confirmed. No overlap either.
+	// Slack plans cause the data loss that assumption A2 tolerates: nodes lose a key that more than
+	// a quorum had confirmed. Overlaps are violations here too.
 	Slack Class = "slack"
-	// OutOfModel plans break an assumption. Two holders are possible, and the run has
-	// to show them.
+	// OutOfModel plans break an assumption. The run must detect the resulting violation.
 	OutOfModel Class = "out of model"
 )
 
@@ -103,7 +102,8 @@ type Header struct {
 	// LateBy is how long after the end of a fault a request that it delayed may arrive.
 	LateBy time.Duration `json:"late_by,omitempty"`
 
-	// MaxWait is the time within which every call must return after the healing; 0: any time.
+	// MaxWait is the time within which every call must return after the faults end. Zero means no
+	// limit.
 	MaxWait time.Duration `json:"max_wait,omitempty"`
 }
 
@@ -154,7 +154,8 @@ func Decode(r io.Reader) (*History, error) {
 	}
 }
 
-// Hash returns a digest of everything that Encode writes: equal hashes mean equal runs.
+// Hash returns a digest of everything that Encode writes: equal hashes mean equal runs. The digest
+// includes the plan's description, so compare only hashes from the same version.
 func (h *History) Hash() string {
 	sum := sha256.New()
 	if err := h.Encode(sum); err != nil {

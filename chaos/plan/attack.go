@@ -7,9 +7,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// Attack returns a plan in model for real time: a series of faults, each of a minority or of
-// the network, with pauses between them. If faults is not empty, only those are used. can
-// reports whether the cluster can do a fault.
+// Attack returns the plan of the default run: a series of faults of a minority or of the network,
+// with pauses between them. It keeps the assumptions. If faults is not empty, only those faults are
+// used. can reports whether the cluster supports a fault.
 func Attack(seed uint64, nodes, clients int, length time.Duration, faults []string, can func(string) bool) Plan {
 	p := base("attack", nodes)
 	p.About = "every fault that the assumptions allow, one at a time"
@@ -48,7 +48,7 @@ func Attack(seed uint64, nodes, clients int, length time.Duration, faults []stri
 	return p
 }
 
-// attackStep draws a step with the fault, without its time.
+// attackStep returns a random step with the fault. The caller sets its start time.
 func (p *Plan) attackStep(d chance.Dice, fault string) Step {
 	s := Step{Fault: fault, For: d.ForText("for").In(400*time.Millisecond, 900*time.Millisecond)}
 	s.Nodes = p.minority(d)

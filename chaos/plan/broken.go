@@ -7,13 +7,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// rivals makes two clients that reach a quorum each, with only the node in the middle in
-// common.
+// rivals sets up two clients that each reach a quorum, with only the middle node in common.
 func rivals(name string, nodes int) (p Plan, middle int) {
 	p = base(name, nodes)
 	p.Class, p.Clients = history.OutOfModel, 2
-	// Each client needs all the nodes that it can reach, so a busy machine grants little, and a step does
-	// harm only if it meets a holder.
+	// Each client needs all of its reachable nodes, so a busy machine grants few locks, and a step
+	// causes a violation only while the lock is held.
 	p.Length, p.Floors.Grants = 12*time.Second, 10
 	p.Traffic = Traffic{
 		Workers: 1, Think: Span{0, 20 * time.Millisecond}, Hold: Span{500 * time.Millisecond, 600 * time.Millisecond},

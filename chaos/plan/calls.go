@@ -25,13 +25,13 @@ func calls(seed uint64, nodes int) Plan {
 
 func (t *Traffic) callInManyWays() { t.Do, t.Options, t.Limits, t.Second = 0.4, 0.5, 0.4, 0.3 }
 
-// What some clients put around names and owners.
+// Affixes that some clients add to lock names and owners.
 const (
 	oddPrefix = "app/{1}:"
 	oddOwner  = "/eu west/50 % \u2713"
 )
 
-// even has other numbers of nodes than were asked for: one less, which is even, or a single one.
+// even overrides the number of nodes: it uses one less, which is an even number, or a single node.
 func even(seed uint64, nodes int) Plan {
 	nodes--
 	if seed%4 == 0 {

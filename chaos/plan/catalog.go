@@ -14,7 +14,7 @@ type Maker struct {
 	Make func(seed uint64, nodes int) Plan
 }
 
-// Catalog has all plans that can be run by name, those in model first.
+// Catalog lists the named plans, starting with those that keep the assumptions.
 var Catalog = []Maker{
 	{"random", Random},
 	{"calm", calm},
@@ -82,8 +82,8 @@ func Named(name string) (Maker, bool) {
 	return Catalog[i], true
 }
 
-// base is what the plans by name have in common: three clients that contend for one lock, on
-// a good network with correct clocks.
+// base returns the defaults of the named plans: three clients that contend for one lock, on a good
+// network with correct clocks.
 func base(name string, nodes int) Plan {
 	return Plan{
 		Name: name, Class: history.InModel, Nodes: nodes, Clients: 3, Names: 1,
@@ -112,8 +112,8 @@ func (p *Plan) ofHolder(fault string) Step {
 	return Step{Fault: fault, Clients: upTo(p.Clients), IfHeld: true}
 }
 
-// repeat adds steps one after the other until the plan's end. Each lasts for each, with a
-// pause after it.
+// repeat adds consecutive steps until the plan ends. Each step lasts for each and is followed by a
+// pause.
 func (p *Plan) repeat(seed uint64, each, pause time.Duration, step func(d chance.Dice) Step) {
 	for i, at := uint64(0), 300*time.Millisecond; at+each < p.Length-300*time.Millisecond; i, at = i+1, at+each+pause {
 		s := step(chance.Dice(seed).ForText(p.Name).For(i))
@@ -227,7 +227,7 @@ func drift(_ uint64, nodes int) Plan {
 	p := base("drift", nodes)
 	p.About = "clock drift at the limit of A1: nodes run 1% faster than clients"
 	p.Expect = "one holder at a time"
-	// Long TTLs and short ways: what an error of the drift allowance is long, messages are not.
+	// Long TTLs and low latency, so that an error in the drift allowance exceeds the message delay.
 	p.TTLs, p.Length = []time.Duration{300 * time.Millisecond, time.Second}, 15*time.Second
 	p.Network.Delay = Span{50 * time.Microsecond, 200 * time.Microsecond}
 	const fast = 1.005
@@ -259,8 +259,8 @@ func crash(seed uint64, nodes int) Plan {
 	return p
 }
 
-// pauses makes holders look at their lock, stop for each, and write. The next one is struck when
-// the last has written and released: nobody is stopped twice under one lock.
+// pauses makes holders check their lock, pause for each, and write. The next pause starts after the
+// previous holder has written and released, so no holder is paused twice under one lock.
 func (p *Plan) pauses(seed uint64, each time.Duration) {
 	p.Traffic.KeepAlive, p.Traffic.Extend, p.Traffic.Cancel, p.Traffic.Abandon = 0, 0, 0, 0
 	p.Traffic.Hold = Span{30 * time.Millisecond, 150 * time.Millisecond}
@@ -289,9 +289,8 @@ func slack(seed uint64, nodes int) Plan {
 		Stagger: Span{200 * time.Millisecond, 200 * time.Millisecond},
 	}
 	p.Floors.Attempts, p.Floors.Grants, p.Floors.Renewals, p.Floors.Heals = 30, 1, 3, 3
-	// The same nodes each time. A heal may fail again and again because a contender has the
-	// node for a moment: if other nodes forgot the lock as well, that would be more than A2
-	// allows.
+	// Use the same nodes each time. A repair can fail repeatedly while a contender briefly occupies
+	// the node, so data loss on further nodes would break A2.
 	forgetful := p.minority(chance.Dice(seed).ForText(p.Name))
 	for at := 500 * time.Millisecond; at < p.Length; at += 600 * time.Millisecond {
 		p.Steps = append(p.Steps, Step{Fault: Flush, At: at, Nodes: forgetful, IfHeld: true})

@@ -6,8 +6,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// connections has jobs that pause for so long that connections are silent, and keys that live for
-// so long that one without an owner is noticed.
+// connections pauses between jobs long enough for connections to go idle, and uses TTLs long enough
+// for an orphaned key to be detected.
 func connections(seed uint64, nodes int) Plan {
 	p := longLeases("connections", nodes)
 	p.About = "connections are closed or silently dropped and nodes lose their scripts, both while idle and during requests"

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// crowd has clients that want one lock, again and again, and begin in one instant. Some have several
+// crowd has clients that start together and repeatedly contend for one lock. Some have several
 // callers.
 func crowd(seed uint64, nodes int) Plan {
 	p := base("crowd", nodes)
@@ -25,7 +25,7 @@ func crowd(seed uint64, nodes int) Plan {
 	return p
 }
 
-// crowdMixed has callers beside those that queue who ask whenever they like.
+// crowdMixed adds callers that do not queue.
 func crowdMixed(seed uint64, nodes int) Plan {
 	p := crowd(seed, nodes)
 	p.Name = "crowd-mixed"
@@ -36,8 +36,8 @@ func crowdMixed(seed uint64, nodes int) Plan {
 	return p
 }
 
-// crowdTrouble strikes the nodes, the messages between them and those who wait, and clients. Most of
-// the time there is none, so that it shows when nobody goes on.
+// crowdTrouble injects node, network and client faults. Most of the time no fault is active, so
+// that a stuck queue is detected.
 func crowdTrouble(seed uint64, nodes int) Plan {
 	p := crowd(seed, nodes)
 	p.Name, p.Class = "crowd-trouble", history.Slack
@@ -46,7 +46,8 @@ func crowdTrouble(seed uint64, nodes int) Plan {
 	p.Clients, p.Length, p.Fencing, p.MaxCost, p.Floors.Faults = 6, 6*time.Second, seed%2 == 0, 0, 2
 	p.Floors.EachFault = 0
 	p.Traffic.Cancel = []float64{0, 0.3}[seed/2%2]
-	// Not Duplicate: a request that comes twice queues again, and its turn comes when nobody waits for it any more.
+	// Not Duplicate: a duplicated request queues again, and is granted when nobody waits for it any
+	// more.
 	faults := []string{Kill, Pause, Partition, DropReply, LateDeliver, Reset, CrashClient, CrashClient, Flush}
 	p.repeat(seed, 150*time.Millisecond, 600*time.Millisecond, func(d chance.Dice) Step {
 		s := Step{Fault: faults[d.Int(len(faults))], By: 200 * time.Millisecond}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// A Fault is a kind of step: everything about it that does not depend on the cluster.
+// A Fault describes a kind of step, independently of the cluster.
 type Fault struct {
 	Name  string
 	About string // what happens, for people
@@ -15,37 +15,37 @@ type Fault struct {
 
 	// Instant faults have no duration.
 	Instant bool
-	// Uses are the fields of a step that the fault cannot do without.
+	// Uses are the step fields that the fault requires.
 	Uses Fields
 	// Late says how late requests may arrive because of the fault.
 	Late Lateness
-	// Drawn says which plans draw the fault at random: those in model that may have it.
+	// Drawn says which random plans may choose the fault. These plans keep the assumptions.
 	Drawn Drawing
-	// Forgets says that the node has lost the counters that fences come from afterwards.
+	// Forgets says that the fault erases the node's fencing counters.
 	Forgets bool
 
-	// Proxy returns what a fault of Messages does to them: a proxy in front of the node does it, and
-	// the simulation, which has none, does the same.
+	// Proxy returns the proxy fault that implements a fault of Messages. The simulation has no
+	// proxy and applies the same fault itself.
 	Proxy func(*Step) proxy.Fault
 }
 
-// Kind returns the kind of what a fault of Messages does.
+// Kind returns the proxy fault kind of a fault of Messages.
 func (f *Fault) Kind() proxy.Kind { return f.Proxy(&Step{}).Kind }
 
-// A Target is what a fault acts on, and so what makes it.
+// A Target is what a fault acts on, which determines the component that injects it.
 type Target int
 
 // The targets.
 const (
 	_ Target = iota
-	// Servers: the state of a node's server. Such faults act on a server one after the
-	// other: a container takes its time to start, and only what runs can be paused.
+	// Servers: the state of a node's server. Such faults are applied to a server one at a time,
+	// because a container takes time to start and only a running server can be paused.
 	Servers
 	// ServerClocks: the clock of a node.
 	ServerClocks
 	// Messages: what clients and a node send each other.
 	Messages
-	// Clients: the client ends or stops.
+	// Clients: the client exits or pauses.
 	Clients
 	// ClientClocks: the clock of a client.
 	ClientClocks
@@ -123,7 +123,7 @@ const (
 	ClientClockRate = "client-clock-rate"
 )
 
-// Faults are all faults. Where each can be made is for the cluster to say.
+// Faults lists all faults. Each cluster reports which of them it supports.
 var Faults = []Fault{
 	{Name: Kill, On: Servers, Late: OnTime, Drawn: ByRandom, About: "the node is killed and restarts with its keys (appendfsync always)"},
 	{Name: RestartForget, On: Servers, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node is killed and restarts without its keys"},

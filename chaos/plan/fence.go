@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// hoursApart are clients' times of day that do not help to order fences.
+// hoursApart are wall-clock offsets so large that they cannot order fencing tokens.
 var hoursApart = []time.Duration{0, -3 * time.Hour, 2 * time.Hour}
 
 func wallClocks(seed uint64, nodes int) Plan {
@@ -15,8 +15,8 @@ func wallClocks(seed uint64, nodes int) Plan {
 	p.About = "clients' wall clocks are hours apart, and a minority of nodes is killed and restarts with its data"
 	p.Expect = "one holder at a time; the nodes' counters keep fencing tokens increasing"
 	p.ClientWalls = hoursApart
-	// Fences take a second round here, which must not make the validity longer: holders believe in their
-	// locks to the very end, others ask all the time, and messages take long.
+	// Fencing needs a second round here, which must not lengthen the validity. To expose that,
+	// holders keep their locks until expiry, contenders retry constantly, and latency is high.
 	p.StopMargin, p.TTLs = 1, []time.Duration{200 * time.Millisecond}
 	p.Network.Delay = Span{2 * time.Millisecond, 12 * time.Millisecond}
 	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think.Max = 0.3, 0.8, 5*time.Millisecond

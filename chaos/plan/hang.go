@@ -7,8 +7,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// longHang lets a node hang until its clients have given up all that they looked for there, so
-// that only the next lock can find out that it answers again.
+// longHang hangs a node until its clients have abandoned all cleanup there, so that only the next
+// acquisition can discover that it has recovered.
 func longHang(seed uint64, nodes int) Plan {
 	p := base("long-hang", nodes)
 	p.About = "a node hangs for longer than clients retry their cleanup, then recovers"
@@ -22,8 +22,8 @@ func longHang(seed uint64, nodes int) Plan {
 	return p
 }
 
-// inTurns has one minority out of reach and then another, or a majority, so that clients need just the
-// nodes that they have given up on.
+// inTurns makes one minority unreachable and then another, or a majority, so that clients need
+// exactly the nodes that they consider down.
 func inTurns(seed uint64, nodes int) Plan {
 	p := base("in-turns", nodes)
 	p.About = "some nodes are unreachable; soon after they recover, others fail briefly"

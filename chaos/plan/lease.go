@@ -26,8 +26,9 @@ func cancel(seed uint64, nodes int) Plan {
 	return p
 }
 
-// farAway has round trips of nearly half a NodeTimeout. An attempt that begins before the last one was undone
-// meets the keys of that one, and hears so when they are gone and there is no time left to ask again.
+// farAway has round trips of nearly half a NodeTimeout. An attempt that starts before the previous
+// rollback finishes finds the old keys, and gets that reply when the keys are gone and no time is
+// left to retry.
 func farAway(_ uint64, nodes int) Plan {
 	p := longLeases("far-away", nodes)
 	p.About = "nodes have high latency, and callers cancel and retry before the rollback finishes"
@@ -64,8 +65,8 @@ func lateSets(seed uint64, nodes int) Plan {
 	p.Names, p.Traffic.Workers, p.TTLs = 6, 2, []time.Duration{10 * time.Second}
 	p.Traffic.Hold, p.Traffic.Extend, p.Traffic.KeepAlive = Span{100 * time.Millisecond, 250 * time.Millisecond}, 1, 0
 	p.Floors.Extensions = 1
-	// Short faults: a lock whose SET is late is given to the node again when it is extended, and has been
-	// released when the first SET arrives.
+	// Faults are short, so that an extension repairs a key whose SET is delayed, and the lock is
+	// released before that SET arrives.
 	p.repeat(seed, 60*time.Millisecond, 1600*time.Millisecond, func(d chance.Dice) Step {
 		s := Step{Fault: LateDeliver, Nodes: p.minority(d), By: d.For(1).In(200*time.Millisecond, 400*time.Millisecond)}
 		if d.For(2).Chance(0.3) {

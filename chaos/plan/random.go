@@ -8,10 +8,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// Random returns a plan that is drawn from the seed. It keeps every assumption and attacks with
-// everything that they allow: the clocks of nodes and clients differ in rate by less than the
-// drift factor of 1 %, nodes that lose their keys are a minority and stay away for longer than
-// the longest TTL, and the network may do anything.
+// Random returns a plan that is derived from the seed. It keeps every assumption and injects any
+// fault that they allow: the clock rates of nodes and clients differ by less than the drift factor
+// of 1%, only a minority of nodes loses its keys and stays down for longer than the longest TTL,
+// and the network is unrestricted.
 func Random(seed uint64, nodes int) Plan {
 	d := chance.Dice(seed).ForText("plan")
 	p := Plan{
@@ -101,8 +101,8 @@ func (p *Plan) drawNodeSteps(d chance.Dice) (steps []Step) {
 	return steps
 }
 
-// drawCrashes draws crashes of clients, at any time, and one of a holder after the last fault
-// of nodes: whether its lock is free in time can be judged only if nothing else is in the way.
+// drawCrashes adds client crashes at random times, and a holder's crash after the last node fault,
+// because the recovery time can be checked only while no other fault is active.
 func (p *Plan) drawCrashes(d chance.Dice) (steps []Step) {
 	for i := range d.ForText("crashes").Int(3) {
 		one := d.ForText("crash").For(uint64(i))

@@ -6,7 +6,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Validate returns nil, or which value of the plan is invalid.
+// Validate returns an error that names the plan's first invalid value, or nil.
 func (p *Plan) Validate() error {
 	switch {
 	case p.Nodes < 1 || p.Clients < 1 || p.Names < 1 || p.Traffic.Workers < 1:

@@ -80,8 +80,8 @@ func Jobs(h *History) int {
 	return len(jobs)
 }
 
-// Floors returns what a soak with that many jobs should have met and has not. Without it, a clean
-// history proves nothing.
+// Floors returns the minimum counts that a run with that many jobs did not reach. If there are any,
+// a history without violations is inconclusive.
 func Floors(h *History, jobs int) (missing []string) {
 	calls := map[string]int{}
 	for _, c := range h.Calls {

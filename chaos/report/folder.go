@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// The files of a report. A folder without SummaryFile is that of a run that was
-// interrupted while it wrote.
+// The files of a report. SummaryFile is missing if the run was interrupted while it wrote the
+// report.
 const (
 	SummaryFile   = "summary.json"
 	HistoryFile   = "history.jsonl"
@@ -24,7 +24,7 @@ const (
 	RoundsFile    = "rounds.jsonl" // of a soak
 )
 
-// part is the ending of a file that is being written.
+// part is the suffix of a file that is being written.
 const part = ".part"
 
 // ErrNotOurs means that a folder has files that are not from a report.
@@ -55,9 +55,8 @@ type Pictures struct {
 	Porcupine func(io.Writer) error
 }
 
-// Write writes the report of run: its history, its pictures and last its summary,
-// which it returns. If it fails or is interrupted, no file is left that looks whole
-// but is not.
+// Write writes the run's history, its pictures and finally its summary, which it returns. Each file
+// is written atomically.
 func (f *Folder) Write(run Run, pictures Pictures) (Summary, error) {
 	summary := Summarize(run)
 	summary.History = run.History.Hash()

@@ -76,8 +76,8 @@ func (c *Cluster) HealNetwork() (resume func()) {
 // Can implements [cluster.Cluster].
 func (c *Cluster) Can(fault string) error { return Can(fault) }
 
-// Can returns nil if a simulated cluster can do the fault: all that does not need a machine, the
-// server's scripts or single bytes.
+// Can returns nil if a simulated cluster supports the fault, which is the case unless the fault
+// needs a host, server-side scripts or a byte stream.
 func Can(fault string) error {
 	switch f, _ := plan.Find(fault); {
 	case fault == plan.Cut:
@@ -88,7 +88,7 @@ func Can(fault string) error {
 	return nil
 }
 
-// CanRun returns nil if a simulated cluster can run the plan, or why it would prove nothing.
+// CanRun returns an error if a simulated cluster cannot run the plan meaningfully.
 func CanRun(p *plan.Plan) error {
 	if p.Connected {
 		return fmt.Errorf("plan %s: %w: it needs real connections; use -backend wire", p.Name, cluster.ErrCannot)

@@ -32,7 +32,7 @@ type Job struct {
 	Hash   bool       `json:"hash,omitempty"`   // whether to set Result.Hash
 }
 
-// A Result is what came of one schedule.
+// A Result is the result of one schedule.
 type Result struct {
 	Seed    uint64         `json:"seed"`
 	Begun   bool           `json:"begun,omitempty"` // no result yet: a crash is this seed's
@@ -112,9 +112,8 @@ const workerRole = "sim-worker"
 
 func init() { reexec.Register(workerRole, work) }
 
-// work carries out the job that is on the standard input, and writes results to the
-// standard output, one line each. It does not return: simulated time needs package
-// testing, which ends the process.
+// work runs the job on standard input and writes one result per line to standard output. It does
+// not return: simulated time needs package testing, which exits the process.
 func work(string) (status int) {
 	debug.SetGCPercent(400) // short runs, each of which leaves everything behind
 	runtime.GOMAXPROCS(1)   // once: Run, which needs it, would otherwise stop the world twice per schedule

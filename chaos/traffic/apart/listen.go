@@ -10,8 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// listen handles what the process writes, until the process has ended and the pipe is
-// empty.
+// listen handles the process's output until the process has exited and the pipe is empty.
 func (p *Process) listen(out *os.File) {
 	lines := bufio.NewReader(out)
 	for {
@@ -63,7 +62,7 @@ func (p *Process) handle(m *message) {
 	}
 }
 
-// confirm ends the wait for an order that was carried out.
+// confirm wakes the caller that waits for a completed request.
 func (p *Process) confirm(m *message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

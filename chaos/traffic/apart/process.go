@@ -89,7 +89,7 @@ func (p *Process) spawn() error {
 	return nil
 }
 
-// order sends an order and returns when it was carried out.
+// order sends a request and waits until the process has completed it.
 func (p *Process) order(o order) error {
 	done := make(chan struct{})
 	p.mu.Lock()
@@ -157,10 +157,10 @@ const caughtWithin = 200 * time.Millisecond
 
 // Pause stops the process.
 //
-// A stop at any time would hardly ever be between a look at the lock and the write after
-// it, which takes a microsecond here and may take minutes in a real program. So the
-// workers wait there while the process is being stopped; when it wakes, the one that was
-// caught goes on to write, without another look.
+// A pause at a random time would almost never fall between a lock check and the following write,
+// which takes a microsecond here but may take minutes in a real program. So workers wait at that
+// point while the process is being stopped. When it resumes, the waiting worker writes without
+// checking the lock again.
 func (p *Process) Pause() (resume func(), err error) {
 	select {
 	case <-p.caught: // by another pause
