@@ -38,7 +38,7 @@ type Summary struct {
 	Seconds float64 `json:"seconds"` // true time from the first to the last event
 
 	Verdict string `json:"verdict"`
-	Exit    int    `json:"exit"` // 0 as promised, 1 violation, 2 could not run, 3 proved nothing
+	Exit    int    `json:"exit"` // 0 pass, 1 fail, 2 could not run, 3 inconclusive
 
 	Counts  Counts   `json:"counts"`
 	Before  Phase    `json:"before"`            // the first fault
