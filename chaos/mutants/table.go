@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -27,8 +28,8 @@ func (s *settings) print(o *outcome) {
 	case !o.reached:
 		by = "NOT REACHED"
 	case o.found != nil:
-		by = o.found.check
-		if o.trial.Test == "" { // test names are too long for the column
+		by = check.Verdict(o.found.check).Label() // a killer is a check or a verdict
+		if o.trial.Test == "" {                   // test names are too long for the column
 			plan = o.trial.String()
 		}
 		if o.found.seed > 0 { // 0 for a test, or for a finding over all seeds

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
@@ -15,10 +16,10 @@ func (p *painter) title() string {
 	h := p.run.History
 	parts := []string{"Plan " + cmp.Or(h.Plan, "(unnamed)"), fmt.Sprintf("seed %d", h.Seed)}
 	if h.Class != "" {
-		parts = append(parts, string(h.Class))
+		parts = append(parts, h.Class.Label())
 	}
 	if p.run.Verdict != "" {
-		parts = append(parts, "result: "+p.run.Verdict)
+		parts = append(parts, "result: "+check.Verdict(p.run.Verdict).Label())
 	}
 	return strings.Join(parts, " · ")
 }
@@ -87,8 +88,12 @@ func (p *painter) calm() string {
 func (p *painter) others() string {
 	var parts []string
 	for _, kind := range []report.MarkKind{report.LostUpdate, report.StaleWrite, report.Note} {
+		noun := string(kind)
+		if kind == report.Note {
+			noun = "other finding"
+		}
 		if n := p.run.Count(kind); n > 0 {
-			parts = append(parts, words.Plural(n, string(kind)))
+			parts = append(parts, words.Plural(n, noun))
 		}
 	}
 	if len(parts) == 0 {

@@ -128,7 +128,7 @@ func TestAnOverlapIsRedAndNamesBothOwners(t *testing.T) {
 	assert.Equal(t, 6, reds, "the band, its two edges, its label, and the frames")
 	assert.Contains(t, texts(all, "seen")[0], `Lock "settle:2026-06-30" was held concurrently by client-1 and client-2`)
 	assert.Contains(t, texts(all, "seen")[0], "clock-jump on node 3 at 0.9 s")
-	assert.Equal(t, []string{"Plan node-clock-jump · seed 7 · out of model · result: unsafe by design, detected"}, texts(all, "title"))
+	assert.Equal(t, []string{"Plan node-clock-jump · seed 7 · assumption broken · result: expected violation"}, texts(all, "title"))
 }
 
 func TestRedIsForOverlapsOnly(t *testing.T) {
