@@ -335,8 +335,9 @@ func TestInspectWatchTellsWhoLives(t *testing.T) {
 	assert.Regexp(t, "EXTENDED\n.* yes\n", out)
 	require.NoError(t, lock.Release(t.Context()))
 	f.crashed(time.Hour)
-	_, out, _ = f.run("inspect", "-watch", "1s", name)
+	_, out, _ = f.run("inspect", "-watch", "2s", name)
 	assert.Regexp(t, "EXTENDED\n.* no\n", out)
+	assert.NotRegexp(t, "1h0m0s|59m59s", out, "the time left counts from the end of the watch")
 }
 
 func TestUnlockLetsTheNextInAfterTheDelay(t *testing.T) {

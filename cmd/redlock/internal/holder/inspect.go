@@ -119,11 +119,15 @@ func (i *inspection) watchAll(ctx context.Context, locks []*lock) error {
 		return err
 	}
 	defer g.close()
+	began := time.Now()
 	parallel.Each(locks, func(_ int, l *lock) {
 		if l.State == held || l.State == maybe {
 			i.watchLock(ctx, g, l)
 		}
 	})
+	for _, l := range locks {
+		l.age(time.Since(began))
+	}
 	return nil
 }
 

@@ -121,6 +121,15 @@ func (l *lock) setWaiters(n int, next string) {
 	}
 }
 
+// age subtracts elapsed from the time until the lock is free, unless its holder was seen to
+// extend it or the watch failed.
+func (l *lock) age(elapsed time.Duration) {
+	extended := l.Extended != nil && *l.Extended
+	if l.FreeInMS != nil && !extended && l.err == nil {
+		*l.FreeInMS = max(0, *l.FreeInMS-elapsed.Milliseconds())
+	}
+}
+
 // free returns when the lock is free at the latest, for people.
 func (l *lock) free(now time.Time) string {
 	switch {
