@@ -1,17 +1,16 @@
-// Command bench measures what a lock costs: commands on the servers by number of
-// nodes, time, throughput and memory, in good times and with nodes that fail. It
-// predicts by formula what can be predicted, and says where the servers counted
-// something else.
+// Command bench measures the cost of a lock: commands per node count, latency, throughput
+// and memory, with healthy and with faulty nodes. It checks the servers' command counts
+// against predictions and writes a report with charts to bench/out.
 //
-//	go run ./bench -quick    about two minutes, to see that all is as predicted
-//	go run ./bench           about twenty, for figures worth quoting
+//	go run ./bench -only commands   commands per node count, in a few seconds
+//	go run ./bench -quick           check every prediction, in about two minutes
+//	go run ./bench                  measure everything, in about 45 minutes
+//	go run ./bench -render FOLDER   rebuild the report from recorded data
 //	go run ./bench -only contention -before PROGRAM
-//	                         beside an earlier build of this command
-//	go run ./bench -render docs
-//	                         the page and its pictures anew, from recorded data
+//	                                compare with an earlier build of this command
 //
-// It exits with 0 if all is as predicted, 1 if something is not, 2 if it could
-// not measure.
+// The exit status is 0 if every prediction matched, 1 if a prediction was wrong, and 2 if a
+// scenario could not be measured.
 package main
 
 import (

@@ -1,11 +1,11 @@
-// Command peers measures this module's lock beside other Go clients for locks on
-// Redis, each configured as well as it can be, in one run, taking turns.
+// Command peers compares this module's client with other Go lock libraries for Redis. Every
+// comparison includes each library's best known configuration for that scenario, and the
+// clients alternate within each round.
 //
 //	cd bench/peers && GOWORK=off go run . -quick    a few minutes
-//	cd bench/peers && GOWORK=off go run .           over half an hour
+//	cd bench/peers && GOWORK=off go run .           about half an hour
 //
-// It is a module of its own, so that nobody who uses the lock downloads the
-// others.
+// It is a separate module so that users of the lock do not download the other libraries.
 package main
 
 import (
@@ -22,17 +22,25 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 )
 
-// The others: those that use a quorum of nodes, and those that use one.
 var (
-	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncShort, redsyncRueidis}
-	single  = []contender.Contender{rueidisLock, bsmLock}
-	peers   = slices.Concat(quorums, single)
+	// quorums lists the peers that use all nodes, and single the peers that use one.
+	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncPooled, redsyncShort, redsyncRueidis}
+	single  = []contender.Contender{rueidisLock, bsmLock, bsmPooled}
+
+	// tuned has the best configuration of each library and driver for many concurrent
+	// callers on healthy nodes.
+	tuned = []contender.Contender{redsyncPooled, redsyncRueidis, rueidisLock, bsmPooled}
+
+	// waiting has the configurations that compete under contention, where the retry delay
+	// matters more than the pool size.
+	waiting = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncRueidis, redsyncRueidisBackoff, rueidisLock, bsmLock}
+
+	// failing has the configurations for an outage. redsyncPooled is omitted because it
+	// differs from redsyncFailFast there only by longer timeouts.
+	failing = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncShort, redsyncRueidis}
 )
 
-// tuned has the best configuration of redsync for each of its two drivers.
-var tuned = []contender.Contender{redsyncPooled, redsyncRueidis}
-
-func init() { crowd.Serve(peers...) }
+func init() { crowd.Serve(waiting...) }
 
 func main() { os.Exit(run()) }
 
@@ -55,34 +63,29 @@ func run() (status int) {
 
 func scenarios() []scenario.Scenario {
 	ours, patient, limit := scenario.Ours, scenario.PatientOurs, scenario.Limit
-
-	list := func(first ...contender.Contender) func(more ...[]contender.Contender) []contender.Contender {
-		return func(more ...[]contender.Contender) []contender.Contender {
-			for _, m := range more {
-				first = append(first, m...)
-			}
-			return first
-		}
+	with := func(peers []contender.Contender, first ...contender.Contender) []contender.Contender {
+		return append(first, peers...)
 	}
+	all := slices.Concat(quorums, single)
 	const pairs, p50 = "pairs/s", "p50"
 	return []scenario.Scenario{
-		scenario.Price(list(patient)(quorums, single)),
-		scenario.Wire(list(patient)(quorums, single)...),
-		scenario.Throughput(list(limit, ours)(quorums, single), []scenario.Comparison{
-			{Of: ours.Name, To: redsyncDefault.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"16": 5, "128": 10}},
-			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"1": 1, "16": 3, "128": 4}},
-			{Of: ours.Name, To: limit.Name, Quantity: pairs, Relation: report.AtLeast, Aims: map[string]float64{"16": 0.8, "128": 0.8}},
-			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Aims: map[string]float64{"1": 0.7}},
-			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Aims: map[string]float64{"1": 1.1}},
+		scenario.Price(with(all, patient)),
+		scenario.Wire(with(all, patient)...),
+		scenario.Throughput(with(all, limit, ours), []scenario.Comparison{
+			{Of: ours.Name, To: redsyncDefault.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 5, "128": 10}},
+			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"1": 1, "16": 3, "128": 4}},
+			{Of: ours.Name, To: limit.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
+			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 0.7}},
+			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 1.1}},
 		}),
-		scenario.RTT(list(limit, ours)(tuned)),
-		scenario.Busy(list(limit, ours)(tuned)),
+		scenario.RTT(with(tuned, limit, ours)),
+		scenario.Busy(with(tuned, limit, ours)),
 		scenario.BusyJob,
-		scenario.Overload(list(limit, ours)(tuned)),
-		scenario.ServerPause(list(ours)(tuned)),
-		scenario.Faults(list(limit, ours)(quorums), []int{16}),
-		scenario.Outage(list(ours)(quorums)),
-		scenario.Contention([]contender.Contender{patient, redsyncDefault}, peers[1:]),
-		scenario.Hygiene(list(ours)(quorums, single)),
+		scenario.Overload(with(tuned, limit, ours)),
+		scenario.Faults(with(quorums, limit, ours), []int{16}),
+		scenario.Outage(with(failing, ours)),
+		scenario.Contention(patient, waiting...),
+		scenario.ServerPause(with(tuned, ours)),
+		scenario.Hygiene(with(slices.Concat(failing, []contender.Contender{rueidisLock, bsmLock}), ours)),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,7 +69,7 @@ func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	for _, c := range append([]contender.Contender{redsyncPooled}, peers...) {
+	for _, c := range slices.Concat(quorums, single, []contender.Contender{redsyncRueidisBackoff}) {
 		t.Run(c.Name, func(t *testing.T) { testPeer(t, soak.Begin(t), c) })
 	}
 }
@@ -130,7 +131,7 @@ func TestPricesAreMeasured(t *testing.T) {
 	}
 	for _, s := range sections[0].Samples {
 		if s.Quantity == "sent for a lock" && s.Param("N") == "1" && s.Median() != 2 {
-			t.Errorf("one node: %v", s.String())
+			t.Errorf("one node: %v", s)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 )
 
-// redsyncDefault is redsync as one gets it, over go-redis as one gets it.
+// redsyncDefault uses the default settings of redsync and go-redis.
 var redsyncDefault = contender.Contender{
 	Name: "redsync", Slow: true,
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
@@ -28,7 +28,7 @@ var redsyncDefault = contender.Contender{
 
 // redsyncFailFast does not wait for all nodes.
 var redsyncFailFast = contender.Contender{
-	Name: "redsync, fail-fast", Slow: true,
+	Name: "redsync, fail-fast", Slow: true, MaxWaiters: briskWaiters,
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		return openRedsync(addrs, overGoRedis(nil), redsync.WithFailFast(true), briskly), nil
 	},
@@ -45,7 +45,8 @@ var redsyncPooled = contender.Contender{
 	}), redsync.WithFailFast(true), redsync.WithTimeoutFactor(0.5), briskly), nil
 })
 
-// redsyncShort waits for no node longer than the Redlock page proposes.
+// redsyncShort uses a node timeout in the range that the Redlock specification suggests.
+// It reports an outage soonest.
 var redsyncShort = contender.Contender{
 	Name: "redsync, 10 ms timeouts",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
@@ -61,11 +62,22 @@ var redsyncShort = contender.Contender{
 
 const shortTimeout = 10 * time.Millisecond
 
-// redsyncRueidis is redsync's best form: fail-fast, over the client that sends
-// what many goroutines want as pipelines.
+// redsyncRueidis has the highest throughput, because rueidis pipelines concurrent commands.
 var redsyncRueidis = contender.Contender{
-	Name: "redsync, rueidis, fail-fast", Slow: true,
+	Name: "redsync, rueidis, fail-fast", Slow: true, MaxWaiters: briskWaiters,
 }.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	return openOverRueidis(addrs, config, redsync.WithFailFast(true), briskly)
+})
+
+// redsyncRueidisBackoff keeps redsync's default retry delay, which suits many waiters.
+var redsyncRueidisBackoff = contender.Contender{
+	Name: "redsync, rueidis, default backoff", Slow: true,
+	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
+		return openOverRueidis(addrs, nil, redsync.WithFailFast(true))
+	},
+}
+
+func openOverRueidis(addrs []string, config *tls.Config, opts ...redsync.Option) (contender.Client, error) {
 	var clients []rueidis.Client
 	var pools []redsyncredis.Pool
 	for _, addr := range addrs {
@@ -85,21 +97,25 @@ var redsyncRueidis = contender.Contender{
 		clients = append(clients, c)
 		pools = append(pools, redsyncrueidis.NewPool(rueidiscompat.NewAdapter(c)))
 	}
-	return &redsyncClient{redsync.New(pools...), []redsync.Option{redsync.WithFailFast(true), briskly}, func() error {
+	return &redsyncClient{redsync.New(pools...), opts, func() error {
 		for _, c := range clients {
 			c.Close()
 		}
 		return nil
 	}}, nil
-})
+}
 
-// briskly makes waiting callers look again as soon as this module's client
-// does at first; redsync's own pause is 50 to 250 ms.
+// briskWaiters is the most waiters with which briskly is competitive. With 128, the retries
+// overload the nodes and the default delay is several times faster.
+const briskWaiters = 16
+
+// briskly retries after 10 to 20 ms, like this module's first retry. The default delay of
+// redsync is 50 to 250 ms.
 var briskly = redsync.WithRetryDelayFunc(func(int) time.Duration {
 	return 10*time.Millisecond + rand.N(10*time.Millisecond)
 })
 
-// overGoRedis returns what makes a client of a server.
+// overGoRedis returns a constructor of go-redis clients with modified options.
 func overGoRedis(change func(*redis.Options)) func(addr string) *redis.Client {
 	return func(addr string) *redis.Client {
 		o := &redis.Options{Addr: addr}
@@ -170,7 +186,7 @@ func (l redsyncLock) Extend(ctx context.Context, _ time.Duration) error {
 
 func failed(ok bool, err error) error {
 	if ok {
-		return nil // at a quorum; err may tell of the others
+		return nil // a quorum succeeded; err may describe the other nodes
 	}
 	if err == nil {
 		err = errors.New("redsync: no quorum")

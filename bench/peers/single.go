@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"time"
 
 	"github.com/bsm/redislock"
@@ -12,26 +13,27 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 )
 
-// rueidisLock keeps one key on one server. It can use several keys on one
-// server or cluster, but not several servers that are independent. Waiters are
-// woken by the server instead of asking again.
+// rueidisLock keeps one key on one server. The library can use several keys on one server
+// or cluster, but not independent servers. The server notifies waiters, so they do not poll.
 var rueidisLock = contender.Contender{
 	Name: "rueidislock, one node", Nodes: 1,
-	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
-		l, err := rueidislock.NewLocker(rueidislock.LockerOption{
-			ClientOption: rueidis.ClientOption{InitAddress: addrs[:1], ForceSingleClient: true},
-			KeyMajority:  1,
-			KeyValidity:  10 * time.Minute, // more than any lock here is held
-			// Its default of 20 ms is an error for many goroutines on few cores.
-			TryNextAfter:   time.Second,
-			NoLoopTracking: true, // faster, with Redis 7.0.5 or later
-		})
-		if err != nil {
-			return nil, err
-		}
-		return rueidisClient{l}, nil
-	},
-}
+}.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	l, err := rueidislock.NewLocker(rueidislock.LockerOption{
+		ClientOption: rueidis.ClientOption{InitAddress: addrs[:1], ForceSingleClient: true, TLSConfig: config},
+		KeyMajority:  1,
+		KeyValidity:  10 * time.Minute, // longer than any lock is held here
+		// The default of 20 ms makes calls fail in an overloaded or CPU-bound process.
+		TryNextAfter:   queueTimeout,
+		NoLoopTracking: true, // faster, with Redis 7.0.5 or later
+	})
+	if err != nil {
+		return nil, err
+	}
+	return rueidisClient{l}, nil
+})
+
+// queueTimeout lets thousands of callers queue for a connection without failing.
+const queueTimeout = 15 * time.Second
 
 type rueidisClient struct{ locker rueidislock.Locker }
 
@@ -56,7 +58,7 @@ func (c rueidisClient) Wait(ctx context.Context, name string, _ time.Duration) (
 	return rueidisHeld(cancel), nil
 }
 
-// rueidisHeld is what releases.
+// rueidisHeld releases the lock when it is called.
 type rueidisHeld context.CancelFunc
 
 func (h rueidisHeld) Release(context.Context) error {
@@ -64,7 +66,7 @@ func (h rueidisHeld) Release(context.Context) error {
 	return nil
 }
 
-// bsmLock keeps one key on one server, and asks again.
+// bsmLock keeps one key on one server. Waiters poll.
 var bsmLock = contender.Contender{
 	Name: "bsm/redislock, one node", Nodes: 1,
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
@@ -72,6 +74,14 @@ var bsmLock = contender.Contender{
 		return &bsmClient{c, redislock.New(c)}, nil
 	},
 }
+
+// bsmPooled has a connection for each of 128 callers, like redsyncPooled.
+var bsmPooled = contender.Contender{
+	Name: "bsm/redislock, one node, pool of 128", Nodes: 1,
+}.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	c := redis.NewClient(&redis.Options{Addr: addrs[0], PoolSize: 128, PoolTimeout: queueTimeout, TLSConfig: config})
+	return &bsmClient{c, redislock.New(c)}, nil
+})
 
 type bsmClient struct {
 	redis *redis.Client

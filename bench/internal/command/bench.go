@@ -1,5 +1,5 @@
-// Package command is what the commands that measure have in common: flags,
-// progress, files and the exit status.
+// Package command implements what the benchmark commands share: flags, progress output,
+// result files and the verdict.
 package command
 
 import (
@@ -7,14 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
-	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/bench/internal/terminal"
 )
 
 // Exit statuses.
@@ -24,18 +25,20 @@ const (
 	NotMeasured = 2
 )
 
-// A Bench is a command that measures.
+// A Bench is a benchmark command.
 type Bench struct {
-	Name      string   // of its files
-	Use       string   // how it is called
-	Out       string   // the folder of results that nobody means to keep
-	Rounds    int      // how often what takes time is measured
-	Modules   []string // whose versions matter
+	Name      string   // base name of the result files
+	Use       string   // command line that runs it
+	Out       string   // default output folder
+	Rounds    int      // default number of rounds
+	Modules   []string // modules whose versions the report lists
 	Scenarios []scenario.Scenario
 }
 
-// Main runs the command and returns its exit status.
+// Main runs the command and returns its exit status. Results go to out, and progress and
+// errors go to progress. Both are wrapped at [terminal.Width] columns.
 func (b *Bench) Main(ctx context.Context, args []string, out, progress io.Writer) int {
+	out, progress = terminal.Writer(out), terminal.Writer(progress)
 	settings, err := b.parse(args, out)
 	switch {
 	case errors.Is(err, errHelp):
@@ -45,32 +48,25 @@ func (b *Bench) Main(ctx context.Context, args []string, out, progress io.Writer
 		return NotMeasured
 	}
 	if settings.render != "" {
-		return render(settings.render, progress)
+		return render(settings.render, out, progress)
 	}
-	// go-redis tells stderr of every failed dial; here they fail on purpose.
-	redis.SetLogger(silent{})
-	run, err := b.measure(ctx, settings, out, progress)
-	if err == nil {
-		err = report.Write(settings.out, b.Name, run)
-	}
-	if err != nil {
-		fmt.Fprintf(progress, "bench: could not measure: %v\n", err)
-		return NotMeasured
-	}
-	return verdict(run, settings.out, out)
+	// go-redis logs every failed dial, and the scenarios make dials fail on purpose.
+	logging.Disable()
+	return b.measure(ctx, settings, out, progress).print(out, progress)
 }
 
-// render renders recorded data and returns the exit status.
-func render(folder string, progress io.Writer) int {
+func render(folder string, out, progress io.Writer) int {
 	if err := report.Render(folder); err != nil {
 		fmt.Fprintf(progress, "bench: could not render: %v\n", err)
 		return NotMeasured
 	}
+	fmt.Fprintf(out, "Report: %s\n", report.Path(folder))
 	return AsPredicted
 }
 
-// measure runs the scenarios and shows what each has found.
-func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer) (*report.Run, error) {
+// measure runs the scenarios and saves the results after each, so that a later failure or
+// interrupt loses nothing. It continues after a scenario fails.
+func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer) outcome {
 	env := scenario.NewEnv(s.nodes, s.quick, s.rounds, progress)
 	if s.before != "" {
 		env.Before = []contender.Contender{contender.Before(s.before)}
@@ -78,53 +74,45 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 	run := &report.Run{
 		Command: s.command, Date: time.Now().UTC().Truncate(time.Second),
 		Machine: report.ThisMachine(), Versions: report.Versions(b.Modules...),
-		Nodes: string(s.nodes), Quick: s.quick,
+		Nodes: string(s.nodes), Quick: s.quick, Unfinished: names(s.scenarios),
 	}
+	o := outcome{run: run}
 	began := time.Now()
 	for _, which := range s.scenarios {
 		sections, err := env.Run(ctx, which)
+		if ctx.Err() != nil {
+			o.errs = append(o.errs, fmt.Errorf("%s: interrupted", which.Name))
+			break
+		}
 		if err != nil {
-			return nil, err
+			fmt.Fprintf(progress, "bench: scenario %s failed; details follow at the end\n", which.Name)
+			o.errs = append(o.errs, err)
+			continue
 		}
-		for i := range sections {
-			if len(sections[i].Samples) == 0 {
-				continue
-			}
-			if err := sections[i].Text(out); err != nil {
-				return nil, err
-			}
-			run.Sections = append(run.Sections, sections[i])
+		run.Unfinished = slices.DeleteFunc(run.Unfinished, func(name string) bool { return name == which.Name })
+		run.Took = time.Since(began).Round(time.Second).String()
+		if err := b.record(run, sections, s.out, out); err != nil {
+			o.errs = append(o.errs, err)
+			break
 		}
+		o.report = report.Path(s.out)
 	}
-	run.Took = time.Since(began).Round(time.Second).String()
-	return run, nil
+	return o
 }
 
-// verdict says how the run ended, and returns the exit status.
-func verdict(run *report.Run, folder string, out io.Writer) int {
-	fmt.Fprintf(out, "took %s; files are in %s\n", run.Took, folder)
-	if run.Nodes == string(fleet.Embedded) {
-		fmt.Fprintln(out, "the nodes were inside this process: only counts mean anything")
+// record adds a scenario's sections to the run, prints them and saves the run.
+func (b *Bench) record(run *report.Run, sections []report.Section, folder string, out io.Writer) error {
+	for _, section := range sections {
+		if len(section.Samples) == 0 {
+			continue
+		}
+		run.Sections = append(run.Sections, section)
+		if err := section.Text(out); err != nil {
+			return err
+		}
 	}
-	if run.Quick {
-		fmt.Fprintln(out, "a quick run: times are too short to be quoted")
+	if err := report.Write(folder, b.Name, run); err != nil {
+		return fmt.Errorf("writing the report: %w", err)
 	}
-	for _, line := range run.Missed() {
-		fmt.Fprintf(out, "missed the aim: %s\n", line)
-	}
-	failures := run.Failures()
-	for _, line := range failures {
-		fmt.Fprintf(out, "DIFFERENT: %s\n", line)
-	}
-	checked := run.Checked()
-	if len(failures) > 0 {
-		fmt.Fprintf(out, "%d of %d predictions are wrong\n", len(failures), checked)
-		return Different
-	}
-	fmt.Fprintf(out, "all %d predictions are right\n", checked)
-	return AsPredicted
+	return nil
 }
-
-type silent struct{}
-
-func (silent) Printf(context.Context, string, ...any) {}

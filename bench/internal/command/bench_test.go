@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -42,17 +43,17 @@ func TestStatusIsZeroIfAllIsAsPredicted(t *testing.T) {
 	status, out, progress := run(t, measures(3), "-out", folder, "-quick")
 	assert.Equal(t, 0, status, out)
 	assert.Contains(t, out, "The only one")
-	assert.Contains(t, out, "all 1 predictions are right")
+	assert.Contains(t, out, "PASS: 1 of 1 predictions matched.")
 	assert.Contains(t, progress, "measuring")
 	page, err := os.ReadFile(filepath.Join(folder, "benchmarks.md"))
 	require.NoError(t, err)
-	assert.Contains(t, string(page), "A quick run")
+	assert.Contains(t, string(page), "a quick run")
 }
 
 func TestStatusIsOneIfTheServersCountedSomethingElse(t *testing.T) {
 	status, out, _ := run(t, measures(4))
 	assert.Equal(t, 1, status)
-	assert.Contains(t, out, "DIFFERENT: The only one: commands: 4, want = 3")
+	assert.Contains(t, out, "Wrong prediction: The only one: commands: 4 [predicted = 3]")
 }
 
 func TestStatusIsTwoIfItCouldNotMeasure(t *testing.T) {
@@ -69,7 +70,7 @@ func TestStatusIsTwoIfTheFilesCannotBeWritten(t *testing.T) {
 	assert.Contains(t, progress, "could not measure")
 }
 
-func TestRenderWritesThePageAnewAndMeasuresNothing(t *testing.T) {
+func TestRenderRebuildsTheReportAndMeasuresNothing(t *testing.T) {
 	folder := t.TempDir()
 	status, _, _ := run(t, measures(3), "-out", folder)
 	require.Equal(t, 0, status)
@@ -99,7 +100,7 @@ func TestWrongArgumentsAreNamed(t *testing.T) {
 		{[]string{"-rounds", "-1"}, "-rounds -1"},
 		{[]string{"-rounds", "x"}, "rounds"},
 		{[]string{"-nodes", "moon"}, "moon"},
-		{[]string{"-only", "two"}, `"two"; there are: one`},
+		{[]string{"-only", "two"}, `"two"; choose from: one`},
 		{[]string{"-out", ""}, "-out"},
 	} {
 		status, out, progress := run(t, measures(3), c.args...)
@@ -110,10 +111,80 @@ func TestWrongArgumentsAreNamed(t *testing.T) {
 	}
 }
 
+// transcript runs scenarios named a, b, c and so on in an empty working directory. It returns
+// the exit status and the lines of both output streams, and checks their width.
+func transcript(ctx context.Context, t *testing.T, args []string, runs ...func(context.Context, *scenario.Env) error) (int, []string) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	b := command.Bench{Name: "client", Use: "go run ./bench", Out: "out", Rounds: 1}
+	for i, do := range runs {
+		b.Scenarios = append(b.Scenarios, scenario.Scenario{Name: string(rune('a' + i)), Title: strings.Repeat("title ", 30), Run: do})
+	}
+	var both bytes.Buffer
+	status := b.Main(ctx, args, &both, &both)
+	lines := strings.Split(strings.TrimSuffix(both.String(), "\n"), "\n")
+	for _, line := range lines {
+		assert.LessOrEqual(t, len(line), 100, line)
+	}
+	return status, lines
+}
+
+func fails(message string) func(context.Context, *scenario.Env) error {
+	return func(_ context.Context, e *scenario.Env) error {
+		e.Say("%s", message)
+		return errors.New(message)
+	}
+}
+
+func TestOutputFitsTheTerminalAndEndsWithOneVerdict(t *testing.T) {
+	long, page := strings.Repeat("x", 150), filepath.Join("out", "benchmarks.md")
+	for _, c := range []struct {
+		args []string
+		do   func(context.Context, *scenario.Env) error
+		want string
+	}{
+		{nil, measures(3), "PASS: 1 of 1 predictions matched. Report: " + page},
+		{nil, measures(4), "FAIL: 1 of 1 predictions were wrong. Report: " + page},
+		{nil, fails("no servers"), "ERROR: could not measure: a: no servers. No report."},
+		{nil, fails(long), "ERROR: could not measure; the reason is above. No report."},
+		{nil, fails("two\nlines"), "ERROR: could not measure; the reason is above. No report."},
+		{[]string{"-out", long}, measures(3), "PASS: 1 of 1 predictions matched."},
+	} {
+		_, lines := transcript(t.Context(), t, c.args, c.do)
+		assert.Equal(t, c.want, lines[len(lines)-1])
+		assert.NotRegexp(t, "PASS|FAIL|ERROR", strings.Join(lines[:len(lines)-1], " "))
+	}
+	transcript(t.Context(), t, []string{"-h"}, measures(3))
+	transcript(t.Context(), t, []string{"-only", long}, measures(3))
+}
+
+func TestMissedTargetIsCountedButPasses(t *testing.T) {
+	status, lines := transcript(t.Context(), t, nil, measures(3), func(_ context.Context, e *scenario.Env) error {
+		e.Add(report.Sample{Quantity: "p50", Rounds: []float64{2}, Want: report.Target(report.AtMost, 1)})
+		return nil
+	})
+	assert.Equal(t, 0, status)
+	assert.Contains(t, lines[len(lines)-2], "0 met, 1 missed")
+}
+
+func TestFinishedScenariosSurviveAFailureAndAnInterrupt(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	status, _ := transcript(ctx, t, nil, measures(3), fails("broken"), measures(3), func(ctx context.Context, e *scenario.Env) error {
+		interrupt()
+		return measures(4)(ctx, e)
+	}, measures(3))
+	assert.Equal(t, 2, status)
+	page, err := os.ReadFile(report.Path("out"))
+	require.NoError(t, err)
+	assert.Contains(t, string(page), "Unfinished scenarios: b, d, e.")
+	assert.Contains(t, string(page), "2 checked, 0 wrong")
+}
+
 func TestHelpNamesFlagsAndScenarios(t *testing.T) {
 	status, out, _ := run(t, measures(3), "-h")
 	assert.Equal(t, 0, status)
-	for _, want := range []string{"-quick", "-rounds", "-out", "-only", "-nodes", "-render", "-before", "one", "The only one", "Exit status"} {
+	for _, want := range []string{"-quick", "-rounds", "-out", "-only", "-nodes", "-render", "-before", "one", "The only one", "exit status 2"} {
 		assert.Contains(t, out, want)
 	}
 }

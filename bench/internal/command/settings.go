@@ -12,12 +12,12 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 )
 
-// errHelp: help was asked for and shown.
+// errHelp is returned after the help text was printed.
 var errHelp = errors.New("help")
 
-// settings are what the flags say.
+// settings holds the parsed flags.
 type settings struct {
-	command   string // that says the same
+	command   string // the command line, for the report
 	quick     bool
 	rounds    int
 	out       string
@@ -32,13 +32,13 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	s := settings{command: strings.Join(append([]string{b.Use}, args...), " ")}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.BoolVar(&s.quick, "quick", false, "a short run: all predictions are checked, times are too short to be quoted")
-	flags.IntVar(&s.rounds, "rounds", 0, fmt.Sprintf("measure what takes time `n` times; medians are shown (default %d, with -quick 1)", b.Rounds))
-	flags.StringVar(&s.out, "out", b.Out, "write benchmarks.md, tables, data and pictures into this `folder`")
-	flags.StringVar(&s.render, "render", "", "measure nothing: draw the pictures and write the page anew from the data in this `folder`, such as docs")
-	nodes := flags.String("nodes", string(fleet.Best()), "\"process\": redis-server processes; \"embedded\": nodes in this process, for counts only")
-	flags.StringVar(&s.before, "before", "", "in contention, measure also the client of an earlier build of this command, a `program`")
-	only := flags.String("only", "", "run only these scenarios, a `list` such as commands,hygiene")
+	flags.BoolVar(&s.quick, "quick", false, "check the predictions in a short run; timings are not reliable")
+	flags.IntVar(&s.rounds, "rounds", 0, fmt.Sprintf("repeat each timed measurement `n` times (default %d, or 1 with -quick)", b.Rounds))
+	flags.StringVar(&s.out, "out", b.Out, "write the report (benchmarks.md), charts and data to this `folder`")
+	flags.StringVar(&s.render, "render", "", "rebuild the report and charts from the data in this `folder`, without measuring")
+	nodes := flags.String("nodes", string(fleet.Best()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
+	flags.StringVar(&s.before, "before", "", "in the contention scenario, also measure this earlier build of the `program`")
+	only := flags.String("only", "", "run only these scenarios, a comma-separated `list`")
 	err := flags.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -47,7 +47,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	case err != nil:
 		return s, err
 	case flags.NArg() > 0:
-		return s, fmt.Errorf("there are no arguments, only flags: %q", flags.Args())
+		return s, fmt.Errorf("unexpected arguments %q; this command takes only flags", flags.Args())
 	case s.rounds < 0 || s.rounds > 100:
 		return s, fmt.Errorf("-rounds %d, want 1 to 100", s.rounds)
 	case s.out == "":
@@ -67,7 +67,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	return s, err
 }
 
-// choose returns the scenarios of a list, in their own order; all for "".
+// choose returns the listed scenarios in report order, or all of them for an empty list.
 func (b *Bench) choose(list string) ([]scenario.Scenario, error) {
 	if list == "" {
 		return b.Scenarios, nil
@@ -81,15 +81,15 @@ func (b *Bench) choose(list string) ([]scenario.Scenario, error) {
 	}
 	for _, name := range wanted {
 		if !slices.ContainsFunc(chosen, func(s scenario.Scenario) bool { return s.Name == name }) {
-			return nil, fmt.Errorf("-only: there is no scenario %q; there are: %s", name, strings.Join(b.names(), ", "))
+			return nil, fmt.Errorf("-only: unknown scenario %q; choose from: %s", name, strings.Join(names(b.Scenarios), ", "))
 		}
 	}
 	return chosen, nil
 }
 
-func (b *Bench) names() []string {
+func names(scenarios []scenario.Scenario) []string {
 	var names []string
-	for _, s := range b.Scenarios {
+	for _, s := range scenarios {
 		names = append(names, s.Name)
 	}
 	return names
@@ -98,7 +98,9 @@ func (b *Bench) names() []string {
 func (b *Bench) help(flags *flag.FlagSet, w io.Writer) {
 	fmt.Fprintf(w, `usage: %s [flags]
 
-Measures locks on Redis servers that it starts itself. Scenarios:
+Starts local Redis nodes, benchmarks locks on them and writes a report.
+
+Scenarios:
 `, b.Use)
 	for _, s := range b.Scenarios {
 		fmt.Fprintf(w, "  %-13s %s\n", s.Name, s.Title)
@@ -107,8 +109,14 @@ Measures locks on Redis servers that it starts itself. Scenarios:
 	flags.SetOutput(w)
 	flags.PrintDefaults()
 	fmt.Fprintf(w, `
-Tables go to standard output, what is being done to standard error.
-Exit status: 0 all is as predicted, 1 something is not, 2 it could not measure
-(go run itself exits with 1 then, and says "exit status 2").
+Tables go to standard output, and progress and errors to standard error. Results are saved
+after each scenario. The last line is the verdict:
+
+  PASS   exit status 0  every predicted count matched
+  FAIL   exit status 1  a predicted count was wrong
+  ERROR  exit status 2  a scenario could not be measured
+
+Performance targets depend on the machine, so a missed target does not affect the verdict.
+"go run" prints a nonzero exit status and then exits with 1.
 `)
 }

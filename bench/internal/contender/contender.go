@@ -1,5 +1,5 @@
-// Package contender gives lock clients one face, so that all go through the same
-// scenarios.
+// Package contender defines a common interface for lock clients, so that all of them run
+// the same scenarios.
 package contender
 
 import (
@@ -53,14 +53,17 @@ type Contender struct {
 	// Connections is how many connections it keeps to a node; 0: it depends.
 	Connections int
 
-	// Fragile says that it is no client for servers that fail.
+	// MaxWaiters excludes the client from contention cases with more waiters. Zero means
+	// no limit. Set it only if another configuration of the library does better there.
+	MaxWaiters int
+
+	// Fragile marks a client that cannot handle a node that is down.
 	Fragile bool
 
-	// Slow says that it waits for seconds for a node that fails: quick runs
-	// leave that out.
+	// Slow marks a client that waits seconds for a faulty node. Quick runs skip those cases.
 	Slow bool
 
-	// Ours is this module's client, of which something is predicted.
+	// Ours marks this module's client, to which predictions and targets apply.
 	Ours bool
 
 	// Program is an earlier build of this program, whose own client this is.
@@ -96,7 +99,7 @@ func Before(program string) Contender {
 	return Contender{Name: report.Ours + ", before", Program: program}
 }
 
-// Raw is package raw: the limit.
+// Raw is the raw-socket baseline.
 func Raw() Contender {
 	return Contender{Name: report.Limit, Fragile: true, Open: func(_ context.Context, addrs []string) (Client, error) {
 		f, err := raw.Dial(addrs)
@@ -125,7 +128,7 @@ func (c ours) Wait(ctx context.Context, name string, ttl time.Duration) (Lock, e
 	return l, nil
 }
 
-// closeTimeout bounds the wait for what a client still has to say to the nodes.
+// closeTimeout bounds the wait for a client's pending requests.
 const closeTimeout = 5 * time.Second
 
 func (c ours) Close() error {

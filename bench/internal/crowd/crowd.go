@@ -1,4 +1,4 @@
-// Package crowd lets many wait for one lock: goroutines, clients, and processes.
+// Package crowd runs goroutines, clients and processes that contend for one lock.
 package crowd
 
 import (

@@ -66,7 +66,7 @@ func serve(c *contender.Contender, argument string) (err error) {
 		defer client.Close()
 		w, ok := client.(contender.Waiter)
 		if !ok {
-			return errors.New("it cannot wait for a lock")
+			return errors.New("the client does not support waiting for a lock")
 		}
 		waiters = append(waiters, slices.Repeat([]contender.Waiter{w}, who.Goroutines)...)
 	}

@@ -1,6 +1,5 @@
-// Package fleet runs the Redis nodes that a benchmark is about, and counts on
-// them what a client did: redis-server processes, or nodes inside this process
-// on a machine that has no redis-server.
+// Package fleet runs the Redis nodes of a benchmark and counts the commands that they
+// receive. The nodes are redis-server processes, or embedded in this process.
 package fleet
 
 import (

@@ -1,5 +1,5 @@
-// Package load makes goroutines do the same thing again and again, and measures
-// how long it takes and what it costs.
+// Package load runs a function repeatedly in many goroutines and measures its latency,
+// CPU time and allocations.
 package load
 
 import (

@@ -1,45 +1,59 @@
 package report
 
-// A chart says how a section becomes a picture: a line for each client, a column
-// for each value of a circumstance.
+// A chart describes how to draw a section: a row for each client, and a column for each
+// value of a parameter.
 type chart struct {
 	section string
-	finding finding // the title
-	about   string  // what the marks are
-	columns string  // the circumstance that the columns differ in
-	alone   string  // the one that lines differ in without clients to compare; "": no picture then
-	only    []Param // of several clients, only this is shown
-	to      string  // the quantity that is written, and where its mark ends
-	from    string  // the one where the mark begins, on a logarithmic scale; "": at zero
+	title   string
+	about   string  // subtitle
+	columns string  // parameter whose values are the columns
+	rows    string  // parameter whose values are the rows if there is one client; empty for no chart
+	only    []Param // with several clients, restricts the samples shown
+	to      string  // quantity at which a bar ends, printed beside the bar
+	from    string  // quantity at which a bar starts on a log scale; empty for linear bars from zero
 }
 
-// charts are the pictures of a run.
 var charts = []chart{
 	{
-		section: "commands", finding: commandsFinding, columns: "N", alone: "what", to: "total",
-		about: "Commands that all nodes together carried out.",
+		section: "commands", columns: "N", rows: "what", to: "total",
+		title: "Commands per lock, by node count",
+		about: "Commands executed, summed over all nodes.",
 	},
 	{
-		section: "price", finding: priceFinding, columns: "N", to: "sent for a lock",
-		about: "Commands sent to all nodes together to acquire and release a lock.",
+		section: "price", columns: "N", to: "sent for a lock",
+		title: "Commands to acquire and release a lock, by node count",
+		about: "Commands sent, summed over all nodes. Lower is better.",
 	},
 	{
-		section: "throughput", finding: throughputFinding, columns: "goroutines", to: "pairs/s",
-		about: "Locks acquired and released per second, on five nodes. Raw sockets show what the wire allows.",
+		section: "throughput", columns: "goroutines", to: "pairs/s",
+		title: "Throughput without contention",
+		about: "Locks acquired and released per second, on five nodes unless noted. Higher is better.",
 	},
 	{
-		section: "faults", finding: faultsFinding, columns: "fault", from: "p50", to: "p99",
+		section: "faults", columns: "fault", from: "p50", to: "p99",
 		only:  []Param{{"step", "acquire"}, {"goroutines", "16"}},
-		about: "Time to acquire a lock with one of five nodes in trouble, 16 goroutines: median (dot) to 99th percentile (figure).",
+		title: "Acquire latency with one faulty node out of five",
+		about: "From the median (dot) to the 99th percentile (number), with 16 goroutines. Lower is better.",
 	},
 	{
-		section: "contention", finding: contentionFinding, columns: "hold", alone: "waiters", to: "of the ideal",
-		only:  []Param{{"waiters", "16"}},
-		about: "Part of the time in which somebody holds the lock, on five nodes. Ideal is one hold right after another: 100 %.",
+		section: "outage", columns: "three are", from: "first error", to: "first error",
+		title: "Time to the first error with three faulty nodes out of five",
+		about: "Lower is better.",
 	},
 	{
-		section: "availability", finding: availabilityFinding, columns: "each node down", alone: "N",
-		from: "without, a year", to: "without, a year",
-		about: "Time per year in which no lock can be had, if nodes fail independently of each other.",
+		section: "contention", columns: "waiters", rows: "hold", to: "locks/s",
+		only:  []Param{{"hold", "2ms"}},
+		title: "Throughput of one contended lock",
+		about: "Acquisitions per second, on five local nodes and with a 2 ms hold unless noted. Higher is better.",
+	},
+	{
+		section: "contention-far", columns: "waiters", to: "locks/s",
+		title: "Throughput of one contended lock with a 10 ms round trip",
+		about: "Acquisitions per second with a 2 ms hold, on five nodes unless noted. Higher is better.",
+	},
+	{
+		section: "availability", columns: "each node down", rows: "N", from: "without, a year", to: "without, a year",
+		title: "Expected time per year without a quorum, by node count",
+		about: "Computed for nodes that fail independently. Lower is better.",
 	},
 }

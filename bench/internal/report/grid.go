@@ -5,26 +5,27 @@ import (
 	"slices"
 )
 
-// A grid is what a chart shows of a section.
+// A grid holds the values that a chart shows.
 type grid struct {
-	lines, columns []string
-	marks          map[cell]mark
-	tenfold        bool // the scale is logarithmic
+	rows, columns []string
+	bars          map[cell]bar
+	logScale      bool
+	spread        bool // some bar has a whisker
 }
 
-type cell struct{ line, column string }
+type cell struct{ row, column string }
 
-// A mark goes from one value to another, which is written beside it.
-type mark struct {
-	from, to float64
-	text     string
+type bar struct {
+	from, to  float64
+	low, high float64 // range of the rounds; linear scale only
+	text      string
 }
 
 // grid arranges the samples that the chart shows.
 func (c *chart) grid(s *Section) *grid {
-	g := &grid{marks: map[cell]mark{}, tenfold: c.from != ""}
+	g := &grid{bars: map[cell]bar{}, logScale: c.from != ""}
 	several := len(s.subjects()) > 1
-	if !several && c.alone == "" {
+	if !several && c.rows == "" {
 		return g
 	}
 	for i := range s.Samples {
@@ -32,9 +33,9 @@ func (c *chart) grid(s *Section) *grid {
 		if len(m.Rounds) == 0 || m.Quantity != c.from && m.Quantity != c.to || several && !m.under(c.only) {
 			continue
 		}
-		at := cell{m.Subject, P(c.columns, m.Param(c.columns)).words()}
+		at := cell{m.Subject, s.phrase(P(c.columns, m.Param(c.columns)))}
 		if !several {
-			at.line = P(c.alone, m.Param(c.alone)).words()
+			at.row = s.phrase(P(c.rows, m.Param(c.rows)))
 		}
 		g.add(at, m, c)
 	}
@@ -42,35 +43,39 @@ func (c *chart) grid(s *Section) *grid {
 }
 
 func (g *grid) add(at cell, m *Sample, c *chart) {
-	if !slices.Contains(g.lines, at.line) {
-		g.lines = append(g.lines, at.line)
+	if !slices.Contains(g.rows, at.row) {
+		g.rows = append(g.rows, at.row)
 	}
 	if !slices.Contains(g.columns, at.column) {
 		g.columns = append(g.columns, at.column)
 	}
-	k := g.marks[at]
+	b := g.bars[at]
 	if m.Quantity == c.from {
-		k.from = m.Median()
+		b.from = m.Median()
 	}
 	if m.Quantity == c.to {
-		k.to, k.text = m.Median(), m.value()
+		b.to, b.text = m.Median(), m.value()
 	}
-	g.marks[at] = k
+	if !g.logScale {
+		b.low, b.high = m.Spread()
+		g.spread = g.spread || b.low != b.high
+	}
+	g.bars[at] = b
 }
 
-// scale returns the values at the ends of a column.
+// scale returns the values at the two ends of a column.
 func (g *grid) scale() (least, most float64) {
-	most = 1e-9 // values are divided by it
-	for _, k := range g.marks {
-		most = max(most, k.to)
+	most = 1e-9 // not zero, because values are divided by it
+	for _, b := range g.bars {
+		most = max(most, b.to, b.high)
 	}
-	if !g.tenfold {
+	if !g.logScale {
 		return 0, most
 	}
 	least = most
-	for _, k := range g.marks {
-		if k.from > 0 {
-			least = min(least, k.from)
+	for _, b := range g.bars {
+		if b.from > 0 {
+			least = min(least, b.from)
 		}
 	}
 	return math.Pow10(int(math.Ceil(math.Log10(least))) - 1), most

@@ -6,76 +6,58 @@ import (
 	"strings"
 )
 
-// pageHead says how to read the page, below its summary.
-const pageHead = `This page is written by ` + "`go run ./bench -out docs` and `cd bench/peers && GOWORK=off go run . -out ../../docs`" + `; nobody edits it.
-A cell is the median of the rounds, with the least and the greatest of them in brackets where they differ.
-Compare within one table only: its clients and cases took turns in one run. The servers ran on the same machine as the clients, so absolute figures say little about yours: run the command there.
-What each number of nodes is good for is in [choosing.md](choosing.md).
+const pageHead = `# Benchmark report
+
+This file is generated from the JSON files in ` + "`benchmarks/`. To rebuild it, run `go run ./bench -render FOLDER`" + `.
+
+- A cell shows the median of the rounds, with the minimum and maximum in parentheses if they differ. In per-node columns, the range is over the nodes.
+- A **prediction** is a count that must hold on any machine. A wrong prediction fails the run.
+- A **target** is a performance goal for an idle machine. A missed target does not fail the run.
+- A **pair** is one acquisition and its release. **Raw sockets** is a baseline that sends the lock's commands without a client library.
+- Compare figures only within a table. The clients and servers shared one machine, so absolute figures will differ on yours.
 
 `
 
-// titles say what a run is about.
 var titles = map[string]string{
-	"client": "The client",
-	"peers":  "Beside other clients",
+	"client": "Client benchmarks",
+	"peers":  "Comparison with other libraries",
 }
 
-// summary writes the run's findings.
-func (r *Run) summary(b *bytes.Buffer, name string, pictures []picture) {
-	findings := make([]string, len(pictures))
-	for i, p := range pictures {
-		findings[i] = p.title
-	}
-	title := titles[name]
-	r.warn(b)
-	list(b, fmt.Sprintf("[%s](#%s), in short:", title, strings.ReplaceAll(strings.ToLower(title), " ", "-")), findings)
-}
-
-// page writes the run's part of the page.
-func (r *Run) page(b *bytes.Buffer, name string, pictures []picture) {
+// page writes the run's part of the report.
+func (r *Run) page(b *bytes.Buffer, name string, images []image) {
 	fmt.Fprintf(b, "## %s\n\n", titles[name])
-	r.warn(b)
+	for _, caveat := range r.Caveats() {
+		fmt.Fprintf(b, "**%s**\n\n", caveat)
+	}
 	r.facts(b, name)
-	list(b, "**Not as predicted:**", r.Failures())
-	list(b, "Aims that this run missed:", r.Missed())
+	list(b, "Wrong predictions", r.Failures())
 	for i := range r.Sections {
 		s := &r.Sections[i]
 		if len(s.Samples) == 0 {
 			continue
 		}
 		fmt.Fprintf(b, "### %s\n\n", s.Title)
-		for _, p := range pictures {
-			if p.section == s.Name {
-				fmt.Fprintf(b, "![%s](%s/%s)\n\n", p.title, folderName, p.file)
+		for _, im := range images {
+			if im.section == s.Name {
+				fmt.Fprintf(b, "![%s](%s/%s)\n\n", im.title, folderName, im.file)
 			}
 		}
 		fmt.Fprintf(b, "%s\n\n%s\n", s.About, s.table(true).markdown())
 	}
+	if wins := r.wins(); len(wins.rows) > 0 {
+		fmt.Fprintf(b, "### Where other libraries win\n\n%s\n\n%s\n", aboutWins, wins.markdown())
+	}
+	list(b, "Missed targets", r.Missed())
 }
 
-// warn says what the run's figures are not worth.
-func (r *Run) warn(b *bytes.Buffer) {
-	if r.Quick {
-		b.WriteString("**A quick run, to see that all works: its times are not worth quoting.**\n\n")
-	}
-	if r.Nodes != "process" {
-		b.WriteString("**There was no redis-server, and the nodes ran inside the client's process: only counts mean anything.**\n\n")
+// list writes a heading and a bullet list, or nothing if there are no items.
+func list(b *bytes.Buffer, heading string, items []string) {
+	if len(items) > 0 {
+		fmt.Fprintf(b, "### %s\n\n- %s\n\n", heading, strings.Join(items, "\n- "))
 	}
 }
 
-// list writes lines below a head, nothing without lines.
-func list(b *bytes.Buffer, head string, lines []string) {
-	if len(lines) == 0 {
-		return
-	}
-	fmt.Fprintf(b, "%s\n\n", head)
-	for _, line := range lines {
-		fmt.Fprintf(b, "- %s\n", line)
-	}
-	b.WriteString("\n")
-}
-
-// facts writes what the figures depend on.
+// facts writes the run's environment and totals.
 func (r *Run) facts(b *bytes.Buffer, name string) {
 	t := table{head: []string{"", ""}}
 	fact := func(what, value string) {
@@ -91,8 +73,9 @@ func (r *Run) facts(b *bytes.Buffer, name string) {
 	m := r.Machine
 	fact("machine", strings.Join([]string{m.Processor, fmt.Sprint(m.Cores, " cores"), m.Memory}, ", "))
 	fact("system", m.System)
-	fact("mean load before the run", m.Load)
+	fact("load average before the run", m.Load)
 	fact("predictions", fmt.Sprintf("%d checked, %d wrong", r.Checked(), len(r.Failures())))
+	fact("targets", fmt.Sprintf("%d checked, %d missed", r.Targets(), len(r.Missed())))
 	fact("data", fmt.Sprintf("[JSON](%[1]s/%[2]s.json), [benchstat](%[1]s/%[2]s.txt)", folderName, name))
 	b.WriteString(t.markdown() + "\n")
 }

@@ -11,16 +11,16 @@ import (
 	"gonum.org/v1/plot/vg/vgimg"
 )
 
-// Sizes of a picture, in points, and dots an inch.
+// Chart dimensions are in points, and the resolution is in dots per inch.
 const (
 	width      = 720 * vg.Length(1)
 	margin     = 12 * vg.Length(1)
 	gap        = 14 * vg.Length(1) // between columns
-	top        = 66 * vg.Length(1) // for the title and what is below it
+	top        = 66 * vg.Length(1) // for the title, subtitle and column headers
 	lineHeight = 20 * vg.Length(1)
 	thickness  = 12 * vg.Length(1) // of a bar
-	aside      = 8 * vg.Length(1)  // from a mark to its value
-	nameSize   = 10 * vg.Length(1) // of letters
+	aside      = 8 * vg.Length(1)  // between a bar and its value
+	nameSize   = 10 * vg.Length(1) // font size
 	valueSize  = 9 * vg.Length(1)
 	resolution = 144
 )
@@ -30,22 +30,22 @@ type painter struct {
 	*grid
 	*vgimg.Canvas
 	height      vg.Length
-	left, step  vg.Length // where the first column begins, and from one to the next
-	reach       vg.Length // from the beginning of a column to the end of its longest mark
-	least, most float64   // the values there
+	left, step  vg.Length // start of the first column, and distance between columns
+	reach       vg.Length // length of the longest bar
+	least, most float64   // values at the ends of the scale
 }
 
-// newPainter divides the picture. Names have room to the left of the marks, and
-// values to the right: nothing can collide, whatever was measured.
+// newPainter lays out the chart. It reserves the measured width of the row names to the
+// left of the bars and of the values to the right, so that text cannot collide.
 func newPainter(g *grid) *painter {
-	p := &painter{grid: g, height: top + vg.Length(len(g.lines))*lineHeight + margin}
+	p := &painter{grid: g, height: top + vg.Length(len(g.rows))*lineHeight + margin}
 	p.Canvas = vgimg.NewWith(vgimg.UseWH(width, p.height), vgimg.UseDPI(resolution), vgimg.UseBackgroundColor(color.White))
 	p.least, p.most = g.scale()
 	names, values := vg.Length(0), vg.Length(0)
-	for _, line := range g.lines {
+	for _, line := range g.rows {
 		names = max(names, wide(line, nameSize, true))
 	}
-	for _, k := range g.marks {
+	for _, k := range g.bars {
 		values = max(values, wide(k.text, valueSize, false))
 	}
 	p.left = margin + names + gap
@@ -54,58 +54,69 @@ func newPainter(g *grid) *painter {
 	return p
 }
 
-// paint paints the grid below a title; clients are all of the run.
+// paint draws the grid below a title. clients lists every client of the run.
 func (p *painter) paint(title, about string, clients []string) *vgimg.Canvas {
-	if p.tenfold {
-		about += " Each grey line is ten times the one before."
+	if p.logScale {
+		about += " Log scale: grid lines are a factor of 10 apart."
+	}
+	if p.spread {
+		about += " Whiskers: range of the rounds."
 	}
 	p.write(title, margin, 22, 14, true, ink)
-	p.write(about, margin, 38, nameSize, false, quiet)
+	p.write(about, margin, 38, nameSize, false, muted)
+	headerSize := nameSize
+	for _, column := range p.columns {
+		headerSize = min(headerSize, nameSize*(p.step-gap)/wide(column, nameSize, true))
+	}
 	for i, column := range p.columns {
 		x := p.left + vg.Length(i)*p.step
-		p.write(column, x, top-6, nameSize, true, ink)
+		p.write(column, x, top-6, headerSize, true, ink)
 		p.rule(x)
 	}
-	for i, line := range p.lines {
-		p.line(line, top+(vg.Length(i)+0.5)*lineHeight, colourOf(line, clients))
+	for i, line := range p.rows {
+		p.row(line, top+(vg.Length(i)+0.5)*lineHeight, colorOf(line, clients))
 	}
 	return p.Canvas
 }
 
-// line paints a line of the grid with its middle at y.
-func (p *painter) line(name string, y vg.Length, shade color.Color) {
+// row draws a row of the grid centered at y.
+func (p *painter) row(name string, y vg.Length, shade color.Color) {
 	p.write(name, margin, y+3.5, nameSize, name == Ours, ink)
 	for i, column := range p.columns {
-		k, ok := p.marks[cell{name, column}]
+		k, ok := p.bars[cell{name, column}]
 		if !ok {
 			continue
 		}
 		x := p.left + vg.Length(i)*p.step
 		from, to := x+p.place(k.from), x+p.place(k.to)
 		p.SetColor(shade)
-		if p.tenfold {
+		if p.logScale {
 			p.box(from, to, y, thickness/3)
 			p.dot(from, y)
 		} else {
 			p.box(from, to, y, thickness)
 		}
-		p.write(k.text, max(from, to)+aside, y+3, valueSize, false, ink)
+		if k.low != k.high {
+			p.SetColor(ink)
+			p.box(x+p.place(k.low), x+p.place(k.high), y, 1)
+		}
+		p.write(k.text, max(from, to, x+p.place(k.high))+aside, y+3, valueSize, false, ink)
 	}
 }
 
-// rule paints the lines on which the marks of the column at x are read.
+// rule draws the grid lines of the column at x.
 func (p *painter) rule(x vg.Length) {
 	p.SetColor(hairline)
 	middle, long := (top+p.height-margin)/2, p.height-margin-top
 	p.box(x-0.5, x+0.5, middle, long)
-	for v := p.least * 10; p.tenfold && v <= p.most; v *= 10 {
+	for v := p.least * 10; p.logScale && v <= p.most; v *= 10 {
 		p.box(x+p.place(v)-0.5, x+p.place(v)+0.5, middle, long)
 	}
 }
 
-// place returns how far from the beginning of its column v is.
+// place returns the distance of v from the start of its column.
 func (p *painter) place(v float64) vg.Length {
-	if p.tenfold {
+	if p.logScale {
 		return p.reach * vg.Length(math.Log(max(v, p.least)/p.least)/math.Log(p.most/p.least))
 	}
 	return p.reach * vg.Length(v/p.most)
@@ -125,15 +136,14 @@ func (p *painter) box(from, to, y, thick vg.Length) {
 
 func (p *painter) dot(x, y vg.Length) {
 	var path vg.Path
-	centre := vg.Point{X: x, Y: p.height - y}
-	path.Move(centre.Add(vg.Point{X: thickness / 3}))
-	path.Arc(centre, thickness/3, 0, 2*math.Pi)
+	center := vg.Point{X: x, Y: p.height - y}
+	path.Move(center.Add(vg.Point{X: thickness / 3}))
+	path.Arc(center, thickness/3, 0, 2*math.Pi)
 	path.Close()
 	p.Fill(path)
 }
 
-// write writes s on the base line y, smaller than size if it would not fit into
-// the picture.
+// write draws s on the baseline y, and shrinks it if it would not fit.
 func (p *painter) write(s string, x, y, size vg.Length, bold bool, shade color.Color) {
 	p.SetColor(shade)
 	size *= min(1, (width-margin-x)/wide(s, size, bold))

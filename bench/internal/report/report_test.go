@@ -2,6 +2,7 @@ package report_test
 
 import (
 	"flag"
+	"fmt"
 	"image"
 	"image/png"
 	"os"
@@ -51,7 +52,7 @@ func aRun() *report.Run {
 				{Subject: "redlock", Case: g(128), Quantity: "pairs/s", Unit: report.Rate, Rounds: []float64{52000, 51000, 53000}},
 				{Subject: "raw sockets", Case: g(1), Quantity: "pairs/s", Unit: report.Rate, Rounds: []float64{5000, 5000, 5000}},
 				{Subject: "raw sockets", Case: g(128), Quantity: "pairs/s", Unit: report.Rate, Rounds: []float64{65000, 64000, 66000}},
-				{Subject: "redlock", Case: g(128), Quantity: "pairs/s / raw sockets", Unit: report.Ratio, Rounds: []float64{0.8, 0.7, 0.9}, Want: report.Aim(report.AtLeast, 0.85)},
+				{Subject: "redlock", Case: g(128), Quantity: "pairs/s / raw sockets", Unit: report.Ratio, Rounds: []float64{0.8, 0.7, 0.9}, Want: report.Target(report.AtLeast, 0.85)},
 			}},
 			{Name: "faults", Title: "Faults", About: "What went wrong.", Samples: faults()},
 		},
@@ -84,7 +85,7 @@ func TestRunIsWrittenForPeopleAndPrograms(t *testing.T) {
 	}
 }
 
-func TestPicturesAreNotCutOffAndOldOnesGo(t *testing.T) {
+func TestChartsAreNotCutOffAndStaleChartsAreRemoved(t *testing.T) {
 	folder := t.TempDir()
 	stale := filepath.Join(folder, "benchmarks", "client-gone.png")
 	require.NoError(t, os.MkdirAll(filepath.Dir(stale), 0o777))
@@ -101,20 +102,20 @@ func TestPicturesAreNotCutOffAndOldOnesGo(t *testing.T) {
 	for _, file := range files {
 		f, err := os.Open(file)
 		require.NoError(t, err)
-		picture, err := png.Decode(f)
+		chart, err := png.Decode(f)
 		require.NoError(t, err, file)
 		require.NoError(t, f.Close())
-		assert.Greater(t, picture.Bounds().Dx(), 800, file)
-		assert.Equal(t, picture.Bounds().Inset(20), inked(picture).Union(picture.Bounds().Inset(20)), "%s: something is painted at the edge", file)
+		assert.Greater(t, chart.Bounds().Dx(), 800, file)
+		assert.Equal(t, chart.Bounds().Inset(20), inked(chart).Union(chart.Bounds().Inset(20)), "%s: something is painted at the edge", file)
 	}
 }
 
 // inked returns the bounds of all that is not white.
-func inked(picture image.Image) image.Rectangle {
+func inked(chart image.Image) image.Rectangle {
 	var ink image.Rectangle
-	for y := range picture.Bounds().Dy() {
-		for x := range picture.Bounds().Dx() {
-			if r, g, b, _ := picture.At(x, y).RGBA(); r&g&b != 0xffff {
+	for y := range chart.Bounds().Dy() {
+		for x := range chart.Bounds().Dx() {
+			if r, g, b, _ := chart.At(x, y).RGBA(); r&g&b != 0xffff {
 				ink = ink.Union(image.Rect(x, y, x+1, y+1))
 			}
 		}
@@ -152,29 +153,88 @@ func TestPageShowsTheLatestRunOfEachName(t *testing.T) {
 	peers := aRun()
 	peers.Command = "cd bench/peers && go run ."
 	require.NoError(t, report.Write(folder, "peers", peers))
-	assert.NotContains(t, page(), "## The client")
+	assert.NotContains(t, page(), "## Client benchmarks")
 	require.NoError(t, report.Write(folder, "client", aRun()))
-	assert.Contains(t, page(), "## The client")
-	assert.Contains(t, page(), "## Beside other clients")
+	assert.Contains(t, page(), "## Client benchmarks")
+	assert.Contains(t, page(), "## Comparison with other libraries")
 	assert.Contains(t, page(), "benchmarks/peers-throughput.png")
 }
 
-func TestPageSaysWhatItsFiguresAreNotWorth(t *testing.T) {
-	folder := t.TempDir()
-	run := aRun()
-	run.Quick, run.Nodes = true, "embedded"
-	require.NoError(t, report.Write(folder, "client", run))
-	text, err := os.ReadFile(filepath.Join(folder, "benchmarks.md"))
-	require.NoError(t, err)
-	assert.Contains(t, string(text), "not worth quoting")
-	assert.Contains(t, string(text), "only counts mean anything")
+func TestReportStatesTheLimitsOfItsFigures(t *testing.T) {
+	for want, change := range map[string]func(*report.Run){
+		"timings are not reliable":      func(r *report.Run) { r.Quick = true },
+		"only counts are meaningful":    func(r *report.Run) { r.Nodes = "embedded" },
+		"Unfinished scenarios: outage.": func(r *report.Run) { r.Unfinished = []string{"outage"} },
+	} {
+		run := aRun()
+		assert.Empty(t, run.Caveats())
+		change(run)
+		assert.Contains(t, pageOf(t, run), want)
+	}
 }
 
-func TestRunTellsWhatIsDifferentFromWhatIsMissed(t *testing.T) {
+func pageOf(t *testing.T, run *report.Run) string {
+	t.Helper()
+	folder := t.TempDir()
+	require.NoError(t, report.Write(folder, "client", run))
+	text, err := os.ReadFile(report.Path(folder))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestReportListsTheBestConfigurationOfEachLibraryThatWins(t *testing.T) {
+	s := report.Section{Name: "overload", Title: "Overload"}
+	for i, client := range []string{"slow", "redlock", "a", "a, tuned", "b", "raw sockets", "redlock, before"} {
+		params := []report.Param{report.P("goroutines", 8)}
+		s.Samples = append(s.Samples,
+			report.Sample{Subject: client, Case: params, Quantity: "pairs/s", Unit: report.Rate, Rounds: []float64{float64(i)}},
+			report.Sample{Subject: client, Case: params, Quantity: "peak MiB", Rounds: []float64{float64(i)}},
+		)
+	}
+	_, wins, _ := strings.Cut(pageOf(t, &report.Run{Sections: []report.Section{s}}), "### Where other libraries win")
+	assert.Equal(t, `| Overload | 8 goroutines | pairs/s | 1 | a, tuned | 3 |
+| Overload | 8 goroutines | pairs/s | 1 | b | 4 |
+| Overload | 8 goroutines | peak MiB | 1 | slow | 0 |
+
+`, wins[strings.Index(wins, "| Overload"):])
+}
+
+func TestWideTableIsSplitAndKeepsEveryValue(t *testing.T) {
+	s := report.Section{Name: "wide", Title: "Wide"}
+	for i := range 30 {
+		s.Samples = append(s.Samples, report.Sample{Subject: "redlock", Quantity: fmt.Sprint("a long column header ", i), Rounds: []float64{float64(100 + i)}})
+	}
+	var b strings.Builder
+	require.NoError(t, s.Text(&b))
+	var values []string
+	for line := range strings.Lines(b.String()) {
+		assert.LessOrEqual(t, len(line)-1, 100, line)
+		if row, ok := strings.CutPrefix(line, "  redlock"); ok {
+			values = append(values, strings.Fields(row)...)
+		}
+	}
+	require.Len(t, values, 30)
+	assert.Equal(t, "129", values[29])
+}
+
+func TestTerminalShowsMeasuredBesidePredicted(t *testing.T) {
+	var b strings.Builder
+	require.NoError(t, aRun().Sections[0].Text(&b))
+	assert.Equal(t, `
+Commands
+                      measured  predicted
+  nodes  case            total      total           per node
+  3      lock, alone         6          6  2 [predicted = 2]
+  5      lock, alone        10         10
+
+`, b.String())
+}
+
+func TestRunSeparatesWrongPredictionsFromMissedTargets(t *testing.T) {
 	run := aRun()
 	assert.Equal(t, 3, run.Checked())
 	require.Len(t, run.Failures(), 1)
-	assert.Equal(t, "Commands: N 3, what lock, alone, one node: 2 (2 to 3), want = 2", run.Failures()[0])
+	assert.Equal(t, "Commands: 3 nodes, lock, alone, per node: 2 (2 to 3) [predicted = 2]", run.Failures()[0])
 	require.Len(t, run.Missed(), 1)
 	assert.Contains(t, run.Missed()[0], "0.800x")
 }

@@ -2,26 +2,30 @@ package report
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
 // A Run is one execution of a benchmark command.
 type Run struct {
-	Command  string    `json:"command"` // that repeats it
+	Command  string    `json:"command"` // reproduces the run
 	Date     time.Time `json:"date"`
 	Took     string    `json:"took"`
 	Machine  Machine   `json:"machine"`
 	Nodes    string    `json:"nodes"`    // "process" or "embedded"
-	Versions []Param   `json:"versions"` // of everything that matters
-	Quick    bool      `json:"quick"`    // too short for times to be worth anything
+	Versions []Param   `json:"versions"` // of Go, the libraries and the server
+	Quick    bool      `json:"quick"`    // too short for reliable timings
 	Sections []Section `json:"sections"`
+
+	// Unfinished names the requested scenarios that failed or did not run to the end.
+	Unfinished []string `json:"unfinished,omitempty"`
 }
 
 // A Section is what one scenario measured.
 type Section struct {
 	Name    string   `json:"name"`
 	Title   string   `json:"title"`
-	About   string   `json:"about"` // what was done, for people
+	About   string   `json:"about"` // describes the method
 	Samples []Sample `json:"samples"`
 }
 
@@ -64,18 +68,36 @@ func distinct(names []string) []string {
 	return all
 }
 
-// Failures returns the samples that are not as predicted and have to be, a line
-// each.
-func (r *Run) Failures() []string { return r.lines((*Sample).Fails) }
-
-// Missed returns the aims that were missed, a line each.
-func (r *Run) Missed() []string {
-	return r.lines(func(s *Sample) bool { return s.Want != nil && s.Want.Aim && !s.Met() })
+// Caveats returns sentences that limit how the run's figures can be used.
+func (r *Run) Caveats() []string {
+	var caveats []string
+	if len(r.Unfinished) > 0 {
+		caveats = append(caveats, "The run is incomplete. Unfinished scenarios: "+strings.Join(r.Unfinished, ", ")+".")
+	}
+	if r.Nodes != "process" {
+		caveats = append(caveats, "The nodes were embedded in the benchmark process, so only counts are meaningful.")
+	} else if r.Quick {
+		caveats = append(caveats, "This was a quick run: counts are valid, but timings are not reliable.")
+	}
+	return caveats
 }
 
-// Checked returns how many predictions were checked, aims left out.
+// Failures describes each wrong prediction on one line.
+func (r *Run) Failures() []string { return r.lines((*Sample).Fails) }
+
+// Missed describes each missed target on one line.
+func (r *Run) Missed() []string {
+	return r.lines(func(s *Sample) bool { return s.Want != nil && s.Want.Target && !s.Met() })
+}
+
+// Checked returns the number of predictions.
 func (r *Run) Checked() int {
-	return len(r.lines(func(s *Sample) bool { return s.Want != nil && !s.Want.Aim }))
+	return len(r.lines(func(s *Sample) bool { return s.Want != nil && !s.Want.Target }))
+}
+
+// Targets returns the number of targets.
+func (r *Run) Targets() int {
+	return len(r.lines(func(s *Sample) bool { return s.Want != nil && s.Want.Target }))
 }
 
 func (r *Run) lines(which func(*Sample) bool) []string {
@@ -83,7 +105,7 @@ func (r *Run) lines(which func(*Sample) bool) []string {
 	for i := range r.Sections {
 		for j := range r.Sections[i].Samples {
 			if s := &r.Sections[i].Samples[j]; which(s) {
-				lines = append(lines, r.Sections[i].Title+": "+s.String())
+				lines = append(lines, r.Sections[i].describe(s))
 			}
 		}
 	}

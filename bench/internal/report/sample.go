@@ -1,24 +1,23 @@
-// Package report holds what a benchmark has measured and writes it: for people,
-// for programs, and as pictures.
+// Package report stores benchmark results and renders them as terminal tables, a Markdown
+// report, PNG charts, JSON and benchstat input.
 package report
 
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
-// A Sample is one quantity, measured once a round.
+// A Sample is one quantity, measured once per round.
 type Sample struct {
-	Subject  string    `json:"subject,omitempty"` // the client; "" where there is only one
-	Case     []Param   `json:"case,omitempty"`    // under which circumstances
-	Quantity string    `json:"quantity"`          // "p50", "commands a pair"
+	Subject  string    `json:"subject,omitempty"` // the client; empty if the scenario has only one
+	Case     []Param   `json:"case,omitempty"`    // parameters of the measurement
+	Quantity string    `json:"quantity"`          // a stable key, such as "p50"; see labels
 	Unit     Unit      `json:"unit"`
 	Rounds   []float64 `json:"rounds"`
-	Want     *Want     `json:"want,omitempty"` // what it has to be; nil: anything
+	Want     *Want     `json:"want,omitempty"` // nil if there is no prediction or target
 }
 
-// A Param is a circumstance: "N" is "5".
+// A Param is a parameter of a measurement, such as the node count.
 type Param struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -27,33 +26,13 @@ type Param struct {
 // P makes a Param.
 func P(name string, value any) Param { return Param{name, fmt.Sprint(value)} }
 
-// phrases say how people call a circumstance.
-var phrases = map[string]string{
-	"N": "%s nodes", "goroutines": "%s goroutines", "waiters": "%s waiting",
-	"hold": "held for %s", "each node down": "each node down %s of the time",
-}
-
-// words returns p as people call it.
-func (p Param) words() string {
-	phrase, ok := phrases[p.Name]
-	if !ok {
-		return p.Value
-	}
-	words := fmt.Sprintf(phrase, p.Value)
-	if p.Value == "1" {
-		return strings.TrimSuffix(words, "s")
-	}
-	return words
-}
-
-// A Want is a prediction.
+// A Want is a prediction or a target.
 type Want struct {
 	Relation Relation `json:"relation"`
 	Value    float64  `json:"value"`
 
-	// Aim says that it is a goal for a quiet machine: to miss it is worth a
-	// line, and does not make the run fail.
-	Aim bool `json:"aim,omitempty"`
+	// Target marks a performance goal for an idle machine. Missing it does not fail the run.
+	Target bool `json:"aim,omitempty"`
 }
 
 // A Relation is how a measured value compares with a prediction.
@@ -72,8 +51,8 @@ func Equals(v float64) *Want { return &Want{Relation: Exactly, Value: v} }
 // Max predicts that a value is not exceeded.
 func Max(v float64) *Want { return &Want{Relation: AtMost, Value: v} }
 
-// Aim is what is to be reached on a quiet machine.
-func Aim(r Relation, v float64) *Want { return &Want{Relation: r, Value: v, Aim: true} }
+// Target returns a performance goal for an idle machine.
+func Target(r Relation, v float64) *Want { return &Want{Relation: r, Value: v, Target: true} }
 
 // met reports whether v is as predicted.
 func (w *Want) met(v float64) bool {
@@ -87,8 +66,7 @@ func (w *Want) met(v float64) bool {
 	}
 }
 
-// Median returns the middle of the rounds, the mean of the middle two where
-// their number is even, and 0 where there are none.
+// Median returns the median of the rounds, or 0 if there are none.
 func (s *Sample) Median() float64 {
 	sorted := slices.Sorted(slices.Values(s.Rounds))
 	n := len(sorted)
@@ -102,7 +80,7 @@ func (s *Sample) Median() float64 {
 	}
 }
 
-// Spread returns the least and the greatest of the rounds.
+// Spread returns the minimum and maximum of the rounds.
 func (s *Sample) Spread() (low, high float64) {
 	if len(s.Rounds) == 0 {
 		return 0, 0
@@ -110,13 +88,13 @@ func (s *Sample) Spread() (low, high float64) {
 	return slices.Min(s.Rounds), slices.Max(s.Rounds)
 }
 
-// Met reports whether the sample is as predicted: every round, or for an aim the
-// median.
+// Met reports whether the sample meets its Want. A prediction must hold in every round,
+// and a target applies to the median.
 func (s *Sample) Met() bool {
 	switch {
 	case s.Want == nil:
 		return true
-	case s.Want.Aim:
+	case s.Want.Target:
 		return s.Want.met(s.Median())
 	}
 	for _, v := range s.Rounds {
@@ -128,9 +106,9 @@ func (s *Sample) Met() bool {
 }
 
 // Fails reports whether the run fails because of the sample.
-func (s *Sample) Fails() bool { return !s.Met() && !s.Want.Aim }
+func (s *Sample) Fails() bool { return !s.Met() && !s.Want.Target }
 
-// Param returns the value of a circumstance, or "".
+// Param returns the value of a parameter, or "".
 func (s *Sample) Param(name string) string {
 	for _, p := range s.Case {
 		if p.Name == name {
@@ -140,29 +118,10 @@ func (s *Sample) Param(name string) string {
 	return ""
 }
 
-// under reports whether s was measured under all these circumstances.
+// under reports whether s has all the given parameters.
 func (s *Sample) under(all []Param) bool {
 	return !slices.ContainsFunc(all, func(p Param) bool { return !slices.Contains(s.Case, p) })
 }
 
-// value returns the median as it is written.
+// value returns the formatted median.
 func (s *Sample) value() string { return s.Unit.Format(s.Median()) }
-
-// String is the sample on one line.
-func (s *Sample) String() string {
-	var b strings.Builder
-	for _, p := range s.Case {
-		fmt.Fprintf(&b, "%s %s, ", p.Name, p.Value)
-	}
-	if s.Subject != "" {
-		fmt.Fprintf(&b, "%s, ", s.Subject)
-	}
-	fmt.Fprintf(&b, "%s: %s", s.Quantity, s.value())
-	if low, high := s.Spread(); low != high {
-		fmt.Fprintf(&b, " (%s to %s)", s.Unit.Format(low), s.Unit.Format(high))
-	}
-	if s.Want != nil {
-		fmt.Fprintf(&b, ", want %s %s", s.Want.Relation, s.Unit.Format(s.Want.Value))
-	}
-	return b.String()
-}

@@ -25,7 +25,7 @@ func TestMedianAndSpread(t *testing.T) {
 	}
 }
 
-func TestPredictionHoldsForEveryRoundAndAnAimForTheMedian(t *testing.T) {
+func TestPredictionHoldsForEveryRoundAndATargetForTheMedian(t *testing.T) {
 	for _, c := range []struct {
 		rounds     []float64
 		want       *report.Want
@@ -37,9 +37,9 @@ func TestPredictionHoldsForEveryRoundAndAnAimForTheMedian(t *testing.T) {
 		{[]float64{2, 1}, report.Max(2), true, false},
 		{[]float64{2, 2.5}, report.Max(2), false, true},
 		{nil, report.Max(2), false, true}, // nothing was measured
-		{[]float64{1, 2, 9}, report.Aim(report.AtMost, 2), true, false},
-		{[]float64{1, 3, 9}, report.Aim(report.AtMost, 2), false, false},
-		{[]float64{1, 3, 9}, report.Aim(report.AtLeast, 3), true, false},
+		{[]float64{1, 2, 9}, report.Target(report.AtMost, 2), true, false},
+		{[]float64{1, 3, 9}, report.Target(report.AtMost, 2), false, false},
+		{[]float64{1, 3, 9}, report.Target(report.AtLeast, 3), true, false},
 	} {
 		s := report.Sample{Rounds: c.rounds, Want: c.want}
 		assert.Equal(t, c.met, s.Met(), "%v %v", c.rounds, c.want)

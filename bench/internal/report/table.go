@@ -2,119 +2,88 @@ package report
 
 import (
 	"fmt"
-	"io"
+	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
-// A table is a section's samples: a line for each subject and case, a column for
-// each quantity.
+// A table has a row for each case and client, and a column for each quantity.
 type table struct {
 	head []string
 	rows [][]string
+	keys int // number of leading columns that identify a row
 }
 
-// table arranges the samples. spread: cells say how far the rounds lie apart.
+// table arranges the samples. If spread is set, cells include the range of the rounds.
 func (s *Section) table(spread bool) table {
-	var t table
-	rows := map[string]int{}
-	columns := map[string]int{}
-	var params []string
-	subjects := false
-	for i := range s.Samples {
-		m := &s.Samples[i]
-		subjects = subjects || m.Subject != ""
-		for _, p := range m.Case {
-			if _, ok := columns[p.Name]; !ok {
-				columns[p.Name] = len(params)
-				params = append(params, p.Name)
-			}
+	samples := s.withPredictions()
+	var params, quantities []string
+	for i := range samples {
+		for _, p := range samples[i].Case {
+			params = append(params, p.Name)
 		}
+		quantities = append(quantities, samples[i].Quantity)
 	}
-	t.head = append(t.head, params...)
-	if subjects {
-		t.head = append(t.head, "client")
+	params, quantities = distinct(params), distinct(quantities)
+	columns := slices.Clone(params)
+	clients := len(s.subjects()) > 0
+	if clients {
+		columns = append(columns, "client")
 	}
-	first := len(t.head) // the first column with a quantity
-	quantities := map[string]int{}
-	for i := range s.Samples {
-		m := &s.Samples[i]
-		column, ok := quantities[m.Quantity]
-		if !ok {
-			column = len(t.head)
-			quantities[m.Quantity] = column
-			t.head = append(t.head, m.Quantity)
-		}
+	t := table{keys: len(columns)}
+	for _, key := range append(columns, quantities...) {
+		t.head = append(t.head, s.label(key))
+	}
+	rows := map[string][]string{}
+	for i := range samples {
+		m := &samples[i]
 		key := fmt.Sprint(m.Subject, m.Case)
-		row, ok := rows[key]
-		if !ok {
-			row = len(t.rows)
-			rows[key] = row
-			var labels []string
-			for _, p := range params {
-				labels = append(labels, m.Param(p))
+		if rows[key] == nil {
+			row := make([]string, len(t.head))
+			for j, name := range params {
+				row[j] = s.label(m.Param(name))
 			}
-			if subjects {
-				labels = append(labels, m.Subject)
+			if clients {
+				row[len(params)] = m.Subject
 			}
-			t.rows = append(t.rows, labels[:first:first])
+			rows[key], t.rows = row, append(t.rows, row)
 		}
-		for len(t.rows[row]) <= column {
-			t.rows[row] = append(t.rows[row], "")
-		}
-		t.rows[row][column] = m.cell(spread)
-	}
-	for i := range t.rows {
-		for len(t.rows[i]) < len(t.head) {
-			t.rows[i] = append(t.rows[i], "")
-		}
+		rows[key][t.keys+slices.Index(quantities, m.Quantity)] = m.cell(spread)
 	}
 	return t
 }
 
-// cell is the sample in its table.
+const predictedTotal = "predicted total"
+
+// withPredictions returns the samples with each predicted total after the measured total.
+// The data files store a prediction in the Want of its sample instead.
+func (s *Section) withPredictions() []Sample {
+	var samples []Sample
+	for _, m := range s.Samples {
+		samples = append(samples, m)
+		if m.Quantity == "total" && m.Want != nil {
+			m.Quantity, m.Rounds, m.Want = predictedTotal, []float64{m.Want.Value}, nil
+			samples = append(samples, m)
+		}
+	}
+	return samples
+}
+
+// cell returns the sample's median, followed by the prediction or target if it was not met.
 func (s *Sample) cell(spread bool) string {
 	c := s.value()
-	if low, high := s.Spread(); spread && low != high {
-		c += fmt.Sprintf(" (%s-%s)", s.Unit.bare(low), s.Unit.bare(high))
+	if low, high := s.Spread(); spread && s.Unit.Format(low) != s.Unit.Format(high) {
+		c += fmt.Sprintf(" (%s to %s)", s.Unit.Format(low), s.Unit.Format(high))
 	}
 	if !s.Met() {
-		c += fmt.Sprintf(" [want %s %s]", s.Want.Relation, s.Unit.Format(s.Want.Value))
+		kind := "predicted"
+		if s.Want.Target {
+			kind = "target"
+		}
+		c += fmt.Sprintf(" [%s %s %s]", kind, s.Want.Relation, s.Unit.Format(s.Want.Value))
 	}
 	return c
 }
 
-// bare is Format without what is the same for the number beside it.
-func (u Unit) bare(v float64) string {
-	if u == Time {
-		return u.Format(v)
-	}
-	return strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(u.Format(v), "x"), " %"), " B")
-}
-
-// Text writes the section for a terminal.
-func (s *Section) Text(w io.Writer) error {
-	t := s.table(false)
-	widths := make([]int, len(t.head))
-	for _, row := range append([][]string{t.head}, t.rows...) {
-		for i, cell := range row {
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", s.Title)
-	for _, row := range append([][]string{t.head}, t.rows...) {
-		line := ""
-		for i, cell := range row {
-			line += "  " + cell + strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell))
-		}
-		b.WriteString(strings.TrimRight(line, " ") + "\n")
-	}
-	_, err := io.WriteString(w, b.String()+"\n")
-	return err
-}
-
-// markdown is the table for a page.
 func (t table) markdown() string {
 	var b strings.Builder
 	line := func(cells []string) {

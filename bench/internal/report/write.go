@@ -11,16 +11,19 @@ import (
 	"slices"
 )
 
-// pageName is the page's file, and the folder for all else lies beside it.
+// pageName is the report's file name. Data and charts go into folderName beside it.
 const (
 	pageName   = "benchmarks.md"
 	folderName = "benchmarks"
 )
 
-// Names are the runs that a page shows, in its order.
+// Path returns the location of the report in an output folder.
+func Path(folder string) string { return filepath.Join(folder, pageName) }
+
+// Names lists the runs that a report can contain, in order.
 var Names = []string{"client", "peers"}
 
-// Write writes a run's data into a folder, and renders all that is there:
+// Write writes a run's data into a folder, and renders every run in that folder:
 //
 //	benchmarks.md
 //	benchmarks/NAME.json, NAME.txt (lines for benchstat), NAME-*.png
@@ -43,11 +46,11 @@ func Write(folder, name string, r *Run) error {
 	return Render(folder)
 }
 
-// Render draws the pictures and writes the page of the runs whose data are in a
-// folder. The data stay as they are.
+// Render rebuilds the charts and the report from the data in a folder, which it leaves
+// unchanged.
 func Render(folder string) error {
 	dir := filepath.Join(folder, folderName)
-	var summary, sections bytes.Buffer
+	var sections bytes.Buffer
 	for _, name := range Names {
 		r, err := read(filepath.Join(dir, name+".json"))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -56,25 +59,24 @@ func Render(folder string) error {
 		if err != nil {
 			return err
 		}
-		if err := removePictures(dir, name); err != nil {
+		if err := removeCharts(dir, name); err != nil {
 			return err
 		}
-		pictures, err := r.draw(dir, name)
+		images, err := r.draw(dir, name)
 		if err != nil {
 			return err
 		}
-		r.summary(&summary, name, pictures)
-		r.page(&sections, name, pictures)
+		r.page(&sections, name, images)
 	}
 	if sections.Len() == 0 {
-		return fmt.Errorf("there are no data of a run in %s", dir)
+		return fmt.Errorf("no benchmark data in %s", dir)
 	}
-	page := slices.Concat([]byte("# Benchmarks\n\n"), summary.Bytes(), []byte(pageHead), sections.Bytes())
-	return os.WriteFile(filepath.Join(folder, pageName), page, 0o666)
+	page := slices.Concat([]byte(pageHead), sections.Bytes())
+	return os.WriteFile(Path(folder), page, 0o666)
 }
 
-// removePictures removes those of a run: it may have had other scenarios.
-func removePictures(dir, name string) error {
+// removeCharts removes a run's charts, because an earlier run may have had other scenarios.
+func removeCharts(dir, name string) error {
 	old, err := filepath.Glob(filepath.Join(dir, name+"-*.png"))
 	if err != nil {
 		return err

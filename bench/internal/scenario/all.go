@@ -10,7 +10,7 @@ import (
 
 // Ours is the client with its defaults. PatientOurs has a long node timeout, for
 // scenarios whose command counts a single timeout would change.
-// Limit is what no client can beat.
+// Limit is the raw-socket baseline.
 var (
 	Ours        = contender.Redlock(report.Ours, 0)
 	PatientOurs = contender.Redlock(report.Ours, time.Second)
@@ -25,7 +25,7 @@ var All = []Scenario{
 	Bounds,
 	Wire(PatientOurs),
 	Throughput([]contender.Contender{Limit, Ours}, []Comparison{
-		{Of: Ours.Name, To: Limit.Name, Quantity: "pairs/s", Relation: report.AtLeast, Aims: map[string]float64{"16": 0.8, "128": 0.8}},
+		{Of: Ours.Name, To: Limit.Name, Quantity: "pairs/s", Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
 		{Of: Ours.Name, To: Limit.Name, Quantity: "p50"},
 	}),
 	RTT([]contender.Contender{Limit, Ours}),
@@ -36,7 +36,7 @@ var All = []Scenario{
 	Seldom([]contender.Contender{Limit, Ours}),
 	Faults([]contender.Contender{Ours}, []int{1, 16, 128}),
 	Outage([]contender.Contender{Ours}),
-	Contention([]contender.Contender{PatientOurs}, nil),
+	Contention(PatientOurs),
 	Hygiene([]contender.Contender{Ours}),
 	Held,
 	Availability,

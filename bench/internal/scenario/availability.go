@@ -16,13 +16,13 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Down are the parts of time for which a node is down that the tables show.
+// Down lists the fractions of time for which each node is down.
 var Down = []float64{0.001, 0.01}
 
-// Available is the closed form: the part of time in which at least a quorum of n
-// nodes is up, if each is down for a part of time, independently.
+// Available returns the probability that a quorum of n nodes is up, if each node is
+// independently down with the given probability.
 func Available(n int, down float64) float64 {
-	lacking := 0.0 // summed from the smallest: 1 minus it keeps its digits
+	lacking := 0.0 // summed from the smallest term, to limit rounding error
 	for failed := n; failed > n-quorum.Majority(n); failed-- {
 		lacking += choose(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
 	}
@@ -38,16 +38,16 @@ func choose(n, k int) float64 {
 	return c
 }
 
-// Availability compares the closed form with what the client does.
+// Availability compares the predicted availability with the behavior of the client.
 var Availability = Scenario{
 	Name:  "availability",
-	Title: "Availability, by number of nodes",
-	About: "The part of time in which a lock can be had, if every node is down for a part of time, independently of the others. " +
-		"Closed form: the probability that a quorum is up. The rest is measured, with the client on nodes in memory: with every set of nodes down, and again hung, each set weighted with its probability; " +
-		"and in many attempts with nodes down at random. \"Wrong\" counts outcomes other than: a lock exactly where a quorum is up.",
+	Title: "Availability by node count",
+	About: "Availability is the fraction of time in which a lock can be acquired, if nodes fail independently. The prediction is the probability that a quorum is up. " +
+		"The measurements run the client against in-memory nodes: once for every subset of nodes down or hung, weighted by the probability of the subset, and in 50,000 attempts (5,000 in a quick run) with random nodes down. " +
+		"An outcome is wrong if the client acquired the lock without a quorum, or failed although a quorum was up.",
 	Run: func(ctx context.Context, e *Env) error {
 		for _, n := range NodeCounts {
-			e.Say("%d nodes", n)
+			e.Say("node count %d", n)
 			if err := e.availabilityOf(ctx, n); err != nil {
 				return err
 			}
@@ -89,8 +89,8 @@ func (e *Env) availabilityOf(ctx context.Context, n int) error {
 	return nil
 }
 
-// everySet tries to get a lock with every set of n nodes failed, and returns
-// with which it could be had, and how many outcomes were wrong.
+// everySet tries to acquire a lock with each subset of n nodes failed. It returns the
+// result for each subset and the number of wrong outcomes.
 func everySet(ctx context.Context, n int, fail func(*redlocktest.Node)) (had []bool, wrong int, err error) {
 	had = make([]bool, 1<<n) // by set: bit i is node i
 	for set := range had {
@@ -115,8 +115,7 @@ func everySet(ctx context.Context, n int, fail func(*redlocktest.Node)) (had []b
 	return had, wrong, nil
 }
 
-// weigh returns the probability of the sets of failed nodes with which a lock
-// was had.
+// weigh returns the total probability of the subsets for which the lock was acquired.
 func weigh(had []bool, n int, down float64) float64 {
 	lacking := 0.0
 	for set, ok := range had {
@@ -127,9 +126,8 @@ func weigh(had []bool, n int, down float64) float64 {
 	return 1 - lacking
 }
 
-// sampleDown makes so many attempts, each with every node down with the
-// probability given, and returns the part that got a lock, and how many did
-// that should not have, or did not that should.
+// sampleDown makes attempts in which each node is down with the given probability. It
+// returns the fraction that succeeded and the number of wrong outcomes.
 func sampleDown(ctx context.Context, n int, down float64, attempts int) (part float64, wrong int, err error) {
 	nodes := redlocktest.Nodes(n)
 	client, err := openMemory(nodes)
@@ -169,12 +167,12 @@ func openMemory(nodes []*redlocktest.Node) (*redlock.Client, error) {
 		conns[i] = n.Conn()
 	}
 	return redlock.NewFrom(conns, &redlock.Options{
-		NodeTimeout:    20 * time.Millisecond, // hung nodes are many, and waited for
+		NodeTimeout:    20 * time.Millisecond, // many cases wait for a hung node
 		ConnectTimeout: 20 * time.Millisecond,
 	})
 }
 
-// tryOnce reports whether a lock can be had.
+// tryOnce reports whether a lock can be acquired.
 func tryOnce(ctx context.Context, client *redlock.Client) (bool, error) {
 	l, err := client.TryAcquire(ctx, "available", time.Minute)
 	switch {

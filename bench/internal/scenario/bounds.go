@@ -13,10 +13,11 @@ import (
 // Bounds counts commands where there is no exact formula.
 var Bounds = Scenario{
 	Name:  "bounds",
-	Title: "Commands with contention, and with a node that fails",
-	About: "What can be withdrawn before it leaves is not sent, so these are bounds. Waiters want one lock, " +
-		"hold it for a millisecond, and come again: by formula it costs a node two commands between clients and 10/9 within one, plus one on the queue node for each handover between clients, and a little more is allowed. " +
-		"One node down or hung: no more than without the fault; what a hung node finds when it goes on is counted, the hunt for lost keys too.",
+	Title: "Commands under contention and with a faulty node",
+	About: "The client cancels requests that are still unsent when a quorum has decided, so these predictions are upper limits. " +
+		"Under contention, waiters hold one lock for 1 ms each. The formula is 2 commands per lock and node between clients and 10/9 within a client, plus 1 on the queue node for each handoff between clients. " +
+		"The limits of 2.1 and 1.2 allow for failed attempts and polls. " +
+		"With one node down or hung, a lock costs no more than without the fault. That count includes the hung node's backlog and the cleanup of its keys.",
 	Run: func(ctx context.Context, e *Env) error {
 		for _, n := range []int{1, 3, 7} {
 			for _, w := range []waiters{{16, 1}, {1, 16}} {
@@ -36,9 +37,9 @@ var Bounds = Scenario{
 	},
 }
 
-// boundContended lets many contend for one lock.
+// boundContended counts commands while waiters contend for one lock.
 func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
-	e.Say("%d nodes, %v waiting", n, w)
+	e.Say("node count %d, waiters: %v", n, w)
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 		return err
 	}
 	defer crowd.Close()
-	result, err := compete(ctx, f.Nodes, crowd, "wanted", time.Millisecond, phases{begin: 500 * time.Millisecond, count: 300 * time.Millisecond})
+	result, err := compete(ctx, f.Nodes, crowd, "wanted", time.Millisecond, phases{begin: 500 * time.Millisecond, count: checkedCountPeriod})
 	if err != nil {
 		return err
 	}
@@ -65,7 +66,7 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 
 // boundFault counts what locks cost while the last node fails.
 func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
-	e.Say("%d nodes, %s", n, fault)
+	e.Say("node count %d, %s", n, fault)
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err
@@ -84,7 +85,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	if hung {
 		err = bad.Pause()
 	} else {
-		counting-- // what is down cannot count, and gets nothing
+		counting-- // a node that is down receives no commands
 		err = bad.Kill()
 	}
 	if err != nil {
@@ -121,7 +122,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 		return err
 	}
 	if !gone {
-		return fmt.Errorf("keys are left %v after %s", patient, fault)
+		return fmt.Errorf("%s: keys remain %v after the last release", fault, patient)
 	}
 	shutdown, cancel := context.WithTimeout(ctx, patient)
 	defer cancel()
@@ -141,8 +142,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	return nil
 }
 
-// addBound adds what each node has carried out for so many locks, and what it may have been
-// at most.
+// addBound records each node's command count and its predicted limit.
 func (e *Env) addBound(params []report.Param, nodes []float64, most, queued float64, locks int) {
 	total := 0.0
 	for _, commands := range nodes {

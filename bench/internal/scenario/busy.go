@@ -15,7 +15,7 @@ import (
 func Busy(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "busy",
-		Title: "Locking in a CPU-bound process, five healthy nodes",
+		Title: "Latency in a CPU-bound process, five healthy nodes",
 		About: "With GOMAXPROCS=2, 16 goroutines spin while four others acquire and release distinct locks at random times. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
 			t := newTable([]Comparison{{Of: report.Ours, To: report.Limit, Quantity: "p50"}})

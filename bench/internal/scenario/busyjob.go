@@ -43,7 +43,7 @@ var BusyJob = Scenario{
 			lost := 0.0
 			if j.err != nil {
 				lost = 1
-				e.Say("job failed with %.300q", j.err)
+				e.warn("job failed with %.300q", j.err)
 			}
 			t.add(report.Ours, params, "held for", report.Time, micros(j.held), nil)
 			t.add(report.Ours, params, "locks lost", report.Number, lost, nil)

@@ -24,8 +24,8 @@ func (t *table) addCalls(subject string, params []report.Param, r load.Result) {
 	t.add(subject, params, failedCalls, report.Number, float64(r.Failed+r.WarmUpFailed), nil)
 }
 
-// totals sums a count of failures over the rounds, with an aim of zero for our client.
-// An aim on the per-round counts would check only their median.
+// totals sums a count of failures over the rounds, with a target of zero for our client.
+// A target on the per-round counts would check only their median.
 func (t *table) totals(quantity string) []report.Sample {
 	var totals []report.Sample
 	for _, s := range t.samples {
@@ -37,18 +37,18 @@ func (t *table) totals(quantity string) []report.Sample {
 			sum += v
 		}
 		s.Quantity, s.Rounds = quantity+", total", []float64{sum}
-		s.Want = aimFor(s.Subject, report.Exactly, 0)
+		s.Want = targetFor(s.Subject, report.Exactly, 0)
 		totals = append(totals, s)
 	}
 	return totals
 }
 
-// aimFor returns an aim if subject is our client, and nil otherwise.
-func aimFor(subject string, relation report.Relation, value float64) *report.Want {
-	if subject != report.Ours {
+// targetFor returns a target if subject is our client or empty, and nil otherwise.
+func targetFor(subject string, relation report.Relation, value float64) *report.Want {
+	if subject != report.Ours && subject != "" {
 		return nil
 	}
-	return report.Aim(relation, value)
+	return report.Target(relation, value)
 }
 
 // againstOthers compares our client's quantity with that of every other client.
@@ -65,6 +65,6 @@ func againstOthers(clients []contender.Contender, quantity string) []Comparison 
 // sayFailures prints the first error of a load, if there was one.
 func (e *Env) sayFailures(r load.Result) {
 	if r.Error != nil {
-		e.Say("%d of %d pairs failed, first with %.300q", r.Failed, r.Turns, r.Error)
+		e.warn("%d of %d pairs failed, first with %.300q", r.Failed, r.Turns, r.Error)
 	}
 }

@@ -12,18 +12,17 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// NodeCounts are the fleets that teams choose from.
+// NodeCounts lists the node counts that are compared.
 var NodeCounts = []int{1, 3, 5, 7}
 
 // Commands counts what a lock costs on the servers and compares it with the
 // formula.
 var Commands = Scenario{
 	Name:  "commands",
-	Title: "Commands, by number of nodes",
-	About: "Commands for one lock on all nodes together, as each server counts them (INFO commandstats: set, evalsha, eval), " +
-		"against the formula: one a node to acquire, to extend and to release, and one a node for a failed attempt and one for its undo. " +
-		"\"One node\" is the least and the most that a single node carried out, \"sent\" is what MONITOR saw of clients. " +
-		"The job runs for 60 s, with a TTL of 30 s that is extended every 10 s, on a clock that is moved on by hand.",
+	Title: "Commands per lock, by node count",
+	About: "Commands for one lock, summed over all nodes, as counted by the servers (SET, EVALSHA and EVAL in INFO commandstats) and cross-checked with MONITOR. " +
+		"The prediction is one command per node for each acquisition, extension and release. A failed attempt costs one command per node, and its rollback another. " +
+		"The job runs for 60 s on a simulated clock and extends its 30 s TTL every 10 s.",
 	Run: func(ctx context.Context, e *Env) error {
 		for _, n := range NodeCounts {
 			if err := e.commandsOf(ctx, n); err != nil {
@@ -34,8 +33,7 @@ var Commands = Scenario{
 	},
 }
 
-// The job of the issue that a team writes down when it asks for the bill, in
-// seconds.
+// Durations of the example job, in seconds.
 const (
 	jobHolds   = 60
 	jobExtends = 10
@@ -43,17 +41,17 @@ const (
 )
 
 // countTimeout is how long counts may take to settle, and how long a node may take to
-// answer while commands are counted: a timeout would add an undo to the bill.
+// answer while commands are counted: a timeout would add a rollback to the count.
 const countTimeout = time.Minute
 
 func (e *Env) commandsOf(ctx context.Context, n int) error {
-	e.Say("%d nodes: what a lock costs", n)
+	e.Say("counting commands, node count %d", n)
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	locks := or(e, 100, 20)
+	const locks = 20 // the counts are exact, so more locks would only take longer
 	for _, job := range []struct {
 		what       string
 		extensions int
@@ -75,7 +73,7 @@ func (e *Env) commandsOf(ctx context.Context, n int) error {
 	return nil
 }
 
-// addBill adds what so many locks have cost.
+// addBill records the measured and predicted commands per lock.
 func (e *Env) addBill(n int, what string, locks int, bill Bill, t tally) {
 	sample := func(quantity string, want int, values ...int64) {
 		s := report.Sample{
@@ -95,18 +93,18 @@ func (e *Env) addBill(n int, what string, locks int, bill Bill, t tally) {
 	sample("sent", bill.Total(), t.sent)
 }
 
-// countJobs runs so many jobs at once, each under a lock of its own that is
-// extended so many times.
+// countJobs runs concurrent jobs, each of which extends its own lock the given number
+// of times.
 func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally, error) {
 	m, err := startMeter(f)
 	if err != nil {
 		return tally{}, err
 	}
 	defer m.close()
-	hands := clock.NewSkewed(nil)
+	simulated := clock.NewSkewed(nil)
 	client, err := openEager(ctx, f, &redlock.Options{
-		Clock:       hands,
-		NodeTimeout: 2 * jobHolds * time.Second, // so that moving the hands never is a timeout
+		Clock:       simulated,
+		NodeTimeout: 2 * jobHolds * time.Second, // so that advancing the clock never causes a timeout
 	})
 	if err != nil {
 		return tally{}, err
@@ -121,11 +119,11 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	}
 	n := int64(len(f.Nodes) * jobs)
 	for i := range extensions {
-		// An extension that a node is waiting for is replaced by the next.
+		// Wait for every node, because an unsent extension is replaced by the next.
 		if err := m.expect(ctx, n*int64(1+i)); err != nil {
 			return tally{}, err
 		}
-		hands.Step(jobExtends * time.Second)
+		simulated.Step(jobExtends * time.Second)
 		for _, l := range locks {
 			if err := l.Extend(ctx, jobTTL*time.Second); err != nil {
 				return tally{}, err
@@ -136,7 +134,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 		return tally{}, err
 	}
 	extended := m.scripts
-	hands.Step(jobExtends * time.Second)
+	simulated.Step(jobExtends * time.Second)
 	for _, l := range locks {
 		if err := l.Release(ctx); err != nil {
 			return tally{}, err
@@ -148,7 +146,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	return t, err
 }
 
-// countFailures makes so many attempts to get a lock that somebody else has.
+// countFailures makes attempts to acquire a lock that another client holds.
 func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, error) {
 	holder, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
 	if err != nil {
@@ -163,8 +161,11 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 		keys, err := f.Keys()
 		return keys == len(f.Nodes), err
 	})
-	if err != nil || !everywhere {
-		return tally{}, fmt.Errorf("a lock was not on all nodes after %v: %w", countTimeout, err)
+	if err != nil {
+		return tally{}, err
+	}
+	if !everywhere {
+		return tally{}, fmt.Errorf("a lock did not reach all nodes within %v", countTimeout)
 	}
 
 	m, err := startMeter(f)
@@ -179,7 +180,7 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 	defer client.Close()
 	for range attempts {
 		if _, err := client.TryAcquire(ctx, name, jobTTL*time.Second); !errors.Is(err, redlock.ErrHeld) {
-			return tally{}, fmt.Errorf("acquiring a lock that is taken: %w", err)
+			return tally{}, fmt.Errorf("acquiring a held lock did not return ErrHeld: %w", err)
 		}
 	}
 	t, err := m.end(ctx, client)

@@ -8,71 +8,74 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 )
 
-// An arena is where many wait for one lock.
-type arena struct {
+// A topology is an arrangement of clients and nodes, reported as one section.
+type topology struct {
 	name, title, about string
-	apart              bool          // each client is a process of its own
-	away               time.Duration // how long a round trip is; 0: as short as can be
-	waiters            []waiters
+	processes          bool          // each client runs in its own process
+	rtt                time.Duration // added to every round trip
 	holds              []time.Duration
+
+	waiters  []waiters // cases for our client alone
+	compared []waiters // cases for a comparison with other libraries
+	quick    []waiters // cases for a quick run
 }
 
 var (
-	anyHold   = []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}
+	allHolds  = []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}
 	shortHold = []time.Duration{2 * time.Millisecond}
 )
 
-var arenas = []arena{
+var topologies = []topology{
 	{
-		name: "contention", title: "Many that wait for one lock, five nodes",
-		about: "Clients, and goroutines of a client, wait for the lock, hold it, release it, and come again at once. " +
-			"The ideal is one lock after another without a gap: 1/hold. Handover is the time from the beginning of a release until the next has the lock; " +
-			"a round trip is what raw sockets need for a SET on a quorum, after a pause as long as the hold, measured right after each client. " +
-			"Commands are all that clients sent to a node for a lock, but for SUBSCRIBE and PING, which are beside them. " +
-			"Fewest and most locks are those of the unluckiest and of the luckiest waiter. The longest wait may not have been over; a turn is a hold and a handover for every waiter. " +
-			"A client without a row has failed three times, as a rule to make so many connections.",
-		waiters: []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}, {1, 128}, {8, 16}}, holds: anyHold,
+		name: "contention", title: "Contention for one lock, five nodes",
+		about: "Each waiter acquires the lock, holds it, releases it and immediately waits again. A plain number of waiters means one client per waiter. " +
+			"Utilization is the acquisition rate times the hold time. Handoff is the time from the start of a release until the next waiter has the lock. " +
+			"RTT is the time for a SET on a quorum over raw sockets, measured right after each client. A cycle is one hold and one handoff for every waiter. " +
+			"Commands are counted with MONITOR after the timed period, and exclude SUBSCRIBE and PING. The longest wait includes waits that had not finished. " +
+			"redlock runs with a 1 s node timeout, because a timeout would change the command count. " +
+			"Configurations of redsync that retry every 10 to 20 ms overload the nodes at 128 waiters, so they run with up to 16. " +
+			"A peer's round is omitted if the peer fails to start three times.",
+		holds:    allHolds,
+		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}, {1, 128}, {8, 16}},
+		compared: []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
+		quick:    []waiters{{16, 1}, {1, 16}},
 	},
 	{
-		name: "contention-processes", title: "Many that wait for one lock, each client in a process of its own",
-		about: "The same as on servers of their own, but for the processors that they share here.",
-		apart: true, waiters: []waiters{{2, 1}, {16, 1}, {128, 1}, {8, 16}}, holds: anyHold,
+		name: "contention-processes", title: "Contention for one lock, one process per client",
+		about:     "The same measurement with each client in its own process. The processes share the machine's CPUs.",
+		processes: true, holds: allHolds,
+		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {8, 16}},
+		compared: []waiters{{16, 1}},
+		quick:    []waiters{{2, 1}},
 	},
 	{
-		name: "contention-far", title: "Many that wait for one lock, with nodes that are 10 ms away",
-		about: "The same with round trips that take 10 ms longer.",
-		away:  10 * time.Millisecond, waiters: []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}}, holds: shortHold,
+		name: "contention-far", title: "Contention for one lock, 10 ms round trip",
+		about: "The same measurement through proxies that add 10 ms to every round trip.",
+		rtt:   10 * time.Millisecond, holds: shortHold,
+		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
+		compared: []waiters{{16, 1}, {128, 1}},
+		quick:    []waiters{{2, 1}},
 	},
 }
 
-// quickly is what a quick run has time for.
-func (a *arena) quickly() {
-	a.holds = shortHold
-	a.waiters = []waiters{{16, 1}, {1, 16}}
-	if a.apart || a.away > 0 {
-		a.waiters = []waiters{{2, 1}}
-	}
-}
-
-// Contention returns the scenario of many that want one lock. Others than the clients are
-// measured with a hold of 2 ms only.
-func Contention(clients, others []contender.Contender) Scenario {
+// Contention returns the scenario in which many callers wait for one lock. With peers, it
+// measures fewer cases, all with a 2 ms hold, to limit the running time.
+func Contention(ours contender.Contender, peers ...contender.Contender) Scenario {
 	return Scenario{
-		Name: arenas[0].name, Title: arenas[0].title, About: arenas[0].about,
+		Name: topologies[0].name, Title: topologies[0].title, About: topologies[0].about,
 		Run: func(ctx context.Context, e *Env) error {
-			for i, a := range arenas {
-				if e.Quick {
-					a.quickly()
+			clients := slices.Concat([]contender.Contender{ours}, e.Before, peers)
+			for i, t := range topologies {
+				switch {
+				case e.Quick:
+					t.waiters, t.holds = t.quick, shortHold
+				case len(peers) > 0:
+					t.waiters, t.holds = t.compared, shortHold
 				}
 				if i > 0 {
-					e.section(a.name, a.title, a.about)
+					e.section(t.name, t.title, t.about)
 				}
-				r, err := e.openRing(ctx, &a)
-				if err == nil {
-					err = r.fight(ctx, slices.Concat(clients, e.Before), others)
-				}
-				r.close()
-				if err != nil {
+				if err := e.measureContention(ctx, &t, clients); err != nil {
 					return err
 				}
 			}

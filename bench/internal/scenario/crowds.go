@@ -13,12 +13,12 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 )
 
-// waiters are so many clients, and the goroutines of each, that wait for one lock.
+// waiters is a number of clients and the number of goroutines of each that wait for one lock.
 type waiters struct{ clients, goroutines int }
 
 func (w waiters) number() int { return w.clients * w.goroutines }
 
-// String says who waits. A client that stands alone has a number only.
+// String returns the value of the "waiters" parameter.
 func (w waiters) String() string {
 	switch {
 	case w.goroutines == 1:
@@ -51,7 +51,7 @@ func (w waiters) queued() float64 {
 	return 1 / float64(locks)
 }
 
-// start runs them, each client in a process of its own or all in one.
+// start starts the waiters, with one process per client if apart is set.
 func (w waiters) start(c *contender.Contender, addrs []string, apart bool) (*crowd.Crowd, error) {
 	if apart {
 		return crowd.Start(c, addrs, crowd.Size{Processes: w.clients, Clients: 1, Goroutines: w.goroutines})
@@ -59,16 +59,16 @@ func (w waiters) start(c *contender.Contender, addrs []string, apart bool) (*cro
 	return crowd.Start(c, addrs, crowd.Size{Processes: 1, Clients: w.clients, Goroutines: w.goroutines})
 }
 
-// A contest is what happened while a crowd waited for a lock.
+// A contest is the result of one contention measurement.
 type contest struct {
 	took    time.Duration
 	figures crowd.Figures
-	counts  []count       // one a node, after that time
+	counts  []count       // one per node, taken after the timed period
 	trip    time.Duration // a round trip, after a pause as long as the hold
 }
 
-// price returns how many commands a lock has cost a node, and how many came beside them. If
-// nobody got the lock it is as if one had.
+// price returns the commands per lock and node, and separately SUBSCRIBE and PING. If no
+// lock was acquired, it divides by one.
 func (c *contest) price() (commands, listening float64) {
 	var all count
 	for _, n := range c.counts {
@@ -80,8 +80,8 @@ func (c *contest) price() (commands, listening float64) {
 	return float64(all.commands) / grants, float64(all.listening) / grants
 }
 
-// compete lets a crowd contend for a lock. Beginnings are left out. Times are taken first, and
-// commands counted afterwards, since a server that tells of each is slower.
+// compete lets a crowd contend for a lock. It takes timings before it counts commands,
+// because MONITOR slows the servers down.
 func compete(ctx context.Context, nodes []fleet.Node, all *crowd.Crowd, lock string, hold time.Duration, last phases) (*contest, error) {
 	if err := all.Begin(lock, hold); err != nil {
 		return nil, err
@@ -108,14 +108,20 @@ func compete(ctx context.Context, nodes []fleet.Node, all *crowd.Crowd, lock str
 	return &contest{took: to.Sub(from), figures: crowd.Measure(turns, from, to), counts: counts}, nil
 }
 
-// phases are how long the parts of a contest last.
+// phases are the durations of the warm-up, the timed period and the command count.
 type phases struct{ begin, measure, count time.Duration }
 
-// A count is what clients sent to a node within a time, and how many locks they got.
+// checkedCountPeriod is the minimum period for a command count that is checked against a
+// limit. When a client is descheduled, the other clients can find the queue empty and
+// collide with it, which causes a burst of failed attempts and rollbacks. The limits apply
+// to the mean, so the period must cover several hundred handoffs.
+const checkedCountPeriod = 1500 * time.Millisecond
+
+// A count is the number of commands that a node received and of locks acquired in a period.
 type count struct {
 	from, to  time.Time
 	commands  int
-	listening int // SUBSCRIBE, PING and the like, which are no part of commands
+	listening int // SUBSCRIBE, PING and the like, which commands excludes
 	grants    int
 }
 
@@ -127,8 +133,8 @@ func (c *count) add(command string, times int) {
 	}
 }
 
-// countSent counts what clients send to each node, for so long or until that is enough for
-// a mean. What scripts do with the keys is not counted.
+// countSent counts the commands that clients send to each node, for d or a multiple of d
+// if the sample is too small. Commands called by scripts are not counted.
 func countSent(ctx context.Context, nodes []fleet.Node, d time.Duration) ([]count, error) {
 	counts := make([]count, len(nodes))
 	all, ctx := errgroup.WithContext(ctx)
@@ -148,14 +154,20 @@ func countOn(ctx context.Context, n fleet.Node, d time.Duration) (count, error) 
 	}
 	defer record.Close()
 	const enough, longest = 200, 10 * time.Second
-	for from := time.Now(); ; {
+	// Recording began before from. Locks are counted from then on, so commands must be too.
+	from := time.Now()
+	early, err := record.Commands(from)
+	if err != nil {
+		return count{}, err
+	}
+	for {
 		if err := pause(ctx, d); err != nil {
 			return count{}, err
 		}
 		c := count{from: from, to: time.Now()}
 		sent, err := record.Commands(c.to)
 		for name, times := range sent {
-			c.add(name, times)
+			c.add(name, times-early[name])
 		}
 		if err != nil || c.commands >= enough || c.to.Sub(from) > longest {
 			return c, err

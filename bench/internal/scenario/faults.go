@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Faults of one node of five, as they are called in the report.
+// Values of the "fault" parameter.
 const (
 	healthy = "healthy"
 	refused = "one refused"
@@ -22,19 +22,19 @@ const (
 // slowBy is the round trip to the slow node.
 const slowBy = 10 * time.Millisecond
 
-// Faults returns the scenario of a node that fails.
+// Faults returns the scenario in which one node is faulty.
 func Faults(clients []contender.Contender, goroutines []int) Scenario {
 	return Scenario{
 		Name:  "faults",
-		Title: "Time to acquire, extend and release, with one of five nodes in trouble",
-		About: "One node refuses connections, hangs (accepts and never answers), or is 10 ms away. Every goroutine acquires, extends and releases locks with names of their own; " +
-			"each fault has servers of its own and lasts, and clients and faults take turns. The last column compares with the same client and healthy nodes in the same round.",
+		Title: "Latency with one faulty node out of five",
+		About: "One node is down (refuses connections), hung (accepts connections but never replies), or slow (10 ms round trip). Each goroutine acquires, extends and releases distinct locks. " +
+			"Each fault has its own servers and lasts for the whole scenario. Clients and faults alternate within each round. The last column compares with the same client on healthy nodes in the same round. " +
+			"Single-node libraries are omitted because they cannot tolerate a faulty node.",
 		Run: func(ctx context.Context, e *Env) error {
 			var beds []*bed
 			var ends cleanup
 			defer ends.run()
 			for _, fault := range []string{healthy, refused, hung, slow} {
-				e.Say("prepare: %s", fault)
 				made, err := e.makeBeds(ctx, clients, fault, &ends)
 				if err != nil {
 					return fmt.Errorf("%s: %w", fault, err)
@@ -59,7 +59,7 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 	}
 }
 
-// A bed is a client that has met a fault.
+// A bed is a client whose node set has a fault.
 type bed struct {
 	kind   contender.Contender
 	fault  string
@@ -67,7 +67,7 @@ type bed struct {
 	client contender.Client
 }
 
-// A cleanup is what is to be done in the end, the last first.
+// A cleanup is a list of functions to call in reverse order.
 type cleanup []func() error
 
 func (c *cleanup) add(f func() error) { *c = append(*c, f) }
@@ -78,8 +78,8 @@ func (c *cleanup) run() {
 	}
 }
 
-// makeBeds starts servers, connects the clients to all, and then makes the last
-// of them fail.
+// makeBeds starts servers, connects the clients, and then injects the fault into the last
+// server.
 func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault string, ends *cleanup) ([]*bed, error) {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
@@ -115,7 +115,7 @@ func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault s
 	case refused:
 		return beds, last.Kill()
 	case hung:
-		ends.add(last.Resume) // or clients cannot say goodbye
+		ends.add(last.Resume) // so that the clients can shut down
 		return beds, last.Pause()
 	}
 	return beds, nil
@@ -165,7 +165,7 @@ func (t *table) againstHealthy() []report.Sample {
 		r := ratio(of, to)
 		r.Quantity = "p99 / healthy"
 		if of.Subject == Ours.Name && of.Case[0].Value == hung {
-			r.Want = report.Aim(report.AtMost, 1.3)
+			r.Want = report.Target(report.AtMost, 1.3)
 		}
 		ratios = append(ratios, r)
 	}

@@ -15,33 +15,39 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Held measures what locks cost that are held and kept alive.
+// Held measures the cost of holding locks with keep-alive.
 var Held = Scenario{
 	Name:  "held",
-	Title: "Locks held and kept alive, five nodes",
-	About: "Locks acquired by one client as fast as it can, and held at once, extended every third of their TTL, for three TTLs. Bytes and goroutines are those of the whole client process, " +
-		"less what it had before the first lock; goroutines are the median of readings during that time.",
+	Title: "Cost of holding locks with keep-alive, five nodes",
+	About: "One client acquires the locks as fast as it can and holds them all for two TTLs, extending each lock every third of its TTL. " +
+		"Memory and goroutines are the growth of the whole process since before the first lock. The goroutine count is the median of samples taken while the locks are held. " +
+		"The command rate is the mean over the nodes.",
 	Run: func(ctx context.Context, e *Env) error {
+		t := newTable(nil)
 		for _, h := range or(e,
 			[]holding{{1_000, 5 * time.Second}, {10_000, 10 * time.Second}, {100_000, 30 * time.Second}},
 			[]holding{{1_000, time.Second}},
 		) {
-			if err := e.held(ctx, h); err != nil {
-				return err
+			for round := range e.Rounds {
+				e.Say("%d locks, TTL %v, round %d of %d", h.locks, h.ttl, round+1, e.Rounds)
+				if err := e.held(ctx, h, t); err != nil {
+					return err
+				}
 			}
 		}
+		e.Add(t.samples...)
+		e.Add(t.totals("lost")...)
 		return nil
 	},
 }
 
-// A holding is so many locks.
+// A holding is a number of locks and their TTL.
 type holding struct {
 	locks int
 	ttl   time.Duration
 }
 
-func (e *Env) held(ctx context.Context, h holding) error {
-	e.Say("%d locks, TTL %v: acquire", h.locks, h.ttl)
+func (e *Env) held(ctx context.Context, h holding, t *table) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -76,12 +82,11 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	}
 	after := footprint()
 
-	e.Say("%d locks, TTL %v: keep alive", h.locks, h.ttl)
 	if err := f.Reset(); err != nil {
 		return err
 	}
 	began := time.Now()
-	goroutines, err := watchGoroutines(ctx, 3*h.ttl)
+	goroutines, err := watchGoroutines(ctx, 2*h.ttl)
 	if err != nil {
 		return err
 	}
@@ -94,19 +99,19 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	_ = client.Close() // all are lost now; the servers end with the scenario
 	runtime.KeepAlive(locks)
 
-	var perNode []float64
+	var commands int64
 	for _, s := range stats {
-		perNode = append(perNode, float64(s.Locking())/took)
+		commands += s.Locking()
 	}
-	params := []report.Param{report.P("locks", h.locks), report.P("TTL", h.ttl)}
-	each := func(v float64) []float64 { return []float64{v / float64(h.locks)} }
-	e.Add(
-		report.Sample{Case: params, Quantity: "bytes each", Unit: report.Bytes, Rounds: each(after.bytes - before.bytes), Want: report.Aim(report.AtMost, 1024)},
-		report.Sample{Case: params, Quantity: "goroutines each", Rounds: each(max(goroutines-before.goroutines, 0)), Want: report.Aim(report.AtMost, 0.01)},
-		report.Sample{Case: params, Quantity: "commands/s a node", Unit: report.Rate, Rounds: perNode},
-		report.Sample{Case: params, Quantity: "extensions failed", Rounds: []float64{float64(again)}},
-		report.Sample{Case: params, Quantity: "lost", Rounds: []float64{float64(gone)}, Want: report.Aim(report.Exactly, 0)},
-	)
+	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
+		t.add("", []report.Param{report.P("locks", h.locks), report.P("TTL", h.ttl)}, quantity, unit, v, want)
+	}
+	n := float64(h.locks)
+	add("bytes each", report.Bytes, (after.bytes-before.bytes)/n, report.Target(report.AtMost, 1024))
+	add("goroutines each", report.Number, max(goroutines-before.goroutines, 0)/n, report.Target(report.AtMost, 0.01))
+	add("commands/s a node", report.Rate, float64(commands)/float64(len(stats))/took, nil)
+	add("extensions failed", report.Number, float64(again), nil)
+	add("lost", report.Number, float64(gone), report.Target(report.Exactly, 0))
 	return nil
 }
 
@@ -126,11 +131,11 @@ func acquireAll(ctx context.Context, client *redlock.Client, h holding) ([]*redl
 	return locks, g.Wait()
 }
 
-// A mark is what this process uses.
+// A mark is a snapshot of this process's resource use.
 type mark struct{ bytes, goroutines float64 }
 
 func footprint() mark {
-	for range 2 { // the second frees what the first's finalizers let go
+	for range 2 { // the second cycle frees objects that had finalizers
 		runtime.GC()
 	}
 	var m runtime.MemStats

@@ -13,37 +13,39 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// cleanAfter is when nothing may be left of what was given up.
+// cleanAfter is how long a client has to remove its keys after its last call.
 const cleanAfter = nodeTimeout + time.Second
 
-// Hygiene returns the scenario of keys that nobody holds.
+// Hygiene returns the scenario that counts orphaned keys.
 func Hygiene(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "hygiene",
-		Title: "Keys left behind, five nodes",
-		About: "128 goroutines acquire and release locks; then, a second and a node timeout later, all that is on the nodes is an orphan, which keeps others out for its TTL. " +
-			"With cancels: the context of every third lock ends within two milliseconds of its beginning, wherever that is.",
+		Title: "Orphaned keys, five nodes",
+		About: "128 goroutines acquire and release distinct locks. Any key that remains 1.05 s later is an orphan, which can block other clients until it expires. " +
+			"In the cancellation case, the context of every third lock is cancelled at a random time in its first 2 ms. " +
+			"Other libraries run a tenth as many locks, so compare the last column.",
 		Run: func(ctx context.Context, e *Env) error {
-			for _, c := range clients {
-				if c.Fragile {
-					continue
-				}
-				for _, how := range []string{healthy, "a third cancelled", slow} {
-					if c.Nodes == 1 && how == slow {
-						continue
-					}
-					e.Say("%s, %s", c.Name, how)
-					if err := e.hygieneOf(ctx, c, how); err != nil {
-						return fmt.Errorf("%s, %s: %w", c.Name, how, err)
+			t := newTable(nil)
+			for round := range e.Rounds {
+				for _, c := range clients {
+					for _, how := range []string{healthy, "a third cancelled", slow} {
+						if c.Fragile || c.Nodes == 1 && how == slow {
+							continue
+						}
+						e.Say("round %d of %d, %s", round+1, e.Rounds, c.Name)
+						if err := e.hygieneOf(ctx, c, how, t); err != nil {
+							return fmt.Errorf("%s, %s: %w", c.Name, how, err)
+						}
 					}
 				}
 			}
+			e.Add(t.samples...)
 			return nil
 		},
 	}
 }
 
-func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) error {
+func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string, t *table) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -66,7 +68,7 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 
 	pairs := or(e, 100_000, 5_000)
 	if !c.Ours {
-		pairs /= 10 // a share is all that is asked of them
+		pairs /= 10 // enough to estimate a rate
 	}
 	failed := hygienePairs(ctx, client, pairs, how == "a third cancelled")
 	select {
@@ -87,12 +89,10 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 	if c.Ours {
 		none = report.Equals(0)
 	}
-	e.Add(
-		report.Sample{Subject: c.Name, Case: params, Quantity: "locks", Rounds: []float64{float64(pairs)}},
-		report.Sample{Subject: c.Name, Case: params, Quantity: "failed or cancelled", Rounds: []float64{float64(failed)}},
-		report.Sample{Subject: c.Name, Case: params, Quantity: "orphans", Rounds: []float64{keys}, Want: none},
-		report.Sample{Subject: c.Name, Case: params, Quantity: "orphans for 100 locks", Rounds: []float64{100 * keys / float64(pairs)}},
-	)
+	t.add(c.Name, params, "locks", report.Number, float64(pairs), nil)
+	t.add(c.Name, params, "failed or cancelled", report.Number, float64(failed), nil)
+	t.add(c.Name, params, "orphans", report.Number, keys, none)
+	t.add(c.Name, params, "orphans for 100 locks", report.Number, 100*keys/float64(pairs), nil)
 	return nil
 }
 

@@ -68,7 +68,7 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 		return err
 	}
 	if !arrived {
-		return fmt.Errorf("the servers counted %d commands in %v, not %d", m.sets+m.scripts, countTimeout, commands)
+		return fmt.Errorf("the servers counted %d commands in %v, expected %d", m.sets+m.scripts, countTimeout, commands)
 	}
 	return nil
 }

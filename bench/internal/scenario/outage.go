@@ -14,13 +14,14 @@ import (
 // nodeTimeout is the client's default.
 const nodeTimeout = 50 * time.Millisecond
 
-// Outage returns the scenario of a majority of nodes that fail.
+// Outage returns the scenario in which a majority of the nodes is faulty.
 func Outage(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "outage",
-		Title: "Three of five nodes in trouble: time to the error, and until a lock can be had again",
-		About: "One goroutine tries to get a lock while three nodes refuse connections or hang. Then, with two of them still down, " +
-			"the third comes back: the time from its first answer, as a program beside sees it, to the first lock. The outage lasts for a second and a half, and for one attempt at least. Later redlock attempts also wait briefly for a new connection. At most ten seconds are waited for the lock.",
+		Title: "Time to fail and to recover with three faulty nodes out of five",
+		About: "One goroutine keeps trying to acquire a lock while three nodes are down or hung, for 1.5 s and at least one attempt. Later attempts by redlock also wait briefly for a new connection. " +
+			"Then one of the three nodes returns. Time to recover runs from its first reply to a separate probe until a lock has been acquired and released, and is capped at 10 s. " +
+			"Single-node libraries are omitted.",
 		Run: func(ctx context.Context, e *Env) error {
 			t := newTable(nil)
 			for round := range e.Rounds {
@@ -62,7 +63,7 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 			continue
 		}
 		err = errors.Join(err, n.Pause())
-		defer n.Resume() //nolint:errcheck // so that clients can say goodbye
+		defer n.Resume() //nolint:errcheck // so that the client can shut down
 	}
 	if err != nil {
 		return err
@@ -72,10 +73,10 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 		return err
 	}
 	params := []report.Param{report.P("three are", how)}
-	add := func(quantity string, d time.Duration, aim time.Duration) {
+	add := func(quantity string, d time.Duration, target time.Duration) {
 		var want *report.Want
-		if c.Ours && aim > 0 {
-			want = report.Aim(report.AtMost, float64(aim.Microseconds()))
+		if c.Ours && target > 0 {
+			want = report.Target(report.AtMost, float64(target.Microseconds()))
 		}
 		t.add(c.Name, params, quantity, report.Time, float64(d.Nanoseconds())/1e3, want)
 	}
@@ -113,10 +114,10 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 	return nil
 }
 
-var errImpossible = errors.New("a lock with two of five nodes")
+var errImpossible = errors.New("acquired a lock with only two of five nodes up")
 
-// errorsOf tries to get a lock for so long, and once at least. It returns how long the first
-// error took, and the longest time that a later one did.
+// errorsOf tries to acquire a lock for the given time, and at least once. It returns the
+// latency of the first error and the highest latency of the later errors.
 func errorsOf(ctx context.Context, client contender.Client, lasts time.Duration) (first, later time.Duration, err error) {
 	for began := time.Now(); first == 0 || time.Since(began) < lasts; {
 		tried := time.Now()

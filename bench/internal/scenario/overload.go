@@ -88,6 +88,6 @@ func (t *table) againstPeak(subject string) report.Sample {
 		}
 	}
 	r := ratio(overloaded, &peak)
-	r.Quantity, r.Want = "pairs/s / peak", aimFor(subject, report.AtLeast, 0.8)
+	r.Quantity, r.Want = "pairs/s / peak", targetFor(subject, report.AtLeast, 0.8)
 	return r
 }

@@ -9,32 +9,36 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Price returns the scenario of what a lock costs the servers, whatever the client.
+// Price returns the scenario that counts the commands per lock of any client.
 func Price(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "price",
-		Title: "Commands for one lock, by number of nodes",
-		About: "Commands that a client sent to all nodes together for one lock that is acquired and released, nobody else wanting it (MONITOR), " +
-			"and all that the nodes carried out for it, what scripts call included (INFO commandstats). " +
-			"Clients that do not wait for all nodes may take back what has not left when the others have decided.",
+		Title: "Commands per lock, by node count and library",
+		About: "Commands to acquire and release one uncontended lock, summed over all nodes. Commands sent are counted with MONITOR. " +
+			"Commands executed come from INFO commandstats and include the commands that scripts call. " +
+			"Clients that return at a quorum may cancel requests that are still unsent, which gives fractional counts.",
 		Run: func(ctx context.Context, e *Env) error {
+			t := newTable(nil)
 			for _, n := range NodeCounts {
 				for _, c := range clients {
 					if c.Nodes > 0 && c.Nodes != n {
 						continue
 					}
-					e.Say("%d nodes, %s", n, c.Name)
-					if err := e.priceOf(ctx, c, n); err != nil {
-						return fmt.Errorf("%s, %d nodes: %w", c.Name, n, err)
+					e.Say("node count %d, %s", n, c.Name)
+					for range e.Rounds {
+						if err := e.priceOf(ctx, c, n, t); err != nil {
+							return fmt.Errorf("%s, node count %d: %w", c.Name, n, err)
+						}
 					}
 				}
 			}
+			e.Add(t.samples...)
 			return nil
 		},
 	}
 }
 
-func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int) error {
+func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *table) error {
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err
@@ -71,18 +75,16 @@ func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int) error {
 	var all int64
 	for _, s := range stats {
 		for name, calls := range s.Calls {
-			if !ofLooking[name] {
+			if !meterCommands[name] {
 				all += calls
 			}
 		}
 	}
 	params := []report.Param{report.P("N", n)}
-	e.Add(
-		report.Sample{Subject: c.Name, Case: params, Quantity: "sent for a lock", Rounds: []float64{float64(sent) / locks}},
-		report.Sample{Subject: c.Name, Case: params, Quantity: "carried out", Rounds: []float64{float64(all) / locks}},
-	)
+	t.add(c.Name, params, "sent for a lock", report.Number, float64(sent)/locks, nil)
+	t.add(c.Name, params, "carried out", report.Number, float64(all)/locks, nil)
 	return nil
 }
 
-// ofLooking are the commands of who counts.
-var ofLooking = map[string]bool{"info": true, "config|resetstat": true, "monitor": true, "echo": true}
+// meterCommands are sent by the measurement itself.
+var meterCommands = map[string]bool{"info": true, "config|resetstat": true, "monitor": true, "echo": true}

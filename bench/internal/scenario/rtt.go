@@ -79,7 +79,7 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 	return nil
 }
 
-// latencyRatios returns the table's ratios with their aims. It omits rounds in which no
+// latencyRatios returns the table's ratios with their targets. It omits rounds in which no
 // pair succeeded, because they have no latency.
 func (t *table) latencyRatios() []report.Sample {
 	var ratios []report.Sample
@@ -89,7 +89,7 @@ func (t *table) latencyRatios() []report.Sample {
 			continue
 		}
 		if rtt := s.Param("RTT"); s.Param("goroutines") == "16" && (rtt == "10ms" || rtt == "30ms") {
-			s.Want = report.Aim(report.AtMost, 1.05)
+			s.Want = report.Target(report.AtMost, 1.05)
 		}
 		ratios = append(ratios, s)
 	}

@@ -1,7 +1,8 @@
-// Package scenario holds what the benchmark does, one question a file.
+// Package scenario contains the benchmark's scenarios.
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,52 +16,64 @@ import (
 // patient is how long a client may take to recover from a fault.
 const patient = 10 * time.Second
 
-// A Scenario answers one question.
+// A Scenario is one benchmark.
 type Scenario struct {
 	Name  string // for -only
 	Title string
-	About string // what is done and how to read it
+	About string // describes the method, for the report
 	Run   func(ctx context.Context, e *Env) error
 }
 
-// Env is what a scenario runs in.
+// Env holds the settings of a run and collects the samples of the current scenario.
 type Env struct {
 	Kind   fleet.Kind
-	Quick  bool // a few seconds, to see that all works
-	Rounds int  // how often what takes time is measured
+	Quick  bool // a short run that only checks predictions
+	Rounds int  // repetitions of each timed measurement
 
-	// Before are this module's clients of earlier builds, for scenarios that run
-	// clients in processes of their own.
+	// Before lists earlier builds of our client, for scenarios that run clients in child processes.
 	Before []contender.Contender
 
 	progress io.Writer
 	began    time.Time
+	nextSay  time.Time // Say is silent until then
 	name     string
 	sections []report.Section
 }
 
-// NewEnv returns an Env that tells progress what is going on.
+// NewEnv returns an Env that writes progress lines to progress.
 func NewEnv(kind fleet.Kind, quick bool, rounds int, progress io.Writer) *Env {
 	return &Env{Kind: kind, Quick: quick, Rounds: rounds, progress: progress, began: time.Now()}
 }
 
 // Run runs a scenario and returns what it measured.
 func (e *Env) Run(ctx context.Context, s Scenario) ([]report.Section, error) {
-	e.name, e.sections = s.Name, nil
+	e.name, e.sections, e.nextSay = s.Name, nil, time.Time{}
 	e.section(s.Name, s.Title, s.About)
-	if err := s.Run(ctx, e); err != nil {
+	// A cancelled scenario may return no error, but its measurements were cut short.
+	if err := cmp.Or(s.Run(ctx, e), ctx.Err()); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Name, err)
 	}
 	return e.sections, nil
 }
 
-// section begins a section. What is added from now on is in it.
+// section starts a section, which receives all later samples.
 func (e *Env) section(name, title, about string) {
 	e.sections = append(e.sections, report.Section{Name: name, Title: title, About: about})
 }
 
-// Say tells what is being measured.
+// progressInterval is the minimum time between two progress lines of a scenario.
+const progressInterval = 15 * time.Second
+
+// Say reports progress, unless the scenario did so less than progressInterval ago.
 func (e *Env) Say(format string, args ...any) {
+	if now := time.Now(); !now.Before(e.nextSay) {
+		e.nextSay = now.Add(progressInterval)
+		e.warn(format, args...)
+	}
+}
+
+// warn prints a progress line unconditionally.
+func (e *Env) warn(format string, args ...any) {
 	fmt.Fprintf(e.progress, "%6.1fs  %-12s %s\n", time.Since(e.began).Seconds(), e.name, fmt.Sprintf(format, args...))
 }
 
@@ -94,7 +107,7 @@ func or[T any](e *Env, full, quick T) T {
 	return full
 }
 
-// pause waits for so long, and returns the context's error if that ends before.
+// pause waits for d. It returns the context's error if the context ends first.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -104,8 +117,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// until polls done until it reports true or an error, at most for limit; it
-// reports whether it did in time. It is for what servers tell only if asked.
+// until polls done until it returns true or an error, for at most limit. It reports
+// whether done returned true.
 func until(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -58,17 +58,17 @@ func TestAvailabilityIsThatOfTheClosedForm(t *testing.T) {
 	})
 }
 
-func TestSoakContentionPredictsCommandsInEveryArena(t *testing.T) {
+func TestSoakContentionPredictsCommandsInEveryTopology(t *testing.T) {
 	soak.Only(t)
 	timing := soak.Begin(t) // the scenario measures for fixed periods
-	contention := scenario.Contention([]contender.Contender{scenario.PatientOurs}, nil)
+	contention := scenario.Contention(scenario.PatientOurs)
 	sections, err := scenario.NewEnv(fleet.Embedded, true, 1, io.Discard).Run(t.Context(), contention)
 	require.NoError(timing, err)
 	most := map[string]map[string]float64{}
 	for _, section := range sections {
 		most[section.Name] = map[string]float64{}
 		for _, s := range section.Samples {
-			if s.Want != nil && !s.Want.Aim {
+			if s.Want != nil && !s.Want.Target {
 				assert.Equal(t, "commands a lock and node", s.Quantity)
 				assert.Positive(timing, s.Median())
 				most[section.Name][s.Param("waiters")] = math.Round(100*s.Want.Value) / 100

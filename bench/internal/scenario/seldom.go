@@ -11,12 +11,12 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Seldom returns the scenario of a lock now and then.
+// Seldom returns the scenario in which locks are acquired infrequently.
 func Seldom(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "seldom",
-		Title: "A lock now and then, three nodes",
-		About: "One goroutine acquires and releases a lock, and pauses. Connections that are idle for a moment are there to be used again: none is made.",
+		Title: "Acquire latency after an idle period, three nodes",
+		About: "One goroutine sleeps, then acquires and releases a lock. The client is predicted to reuse its idle connections and open no new ones.",
 		Run: func(ctx context.Context, e *Env) error {
 			t := newTable(nil)
 			for round := range e.Rounds {
@@ -75,7 +75,7 @@ func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Dur
 	}
 	var made int64
 	for _, s := range stats {
-		made += s.Calls["hello"] // which begins a connection
+		made += s.Calls["hello"] // sent once per connection
 	}
 	slices.Sort(took)
 	params := []report.Param{report.P("idle", idle.String())}

@@ -102,7 +102,7 @@ func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.C
 	e.sayFailures(r)
 	lastFailure := slices.MaxFunc(lastFailures, time.Time.Compare)
 	params := []report.Param{report.P("clients", len(clients))}
-	t.add(c.Name, params, "handshakes", report.Number, float64(handshakes.Load()), aimFor(c.Name, report.AtMost, 19))
+	t.add(c.Name, params, "handshakes", report.Number, float64(handshakes.Load()), targetFor(c.Name, report.AtMost, 19))
 	t.add(c.Name, params, "pairs", report.Number, float64(r.Turns), nil)
 	t.add(c.Name, params, failedCalls, report.Number, float64(r.Failed), nil)
 	t.add(c.Name, params, "last failure", report.Time, micros(max(0, lastFailure.Sub(resumed))), nil)

@@ -17,8 +17,8 @@ type table struct {
 type Comparison struct {
 	Of, To   string // clients
 	Quantity string
-	Relation report.Relation    // of what is aimed at
-	Aims     map[string]float64 // by value of the first circumstance; none: nothing is aimed at
+	Relation report.Relation    // of the targets
+	Targets  map[string]float64 // by value of the first parameter
 }
 
 func newTable(comparisons []Comparison) *table { return &table{comparisons: comparisons} }
@@ -70,8 +70,8 @@ func (t *table) ratios() []report.Sample {
 			}
 			r := ratio(of, to)
 			r.Quantity = fmt.Sprintf("%s / %s", c.Quantity, c.To)
-			if aim, ok := c.Aims[of.Case[0].Value]; ok {
-				r.Want = report.Aim(c.Relation, aim)
+			if target, ok := c.Targets[of.Case[0].Value]; ok {
+				r.Want = report.Target(c.Relation, target)
 			}
 			ratios = append(ratios, r)
 		}

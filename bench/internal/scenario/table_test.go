@@ -10,7 +10,7 @@ import (
 )
 
 func TestRatiosAreTakenRoundByRound(t *testing.T) {
-	table := newTable([]Comparison{{Of: "a", To: "b", Quantity: "pairs/s", Relation: report.AtLeast, Aims: map[string]float64{"16": 2}}})
+	table := newTable([]Comparison{{Of: "a", To: "b", Quantity: "pairs/s", Relation: report.AtLeast, Targets: map[string]float64{"16": 2}}})
 	for _, g := range []int{1, 16} {
 		params := []report.Param{report.P("goroutines", g)}
 		for round := range 3 {
@@ -25,7 +25,7 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 	assert.Equal(t, []float64{2, 4, 6}, ratios[1].Rounds)
 	assert.Equal(t, "pairs/s / b", ratios[1].Quantity)
 	assert.Nil(t, ratios[0].Want)
-	assert.Equal(t, report.Aim(report.AtLeast, 2), ratios[1].Want)
+	assert.Equal(t, report.Target(report.AtLeast, 2), ratios[1].Want)
 }
 
 func TestFaultsAreComparedWithHealthyNodesOfTheSameClientAndStep(t *testing.T) {
@@ -45,11 +45,11 @@ func TestFaultsAreComparedWithHealthyNodesOfTheSameClientAndStep(t *testing.T) {
 	for i, want := range []float64{1.2, 2, 3} {
 		assert.InDelta(t, want, ratios[i].Median(), 1e-9)
 	}
-	assert.Equal(t, report.Aim(report.AtMost, 1.3), ratios[0].Want)
+	assert.Equal(t, report.Target(report.AtMost, 1.3), ratios[0].Want)
 	assert.Nil(t, ratios[2].Want)
 }
 
-func TestOneFailingRoundMissesTheAim(t *testing.T) {
+func TestOneFailingRoundMissesTheTarget(t *testing.T) {
 	table := newTable(nil)
 	for _, failed := range []float64{0, 1, 0} {
 		table.add(report.Ours, nil, failedCalls, report.Number, failed, nil)
@@ -72,6 +72,18 @@ func TestRoundWithoutASuccessfulPairHasNoLatencyRatio(t *testing.T) {
 	require.Len(t, ratios, 1)
 	assert.Equal(t, []float64{1.5}, ratios[0].Rounds)
 	assert.False(t, ratios[0].Met())
+}
+
+func TestContentionIsComparedWithTheBestPeerInEachRound(t *testing.T) {
+	table, w := newTable(nil), waiters{16, 1}
+	for client, rates := range map[string][]float64{report.Ours: {10, 20, 30}, "redlock, before": {99, 99, 99}, "a": {5, 5, 90}, "b": {20, 20, 20}} {
+		for _, rate := range rates {
+			table.add(client, caseOf(w, 0), locksPerSecond, report.Rate, rate, nil)
+		}
+	}
+	ratios := table.againstBestPeer(w, 0)
+	require.Len(t, ratios, 1)
+	assert.Equal(t, []float64{0.5, 1, 1.5}, ratios[0].Rounds)
 }
 
 func TestOverloadIsComparedWithThePeakOfTheSameClientAndRound(t *testing.T) {

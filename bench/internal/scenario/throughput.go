@@ -11,13 +11,13 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Throughput returns the scenario of how many locks a second, and at what price.
+// Throughput returns the scenario that measures uncontended throughput and latency.
 func Throughput(clients []contender.Contender, comparisons []Comparison) Scenario {
 	return Scenario{
 		Name:  "throughput",
-		Title: "Locks acquired and released, five healthy nodes",
-		About: "Every goroutine acquires and releases locks with names of their own. Times are those of a pair, processor time and allocations those of the client's process, the harness included. " +
-			"The clients take turns within a round.",
+		Title: "Throughput without contention, five healthy nodes",
+		About: "Each goroutine acquires and releases distinct locks. Latencies are for one pair. " +
+			"CPU time and allocations are those of the client's process, including the harness. The clients alternate within each round.",
 		Run: func(ctx context.Context, e *Env) error {
 			f, err := fleet.Start(ctx, e.Kind, 5)
 			if err != nil {
@@ -31,16 +31,16 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 				}
 			}
 			e.Add(t.samples...)
-			e.section("ratios", "The same, as ratios",
-				"One client's figure divided by another's, each round by itself. Of pairs/s more is better, of times less.")
+			e.section("ratios", "Throughput without contention, as ratios",
+				"Each figure is divided by that of another client in the same round. Higher is better for pairs/s, and lower is better for p50.")
 			e.Add(t.ratios()...)
 			return nil
 		},
 	}
 }
 
-// throughputOf opens the clients anew, so that none has more connections than
-// so many goroutines need.
+// throughputOf opens new clients, so that none has more connections than this number of
+// goroutines needs.
 func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int, t *table) error {
 	var ends cleanup
 	defer ends.run()
@@ -61,7 +61,7 @@ func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contende
 				return err
 			}
 			if c.Ours && r.Turns == r.Failed {
-				return fmt.Errorf("%s: no lock in %v: %w", c.Name, r.Took, r.Error)
+				return fmt.Errorf("%s: no lock acquired in %v: %w", c.Name, r.Took, r.Error)
 			}
 			t.addPairs(&c, []report.Param{report.P("goroutines", goroutines)}, r)
 		}
@@ -83,7 +83,7 @@ func (t *table) addPairs(c *contender.Contender, params []report.Param, r load.R
 	add("allocations a pair", report.Number, float64(int(float64(r.Allocs)/float64(r.Turns)+0.5)), nil)
 	var none *report.Want
 	if c.Ours {
-		none = report.Aim(report.Exactly, 0)
+		none = report.Target(report.Exactly, 0)
 	}
 	add("failed", report.Number, float64(r.Failed), none)
 }

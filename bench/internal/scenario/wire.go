@@ -8,16 +8,16 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Wire returns the scenario of what clients put on the wire.
+// Wire returns the scenario that measures network traffic and connections.
 func Wire(clients ...contender.Contender) Scenario {
 	return Scenario{
 		Name:  "wire",
-		Title: "Bytes and connections, for a client and a node",
-		About: "Bytes that a node received and sent for one lock that is acquired and released, name and TTL of 10 and 5 characters, " +
-			"and the connections that a client keeps to a node, with 128 goroutines at work.",
+		Title: "Network bytes and connections per node",
+		About: "Bytes that a node received and sent for one acquisition and release, with a 10-character lock name and a 5-digit TTL, " +
+			"and the connections that one client with 128 active goroutines keeps to each node.",
 		Run: func(ctx context.Context, e *Env) error {
 			if e.Kind == fleet.Embedded {
-				e.Say("left out: nodes in this process do not count bytes")
+				e.Say("skipped: embedded nodes do not count bytes")
 				return nil
 			}
 			for _, n := range or(e, NodeCounts, []int{5}) {
@@ -36,7 +36,7 @@ func (e *Env) wireOf(ctx context.Context, c contender.Contender, n int) error {
 	if c.Nodes > 0 {
 		n = c.Nodes
 	}
-	e.Say("%s, %d nodes", c.Name, n)
+	e.Say("%s, node count %d", c.Name, n)
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err

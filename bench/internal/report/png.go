@@ -8,12 +8,12 @@ import (
 	"gonum.org/v1/plot/vg/vgimg"
 )
 
-// A picture is a chart that was drawn.
-type picture struct{ section, title, file string }
+// An image is a chart that was written to a file.
+type image struct{ section, title, file string }
 
-// draw draws the pictures of a run into a folder.
-func (r *Run) draw(folder, name string) ([]picture, error) {
-	var pictures []picture
+// draw draws the charts of a run into a folder.
+func (r *Run) draw(folder, name string) ([]image, error) {
+	var images []image
 	for i := range charts {
 		c := &charts[i]
 		s := r.Section(c.section)
@@ -21,16 +21,16 @@ func (r *Run) draw(folder, name string) ([]picture, error) {
 			continue
 		}
 		g := c.grid(s)
-		if len(g.lines) == 0 {
+		if len(g.rows) == 0 {
 			continue
 		}
-		p := picture{c.section, c.finding(s), name + "-" + c.section + ".png"}
+		p := image{c.section, c.title, name + "-" + c.section + ".png"}
 		if err := writePNG(newPainter(g).paint(p.title, c.about, r.subjects()), filepath.Join(folder, p.file)); err != nil {
 			return nil, fmt.Errorf("%s: %w", p.file, err)
 		}
-		pictures = append(pictures, p)
+		images = append(images, p)
 	}
-	return pictures, nil
+	return images, nil
 }
 
 func writePNG(canvas *vgimg.Canvas, file string) error {

@@ -1,0 +1,216 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/bench/internal/contender"
+	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/bench/internal/raw"
+	"github.com/quorumlock/redlock/bench/internal/report"
+)
+
+// A contentionRun measures all cases of one topology.
+type contentionRun struct {
+	*Env
+	topology *topology
+	nodes    []fleet.Node
+	addrs    []string   // at which clients reach the nodes
+	baseline *raw.Fleet // measures the round-trip time
+	table    *table
+	locks    int // number of lock names used
+}
+
+// measureContention runs every case of a topology. The clients alternate within each round.
+func (e *Env) measureContention(ctx context.Context, t *topology, clients []contender.Contender) error {
+	r := &contentionRun{Env: e, topology: t}
+	var ends cleanup
+	defer ends.run()
+	if err := r.start(ctx, &ends); err != nil {
+		return err
+	}
+	for _, w := range t.waiters {
+		r.table = newTable(nil)
+		for round := range e.Rounds {
+			for _, c := range clients {
+				if c.MaxWaiters > 0 && w.number() > c.MaxWaiters {
+					continue
+				}
+				e.Say("waiters: %v, round %d of %d, %s", w, round+1, e.Rounds, c.Name)
+				if err := r.measureWithRetries(ctx, &c, w); err != nil {
+					return err
+				}
+			}
+		}
+		for _, hold := range t.holds {
+			e.Add(r.table.under(caseOf(w, hold))...)
+			e.Add(r.table.againstBestPeer(w, hold)...)
+		}
+	}
+	return nil
+}
+
+// start starts the nodes and their proxies, and registers their shutdown with ends.
+func (r *contentionRun) start(ctx context.Context, ends *cleanup) error {
+	f, err := fleet.Start(ctx, r.Kind, 5)
+	if err != nil {
+		return err
+	}
+	ends.add(f.Close)
+	r.nodes = f.Nodes
+	for _, addr := range f.Addrs() {
+		if r.topology.rtt > 0 {
+			var stop func() error
+			if addr, stop, err = fleet.Far(addr, r.topology.rtt); err != nil {
+				return err
+			}
+			ends.add(stop)
+		}
+		r.addrs = append(r.addrs, addr)
+	}
+	if r.baseline, err = raw.Dial(r.addrs); err != nil {
+		return err
+	}
+	ends.add(r.baseline.Close)
+	return nil
+}
+
+// roundTrip returns the median round-trip time after an idle period. It is measured next to
+// each case because a machine's speed can change within minutes.
+func (r *contentionRun) roundTrip(ctx context.Context, idle time.Duration) (time.Duration, error) {
+	trips := make([]time.Duration, 31)
+	for i := range trips {
+		if err := pause(ctx, idle); err != nil {
+			return 0, err
+		}
+		began := time.Now()
+		r.baseline.Acquire("trip", time.Millisecond)
+		trips[i] = time.Since(began)
+	}
+	slices.Sort(trips)
+	return trips[len(trips)/2], nil
+}
+
+// measureWithRetries measures one round of a client. A peer that fails three times loses
+// the round instead of failing the scenario.
+func (r *contentionRun) measureWithRetries(ctx context.Context, c *contender.Contender, w waiters) error {
+	for range 3 {
+		err := r.measure(ctx, c, w)
+		if err == nil || c.Ours || ctx.Err() != nil {
+			return err
+		}
+		r.warn("%v", err)
+	}
+	return nil
+}
+
+func (r *contentionRun) measure(ctx context.Context, c *contender.Contender, w waiters) error {
+	crowd, err := w.start(c, r.addrs, r.topology.processes)
+	if err != nil {
+		return fmt.Errorf("%s: %w", c.Name, err)
+	}
+	defer crowd.Close()
+	nodes := r.nodes
+	if c.Nodes > 0 {
+		nodes = nodes[:c.Nodes]
+	}
+	for _, hold := range r.topology.holds {
+		r.locks++ // a new name, in case the previous client left keys behind
+		result, err := compete(ctx, nodes, crowd, fmt.Sprint("wanted-", r.locks), hold, r.phases(c, w, hold))
+		if err != nil {
+			return fmt.Errorf("%s, waiters: %v: %w", c.Name, w, err)
+		}
+		if c.Ours && result.figures.Grants == 0 {
+			return fmt.Errorf("%s, waiters: %v: no waiter acquired the lock", c.Name, w)
+		}
+		if result.trip, err = r.roundTrip(ctx, hold); err != nil {
+			return err
+		}
+		r.add(c, w, hold, result)
+	}
+	return nil
+}
+
+// phases returns durations long enough for every waiter to get the lock three times.
+func (r *contentionRun) phases(c *contender.Contender, w waiters, hold time.Duration) phases {
+	handoff := hold + 2*r.topology.rtt + time.Millisecond
+	counts := max(300*time.Millisecond, 25*handoff)
+	if c.Ours {
+		counts = max(counts, checkedCountPeriod)
+	}
+	if r.Quick {
+		return phases{200 * time.Millisecond, 200 * time.Millisecond, counts}
+	}
+	cycle := time.Duration(w.number()) * handoff
+	return phases{500 * time.Millisecond, max(1500*time.Millisecond, cycle*33/10), counts}
+}
+
+func caseOf(w waiters, hold time.Duration) []report.Param {
+	return []report.Param{report.P("waiters", w), report.P("hold", hold)}
+}
+
+// add records one round of a client. Predictions and targets apply only to our client.
+func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duration, result *contest) {
+	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
+		if !c.Ours {
+			want = nil
+		}
+		r.table.add(c.Name, caseOf(w, hold), quantity, unit, v, want)
+	}
+	f := &result.figures
+	rate := float64(f.Grants) / result.took.Seconds()
+	add(locksPerSecond, report.Rate, rate, nil)
+	if hold > 0 {
+		var target *report.Want
+		if hold == 20*time.Millisecond {
+			target = report.Target(report.AtLeast, 80)
+		}
+		add("of the ideal", report.Percent, 100*rate*hold.Seconds(), target)
+	}
+	commands, listening := result.price()
+	add("commands a lock and node", report.Number, commands, report.Max(w.most()+w.queued()/float64(len(result.counts))))
+	if c.Ours {
+		add("formula", report.Number, w.formula(len(result.counts)), nil)
+	}
+	add("beside them", report.Number, listening, nil)
+	if len(f.Handovers) > 0 {
+		p50 := f.Handovers[len(f.Handovers)/2]
+		cycle := time.Duration(w.number()) * (hold + p50)
+		add("handover p50", report.Time, micros(p50), nil)
+		add("p50 in round trips", report.Number, float64(p50)/float64(result.trip), report.Target(report.AtMost, 3))
+		add("handover p99", report.Time, micros(f.Handovers[len(f.Handovers)*99/100]), nil)
+		add("longest wait", report.Time, micros(f.Longest), nil)
+		add("longest in turns", report.Number, float64(f.Longest)/float64(cycle), report.Target(report.AtMost, 3))
+	}
+	add("fewest locks", report.Number, float64(f.Each[0]), nil)
+	add("most locks", report.Number, float64(f.Each[len(f.Each)-1]), nil)
+	add(failedCalls, report.Number, float64(f.Failed), nil)
+}
+
+const locksPerSecond = "locks/s"
+
+func micros(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 }
+
+// againstBestPeer returns our rate divided by that of the peer with the highest median, or
+// nothing if there are no peers. An earlier build of our client is not a peer.
+func (t *table) againstBestPeer(w waiters, hold time.Duration) []report.Sample {
+	var best report.Sample
+	for _, s := range t.under(caseOf(w, hold)) {
+		if s.Quantity == locksPerSecond && !strings.HasPrefix(s.Subject, report.Ours) && s.Median() > best.Median() {
+			best = s
+		}
+	}
+	ours := t.find(report.Ours, caseOf(w, hold), locksPerSecond)
+	if ours == nil || best.Median() == 0 {
+		return nil
+	}
+	r := ratio(ours, &best)
+	r.Quantity = "locks/s / best other"
+	if hold == 2*time.Millisecond {
+		r.Want = report.Target(report.AtLeast, 1)
+	}
+	return []report.Sample{r}
+}
