@@ -27,6 +27,8 @@ var (
 	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncPooled, redsyncShort, redsyncRueidis}
 	single  = []contender.Contender{rueidisLock, bsmLock, bsmPooled}
 
+	peers = slices.Concat(quorums, []contender.Contender{redsyncRueidisBackoff}, single)
+
 	// tuned has the best configuration of each library and driver for many concurrent
 	// callers on healthy nodes.
 	tuned = []contender.Contender{redsyncPooled, redsyncRueidis, rueidisLock, bsmPooled}
@@ -57,6 +59,7 @@ func run() (status int) {
 			"github.com/redis/rueidis", "github.com/bsm/redislock",
 		},
 		Scenarios: scenarios(),
+		Peers:     peers,
 	}
 	return b.Main(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }

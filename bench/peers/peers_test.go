@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"slices"
 	"testing"
 	"time"
 
@@ -69,7 +68,7 @@ func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	for _, c := range slices.Concat(quorums, single, []contender.Contender{redsyncRueidisBackoff}) {
+	for _, c := range peers {
 		t.Run(c.Name, func(t *testing.T) { testPeer(t, soak.Begin(t), c) })
 	}
 }

@@ -21,6 +21,7 @@ import (
 // redsyncDefault uses the default settings of redsync and go-redis.
 var redsyncDefault = contender.Contender{
 	Name: "redsync", Slow: true,
+	About: "default settings over go-redis. It waits for all nodes and retries after 50 to 250 ms.",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		return openRedsync(addrs, overGoRedis(nil)), nil
 	},
@@ -29,6 +30,7 @@ var redsyncDefault = contender.Contender{
 // redsyncFailFast does not wait for all nodes.
 var redsyncFailFast = contender.Contender{
 	Name: "redsync, fail-fast", Slow: true, MaxWaiters: briskWaiters,
+	About: "returns at a quorum (WithFailFast) and retries after 10 to 20 ms.",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		return openRedsync(addrs, overGoRedis(nil), redsync.WithFailFast(true), briskly), nil
 	},
@@ -39,6 +41,7 @@ var redsyncFailFast = contender.Contender{
 // The timeout is raised so that thousands of callers can queue without failing.
 var redsyncPooled = contender.Contender{
 	Name: "redsync, fail-fast, pool of 128", Slow: true,
+	About: "fail-fast with 128 connections per node and a timeout of half the TTL.",
 }.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
 	return openRedsync(addrs, overGoRedis(func(o *redis.Options) {
 		o.PoolSize, o.TLSConfig = 128, config
@@ -48,7 +51,8 @@ var redsyncPooled = contender.Contender{
 // redsyncShort uses a node timeout in the range that the Redlock specification suggests.
 // It reports an outage soonest.
 var redsyncShort = contender.Contender{
-	Name: "redsync, 10 ms timeouts",
+	Name:  "redsync, 10 ms timeouts",
+	About: "10 ms read and write timeouts and no go-redis retries. It waits for all nodes and retries after 10 to 20 ms.",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		return openRedsync(addrs, overGoRedis(func(o *redis.Options) {
 			o.ReadTimeout, o.WriteTimeout = shortTimeout, shortTimeout
@@ -65,6 +69,7 @@ const shortTimeout = 10 * time.Millisecond
 // redsyncRueidis has the highest throughput, because rueidis pipelines concurrent commands.
 var redsyncRueidis = contender.Contender{
 	Name: "redsync, rueidis, fail-fast", Slow: true, MaxWaiters: briskWaiters,
+	About: "fail-fast over rueidis, with one pipelined connection per node.",
 }.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
 	return openOverRueidis(addrs, config, redsync.WithFailFast(true), briskly)
 })
@@ -72,6 +77,7 @@ var redsyncRueidis = contender.Contender{
 // redsyncRueidisBackoff keeps redsync's default retry delay, which suits many waiters.
 var redsyncRueidisBackoff = contender.Contender{
 	Name: "redsync, rueidis, default backoff", Slow: true,
+	About: "fail-fast over rueidis, with the default retry delay of 50 to 250 ms.",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		return openOverRueidis(addrs, nil, redsync.WithFailFast(true))
 	},

@@ -17,6 +17,7 @@ import (
 // or cluster, but not independent servers. The server notifies waiters, so they do not poll.
 var rueidisLock = contender.Contender{
 	Name: "rueidislock, one node", Nodes: 1,
+	About: "one key on one server, with a 15 s timeout. The server notifies waiters.",
 }.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
 	l, err := rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption: rueidis.ClientOption{InitAddress: addrs[:1], ForceSingleClient: true, TLSConfig: config},
@@ -69,6 +70,7 @@ func (h rueidisHeld) Release(context.Context) error {
 // bsmLock keeps one key on one server. Waiters poll.
 var bsmLock = contender.Contender{
 	Name: "bsm/redislock, one node", Nodes: 1,
+	About: "one key on one server, with default go-redis settings. Waiters poll every 10 ms.",
 	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		c := redis.NewClient(&redis.Options{Addr: addrs[0]})
 		return &bsmClient{c, redislock.New(c)}, nil
@@ -78,6 +80,7 @@ var bsmLock = contender.Contender{
 // bsmPooled has a connection for each of 128 callers, like redsyncPooled.
 var bsmPooled = contender.Contender{
 	Name: "bsm/redislock, one node, pool of 128", Nodes: 1,
+	About: "bsm/redislock with 128 connections and a 15 s pool timeout.",
 }.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
 	c := redis.NewClient(&redis.Options{Addr: addrs[0], PoolSize: 128, PoolTimeout: queueTimeout, TLSConfig: config})
 	return &bsmClient{c, redislock.New(c)}, nil

@@ -33,6 +33,9 @@ type Bench struct {
 	Rounds    int      // default number of rounds
 	Modules   []string // modules whose versions the report lists
 	Scenarios []scenario.Scenario
+
+	// Peers are the clients whose configurations the report describes.
+	Peers []contender.Contender
 }
 
 // Main runs the command and returns its exit status. Results go to out, and progress and
@@ -75,6 +78,9 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 		Command: s.command, Date: time.Now().UTC().Truncate(time.Second),
 		Machine: report.ThisMachine(), Versions: report.Versions(b.Modules...),
 		Nodes: string(s.nodes), Quick: s.quick, Unfinished: names(s.scenarios),
+	}
+	for _, c := range b.Peers {
+		run.Clients = append(run.Clients, report.P(c.Name, c.About))
 	}
 	o := outcome{run: run}
 	began := time.Now()

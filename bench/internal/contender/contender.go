@@ -39,7 +39,8 @@ type Extender interface {
 
 // A Contender is a kind of client.
 type Contender struct {
-	Name string
+	Name  string
+	About string // describes the configuration, for the report
 
 	// Open returns a client of the servers at addrs, connected to them all.
 	Open func(ctx context.Context, addrs []string) (Client, error)

@@ -77,8 +77,8 @@ func TestEverybodyInEveryProcessWaitsForTheSameLock(t *testing.T) {
 		assert.Len(t, figures.Each, 2*1*2)
 		assert.GreaterOrEqual(t, figures.Grants, 2*enoughGrants)
 		assert.Zero(t, figures.Failed)
-		for _, handover := range figures.Handovers {
-			assert.Positive(t, handover, "two had the lock at once")
+		for _, handoff := range figures.Handoffs {
+			assert.Positive(t, handoff, "two had the lock at once")
 		}
 		require.NoError(t, all.Close())
 	}

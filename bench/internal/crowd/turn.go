@@ -18,11 +18,11 @@ type Turn struct {
 
 // Figures are what happened within a time.
 type Figures struct {
-	Grants    int
-	Each      []int           // grants of each waiter, sorted
-	Handovers []time.Duration // from the beginning of a release until the next has the lock, sorted
-	Longest   time.Duration   // wait, those included that were not over
-	Failed    int
+	Grants   int
+	Each     []int           // grants of each waiter, sorted
+	Handoffs []time.Duration // from the beginning of a release until the next has the lock, sorted
+	Longest  time.Duration   // wait, those included that were not over
+	Failed   int
 }
 
 // Measure returns what happened from one time to another.
@@ -48,7 +48,7 @@ func Measure(turns []Turn, from, to time.Time) Figures {
 			f.Grants++
 			each[t.Waiter]++
 			if released != 0 {
-				f.Handovers = append(f.Handovers, time.Duration(t.Ended-released))
+				f.Handoffs = append(f.Handoffs, time.Duration(t.Ended-released))
 			}
 		}
 		released = t.Released
@@ -57,6 +57,6 @@ func Measure(turns []Turn, from, to time.Time) Figures {
 		f.Each = append(f.Each, grants)
 	}
 	slices.Sort(f.Each)
-	slices.Sort(f.Handovers)
+	slices.Sort(f.Handoffs)
 	return f
 }

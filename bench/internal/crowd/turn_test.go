@@ -22,6 +22,6 @@ func TestMeasureLooksAtOneTimeOnly(t *testing.T) {
 	f := crowd.Measure(turns, time.Unix(0, 10), time.Unix(0, 30))
 	assert.Equal(t, crowd.Figures{
 		Grants: 2, Each: []int{0, 1, 1}, Failed: 2,
-		Handovers: []time.Duration{12 - 9, 18 - 15}, Longest: 30 - 4,
+		Handoffs: []time.Duration{12 - 9, 18 - 15}, Longest: 30 - 4,
 	}, f)
 }

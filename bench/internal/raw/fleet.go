@@ -1,6 +1,5 @@
-// Package raw is the limit that a lock client can be measured against: sockets
-// without a library, commands encoded by hand and pipelined, a quorum waited
-// for, and nothing else: no time limit, no error but panic, no undo.
+// Package raw is the baseline for lock clients. It pipelines pre-encoded commands over plain
+// sockets and waits for a quorum. It has no timeouts or rollback, and panics on errors.
 package raw
 
 import (

@@ -31,6 +31,11 @@ func (r *Run) page(b *bytes.Buffer, name string, images []image) {
 	}
 	r.facts(b, name)
 	list(b, "Wrong predictions", r.Failures())
+	var clients []string
+	for _, c := range r.Clients {
+		clients = append(clients, fmt.Sprintf("**%s**: %s", c.Name, c.Value))
+	}
+	list(b, "Client configurations", clients)
 	for i := range r.Sections {
 		s := &r.Sections[i]
 		if len(s.Samples) == 0 {

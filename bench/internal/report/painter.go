@@ -83,11 +83,12 @@ func (p *painter) paint(title, about string, clients []string) *vgimg.Canvas {
 func (p *painter) row(name string, y vg.Length, shade color.Color) {
 	p.write(name, margin, y+3.5, nameSize, name == Ours, ink)
 	for i, column := range p.columns {
+		x := p.left + vg.Length(i)*p.step
 		k, ok := p.bars[cell{name, column}]
 		if !ok {
+			p.value("not run", x+aside, y, muted)
 			continue
 		}
-		x := p.left + vg.Length(i)*p.step
 		from, to := x+p.place(k.from), x+p.place(k.to)
 		p.SetColor(shade)
 		if p.logScale {
@@ -100,8 +101,15 @@ func (p *painter) row(name string, y vg.Length, shade color.Color) {
 			p.SetColor(ink)
 			p.box(x+p.place(k.low), x+p.place(k.high), y, 1)
 		}
-		p.write(k.text, max(from, to, x+p.place(k.high))+aside, y+3, valueSize, false, ink)
+		p.value(k.text, max(from, to, x+p.place(k.high))+aside, y, ink)
 	}
+}
+
+// value draws text centered at y, and erases the grid lines behind it.
+func (p *painter) value(text string, x, y vg.Length, shade color.Color) {
+	p.SetColor(color.White)
+	p.box(x-1, x+wide(text, valueSize, false)+1, y, thickness)
+	p.write(text, x, y+3, valueSize, false, shade)
 }
 
 // rule draws the grid lines of the column at x.

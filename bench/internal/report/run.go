@@ -17,6 +17,9 @@ type Run struct {
 	Quick    bool      `json:"quick"`    // too short for reliable timings
 	Sections []Section `json:"sections"`
 
+	// Clients describes the configuration of each client by name.
+	Clients []Param `json:"clients,omitempty"`
+
 	// Unfinished names the requested scenarios that failed or did not run to the end.
 	Unfinished []string `json:"unfinished,omitempty"`
 }

@@ -176,12 +176,12 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		add("formula", report.Number, w.formula(len(result.counts)), nil)
 	}
 	add("beside them", report.Number, listening, nil)
-	if len(f.Handovers) > 0 {
-		p50 := f.Handovers[len(f.Handovers)/2]
+	if len(f.Handoffs) > 0 {
+		p50 := f.Handoffs[len(f.Handoffs)/2]
 		cycle := time.Duration(w.number()) * (hold + p50)
 		add("handover p50", report.Time, micros(p50), nil)
 		add("p50 in round trips", report.Number, float64(p50)/float64(result.trip), report.Target(report.AtMost, 3))
-		add("handover p99", report.Time, micros(f.Handovers[len(f.Handovers)*99/100]), nil)
+		add("handover p99", report.Time, micros(f.Handoffs[len(f.Handoffs)*99/100]), nil)
 		add("longest wait", report.Time, micros(f.Longest), nil)
 		add("longest in turns", report.Number, float64(f.Longest)/float64(cycle), report.Target(report.AtMost, 3))
 	}

@@ -19,7 +19,7 @@ func TestBillOfTheJobOfAMinute(t *testing.T) {
 		assert.Equal(t, 7*n, want.Total())
 		assert.Equal(t, 2*n, PairBill(n).Total())
 		assert.Equal(t, 2*n, FailedBill(n).Total())
-		assert.Equal(t, 2*n+1, HandoverBill(n).Total())
+		assert.Equal(t, 2*n+1, HandoffBill(n).Total())
 		assert.Equal(t, n, SwapBill(n).Total())
 	}
 }
