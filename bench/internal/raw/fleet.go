@@ -1,4 +1,4 @@
-// Package raw is the baseline for lock clients. It pipelines pre-encoded commands over plain
+// Package raw is the baseline for lock clients. It pipelines commands over plain
 // sockets and waits for a quorum. It has no timeouts or rollback, and panics on errors.
 package raw
 

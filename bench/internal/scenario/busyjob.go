@@ -32,7 +32,7 @@ var BusyJob = Scenario{
 			defer client.Close()
 			clients[i] = client
 		}
-		e.Say("%d concurrent rounds of %v", e.Rounds, length)
+		e.Say("holding the locks for %v", length)
 		jobs, err := runJobs(ctx, clients, length, func() func() { return load.Spin(spinners) })
 		if err != nil {
 			return err

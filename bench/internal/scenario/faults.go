@@ -45,7 +45,7 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 			for _, g := range or(e, goroutines, []int{16}) {
 				for round := range e.Rounds {
 					for _, b := range beds {
-						e.Say("%d goroutines, round %d of %d, %s, %s", g, round+1, e.Rounds, b.kind.Name, b.fault)
+						e.Say("goroutines: %d, round %d of %d, %s, %s", g, round+1, e.Rounds, b.kind.Name, b.fault)
 						if err := e.faultOf(ctx, b, g, round, t); err != nil {
 							return err
 						}

@@ -57,7 +57,7 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 				warmUp = 100*time.Millisecond + 8*rtt // connection pools have to grow
 			}
 			for i, c := range kinds {
-				e.Say("%v, %d goroutines, round %d of %d, %s", rtt, goroutines, round+1, e.Rounds, c.Name)
+				e.Say("RTT %v, goroutines: %d, round %d of %d, %s", rtt, goroutines, round+1, e.Rounds, c.Name)
 				r, err := load.Run(ctx, load.Load{
 					Goroutines: goroutines, Steps: 2, Names: fmt.Sprintf("r%v-%d-%d-%d-", rtt, goroutines, round, i),
 					WarmUp: warmUp, For: 400*time.Millisecond + 15*rtt, Jitter: 2 * rtt,

@@ -50,7 +50,7 @@ func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contende
 	}
 	for round := range e.Rounds {
 		for i, c := range kinds {
-			e.Say("%d goroutines, round %d of %d, %s", goroutines, round+1, e.Rounds, c.Name)
+			e.Say("goroutines: %d, round %d of %d, %s", goroutines, round+1, e.Rounds, c.Name)
 			r, err := load.Run(ctx, load.Load{
 				Goroutines: goroutines, Steps: 2, Names: fmt.Sprintf("t%d-%d-%d-", goroutines, round, i),
 				WarmUp: or(e, 400*time.Millisecond, 100*time.Millisecond),
