@@ -192,11 +192,12 @@ func TestReportListsTheBestConfigurationOfEachLibraryThatWins(t *testing.T) {
 		)
 	}
 	_, wins, _ := strings.Cut(pageOf(t, &report.Run{Sections: []report.Section{s}}), "### Where other libraries win")
+	_, rows, _ := strings.Cut(wins, "--- |\n")
 	assert.Equal(t, `| Overload | 8 goroutines | pairs/s | 1 | a, tuned | 3 |
 | Overload | 8 goroutines | pairs/s | 1 | b | 4 |
 | Overload | 8 goroutines | peak MiB | 1 | slow | 0 |
 
-`, wins[strings.Index(wins, "| Overload"):])
+`, rows)
 }
 
 func TestWideTableIsSplitAndKeepsEveryValue(t *testing.T) {
