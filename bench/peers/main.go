@@ -3,7 +3,7 @@
 // clients alternate within each round.
 //
 //	cd bench/peers && GOWORK=off go run . -quick    a few minutes
-//	cd bench/peers && GOWORK=off go run .           about half an hour
+//	cd bench/peers && GOWORK=off go run .           about 35 minutes
 //
 // It is a separate module so that users of the lock do not download the other libraries.
 package main
@@ -36,6 +36,9 @@ var (
 	// waiting has the configurations that compete under contention, where the retry delay
 	// matters more than the pool size.
 	waiting = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncRueidis, redsyncRueidisBackoff, rueidisLock, bsmLock}
+
+	// cleanest has the configurations that leave the fewest orphaned keys.
+	cleanest = []contender.Contender{redsyncDefault, redsyncFailFast, rueidisLock, bsmLock}
 
 	// failing has the configurations for an outage. redsyncPooled is omitted because it
 	// differs from redsyncFailFast there only by longer timeouts.
@@ -89,6 +92,6 @@ func scenarios() []scenario.Scenario {
 		scenario.Outage(with(failing, ours)),
 		scenario.Contention(patient, waiting...),
 		scenario.ServerPause(with(tuned, ours)),
-		scenario.Hygiene(with(slices.Concat(failing, []contender.Contender{rueidisLock, bsmLock}), ours)),
+		scenario.Hygiene(with(cleanest, ours)),
 	}
 }

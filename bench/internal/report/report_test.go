@@ -221,8 +221,7 @@ func TestWideTableIsSplitAndKeepsEveryValue(t *testing.T) {
 func TestTerminalShowsMeasuredBesidePredicted(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, aRun().Sections[0].Text(&b))
-	assert.Equal(t, `
-Commands
+	assert.Equal(t, `Commands
                       measured  predicted
   nodes  case            total      total           per node
   3      lock, alone         6          6  2 [predicted = 2]

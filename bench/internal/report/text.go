@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/terminal"
 )
 
-var contentionColumns = []string{"locks/s", "commands a lock and node", "formula", "longest wait"}
+var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait"}
 
 // terminalColumns lists the quantities that the terminal shows for sections with large
 // tables. An empty list omits the section. The report always has every quantity.
@@ -28,7 +28,7 @@ var terminalColumns = map[string][]string{
 	"contention":           contentionColumns,
 	"contention-processes": contentionColumns,
 	"contention-far":       contentionColumns,
-	"hygiene":              {"locks", "orphans"},
+	"hygiene":              {"locks", "orphans", "orphans for 100 locks"},
 	"availability":         {"failures survived", "closed form", "without, a year", "every set down", "wrong"},
 }
 
@@ -44,7 +44,7 @@ func (s *Section) Text(w io.Writer) error {
 	if len(short.Samples) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(terminal.Writer(w), "\n%s\n%s\n", s.Title, short.table(false).text())
+	_, err := fmt.Fprintf(terminal.Writer(w), "%s\n%s\n", s.Title, short.table(false).text())
 	return err
 }
 
