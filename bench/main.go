@@ -3,7 +3,7 @@
 // against predictions and writes a report with charts to bench/out.
 //
 //	go run ./bench -only commands   commands per node count, in a few seconds
-//	go run ./bench -quick           check every prediction, in a few minutes
+//	go run ./bench -quick           check every prediction, in about 90 seconds
 //	go run ./bench                  measure everything, in about 40 minutes
 //	go run ./bench -render FOLDER   rebuild the report from recorded data
 //	go run ./bench -only contention -before PROGRAM

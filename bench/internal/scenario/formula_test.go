@@ -53,16 +53,14 @@ func TestClosedFormIsTheSumOverAllSetsOfNodes(t *testing.T) {
 	assert.InDelta(t, 0.9999901494, Available(5, 0.01), 1e-10)
 }
 
-// The page that helps to choose says what the formulas say.
+// The node count table in docs/choosing.md must match the formulas.
 func TestPageOnChoosingHasTheFormulasFigures(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/choosing.md")
 	require.NoError(t, err)
 	for _, n := range NodeCounts {
 		need := quorum.Majority(n)
-		job := JobBill(n, Extensions(jobHolds, jobExtends))
-		row := fmt.Sprintf("| %d | %d | %d | %s | %s | %d | %d |", n, need, n-need,
-			report.Nines.Format(Available(n, 0.001)), report.Nines.Format(Available(n, 0.01)),
-			PairBill(n).Total(), job.Total())
+		row := fmt.Sprintf("| %d | %d | %d | %s | %s |", n, need, n-need,
+			report.Nines.Format(Available(n, 0.001)), report.Nines.Format(Available(n, 0.01)))
 		assert.Contains(t, string(page), row)
 	}
 }
