@@ -37,7 +37,7 @@ var topologies = []topology{
 			"A peer's round is omitted if the peer fails to start three times.",
 		holds:    allHolds,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}, {1, 128}, {8, 16}},
-		compared: []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
+		compared: []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}, {1, 128}},
 		quick:    []waiters{{16, 1}, {1, 16}},
 	},
 	{
@@ -45,7 +45,7 @@ var topologies = []topology{
 		about:     "The same measurement with each client in its own process. The processes share the machine's CPUs.",
 		processes: true, holds: allHolds,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {8, 16}},
-		compared: []waiters{{16, 1}},
+		compared: []waiters{{2, 1}, {16, 1}},
 		quick:    []waiters{{2, 1}},
 	},
 	{
@@ -53,7 +53,7 @@ var topologies = []topology{
 		about: "The same measurement through proxies that add 10 ms to every round trip.",
 		rtt:   10 * time.Millisecond, holds: shortHold,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
-		compared: []waiters{{16, 1}, {128, 1}},
+		compared: []waiters{{2, 1}, {16, 1}, {128, 1}},
 		quick:    []waiters{{2, 1}},
 	},
 }
