@@ -49,10 +49,13 @@ func (s *settings) runDefault(ctx context.Context) (outcome, error) {
 	fmt.Fprintf(s.out, "\n== Phase 2: break assumption %s on purpose; overlaps are expected\n", broken.Breaks)
 	s.say("Scenario: %s.", broken.About)
 	o, err = s.runPlan(ctx, &broken, s.seed)
-	if err != nil || o.status == exitPass {
-		o = outcome{status: exitPass, reason: "no violation in phase 1, and the checker detected the one forced in phase 2", report: s.folder}
+	if err != nil {
+		return outcome{report: s.folder}, err
 	}
-	return o, err
+	if o.status == exitPass {
+		o.reason, o.report = "no violation in phase 1, and the checker detected the one forced in phase 2", s.folder
+	}
+	return o, nil
 }
 
 // runPhase1 runs the plans that keep the assumptions.
