@@ -1,22 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/timeline"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -41,12 +37,7 @@ func (s *settings) run(ctx context.Context) (outcome, error) {
 	case s.matrix:
 		return s.runMatrix(ctx)
 	case s.replay != "":
-		p, seed, err := readPlan(s.replay)
-		if err != nil {
-			return outcome{}, err
-		}
-		s.introduce(p)
-		return s.runPlan(ctx, p, seed)
+		return s.runReplay(ctx)
 	case s.schedules > 0:
 		return s.runSchedules(ctx)
 	case s.plan != "" || isSimulated(s.backend):
@@ -76,28 +67,6 @@ func (s *settings) introduce(p *plan.Plan) {
 	}
 }
 
-// readPlan reads a plan, and the seed, from a history or from a plan's file.
-func readPlan(path string) (*plan.Plan, uint64, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, 0, err
-	}
-	var header history.Header
-	dec := json.NewDecoder(bytes.NewReader(data))
-	if err := dec.Decode(&header); err != nil {
-		return nil, 0, fmt.Errorf("%s: %w", path, err)
-	}
-	raw, seed := []byte(header.PlanData), header.Seed
-	if raw == nil {
-		raw = data
-	}
-	var p plan.Plan
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, 0, fmt.Errorf("%s: %w", path, err)
-	}
-	return &p, seed, p.Validate()
-}
-
 // runPlan runs one plan, writes the report and prints the result.
 func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outcome, error) {
 	path, err := s.path(p)
@@ -115,7 +84,7 @@ func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outc
 	judged, rates := judge(h, p)
 	run := s.reported(h, &judged, path)
 	run.Pace = pace(rates)
-	summary, err := folder.Write(run, pictures(run))
+	summary, err := publish.Write(folder, run)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -129,14 +98,6 @@ func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outc
 	o := resultOf(h, &judged).outcome()
 	o.report = path
 	return o, nil
-}
-
-// pictures returns the functions that draw the run.
-func pictures(run report.Run) report.Pictures {
-	return report.Pictures{
-		Timeline:  func(w io.Writer) error { return timeline.Write(w, run) },
-		Porcupine: func(w io.Writer) error { return check.Draw(run.History, w) },
-	}
 }
 
 // path returns the folder for the plan's report: -out itself, or a subfolder, because the default
@@ -171,9 +132,9 @@ func (s *settings) hasReplayed(folder string) bool {
 // reported returns the input of the report.
 func (s *settings) reported(h *history.History, judged *check.Report, path string) report.Run {
 	return report.Run{
-		History: h, Marks: marks(judged), Verdict: string(judged.Verdict), Exit: exitOf(judged.Verdict),
+		History: h, Marks: publish.Marks(judged.Findings), Verdict: string(judged.Verdict), Exit: exitOf(judged.Verdict),
 		Found:  map[report.MarkKind]int{report.Overlap: judged.Stats.Overlaps},
-		Commit: commit(), Contended: judged.Stats.Contended,
+		Commit: publish.Commit(), Contended: judged.Stats.Contended,
 		Replay: fmt.Sprintf("go run ./chaos -backend %s%s%s -replay %s/%s", s.backend, s.backendFlags(), s.apartFlag(), path, report.HistoryFile),
 	}
 }
@@ -201,33 +162,4 @@ func (s *settings) apartFlag() string {
 func (s *settings) isTerminal() bool {
 	f, ok := s.err.(*os.File)
 	return ok && report.Terminal(f)
-}
-
-// marks returns the findings for the report, which finds stale writes and lost updates itself.
-func marks(r *check.Report) (marks []report.Mark) {
-	for _, f := range r.Findings {
-		kind := report.Note
-		switch f.Check {
-		case check.CheckOverlap:
-			kind = report.Overlap
-		case check.CheckStore:
-			kind = report.LostUpdate
-		}
-		marks = append(marks, report.Mark{Kind: kind, Name: f.Name, From: f.From, To: f.To, Clients: f.Clients, Text: f.Text})
-	}
-	return marks
-}
-
-// commit returns the version of the code, if the build knows it.
-func commit() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	for _, setting := range info.Settings {
-		if setting.Key == "vcs.revision" {
-			return setting.Value
-		}
-	}
-	return ""
 }

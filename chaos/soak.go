@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/traffic"
@@ -99,7 +100,7 @@ func (k *soakRun) judge(r traffic.Round) error {
 	summary := report.Summarize(run)
 	if k.worst.status == exitPass || severity(o.status) > severity(k.worst.status) {
 		var err error
-		if summary, err = k.folder.Write(run, pictures(run)); err != nil {
+		if summary, err = publish.Write(k.folder, run); err != nil {
 			return err
 		}
 	}

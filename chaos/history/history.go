@@ -105,6 +105,10 @@ type Header struct {
 	// MaxWait is the time within which every call must return after the faults end. Zero means no
 	// limit.
 	MaxWait time.Duration `json:"max_wait,omitempty"`
+
+	// Lock names the lock under test in a run of package harness. Such a history has no PlanData.
+	// Lock is empty in the run of a plan, which always tests package redlock.
+	Lock string `json:"lock,omitempty"`
 }
 
 // Format is the version of the written form.

@@ -6,6 +6,7 @@ package report
 import (
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
@@ -23,6 +24,10 @@ type Run struct {
 	Exit    int    // the exit status that goes with it
 	Commit  string // of the code that ran; "": unknown
 	Replay  string // the command that runs it again
+
+	Reason string          // explains the verdict in one sentence; may be empty
+	Checks []check.Outcome // the result of every check
+	Stderr []byte          // of the command under test, if any
 
 	// Contended is how many acquisitions were contended.
 	Contended int

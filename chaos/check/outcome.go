@@ -1,0 +1,22 @@
+package check
+
+// An Outcome is the result of one check in one run.
+type Outcome struct {
+	Name   string `json:"name"` // for people, such as "mutual exclusion"
+	Status Status `json:"status"`
+
+	// Detail is the first finding of a failed check, or the reason why a check was skipped or is
+	// inconclusive. For a check that passed, it may say how much was checked.
+	Detail string `json:"detail,omitempty"`
+}
+
+// A Status says whether a check ran, and with what result.
+type Status string
+
+// The statuses of a check.
+const (
+	Passed       Status = "passed"
+	Failed       Status = "failed"
+	Skipped      Status = "skipped"      // the check does not apply to this run
+	Inconclusive Status = "inconclusive" // the check applies, but the run was not good enough to decide
+)
