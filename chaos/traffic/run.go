@@ -14,6 +14,8 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/inject"
+	"github.com/quorumlock/redlock/chaos/internal/resource"
 	"github.com/quorumlock/redlock/chaos/internal/stall"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/traffic/apart"
@@ -73,7 +75,7 @@ func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.Hist
 func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Context, *run, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &run{
-		Run:     &work.Run{Cluster: c, Log: s.Log, Store: newStore(s.Log), Options: work.Options(), Gates: make([]work.Gate, s.Plan.Clients)},
+		Run:     &work.Run{Cluster: c, Log: s.Log, Store: resource.NewStore(s.Log), Options: work.Options(), Gates: make([]work.Gate, s.Plan.Clients)},
 		cluster: c, simulated: s.Simulated, crashes: make([]int, s.Plan.Clients),
 		failed: func(err error) {
 			if err != nil {
@@ -154,7 +156,7 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 func (r *run) calm(ctx context.Context) error {
 	r.Log.Add(history.Event{Kind: history.Calm})
 	for _, d := range []time.Duration{r.clean(), r.keyLife()} {
-		if err := wait(ctx, d); err != nil {
+		if err := inject.Sleep(ctx, d); err != nil {
 			return err
 		}
 		r.cluster.Inspect(ctx, r.Plan.LockNames())
@@ -207,20 +209,5 @@ func (r *run) header() history.Header {
 		Margin: r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
-	}
-}
-
-// wait returns nil after d, or why ctx ended before.
-func wait(ctx context.Context, d time.Duration) error {
-	if d <= 0 { // in a synctest bubble, a timer that is already due can crash the race detector
-		return context.Cause(ctx)
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

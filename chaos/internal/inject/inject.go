@@ -1,0 +1,152 @@
+// Package inject starts and ends the faults of a plan at their scheduled times.
+package inject
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+// A Schedule injects the faults of a plan and records them.
+type Schedule struct {
+	Plan *plan.Plan
+	Log  interface {
+		Add(history.Event)
+		Now() time.Duration
+	}
+
+	// Begin starts a step's fault on one node or client, and returns a function that ends it.
+	Begin func(s *plan.Step, target int) (end func(), err error)
+
+	// IfHeld selects the targets of a step that has [plan.Step.IfHeld] set.
+	IfHeld func(ctx context.Context, s *plan.Step) []int
+}
+
+// maxDelay limits a delayed schedule to this multiple of the plan's length.
+const maxDelay = 4
+
+// Run returns when the plan's length has passed and every fault has ended. If a fault cannot start
+// or ctx ends, Run ends the active faults and returns the cause.
+//
+// In real time a fault can take longer than planned: a busy machine needs seconds to restart a
+// container. Consecutive steps must not overlap, or faults of minorities would add up to a fault
+// of a majority. A step is therefore delayed by as much as the steps before it ended late. Steps
+// that would start after maxDelay are dropped.
+func (r *Schedule) Run(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return Sleep(ctx, r.Plan.Length) })
+	start, ends := r.Log.Now(), make([]ending, len(r.Plan.Steps))
+	for i := range ends {
+		ends[i].known = make(chan struct{})
+	}
+	for i := range r.Plan.Steps {
+		g.Go(func() error {
+			defer close(ends[i].known)
+			r.step(ctx, g, i, start, ends)
+			return nil
+		})
+	}
+	return g.Wait()
+}
+
+// An ending is the end of a step.
+type ending struct {
+	known chan struct{} // closed when the step is over
+	late  time.Duration // may be read after known is closed
+}
+
+// step runs step i. Each target has its own goroutine in g, so that an error ends the run at once.
+func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start time.Duration, ends []ending) {
+	s := &r.Plan.Steps[i]
+	if Sleep(ctx, s.At) != nil {
+		return
+	}
+	at := s.At + r.late(ends, s)
+	if at > s.At && at >= maxDelay*r.Plan.Length {
+		return
+	}
+	targets := s.Nodes
+	if ofClients(s) {
+		targets = s.Clients
+	}
+	if s.IfHeld {
+		if Sleep(ctx, start+at-r.Log.Now()) != nil {
+			return
+		}
+		targets = r.IfHeld(ctx, s)
+	}
+	var episodes sync.WaitGroup
+	for _, target := range targets {
+		// A simulated run is repeatable only if no two faults start in the same nanosecond.
+		offset := time.Duration(i*100 + target)
+		episodes.Add(1)
+		g.Go(func() error {
+			defer episodes.Done()
+			return r.episode(ctx, s, target, start+at+offset)
+		})
+	}
+	episodes.Wait()
+	ends[i].late = (r.Log.Now() - (start + s.At + s.For)).Truncate(time.Millisecond) // without the offset
+}
+
+// late waits for the node faults that are planned to end before s starts, and returns how late
+// they ended.
+func (r *Schedule) late(ends []ending, s *plan.Step) (late time.Duration) {
+	for i := range r.Plan.Steps {
+		if before := &r.Plan.Steps[i]; before.At+before.For < s.At && !ofClients(before) {
+			<-ends[i].known
+			late = max(late, ends[i].late)
+		}
+	}
+	return late
+}
+
+// episode applies the step's fault to one target, starting at the given time.
+func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at time.Duration) error {
+	if Sleep(ctx, at-r.Log.Now()) != nil {
+		return nil // Run reports the cause
+	}
+	e := history.Event{Kind: history.Fault, Fault: s.Fault, Node: target}
+	switch {
+	case ofClients(s):
+		e.Node, e.Client = 0, target
+	case s.Fault == plan.Partition && len(s.Clients) == 1:
+		e.Client = s.Clients[0]
+	}
+	r.Log.Add(e)
+	end, err := r.Begin(s, target)
+	if err != nil {
+		return fmt.Errorf("%s of %d: %w", s.Fault, target, err)
+	}
+	_ = Sleep(ctx, s.For) // the fault must end even if the run has
+	end()
+	e.Kind = history.Heal
+	r.Log.Add(e)
+	return nil
+}
+
+func ofClients(s *plan.Step) bool {
+	fault, _ := plan.Find(s.Fault)
+	return fault.On.OfClients()
+}
+
+// Sleep returns nil after d, or the cause of ctx if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 { // in a synctest bubble, a timer that is already due can crash the race detector
+		return context.Cause(ctx)
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
