@@ -50,6 +50,7 @@ type Setup struct {
 	Log       *history.Recorder
 	Simulated bool // in a testing/synctest bubble
 	Apart     bool // every client is a process of its own
+	Plain     bool // no node uses TLS or RESP3, which other clients may not support
 
 	Trace *redlock.Trace // of the clients in this process; nil: none
 }

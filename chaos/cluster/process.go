@@ -15,8 +15,8 @@ import (
 
 // NewProcess returns a cluster of redis-server processes, which are killed and stopped by
 // signals. Their clocks can be set if there is a C compiler. The nodes run the binaries in turn;
-// without any, they run redis-server or valkey-server. The clients speak TLS with node 2, unless
-// its binary cannot, and RESP3 with node 3.
+// without any, they run redis-server or valkey-server. Unless s.Plain is set, the clients speak
+// TLS with node 2, if its binary can, and RESP3 with node 3.
 func NewProcess(s Setup, binaries []string) (Cluster, error) {
 	var servers []server
 	for i := range s.Plan.Nodes {
@@ -24,14 +24,14 @@ func NewProcess(s Setup, binaries []string) (Cluster, error) {
 		if len(binaries) > 0 {
 			binary = binaries[i%len(binaries)]
 		}
-		n, err := startServer(binary, i == 1)
+		n, err := startServer(binary, i == 1 && !s.Plain)
 		if err != nil && strings.Contains(err.Error(), "tls-port") { // as a directive that it does not know
 			n, err = startServer(binary, false)
 		}
 		if err != nil {
 			return nil, errors.Join(err, closeAll(servers))
 		}
-		if i == 2 {
+		if i == 2 && !s.Plain {
 			n.protocol = 3
 		}
 		servers = append(servers, n)

@@ -125,6 +125,14 @@ func (c *proxied) Contacts(client int) (contacts []Contact) {
 	return contacts
 }
 
+// Connections returns how many connections clients have opened to the node.
+func (c *proxied) Connections(node int) (count int) {
+	for _, proxies := range c.proxies {
+		count += proxies[node-1].Connections().Accepted
+	}
+	return count
+}
+
 // ClientRate implements [Cluster].
 func (c *proxied) ClientRate(client int) float64 { return c.clocks.Rate(client) }
 

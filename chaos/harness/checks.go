@@ -1,0 +1,152 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// The names of the built-in checks.
+const (
+	mutualExclusion checkName = "mutual exclusion"
+	lostUpdates     checkName = "lost updates"
+	fencing         checkName = "fencing"
+	recovery        checkName = "recovery"
+	activity        checkName = "activity"
+)
+
+// violations says what the failure of a safety check means.
+var violations = map[string]string{
+	string(mutualExclusion): "two clients held the lock",
+	string(lostUpdates):     "an update was lost",
+	string(fencing):         "fencing tokens were out of order",
+}
+
+type checkName string
+
+func (n checkName) is(status check.Status, detail string) check.Outcome {
+	return check.Outcome{Name: string(n), Status: status, Detail: detail}
+}
+
+// maxStall is the longest stall of the machine with which a run can pass.
+const maxStall = 500 * time.Millisecond
+
+// A checker runs the checks that apply to any lock. [check.Judge] would also require the errors
+// and the timing of package redlock.
+type checker struct {
+	*history.Intervals
+	grants      []time.Duration
+	unusedNodes []int
+
+	findings []check.Finding
+	overlaps int
+}
+
+// newChecker also removes the verification of faults on unused nodes from h, because those faults
+// did not exercise the lock.
+func newChecker(h *history.History, unusedNodes []int) *checker {
+	h.Events = slices.DeleteFunc(h.Events, func(e history.Event) bool {
+		return e.Kind == history.Seen && slices.Contains(unusedNodes, e.Node)
+	})
+	c := &checker{Intervals: h.Intervals(), unusedNodes: unusedNodes}
+	h.Attempts = len(c.Calls)
+	for _, b := range c.Beliefs {
+		if b.Grant {
+			c.grants = append(c.grants, b.From)
+		}
+	}
+	return c
+}
+
+// fail keeps the findings of a check, and returns its outcome.
+func (c *checker) fail(name checkName, findings []check.Finding) check.Outcome {
+	c.findings = append(c.findings, findings...)
+	return name.is(check.Failed, findings[0].Text)
+}
+
+func (c *checker) mutualExclusion() check.Outcome {
+	overlaps, porcupine := check.Overlaps(c.History), check.Porcupine(c.History)
+	switch c.overlaps = overlaps.Count; {
+	case overlaps.Count > 0:
+		return c.fail(mutualExclusion, overlaps.List)
+	case porcupine.Result == check.Illegal:
+		return c.fail(mutualExclusion, porcupine.Findings.List)
+	case porcupine.Result == check.Unknown:
+		return mutualExclusion.is(check.Inconclusive, "the linearizability check reached its limit")
+	case len(c.grants) < 2:
+		return mutualExclusion.is(check.Skipped, "there were fewer than two grants")
+	}
+	return mutualExclusion.is(check.Passed, "no overlap in "+words.Plural(len(c.grants), "grant")+", and Porcupine agrees")
+}
+
+func (c *checker) lostUpdates() check.Outcome {
+	switch damage := check.Store(c.History); {
+	case damage.Violations.Count > 0:
+		return c.fail(lostUpdates, damage.Violations.List)
+	case damage.Lost > 0 && slices.Contains(c.Header.Faults, plan.PauseClient):
+		return lostUpdates.is(check.Failed, words.Plural(damage.Lost, "update")+" lost because a paused holder wrote after its lock had expired")
+	case damage.Lost > 0:
+		return lostUpdates.is(check.Inconclusive, "a client stalled between checking its lock and writing")
+	case damage.Writes == 0:
+		return lostUpdates.is(check.Skipped, "nothing was written; a command's job does not write")
+	default:
+		return lostUpdates.is(check.Passed, "none in "+words.Plural(damage.Writes, "write"))
+	}
+}
+
+func (c *checker) fencing() check.Outcome {
+	switch tokens := check.Fences(c.History); {
+	case tokens.Wrong.Count+tokens.Small.Count > 0:
+		return c.fail(fencing, slices.Concat(tokens.Wrong.List, tokens.Small.List))
+	case tokens.Locks < 2:
+		return fencing.is(check.Skipped, "fewer than two grants had a fencing token")
+	case tokens.Refused > 0:
+		return fencing.is(check.Passed, fmt.Sprintf("%s in order; a store that checks them would reject %s and lose %s",
+			words.Plural(tokens.Locks, "token"), words.Plural(tokens.Refused, "holder"), words.Plural(tokens.Lost, "update")))
+	default:
+		return fencing.is(check.Passed, words.Plural(tokens.Locks, "token")+" in order")
+	}
+}
+
+func (c *checker) recovery(limit time.Duration) check.Outcome {
+	next, _ := slices.BinarySearch(c.grants, c.Healed)
+	switch {
+	case len(c.grants) == 0:
+		return recovery.is(check.Skipped, "the lock was never granted")
+	case next < len(c.grants) && c.grants[next]-c.Healed <= limit:
+		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
+	case check.Stalled(&c.Header):
+		return recovery.is(check.Inconclusive, "the machine stalled for "+words.Length(c.Noise)+", and no grant followed in time")
+	}
+	return recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults")
+}
+
+// activity checks that the run tested something. Grants after the scenario's end do not count.
+func (c *checker) activity(floors history.Floors) check.Outcome {
+	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
+	notes := check.Honesty(&history.History{Header: c.Header, Events: c.Events[:end]}, floors)
+	if c.Noise >= maxStall {
+		notes = slices.Insert(notes, 0, "the machine stalled for "+words.Length(c.Noise))
+	}
+	if len(c.unusedNodes) == c.Nodes {
+		notes = append(notes, "the lock never connected to a node")
+	}
+	status := check.Inconclusive
+	if len(notes) == 0 {
+		status, notes = check.Passed, []string{fmt.Sprintf("at least %d grants and contended calls, and every kind of fault was verified", floors.Grants)}
+	}
+	if len(c.unusedNodes) > 0 && len(c.unusedNodes) < c.Nodes {
+		notes = append(notes, "not exercised, because the lock never connected: node "+words.Numbers(c.unusedNodes))
+	}
+	failed := func(e history.Event) bool { return e.Kind == history.Failed && e.Text != "" }
+	if i := slices.IndexFunc(c.Events, failed); i >= 0 && len(c.grants) < floors.Grants {
+		notes = append(notes, "the first error was: "+c.Events[i].Text)
+	}
+	return activity.is(status, strings.Join(notes, "; "))
+}

@@ -1,0 +1,146 @@
+package harness
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
+)
+
+// A connection tells [Redlock] and [Command] about the run that calls them. It is passed in the
+// context, so that both remain ordinary drivers.
+type connection struct {
+	*Cluster
+	client    int
+	isRedlock bool // set by Redlock
+}
+
+type connectionKey struct{}
+
+// connect connects a client with d.
+func (c *Cluster) connect(ctx context.Context, d driver.Driver, client int) (driver.Locker, error) {
+	conn := &connection{Cluster: c, client: client}
+	locker, err := d(context.WithValue(ctx, connectionKey{}, conn), c.Nodes(client))
+	switch fault := c.needsRedlock(); {
+	case err != nil:
+		return nil, err
+	case locker == nil:
+		return nil, errors.New("the driver returned neither a Locker nor an error")
+	case fault != "" && !conn.isRedlock:
+		return nil, errors.Join(fmt.Errorf("the fault %s works only with this project's Go client", fault), locker.Close())
+	}
+	return locker, nil
+}
+
+// Redlock returns the driver for package redlock. The options may be nil. Options that the
+// scenario sets override them, and the harness supplies the clock, the owner and the key prefix.
+func Redlock(options *redlock.Options) driver.Driver {
+	return func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		client, err := newClient(ctx, nodes, *cmp.Or(options, &redlock.Options{}))
+		if err != nil {
+			return nil, err
+		}
+		return redlockLocker{client}, nil
+	}
+}
+
+func newClient(ctx context.Context, nodes []driver.Node, o redlock.Options) (*redlock.Client, error) {
+	conn, ok := ctx.Value(connectionKey{}).(*connection)
+	if !ok {
+		var servers []*redis.Options
+		for _, n := range nodes {
+			servers = append(servers, &redis.Options{Addr: n.Addr, Username: n.Username, Password: n.Password, DB: n.DB})
+		}
+		return redlock.New(servers, &o)
+	}
+	conn.isRedlock = true
+	s := &conn.scenario.Redlock
+	o.NodeTimeout, o.RestartGuard, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), cmp.Or(s.RestartGuard, o.RestartGuard), s.Fencing || o.Fencing
+	o.Owner, o.KeyPrefix = history.Owner(conn.client), conn.setup.Plan.KeyPrefix
+	connections, clock := conn.backend.Client(conn.client)
+	o.Clock = clock
+	return redlock.NewFrom(connections, &o)
+}
+
+type redlockLocker struct{ client *redlock.Client }
+
+func (l redlockLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	return driverLock(l.client.TryAcquire(ctx, name, ttl))
+}
+
+func (l redlockLocker) Acquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	return driverLock(l.client.Acquire(ctx, name, ttl))
+}
+
+func (l redlockLocker) Close() error { return l.client.Close() }
+
+func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
+	switch {
+	case errors.Is(err, redlock.ErrHeld):
+		return nil, fmt.Errorf("%w: %w", driver.ErrHeld, err)
+	case err != nil:
+		return nil, err
+	}
+	return lock, nil
+}
+
+// Command returns a driver for a wrapper such as flock or "redlock run job-1", which acquires a
+// lock, runs its remaining arguments and releases the lock. It needs a Unix system.
+//
+// The driver runs line with sh for every attempt, and appends a probe as the job. The lock counts
+// as held while the probe runs, and an attempt that never starts the probe has failed. Client
+// faults signal the command's process group. The command's environment has these variables:
+//
+//	REDLOCK_NODES   the client's nodes, as comma-separated redis:// URLs
+//	REDLOCK_NAME    a name for the lock
+//	REDLOCK_TTL     the TTL, such as 2s
+//	REDLOCK_TTL_MS  the TTL in milliseconds
+//
+// If the wrapper sets REDLOCK_FENCE for its job, the harness checks the fencing tokens.
+func Command(line string) driver.Driver {
+	return func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+		if strings.TrimSpace(line) == "" {
+			return nil, errors.New("the command is empty")
+		}
+		urls := make([]string, len(nodes))
+		for i, n := range nodes {
+			u := url.URL{Scheme: "redis", Host: n.Addr, Path: "/" + strconv.Itoa(n.DB)}
+			if n.Username != "" || n.Password != "" {
+				u.User = url.UserPassword(n.Username, n.Password)
+			}
+			urls[i] = strings.ReplaceAll(u.String(), ",", "%2C")
+		}
+		// An inherited list of nodes must not lead the command to other servers.
+		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE="}
+		if conn, ok := ctx.Value(connectionKey{}).(*connection); ok {
+			env = append(env, conn.environment()...)
+		}
+		return &workload.Command{Line: line, Env: env}, nil
+	}
+}
+
+// environment returns the run's options as variables for the redlock command.
+func (c *connection) environment() (env []string) {
+	add := func(isSet bool, variable string) {
+		if isSet {
+			env = append(env, variable)
+		}
+	}
+	s, prefix := &c.scenario.Redlock, c.setup.Plan.KeyPrefix
+	add(prefix != "", "REDLOCK_PREFIX="+prefix)
+	add(s.NodeTimeout != 0, "REDLOCK_NODE_TIMEOUT="+s.NodeTimeout.String())
+	add(s.RestartGuard != 0, "REDLOCK_RESTART_GUARD="+s.RestartGuard.String())
+	add(s.Fencing, "REDLOCK_FENCING=true")
+	return env
+}

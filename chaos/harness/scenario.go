@@ -1,0 +1,165 @@
+package harness
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/assume"
+	"github.com/quorumlock/redlock/chaos/internal/strict"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/scenarios"
+	"github.com/quorumlock/redlock/chaos/testbed/chance"
+)
+
+// A Scenario describes clients that contend for one lock, and a fault schedule. The json tags
+// are the keys of a scenario file. Fields that are zero have defaults.
+type Scenario struct {
+	Name        string `json:"name"` // by default, the file's name
+	Description string `json:"description"`
+
+	Nodes   int           `json:"nodes"`   // 1 to 9; by default 5, or one for each URL
+	Clients int           `json:"clients"` // 2 to 20; by default 3
+	TTL     time.Duration `json:"ttl"`     // by default 2 s
+	Hold    plan.Span     `json:"hold"`    // how long a client keeps the lock; by default 1% to 10% of the TTL
+
+	// Duration is the time within which all faults end. The default is 10 s, or longer if the
+	// faults need it. The run then waits for a grant and lets one lock expire.
+	Duration time.Duration `json:"duration"`
+
+	// Recovery is the time within which a grant must follow the end of Duration. The default is
+	// two TTLs, plus the longest hold and the restart guard, plus 3 s.
+	Recovery time.Duration `json:"recovery"`
+
+	// MinGrants is the number of grants, and of contended calls, that a conclusive run needs
+	// within Duration. The default is 10, or as few as 2 if holds are long.
+	MinGrants int `json:"min_grants"`
+
+	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
+	// break the lock.
+	Expect string `json:"expect"`
+
+	// Redlock has the options of the same names for [Redlock]. [Command] passes them in the
+	// environment variables that the redlock command reads. Other drivers ignore them.
+	Redlock struct {
+		NodeTimeout  time.Duration `json:"node_timeout"`
+		Fencing      bool          `json:"fencing"`
+		RestartGuard time.Duration `json:"restart_guard"`
+	} `json:"redlock"`
+
+	Faults []Fault `json:"faults"`
+}
+
+const (
+	expectSafe      = "safe"
+	expectViolation = "violation"
+)
+
+// Load reads and validates a scenario file of at most 1 MiB. If no such file exists, name may be
+// that of a scenario in [scenarios.Files], such as "minority-killed". Errors in a file give its line.
+func Load(name string) (Scenario, error) {
+	r, err := open(name)
+	if err != nil {
+		return Scenario{}, err
+	}
+	defer r.Close()
+	file := strict.File{Name: name}
+	s := Scenario{Name: strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))}
+	if err := strict.Decode(&file, r, &s); err != nil {
+		return Scenario{}, err
+	}
+	if !file.Has("faults") {
+		return Scenario{}, file.Locate(errors.New(`there is no "faults" key; write "faults: []" for a run without faults`))
+	}
+	if _, err := s.withDefaults(file.Has).compile(1); err != nil {
+		return Scenario{}, file.Locate(err)
+	}
+	return s, nil
+}
+
+func open(name string) (fs.File, error) {
+	if info, err := os.Stat(name); err == nil && !info.IsDir() {
+		return os.Open(name)
+	}
+	if shipped, err := scenarios.Files.Open(name + ".yaml"); err == nil {
+		return shipped, nil
+	}
+	return nil, fmt.Errorf("%s is neither a file nor a shipped scenario (%s)", name, strings.Join(scenarios.Names(), ", "))
+}
+
+// withDefaults fills in the fields that are zero. A zero that the file gives explicitly stays, so
+// that it is rejected instead of replaced.
+func (s Scenario) withDefaults(given func(key string) bool) *Scenario {
+	fill(&s.Nodes, 5, given("nodes"))
+	fill(&s.Clients, 3, given("clients"))
+	fill(&s.TTL, 2*time.Second, given("ttl"))
+	fill(&s.Hold.Max, max(s.Hold.Min, s.TTL/10), given("hold.max"))
+	fill(&s.Hold.Min, s.Hold.Max/10, false)
+	needed := 10 * time.Second
+	for _, f := range s.Faults {
+		needed = max(needed, min(f.At+f.For+time.Second, time.Hour))
+	}
+	fill(&s.Duration, needed, given("duration"))
+	fill(&s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second, given("recovery"))
+	fill(&s.MinGrants, min(max(int(s.Duration/max(4*s.Hold.Max, 1)), 2), 10), given("min_grants"))
+	s.Name, s.Expect = cmp.Or(s.Name, "unnamed"), cmp.Or(s.Expect, expectSafe)
+	return &s
+}
+
+func fill[T comparable](field *T, value T, given bool) {
+	if !given {
+		*field = cmp.Or(*field, value)
+	}
+}
+
+// compile validates a scenario that has its defaults, and returns its plan for a seed.
+func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
+	err := cmp.Or(
+		within("nodes", s.Nodes, 1, 9),
+		within("clients", s.Clients, 2, 20),
+		within("ttl", s.TTL, 10*time.Millisecond, time.Hour),
+		within("hold.max", s.Hold.Max, time.Millisecond, time.Hour),
+		within("hold.min", s.Hold.Min, 0, s.Hold.Max),
+		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
+		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL),
+		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour),
+		within("recovery", s.Recovery, 100*time.Millisecond, 24*time.Hour),
+		within("min_grants", s.MinGrants, 2, 1_000_000),
+	)
+	if err != nil {
+		return nil, err
+	}
+	if s.Expect != expectSafe && s.Expect != expectViolation {
+		return nil, strict.At("expect", fmt.Errorf("got %q, want %s or %s", s.Expect, expectSafe, expectViolation))
+	}
+	p := &plan.Plan{
+		Name: s.Name, About: s.Description, Class: history.InModel,
+		Nodes: s.Nodes, Clients: s.Clients, Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
+		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: plan.Span{Min: time.Millisecond, Max: min(max(s.Hold.Max/4, 5*time.Millisecond), time.Second)}},
+		RestartGuard: s.Redlock.RestartGuard,
+		Floors:       history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
+	}
+	for i := range s.Faults {
+		if err := s.Faults[i].schedule(p, fmt.Sprintf("faults[%d].", i), chance.Dice(seed).For(uint64(i))); err != nil {
+			return nil, err
+		}
+	}
+	if broken := assume.Broken(p); len(broken) > 0 {
+		p.Class, p.Breaks = history.OutOfModel, assume.Describe(broken)
+	}
+	return p, nil
+}
+
+// within returns an error for the key unless its value is in the range.
+func within[T cmp.Ordered](key string, value, least, most T) error {
+	if least <= value && value <= most {
+		return nil
+	}
+	return strict.At(key, fmt.Errorf("got %v, want %v to %v", value, least, most))
+}

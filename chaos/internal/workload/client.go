@@ -1,0 +1,163 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/inject"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// errorClass is the class of an event for any error other than [driver.ErrHeld].
+const errorClass = "error"
+
+// A client is one Locker, from its connection until it crashes or the run ends.
+type client struct {
+	*run
+	number   int
+	locker   driver.Locker
+	ctx      context.Context
+	close    func()       // ends ctx and closes the locker
+	halfTime atomic.Int64 // the middle of the current hold, as a time of the log; 0 between holds
+
+	mu      sync.Mutex
+	crashed bool          // a crashed client records nothing; guarded by mu
+	resumed chan struct{} // closed when the pause ends; nil unless paused; guarded by mu
+}
+
+// connect creates the client with that number, or replaces it.
+func (r *run) connect(ctx context.Context, number int) error {
+	ctx, cancel := context.WithCancel(ctx)
+	locker, err := r.Connect(ctx, number)
+	if err != nil {
+		cancel()
+		return fmt.Errorf("connecting client %d: %w", number, err)
+	}
+	r.clients[number-1].Store(&client{run: r, number: number, locker: locker, ctx: ctx, close: sync.OnceFunc(func() {
+		cancel()
+		_ = locker.Close() // errors are expected after faults
+	})})
+	return nil
+}
+
+// work acquires, holds and releases the lock until the run is over.
+func (c *client) work() {
+	traffic := &c.Plan.Traffic
+	for i := uint64(0); ; i++ {
+		dice := chance.Dice(c.Seed).For(uint64(c.number), i)
+		if inject.Sleep(c.ctx, dice.ForText("think").In(traffic.Think.Ends())) != nil {
+			return
+		}
+		if c.waitWhilePaused(); c.over.Load() {
+			return
+		}
+		if h := c.acquire(dice.ForText("wait").Chance(0.5)); h != nil {
+			h.use(dice.ForText("hold").In(traffic.Hold.Ends()), dice.ForText("extend").Chance(0.25))
+		}
+	}
+}
+
+// acquire makes one call, which waits for the lock if wait is set and the locker can. It returns
+// nil if the call fails.
+func (c *client) acquire(wait bool) *hold {
+	acquire := c.locker.TryAcquire
+	waiter, canWait := c.locker.(driver.Waiter)
+	if wait = wait && canWait; wait {
+		acquire = waiter.Acquire
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, c.Recovery)
+	defer cancel()
+	call := c.Log.NextCall()
+	c.record(history.Event{Kind: history.Begin, Call: call, TTL: c.ttl, Try: !wait})
+	lock, err := acquire(ctx, c.Plan.KeyPrefix+plan.NameOf(1), c.ttl)
+	switch {
+	case errors.Is(err, errCannotStart):
+		c.fail(err)
+	case errors.Is(err, driver.ErrHeld):
+		c.record(history.Event{Kind: history.Failed, Call: call, Class: history.IsHeld})
+	case err != nil:
+		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: describe(err)})
+	case lock == nil:
+		c.fail(errors.New("the driver returned neither a lock nor an error"))
+	default:
+		return c.granted(lock, call)
+	}
+	return nil
+}
+
+// describe returns the text of an error for the history.
+func describe(err error) string { return words.Shortened(err.Error(), 200) }
+
+// record adds an event about the client's lock to the history.
+func (c *client) record(e history.Event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.crashed {
+		e.Client, e.Name = c.number, plan.NameOf(1)
+		c.Log.Add(e)
+	}
+}
+
+// crash ends the client without releasing its lock.
+func (c *client) crash() {
+	c.mu.Lock()
+	c.crashed = true
+	c.Log.Add(history.Event{Kind: history.Crash, Client: c.number})
+	c.mu.Unlock()
+	c.close()
+}
+
+// pause stops the client until resume is called. A command is stopped with a signal. A library
+// keeps running, but the client stops before its next acquisition or write.
+func (c *client) pause() (resume func()) {
+	resumed := make(chan struct{})
+	c.mu.Lock()
+	c.resumed = resumed
+	c.mu.Unlock()
+	c.Log.Add(history.Event{Kind: history.Stall, Client: c.number})
+	command, isCommand := c.locker.(*Command)
+	if isCommand {
+		c.signal(command, plan.PauseClient)
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		close(resumed)
+		if c.resumed != resumed {
+			return // a later pause has taken over
+		}
+		c.resumed = nil
+		c.Log.Add(history.Event{Kind: history.Wake, Client: c.number})
+		if isCommand {
+			command.signal(sigContinue)
+		}
+	}
+}
+
+// paused returns a channel that is closed when the current pause ends, or nil.
+func (c *client) paused() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.resumed
+}
+
+func (c *client) waitWhilePaused() {
+	for resumed := c.paused(); resumed != nil; resumed = c.paused() {
+		c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: plan.PauseClient, Text: "it stopped"})
+		<-resumed
+	}
+}
+
+// signal applies a client fault to the command, if it is running.
+func (c *client) signal(command *Command, fault string) {
+	if command.signal(faultSignals[fault]) {
+		c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: fault, Text: "its process group was signalled"})
+	}
+}

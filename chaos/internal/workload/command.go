@@ -1,0 +1,190 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/driver"
+)
+
+// maxStderr is how much standard error is kept for each client, in bytes.
+const maxStderr = 256 << 10
+
+var errCannotStart = errors.New("the command cannot start")
+
+// A Command is a [driver.Locker] that runs a wrapper such as flock once for each attempt. The
+// wrapper gets the probe as its job, and has the lock for as long as the probe runs.
+type Command struct {
+	Line string   // a shell command, to which the probe and its arguments are appended
+	Env  []string // added to the environment
+
+	running sync.WaitGroup // counts the attempts whose processes have not ended
+
+	mu     sync.Mutex
+	group  *group        // of the current attempt, or nil; guarded by mu
+	closed bool          // guarded by mu
+	stderr limitedBuffer // guarded by mu
+}
+
+// TryAcquire starts the command, and returns when the probe has connected or the command has
+// exited. A command that exits without an error message is taken to have found the lock held.
+func (c *Command) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errCannotStart, err)
+	}
+	defer listener.Close()
+	j := &job{ttl: ttl}
+	if err := c.start(j, name, listener.Addr().String()); err != nil {
+		return nil, fmt.Errorf("%w: %w", errCannotStart, err)
+	}
+	defer context.AfterFunc(ctx, j.kill)()
+	defer context.AfterFunc(j.ended, func() { _ = listener.Close() })()
+	if j.probe, err = listener.Accept(); err == nil {
+		context.AfterFunc(j.ended, func() { _ = j.probe.Close() })
+		if binary.Read(j.probe, binary.BigEndian, &j.fence) == nil {
+			return j, nil
+		}
+	}
+	<-j.ended.Done()
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("the command neither ran its job nor exited: %w", ctx.Err())
+	}
+	return nil, j.failure()
+}
+
+// start starts the command in a new process group, which is killed when the command exits.
+func (c *Command) start(j *job, name, addr string) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	j.cmd = exec.Command("sh", "-c", strings.TrimSpace(c.Line)+` "$@"`, "sh", program, probeArgument, addr)
+	j.cmd.Env = append(append(os.Environ(), c.Env...),
+		"REDLOCK_NAME="+name, "REDLOCK_TTL="+j.ttl.String(), "REDLOCK_TTL_MS="+strconv.FormatInt(j.ttl.Milliseconds(), 10))
+	j.cmd.Stderr = &j.stderr
+	// A job that outlives its wrapper keeps stderr open, and is watched for this much longer.
+	j.cmd.WaitDelay = 2 * j.ttl
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return net.ErrClosed
+	}
+	g, err := startInGroup(j.cmd)
+	if err != nil {
+		return err
+	}
+	ended, end := context.WithCancel(context.Background())
+	c.group, j.ended, j.kill = g, ended, func() { g.signal(syscall.SIGKILL) }
+	c.running.Go(func() {
+		defer end()
+		j.err = j.cmd.Wait()
+		g.end()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		_, _ = c.stderr.Write(j.stderr)
+	})
+	return nil
+}
+
+// signal sends a signal to the current attempt, and reports whether there is one.
+func (c *Command) signal(s syscall.Signal) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.group != nil && c.group.signal(s)
+}
+
+// Close kills the current attempt and waits for its processes.
+func (c *Command) Close() error {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
+	c.signal(syscall.SIGKILL)
+	c.running.Wait()
+	return nil
+}
+
+// appendStderr appends what the attempts have written to standard error, under a heading.
+func (c *Command) appendStderr(b []byte, heading string) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.stderr) == 0 {
+		return b
+	}
+	return fmt.Appendf(b, "== %s\n%s\n", heading, bytes.TrimSpace(c.stderr))
+}
+
+// A job is one run of a command. It is a [driver.Lock] once its probe has connected.
+type job struct {
+	ttl   time.Duration
+	cmd   *exec.Cmd
+	kill  func()
+	probe net.Conn
+	fence int64
+
+	ended  context.Context // done when the processes have ended; stderr and err may then be read
+	stderr limitedBuffer
+	err    error
+}
+
+// failure explains why a command that has exited did not run the probe.
+func (j *job) failure() error {
+	text := bytes.TrimSpace(j.stderr)
+	state := fmt.Sprintf("%v: %s", j.cmd.ProcessState, text[bytes.LastIndexByte(text, '\n')+1:])
+	switch status := j.cmd.ProcessState.ExitCode(); {
+	case status == 126, status == 127: // the shell's statuses for "not executable" and "not found"
+		return fmt.Errorf("%w: %s", errCannotStart, state)
+	case len(text) == 0:
+		return driver.ErrHeld
+	}
+	return errors.New(state)
+}
+
+// answers reports whether the probe is still running. It blocks while the probe is stopped.
+func (j *job) answers() bool {
+	b := []byte{0}
+	_, err := j.probe.Write(b)
+	if err == nil {
+		_, err = j.probe.Read(b)
+	}
+	return err == nil
+}
+
+// Remaining returns the TTL while the probe runs, because a wrapper claims no validity.
+func (j *job) Remaining() time.Duration {
+	if j.answers() {
+		return j.ttl
+	}
+	return 0
+}
+
+// Fence returns the value of REDLOCK_FENCE in the probe's environment.
+func (j *job) Fence() int64 { return j.fence }
+
+// Release ends the probe and waits for the command, which it kills if ctx ends first.
+func (j *job) Release(ctx context.Context) error {
+	_ = j.probe.Close()
+	defer context.AfterFunc(ctx, j.kill)()
+	<-j.ended.Done()
+	return j.err
+}
+
+// A limitedBuffer keeps the first maxStderr bytes that are written to it.
+type limitedBuffer []byte
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	*b = append(*b, p[:min(len(p), maxStderr-len(*b))]...)
+	return len(p), nil
+}

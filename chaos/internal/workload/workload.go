@@ -1,0 +1,205 @@
+// Package workload makes the clients of any lock contend for it while faults are injected, and
+// records what they do. It knows a lock only through package driver.
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/inject"
+	"github.com/quorumlock/redlock/chaos/internal/resource"
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+const (
+	// poll is the interval at which the workload checks for a grant or asks a probe for a report.
+	poll = 2 * time.Millisecond
+	// hangAfter is how long a driver's call may outlast its context before the run gives up.
+	hangAfter = time.Minute
+)
+
+// A Config describes a run. The plan has one lock name and one TTL.
+type Config struct {
+	cluster.Setup
+	Cluster cluster.Cluster
+
+	// Connect returns a new Locker for a client.
+	Connect func(ctx context.Context, client int) (driver.Locker, error)
+
+	// Recovery is how long the run waits for a grant after the last fault. It is also the timeout
+	// of every call.
+	Recovery time.Duration
+}
+
+type run struct {
+	Config
+	ttl   time.Duration
+	store *resource.Store
+	fail  context.CancelCauseFunc
+
+	clients   []atomic.Pointer[client] // by number - 1; a crash replaces the client
+	replace   chan struct{}            // full while a client is being replaced
+	workers   sync.WaitGroup
+	lastGrant atomic.Int64 // as a time of the log
+	over      atomic.Bool  // workers finish their current attempt and return
+}
+
+// Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
+// and lets one lock expire. It returns the standard error of the clients that are commands.
+func Run(ctx context.Context, config Config) (stderr []byte, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	r := &run{
+		Config: config, ttl: config.Plan.MaxTTL(), store: resource.NewStore(config.Log), fail: cancel,
+		clients: make([]atomic.Pointer[client], config.Plan.Clients), replace: make(chan struct{}, 1),
+	}
+	err = r.run(ctx)
+	cancel(err)
+	for i := range r.clients {
+		if c := r.clients[i].Load(); c != nil {
+			c.close()
+			if command, ok := c.locker.(*Command); ok {
+				stderr = command.appendStderr(stderr, history.Owner(c.number))
+			}
+		}
+	}
+	if !errors.Is(err, errHung) {
+		err = errors.Join(err, r.wait(context.WithoutCancel(ctx), 0))
+	}
+	return stderr, err
+}
+
+func (r *run) run(ctx context.Context) error {
+	for i := range r.clients {
+		if err := r.connect(ctx, i+1); err != nil {
+			return err
+		}
+	}
+	for i := range r.clients {
+		r.workers.Go(r.clients[i].Load().work)
+	}
+	schedule := inject.Schedule{
+		Plan: r.Plan, Log: r.Log, IfHeld: r.holder,
+		Begin: func(s *plan.Step, target int) (func(), error) { return r.begin(ctx, s, target) },
+	}
+	if err := schedule.Run(ctx); err != nil {
+		return err
+	}
+	r.Log.Add(history.Event{Kind: history.Healed})
+	healed := r.Log.Now()
+	recovered := r.until(ctx, r.Recovery, func() bool { return time.Duration(r.lastGrant.Load()) > healed })
+	r.over.Store(true)
+	if err := r.wait(ctx, 2*r.Recovery); err != nil { // one acquisition and one release
+		return err
+	}
+	if _, isCommand := r.clients[0].Load().locker.(*Command); recovered && !isCommand {
+		r.workers.Go(func() { r.expire(ctx) })
+		if err := r.wait(ctx, 2*r.ttl+7*r.Recovery); err != nil { // its limits, and a timeout for each call
+			return err
+		}
+	}
+	r.Log.Add(history.Event{Kind: history.Calm})
+	return context.Cause(ctx)
+}
+
+// expire tests the end of a lock, which short holds never reach. One client keeps its lock until a
+// second client acquires it, which exposes an overstated validity. The first client then releases
+// its expired lock and tries again, which exposes a release that deletes another holder's key.
+func (r *run) expire(ctx context.Context) {
+	one, other := r.clients[0].Load(), r.clients[1].Load()
+	var first, second *hold
+	granted := r.until(ctx, r.Recovery, func() bool {
+		first = one.acquire(false)
+		return first != nil
+	})
+	if !granted {
+		return
+	}
+	r.until(ctx, 2*r.ttl, func() bool { // a library may extend its locks by itself
+		first.check()
+		_ = inject.Sleep(ctx, r.ttl/200)
+		second = other.acquire(false)
+		return second != nil
+	})
+	first.release()
+	if second == nil {
+		return
+	}
+	defer second.release()
+	if third := one.acquire(false); third != nil {
+		third.release()
+	}
+}
+
+// until polls done until it reports true, the limit passes or ctx ends.
+func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) bool {
+	for end := r.Log.Now() + limit; !done(); {
+		if r.Log.Now() >= end || inject.Sleep(ctx, poll) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+var errHung = fmt.Errorf("a call to the driver has not returned %v after its context ended", hangAfter)
+
+// wait waits for the workers, which should return within d.
+func (r *run) wait(ctx context.Context, d time.Duration) error {
+	done := make(chan struct{})
+	go func() {
+		r.workers.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d + hangAfter):
+		return errHung
+	}
+}
+
+// holder waits for a client that is in the first half of a hold, so that it still has the lock
+// when its fault starts. It returns nil if there is none within the recovery limit.
+func (r *run) holder(ctx context.Context, _ *plan.Step) (found []int) {
+	r.until(ctx, r.Recovery, func() bool {
+		for i := range r.clients {
+			if r.Log.Now() < time.Duration(r.clients[i].Load().halfTime.Load()) {
+				found = []int{i + 1}
+			}
+		}
+		return found != nil
+	})
+	return found
+}
+
+// begin starts a fault on a node or client.
+func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), err error) {
+	if fault, _ := plan.Find(s.Fault); fault.On != plan.Clients {
+		return r.Cluster.Begin(s, target)
+	}
+	r.replace <- struct{}{}
+	defer func() { <-r.replace }()
+	c := r.clients[target-1].Load()
+	if s.Fault == plan.PauseClient {
+		return c.pause(), nil
+	}
+	if command, ok := c.locker.(*Command); ok {
+		c.signal(command, s.Fault)
+		return func() {}, nil
+	}
+	c.crash()
+	if err := r.connect(ctx, target); err != nil {
+		return nil, err
+	}
+	r.Log.Add(history.Event{Kind: history.Seen, Client: target, Fault: s.Fault, Text: "its Locker was closed"})
+	r.workers.Go(r.clients[target-1].Load().work)
+	return func() {}, nil
+}

@@ -1,0 +1,5 @@
+description: The holder is paused for longer than the TTL, and then continues its work.
+nodes: 3
+expect: violation
+faults:
+  - {fault: pause-client, at: 1s, for: 3s, every: 4s, clients: holder}

@@ -1,0 +1,22 @@
+// Package scenarios holds the scenario files that ship with the harness. Load them by name with
+// [github.com/quorumlock/redlock/chaos/harness.Load], or copy one to start your own.
+package scenarios
+
+import (
+	"embed"
+	"strings"
+)
+
+// Files has the file NAME.yaml for each scenario.
+//
+//go:embed *.yaml
+var Files embed.FS
+
+// Names returns the names of the scenarios, sorted.
+func Names() (names []string) {
+	files, _ := Files.ReadDir(".") // the root always exists
+	for _, file := range files {
+		names = append(names, strings.TrimSuffix(file.Name(), ".yaml"))
+	}
+	return names
+}
