@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/scenarios"
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// printList lists faults and plans.
+// printList lists faults, scenarios and plans.
 func (s *settings) printList() error {
 	clusters, unavailable := map[string]cluster.Cluster{}, []string(nil)
 	for _, backend := range backends {
@@ -38,6 +40,9 @@ func (s *settings) printList() error {
 	for _, text := range unavailable {
 		s.say("\n%s", text)
 	}
+	if err := s.printScenarios(); err != nil {
+		return err
+	}
 	s.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
 	kept, broken := table.New("PLAN", "SCENARIO", "EXPECTED"), table.New("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
 	for _, m := range plan.Catalog {
@@ -53,6 +58,19 @@ func (s *settings) printList() error {
 	}
 	s.say("\nPlans that deliberately break an assumption; the checker must detect the violation:")
 	return broken.WriteText(s.out)
+}
+
+func (s *settings) printScenarios() error {
+	s.say("\nScenarios for -scenario, which can test any lock:")
+	list := table.New("NAME", "EXPECT", "DESCRIPTION")
+	for _, name := range scenarios.Names() {
+		scenario, err := harness.Load(name)
+		if err != nil {
+			return err
+		}
+		list.Add(name, cmp.Or(scenario.Expect, "safe"), scenario.Description)
+	}
+	return list.WriteText(s.out)
 }
 
 // where returns the backends that support the fault on this machine.

@@ -1,7 +1,9 @@
 // Command chaos injects faults while clients contend for locks, and checks the recorded history.
 //
 //	go run ./chaos                                  the default run, in about a minute
-//	go run ./chaos -list                            faults, plans and their expected results
+//	go run ./chaos -scenario FILE                   your own fault schedule
+//	go run ./chaos -scenario FILE -command CMD      the same, for a lock wrapper in any language
+//	go run ./chaos -list                            faults, scenarios and plans
 //	go run ./chaos -matrix                          each assumption, kept and broken
 //	go run ./chaos -backend sim -schedules 100000   many short runs in simulated time
 //	go run ./chaos -backend wire -schedules 500     the same with the real transport
@@ -10,6 +12,8 @@
 //
 // The last line of a run starts with PASS (exit status 0), FAIL (1) or INCONCLUSIVE (2 if the run
 // could not start or finish, 3 if the machine stalled or the run had too little activity).
+//
+// To test a Go library, use [github.com/quorumlock/redlock/chaos/harness].
 package main
 
 import (
@@ -17,6 +21,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"syscall"
 
 	"github.com/redis/go-redis/v9/logging"
 
@@ -27,7 +32,7 @@ func main() {
 	logging.Disable() // go-redis would log the effects of faults
 	s, status, done := parse(os.Args[1:], os.Stdout, os.Stderr)
 	if !done {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		status = s.execute(ctx)
 		stop()
 	}

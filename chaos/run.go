@@ -32,6 +32,8 @@ func (s *settings) run(ctx context.Context) (outcome, error) {
 		}
 	}
 	switch {
+	case s.scenario != "":
+		return s.runScenario(ctx)
 	case s.plan == quietPlan:
 		return s.runQuiet(ctx)
 	case s.matrix:

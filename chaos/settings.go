@@ -31,6 +31,8 @@ type settings struct {
 	matrix    bool
 	list      bool
 	replay    string
+	scenario  string
+	command   string // tested by the scenario
 	folder    string
 	binaries  []string
 	apart     bool
@@ -73,23 +75,25 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.SetOutput(errs)
 	flags.Usage = func() {
 		fmt.Fprint(errs, "Usage: go run ./chaos [flags]\n\n", introduction, aboutPhase2,
-			"-plan, -schedules, -matrix and -replay run instead of these two phases.\n\n")
+			"-scenario, -plan, -schedules, -matrix and -replay run instead of these two phases.\n\n")
 		flags.PrintDefaults()
 		fmt.Fprint(errs, exitStatusHelp)
 	}
 	var faults, binaries, images, urls string
 	flags.StringVar(&s.backend, "backend", "embedded", backendHelp)
 	flags.IntVar(&s.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
-	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run")
-	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run injects faults; recovery takes a few seconds more")
+	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run or a scenario")
+	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run or a scenario injects faults; recovery takes a few seconds more")
 	flags.DurationVar(&s.round, "round", time.Minute, "length of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	flags.Uint64Var(&s.seed, "seed", 1, "random seed")
 	flags.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
+	flags.StringVar(&s.scenario, "scenario", "", "run the scenario in this YAML `file`, or a shipped scenario; see -list")
+	flags.StringVar(&s.command, "command", "", "with -scenario: test this shell `command` instead of the Go client; like flock,\nit must lock, run its remaining arguments and unlock; see docs/chaos.md")
 	flags.StringVar(&s.plan, "plan", "", "run one plan; see -list")
 	flags.IntVar(&s.jobs, "jobs", 500, "with -plan "+quietPlan+": number of jobs")
 	flags.IntVar(&s.schedules, "schedules", 0, "with -backend sim or wire: run -plan (default: random) this many times,\nwith consecutive seeds starting at -seed")
 	flags.BoolVar(&s.matrix, "matrix", false, "run plans that keep and break each assumption, on -backend sim by default")
-	flags.BoolVar(&s.list, "list", false, "list the faults, the backends that support them, and the plans")
+	flags.BoolVar(&s.list, "list", false, "list the faults, the backends that support them, the scenarios and the plans")
 	flags.StringVar(&s.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON")
 	flags.StringVar(&s.folder, "out", "", "`folder` for the report (default: chaos-report); the default run writes three subfolders")
 	flags.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server binaries, assigned to nodes round-robin")
@@ -153,6 +157,8 @@ func (s *settings) validate(rest []string) error {
 		return fmt.Errorf("-image with -backend %s, want docker", s.backend)
 	case len(s.images) == 0:
 		return errors.New("-image is empty")
+	case s.chosen["scenario"] || s.chosen["command"]:
+		return s.validateScenario()
 	}
 	for _, name := range s.faults {
 		f, ok := plan.Find(name)

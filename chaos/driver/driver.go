@@ -29,7 +29,7 @@ type Node struct {
 }
 
 // A Locker is one client of a lock library. The harness makes one call at a time to a Locker and
-// its locks. Every call must return soon after its context ends.
+// its locks, except for Close. Every call must return soon after its context ends.
 type Locker interface {
 	// TryAcquire makes one attempt to acquire the lock for ttl. It returns [ErrHeld] if another
 	// client has the lock. Other errors are expected during faults and do not end the run.
