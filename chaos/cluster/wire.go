@@ -52,10 +52,9 @@ func CanWire(fault string) error {
 func (w wire) Client(client int) ([]node.Node, clock.Clock) {
 	var nodes []node.Node
 	for _, i := range w.Plan.MembersOf(client) {
-		proxy := w.proxies[client-1][i-1]
 		n, err := redlock.RedisNode(&redis.Options{
 			Addr:   fmt.Sprintf("192.0.2.%d:6379", i), // reserved for documentation; nobody dials it
-			Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return proxy.Dial(ctx) },
+			Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx, client, i) },
 		}, nil)
 		if err != nil {
 			panic(err) // the options are always valid
@@ -63,6 +62,11 @@ func (w wire) Client(client int) ([]node.Node, clock.Clock) {
 		nodes = append(nodes, n)
 	}
 	return nodes, w.clocks.Of(client)
+}
+
+// Dial connects a client to a node, through their proxy.
+func (w wire) Dial(ctx context.Context, client, node int) (net.Conn, error) {
+	return w.proxies[client-1][node-1].Dial(ctx)
 }
 
 // A watchedServer records which keys it keeps until when.

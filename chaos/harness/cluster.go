@@ -39,12 +39,11 @@ func start(config Config, newBackend func(cluster.Setup) (cluster.Cluster, error
 	if config.Backend == "urls" {
 		config.Scenario.Nodes = cmp.Or(config.Scenario.Nodes, len(config.Servers))
 	}
-	s := config.Scenario.withDefaults(func(string) bool { return false })
+	s := config.Scenario.withDefaults()
 	p, err := s.compile(config.Seed)
 	if err != nil {
 		return nil, fmt.Errorf("scenario %s: %w", s.Name, err)
 	}
-	p.Fencing = s.Redlock.Fencing
 	began := sync.OnceValue(time.Now) // first called when the nodes are up
 	log := history.NewRecorder(func() time.Duration { return time.Since(began()) })
 	c := &Cluster{scenario: s, setup: cluster.Setup{Plan: p, Seed: config.Seed, Log: log, Plain: true}}

@@ -38,39 +38,73 @@ type Fault struct {
 // maxSteps limits the number of faults in a run, counting repetitions.
 const maxSteps = 1000
 
-// schedule adds a step to p for each repetition of the fault. path is the prefix of its keys.
-func (f Fault) schedule(p *plan.Plan, path string, dice chance.Dice) error {
-	kind, err := f.kind(path)
-	if err != nil {
-		return err
+// schedule returns the steps of the faults, for a plan that has its nodes, clients and length.
+func schedule(faults []Fault, p *plan.Plan, seed uint64) (steps []plan.Step, err error) {
+	var exclusive []plan.Step // faults of servers that the scenario selects without the seed
+	for i, f := range faults {
+		path := faultPath(i)
+		kind, err := f.kind(path)
+		if err != nil {
+			return nil, err
+		}
+		if !kind.Instant && f.Every == 0 {
+			f.For = cmp.Or(f.For, p.Length-f.At)
+		}
+		if err := f.checkTimes(kind, path, p.Length); err != nil {
+			return nil, err
+		}
+		for turn := 0; f.end() <= p.Length; turn++ {
+			step, err := f.step(p, kind, path, chance.Dice(seed).For(uint64(i), uint64(turn)), turn)
+			if err != nil {
+				return nil, err
+			}
+			if steps = append(steps, step); len(steps) > maxSteps {
+				return nil, strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps))
+			}
+			if kind.On == plan.Servers && !slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) {
+				if err := checkFree(&step, exclusive); err != nil {
+					return nil, strict.At(path+"at", err)
+				}
+				exclusive = append(exclusive, step)
+			}
+			f.At += cmp.Or(f.Every, p.Length)
+		}
 	}
-	if err := within(path+"at", f.At, 0, p.Length-time.Millisecond); err != nil {
-		return fmt.Errorf("%w, because the duration is %v", err, p.Length)
-	}
+	return steps, nil
+}
+
+// end returns when the fault ends. An instant fault must also start before the scenario ends.
+func (f Fault) end() time.Duration { return f.At + max(f.For, time.Millisecond) }
+
+// checkTimes checks that the fault fits into a scenario of the given duration.
+func (f Fault) checkTimes(kind plan.Fault, path string, duration time.Duration) error {
+	err := within(path+"at", f.At, 0, duration-time.Millisecond)
 	switch {
 	case kind.Instant && f.For != 0:
 		return strict.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
 	case !kind.Instant && f.For == 0 && f.Every != 0:
 		return strict.At(path+"for", errors.New("a fault that repeats needs a duration"))
 	case !kind.Instant:
-		f.For = cmp.Or(f.For, p.Length-f.At)
-		if err := within(path+"for", f.For, time.Millisecond, p.Length-f.At); err != nil {
-			return fmt.Errorf("%w, because the duration is %v", err, p.Length)
-		}
+		err = cmp.Or(err, within(path+"for", f.For, time.Millisecond, duration-f.At))
 	}
-	length := max(f.For, time.Millisecond)
-	if err := within(path+"every", f.Every, f.For+time.Millisecond, p.Length-f.At-length); f.Every != 0 && err != nil {
-		return strict.At(path+"every", fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, p.Length))
+	if err != nil {
+		return fmt.Errorf("%w, because the duration is %v", err, duration)
 	}
-	for turn := 0; f.At+length <= p.Length; turn++ {
-		step, err := f.step(p, kind, path, dice.For(uint64(turn)), turn)
-		if err != nil {
-			return err
+	if f.Every != 0 && (f.Every <= f.For || f.Every > duration-f.end()) {
+		return strict.At(path+"every", fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, duration))
+	}
+	return nil
+}
+
+// checkFree returns an error if one of the other steps affects a server of s at the same time. The
+// later fault would have to wait for the earlier one.
+func checkFree(s *plan.Step, others []plan.Step) error {
+	for _, other := range others {
+		for _, node := range s.Nodes {
+			if s.At < other.At+other.For && other.At < s.At+s.For && slices.Contains(other.Nodes, node) {
+				return fmt.Errorf("node %d is already affected by %s at that time", node, other.Fault)
+			}
 		}
-		if p.Steps = append(p.Steps, step); len(p.Steps) > maxSteps {
-			return strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps))
-		}
-		f.At += cmp.Or(f.Every, p.Length)
 	}
 	return nil
 }

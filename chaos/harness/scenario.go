@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +17,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/scenarios"
-	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
 // A Scenario describes clients that contend for one lock, and a fault schedule. The json tags
@@ -74,14 +75,35 @@ func Load(name string) (Scenario, error) {
 	if err := strict.Decode(&file, r, &s); err != nil {
 		return Scenario{}, err
 	}
-	if !file.Has("faults") {
-		return Scenario{}, file.Locate(errors.New(`there is no "faults" key; write "faults: []" for a run without faults`))
-	}
-	if _, err := s.withDefaults(file.Has).compile(1); err != nil {
+	_, invalid := s.withDefaults().compile(1)
+	if err := cmp.Or(s.checkGiven(&file), invalid); err != nil {
 		return Scenario{}, file.Locate(err)
 	}
 	return s, nil
 }
+
+// checkGiven rejects a file without faults, and values that a default would silently replace.
+func (s *Scenario) checkGiven(file *strict.File) error {
+	if !file.Has("faults") {
+		return errors.New(`there is no "faults" key; write "faults: []" for a run without faults`)
+	}
+	isZero := map[string]bool{
+		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
+		"duration": s.Duration == 0, "recovery": s.Recovery == 0, "min_grants": s.MinGrants == 0,
+	}
+	for i, f := range s.Faults {
+		path := faultPath(i)
+		isZero[path+"for"], isZero[path+"nodes"], isZero[path+"clients"] = f.For == 0, f.Nodes == "", f.Clients == ""
+	}
+	for _, key := range slices.Sorted(maps.Keys(isZero)) {
+		if isZero[key] && file.Has(key) {
+			return strict.At(key, errors.New("must not be zero or empty; omit the key to use its default"))
+		}
+	}
+	return nil
+}
+
+func faultPath(i int) string { return fmt.Sprintf("faults[%d].", i) }
 
 func open(name string) (fs.File, error) {
 	if info, err := os.Stat(name); err == nil && !info.IsDir() {
@@ -93,29 +115,21 @@ func open(name string) (fs.File, error) {
 	return nil, fmt.Errorf("%s is neither a file nor a shipped scenario (%s)", name, strings.Join(scenarios.Names(), ", "))
 }
 
-// withDefaults fills in the fields that are zero. A zero that the file gives explicitly stays, so
-// that it is rejected instead of replaced.
-func (s Scenario) withDefaults(given func(key string) bool) *Scenario {
-	fill(&s.Nodes, 5, given("nodes"))
-	fill(&s.Clients, 3, given("clients"))
-	fill(&s.TTL, 2*time.Second, given("ttl"))
-	fill(&s.Hold.Max, max(s.Hold.Min, s.TTL/10), given("hold.max"))
-	fill(&s.Hold.Min, s.Hold.Max/10, false)
+// withDefaults returns a copy in which the fields that are zero have their defaults.
+func (s Scenario) withDefaults() *Scenario {
+	s.Name, s.Expect = cmp.Or(s.Name, "unnamed"), cmp.Or(s.Expect, expectSafe)
+	s.Nodes, s.Clients, s.TTL = cmp.Or(s.Nodes, 5), cmp.Or(s.Clients, 3), cmp.Or(s.TTL, 2*time.Second)
+	if s.Hold.Max == 0 {
+		s.Hold = plan.Span{Min: cmp.Or(s.Hold.Min, s.TTL/100), Max: max(s.Hold.Min, s.TTL/10)}
+	}
 	needed := 10 * time.Second
 	for _, f := range s.Faults {
 		needed = max(needed, min(f.At+f.For+time.Second, time.Hour))
 	}
-	fill(&s.Duration, needed, given("duration"))
-	fill(&s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second, given("recovery"))
-	fill(&s.MinGrants, min(max(int(s.Duration/max(4*s.Hold.Max, 1)), 2), 10), given("min_grants"))
-	s.Name, s.Expect = cmp.Or(s.Name, "unnamed"), cmp.Or(s.Expect, expectSafe)
+	s.Duration = cmp.Or(s.Duration, needed)
+	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second)
+	s.MinGrants = cmp.Or(s.MinGrants, min(max(int(s.Duration/max(4*s.Hold.Max, 1)), 2), 10))
 	return &s
-}
-
-func fill[T comparable](field *T, value T, given bool) {
-	if !given {
-		*field = cmp.Or(*field, value)
-	}
 }
 
 // compile validates a scenario that has its defaults, and returns its plan for a seed.
@@ -138,17 +152,16 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	if s.Expect != expectSafe && s.Expect != expectViolation {
 		return nil, strict.At("expect", fmt.Errorf("got %q, want %s or %s", s.Expect, expectSafe, expectViolation))
 	}
+	think := plan.Span{Min: time.Millisecond, Max: min(max(s.Hold.Max/4, 5*time.Millisecond), time.Second)}
 	p := &plan.Plan{
 		Name: s.Name, About: s.Description, Class: history.InModel,
 		Nodes: s.Nodes, Clients: s.Clients, Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
-		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: plan.Span{Min: time.Millisecond, Max: min(max(s.Hold.Max/4, 5*time.Millisecond), time.Second)}},
-		RestartGuard: s.Redlock.RestartGuard,
-		Floors:       history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
+		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: think},
+		RestartGuard: s.Redlock.RestartGuard, Fencing: s.Redlock.Fencing,
+		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
-	for i := range s.Faults {
-		if err := s.Faults[i].schedule(p, fmt.Sprintf("faults[%d].", i), chance.Dice(seed).For(uint64(i))); err != nil {
-			return nil, err
-		}
+	if p.Steps, err = schedule(s.Faults, p, seed); err != nil {
+		return nil, err
 	}
 	if broken := assume.Broken(p); len(broken) > 0 {
 		p.Class, p.Breaks = history.OutOfModel, assume.Describe(broken)

@@ -114,26 +114,25 @@ func (r *run) run(ctx context.Context) error {
 func (r *run) expire(ctx context.Context) {
 	one, other := r.clients[0].Load(), r.clients[1].Load()
 	var first, second *hold
-	granted := r.until(ctx, r.Recovery, func() bool {
-		first = one.acquire(false)
-		return first != nil
-	})
-	if !granted {
+	try := func(c *client) *hold {
+		h := c.acquire(false)
+		_ = inject.Sleep(ctx, r.ttl/100) // paces the attempts, and gives a hold a length
+		return h
+	}
+	if !r.until(ctx, r.Recovery, func() bool { first = try(one); return first != nil }) {
 		return
 	}
 	r.until(ctx, 2*r.ttl, func() bool { // a library may extend its locks by itself
 		first.check()
-		_ = inject.Sleep(ctx, r.ttl/200)
-		second = other.acquire(false)
+		second = try(other)
 		return second != nil
 	})
 	first.release()
-	if second == nil {
-		return
-	}
-	defer second.release()
-	if third := one.acquire(false); third != nil {
-		third.release()
+	if second != nil {
+		if third := try(one); third != nil {
+			third.release()
+		}
+		second.release()
 	}
 }
 

@@ -1,0 +1,108 @@
+package harness_test
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/harness"
+)
+
+// flaws are the bugs of a small Redlock implementation. The zero value is a correct lock.
+type flaws struct {
+	noNX           bool
+	noExpiry       bool
+	deletesAnyKey  bool
+	nodes          int           // it uses only the first nodes; 0 means all
+	quorum         int           // 0 means a majority
+	claimsTooMuch  time.Duration // is added to the validity
+	constantFences bool
+}
+
+func (f flaws) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
+	if f.nodes == 0 {
+		f.nodes = len(nodes)
+	}
+	if f.quorum == 0 {
+		f.quorum = f.nodes/2 + 1
+	}
+	return &flawedLocker{f, harness.Dialer(ctx)}, nil
+}
+
+type flawedLocker struct {
+	flaws
+	dial func(ctx context.Context, node int) (net.Conn, error)
+}
+
+func (l *flawedLocker) Close() error { return nil }
+
+func (l *flawedLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	lock := &flawedLock{l, name, rand.Text(), time.Now().Add(ttl*98/100 + l.claimsTooMuch)}
+	set := []string{"SET", name, lock.token}
+	if !l.noNX {
+		set = append(set, "NX")
+	}
+	if !l.noExpiry {
+		set = append(set, "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
+	}
+	if l.sendToAll(ctx, set...) < l.quorum {
+		lock.deleteOwnKeys(ctx)
+		return nil, driver.ErrHeld
+	}
+	return lock, nil
+}
+
+// sendToAll sends a command to each node in turn, and counts the nodes that reply OK.
+func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int) {
+	request := fmt.Appendf(nil, "*%d\r\n", len(command))
+	for _, arg := range command {
+		request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(arg), arg)
+	}
+	for node := 1; node <= l.nodes; node++ {
+		conn, err := l.dial(ctx, node)
+		if err != nil {
+			continue
+		}
+		timeout := time.AfterFunc(20*time.Millisecond, func() { _ = conn.Close() })
+		_, _ = conn.Write(request)
+		if reply, _ := bufio.NewReader(conn).ReadString('\n'); reply == "+OK\r\n" {
+			ok++
+		}
+		timeout.Stop()
+		_ = conn.Close()
+	}
+	return ok
+}
+
+type flawedLock struct {
+	*flawedLocker
+	name, token string
+	until       time.Time
+}
+
+func (l *flawedLock) Remaining() time.Duration { return time.Until(l.until) }
+
+func (l *flawedLock) Fence() int64 {
+	if l.constantFences {
+		return 7
+	}
+	return 0
+}
+
+func (l *flawedLock) Release(ctx context.Context) error {
+	if l.deletesAnyKey {
+		l.sendToAll(ctx, "DEL", l.name)
+	} else {
+		l.deleteOwnKeys(ctx)
+	}
+	return nil
+}
+
+func (l *flawedLock) deleteOwnKeys(ctx context.Context) {
+	l.sendToAll(ctx, "EVAL", `if redis.call("GET", KEYS[1]) == ARGV[1] then redis.call("DEL", KEYS[1]) end return 0`, "1", l.name, l.token)
+}

@@ -1,0 +1,197 @@
+package harness_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/scenarios"
+)
+
+const ms = time.Millisecond
+
+// short returns a scenario that needs few commands.
+func short(faults ...harness.Fault) harness.Scenario {
+	return harness.Scenario{
+		Nodes: 3, Clients: 2, TTL: 100 * ms, Hold: plan.Span{Min: 40 * ms, Max: 60 * ms},
+		Duration: 400 * ms, Recovery: 300 * ms, Faults: faults,
+	}
+}
+
+func simulate(t *testing.T, config harness.Config) (result *harness.Result) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		result, err = harness.Simulate(t.Context(), config)
+		require.NoError(t, err)
+	})
+	return result
+}
+
+// statuses lists the status of each check.
+func statuses(r *harness.Result) (all []check.Status) {
+	for _, c := range r.Checks {
+		all = append(all, c.Status)
+	}
+	return all
+}
+
+func TestACorrectLockPassesTheChecksThatApply(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: short(harness.Fault{Name: "kill", At: 100 * ms, For: 100 * ms}), Driver: flaws{}.driver})
+	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Skipped, check.Passed, check.Passed}, statuses(r))
+	assert.Equal(t, "fewer than two grants had a fencing token", r.Checks[2].Detail)
+}
+
+func TestBrokenLocksFail(t *testing.T) {
+	const twoHolders = "two clients held the lock"
+	splitBrain := []harness.Fault{{Name: "partition", Nodes: "1", Clients: "1", For: 300 * ms}, {Name: "partition", Nodes: "2,3", Clients: "2", For: 300 * ms}}
+	for _, test := range []struct {
+		name   string
+		flaws  flaws
+		faults []harness.Fault
+		reason string
+	}{
+		{"no NX", flaws{noNX: true}, nil, twoHolders},
+		{"an unconditional delete", flaws{deletesAnyKey: true}, nil, twoHolders},
+		{"a minority quorum", flaws{quorum: 1}, splitBrain, twoHolders},
+		{"overstated validity", flaws{claimsTooMuch: 10 * ms}, nil, twoHolders},
+		{"repeated fencing tokens", flaws{constantFences: true}, nil, "fencing tokens were out of order"},
+		{"no expiry", flaws{noExpiry: true}, []harness.Fault{{Name: "crash-client", At: 300 * ms}}, "recovery: no grant within 300 ms after the faults"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := simulate(t, harness.Config{Scenario: short(test.faults...), Driver: test.flaws.driver})
+			assert.Equal(t, harness.Fail, r.Verdict)
+			assert.Equal(t, test.reason, r.Reason)
+			assert.Equal(t, 1, r.Summary.Exit)
+		})
+	}
+}
+
+func TestARunThatTestedTooLittleIsInconclusive(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		flaws  flaws
+		faults []harness.Fault
+		reason string
+	}{
+		{"a lock that never grants", flaws{nodes: 1, quorum: 2}, nil, "too few grants (0, need 2)"},
+		{"a lock that claims no validity", flaws{nodes: 1, claimsTooMuch: -time.Hour}, nil, "the lock was granted with no validity left"},
+		{"grants only after the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", Nodes: "all"}}, "too few grants"},
+		{"a fault on an unused node", flaws{nodes: 1}, []harness.Fault{{Name: "kill", Nodes: "3"}}, "too few verified kill faults (0, need 1); not exercised"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := simulate(t, harness.Config{Scenario: short(test.faults...), Driver: test.flaws.driver})
+			assert.Equal(t, harness.Inconclusive, r.Verdict)
+			assert.Contains(t, r.Reason, test.reason)
+			assert.Equal(t, 3, r.Summary.Exit)
+		})
+	}
+}
+
+func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
+	oneStep := harness.Fault{Name: "clock-jump", At: 100 * ms, By: 3 * time.Second, Nodes: "1"}
+	pause := harness.Fault{Name: "pause-client", At: 50 * ms, For: 300 * ms}
+	for _, test := range []struct {
+		fault   harness.Fault
+		expect  string
+		verdict harness.Verdict
+		reason  string
+	}{
+		{oneStep, "", harness.Pass, "no violation; the scenario breaks assumption A1 (clocks)"},
+		{oneStep, "violation", harness.Fail, "the expected violation did not occur; the scenario breaks assumption A1 (clocks)"},
+		{pause, "safe", harness.Fail, "an update was lost; the scenario breaks assumption A4 (holders)"},
+	} {
+		s := short(test.fault)
+		s.Expect = test.expect
+		r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+		assert.Equal(t, test.verdict, r.Verdict)
+		assert.Equal(t, test.reason, r.Reason)
+	}
+}
+
+func TestOurClientPassesEveryShippedScenario(t *testing.T) {
+	for _, name := range scenarios.Names() {
+		t.Run(name, func(t *testing.T) {
+			s, err := harness.Load(name)
+			require.NoError(t, err)
+			s.Hold = plan.Span{Min: 300 * ms, Max: 400 * ms} // fewer commands, to save CPU
+			r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
+			assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
+		})
+	}
+}
+
+func TestAScenarioConfiguresOurClient(t *testing.T) {
+	s := short(harness.Fault{Name: "client-clock-jump", At: 100 * ms, By: time.Second}, harness.Fault{Name: "lose-fences", At: 200 * ms})
+	s.Redlock.Fencing = true
+	r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(&redlock.Options{NodeTimeout: 10 * ms})})
+	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Passed, check.Passed, check.Passed}, statuses(r), r.Checks)
+	assert.Positive(t, r.Summary.Counts.Lost, "the holder's clock was stepped past its deadline")
+}
+
+func TestAHoldLongerThanTheTTLIsExtended(t *testing.T) {
+	s := short()
+	s.Hold, s.Duration = plan.Span{Min: 250 * ms, Max: 250 * ms}, time.Second
+	r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(&redlock.Options{NodeTimeout: 10 * ms})})
+	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+	assert.Equal(t, 250*ms, r.History.Intervals().Beliefs[0].Length())
+}
+
+func TestAUsersCheckCanFailOrBeSkipped(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: short(), Driver: flaws{nodes: 1}.driver, Checks: []harness.Check{
+		{Name: "passes", Run: func(*history.History) error { return nil }},
+		{Name: "skips", Run: func(*history.History) error { return fmt.Errorf("%w: no faults", harness.ErrSkipped) }},
+		{Name: "one node", Run: func(h *history.History) error { return fmt.Errorf("there are %d", h.Nodes) }},
+	}})
+	assert.Equal(t, []check.Status{check.Passed, check.Skipped, check.Failed}, statuses(r)[5:])
+	assert.Equal(t, harness.Fail, r.Verdict)
+	assert.Equal(t, "one node: there are 3", r.Reason)
+}
+
+// A stuckLocker blocks in TryAcquire until unblocked is closed, whatever its context does.
+type stuckLocker struct{ unblocked chan struct{} }
+
+func (stuckLocker) Close() error { return nil }
+
+func (l stuckLocker) TryAcquire(context.Context, string, time.Duration) (driver.Lock, error) {
+	<-l.unblocked
+	return nil, errors.New("too late")
+}
+
+func TestADriverThatHangsEndsTheRunWithAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := stuckLocker{make(chan struct{})}
+		defer close(locker.unblocked)
+		stuck := func(context.Context, []driver.Node) (driver.Locker, error) { return locker, nil }
+		_, err := harness.Simulate(t.Context(), harness.Config{Scenario: short(), Driver: stuck})
+		assert.ErrorContains(t, err, "a call to the driver has not returned")
+	})
+}
+
+// The bubble fails if a goroutine is left.
+func TestAnInterruptedRunStopsAtOnceDuringItsFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := short(harness.Fault{Name: "pause", At: 10 * ms}, harness.Fault{Name: "pause-client", At: 10 * ms})
+		s.Duration = time.Hour
+		ctx, cancel := context.WithTimeout(t.Context(), 200*ms)
+		defer cancel()
+		start := time.Now()
+		_, err := harness.Simulate(ctx, harness.Config{Scenario: s, Driver: flaws{}.driver})
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.Less(t, time.Since(start), time.Second)
+	})
+}
