@@ -83,7 +83,7 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.StringVar(&s.backend, "backend", "embedded", backendHelp)
 	flags.IntVar(&s.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
 	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run or a scenario")
-	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run or a scenario injects faults; recovery takes a few seconds more")
+	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run or a scenario injects faults;\nrecovery takes a few seconds more")
 	flags.DurationVar(&s.round, "round", time.Minute, "length of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	flags.Uint64Var(&s.seed, "seed", 1, "random seed")
 	flags.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
