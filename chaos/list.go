@@ -62,13 +62,13 @@ func (s *settings) printList() error {
 
 func (s *settings) printScenarios() error {
 	s.say("\nScenarios for -scenario, which can test any lock:")
-	list := table.New("NAME", "EXPECT", "DESCRIPTION")
+	list := table.New("NAME", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, err := harness.Load(name)
 		if err != nil {
 			return err
 		}
-		list.Add(name, cmp.Or(scenario.Expect, "safe"), scenario.Description)
+		list.Add(name, scenario.Description)
 	}
 	return list.WriteText(s.out)
 }

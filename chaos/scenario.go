@@ -41,6 +41,9 @@ func (s *settings) runScenario(ctx context.Context) (outcome, error) {
 	}
 	fmt.Fprintln(s.out)
 	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: config.Report}
+	if result.Verdict == harness.Inconclusive {
+		o.reason, _, _ = strings.Cut(o.reason, "; ") // the checks above have the details
+	}
 	return o, result.Summary.WriteText(s.out)
 }
 

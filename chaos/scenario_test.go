@@ -13,8 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/scenarios"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
@@ -81,12 +79,7 @@ func TestSoakRedlockRunPassesTheSafeScenariosOnRealServers(t *testing.T) {
 	cli := filepath.Join(t.TempDir(), "redlock")
 	built, err := exec.Command("go", "build", "-o", cli, "github.com/quorumlock/redlock/cmd/redlock").CombinedOutput()
 	require.NoError(t, err, "%s", built)
-	for _, name := range scenarios.Names() {
-		s, err := harness.Load(name)
-		require.NoError(t, err)
-		if s.Expect == "violation" {
-			continue
-		}
+	for _, name := range []string{"minority-killed", "rolling-restart", "partition", "crashed-holder"} {
 		t.Run(name, func(t *testing.T) {
 			status, out := command(t, "-backend", "process", "-scenario", name, "-command", cli+" run -fencing job-1", "-out", t.TempDir())
 			requirePass(t, status, out)

@@ -1,5 +1,7 @@
 // Package cluster has what plans run on in real time: nodes, the network between nodes and
 // clients, and the clients' clocks, with the faults that each backend can do.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package cluster
 
 import (

@@ -1,6 +1,7 @@
 package harness_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,7 +113,7 @@ func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
 	}{
 		{oneStep, "", harness.Pass, "no violation; the scenario breaks assumption A1 (clocks)"},
 		{oneStep, "violation", harness.Fail, "the expected violation did not occur; the scenario breaks assumption A1 (clocks)"},
-		{pause, "safe", harness.Fail, "an update was lost; the scenario breaks assumption A4 (holders)"},
+		{pause, "violation", harness.Pass, "as expected, an update was lost; the scenario breaks assumption A4 (holders)"},
 	} {
 		s := short(test.fault)
 		s.Expect = test.expect
@@ -122,14 +123,19 @@ func TestTheVerdictSaysWhatHappenedAndWhichAssumptionIsBroken(t *testing.T) {
 	}
 }
 
-func TestOurClientPassesEveryShippedScenario(t *testing.T) {
+func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T) {
+	violations := map[string]string{
+		"clock-step":    "two clients held the lock; the scenario breaks assumption A1 (clocks)",
+		"flush":         "two clients held the lock; the scenario breaks assumption A2 (memory)",
+		"paused-holder": "an update was lost; the scenario breaks assumption A4 (holders)",
+	}
 	for _, name := range scenarios.Names() {
 		t.Run(name, func(t *testing.T) {
 			s, err := harness.Load(name)
 			require.NoError(t, err)
-			s.Hold = plan.Span{Min: 300 * ms, Max: 400 * ms} // fewer commands, to save CPU
+			s.Hold = plan.Span{Min: 400 * ms, Max: 600 * ms} // fewer commands, to save CPU
 			r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
-			assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+			assert.Equal(t, cmp.Or(violations[name], "no violation"), r.Reason)
 			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
 		})
 	}

@@ -1,6 +1,8 @@
 // Package history is the record of a run: what every client believed and did, which keys
 // the nodes kept, and which faults acted, as events on one true clock. Checks and reports
 // know a run from its history alone.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package history
 
 import "time"

@@ -1,8 +1,7 @@
-description: The quorums of two clients share only node 1, which keeps losing its data.
+description: The quorums of two clients share only node 1, which keeps losing its data. This breaks assumption A2.
 nodes: 3
 clients: 2
 hold: {min: 300ms, max: 600ms}
-expect: violation
 faults:
   - {fault: partition, at: 1s, nodes: 3, clients: 1}
   - {fault: partition, at: 1s, nodes: 2, clients: 2}

@@ -1,5 +1,4 @@
-description: The holder is paused for longer than the TTL, and then continues its work.
+description: The holder is paused for longer than the TTL, and then continues its work. This breaks assumption A4.
 nodes: 3
-expect: violation
 faults:
   - {fault: pause-client, at: 1s, for: 3s, every: 4s, clients: holder}

@@ -2,6 +2,8 @@
 // a network and clocks that do what the seed says. The same plan and seed give the
 // same history, event for event, unless the runtime preempts a goroutine or the plan
 // has lock sets.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package sim
 
 import (

@@ -1,6 +1,8 @@
 // Package traffic runs a plan on a cluster: clients that contend for locks and work
 // under them, faults at their times, and at the end a look at what is left. The result
 // is a history of what happened.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package traffic
 
 import (
