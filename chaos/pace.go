@@ -11,16 +11,28 @@ import (
 // judge checks a run of the plan, including its throughput if the plan requires that.
 func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.Rates) {
 	judged = check.Judge(h, p.Floors)
-	if !p.KeepsPace {
-		return judged, rates
+	if p.KeepsPace {
+		rates = check.GrantRate(h)
 	}
-	rates = check.GrantRate(h)
+	o := check.Outcome{Name: check.CheckRate, Status: check.Passed, Detail: pace(rates)}
+	switch cost, known := rates.Cost(); {
+	case !p.KeepsPace:
+		o.Status, o.Detail = check.Skipped, "the plan sets no limit"
+	case !known:
+		o.Status, o.Detail = check.Inconclusive, "no periods with and without faults to compare"
+	case rates.TooSlow() && check.Stalled(&h.Header):
+		o.Status, o.Detail = check.Inconclusive, fmt.Sprintf("the machine stalled for %v, which distorts the grant rate", h.Noise)
+	case rates.TooSlow():
+		o.Status = check.Failed
+	case cost > check.MaxCost:
+		o.Status, o.Detail = check.Inconclusive, "over the limit, but with too few grants to be significant"
+	}
+	judged.Checks = append(judged.Checks, o)
 	if rates.TooSlow() && judged.Verdict == check.AsPromised {
 		judged.Verdict, judged.Why = check.Violation, pace(rates)
 		judged.Findings = append(judged.Findings, check.Finding{Check: check.CheckRate, Text: judged.Why})
-		if check.Stalled(&h.Header) {
-			judged.Verdict = check.ProvedNothing
-			judged.Missing = append(judged.Missing, fmt.Sprintf("the machine stalled for %v, which distorts the grant rate", h.Noise))
+		if o.Status == check.Inconclusive {
+			judged.Verdict, judged.Missing = check.ProvedNothing, append(judged.Missing, o.Detail)
 		}
 	}
 	return judged, rates

@@ -45,7 +45,9 @@ func TestGrantingThatAMinorityStopsIsAViolation(t *testing.T) {
 
 	judged, _ := judge(h, &plan.Plan{})
 	require.Equal(t, check.AsPromised, judged.Verdict, "%v", judged.Findings)
+	require.Contains(t, judged.Checks, check.Outcome{Name: "grant rate", Status: check.Skipped, Detail: "the plan sets no limit"})
 	judged, rates := judge(h, &plan.Plan{KeepsPace: true})
+	require.Contains(t, judged.Checks, check.Outcome{Name: "grant rate", Status: check.Failed, Detail: judged.Why})
 	require.Equal(t, check.Violation, judged.Verdict)
 	require.Contains(t, judged.Why, "20 otherwise (98% lower, limit 20%)")
 	require.Equal(t, judged.Why, pace(rates))
@@ -54,4 +56,5 @@ func TestGrantingThatAMinorityStopsIsAViolation(t *testing.T) {
 	h.Timeout, h.Noise = 50*time.Millisecond, 50*time.Millisecond
 	judged, _ = judge(h, &plan.Plan{KeepsPace: true})
 	require.Equal(t, check.ProvedNothing, judged.Verdict)
+	require.Contains(t, judged.Checks, check.Outcome{Name: "grant rate", Status: check.Inconclusive, Detail: judged.Missing[0]})
 }

@@ -19,7 +19,7 @@ func Absences(h *history.History) Findings { return newIndex(h).absences() }
 const missedInARow = 3
 
 func (x *index) absences() (wrong Findings) {
-	if !x.Exact || !x.Watched || !x.Quick || x.Class == history.OutOfModel {
+	if x.lacks(x.exact(), x.watched(), x.quick(), need{x.Class != history.OutOfModel, "the plan breaks an assumption"}) {
 		return Findings{}
 	}
 	isCalm := x.calm(time.Second + 2*x.Timeout)

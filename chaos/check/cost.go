@@ -24,7 +24,7 @@ func (x *index) costs() (wrong Findings) {
 			last = e
 		}
 	}
-	if x.MaxCost == 0 || first == last {
+	if x.lacks(need{x.MaxCost != 0, unlimited}, need{first != last, "commands were not counted"}) {
 		return Findings{}
 	}
 	grants := 0

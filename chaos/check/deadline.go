@@ -24,7 +24,7 @@ func Deadlines(h *history.History) Findings { return newIndex(h).deadlines() }
 const deadlineRounding = time.Microsecond
 
 func (x *index) deadlines() (wrong Findings) {
-	if !x.Exact || !x.Watched {
+	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
 	keys := newExpiries(x.Nodes)

@@ -7,7 +7,8 @@
 //
 // # Checks
 //
-// The comment of each function states its limits and exemptions.
+// The comment of each function states its limits and exemptions. Many checks need simulated time,
+// or a feature that the workload does not use. Report.Checks lists them as skipped, with the reason.
 //
 //   - Mutual exclusion: [Overlaps], [Revivals], [Store], [Deadlines] and [YoungVotes].
 //     [Porcupine] checks linearizability independently, and must agree with Overlaps.

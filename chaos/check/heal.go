@@ -24,7 +24,7 @@ type place struct {
 }
 
 func (x *index) heals() (wrong Findings) {
-	if !x.Exact || !x.Watched {
+	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
 	healed, kept := map[place][]time.Duration{}, map[string][]*history.Event{}

@@ -15,7 +15,7 @@ import (
 func Idle(h *history.History) Findings { return newIndex(h).idle() }
 
 func (x *index) idle() (wrong Findings) {
-	if !x.Exact || !x.Watched {
+	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
 	limit := x.pause()

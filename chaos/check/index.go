@@ -10,6 +10,9 @@ import (
 type index struct {
 	*history.Intervals
 	starts []*history.Event // the Started events, by time
+
+	results []checked // of the checks that have run
+	skipped string    // why the running check does not apply; see lacks
 }
 
 func newIndex(h *history.History) *index {

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorumlock/redlock/chaos/history"
 )
@@ -62,6 +63,7 @@ type Report struct {
 	Notes    []Finding // what the broken assumption excuses
 	Missing  []string  // why the run would prove nothing
 	Stats    Stats
+	Checks   []Outcome // of every check, including those that did not apply
 }
 
 // Judge runs all checks and returns a verdict.
@@ -79,41 +81,26 @@ func Judge(h *history.History, floors history.Floors) Report {
 	var r Report
 	s := &r.Stats
 	x.count(s)
-	overlaps := x.overlaps()
-	revivals := x.revivals()
-	s.Overlaps, s.Revivals = overlaps.Count, revivals.Count
-	s.Damage, s.Progress, s.Skips, s.Dirt, s.Opinion = x.store(), x.liveness(), x.skip(), x.hygiene(), x.opinion()
-	s.Numbers, s.Resumption, s.Waits = x.fences(), x.resumption(), x.waits()
+	x.checkAll(s)
 	r.Missing = x.honesty(floors, s)
-
-	dirt := s.Dirt.Foreign
-	dirt.merge(s.Dirt.WithoutTTL)
-	dirt.merge(goroutines(x, s.Dirt.Goroutines))
-	ends, slow := x.ends(), x.durations()
-	never := []Findings{dirt, s.Opinion.dissent(overlaps), x.looks(ends), x.lies(ends), s.Numbers.Wrong}
-	harm := []Findings{overlaps, s.Damage.Violations}
-	late := []Findings{
-		revivals, s.Opinion.Findings, s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, x.undone(), x.prolonged(),
-		x.losses(), x.renewals(), x.upkeep(), x.heals(), x.absences(), x.outages(), x.falseLosses(ends), slow, x.idle(), x.turns(), x.costs(),
-		x.deadlines(), x.youngVotes(), s.Resumption.Late, x.tickets(), x.sets(), s.Waits.Stuck, x.leaks(),
-	}
-	certain := count(never) // violations that a stall cannot cause
+	activity := x.activity(floors, r.Missing)
+	certain := count(x.found(always)) // violations that a stall cannot cause
 	if h.Class == history.OutOfModel {
-		r.outOfModel(never, append(harm, s.Numbers.Small), late)
+		r.outOfModel(x.found(always), x.found(damage, unavoidable), x.found(assumed, timed))
 	} else {
-		r.inModel(append(append(never, harm...), late...))
-		timing := count([]Findings{s.Progress.Stuck, s.Skips.Wrong, s.Dirt.Orphans, slow, s.Waits.Stuck}) + x.lateRecords()
-		certain += count(harm) + count(late) - timing
+		r.inModel(slices.Concat(x.found(always), x.found(damage), x.found(assumed, timed)))
+		certain += count(x.found(damage, assumed))
 	}
 	if Stalled(&h.Header) && certain == 0 {
 		r.discountStall(h.Noise)
 	}
+	r.Checks = append(x.outcomes(s), activity)
 	return r
 }
 
 func (r *Report) inModel(all []Findings) {
 	if r.Stats.Opinion.Result == Unknown {
-		r.Missing = append(r.Missing, "the linearizability check reached its limit")
+		r.Missing = append(r.Missing, searchLimit)
 	}
 	r.Findings = list(all)
 	switch n := count(all); {

@@ -24,7 +24,7 @@ const leakTimeouts = 3
 func Leaks(h *history.History) Findings { return newIndex(h).leaks() }
 
 func (x *index) leaks() (left Findings) {
-	if !x.Exact || !x.Watched || !x.Quick {
+	if x.lacks(x.exact(), x.watched(), x.quick()) {
 		return Findings{}
 	}
 	dutyFor, spared := x.duties(), x.spared(x.LateBy+x.Clean)

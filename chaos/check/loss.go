@@ -21,7 +21,7 @@ import (
 func Losses(h *history.History) Findings { return newIndex(h).losses() }
 
 func (x *index) losses() Findings {
-	if !x.Exact {
+	if x.lacks(x.exact()) {
 		return Findings{}
 	}
 	var wrong Findings

@@ -30,7 +30,7 @@ type overtaking struct {
 }
 
 func (x *index) turns() (wrong Findings) {
-	if !x.Exact || !x.Reliable {
+	if x.lacks(x.exact(), x.reliable()) {
 		return Findings{}
 	}
 	calm := x.undisturbed(3 * x.pause()) // a client that died in its turn may hold up the others of its queue for so long

@@ -1,5 +1,13 @@
 package check
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
 // An Outcome is the result of one check in one run.
 type Outcome struct {
 	Name   string `json:"name"` // for people, such as "mutual exclusion"
@@ -20,3 +28,60 @@ const (
 	Skipped      Status = "skipped"      // the check does not apply to this run
 	Inconclusive Status = "inconclusive" // the check applies, but the run was not good enough to decide
 )
+
+// outcomes returns an Outcome for each name in x.results. Of two results with the same name, the
+// first with findings counts.
+func (x *index) outcomes(s *Stats) []Outcome {
+	// Updates that stale writes lost are not findings, but the check must not appear to pass.
+	stale := checked{name: lostUpdates, role: unavoidable}
+	if s.Damage.Lost > 0 {
+		stale.add(func() Finding {
+			return Finding{Text: "stale writes caused " + words.Plural(s.Damage.Lost, "lost update")}
+		})
+	}
+	var all []Outcome
+	for _, c := range append(x.results, stale) {
+		switch i := slices.IndexFunc(all, func(o Outcome) bool { return o.Name == c.name }); {
+		case i < 0:
+			all = append(all, x.outcome(&c))
+		case c.Count > 0 && (all[i].Status == Passed || all[i].Status == Skipped):
+			all[i] = x.outcome(&c)
+		}
+	}
+	if s.Opinion.Result == Unknown {
+		all[slices.IndexFunc(all, func(o Outcome) bool { return o.Name == linearizability })] = Outcome{linearizability, Inconclusive, searchLimit}
+	}
+	return all
+}
+
+func (x *index) outcome(c *checked) Outcome {
+	broken := x.Class == history.OutOfModel
+	switch {
+	case c.Count == 0 && c.skipped != "":
+		return Outcome{c.name, Skipped, c.skipped}
+	case c.Count == 0:
+		return Outcome{Name: c.name, Status: Passed}
+	case c.role == always:
+	case broken && (c.role == damage || c.role == unavoidable || c.name == linearizability):
+		return Outcome{c.name, Failed, "expected, because the plan breaks an assumption: " + c.List[0].Text}
+	case broken, c.role == unavoidable:
+		return Outcome{c.name, Inconclusive, "excused by a broken assumption: " + c.List[0].Text}
+	case c.role == timed && Stalled(&x.Header):
+		return Outcome{c.name, Inconclusive, "excused by a stall of the machine: " + c.List[0].Text}
+	}
+	return Outcome{c.name, Failed, c.List[0].Text}
+}
+
+// activity returns the outcome of [Honesty], whose result is missing.
+func (x *index) activity(floors history.Floors, missing []string) Outcome {
+	const name = "minimum activity"
+	switch {
+	case len(missing) > 0:
+		return Outcome{name, Inconclusive, strings.Join(missing, "; ")}
+	case Stalled(&x.Header) && x.Noise >= freeze:
+		return Outcome{name, Inconclusive, "the machine stalled for " + words.Length(x.Noise)}
+	case floors == history.Floors{}:
+		return Outcome{name, Skipped, unlimited}
+	}
+	return Outcome{Name: name, Status: Passed}
+}

@@ -35,7 +35,8 @@ const (
 	// maxSteps limits the search in one segment. A legal segment takes at most about the
 	// third power of its size: for each position, which client comes next, and which
 	// operations cannot follow.
-	maxSteps = 1 << 18
+	maxSteps    = 1 << 18
+	searchLimit = "the linearizability check reached its limit"
 )
 
 // Porcupine asks a linearizability checker whether the history is possible with one lock

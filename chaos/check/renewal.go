@@ -27,7 +27,7 @@ func (r *renewal) exceeds(e *history.Event) bool {
 }
 
 func (x *index) renewals() (wrong Findings) {
-	if !x.Exact {
+	if x.lacks(x.exact()) {
 		return wrong
 	}
 	_, faultsOf := x.clientFaults()

@@ -66,7 +66,7 @@ func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.
 func FalseLosses(h *history.History) Findings { return newIndex(h).falseLosses(newIndex(h).ends()) }
 
 func (x *index) falseLosses(ends *ends) (wrong Findings) {
-	if !x.Exact || !x.Watched {
+	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
 	var keys map[string][]history.Key
@@ -109,7 +109,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
-	if !x.Exact || !x.Quick {
+	if x.lacks(x.exact(), x.quick()) {
 		return Findings{}
 	}
 	connecting := x.Clean - x.Timeout - time.Second // more than 0 where clients have to connect again after a fault

@@ -33,11 +33,12 @@ type Resumption struct {
 func Resume(h *history.History) Resumption { return newIndex(h).resumption() }
 
 func (x *index) resumption() (r Resumption) {
-	if !x.Exact || len(x.starts) == 0 || !x.Reliable && x.Healed < 0 {
+	if x.lacks(x.exact(), x.guardedRestart(), need{x.Reliable || x.Healed >= 0, unfinished}) {
 		return r
 	}
 	undisturbed, demand := x.undisturbed(0), x.demand()
 	slack := max(resumeSlack, uptimeError+x.RetryMax+settleTries*x.Timeout)
+	outages := need{reason: "the restart guard alone never prevented a grant"}
 	for i, start := range x.starts {
 		if i+1 < len(x.starts) && x.starts[i+1].At == start.At || x.hasVotingQuorum(start.At) {
 			continue
@@ -53,6 +54,7 @@ func (x *index) resumption() (r Resumption) {
 		if !undisturbed(history.Span{From: start.At + 1, To: wait.To}) || !covers(demand, wait) || x.isHeldAt(due, start.At) {
 			continue
 		}
+		outages.met = true
 		if slack == resumeSlack {
 			r.Judged++
 			r.Slowest = max(r.Slowest, min(granted, x.End)-due)
@@ -67,6 +69,7 @@ func (x *index) resumption() (r Resumption) {
 			})
 		}
 	}
+	x.lacks(outages)
 	return r
 }
 

@@ -46,7 +46,7 @@ type Waits struct {
 func Deadlocks(h *history.History) Waits { return newIndex(h).waits() }
 
 func (x *index) waits() (w Waits) {
-	if x.MaxWait == 0 || x.Healed < 0 {
+	if x.lacks(need{x.MaxWait != 0, unlimited}, need{x.Healed >= 0, unfinished}) {
 		return w
 	}
 	for i := range x.Calls {

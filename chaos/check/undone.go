@@ -21,7 +21,7 @@ import (
 func Undone(h *history.History) Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left Findings) {
-	if !x.Watched || !x.Reliable || !x.Prompt || x.Calm < 0 {
+	if x.lacks(x.watched(), x.reliable(), need{x.Prompt, lossy}, need{x.Calm >= 0, unfinished}) {
 		return Findings{}
 	}
 	type fate struct {

@@ -24,7 +24,7 @@ type upkeep struct {
 }
 
 func (x *index) upkeep() (wrong Findings) {
-	if !x.Exact {
+	if x.lacks(x.exact()) {
 		return Findings{}
 	}
 	_, faultsOf := x.clientFaults()

@@ -15,7 +15,7 @@ import (
 func YoungVotes(h *history.History) Findings { return newIndex(h).youngVotes() }
 
 func (x *index) youngVotes() (wrong Findings) {
-	if !x.Exact || !x.Watched || len(x.starts) == 0 {
+	if x.lacks(x.exact(), x.watched(), x.guardedRestart()) {
 		return Findings{}
 	}
 	votes := map[string][]*history.Event{} // by token
