@@ -65,13 +65,21 @@ func (p *painter) flagsOf(l *track, client bool) []flag {
 		add(flag{Span: history.Span{From: at, To: at}, label: "crash", class: "crash", instant: true,
 			title: history.Owner(l.number) + " crashes at " + words.Instant(at)})
 	}
+	drawn := map[string]int{} // by class: the position of the last symbol, in steps of its width
 	for i := range p.run.Marks {
 		m := &p.run.Marks[i]
 		if m.Kind != report.StaleWrite && m.Kind != report.LostUpdate || m.Name != p.t.name || len(m.Clients) == 0 || m.Clients[0] != l.number {
 			continue
 		}
 		class := map[report.MarkKind]string{report.StaleWrite: "stale-write", report.LostUpdate: "lost-update"}[m.Kind]
-		add(flag{Span: history.Span{From: m.From, To: m.From}, label: string(m.Kind), class: class, instant: true,
+		label, at := string(m.Kind), int(p.axis.x(m.From))/11
+		if p.cut.unlabelled {
+			if drawn[class] == at {
+				continue
+			}
+			label, drawn[class] = "", at
+		}
+		add(flag{Span: history.Span{From: m.From, To: m.From}, label: label, class: class, instant: true,
 			title: string(m.Kind) + " at " + words.Instant(m.From) + ": " + m.Text})
 	}
 	return all
@@ -203,15 +211,24 @@ func (p *painter) clip(s history.Span) (left, right float64) { return p.axis.x(s
 // visible reports whether s is shown, at least in part.
 func (p *painter) visible(s history.Span) bool { return s.Meets(p.cut.Span) }
 
-// within returns the visible bars, up to a limit.
+// maxBars is the number of bars of one kind above which a lane shows only a sample.
+const maxBars = 4 * crowded
+
+// within returns the visible bars. If there are more than maxBars, it leaves out those that end
+// within a few pixels of the last bar that it kept.
 func (p *painter) within(bars []bar) []bar {
-	var some []bar
-	for i := range bars {
-		if p.visible(bars[i].Span) {
-			some = append(some, bars[i])
-		}
+	some := slices.DeleteFunc(slices.Clone(bars), func(b bar) bool { return !p.visible(b.Span) })
+	if len(some) <= maxBars {
+		return some
 	}
-	return some[:min(len(some), 4*crowded)]
+	step, next := p.cut.Length()/maxBars, time.Duration(0)
+	return slices.DeleteFunc(some, func(b bar) bool {
+		if b.To < next {
+			return true
+		}
+		next = b.To + step
+		return false
+	})
 }
 
 // isIn reports whether an instant is shown.

@@ -3,6 +3,7 @@ package timeline
 import (
 	"cmp"
 	"fmt"
+	"image/color"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/check"
@@ -11,11 +12,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// title returns plan, seed, class and verdict.
+// title returns the plan or scenario, the seed, the class or lock, and the verdict.
 func (p *painter) title() string {
 	h := p.run.History
-	parts := []string{"Plan " + cmp.Or(h.Plan, "(unnamed)"), fmt.Sprintf("seed %d", h.Seed)}
-	if h.Class != "" {
+	name := cmp.Or(h.Plan, "(unnamed)")
+	parts := []string{"Plan " + name, fmt.Sprintf("seed %d", h.Seed)}
+	if h.Lock != "" {
+		parts[0] = "Scenario " + name + " · lock " + words.Quoted(h.Lock)
+	} else if h.Class != "" {
 		parts = append(parts, h.Class.Label())
 	}
 	if p.run.Verdict != "" {
@@ -24,25 +28,13 @@ func (p *painter) title() string {
 	return strings.Join(parts, " · ")
 }
 
-// heading draws the title, the summary, and a line about the part of the run that is shown.
-func (p *painter) heading(clients, nodes int) {
-	p.y = margin
-	write := func(id, text string, size float64, bold bool, c string, below float64) {
-		colour := ink
-		if c == "quiet" {
-			colour = quiet
-		}
-		for _, l := range wrapped(text, pictureWidth-2*margin, size, bold) {
-			l = fitting(l, pictureWidth-2*margin, size, bold)
-			p.y += size
-			p.lanes.text(id, margin, p.y, l, size, bold, colour)
-			p.y += below
-		}
+// line draws a line of a heading, wrapped to the picture's width.
+func (p *painter) line(class, text string, size float64, bold bool, colour color.NRGBA) {
+	for _, l := range wrapped(text, pictureWidth-2*margin, size, bold) {
+		p.y += size
+		p.lanes.text(class, margin, p.y, fitting(l, pictureWidth-2*margin, size, bold), size, bold, colour)
+		p.y += 7
 	}
-	write("title", p.title(), titleSize, true, "ink", 7)
-	write("seen", p.seen(), sayingSize, false, "ink", 6)
-	write("shown", p.shown(clients, nodes), textSize, false, "quiet", 4)
-	p.y += 4
 }
 
 // seen summarizes the run's result.
@@ -146,68 +138,27 @@ func (p *painter) shown(clients, nodes int) string {
 		}
 		return words.Plural(all, noun)
 	}
-	s := fmt.Sprintf("Shown: %s", p.lock())
+	if p.cut.why != "" {
+		return fmt.Sprintf("Close-up %s: %s to %s, marked on the axis above.", p.cut.why, words.Instant(p.cut.From), words.Instant(p.cut.To))
+	}
+	s := "Shown: " + p.lock()
 	if p.names > 1 {
 		s += fmt.Sprintf(" (one of %d locks)", p.names)
 	}
-	if p.cut.why == "" {
-		s += ", the whole run of " + words.Length(p.t.end)
-	} else {
-		s += fmt.Sprintf(", %s to %s of %s (%s)", words.Instant(p.cut.From), words.Instant(p.cut.To), words.About(p.t.end, p.t.end), p.cut.why)
-	}
+	s += ", the whole run of " + words.Length(p.t.end)
 	if n := p.run.Count(report.Overlap); n > 0 {
-		s += fmt.Sprintf("; %s in the whole run", words.Plural(n, "overlap"))
+		s += fmt.Sprintf("; %s", words.Plural(n, "overlap"))
+		if marked := len(p.overlaps()); marked < n {
+			s += fmt.Sprintf(" (%d marked)", marked)
+		}
 	}
 	s += fmt.Sprintf(". %s, %s, %s", of(clients, len(p.t.clients), "client"), of(nodes, len(p.t.nodes), "node"),
 		cmp.Or(h.Backend, "unknown")+" backend")
 	if p.run.Commit != "" {
 		s += ", commit " + p.run.Commit
 	}
+	if p.t.crowded(p.cut.Span, maxBars) {
+		s += ". Dense lanes show a sample of their bars"
+	}
 	return s + "."
-}
-
-// overview draws the whole run as a strip, and marks the part that is shown.
-func (p *painter) overview() {
-	if p.cut.why == "" {
-		return
-	}
-	whole := axis{history.Span{From: 0, To: max(p.t.end, 1)}, p.axis.left, p.axis.right}
-	const height = 14
-	p.lanes.begin("overview", "the whole run, with faults in grey and overlaps in red; the box marks the part shown below")
-	p.lanes.text("section", margin, p.y+height-3, "WHOLE RUN", smallSize, true, ink)
-	p.lanes.box("overview", whole.left, p.y, whole.right-whole.left, height, stripe, laneEdge, "")
-	for _, all := range []map[int]*track{p.t.nodes, p.t.clients} {
-		p.overviewFaults(all, whole, p.y+height)
-	}
-	for i := range p.run.Marks {
-		if m := &p.run.Marks[i]; m.Kind == report.Overlap {
-			x := whole.x(m.From)
-			p.lanes.box("overview-overlap", x-1, p.y, max(2, whole.x(m.To)-x), height, red, none, "")
-		}
-	}
-	left := whole.x(p.cut.From)
-	w := max(4, whole.x(p.cut.To)-left)
-	p.lanes.box("window", left-1, p.y-2, w+2, height+4, none, ink, "shown below")
-	p.lanes.end()
-	// Two lines connect the marked part to the full-width view below.
-	p.back.line("zoom", laneEdge, 1, point{left, p.y + height + 2}, point{p.axis.left, p.y + height + 16})
-	p.back.line("zoom", laneEdge, 1, point{left + w, p.y + height + 2}, point{p.axis.right, p.y + height + 16})
-	p.y += height + 18
-}
-
-// overviewFaults draws the faults on the strip, skipping those that cover the same pixels.
-func (p *painter) overviewFaults(all map[int]*track, whole axis, bottom float64) {
-	painted := map[int]bool{}
-	for _, l := range sorted(all) {
-		for i := range l.episodes {
-			from, to := whole.x(l.episodes[i].From), whole.x(l.episodes[i].To)
-			if key := int(from)<<16 + int(to); !painted[key] {
-				painted[key] = true
-				p.lanes.box("overview-fault", from, bottom-5, max(1.5, to-from), 5, faulty, none, "")
-			}
-		}
-	}
-	if len(painted) > 0 {
-		p.used["overview-fault"] = true
-	}
 }

@@ -21,7 +21,7 @@ func (p *painter) overlaps() []*report.Mark {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *report.Mark) int { return cmp.Compare(a.From, b.From) })
-	return all[:min(len(all), crowded)]
+	return all[:min(len(all), maxBars)]
 }
 
 // overlapWords returns the label of an overlap: its holders and its duration.
@@ -36,6 +36,9 @@ func (p *painter) overlapLabels() []*report.Mark {
 		return nil
 	}
 	p.used["overlap"] = true
+	if p.cut.unlabelled {
+		return all
+	}
 	const height = 20.0
 	var ends []float64
 	unnamed := 0
@@ -72,7 +75,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 // band paints an overlap through all lanes.
 func (p *painter) band(m *report.Mark, top float64) {
 	left, right := p.clip(m.Span())
-	bottom := p.y - 44
+	bottom := p.y - axisHeight
 	p.back.box("overlap", left, top-4, max(2, right-left), bottom-top+4, sheer(red, 0.84), none, p.overlapWords(m))
 	for _, x := range []float64{left, max(right, left+2)} {
 		p.back.line("overlap", red, 1, point{x, top - 4}, point{x, bottom})

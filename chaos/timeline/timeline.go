@@ -22,6 +22,7 @@ const (
 	pictureWidth = 1280.0
 	margin       = 20.0
 	labelWidth   = 128.0 // the column of lane names
+	axisHeight   = 44.0  // below the lanes
 	titleSize    = 17.0
 	sayingSize   = 14.0
 	textSize     = 12.0
@@ -47,31 +48,42 @@ type painter struct {
 }
 
 // Write draws the run as SVG: when each client held the lock, which keys each node stored, and
-// the faults of both. Tooltips give the details. For a long run, the picture shows one lock
-// around the first finding or fault, and its heading says so. Write returns only errors from
-// w.
+// the faults of both. Tooltips give the details. The picture shows one lock during the whole run,
+// and below that a close-up of the first finding. Write returns only errors from w.
 func Write(w io.Writer, run report.Run) error {
 	run = run.Complete()
 	v := run.History.Intervals()
 	name, names := interesting(&run)
 	t := follow(v, name)
-	shown := t.window(&run)
-	shown.To = max(shown.To, shown.From+1)
 	p := &painter{
 		back: newCanvas(), lanes: newCanvas(), front: newCanvas(),
-		run: run, v: v, t: t, cut: shown, names: names, used: map[string]bool{},
-		axis: axis{shown.Span, margin + labelWidth, pictureWidth - margin},
+		run: run, v: v, t: t, names: names, used: map[string]bool{},
 	}
 	p.colours()
-	p.paint()
+	p.y = margin
+	p.line("title", p.title(), titleSize, true, ink)
+	p.line("seen", p.seen(), sayingSize, false, ink)
+	closeUp := t.window(&run)
+	p.paint("whole-run", cut{Span: history.Span{To: t.end}, unlabelled: closeUp.why != ""})
+	if closeUp.why != "" {
+		left, right := p.clip(closeUp.Span)
+		p.front.box("window", left, p.y-axisHeight-2, max(4, right-left), 5, ink, none, "shown below")
+		p.y += 16
+		p.paint("close-up", closeUp)
+	}
+	p.legend()
 	return p.write(w)
 }
 
-func (p *painter) paint() {
+// paint draws the lanes for a part of the run, in a group with the given id.
+func (p *painter) paint(id string, shown cut) {
+	p.lanes.begin(id, "")
+	defer p.lanes.end()
+	shown.To = max(shown.To, shown.From+1)
+	p.cut, p.axis = shown, axis{shown.Span, margin + labelWidth, pictureWidth - margin}
 	clients := p.chosen(p.t.clients)
 	nodes := p.chosen(p.t.nodes)
-	p.heading(len(clients), len(nodes))
-	p.overview()
+	p.line("shown", p.shown(len(clients), len(nodes)), textSize, shown.why != "", quiet)
 	overlaps := p.overlapLabels()
 
 	top := p.y
@@ -88,7 +100,6 @@ func (p *painter) paint() {
 	for _, m := range overlaps {
 		p.band(m, top)
 	}
-	p.legend()
 }
 
 // write puts the layers together.
@@ -191,5 +202,5 @@ func (p *painter) grid(top float64) {
 	label := "time since the start of the run, in " + unit + " (reference clock, unaffected by clock faults)"
 	p.front.anchored(anchorMiddle, "axis-label", (p.axis.left+p.axis.right)/2, bottom+35, label, textSize, false, quiet)
 	p.front.end()
-	p.y = bottom + 44
+	p.y = bottom + axisHeight
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -173,26 +175,37 @@ func TestTheLegendExplainsWhatIsDrawnAndNothingElse(t *testing.T) {
 	assert.Contains(t, texts(draw(t, sample.Kleppmann()), "meaning"), "overlap: two holders at the same time")
 }
 
-func TestALongRunIsShownAroundItsFirstOverlap(t *testing.T) {
+func TestALongRunHasACloseUpOfItsFirstOverlap(t *testing.T) {
 	run := sample.Noisy(5, time.Minute)
 	run.Marks = []report.Mark{{Kind: report.Overlap, Name: "orders", From: 40 * time.Second, To: 40*time.Second + 3*ms, Clients: []int{4, 2}}}
 	all := draw(t, run)
-	shown := texts(all, "shown")[0]
-	assert.Contains(t, shown, `lock "orders" (one of 3 locks`)
-	assert.Contains(t, shown, "of 60.2 s (around the first overlap)")
+	shown := texts(all, "shown")
+	require.Len(t, shown, 2)
+	assert.Contains(t, shown[0], `lock "orders" (one of 3 locks), the whole run of 60.2 s`)
+	assert.Contains(t, shown[1], "Close-up around the first overlap")
 	assert.Len(t, texts(all, "overlap-label"), 1)
 	for c := 1; c <= 8; c++ {
-		assert.LessOrEqual(t, len(in(all, fmt.Sprintf("client-%d", c), "wait")), 100)
+		assert.LessOrEqual(t, len(in(all, fmt.Sprintf("close-up client-%d", c), "wait")), 100)
 	}
-	assert.NotEmpty(t, in(all, "overview", "window"), "the strip that shows which part it is")
-	assert.GreaterOrEqual(t, len(texts(all, "time")), 5, "moments on the axis")
+	assert.NotEmpty(t, in(all, "close-up client-4", "name"))
+	assert.True(t, slices.ContainsFunc(all, func(e element) bool { return e.Attr["class"] == "window" }), "the mark that shows which part it is")
+	assert.GreaterOrEqual(t, len(texts(all, "time")), 10, "moments on the axes")
 }
 
-func TestALongRunWithoutOverlapsIsShownAroundItsFirstFault(t *testing.T) {
-	run := sample.Noisy(6, time.Minute)
-	all := draw(t, run)
-	assert.Contains(t, texts(all, "shown")[0], "(around the first fault)")
-	assert.NotContains(t, texts(all, "title")[0], "OVERLAP")
+func TestADenseLaneIsSampledOverTheWholeRun(t *testing.T) {
+	s := sample.NewScript(history.Header{Plan: "busy", Lock: "redsync", Class: history.InModel, Clients: 1})
+	for at := time.Duration(0); at < 10*time.Second; at += 10 * ms {
+		s.Session(1, "job", at, at+ms, at+5*ms, at+6*ms)
+	}
+	all := draw(t, report.Run{History: s.Done(10 * time.Second)})
+	assert.Equal(t, []string{`Scenario busy · lock "redsync" · seed 0`}, texts(all, "title"))
+	require.Len(t, texts(all, "shown"), 1, "no close-up without a finding")
+	assert.Contains(t, texts(all, "shown")[0], "a sample")
+	holds := in(all, "whole-run", "belief")
+	assert.LessOrEqual(t, len(holds), 241)
+	last, err := strconv.ParseFloat(holds[len(holds)-1].Attr["x"], 64)
+	require.NoError(t, err)
+	assert.InDelta(t, 1260, last, 10, "the right end of the axis")
 }
 
 func TestTextIsEscaped(t *testing.T) {

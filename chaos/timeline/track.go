@@ -146,6 +146,8 @@ func (t *tracks) beliefs(v *history.Intervals) {
 			one.ended = "crashed"
 		case b.To > t.end:
 			one.To, one.ended = t.end, "until the end of the run"
+		case v.Lock != "": // the hold of a command ends with the last report of its job
+			one.ended = "ended"
 		default:
 			one.ended = "expired"
 		}

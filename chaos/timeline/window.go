@@ -42,37 +42,23 @@ func interesting(run *report.Run) (name string, of int) {
 // A cut is the part of a run that is shown.
 type cut struct {
 	history.Span
-	why string // "": it is the whole run
+	why        string // "": it is the whole run
+	unlabelled bool   // findings have no labels, because a close-up explains them
 }
 
-// window chooses what of t to show: all of it, if it can be read, else what is
-// around the first overlap, else around the first fault, else the beginning.
+// window chooses the close-up: the time around the first finding of the most severe kind. It returns
+// a cut without a reason if the whole run is enough.
 func (t *tracks) window(run *report.Run) cut {
 	whole := history.Span{From: 0, To: max(t.end, 1)}
-	if m := run.First(report.Overlap, t.name); m != nil {
-		return t.around(whole, t.story(m), m.From, "around the first overlap")
+	for _, kind := range []report.MarkKind{report.Overlap, report.LostUpdate, report.StaleWrite} {
+		if m := run.First(kind, t.name); m != nil {
+			return t.around(whole, t.story(m), m.From, "around the first "+string(kind))
+		}
 	}
-	if m := run.First(report.LostUpdate, t.name); m != nil {
-		return t.around(whole, t.story(m), m.From, "around the first lost update")
+	if m := run.First(report.Note, ""); m != nil && m.To > 0 { // a finding about the whole run has no time
+		return t.around(whole, t.story(m), m.From, "around the first finding")
 	}
-	if m := run.First(report.StaleWrite, t.name); m != nil {
-		return t.around(whole, t.story(m), m.From, "around the first stale write")
-	}
-	if !t.crowded(whole) {
-		return cut{Span: whole}
-	}
-	at, why := time.Duration(0), "the start of the run"
-	if s := t.firstEpisode(); s != nil {
-		at, why = s.From, "around the first fault"
-	}
-	// A third of it is before the fault: what it changed is seen by comparing.
-	w := whole
-	for n := whole.Length(); t.crowded(w) && n > 100; {
-		n = n * 4 / 5
-		w.From = max(0, min(at-n/3, whole.To-n))
-		w.To = w.From + n
-	}
-	return cut{rounded(whole, w), why}
+	return cut{Span: whole}
 }
 
 // rounded returns w with ends that people can read, still within s.
@@ -119,21 +105,21 @@ func (t *tracks) around(whole, s history.Span, point time.Duration, why string) 
 	if w.To <= w.From { // a finding after the last event
 		w = history.Span{From: max(0, whole.To-100), To: whole.To}
 	}
-	if whole.Length() <= 2*w.Length() && !t.crowded(whole) {
+	if whole.Length() <= 2*w.Length() && !t.crowded(whole, crowded) {
 		return cut{Span: whole}
 	}
-	for n := w.Length(); t.crowded(w) && n > 100; {
+	for n := w.Length(); t.crowded(w, crowded) && n > 100; {
 		n = n * 4 / 5
 		w = history.Span{From: max(w.From, point-n/2), To: min(w.To, point+n/2)}
 	}
-	return cut{rounded(whole, w), why}
+	return cut{Span: rounded(whole, w), why: why}
 }
 
-// crowded reports whether a lane has more in w than can be told apart.
-func (t *tracks) crowded(w history.Span) bool {
+// crowded reports whether a lane has more than limit bars in w.
+func (t *tracks) crowded(w history.Span, limit int) bool {
 	for _, all := range []map[int]*track{t.clients, t.nodes} {
 		for _, l := range all {
-			if l.in(w) > crowded {
+			if l.in(w) > limit {
 				return true
 			}
 		}
@@ -159,25 +145,14 @@ func (l *track) in(w history.Span) int {
 	return n
 }
 
-// firstEpisode returns the first fault of all, or nil.
-func (t *tracks) firstEpisode() *episode {
-	return t.pick(func(s, best *episode) bool { return best == nil || s.From < best.From })
-}
-
 // lastEpisode returns the last fault that had begun at a time, or nil.
 func (t *tracks) lastEpisode(at time.Duration) *episode {
-	return t.pick(func(s, best *episode) bool {
-		return s.From <= at && (best == nil || s.From > best.From)
-	})
-}
-
-func (t *tracks) pick(better func(s, best *episode) bool) *episode {
 	var best *episode
 	for _, all := range []map[int]*track{t.nodes, t.clients} {
 		for _, l := range sorted(all) {
 			for i := range l.episodes {
-				if better(&l.episodes[i], best) {
-					best = &l.episodes[i]
+				if s := &l.episodes[i]; s.From <= at && (best == nil || s.From > best.From) {
+					best = s
 				}
 			}
 		}
