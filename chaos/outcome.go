@@ -45,6 +45,9 @@ func (o outcome) line() string {
 	return word + words.Shortened(words.Clean(o.reason), words.Columns-len(word)-len(rest)) + rest + o.report
 }
 
+// explanation returns the reason and the advice in full, for the report.
+func (o outcome) explanation() string { return strings.TrimSuffix(o.reason+"; "+o.advice, "; ") }
+
 // worse returns the more severe of two outcomes, or o if they are equally severe.
 func (o outcome) worse(other outcome) outcome {
 	if severity(other.status) > severity(o.status) {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
 )
 
 const introduction = `This test injects faults while clients contend for locks, then checks the recorded history for
@@ -37,41 +39,48 @@ func (s *settings) runDefault(ctx context.Context) (outcome, error) {
 	if s.isSoak() {
 		return s.runSoak(ctx, can)
 	}
+	// This page replaces that of an earlier run, and remains if the run is interrupted.
+	if err := report.WriteIndex(s.folder, exitCannotRun, "the run has not finished", nil); err != nil {
+		return outcome{}, err
+	}
 	fmt.Fprint(s.out, introduction, aboutPhase2)
-	o, err := s.runPhase1(ctx, &attack)
-	if err != nil {
-		return o, err
-	}
-	if o.status != exitPass {
-		s.say("\nPhase 2 was skipped because phase 1 did not pass.")
-		return o, nil
-	}
-	fmt.Fprintf(s.out, "\n== Phase 2: break assumption %s on purpose; overlaps are expected\n", broken.Breaks)
-	s.say("Scenario: %s.", broken.About)
-	o, err = s.runPlan(ctx, &broken, s.seed)
-	if err != nil {
-		return outcome{report: s.folder}, err
-	}
-	if o.status == exitPass {
-		o.reason, o.report = "no violation in phase 1, and the checker detected the one forced in phase 2", s.folder
-	}
-	return o, nil
-}
-
-// runPhase1 runs the plans that keep the assumptions.
-func (s *settings) runPhase1(ctx context.Context, attack *plan.Plan) (outcome, error) {
 	fmt.Fprintf(s.out, "\n== Phase 1a: %v of faults on %d %s nodes with %d clients, seed %d\n",
 		s.duration, s.nodes, s.backend, s.clients, s.seed)
-	o, err := s.runPlan(ctx, attack, s.seed)
-	if err != nil || o.status == exitFail {
-		return o, err
-	}
-	// Simulated time gives a verdict even if a stall made the first plan inconclusive.
-	rtt, err := s.runHighRTT(ctx)
+	return s.runPhases(ctx, &attack, &broken)
+}
+
+// runPhases runs the phases of the default run, and writes the page that shows them all.
+func (s *settings) runPhases(ctx context.Context, attack, broken *plan.Plan) (outcome, error) {
+	first, err := s.runPlan(ctx, attack, s.seed)
 	if err != nil {
-		return o, err
+		return first, err
 	}
-	return o.worse(rtt), nil
+	var rtt, second outcome
+	// Simulated time gives a verdict even if a stall made the first plan inconclusive.
+	if first.status != exitFail {
+		if rtt, err = s.runHighRTT(ctx); err != nil {
+			return first, err
+		}
+	}
+	o := first.worse(rtt)
+	if o.status == exitPass {
+		fmt.Fprintf(s.out, "\n== Phase 2: break assumption %s on purpose; overlaps are expected\n", broken.Breaks)
+		s.say("Scenario: %s.", broken.About)
+		if second, err = s.runPlan(ctx, broken, s.seed); err != nil {
+			return outcome{report: s.folder}, err
+		}
+		o.reason = "no violation in phase 1, and the checker detected the one forced in phase 2"
+	} else {
+		s.say("\nPhase 2 was skipped because phase 1 did not pass.")
+	}
+	o = o.worse(second)
+	o.report = s.folder
+	folder := func(phase outcome) string { return strings.TrimPrefix(phase.report, s.folder+"/") }
+	return o, report.WriteIndex(s.folder, o.status, o.explanation(), []report.Section{
+		{Title: "Phase 1a: faults that keep the assumptions", Folder: folder(first)},
+		{Title: "Phase 1b: long round trips, in simulated time", Folder: folder(rtt)},
+		{Title: "Phase 2: an assumption broken on purpose, to validate the checker", Folder: folder(second)},
+	})
 }
 
 // runHighRTT checks the real transport for false outages. It uses simulated time whatever

@@ -84,7 +84,9 @@ func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outc
 		return outcome{}, err
 	}
 	judged, rates := judge(h, p)
-	run := s.reported(h, &judged, path)
+	o := resultOf(h, &judged).outcome()
+	o.report = path
+	run := s.reported(h, &judged, o)
 	run.Pace = pace(rates)
 	summary, err := publish.Write(folder, run)
 	if err != nil {
@@ -97,8 +99,6 @@ func (s *settings) runPlan(ctx context.Context, p *plan.Plan, seed uint64) (outc
 	if !judged.Verdict.OK() {
 		s.printDetails(judged.Missing)
 	}
-	o := resultOf(h, &judged).outcome()
-	o.report = path
 	return o, nil
 }
 
@@ -132,12 +132,13 @@ func (s *settings) hasReplayed(folder string) bool {
 }
 
 // reported returns the input of the report.
-func (s *settings) reported(h *history.History, judged *check.Report, path string) report.Run {
+func (s *settings) reported(h *history.History, judged *check.Report, o outcome) report.Run {
 	return report.Run{
-		History: h, Marks: publish.Marks(judged.Findings), Verdict: string(judged.Verdict), Exit: exitOf(judged.Verdict),
+		History: h, Marks: publish.Marks(judged.Findings), Verdict: string(judged.Verdict),
+		Exit: o.status, Reason: o.explanation(), Checks: judged.Checks,
 		Found:  map[report.MarkKind]int{report.Overlap: judged.Stats.Overlaps},
 		Commit: publish.Commit(), Contended: judged.Stats.Contended,
-		Replay: fmt.Sprintf("go run ./chaos -backend %s%s%s -replay %s/%s", s.backend, s.backendFlags(), s.apartFlag(), path, report.HistoryFile),
+		Replay: fmt.Sprintf("go run ./chaos -backend %s%s%s -replay %s/%s", s.backend, s.backendFlags(), s.apartFlag(), o.report, report.HistoryFile),
 	}
 }
 

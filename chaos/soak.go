@@ -18,6 +18,9 @@ import (
 // isSoak reports whether the run is long enough to be checked in rounds.
 func (s *settings) isSoak() bool { return s.duration >= 2*s.round }
 
+// warmRounds is the number of rounds that establish the usual resource use.
+const warmRounds = 2
+
 // errSoakOver ends a soak at its first violation.
 var errSoakOver = errors.New("a round was a violation")
 
@@ -92,18 +95,13 @@ func (k *soakRun) judge(r traffic.Round) error {
 	h := r.History
 	h.Backend = k.backend
 	k.mu.Lock()
-	floors := k.plan.Floors
+	p := k.plan
 	k.mu.Unlock()
-	judged := check.Judge(h, floors)
-	o := resultOf(h, &judged).outcome()
-	run := k.reported(h, &judged, k.folder.Path())
+	judged, _ := judge(h, p)
+	o, why := resultOf(h, &judged).outcome(), judged.Why
+	o.report = k.folder.Path()
+	run := k.reported(h, &judged, o)
 	summary := report.Summarize(run)
-	if k.worst.status == exitPass || severity(o.status) > severity(k.worst.status) {
-		var err error
-		if summary, err = publish.Write(k.folder, run); err != nil {
-			return err
-		}
-	}
 	line := report.SoakRound{
 		Round: r.Number, Seed: h.Seed, Seconds: summary.Seconds, Verdict: summary.Verdict, Exit: o.status,
 		Events: len(h.Events), Counts: summary.Counts, Attacks: summary.Attacks, Own: r.Own,
@@ -111,10 +109,20 @@ func (k *soakRun) judge(r traffic.Round) error {
 	for _, c := range r.Clients {
 		line.Clients = line.Clients.Most(c)
 	}
-	why := judged.Why
+	growth := check.Outcome{Name: "resource growth", Status: check.Passed}
 	if grown := k.grown(&line); grown != "" {
 		line.Verdict, line.Exit = grown, exitFail
 		o, why = outcome{status: exitFail, reason: grown}, grown
+		run.Verdict, growth.Status, growth.Detail = string(check.Violation), check.Failed, grown
+	} else if r.Number <= warmRounds {
+		growth.Status, growth.Detail = check.Skipped, "warm-up round"
+	}
+	if k.worst.status == exitPass || severity(o.status) > severity(k.worst.status) {
+		run.Exit, run.Reason = o.status, fmt.Sprintf("round %d of a soak test: %s", r.Number, o.explanation())
+		run.Checks = append(run.Checks, growth)
+		if _, err := publish.Write(k.folder, run); err != nil {
+			return err
+		}
 	}
 	if severity(o.status) > severity(k.worst.status) {
 		k.worst, k.why = o, fmt.Sprintf("Round %d (seed %d): %s", r.Number, h.Seed, why)
@@ -135,8 +143,7 @@ func (k *soakRun) judge(r traffic.Round) error {
 // grown describes a leak, or returns "". It compares idle memory, and the goroutines of client
 // processes, with the warm-up rounds. Package check covers this process's goroutines.
 func (k *soakRun) grown(r *report.SoakRound) string {
-	const warm = 2
-	if r.Round <= warm {
+	if r.Round <= warmRounds {
 		k.own, k.clients = k.own.Most(r.Own), k.clients.Most(r.Clients)
 		return ""
 	}

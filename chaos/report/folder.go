@@ -17,11 +17,13 @@ import (
 // The files of a report. SummaryFile is missing if the run was interrupted while it wrote the
 // report.
 const (
+	IndexFile     = "index.html"
 	SummaryFile   = "summary.json"
 	HistoryFile   = "history.jsonl"
 	TimelineFile  = "timeline.svg"
 	PorcupineFile = "porcupine.html"
 	RoundsFile    = "rounds.jsonl" // of a soak
+	StderrFile    = "stderr.txt"   // of the command under test
 )
 
 // part is the suffix of a file that is being written.
@@ -55,8 +57,8 @@ type Pictures struct {
 	Porcupine func(io.Writer) error
 }
 
-// Write writes the run's history, its pictures and finally its summary, which it returns. Each file
-// is written atomically.
+// Write writes the run's history, its pictures, its summary, which it returns, and a page that shows
+// them. Each file is written atomically.
 func (f *Folder) Write(run Run, pictures Pictures) (Summary, error) {
 	summary := Summarize(run)
 	summary.History = run.History.Hash()
@@ -70,8 +72,8 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 	if err := ours(f.path); err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
 	}
-	// The earlier summary must not seem to describe the new files.
-	if err := f.remove(SummaryFile); err != nil {
+	// The earlier page and summary must not seem to describe the new files.
+	if err := errors.Join(f.remove(IndexFile), f.remove(SummaryFile), f.remove(StderrFile)); err != nil {
 		return err
 	}
 	if err := f.file(HistoryFile, run.History.Encode); err != nil {
@@ -83,12 +85,21 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 	if err := f.picture(PorcupineFile, pictures.Porcupine); err != nil {
 		return err
 	}
-	return f.file(SummaryFile, func(w io.Writer) error {
+	if len(run.Stderr) > 0 {
+		if err := f.file(StderrFile, func(w io.Writer) error { _, err := w.Write(run.Stderr); return err }); err != nil {
+			return err
+		}
+	}
+	err := f.file(SummaryFile, func(w io.Writer) error {
 		lines := json.NewEncoder(w)
 		lines.SetIndent("", "  ")
 		lines.SetEscapeHTML(false)
 		return lines.Encode(summary)
 	})
+	if err != nil {
+		return err
+	}
+	return f.index(run.Exit, run.Reason, []Section{{Folder: "."}})
 }
 
 // picture writes a picture, or removes that of another run.
@@ -136,18 +147,21 @@ func ours(path string) error {
 	for _, e := range entries {
 		name := strings.TrimSuffix(e.Name(), part)
 		switch name {
-		case SummaryFile, HistoryFile, TimelineFile, PorcupineFile, RoundsFile:
+		case SummaryFile, HistoryFile, TimelineFile, PorcupineFile, RoundsFile, StderrFile, IndexFile:
 		default:
 			return fmt.Errorf("%q: %w", e.Name(), ErrNotOurs)
 		}
 		if !e.Type().IsRegular() {
 			return fmt.Errorf("%q is not a file: %w", e.Name(), ErrNotOurs)
 		}
-		if name == e.Name() {
+		if name == e.Name() && name != IndexFile {
 			whole[name] = true
 		}
 	}
 	// Other programs may use such names, too.
+	if err := ourIndex(path); err != nil {
+		return err
+	}
 	switch {
 	case whole[SummaryFile]:
 		return ourSummary(filepath.Join(path, SummaryFile))

@@ -40,7 +40,7 @@ func TestAReportIsAFolder(t *testing.T) {
 	run := sample.Kleppmann()
 	_, err = folder.Write(run, pictures)
 	require.NoError(t, err)
-	assert.Equal(t, []string{"history.jsonl", "porcupine.html", "summary.json", "timeline.svg"}, files(t, path))
+	assert.Equal(t, []string{"history.jsonl", "index.html", "porcupine.html", "summary.json", "timeline.svg"}, files(t, path))
 
 	written, err := os.Open(filepath.Join(path, report.HistoryFile))
 	require.NoError(t, err)
@@ -74,7 +74,7 @@ func TestAReportReplacesAnEarlierOne(t *testing.T) {
 	sum, err := folder.Write(sample.Calm(), report.Pictures{Timeline: page})
 	require.NoError(t, err)
 	assert.Equal(t, "calm", sum.Plan)
-	assert.Equal(t, []string{"history.jsonl", "summary.json", "timeline.svg"}, files(t, path), "no page of another run")
+	assert.Equal(t, []string{"history.jsonl", "index.html", "summary.json", "timeline.svg"}, files(t, path), "no page of another run")
 }
 
 func TestAFailedReportHasNoSummary(t *testing.T) {
@@ -88,6 +88,7 @@ func TestAFailedReportHasNoSummary(t *testing.T) {
 	require.ErrorIs(t, err, broken)
 	assert.ErrorContains(t, err, filepath.Join(path, "porcupine.html"))
 	assert.NotContains(t, files(t, path), "summary.json")
+	assert.NotContains(t, files(t, path), "index.html")
 	_, err = report.OpenFolder(path)
 	require.NoError(t, err, "it is still ours")
 }
@@ -99,6 +100,8 @@ func TestAFolderWithOtherFilesIsLeftAlone(t *testing.T) {
 		"history.jsonl":  `{"line": 1}`,
 		"timeline.svg":   "<svg/>",
 		"porcupine.html": "<html>",
+		"index.html":     "<html>",
+		"stderr.txt":     "mine",
 		".git":           "gitdir: elsewhere",
 	} {
 		path := t.TempDir()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
@@ -24,8 +25,9 @@ type Summary struct {
 	Format int    `json:"format"`  // SummaryFormat
 
 	Plan    string `json:"plan"`
-	Class   string `json:"class"`  // "in model", "slack", "out of model"
-	Expect  string `json:"expect"` // what the plan is expected to show
+	Lock    string `json:"lock,omitempty"` // under test, in a run of package harness; Plan is then the scenario
+	Class   string `json:"class"`          // "in model", "slack", "out of model"
+	Expect  string `json:"expect"`         // what the plan is expected to show
 	Backend string `json:"backend"`
 	Seed    uint64 `json:"seed"`
 	Commit  string `json:"commit,omitempty"`
@@ -38,7 +40,10 @@ type Summary struct {
 	Seconds float64 `json:"seconds"` // true time from the first to the last event
 
 	Verdict string `json:"verdict"`
-	Exit    int    `json:"exit"` // 0 pass, 1 fail, 2 could not run, 3 inconclusive
+	Exit    int    `json:"exit"`             // 0 pass, 1 fail, 2 could not run, 3 inconclusive
+	Reason  string `json:"reason,omitempty"` // explains the verdict
+
+	Checks []check.Outcome `json:"checks,omitempty"`
 
 	Counts  Counts   `json:"counts"`
 	Before  Phase    `json:"before"`            // the first fault
@@ -125,10 +130,10 @@ func Summarize(run Run) Summary {
 	h := run.History
 	s := Summary{
 		MadeBy: Maker, Format: SummaryFormat,
-		Plan: h.Plan, Class: string(h.Class), Expect: h.Expect, Backend: h.Backend, Seed: h.Seed,
+		Plan: h.Plan, Lock: h.Lock, Class: string(h.Class), Expect: h.Expect, Backend: h.Backend, Seed: h.Seed,
 		Commit: run.Commit, Replay: run.Replay,
 		Nodes: h.Nodes, Quorum: h.Quorum, Clients: h.Clients,
-		Verdict: run.Verdict, Exit: run.Exit, Pace: run.Pace,
+		Verdict: run.Verdict, Exit: run.Exit, Reason: run.Reason, Checks: run.Checks, Pace: run.Pace,
 	}
 	s.Counts.Contended = run.Contended
 	s.Counts.Overlaps = run.Count(Overlap)

@@ -21,7 +21,7 @@ const shownFindings = 3
 const faultLegend = "(verified: observed to take effect; recovery: time from the end of a fault to the next grant)\n"
 
 // WriteText writes a run's results for a terminal: tables of faults, throughput and clock offsets,
-// the first findings, and the verdict.
+// the checks, the first findings, and the verdict.
 func (s *Summary) WriteText(w io.Writer) error {
 	var out bytes.Buffer // no error until the end
 	if len(s.Attacks) > 0 {
@@ -36,6 +36,7 @@ func (s *Summary) WriteText(w io.Writer) error {
 	if s.Pace != "" {
 		fmt.Fprintf(&out, "\n%s\n", words.Paragraph("", s.Pace))
 	}
+	s.writeChecks(&out)
 	fmt.Fprintf(&out, "\n%s\n", words.Paragraph("", s.found()))
 	for i := range s.Findings[:min(len(s.Findings), shownFindings)] {
 		fmt.Fprintln(&out, words.Paragraph("  ", s.Findings[i].line()))
@@ -52,10 +53,14 @@ func (s *Summary) WriteText(w io.Writer) error {
 	return err
 }
 
-// VerdictLine returns the plan, the seed and the verdict's display name in one line.
+// VerdictLine returns the plan, or the scenario and the lock, with the seed and the verdict's display
+// name in one line.
 func (s *Summary) VerdictLine() string {
-	line := fmt.Sprintf("Plan %s, seed %d", cmp.Or(s.Plan, "without a name"), s.Seed)
-	if s.Class != "" {
+	name := words.Clean(cmp.Or(s.Plan, "without a name"))
+	line := fmt.Sprintf("Plan %s, seed %d", name, s.Seed)
+	if s.Lock != "" {
+		line = fmt.Sprintf("Scenario %s, lock %s, seed %d", name, words.Quoted(s.Lock), s.Seed)
+	} else if s.Class != "" {
 		line += " (" + history.Class(s.Class).Label() + ")"
 	}
 	return line + ": " + cmp.Or(check.Verdict(s.Verdict).Label(), "no verdict")
@@ -130,8 +135,11 @@ func (s *Summary) phaseTable() *table.Table {
 // found returns the counts in one line.
 func (s *Summary) found() string {
 	c := &s.Counts
-	line := fmt.Sprintf("%s (%s contended), %s, %s, %s, %s", words.Plural(c.Acquisitions, "acquire call"), words.Thousands(c.Contended),
-		words.Plural(c.Grants, "grant"), words.Plural(c.Overlaps, "overlap"), words.Plural(c.LostUpdates, "lost update"), words.Plural(c.StaleWrites, "stale write"))
+	line := fmt.Sprintf("%s (%s contended), %s, %s", words.Plural(c.Acquisitions, "acquire call"), words.Thousands(c.Contended),
+		words.Plural(c.Grants, "grant"), words.Plural(c.Overlaps, "overlap"))
+	if s.Lock == "" || c.Writes > 0 { // an external command has no store
+		line += ", " + words.Plural(c.LostUpdates, "lost update") + ", " + words.Plural(c.StaleWrites, "stale write")
+	}
 	if c.Notes > 0 {
 		line += ", " + words.Plural(c.Notes, "other finding")
 	}

@@ -1,0 +1,122 @@
+package report
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"html/template"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+//go:embed index.html.tmpl
+var indexTemplate string
+
+// generator marks the pages that this package may replace.
+const generator = `<meta name="generator" content="` + Maker + `">`
+
+// How much a page shows of the findings and of stderr.
+const (
+	pageFindings  = 10
+	tailLines     = 40
+	tailLineWidth = 500
+)
+
+// A Section is one phase of a run that writes several reports.
+type Section struct {
+	Title  string
+	Folder string // the phase's report, relative to the page; empty if the phase did not run
+}
+
+// WriteIndex writes a page to the folder path, which it creates if necessary. The page gives the
+// verdict for the exit status, and shows the sections. An index.html that is not from a report is
+// refused with ErrNotOurs.
+func WriteIndex(path string, exit int, reason string, sections []Section) error {
+	err := cmp.Or(os.MkdirAll(path, 0o777), ourIndex(path))
+	if err == nil {
+		err = (&Folder{path}).index(exit, reason, sections)
+	}
+	if err != nil {
+		return fmt.Errorf("report: %s: %w", path, err)
+	}
+	return nil
+}
+
+// ourIndex returns nil if the folder has no page, or the page of a report.
+func ourIndex(path string) error {
+	content, err := os.ReadFile(filepath.Join(path, IndexFile))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err == nil && !bytes.Contains(content, []byte(generator)):
+		return fmt.Errorf("%q: %w", IndexFile, ErrNotOurs)
+	}
+	return err
+}
+
+// A page is the input of the template.
+type page struct {
+	Exit     int
+	Reason   string
+	Sections []pageSection
+}
+
+type pageSection struct {
+	Section
+	*Summary // nil if the phase did not run
+	Timeline template.HTML
+	Stderr   []string // the last lines
+	Files    []string
+}
+
+// index writes the folder's page from the files of the sections.
+func (f *Folder) index(exit int, reason string, sections []Section) error {
+	p := page{exit, reason, make([]pageSection, len(sections))}
+	for i, s := range sections {
+		if p.Sections[i].Section = s; s.Folder == "" {
+			continue
+		}
+		if err := p.Sections[i].load(filepath.Join(f.path, s.Folder)); err != nil {
+			return err
+		}
+	}
+	t := template.Must(template.New("").Funcs(template.FuncMap{
+		"counts": (*Summary).found, "checkCounts": (*Summary).checkCounts, "grouped": grouped,
+		"verified": (*Attack).verified, "duration": (*Attack).duration, "recovery": (*Attack).slowestRecovery,
+		"finding": (*Finding).line, "first": func(all []Finding) []Finding { return all[:min(len(all), pageFindings)] },
+		"clean": words.Clean,
+	}).Parse(indexTemplate))
+	return f.file(IndexFile, func(w io.Writer) error { return t.Execute(w, p) })
+}
+
+// load reads the report in the folder path. The timeline and stderr are optional.
+func (s *pageSection) load(path string) error {
+	for _, name := range []string{SummaryFile, HistoryFile, TimelineFile, PorcupineFile, RoundsFile, StderrFile} {
+		if _, err := os.Stat(filepath.Join(path, name)); err == nil {
+			s.Files = append(s.Files, name)
+		}
+	}
+	timeline, _ := os.ReadFile(filepath.Join(path, TimelineFile))
+	if start := bytes.Index(timeline, []byte("<svg")); start >= 0 {
+		s.Timeline = template.HTML(timeline[start:]) // package timeline escapes all text
+	}
+	stderr, _ := os.ReadFile(filepath.Join(path, StderrFile))
+	lines := slices.Collect(strings.Lines(string(stderr)))
+	for _, line := range lines[max(0, len(lines)-tailLines):] {
+		s.Stderr = append(s.Stderr, words.Shortened(words.Clean(strings.TrimRight(line, "\r\n")), tailLineWidth))
+	}
+	summary, err := os.ReadFile(filepath.Join(path, SummaryFile))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(summary, &s.Summary)
+}
