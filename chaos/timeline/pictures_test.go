@@ -22,7 +22,7 @@ var pictures = flag.String("timeline.pictures", "", "write the samples' pictures
 func samples() map[string]report.Run {
 	return map[string]report.Run{
 		"calm": sample.Calm(), "kleppmann": sample.Kleppmann(), "stalled": sample.Stalled(),
-		"noisy": sample.Noisy(2, 60*time.Second), "overlapping": sample.Violated(3, 20*time.Second, 6),
+		"noisy": sample.Noisy(2, 10*time.Second), "overlapping": sample.Violated(3, 10*time.Second, 6),
 		"empty": {History: sample.NewScript(sample.Empty).Done(time.Second)},
 	}
 }

@@ -176,12 +176,12 @@ func TestTheLegendExplainsWhatIsDrawnAndNothingElse(t *testing.T) {
 }
 
 func TestALongRunHasACloseUpOfItsFirstOverlap(t *testing.T) {
-	run := sample.Noisy(5, time.Minute)
-	run.Marks = []report.Mark{{Kind: report.Overlap, Name: "orders", From: 40 * time.Second, To: 40*time.Second + 3*ms, Clients: []int{4, 2}}}
+	run := sample.Noisy(5, 20*time.Second)
+	run.Marks = []report.Mark{{Kind: report.Overlap, Name: "orders", From: 15 * time.Second, To: 15*time.Second + 3*ms, Clients: []int{4, 2}}}
 	all := draw(t, run)
 	shown := texts(all, "shown")
 	require.Len(t, shown, 2)
-	assert.Contains(t, shown[0], `lock "orders" (one of 3 locks), the whole run of 60.2 s`)
+	assert.Contains(t, shown[0], `lock "orders" (one of 3 locks), the whole run of 20.2 s`)
 	assert.Contains(t, shown[1], "Close-up around the first overlap")
 	assert.Len(t, texts(all, "overlap-label"), 1)
 	for c := 1; c <= 8; c++ {
