@@ -4,11 +4,13 @@ package strict
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,11 +41,16 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	if len(data) > MaxSize {
 		return fmt.Errorf("%s: the file is larger than the limit of %d MiB", f.Name, MaxSize>>20)
 	}
+	if json.Valid(data) {
+		data = toYAML(data)
+	}
 	var root, next yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	switch err := documents.Decode(&root); {
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("%s: the file is empty", f.Name)
+	case err != nil && regexp.MustCompile(`(?m)(^|\s)/[/*]`).Match(data):
+		return fmt.Errorf("%s: %w; comments start with #", f.Name, err)
 	case err != nil:
 		return fmt.Errorf("%s: %w", f.Name, err)
 	}
@@ -52,6 +59,16 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	}
 	f.lines = map[string]int{"": root.Content[0].Line}
 	return f.Locate(f.decode("", root.Content[0], reflect.ValueOf(v).Elem()))
+}
+
+// toYAML replaces the parts of JSON that the YAML library rejects: tabs, and escapes such as \/.
+func toYAML(data []byte) []byte {
+	data = bytes.ReplaceAll(data, []byte("\t"), []byte(" "))
+	return regexp.MustCompile(`"(\\.|[^"\\])*"`).ReplaceAllFunc(data, func(quoted []byte) []byte {
+		var s string
+		_ = json.Unmarshal(quoted, &s) // data is valid
+		return strconv.AppendQuote(nil, s)
+	})
 }
 
 // Has reports whether the decoded document has a value at path.
