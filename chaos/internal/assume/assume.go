@@ -8,11 +8,20 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-var topics = map[string]string{"A0": "membership", "A1": "clocks", "A2": "memory", "A4": "holders", "A5": "fencing"}
+var topics = map[string]string{"A0": "membership", "A1": "clocks", "A2": "memory", "A3": "network", "A4": "holders", "A5": "fencing"}
 
-// Broken returns the assumptions that the plan's steps can break, such as "A1", in order. Whether
-// a lock is harmed also depends on the timing of the run.
+// Broken returns the assumptions that the plan can break, such as "A1", in order. Whether a lock
+// is harmed also depends on the timing of the run.
 func Broken(p *plan.Plan) (broken []string) {
+	for client := range p.Clients {
+		if !slices.Equal(slices.Sorted(slices.Values(p.MembersOf(client+1))), slices.Sorted(slices.Values(p.MembersOf(1)))) {
+			broken = append(broken, "A0")
+		}
+	}
+	nodeRates, clientRates := rates(p, plan.ClockRate, p.Nodes, p.NodeRate), rates(p, plan.ClientClockRate, p.Clients, p.ClientRate)
+	if slices.Min(clientRates) < slices.Max(nodeRates)*(1-p.ClientDrift().Factor)*(1-1e-9) { // allows for rounding
+		broken = append(broken, "A1")
+	}
 	for i := range p.Steps {
 		if a := brokenBy(p, &p.Steps[i]); a != "" {
 			broken = append(broken, a)
@@ -22,18 +31,31 @@ func Broken(p *plan.Plan) (broken []string) {
 	return slices.Compact(broken)
 }
 
+// rates returns every rate at which one of count clocks runs, by itself or during the fault.
+func rates(p *plan.Plan, fault string, count int, own func(int) float64) (all []float64) {
+	for i := range max(count, 1) {
+		all = append(all, own(i+1))
+	}
+	for _, s := range p.Steps {
+		if s.Fault == fault {
+			all = append(all, s.Rate)
+		}
+	}
+	return all
+}
+
 func brokenBy(p *plan.Plan, s *plan.Step) string {
-	drift, ttl := p.ClientDrift().Factor, slices.Min(p.TTLs)
+	ttl, t := slices.Min(p.TTLs), &p.Traffic
 	switch f := s.Fault; {
-	case f == plan.ClockJump, f == plan.ClockStrobe, f == plan.ClockRate && s.Rate*(1-drift) > 1,
-		f == plan.ClientClockJump && s.By < 0, f == plan.ClientClockRate && s.Rate < 1-drift:
+	case f == plan.ClockJump, f == plan.ClockStrobe, f == plan.ClientClockJump && s.By < 0:
 		return "A1"
-	case f == plan.Flush, f == plan.Evict,
+	case (f == plan.Flush || f == plan.Evict) && (!s.IfHeld || len(s.Nodes) >= p.Quorum()),
 		(f == plan.RestartForget || f == plan.RestartLate || f == plan.RestartStale) && s.For <= p.MaxTTL() && p.RestartGuard == 0:
 		return "A2"
-	case f == plan.PauseClient && s.For+min(p.Traffic.Hold.Max, ttl*3/4) >= ttl: // holders extend with a quarter left, at the latest
+	case f == plan.PauseClient && !t.PauseBeforeLook && !t.PauseInHandoff &&
+		s.For+min(t.Hold.Max, ttl*3/4) >= ttl: // holders extend with a quarter left, at the latest
 		return "A4"
-	case f == plan.LoseFences:
+	case f == plan.LoseFences && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)): // correct wall clocks keep A5
 		return "A5"
 	}
 	return ""
