@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/strict"
 )
 
 // Validate returns an error that names the plan's first invalid value, or nil.
@@ -23,7 +24,7 @@ func (p *Plan) Validate() error {
 	}
 	for i := range p.Steps {
 		if err := p.Steps[i].validate(p); err != nil {
-			return fmt.Errorf("plan %q: step %d: %w", p.Name, i+1, err)
+			return fmt.Errorf("plan %q: %w", p.Name, strict.At(fmt.Sprintf("steps[%d]", i), err))
 		}
 	}
 	return nil
@@ -51,8 +52,10 @@ func (s *Step) validate(p *Plan) error {
 		return fmt.Errorf("%s targets no node", s.Fault)
 	case s.At < 0 || s.For < 0 || s.At+s.For > p.Length:
 		return fmt.Errorf("%s starts at %v and lasts %v, but the plan lasts %v", s.Fault, s.At, s.For, p.Length)
-	case fault.Instant != (s.For == 0):
-		return fmt.Errorf("%s has an invalid duration of %v", s.Fault, s.For)
+	case fault.Instant && s.For != 0:
+		return fmt.Errorf("%s is instant and takes no \"for\"", s.Fault)
+	case !fault.Instant && s.For == 0:
+		return fmt.Errorf("%s needs a nonzero \"for\"", s.Fault)
 	case fault.Uses&UsesRate != 0 && s.Rate <= 0:
 		return fmt.Errorf("%s with rate %v, want above 0", s.Fault, s.Rate)
 	case fault.Uses&UsesBy != 0 && s.By == 0:
