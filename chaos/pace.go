@@ -11,6 +11,9 @@ import (
 // judge checks a run of the plan, including its throughput if the plan requires that.
 func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.Rates) {
 	judged = check.Judge(h, p.Floors)
+	if p.ExpectSafe {
+		expectSafe(&judged)
+	}
 	if p.KeepsPace {
 		rates = check.GrantRate(h)
 	}

@@ -13,7 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/assume"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
@@ -33,8 +35,15 @@ func (s *settings) runReplay(ctx context.Context) (outcome, error) {
 	if s.chosen["seed"] {
 		seed = s.seed
 	}
+	classify(p)
 	s.introduce(p)
-	return s.runPlan(ctx, p, seed)
+	if !p.ExpectSafe {
+		return s.runPlan(ctx, p, seed)
+	}
+	s.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assume.Describe(strings.Split(p.Breaks, ", ")))
+	o, err := s.runPlan(ctx, p, seed)
+	o.reason = strings.Replace(o.reason, " (plan ", " with "+p.Breaks+" broken (plan ", 1)
+	return o, err
 }
 
 // readPlan reads a plan and its seed from a file that starts with a header, as histories and
@@ -72,6 +81,29 @@ func readPlan(path string) (*plan.Plan, uint64, error) {
 	return p, header.Seed, f.Locate(p.Validate())
 }
 
+// classify finds the assumptions that a plan breaks, unless the plan expects a violation. The checks
+// must know of them, or they would blame the library for effects such as a key that expires late.
+func classify(p *plan.Plan) {
+	if p.Class == history.OutOfModel && !p.ExpectSafe {
+		return
+	}
+	p.Breaks = cmp.Or(strings.Join(assume.Broken(p), ", "), p.Breaks)
+	if p.ExpectSafe = p.Breaks != ""; p.ExpectSafe {
+		p.Class, p.Expect = history.OutOfModel, "no violation despite breaking "+p.Breaks
+	}
+}
+
+// expectSafe revises the verdict on a plan with ExpectSafe, for which the checker expects a violation.
+func expectSafe(r *check.Report) {
+	switch r.Verdict {
+	case check.UnsafeDetected:
+		r.Verdict = check.Violation
+	case check.Unexpected:
+		r.Verdict = check.AsPromised
+	default:
+	}
+}
+
 // defaultPlan returns the values of the fields that a file omits, taken from the named plans.
 // Fields with omitempty stay zero, so that a recorded plan loads unchanged.
 func defaultPlan() *plan.Plan {
@@ -88,6 +120,9 @@ func defaultPlan() *plan.Plan {
 func complete(f *strict.File, p *plan.Plan) {
 	name := filepath.Base(f.Name)
 	p.Name = cmp.Or(p.Name, strings.Trim(strings.TrimSuffix(name, filepath.Ext(name)), "."), "plan")
+	if p.Breaks != "" && p.Class != history.OutOfModel {
+		p.Class, p.ExpectSafe = history.OutOfModel, true
+	}
 	for i, step := range p.Steps {
 		p.Steps[i].Fault = strings.ToLower(strings.TrimSpace(step.Fault))
 		if !f.Has("length") {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
 )
 
 func planFile(t *testing.T, text string) string {
@@ -128,5 +129,44 @@ func TestFlagsThatAReplayCannotApplyAreRefused(t *testing.T) {
 		status, out, _ := replay(t, path, flag, "5")
 		assert.Equal(t, exitCannotRun, status, out)
 		assert.Contains(t, out, want)
+	}
+}
+
+func TestAPlanThatBreaksAnAssumptionGetsAVerdictOnWhatHappened(t *testing.T) {
+	t.Parallel()
+	const (
+		oneNode  = `"steps": [{"fault": "clock-jump", "at": "500ms", "by": "3s", "nodes": [1]}]}`
+		allNodes = `"steps": [{"fault": "clock-jump", "at": "500ms", "by": "3s", "nodes": [1, 2, 3]}]}`
+		start    = `{"nodes": 3, "length": "1s", "ttls": ["3s"], "floors": {"attempts": 1, "grants": 1, "contended": 1}, `
+		longHold = `"traffic": {"hold": {"min": "1s"}, "cancel": 0}, `
+	)
+	for _, test := range []struct {
+		text   string
+		status int
+		want   string
+	}{
+		{start + oneNode, exitPass, " grants with A1 broken (plan mine, seed 1)"},
+		{start + longHold + allNodes, exitFail, "FAIL: two clients held the same lock with A1 broken"},
+	} {
+		status, out, folder := replay(t, planFile(t, test.text))
+		require.Equal(t, test.status, status, out)
+		assert.Contains(t, out, test.want)
+		assert.Contains(t, out, "Note: this plan breaks assumption A1 (clocks)")
+		assert.NotContains(t, out, "to validate the checker")
+		assert.Equal(t, status, summary(t, folder).Exit)
+
+		status, out, _ = replay(t, filepath.Join(folder, report.HistoryFile))
+		assert.Equal(t, test.status, status, out)
+		assert.Contains(t, out, test.want)
+	}
+}
+
+func TestOnlyAPlanOfClassOutOfModelExpectsAViolation(t *testing.T) {
+	for declared, safe := range map[string]bool{`"class": "in model"`: true, `"breaks": "A1"`: true, `"class": "out of model", "breaks": "A1"`: false} {
+		p, _, err := readPlan(planFile(t, `{"node_rates": [2], `+declared+`}`))
+		require.NoError(t, err)
+		classify(p)
+		assert.Equal(t, "A1", p.Breaks)
+		assert.Equal(t, safe, p.ExpectSafe, declared)
 	}
 }

@@ -61,7 +61,7 @@ func (s *settings) selectedPlan(seed uint64) *plan.Plan {
 // introduce prints what a plan does and which result is expected.
 func (s *settings) introduce(p *plan.Plan) {
 	s.say("Plan %s on %s, backend %s: %s.", p.Name, words.Plural(p.Nodes, "node"), s.backend, cmp.Or(p.About, "no description"))
-	if p.Class == history.OutOfModel {
+	if p.Class == history.OutOfModel && !p.ExpectSafe {
 		s.say("This plan deliberately breaks assumption %s (docs/guarantees.md) to validate the checker.", p.Breaks)
 	}
 	if p.Expect != "" {

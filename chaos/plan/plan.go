@@ -20,6 +20,10 @@ type Plan struct {
 	Class  history.Class `json:"class"`
 	Breaks string        `json:"breaks,omitempty"` // the assumption that it breaks: "A0" to "A5"
 
+	// ExpectSafe applies to plans that break an assumption. With it, a replay passes if the lock
+	// survives, and fails if it does not.
+	ExpectSafe bool `json:"expect_safe,omitempty"`
+
 	Nodes   int             `json:"nodes"`
 	Clients int             `json:"clients"`
 	Names   int             `json:"names"`  // of locks
