@@ -127,10 +127,11 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 	return recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults")
 }
 
-// activity checks that the run tested something. Grants after the scenario's end do not count.
+// activity checks that the run tested something between its first fault and the scenario's end.
 func (c *checker) activity(floors history.Floors) check.Outcome {
+	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
-	notes := check.Honesty(&history.History{Header: c.Header, Events: c.Events[:end]}, floors)
+	notes := check.Honesty(&history.History{Header: c.Header, Events: c.Events[max(start, 0):end]}, floors)
 	if c.Noise >= maxStall {
 		notes = slices.Insert(notes, 0, "the machine stalled for "+words.Length(c.Noise))
 	}

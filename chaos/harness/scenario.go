@@ -39,7 +39,8 @@ type Scenario struct {
 	Recovery time.Duration `json:"recovery"`
 
 	// MinGrants is the number of grants, and of contended calls, that a conclusive run needs
-	// within Duration. The default is 10, or as few as 2 if holds are long.
+	// between the first fault and the end of Duration. The default is 10, or as few as 2 if that
+	// time is short compared with the holds.
 	MinGrants int `json:"min_grants"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
@@ -122,13 +123,16 @@ func (s Scenario) withDefaults() *Scenario {
 	if s.Hold.Max == 0 {
 		s.Hold = plan.Span{Min: cmp.Or(s.Hold.Min, s.TTL/100), Max: max(s.Hold.Min, s.TTL/10)}
 	}
-	needed := 10 * time.Second
-	for _, f := range s.Faults {
+	needed, first := 10*time.Second, time.Duration(0)
+	for i, f := range s.Faults {
+		if i == 0 || f.At < first {
+			first = f.At
+		}
 		needed = max(needed, min(f.At+f.For+time.Second, time.Hour))
 	}
 	s.Duration = cmp.Or(s.Duration, needed)
 	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second)
-	s.MinGrants = cmp.Or(s.MinGrants, min(max(int(s.Duration/max(4*s.Hold.Max, 1)), 2), 10))
+	s.MinGrants = cmp.Or(s.MinGrants, min(max(int((s.Duration-first)/max(4*s.Hold.Max, 1)), 2), 10))
 	return &s
 }
 

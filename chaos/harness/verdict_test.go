@@ -91,6 +91,7 @@ func TestARunThatTestedTooLittleIsInconclusive(t *testing.T) {
 		{"a lock that never grants", flaws{nodes: 1, quorum: 2}, nil, "too few grants (0, need 2)"},
 		{"a lock that claims no validity", flaws{nodes: 1, claimsTooMuch: -time.Hour}, nil, "the lock was granted with no validity left"},
 		{"grants only after the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", Nodes: "all"}}, "too few grants"},
+		{"grants only before the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", At: 250 * ms, Nodes: "all"}}, "too few grants"},
 		{"a fault on an unused node", flaws{nodes: 1}, []harness.Fault{{Name: "kill", Nodes: "3"}}, "too few verified kill faults (0, need 1); not exercised"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -2,6 +2,7 @@ description: The quorums of two clients share only node 1, which keeps losing it
 nodes: 3
 clients: 2
 hold: {min: 300ms, max: 600ms}
+min_grants: 10
 faults:
   - {fault: partition, at: 1s, nodes: 3, clients: 1}
   - {fault: partition, at: 1s, nodes: 2, clients: 2}
