@@ -44,6 +44,9 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	if json.Valid(data) {
 		data = toYAML(data)
 	}
+	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) { // the YAML library reads UTF-16
+		data = bytes.ToValidUTF8(data, []byte("\uFFFD")) // such as a comment in Windows-1252
+	}
 	var root, next yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	switch err := documents.Decode(&root); {
