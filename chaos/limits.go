@@ -19,15 +19,13 @@ const (
 	maxRequests = 200_000 // estimated; each can take 6 KB of memory
 )
 
-// checkLimits returns an error for the first value with which a plan from a file would not do what
-// its author meant, or would make the run hang, panic or exhaust memory. A recorded plan has run
-// before, perhaps as a long soak round, so its limits are wider.
-func checkLimits(p *plan.Plan, recorded bool) error {
+// checkLimits returns an error for the first value with which a hand-written plan would not do what
+// its author meant, or would make the run hang, panic or exhaust memory.
+func checkLimits(p *plan.Plan) error {
 	t, n := &p.Traffic, &p.Network
 	node, rate, share, workers := between(1, p.Nodes), between(0.01, 100), between(0.0, 1), between(1, 100)
-	loss, long, short := between(0, 0.5), duration(100*time.Microsecond), duration(10*time.Microsecond)
+	long, short := duration(100*time.Microsecond), duration(10*time.Microsecond)
 	errs := []error{
-		matches("name", p.Name, `^[^./\\\p{Cc}][^/\\\p{Cc}]*$`, "a folder name without slashes, control characters or a leading dot"),
 		matches("class", string(p.Class), `^(in model|slack|out of model|)$`, `"in model", "slack" or "out of model"`),
 		matches("breaks", p.Breaks, `^(A[0-5](, A[0-5])*)?$`, `assumptions from "A0" to "A5", such as "A1" or "A1, A2"`),
 		matches("key_prefix", p.KeyPrefix, ``, "a short prefix"),
@@ -44,15 +42,12 @@ func checkLimits(p *plan.Plan, recorded bool) error {
 		share("traffic.cancel", t.Cancel), share("traffic.abandon", t.Abandon), share("traffic.do", t.Do),
 		share("traffic.options", t.Options), share("traffic.polling", t.Polling), share("traffic.limits", t.Limits),
 		share("traffic.second", t.Second), share("traffic.detach", t.Detach), share("traffic.sets", t.Sets),
-		share("traffic.patient", t.Patient), loss("network.drop_request", n.DropRequest), loss("network.drop_reply", n.DropReply),
+		share("traffic.patient", t.Patient), share("network.drop_request", n.DropRequest), share("network.drop_reply", n.DropReply),
 		share("network.duplicate", n.Duplicate), share("network.delayed", n.Delayed),
 		each("steps", p.Steps, func(path string, s plan.Step) error {
 			by := long(path+".by", s.By)
-			switch s.Fault {
-			case plan.ClockJump, plan.ClockStrobe, plan.ClientClockJump:
+			if s.Fault == plan.ClockJump || s.Fault == plan.ClockStrobe || s.Fault == plan.ClientClockJump {
 				by = long(path+".by", s.By.Abs())
-			case plan.RestartStale:
-				by = duration(time.Microsecond)(path+".by", s.By)
 			}
 			return cmp.Or(long(path+".at", s.At), long(path+".for", s.For), by, rate(path+".rate", cmp.Or(s.Rate, 1)),
 				distinct(path+".nodes", s.Nodes), distinct(path+".clients", s.Clients), matches(path+".reply", s.Reply, `^\PC*$`, "one line"))
@@ -67,10 +62,10 @@ func checkLimits(p *plan.Plan, recorded bool) error {
 	if err := cmp.Or(errs...); err != nil || len(p.TTLs) == 0 {
 		return err
 	}
-	if timeout := work.Options().NodeTimeout * time.Duration(max(p.Slowdown, 1)); !recorded && 2*n.Delay.Max >= timeout {
+	if timeout := work.Options().NodeTimeout * time.Duration(max(p.Slowdown, 1)); 2*n.Delay.Max >= timeout {
 		return strict.At("network.delay.max", fmt.Errorf(`a round trip would reach the node timeout of %v, which "slowdown" multiplies`, timeout))
 	}
-	if count := requests(p); count > maxRequests && (!recorded || count > 100*maxRequests) {
+	if requests(p) > maxRequests {
 		return strict.At("traffic", fmt.Errorf("the run could send more than %d requests; raise think or hold, or reduce length, nodes, clients or workers", maxRequests))
 	}
 	return nil

@@ -75,10 +75,11 @@ func readPlan(path string) (*plan.Plan, uint64, error) {
 		return nil, 0, err
 	}
 	complete(f, p)
-	if err := checkLimits(p, header.PlanData != nil); err != nil {
-		return nil, 0, f.Locate(err)
+	err = matches("name", p.Name, `^[^./\\\p{Cc}][^/\\\p{Cc}]*$`, "a folder name without slashes, control characters or a leading dot")
+	if header.PlanData == nil { // a recorded plan has run before, perhaps in a release without these limits
+		err = cmp.Or(err, checkLimits(p))
 	}
-	return p, header.Seed, f.Locate(p.Validate())
+	return p, header.Seed, f.Locate(cmp.Or(err, p.Validate()))
 }
 
 // classify finds the assumptions that a plan breaks, unless the plan expects a violation. The checks

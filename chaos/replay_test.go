@@ -123,6 +123,13 @@ func TestAPlanWhoseFaultHadNoEffectIsInconclusive(t *testing.T) {
 	assert.Contains(t, out, "INCONCLUSIVE: too few verified lose-fences faults")
 }
 
+func TestAWaiterWhoseRequestsAreLostIsNotBlamed(t *testing.T) {
+	t.Parallel()
+	status, out, _ := replay(t, planFile(t, `{"nodes": 3, "network": {"drop_request": 0.9}}`))
+	require.Equal(t, exitPass, status, out)
+	assert.Regexp(t, `(?s)skipped \(the network loses[^)]*\):[^(]*waiter\s+wake-ups`, out)
+}
+
 func TestFlagsThatAReplayCannotApplyAreRefused(t *testing.T) {
 	path := planFile(t, `{"nodes": 3}`)
 	for flag, want := range map[string]string{"-schedules": "-schedules does not work with -replay", "-nodes": "a plan for 3 nodes"} {

@@ -10,12 +10,13 @@ import (
 
 // Idle finds lost wake-ups: a caller of Acquire was waiting, the lock was free on a quorum of the
 // nodes that it could reach, and nobody acquired the lock for longer than a waiter's maximum
-// backoff. It applies only to Watched histories in simulated time. With the restart guard, only
-// nodes that are old enough to vote count toward that quorum.
+// backoff. It applies only to Watched histories in simulated time that are not Lossy, because it
+// sees an attempt only by the keys that it sets. With the restart guard, only nodes that are old
+// enough to vote count toward that quorum.
 func Idle(h *history.History) Findings { return newIndex(h).idle() }
 
 func (x *index) idle() (wrong Findings) {
-	if x.lacks(x.exact(), x.watched()) {
+	if x.lacks(x.exact(), x.watched(), need{!x.Lossy, lossy}) {
 		return Findings{}
 	}
 	limit := x.pause()

@@ -106,6 +106,10 @@ type Header struct {
 	// limit.
 	MaxWait time.Duration `json:"max_wait,omitempty"`
 
+	// Lossy means that the network loses or delays so many requests that an attempt may reach no
+	// node in time.
+	Lossy bool `json:"lossy,omitempty"`
+
 	// Lock names the lock under test in a run of package harness. Such a history has no PlanData.
 	// Lock is empty in the run of a plan, which always tests package redlock.
 	Lock string `json:"lock,omitempty"`
