@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bsm/redislock"
 	"github.com/go-redsync/redsync/v4"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/bench/peers/internal/peer"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
@@ -24,8 +24,8 @@ func longTimeouts(o *redis.Options) { o.DialTimeout, o.ReadTimeout = time.Minute
 
 // adapters has one client of each library, with timeouts that never fire.
 var adapters = []contender.Contender{
-	{Name: "redsync", Open: func(_ context.Context, addrs []string) (contender.Client, error) {
-		return openRedsync(addrs, overGoRedis(longTimeouts), redsync.WithTimeoutFactor(1), briskly), nil
+	{Name: "redsync", Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
+		return open(ctx, addrs, peer.Redsync(longTimeouts, redsync.WithTimeoutFactor(1), briskly, endlessly))
 	}},
 	{Name: "rueidislock", Nodes: 1, Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
@@ -37,9 +37,8 @@ var adapters = []contender.Contender{
 		})
 		return rueidisClient{locker}, err
 	}},
-	{Name: "redislock", Nodes: 1, Open: func(_ context.Context, addrs []string) (contender.Client, error) {
-		c := overGoRedis(longTimeouts)(addrs[0])
-		return &bsmClient{c, redislock.New(c)}, nil
+	{Name: "redislock", Nodes: 1, Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
+		return open(ctx, addrs, peer.Redislock(longTimeouts, bsmRetry))
 	}},
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/rueidis/rueidislock"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
+	"github.com/quorumlock/redlock/bench/peers/internal/peer"
 )
 
 // rueidisLock keeps one key on one server. The library can use several keys on one server
@@ -71,9 +72,8 @@ func (h rueidisHeld) Release(context.Context) error {
 var bsmLock = contender.Contender{
 	Name: "bsm/redislock, one node", Nodes: 1,
 	About: "one key on one server, with default go-redis settings. Waiters poll every 10 ms.",
-	Open: func(_ context.Context, addrs []string) (contender.Client, error) {
-		c := redis.NewClient(&redis.Options{Addr: addrs[0]})
-		return &bsmClient{c, redislock.New(c)}, nil
+	Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
+		return open(ctx, addrs, peer.Redislock(nil, bsmRetry))
 	},
 }
 
@@ -81,36 +81,10 @@ var bsmLock = contender.Contender{
 var bsmPooled = contender.Contender{
 	Name: "bsm/redislock, one node, pool of 128", Nodes: 1,
 	About: "bsm/redislock with 128 connections and a 15 s pool timeout.",
-}.WithTLS(func(_ context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
-	c := redis.NewClient(&redis.Options{Addr: addrs[0], PoolSize: 128, PoolTimeout: queueTimeout, TLSConfig: config})
-	return &bsmClient{c, redislock.New(c)}, nil
+}.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
+	return open(ctx, addrs, peer.Redislock(func(o *redis.Options) {
+		o.PoolSize, o.PoolTimeout, o.TLSConfig = 128, queueTimeout, config
+	}, bsmRetry))
 })
 
-type bsmClient struct {
-	redis *redis.Client
-	locks *redislock.Client
-}
-
-func (c *bsmClient) Close() error { return c.redis.Close() }
-
-func (c *bsmClient) Acquire(ctx context.Context, name string, ttl time.Duration) (contender.Lock, error) {
-	return c.obtain(ctx, name, ttl, nil)
-}
-
-func (c *bsmClient) Wait(ctx context.Context, name string, ttl time.Duration) (contender.Lock, error) {
-	return c.obtain(ctx, name, ttl, &redislock.Options{RetryStrategy: redislock.LinearBackoff(10 * time.Millisecond)})
-}
-
-func (c *bsmClient) obtain(ctx context.Context, name string, ttl time.Duration, opts *redislock.Options) (contender.Lock, error) {
-	l, err := c.locks.Obtain(ctx, name, ttl, opts)
-	if err != nil {
-		return nil, err
-	}
-	return bsmHeld{l}, nil
-}
-
-type bsmHeld struct{ *redislock.Lock }
-
-func (h bsmHeld) Extend(ctx context.Context, ttl time.Duration) error {
-	return h.Refresh(ctx, ttl, nil)
-}
+var bsmRetry = redislock.LinearBackoff(10 * time.Millisecond)

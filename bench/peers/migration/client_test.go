@@ -2,7 +2,6 @@ package migration_test
 
 import (
 	"context"
-	"errors"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -10,12 +9,12 @@ import (
 
 	"github.com/bsm/redislock"
 	"github.com/go-redsync/redsync/v4"
-	redsyncredis "github.com/go-redsync/redsync/v4/redis"
-	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/bench/peers/internal/peer"
+	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
@@ -33,6 +32,13 @@ type client interface {
 
 type lock struct {
 	extend, release func(context.Context) error
+}
+
+func newLock(l driver.Lock, err error) (lock, error) {
+	if err != nil {
+		return lock{}, err
+	}
+	return lock{func(ctx context.Context) error { return l.(driver.Extender).Extend(ctx, ttl) }, l.Release}, nil
 }
 
 // A deployment is a library with its settings, on the first few servers of a test.
@@ -62,12 +68,6 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func goRedis(tb testing.TB, s *process.Server) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: s.Addr(), DialTimeout: timeout, ReadTimeout: timeout})
-	tb.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
 type redlockClient struct{ *redlock.Client }
 
 // redlockWith returns redlock with opts, the tests' key prefix and a timeout that never fires.
@@ -86,77 +86,44 @@ func redlockWith(name string, nodes int, opts redlock.Options) deployment {
 }
 
 func (c redlockClient) try(ctx context.Context, name string) (lock, error) {
-	return redlockLock(c.TryAcquire(ctx, name, ttl))
+	return newLock(c.TryAcquire(ctx, name, ttl))
 }
 
 func (c redlockClient) wait(ctx context.Context, name string) (lock, error) {
-	return redlockLock(c.Acquire(ctx, name, ttl))
-}
-
-func redlockLock(l *redlock.Lock, err error) (lock, error) {
-	return lock{func(ctx context.Context) error { return l.Extend(ctx, ttl) }, l.Release}, err
-}
-
-type redsyncClient struct {
-	sync *redsync.Redsync
-	opts []redsync.Option
+	return newLock(c.Acquire(ctx, name, ttl))
 }
 
 // redsyncWith returns redsync on three nodes. Its wait retries until the context ends.
 func redsyncWith(name string, opts ...redsync.Option) deployment {
-	opts = append(opts, redsync.WithExpiry(ttl), redsync.WithTries(math.MaxInt))
-	return deployment{name, 3, func(tb testing.TB, servers []*process.Server) client {
-		var pools []redsyncredis.Pool
-		for _, s := range servers {
-			pools = append(pools, goredis.NewPool(goRedis(tb, s)))
-		}
-		return redsyncClient{redsync.New(pools...), opts}
-	}}
-}
-
-func (c redsyncClient) try(ctx context.Context, name string) (lock, error) {
-	m := c.sync.NewMutex(prefix+name, c.opts...)
-	return redsyncLock(m), m.TryLockContext(ctx)
-}
-
-func (c redsyncClient) wait(ctx context.Context, name string) (lock, error) {
-	m := c.sync.NewMutex(prefix+name, c.opts...)
-	return redsyncLock(m), m.LockContext(ctx)
-}
-
-func redsyncLock(m *redsync.Mutex) lock {
-	result := func(ok bool, err error) error {
-		if ok {
-			return nil
-		}
-		return errors.Join(errors.New("redsync: no quorum"), err)
-	}
-	return lock{
-		extend:  func(ctx context.Context) error { return result(m.ExtendContext(ctx)) },
-		release: func(ctx context.Context) error { return result(m.UnlockContext(ctx)) },
-	}
-}
-
-type redislockClient struct {
-	locks *redislock.Client
-	retry redislock.RetryStrategy
+	return oldDeployment(name, 3, peer.Redsync(longTimeouts, append(opts, redsync.WithTries(math.MaxInt))...))
 }
 
 // redislockWith returns redislock on one node. All waits share retry, so it must be stateless.
 func redislockWith(name string, retry redislock.RetryStrategy) deployment {
-	return deployment{name, 1, func(tb testing.TB, servers []*process.Server) client {
-		return redislockClient{redislock.New(goRedis(tb, servers[0])), retry}
+	return oldDeployment(name, 1, peer.Redislock(longTimeouts, retry))
+}
+
+func longTimeouts(o *redis.Options) { o.DialTimeout, o.ReadTimeout = timeout, timeout }
+
+func oldDeployment(name string, nodes int, connect driver.Driver) deployment {
+	return deployment{name, nodes, func(tb testing.TB, servers []*process.Server) client {
+		var nodes []driver.Node
+		for _, s := range servers {
+			nodes = append(nodes, driver.Node{Addr: s.Addr()})
+		}
+		locker, err := connect(tb.Context(), nodes)
+		require.NoError(tb, err)
+		tb.Cleanup(func() { _ = locker.Close() })
+		return peerClient{locker}
 	}}
 }
 
-func (c redislockClient) try(ctx context.Context, name string) (lock, error) {
-	return redislockLock(c.locks.Obtain(ctx, prefix+name, ttl, nil))
+type peerClient struct{ driver.Locker }
+
+func (c peerClient) try(ctx context.Context, name string) (lock, error) {
+	return newLock(c.TryAcquire(ctx, prefix+name, ttl))
 }
 
-func (c redislockClient) wait(ctx context.Context, name string) (lock, error) {
-	return redislockLock(c.locks.Obtain(ctx, prefix+name, ttl, &redislock.Options{RetryStrategy: c.retry}))
-}
-
-func redislockLock(l *redislock.Lock, err error) (lock, error) {
-	return lock{func(ctx context.Context) error { return l.Refresh(ctx, ttl, nil) }, l.Release}, err
+func (c peerClient) wait(ctx context.Context, name string) (lock, error) {
+	return newLock(c.Locker.(driver.Waiter).Acquire(ctx, prefix+name, ttl))
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bsm/redislock"
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
@@ -42,7 +43,9 @@ func TestAShortRedislockTokenTakesOverALockThatStartsWithIt(t *testing.T) {
 	held, err := polling(1).open(t, servers).(redlockClient).TryAcquire(ctx, "job", ttl)
 	require.NoError(t, err)
 
-	_, err = redislock.Obtain(ctx, goRedis(t, servers[0]), prefix+"job", ttl, &redislock.Options{Token: held.Token()[:1]})
+	server := redis.NewClient(&redis.Options{Addr: servers[0].Addr(), DialTimeout: timeout, ReadTimeout: timeout})
+	defer server.Close()
+	_, err = redislock.Obtain(ctx, server, prefix+"job", ttl, &redislock.Options{Token: held.Token()[:1]})
 	require.NoError(t, err)
 	require.ErrorIs(t, held.Extend(ctx, ttl), redlock.ErrLost)
 }
