@@ -1,0 +1,112 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// A run has the figures of one library in one scenario with one seed. It omits the verdict, which
+// is PASS for a violation that the scenario expects.
+type run struct {
+	Scenario     string          `json:"scenario"`
+	Library      string          `json:"library"`
+	Seed         uint64          `json:"seed"`
+	Checks       []check.Outcome `json:"checks"`
+	Counts       report.Counts   `json:"counts"`
+	Faults       []report.Attack `json:"faults"`
+	DuringFaults int             `json:"grants_during_faults"` // while at least one fault was active
+}
+
+func newRun(library string, result *harness.Result) run {
+	s, intervals := &result.Summary, result.History.Intervals()
+	r := run{Scenario: s.Plan, Library: library, Seed: s.Seed, Checks: result.Checks, Counts: s.Counts, Faults: s.Attacks}
+	for _, hold := range intervals.Beliefs {
+		active := func(f history.Episode) bool { return f.From <= hold.From && hold.From < f.To }
+		if hold.Grant && slices.ContainsFunc(intervals.Faults, active) {
+			r.DuringFaults++
+		}
+	}
+	return r
+}
+
+func (r *run) result() string {
+	var failed, doubts []string
+	for _, c := range r.Checks {
+		switch c.Status {
+		case check.Failed:
+			failed = append(failed, c.Name)
+		case check.Inconclusive:
+			doubts = append(doubts, strings.Split(c.Detail, "; ")[0]) // the first cause
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		return "violation: " + strings.Join(failed, ", ")
+	case len(doubts) > 0:
+		return "inconclusive: " + doubts[0]
+	}
+	return "no violation"
+}
+
+// table returns a Markdown table with a row for each scenario and library.
+func table(runs []run) string {
+	var keys []string
+	groups := map[string][]run{}
+	for _, r := range runs {
+		key := r.Scenario + " | " + r.Library
+		if groups[key] == nil {
+			keys = append(keys, key)
+		}
+		groups[key] = append(groups[key], r)
+	}
+	text := "| Scenario | Library | Result (runs) | Grants | Grants during faults | Faults verified/injected | Overlaps | Lost updates | Slowest recovery |\n" +
+		"| --- | --- | --- | ---: | ---: | ---: | ---: | ---: | ---: |\n"
+	for _, key := range keys {
+		text += "| " + key + " | " + cells(groups[key]) + " |\n"
+	}
+	// The lost updates are those of a store that ignores fencing tokens. Only the fencing check
+	// says what the tokens would have prevented.
+	for _, r := range runs {
+		for _, c := range r.Checks {
+			if c.Name == "fencing" && c.Status == check.Passed {
+				text += fmt.Sprintf("\n%s (%s, seed %d): %s.\n", r.Library, r.Scenario, r.Seed, c.Detail)
+			}
+		}
+	}
+	return text
+}
+
+// cells counts the runs with each result, and adds up their figures.
+func cells(runs []run) string {
+	var grants, duringFaults, verified, injected, recovered, overlaps, lostUpdates int
+	var slowestMS float64
+	counts := map[string]int{}
+	for _, r := range runs {
+		counts[r.result()]++
+		grants, duringFaults = grants+r.Counts.Grants, duringFaults+r.DuringFaults
+		overlaps, lostUpdates = overlaps+r.Counts.Overlaps, lostUpdates+r.Counts.LostUpdates
+		for _, f := range r.Faults {
+			verified, injected, recovered = verified+f.Seen, injected+f.Struck, recovered+f.Recovered
+			slowestMS = max(slowestMS, f.RecoveryMax)
+		}
+	}
+	var results []string
+	for result, n := range counts {
+		results = append(results, fmt.Sprintf("%s (%d)", result, n))
+	}
+	slices.Sort(results)
+	recovery := words.Length(time.Duration(slowestMS * float64(time.Millisecond)))
+	if recovered < injected {
+		recovery = "never"
+	}
+	return fmt.Sprintf("%s | %d | %d | %d/%d | %d | %d | %s",
+		strings.Join(results, "; "), grants, duringFaults, verified, injected, overlaps, lostUpdates, recovery)
+}
