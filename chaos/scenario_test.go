@@ -42,7 +42,7 @@ func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 
 func TestACommandThatNeverRunsItsJobIsInconclusive(t *testing.T) {
 	t.Parallel()
-	scenario := scenarioFile(t, "{nodes: 1, duration: 100ms, recovery: 100ms, faults: []}")
+	scenario := scenarioFile(t, "{nodes: 1, ttl: 100ms, duration: 100ms, recovery: 100ms, faults: []}")
 	status, out := chaos(t, "-scenario", scenario, "-command", "false")
 	require.Equal(t, exitInconclusive, status, out)
 	require.Contains(t, out, "too few grants")
@@ -51,13 +51,20 @@ func TestACommandThatNeverRunsItsJobIsInconclusive(t *testing.T) {
 // The wrappers write to a FIFO, which reaches its end when all of them have exited.
 func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 	t.Parallel()
-	fifo := filepath.Join(t.TempDir(), "fifo")
-	require.NoError(t, exec.Command("mkfifo", fifo).Run())
 	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGKILL} {
-		cmd := exec.Command(os.Args[0], "-scenario", scenarioFile(t, "{duration: 1h, recovery: 1h, faults: []}"), "-out", t.TempDir(),
+		fifo := filepath.Join(t.TempDir(), "fifo")
+		require.NoError(t, exec.Command("mkfifo", fifo).Run())
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-scenario", scenarioFile(t, "{duration: 1h, recovery: 1h, faults: []}"), "-out", t.TempDir(),
 			"-command", fmt.Sprintf("exec >%s; echo started; sleep 3600; true", fifo))
 		cmd.Env = append(os.Environ(), commandVariable+"=1")
 		require.NoError(t, cmd.Start())
+		exited := make(chan error, 1)
+		go func() {
+			exited <- cmd.Wait()
+			if w, err := os.OpenFile(fifo, os.O_RDWR, 0); err == nil { // unblocks Open if no wrapper started
+				_ = w.Close()
+			}
+		}()
 		wrappers, err := os.Open(fifo)
 		require.NoError(t, err)
 		lines := bufio.NewReader(wrappers)
@@ -68,7 +75,7 @@ func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 		require.NoError(t, cmd.Process.Signal(signal))
 		_, err = io.ReadAll(lines)
 		require.NoError(t, err)
-		require.Error(t, cmd.Wait())
+		require.Error(t, <-exited)
 		require.NoError(t, wrappers.Close())
 	}
 }

@@ -89,6 +89,7 @@ func (c *proxied) strobe(server server, by time.Duration) (end func()) {
 // ClientClocks are the clocks of a plan's clients, which faults set.
 type ClientClocks struct {
 	log    *history.Recorder
+	plan   *plan.Plan
 	clocks []*clock.Skewed
 
 	mu    sync.Mutex
@@ -101,7 +102,7 @@ const inBubble = 20 * 365 * 24 * time.Hour
 
 // NewClientClocks returns clocks that run at the plan's rates against base.
 func NewClientClocks(s Setup, base clock.Clock) *ClientClocks {
-	c := &ClientClocks{log: s.Log}
+	c := &ClientClocks{log: s.Log, plan: s.Plan}
 	for i := range s.Plan.Clients {
 		skewed, rate := clock.NewSkewed(base), s.Plan.ClientRate(i+1)
 		skewed.SetRate(rate)
@@ -148,7 +149,7 @@ func (c *ClientClocks) Begin(s *plan.Step, client int) (end func()) {
 		if by := measure() - before; HasStrayed(by, c.log.Now()-began, own, s.Rate) {
 			seen(by)
 		}
-		c.setRate(client, own)
+		c.setRate(client, c.plan.ClientRate(client)) // own may be the rate of an overlapping fault
 	}
 }
 

@@ -49,7 +49,8 @@ type Waiter interface {
 // A Lock is a granted lock.
 type Lock interface {
 	// Remaining returns how much longer the library claims that the lock is valid, or zero or
-	// less if it has expired. The harness checks that nobody else holds the lock during that time.
+	// less if it has expired. The harness checks that nobody else holds the lock during that time,
+	// unless the lock is released first or a failed Extend gives it up.
 	Remaining() time.Duration
 
 	// Release releases the lock. The harness also releases locks that have expired, which must

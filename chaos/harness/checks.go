@@ -19,6 +19,7 @@ const (
 	fencing         checkName = "fencing"
 	recovery        checkName = "recovery"
 	activity        checkName = "activity"
+	expiryCheck     checkName = "expiry"
 )
 
 // violations says what the failure of a safety check means.
@@ -34,8 +35,10 @@ func (n checkName) is(status check.Status, detail string) check.Outcome {
 	return check.Outcome{Name: string(n), Status: status, Detail: detail}
 }
 
-// maxStall is the longest stall of the machine with which a run can pass.
-const maxStall = 500 * time.Millisecond
+const (
+	minStall = 50 * time.Millisecond  // a stall of the machine that makes a missed time limit inconclusive
+	maxStall = 500 * time.Millisecond // a stall with which no run can pass
+)
 
 // A checker runs the checks that apply to any lock. [check.Judge] would also require the errors
 // and the timing of package redlock.
@@ -104,6 +107,8 @@ func (c *checker) fencing() check.Outcome {
 	switch tokens := check.Fences(c.History); {
 	case tokens.Wrong.Count+tokens.Small.Count > 0:
 		return c.fail(fencing, slices.Concat(tokens.Wrong.List, tokens.Small.List))
+	case tokens.Locks > 0 && tokens.Locks < len(c.grants):
+		return fencing.is(check.Failed, fmt.Sprintf("only %d of %d grants had a positive token", tokens.Locks, len(c.grants)))
 	case tokens.Locks < 2:
 		return fencing.is(check.Skipped, "fewer than two grants had a fencing token")
 	case tokens.Refused > 0:
@@ -121,10 +126,16 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 		return recovery.is(check.Skipped, "the lock was never granted")
 	case next < len(c.grants) && c.grants[next]-c.Healed <= limit:
 		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
-	case check.Stalled(&c.Header):
-		return recovery.is(check.Inconclusive, "the machine stalled for "+words.Length(c.Noise)+", and no grant followed in time")
 	}
-	return recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults")
+	return c.unlessStalled(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
+}
+
+// unlessStalled makes a missed time limit inconclusive if the machine stalled.
+func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
+	if o.Status == check.Failed && check.Stalled(&c.Header) {
+		o.Status, o.Detail = check.Inconclusive, "the machine stalled for "+words.Length(c.Noise)+"; "+o.Detail
+	}
+	return o
 }
 
 // activity checks that the run tested something between its first fault and the scenario's end.

@@ -23,6 +23,9 @@ type Cluster struct {
 	scenario *Scenario // with its defaults
 	setup    cluster.Setup
 	backend  backend
+
+	mu       sync.Mutex
+	injected []*plan.Step // the faults of Inject; a healed one has no nodes; guarded by mu
 }
 
 // A backend is a cluster whose nodes are behind proxies.
@@ -60,6 +63,8 @@ func start(config Config, newBackend func(cluster.Setup) (cluster.Cluster, error
 	return c, nil
 }
 
+var errFencingOnURLs = errors.New("fencing would leave a permanent key on your servers; use another backend")
+
 func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
 	switch c.Backend {
 	case "", "embedded":
@@ -76,7 +81,7 @@ func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
 		return cluster.NewDocker(s, c.Servers)
 	case "urls":
 		if s.Plan.Fencing {
-			return nil, errors.New("fencing would leave a permanent key on your servers; use another backend")
+			return nil, errFencingOnURLs
 		}
 		s.Plan.KeyPrefix = "redlock-chaos:" + strings.ToLower(rand.Text()[:8]) + ":"
 		return cluster.NewURLs(s, c.Servers)
@@ -84,7 +89,8 @@ func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
 	return nil, fmt.Errorf("backend %q cannot run scenarios; use embedded, process, docker or urls", c.Backend)
 }
 
-// Nodes returns the addresses at which a client reaches the nodes. Clients are numbered from 1.
+// Nodes returns the addresses at which a client reaches the nodes. Clients are numbered from 1,
+// and Nodes panics if the scenario has no such client.
 func (c *Cluster) Nodes(client int) (nodes []driver.Node) {
 	for _, n := range c.backend.Contacts(client) {
 		nodes = append(nodes, driver.Node{Addr: n.Addr, Username: n.Username, Password: n.Password, DB: n.DB})
@@ -93,8 +99,7 @@ func (c *Cluster) Nodes(client int) (nodes []driver.Node) {
 }
 
 // Inject starts a node or network fault now, and returns a function that ends it. The fault must
-// not set At, For or Every. A server has one fault at a time, so Inject waits for an earlier fault
-// of the same server to end.
+// not set At, For or Every. A server can have only one fault such as "kill" at a time.
 func (c *Cluster) Inject(f Fault) (heal func(), err error) {
 	kind, err := f.kind("")
 	if err != nil {
@@ -103,25 +108,42 @@ func (c *Cluster) Inject(f Fault) (heal func(), err error) {
 	if kind.On.OfClients() || f.At != 0 || f.For != 0 || f.Every != 0 {
 		return nil, errors.New("client faults and schedules need a scenario; use Run")
 	}
-	step, err := f.step(c.setup.Plan, kind, "", chance.Dice(c.setup.Seed), 0)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t := targets{dice: chance.Dice(c.setup.Seed).For(uint64(len(c.injected))), turn: len(c.injected)}
+	for _, s := range c.injected {
+		if excludes(f.Name, s.Fault) {
+			t.busy = append(t.busy, s.Nodes...)
+		}
+	}
+	step, err := f.step(c.setup.Plan, kind, "", t)
 	if err := cmp.Or(err, c.backend.Can(f.Name)); err != nil {
 		return nil, err
 	}
+	c.injected = append(c.injected, &step)
 	var ends []func()
-	heal = sync.OnceFunc(func() {
+	endAll := func() {
 		for _, end := range ends {
 			end()
 		}
-	})
+		ends, step.Nodes = nil, nil
+	}
 	for _, node := range step.Nodes {
 		end, err := c.backend.Begin(&step, node)
 		if err != nil {
-			heal()
+			endAll()
 			return nil, err
 		}
 		ends = append(ends, end)
 	}
-	return heal, nil
+	if kind.Instant {
+		endAll()
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		endAll()
+	}, nil
 }
 
 // Close stops the nodes and proxies.

@@ -68,6 +68,9 @@ func newClient(ctx context.Context, nodes []driver.Node, o redlock.Options) (*re
 	s := &conn.scenario.Redlock
 	o.NodeTimeout, o.RestartGuard, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), cmp.Or(s.RestartGuard, o.RestartGuard), s.Fencing || o.Fencing
 	o.Owner, o.KeyPrefix = history.Owner(conn.client), conn.setup.Plan.KeyPrefix
+	if o.Fencing && o.KeyPrefix != "" { // only the backend urls has a prefix
+		return nil, errFencingOnURLs
+	}
 	connections, clock := conn.backend.Client(conn.client)
 	o.Clock = clock
 	return redlock.NewFrom(connections, &o)
@@ -100,7 +103,9 @@ func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
 //
 // The driver runs line with sh for every attempt, and appends a probe as the job. The lock counts
 // as held while the probe runs, and an attempt that never starts the probe has failed. Client
-// faults signal the command's process group. The command's environment has these variables:
+// faults signal all processes in the command's session, unless the driver is wrapped in another.
+//
+// The command's environment has these variables:
 //
 //	REDLOCK_NODES   the client's nodes, as comma-separated redis:// URLs
 //	REDLOCK_NAME    a name for the lock
@@ -110,8 +115,8 @@ func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
 // If the wrapper sets REDLOCK_FENCE for its job, the harness checks the fencing tokens.
 func Command(line string) driver.Driver {
 	return func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
-		if strings.TrimSpace(line) == "" {
-			return nil, errors.New("the command is empty")
+		if line := strings.TrimSpace(line); line == "" || strings.ContainsAny(line[len(line)-1:], ";&|") {
+			return nil, fmt.Errorf("command %q: want a command to which the job can be appended", line)
 		}
 		urls := make([]string, len(nodes))
 		for i, n := range nodes {
@@ -121,8 +126,8 @@ func Command(line string) driver.Driver {
 			}
 			urls[i] = strings.ReplaceAll(u.String(), ",", "%2C")
 		}
-		// An inherited list of nodes must not lead the command to other servers.
-		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE="}
+		// Inherited variables must not lead the command to other servers, or look like its token.
+		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE=", "REDLOCK_CHAOS_URLS=", "REDLOCK_CA=", "REDLOCK_FENCE="}
 		if conn, ok := ctx.Value(connectionKey{}).(*connection); ok {
 			env = append(env, conn.environment()...)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -38,52 +37,78 @@ type Fault struct {
 // maxSteps limits the number of faults in a run, counting repetitions.
 const maxSteps = 1000
 
-// schedule returns the steps of the faults, for a plan that has its nodes, clients and length.
+// schedule returns the steps of the faults, for a plan that has no steps yet.
 func schedule(faults []Fault, p *plan.Plan, seed uint64) (steps []plan.Step, err error) {
-	var exclusive []plan.Step // faults of servers that the scenario selects without the seed
-	for i, f := range faults {
-		path := faultPath(i)
-		kind, err := f.kind(path)
-		if err != nil {
-			return nil, err
-		}
-		if !kind.Instant && f.Every == 0 {
-			f.For = cmp.Or(f.For, p.Length-f.At)
-		}
-		if err := f.checkTimes(kind, path, p.Length); err != nil {
-			return nil, err
-		}
-		for turn := 0; f.end() <= p.Length; turn++ {
-			step, err := f.step(p, kind, path, chance.Dice(seed).For(uint64(i), uint64(turn)), turn)
-			if err != nil {
+	// Faults whose nodes the seed picks come last, so that they can avoid the nodes of the others.
+	for _, picked := range []bool{false, true} {
+		for i, f := range faults {
+			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) != picked {
+				continue
+			}
+			if steps, err = f.appendSteps(steps, p, faultPath(i), chance.Dice(seed).For(uint64(i))); err != nil {
 				return nil, err
 			}
-			if steps = append(steps, step); len(steps) > maxSteps {
-				return nil, strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps))
-			}
-			if kind.On == plan.Servers && !slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) {
-				if err := checkFree(&step, exclusive); err != nil {
-					return nil, strict.At(path+"at", err)
-				}
-				exclusive = append(exclusive, step)
-			}
-			f.At += cmp.Or(f.Every, p.Length)
 		}
 	}
 	return steps, nil
 }
 
+// appendSteps appends a step for each repetition of the fault. path is the prefix of its keys.
+func (f Fault) appendSteps(steps []plan.Step, p *plan.Plan, path string, dice chance.Dice) ([]plan.Step, error) {
+	kind, err := f.kind(path)
+	if err != nil {
+		return nil, err
+	}
+	if !kind.Instant && f.Every == 0 {
+		f.For = cmp.Or(f.For, p.Length-f.At)
+	}
+	if err := f.checkFits(p, kind, path); err != nil {
+		return nil, err
+	}
+	for turn := 0; f.end() <= p.Length; turn++ {
+		var busy []int
+		for _, s := range steps {
+			if f.At < s.At+max(s.For, time.Millisecond) && s.At < f.end() && excludes(f.Name, s.Fault) {
+				busy = append(busy, s.Nodes...)
+			}
+		}
+		step, err := f.step(p, kind, path, targets{dice.For(uint64(turn)), turn, busy})
+		if err != nil {
+			return nil, err
+		}
+		if steps = append(steps, step); len(steps) > maxSteps {
+			return nil, strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps))
+		}
+		f.At += cmp.Or(f.Every, p.Length)
+	}
+	return steps, nil
+}
+
+// excludes reports whether two faults cannot affect the same node at the same time.
+func excludes(a, b string) bool {
+	x, _ := plan.Find(a)
+	y, _ := plan.Find(b)
+	return x.On == plan.Servers && y.On == plan.Servers
+}
+
 // end returns when the fault ends. An instant fault must also start before the scenario ends.
 func (f Fault) end() time.Duration { return f.At + max(f.For, time.Millisecond) }
 
-// checkTimes checks that the fault fits into a scenario of the given duration.
-func (f Fault) checkTimes(kind plan.Fault, path string, duration time.Duration) error {
+// checkFits checks the fault against the plan's length and options.
+func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
+	duration := p.Length
 	err := within(path+"at", f.At, 0, duration-time.Millisecond)
 	switch {
 	case kind.Instant && f.For != 0:
 		return strict.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
 	case !kind.Instant && f.For == 0 && f.Every != 0:
 		return strict.At(path+"for", errors.New("a fault that repeats needs a duration"))
+	case f.Every == 0 && (f.Nodes == "rolling" || f.Clients == "rolling"):
+		return strict.At(path+"every", errors.New("a rolling fault needs an interval"))
+	case f.Name == plan.RestartLate && f.For <= p.MaxTTL():
+		return strict.At(path+"for", fmt.Errorf("got %v, want more than the TTL; or use %s", f.For, plan.RestartForget))
+	case f.Name == plan.LoseFences && !p.Fencing:
+		return strict.At(path+"fault", errors.New(`lose-fences needs "redlock: {fencing: true}"`))
 	case !kind.Instant:
 		err = cmp.Or(err, within(path+"for", f.For, time.Millisecond, duration-f.At))
 	}
@@ -92,19 +117,6 @@ func (f Fault) checkTimes(kind plan.Fault, path string, duration time.Duration) 
 	}
 	if f.Every != 0 && (f.Every <= f.For || f.Every > duration-f.end()) {
 		return strict.At(path+"every", fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, duration))
-	}
-	return nil
-}
-
-// checkFree returns an error if one of the other steps affects a server of s at the same time. The
-// later fault would have to wait for the earlier one.
-func checkFree(s *plan.Step, others []plan.Step) error {
-	for _, other := range others {
-		for _, node := range s.Nodes {
-			if s.At < other.At+other.For && other.At < s.At+s.For && slices.Contains(other.Nodes, node) {
-				return fmt.Errorf("node %d is already affected by %s at that time", node, other.Fault)
-			}
-		}
 	}
 	return nil
 }
@@ -139,51 +151,28 @@ func (f Fault) kind(path string) (plan.Fault, error) {
 	switch {
 	case f.By < 0 && f.Name != plan.ClockJump && f.Name != plan.ClientClockJump:
 		return kind, strict.At(path+"by", fmt.Errorf("got %v, want a positive duration", f.By))
+	case f.Rate == 1:
+		return kind, strict.At(path+"rate", errors.New("a rate of 1 changes nothing"))
 	case strings.ContainsAny(f.Reply, "\r\n"):
 		return kind, strict.At(path+"reply", errors.New("want a single line"))
 	}
 	return kind, within(path+"rate", cmp.Or(f.Rate, 1), 0.01, 100)
 }
 
-// step selects the targets for one repetition of the fault.
-func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, dice chance.Dice, turn int) (s plan.Step, err error) {
+// step returns one repetition of the fault.
+func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, t targets) (s plan.Step, err error) {
 	s = plan.Step{Fault: f.Name, At: f.At, For: f.For, By: f.By, Rate: f.Rate, Reply: f.Reply}
 	if !kind.On.OfClients() {
-		if s.Nodes, err = selectTargets(cmp.Or(f.Nodes, "one"), p.Nodes, dice.ForText("nodes"), turn); err != nil {
+		if s.Nodes, err = t.choose(cmp.Or(f.Nodes, "one"), p.Nodes); err != nil {
 			return s, strict.At(path+"nodes", err)
 		}
 	}
 	s.IfHeld = kind.On.OfClients() && cmp.Or(f.Clients, "holder") == "holder"
 	if f.Clients != "" && !s.IfHeld {
-		if s.Clients, err = selectTargets(f.Clients, p.Clients, dice.ForText("clients"), turn); err != nil {
+		t.dice = t.dice.ForText("clients")
+		if s.Clients, err = t.choose(f.Clients, p.Clients); err != nil {
 			return s, strict.At(path+"clients", err)
 		}
 	}
 	return s, nil
-}
-
-// selectTargets returns the numbers, from 1 to n, that a value of [Fault.Nodes] selects.
-func selectTargets(selector string, n int, dice chance.Dice, turn int) (targets []int, err error) {
-	if selector == "rolling" {
-		return []int{turn%n + 1}, nil
-	}
-	if count, ok := map[string]int{"one": 1, "minority": (n - 1) / 2, "majority": n/2 + 1, "all": n}[selector]; ok {
-		if count == 0 {
-			return nil, fmt.Errorf("there is no minority of %d", n)
-		}
-		for i := range n { // selection sampling: every subset is equally likely
-			if dice.For(uint64(i)).Int(n-i) < count-len(targets) {
-				targets = append(targets, i+1)
-			}
-		}
-		return targets, nil
-	}
-	for item := range strings.SplitSeq(selector, ",") {
-		target, err := strconv.Atoi(strings.TrimSpace(item))
-		if err != nil || target < 1 || target > n || slices.Contains(targets, target) {
-			return nil, fmt.Errorf("got %q, want distinct numbers from 1 to %d, or one, minority, majority, all or rolling", selector, n)
-		}
-		targets = append(targets, target)
-	}
-	return targets, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -22,6 +23,9 @@ type flaws struct {
 	quorum         int           // 0 means a majority
 	claimsTooMuch  time.Duration // is added to the validity
 	constantFences bool
+	extendsLocally bool
+	extendsAnyKey  bool
+	cannotExtend   bool // not a bug: Extend slowly gives the lock up
 }
 
 func (f flaws) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
@@ -92,6 +96,26 @@ func (l *flawedLock) Fence() int64 {
 		return 7
 	}
 	return 0
+}
+
+func (l *flawedLock) Extend(ctx context.Context, ttl time.Duration) error {
+	until, px := time.Now().Add(ttl*98/100+l.claimsTooMuch), strconv.FormatInt(ttl.Milliseconds(), 10)
+	owned := `redis.call("GET", KEYS[1]) == ARGV[1]`
+	if l.extendsAnyKey {
+		owned = `redis.call("EXISTS", KEYS[1]) == 1`
+	}
+	script := "if " + owned + ` then return redis.call("SET", KEYS[1], ARGV[1], "PX", ARGV[2]) end return 0`
+	switch {
+	case l.cannotExtend:
+		l.until = time.Time{}
+		l.deleteOwnKeys(ctx)
+		time.Sleep(ttl / 4)
+		return errors.New("gave up")
+	case l.noExpiry, !l.extendsLocally && l.sendToAll(ctx, "EVAL", script, "1", l.name, l.token, px) < l.quorum:
+		return errors.New("not extended")
+	}
+	l.until = until
+	return nil
 }
 
 func (l *flawedLock) Release(ctx context.Context) error {

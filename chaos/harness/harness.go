@@ -65,6 +65,9 @@ func Run(ctx context.Context, config Config) (*Result, error) {
 	if config.Driver == nil {
 		return nil, errors.New("Config.Driver is nil")
 	}
+	if slices.ContainsFunc(config.Checks, func(c Check) bool { return c.Run == nil }) {
+		return nil, errors.New("a check in Config.Checks has no Run function")
+	}
 	c, err := Start(config)
 	if err != nil {
 		return nil, err
@@ -81,7 +84,7 @@ func (c *Cluster) run(ctx context.Context, config *Config) (_ *Result, err error
 		}
 	}
 	stalls := stall.Start()
-	stderr, err := workload.Run(ctx, workload.Config{
+	work, err := workload.Run(ctx, workload.Config{
 		Setup: c.setup, Cluster: c.backend, Recovery: c.scenario.Recovery,
 		Connect: func(ctx context.Context, client int) (driver.Locker, error) {
 			return c.connect(ctx, config.Driver, client)
@@ -93,8 +96,8 @@ func (c *Cluster) run(ctx context.Context, config *Config) (_ *Result, err error
 		return nil, err
 	}
 	c.setup.Log.Add(history.Event{Kind: history.End})
-	result, run := judge(&history.History{Header: header, Events: c.setup.Log.Events()}, c.scenario, c.setup.Plan, unused, config.Checks)
-	run.Stderr, run.Commit = stderr, publish.Commit()
+	result, run := judge(&history.History{Header: header, Events: c.setup.Log.Events()}, c.scenario, c.setup.Plan, unused, work.Expiry, config.Checks)
+	run.Stderr, run.Commit = work.Stderr, publish.Commit()
 	if folder == nil {
 		result.Summary = report.Summarize(run)
 	} else {
@@ -109,7 +112,7 @@ func (c *Cluster) header(config *Config, longestStall time.Duration) history.Hea
 		Format: history.Format, Plan: p.Name, Class: p.Class, Expect: c.scenario.Expect, Lock: cmp.Or(config.Name, "custom driver"),
 		Backend: cmp.Or(config.Backend, "embedded"), Seed: config.Seed, Nodes: p.Nodes, Quorum: p.Quorum(), Clients: p.Clients,
 		Length: p.Length, MaxTTL: p.MaxTTL(), Drift: p.ClientDrift().Factor, Faults: p.Faults(), Forget: p.Forgetful(),
-		Timeout: 50 * time.Millisecond, Noise: longestStall, // a stall counts from Timeout on
+		Timeout: minStall, Noise: longestStall,
 	}
 }
 

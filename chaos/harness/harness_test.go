@@ -29,7 +29,7 @@ func (idleLocker) TryAcquire(context.Context, string, time.Duration) (driver.Loc
 	return nil, errors.New("out of order")
 }
 
-var briefest = harness.Scenario{Nodes: 1, Duration: 100 * ms, Recovery: 100 * ms}
+var briefest = harness.Scenario{Nodes: 1, TTL: 100 * ms, Duration: 100 * ms, Recovery: 100 * ms}
 
 func TestARunThatCannotDoWhatItSaysIsAnError(t *testing.T) {
 	refuses := func(context.Context, []driver.Node) (driver.Locker, error) { return nil, errors.New("bad options") }
@@ -42,9 +42,9 @@ func TestARunThatCannotDoWhatItSaysIsAnError(t *testing.T) {
 		"the embedded backend takes no servers":     {Driver: idle, Servers: []string{"redis-server"}},
 		"fencing would leave a permanent key":       {Driver: idle, Scenario: fenced, Backend: "urls"},
 		"cut: not possible on this backend":         {Driver: idle, Scenario: short(harness.Fault{Name: "cut"})},
-		"the fault lose-fences works only with":     {Driver: idle, Scenario: short(harness.Fault{Name: "lose-fences"})},
+		"the fault evict works only with":           {Driver: idle, Scenario: short(harness.Fault{Name: "evict"})},
 		"connecting client 1: bad options":          {Driver: refuses, Scenario: briefest},
-		"the command is empty":                      {Driver: harness.Command(" "), Scenario: briefest},
+		"to which the job can be appended":          {Driver: harness.Command("./lock.sh; "), Scenario: briefest},
 		"the command cannot start: exit status 127": {Driver: harness.Command("./no-such-wrapper"), Scenario: harness.Scenario{Nodes: 1, Duration: time.Hour}},
 	} {
 		_, err := harness.Run(t.Context(), config)
@@ -59,7 +59,7 @@ func TestCompareWritesAReportForEachDriver(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		assert.Equal(t, name, results[name].History.Lock)
 		assert.Contains(t, results[name].Reason, "the lock never connected to a node")
-		assert.Equal(t, []check.Status{check.Skipped, check.Skipped, check.Skipped, check.Skipped, check.Inconclusive}, statuses(results[name]))
+		assert.Equal(t, []check.Status{check.Skipped, check.Skipped, check.Skipped, check.Skipped, check.Inconclusive, check.Skipped}, statuses(results[name]))
 		assert.FileExists(t, filepath.Join(dir, name, report.HistoryFile))
 	}
 }
@@ -100,6 +100,12 @@ func TestAHandWrittenTestInjectsItsOwnFaults(t *testing.T) {
 	heal()
 	assert.ErrorIs(t, node.Get(ctx, "absent").Err(), redis.Nil)
 
+	for range 3 { // each kill picks a node that is still running
+		_, err = c.Inject(harness.Fault{Name: "kill"})
+		require.NoError(t, err)
+	}
+	_, err = c.Inject(harness.Fault{Name: "flush", Nodes: "1"})
+	assert.ErrorContains(t, err, "node 1 has another server fault")
 	_, err = c.Inject(harness.Fault{Name: "kill", For: time.Second})
 	assert.ErrorContains(t, err, "need a scenario")
 }

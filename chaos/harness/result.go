@@ -26,8 +26,8 @@ type Result struct {
 	Verdict Verdict
 	Reason  string // says what happened, and names any assumption of Redlock that the scenario breaks
 
-	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery" and
-	// "activity", followed by those of [Config.Checks].
+	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
+	// "activity" and "expiry", followed by those of [Config.Checks].
 	Checks []check.Outcome
 
 	Summary report.Summary // the counts and latencies, as in summary.json
@@ -57,10 +57,10 @@ func (c Check) outcome(h *history.History) check.Outcome {
 }
 
 // judge checks a history. It returns the result without its summary, and the input of the report.
-func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, own []Check) (*Result, report.Run) {
+func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, expiry check.Outcome, own []Check) (*Result, report.Run) {
 	c := newChecker(h, unusedNodes)
 	safety := []check.Outcome{c.mutualExclusion(), c.lostUpdates(), c.fencing()}
-	others := []check.Outcome{c.recovery(s.Recovery), c.activity(p.Floors)}
+	others := []check.Outcome{c.recovery(s.Recovery), c.activity(p.Floors), c.unlessStalled(expiryCheck.is(expiry.Status, expiry.Detail))}
 	for _, extra := range own {
 		others = append(others, extra.outcome(h))
 	}

@@ -47,15 +47,16 @@ type Scenario struct {
 	// break the lock.
 	Expect string `json:"expect"`
 
-	// Redlock has the options of the same names for [Redlock]. [Command] passes them in the
-	// environment variables that the redlock command reads. Other drivers ignore them.
-	Redlock struct {
-		NodeTimeout  time.Duration `json:"node_timeout"`
-		Fencing      bool          `json:"fencing"`
-		RestartGuard time.Duration `json:"restart_guard"`
-	} `json:"redlock"`
+	Redlock RedlockOptions `json:"redlock"`
+	Faults  []Fault        `json:"faults"`
+}
 
-	Faults []Fault `json:"faults"`
+// RedlockOptions are the options of the same names for [Redlock]. [Command] passes them in the
+// environment variables that the redlock command reads. Other drivers ignore them.
+type RedlockOptions struct {
+	NodeTimeout  time.Duration `json:"node_timeout"`
+	Fencing      bool          `json:"fencing"`
+	RestartGuard time.Duration `json:"restart_guard"`
 }
 
 const (
@@ -85,8 +86,8 @@ func Load(name string) (Scenario, error) {
 
 // checkGiven rejects a file without faults, and values that a default would silently replace.
 func (s *Scenario) checkGiven(file *strict.File) error {
-	if !file.Has("faults") {
-		return errors.New(`there is no "faults" key; write "faults: []" for a run without faults`)
+	if s.Faults == nil {
+		return errors.New(`there is no list of "faults"; write "faults: []" for a run without faults`)
 	}
 	isZero := map[string]bool{
 		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
@@ -94,7 +95,8 @@ func (s *Scenario) checkGiven(file *strict.File) error {
 	}
 	for i, f := range s.Faults {
 		path := faultPath(i)
-		isZero[path+"for"], isZero[path+"nodes"], isZero[path+"clients"] = f.For == 0, f.Nodes == "", f.Clients == ""
+		isZero[path+"for"], isZero[path+"every"] = f.For == 0, f.Every == 0
+		isZero[path+"nodes"], isZero[path+"clients"] = f.Nodes == "", f.Clients == ""
 	}
 	for _, key := range slices.Sorted(maps.Keys(isZero)) {
 		if isZero[key] && file.Has(key) {
@@ -147,7 +149,7 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
 		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL),
 		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour),
-		within("recovery", s.Recovery, 100*time.Millisecond, 24*time.Hour),
+		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour),
 		within("min_grants", s.MinGrants, 2, 1_000_000),
 	)
 	if err != nil {

@@ -71,13 +71,13 @@ func TestAScenarioCompilesToItsSteps(t *testing.T) {
 		return plan.Step{Fault: plan.Kill, At: at, For: 700 * time.Millisecond, Nodes: []int{node}}
 	}
 	require.Len(t, p.Steps, 8)
-	require.Len(t, p.Steps[5].Nodes, 1)
+	require.Len(t, p.Steps[6].Nodes, 1)
 	assert.Equal(t, []plan.Step{
 		kill(second, 1), kill(3*second, 2), kill(5*second, 3), kill(7*second, 1),
 		{Fault: plan.Partition, At: 4 * second, For: 4 * second, Nodes: []int{1, 2}, Clients: []int{1}},
-		{Fault: plan.ClockJump, At: 2 * second, Nodes: p.Steps[5].Nodes, By: -3 * second},
-		{Fault: plan.ClientClockRate, For: second, Rate: 0.5, IfHeld: true},
 		{Fault: plan.ErrorReply, For: second, Nodes: []int{1, 2, 3}, Reply: "LOADING"},
+		{Fault: plan.ClockJump, At: 2 * second, Nodes: p.Steps[6].Nodes, By: -3 * second},
+		{Fault: plan.ClientClockRate, For: second, Rate: 0.5, IfHeld: true},
 	}, p.Steps)
 	assert.Equal(t, "assumption A1 (clocks)", p.Breaks)
 }
@@ -101,6 +101,13 @@ func TestTheSeedAloneSelectsTargets(t *testing.T) {
 	assert.Len(t, pairs, 10, "every pair of five nodes")
 }
 
+func TestTheSeedAvoidsServersThatHaveAnotherFault(t *testing.T) {
+	s := Scenario{Nodes: 3, Faults: []Fault{{Name: "flush", At: time.Second}, {Name: "kill", Nodes: "1,3"}}}
+	for seed := range uint64(20) {
+		assert.Equal(t, []int{2}, planOf(t, s, seed).Steps[1].Nodes)
+	}
+}
+
 func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 	want, err := load(t, fullScenario)
 	require.NoError(t, err)
@@ -119,7 +126,7 @@ func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                   "s.yaml: the file is empty",
-		"nodes: 3":                           `s.yaml: there is no "faults" key`,
+		"nodes: 3":                           `s.yaml: there is no list of "faults"`,
 		"nodes: 3\nfault: []":                "s.yaml:2: fault: unknown key; the keys are name, description, nodes,",
 		"faults: []\nttl: 2":                 `s.yaml:2: ttl: got "2", want a duration with a unit`,
 		"faults: []\nttl: 1s\nttl: 2s":       "s.yaml:3: ttl: already set on line 2",
@@ -156,7 +163,12 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		"fault: clock-rate, rate: -1":        "rate: got -1",
 		"fault: crash-client, nodes: 1":      "nodes: crash-client does not use this key",
 		"fault: partition, clients: holder":  `clients: got "holder"`,
-		"fault: flush, nodes: 2, at: 1500ms": "at: node 2 is already affected by kill at that time",
+		"fault: flush, nodes: 2, at: 1500ms": "nodes: node 2 has another server fault at that time",
+		"fault: flush, nodes: all, at: 1s":   "nodes: too many nodes have another server fault",
+		"fault: flush, nodes: rolling":       "every: a rolling fault needs an interval",
+		"fault: restart-late, for: 1s":       "for: got 1s, want more than the TTL",
+		"fault: lose-fences":                 "fault: lose-fences needs",
+		"fault: clock-rate, rate: 1":         "rate: a rate of 1 changes nothing",
 	} {
 		_, err := load(t, "faults:\n- {fault: kill, nodes: 2, at: 1s, for: 1s}\n- {"+fault+"}")
 		assert.ErrorContains(t, err, "s.yaml:3: faults[1]."+want)

@@ -52,8 +52,15 @@ func statuses(r *harness.Result) (all []check.Status) {
 func TestACorrectLockPassesTheChecksThatApply(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: short(harness.Fault{Name: "kill", At: 100 * ms, For: 100 * ms}), Driver: flaws{}.driver})
 	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
-	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Skipped, check.Passed, check.Passed}, statuses(r))
+	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Skipped, check.Passed, check.Passed, check.Passed}, statuses(r))
 	assert.Equal(t, "fewer than two grants had a fencing token", r.Checks[2].Detail)
+}
+
+func TestALockThatIsGivenUpInAFailedExtensionIsNoLongerHeld(t *testing.T) {
+	s := short()
+	s.Hold = plan.Span{Min: 80 * ms, Max: 80 * ms}
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{cannotExtend: true}.driver})
+	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
 }
 
 func TestBrokenLocksFail(t *testing.T) {
@@ -70,7 +77,10 @@ func TestBrokenLocksFail(t *testing.T) {
 		{"a minority quorum", flaws{quorum: 1}, splitBrain, twoHolders},
 		{"overstated validity", flaws{claimsTooMuch: 10 * ms}, nil, twoHolders},
 		{"repeated fencing tokens", flaws{constantFences: true}, nil, "fencing tokens were out of order"},
-		{"no expiry", flaws{noExpiry: true}, []harness.Fault{{Name: "crash-client", At: 300 * ms}}, "recovery: no grant within 300 ms after the faults"},
+		{"an extension that sends nothing", flaws{extendsLocally: true}, nil, twoHolders},
+		{"an extension of any key", flaws{extendsAnyKey: true}, nil, twoHolders},
+		{"no expiry", flaws{noExpiry: true}, nil, "expiry: no grant within 300 ms after the holder's validity ended"},
+		{"no expiry after a crash", flaws{noExpiry: true}, []harness.Fault{{Name: "crash-client", At: 300 * ms}}, "recovery: no grant within 300 ms after the faults"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := simulate(t, harness.Config{Scenario: short(test.faults...), Driver: test.flaws.driver})
@@ -146,7 +156,7 @@ func TestAScenarioConfiguresOurClient(t *testing.T) {
 	s := short(harness.Fault{Name: "client-clock-jump", At: 100 * ms, By: time.Second}, harness.Fault{Name: "lose-fences", At: 200 * ms})
 	s.Redlock.Fencing = true
 	r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(&redlock.Options{NodeTimeout: 10 * ms})})
-	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Passed, check.Passed, check.Passed}, statuses(r), r.Checks)
+	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Passed, check.Passed, check.Passed, check.Passed}, statuses(r), r.Checks)
 	assert.Positive(t, r.Summary.Counts.Lost, "the holder's clock was stepped past its deadline")
 }
 
@@ -164,7 +174,7 @@ func TestAUsersCheckCanFailOrBeSkipped(t *testing.T) {
 		{Name: "skips", Run: func(*history.History) error { return fmt.Errorf("%w: no faults", harness.ErrSkipped) }},
 		{Name: "one node", Run: func(h *history.History) error { return fmt.Errorf("there are %d", h.Nodes) }},
 	}})
-	assert.Equal(t, []check.Status{check.Passed, check.Skipped, check.Failed}, statuses(r)[5:])
+	assert.Equal(t, []check.Status{check.Passed, check.Skipped, check.Failed}, statuses(r)[6:])
 	assert.Equal(t, harness.Fail, r.Verdict)
 	assert.Equal(t, "one node: there are 3", r.Reason)
 }

@@ -61,7 +61,7 @@ func compare(names []string) error {
 		if all[i], err = harness.Load(name); err != nil {
 			return err
 		}
-		all[i].Redlock = harness.Scenario{}.Redlock // a scenario must not tune only one library
+		all[i].Redlock = harness.RedlockOptions{} // a scenario must not tune only one library
 	}
 	if err := os.MkdirAll(*out, 0o777); err != nil {
 		return err

@@ -95,11 +95,11 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 	ends[i].late = (r.Log.Now() - (start + s.At + s.For)).Truncate(time.Millisecond) // without the offset
 }
 
-// late waits for the node faults that are planned to end before s starts, and returns how late
+// late waits for the node faults that are planned to end by the time s starts, and returns how late
 // they ended.
 func (r *Schedule) late(ends []ending, s *plan.Step) (late time.Duration) {
 	for i := range r.Plan.Steps {
-		if before := &r.Plan.Steps[i]; before.At+before.For < s.At && !ofClients(before) {
+		if before := &r.Plan.Steps[i]; before.At < s.At && before.At+before.For <= s.At && !ofClients(before) {
 			<-ends[i].known
 			late = max(late, ends[i].late)
 		}

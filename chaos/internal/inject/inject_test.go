@@ -20,14 +20,14 @@ func TestFaultsDoNotPileUpWhereHealingTakesLong(t *testing.T) {
 	p := &plan.Plan{Length: 20 * second, Steps: []plan.Step{
 		{Fault: plan.Partition, At: 0, For: 19 * second, Nodes: []int{5}}, // beside all others
 		{Fault: plan.Kill, At: second, For: second, Nodes: []int{1, 2}},
-		{Fault: plan.Kill, At: 3 * second, For: second, Nodes: []int{3, 4}},
+		{Fault: plan.Kill, At: 2 * second, For: 2 * second, Nodes: []int{3, 4}}, // starts as the one before ends
 		{Fault: plan.Pause, At: 5 * second, For: second, Nodes: []int{1, 2}},
 		{Fault: plan.Flush, At: 18 * second, Nodes: []int{3}},
 	}}
 	for heals, want := range map[time.Duration]string{
-		0:           "partition 0-19s, kill 1-2s, kill 1-2s, kill 3-4s, kill 3-4s, pause 5-6s, pause 5-6s, flush 18-18s, ",
-		4 * second:  "partition 0-23s, kill 1-6s, kill 1-6s, kill 7-12s, kill 7-12s, pause 13-18s, pause 13-18s, flush 30-34s, ",
-		40 * second: "partition 0-59s, kill 1-42s, kill 1-42s, kill 43-84s, kill 43-84s, ", // the rest would be 80 s late
+		0:           "partition 0-19s, kill 1-2s, kill 1-2s, kill 2-4s, kill 2-4s, pause 5-6s, pause 5-6s, flush 18-18s, ",
+		4 * second:  "partition 0-23s, kill 1-6s, kill 1-6s, kill 6-12s, kill 6-12s, pause 13-18s, pause 13-18s, flush 30-34s, ",
+		40 * second: "partition 0-59s, kill 1-42s, kill 1-42s, kill 42-84s, kill 42-84s, ", // the rest would be 80 s late
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()

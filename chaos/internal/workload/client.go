@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
@@ -23,27 +24,28 @@ type client struct {
 	*run
 	number   int
 	locker   driver.Locker
+	command  *Command // the locker, if it is a command
 	ctx      context.Context
-	close    func()       // ends ctx and closes the locker
+	cancel   context.CancelFunc
+	close    func()       // closes the locker once
 	halfTime atomic.Int64 // the middle of the current hold, as a time of the log; 0 between holds
 
 	mu      sync.Mutex
 	crashed bool          // a crashed client records nothing; guarded by mu
-	resumed chan struct{} // closed when the pause ends; nil unless paused; guarded by mu
+	pauses  int           // that are active; guarded by mu
+	resumed chan struct{} // closed when the last pause ends; nil unless paused; guarded by mu
 }
 
 // connect creates the client with that number, or replaces it.
-func (r *run) connect(ctx context.Context, number int) error {
-	ctx, cancel := context.WithCancel(ctx)
-	locker, err := r.Connect(ctx, number)
-	if err != nil {
-		cancel()
+func (r *run) connect(ctx context.Context, number int) (err error) {
+	c := &client{run: r, number: number}
+	c.ctx, c.cancel = context.WithCancel(ctx)
+	if c.locker, err = r.Connect(c.ctx, number); err != nil {
 		return fmt.Errorf("connecting client %d: %w", number, err)
 	}
-	r.clients[number-1].Store(&client{run: r, number: number, locker: locker, ctx: ctx, close: sync.OnceFunc(func() {
-		cancel()
-		_ = locker.Close() // errors are expected after faults
-	})})
+	c.close = sync.OnceFunc(func() { _ = c.locker.Close() }) // errors are expected after faults
+	c.command, _ = c.locker.(*Command)
+	r.clients[number-1].Store(c)
 	return nil
 }
 
@@ -58,7 +60,7 @@ func (c *client) work() {
 		if c.waitWhilePaused(); c.over.Load() {
 			return
 		}
-		if h := c.acquire(dice.ForText("wait").Chance(0.5)); h != nil {
+		if h := c.acquire(dice.ForText("wait").Chance(0.5), c.Recovery); h != nil {
 			h.use(dice.ForText("hold").In(traffic.Hold.Ends()), dice.ForText("extend").Chance(0.25))
 		}
 	}
@@ -66,13 +68,13 @@ func (c *client) work() {
 
 // acquire makes one call, which waits for the lock if wait is set and the locker can. It returns
 // nil if the call fails.
-func (c *client) acquire(wait bool) *hold {
+func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	acquire := c.locker.TryAcquire
 	waiter, canWait := c.locker.(driver.Waiter)
 	if wait = wait && canWait; wait {
 		acquire = waiter.Acquire
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.Recovery)
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	call := c.Log.NextCall()
 	c.record(history.Event{Kind: history.Begin, Call: call, TTL: c.ttl, Try: !wait})
@@ -97,46 +99,51 @@ func describe(err error) string { return words.Shortened(err.Error(), 200) }
 
 // record adds an event about the client's lock to the history.
 func (c *client) record(e history.Event) {
+	e.Client, e.Name = c.number, plan.NameOf(1)
+	c.unlessCrashed(func() { c.Log.Add(e) })
+}
+
+// unlessCrashed calls f, and delays a crash until f returns.
+func (c *client) unlessCrashed(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.crashed {
-		e.Client, e.Name = c.number, plan.NameOf(1)
-		c.Log.Add(e)
+		f()
 	}
 }
 
 // crash ends the client without releasing its lock.
 func (c *client) crash() {
-	c.mu.Lock()
-	c.crashed = true
-	c.Log.Add(history.Event{Kind: history.Crash, Client: c.number})
-	c.mu.Unlock()
-	c.close()
+	c.unlessCrashed(func() {
+		c.crashed = true
+		c.Log.Add(history.Event{Kind: history.Crash, Client: c.number})
+		c.cancel()
+	})
 }
 
 // pause stops the client until resume is called. A command is stopped with a signal. A library
 // keeps running, but the client stops before its next acquisition or write.
 func (c *client) pause() (resume func()) {
-	resumed := make(chan struct{})
 	c.mu.Lock()
-	c.resumed = resumed
-	c.mu.Unlock()
-	c.Log.Add(history.Event{Kind: history.Stall, Client: c.number})
-	command, isCommand := c.locker.(*Command)
-	if isCommand {
-		c.signal(command, plan.PauseClient)
+	defer c.mu.Unlock()
+	if c.pauses++; c.pauses == 1 {
+		c.resumed = make(chan struct{})
+		c.Log.Add(history.Event{Kind: history.Stall, Client: c.number})
+	}
+	if c.command != nil {
+		c.signal(plan.PauseClient)
 	}
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		close(resumed)
-		if c.resumed != resumed {
-			return // a later pause has taken over
+		if c.pauses--; c.pauses > 0 {
+			return
 		}
+		close(c.resumed)
 		c.resumed = nil
 		c.Log.Add(history.Event{Kind: history.Wake, Client: c.number})
-		if isCommand {
-			command.signal(sigContinue)
+		if c.command != nil {
+			c.command.signal(sigContinue)
 		}
 	}
 }
@@ -156,8 +163,8 @@ func (c *client) waitWhilePaused() {
 }
 
 // signal applies a client fault to the command, if it is running.
-func (c *client) signal(command *Command, fault string) {
-	if command.signal(faultSignals[fault]) {
-		c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: fault, Text: "its process group was signalled"})
+func (c *client) signal(fault string) {
+	if c.command.signal(faultSignals[fault]) {
+		c.Log.Add(history.Event{Kind: history.Seen, Client: c.number, Fault: fault, Text: "its processes were signalled"})
 	}
 }

@@ -31,10 +31,10 @@ type Command struct {
 
 	running sync.WaitGroup // counts the attempts whose processes have not ended
 
-	mu     sync.Mutex
-	group  *group        // of the current attempt, or nil; guarded by mu
-	closed bool          // guarded by mu
-	stderr limitedBuffer // guarded by mu
+	mu      sync.Mutex
+	current *session      // of the latest attempt, or nil; guarded by mu
+	closed  bool          // guarded by mu
+	stderr  limitedBuffer // guarded by mu
 }
 
 // TryAcquire starts the command, and returns when the probe has connected or the command has
@@ -64,7 +64,7 @@ func (c *Command) TryAcquire(ctx context.Context, name string, ttl time.Duration
 	return nil, j.failure()
 }
 
-// start starts the command in a new process group, which is killed when the command exits.
+// start starts the command in a new session, which is killed when the command exits.
 func (c *Command) start(j *job, name, addr string) error {
 	program, err := os.Executable()
 	if err != nil {
@@ -82,16 +82,15 @@ func (c *Command) start(j *job, name, addr string) error {
 	if c.closed {
 		return net.ErrClosed
 	}
-	g, err := startInGroup(j.cmd)
-	if err != nil {
+	if j.session, err = startInSession(j.cmd); err != nil {
 		return err
 	}
 	ended, end := context.WithCancel(context.Background())
-	c.group, j.ended, j.kill = g, ended, func() { g.signal(syscall.SIGKILL) }
+	c.current, j.ended = j.session, ended
 	c.running.Go(func() {
 		defer end()
 		j.err = j.cmd.Wait()
-		g.end()
+		j.session.end()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		_, _ = c.stderr.Write(j.stderr)
@@ -103,7 +102,7 @@ func (c *Command) start(j *job, name, addr string) error {
 func (c *Command) signal(s syscall.Signal) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.group != nil && c.group.signal(s)
+	return c.current != nil && c.current.signal(s)
 }
 
 // Close kills the current attempt and waits for its processes.
@@ -116,28 +115,20 @@ func (c *Command) Close() error {
 	return nil
 }
 
-// appendStderr appends what the attempts have written to standard error, under a heading.
-func (c *Command) appendStderr(b []byte, heading string) []byte {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.stderr) == 0 {
-		return b
-	}
-	return fmt.Appendf(b, "== %s\n%s\n", heading, bytes.TrimSpace(c.stderr))
-}
-
 // A job is one run of a command. It is a [driver.Lock] once its probe has connected.
 type job struct {
-	ttl   time.Duration
-	cmd   *exec.Cmd
-	kill  func()
-	probe net.Conn
-	fence int64
+	ttl     time.Duration
+	cmd     *exec.Cmd
+	session *session
+	probe   net.Conn
+	fence   int64
 
 	ended  context.Context // done when the processes have ended; stderr and err may then be read
 	stderr limitedBuffer
 	err    error
 }
+
+func (j *job) kill() { j.session.signal(syscall.SIGKILL) }
 
 // failure explains why a command that has exited did not run the probe.
 func (j *job) failure() error {
@@ -152,22 +143,17 @@ func (j *job) failure() error {
 	return errors.New(state)
 }
 
-// answers reports whether the probe is still running. It blocks while the probe is stopped.
-func (j *job) answers() bool {
-	b := []byte{0}
-	_, err := j.probe.Write(b)
-	if err == nil {
-		_, err = j.probe.Read(b)
-	}
-	return err == nil
-}
-
-// Remaining returns the TTL while the probe runs, because a wrapper claims no validity.
+// Remaining returns the TTL if the probe answers, because a wrapper claims no validity. It blocks
+// while the probe is stopped.
 func (j *job) Remaining() time.Duration {
-	if j.answers() {
-		return j.ttl
+	b := []byte{0}
+	if _, err := j.probe.Write(b); err != nil {
+		return 0
 	}
-	return 0
+	if _, err := j.probe.Read(b); err != nil {
+		return 0
+	}
+	return j.ttl
 }
 
 // Fence returns the value of REDLOCK_FENCE in the probe's environment.

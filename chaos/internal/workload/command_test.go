@@ -4,10 +4,13 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -39,7 +42,7 @@ func TestACommandHoldsTheLockWhileItsJobRuns(t *testing.T) {
 	assert.EqualValues(t, 42, lock.(driver.Fencer).Fence())
 	require.NoError(t, lock.Release(t.Context()))
 	assert.Zero(t, lock.Remaining())
-	assert.Equal(t, "== client-1\nnodes job-1 1m0s 60000\nreleased\n", string(c.appendStderr(nil, "client-1")))
+	assert.Equal(t, "nodes job-1 1m0s 60000\nreleased\n", string(c.stderr))
 }
 
 func TestACommandThatDoesNotRunItsJobHasFailed(t *testing.T) {
@@ -63,13 +66,17 @@ func TestNoProcessOfACommandSurvives(t *testing.T) {
 		"the harness dies": func(c *Command, _ context.CancelFunc) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			_ = c.group.stdin.Close()
+			_ = c.current.stdin.Close()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fifo := filepath.Join(t.TempDir(), "fifo")
 			require.NoError(t, syscall.Mkfifo(fifo, 0o600))
-			c := script(t, fmt.Sprintf("sleep 3600 >%s & wait", fifo))
+			wrapper := ""
+			if runtime.GOOS == "linux" && name != "the harness dies" { // which would need pkill
+				wrapper = "timeout 3600" // starts its own process group
+			}
+			c := script(t, fmt.Sprintf("%s sh -c 'sleep 3600 >%s' & wait", wrapper, fifo))
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			failed := make(chan error)
@@ -93,15 +100,18 @@ func commandClients(t *testing.T) (r *run, one, other *client) {
 	start := time.Now()
 	log := history.NewRecorder(func() time.Duration { return time.Since(start) })
 	r = &run{Config: Config{Setup: cluster.Setup{Plan: &plan.Plan{}, Log: log}, Recovery: time.Hour}, ttl: time.Hour}
-	return r, &client{run: r, number: 1, locker: script(t, `"$@"`), ctx: t.Context()}, &client{run: r, number: 2, locker: script(t, `"$@"`), ctx: t.Context()}
+	r.clients = make([]atomic.Pointer[client], 2)
+	r.Connect = func(context.Context, int) (driver.Locker, error) { return script(t, `"$@"`), nil }
+	require.NoError(t, errors.Join(r.connect(t.Context(), 1), r.connect(t.Context(), 2)))
+	return r, r.clients[0].Load(), r.clients[1].Load()
 }
 
 func TestAJobThatContinuesAfterAPauseOverlapsTheNextJob(t *testing.T) {
 	r, one, other := commandClients(t)
-	first := one.acquire(false)
+	first := one.acquire(false, time.Hour)
 	resume := one.pause()
 	r.workers.Go(func() { first.use(0, false) })
-	other.acquire(false).use(0, false)
+	other.acquire(false, time.Hour).use(0, false)
 	resume()
 	r.workers.Wait()
 	assert.Equal(t, 1, check.Overlaps(&history.History{Events: r.Log.Events()}).Count)
@@ -109,10 +119,10 @@ func TestAJobThatContinuesAfterAPauseOverlapsTheNextJob(t *testing.T) {
 
 func TestAKilledJobDoesNotOverlapTheNextJob(t *testing.T) {
 	r, one, other := commandClients(t)
-	first := one.acquire(false)
-	one.signal(one.locker.(*Command), plan.CrashClient)
-	<-first.lock.(*job).ended.Done()
-	other.acquire(false).use(0, false)
+	first := one.acquire(false, time.Hour)
+	one.signal(plan.CrashClient)
+	<-first.job.ended.Done()
+	other.acquire(false, time.Hour).use(0, false)
 	first.use(time.Hour, false) // the harness notices the crash only now
 	h := &history.History{Events: r.Log.Events()}
 	assert.Len(t, h.Intervals().Beliefs, 2)

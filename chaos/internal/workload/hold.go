@@ -12,26 +12,30 @@ import (
 )
 
 // A hold is a lock that a client has acquired.
+//
+// A library's hold lasts for the validity that the library claims. A command claims none, so its
+// hold ends when the last request that its job answered was sent. The job was therefore running for
+// the whole hold, even if it was killed or its answers were delayed.
 type hold struct {
 	*client
 	lock  driver.Lock
+	job   *job          // the lock, if it is a command's
 	event history.Event // has the fields that all events of the hold share
-	since time.Duration // no later than its first Holds event
-	lost  bool
+
+	since     time.Duration
+	confirmed time.Duration // the start of the last successful check
+	lost      bool
 }
 
-// granted records a grant, except that watch records a command's grant later. A lock that has no
-// validity left is not a grant: granted releases it and returns nil.
+// granted starts a hold. A lock that has no validity left is not a grant: granted releases it and
+// returns nil.
 func (c *client) granted(lock driver.Lock, call int) *hold {
 	h := &hold{client: c, lock: lock, since: c.Log.Now()}
 	h.event = history.Event{Client: c.number, Name: plan.NameOf(1), Call: call, Token: strconv.Itoa(call)}
 	if fencer, ok := lock.(driver.Fencer); ok {
 		h.event.Fence = fencer.Fence()
 	}
-	if _, isJob := lock.(*job); isJob {
-		return h
-	}
-	if lock.Remaining() <= 0 {
+	if h.job, _ = lock.(*job); h.job == nil && lock.Remaining() <= 0 {
 		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: "the lock was granted with no validity left"})
 		h.release()
 		return nil
@@ -46,20 +50,22 @@ func (h *hold) eventOf(kind history.Kind) history.Event {
 	return e
 }
 
-// check records until when the library claims that the lock is valid, and reports whether it still
-// is. It reads the clock first, so a stall can only shorten the recorded hold.
+// check reports whether the lock is still valid, and records a library's claim. It reads the clock
+// first, so a stall can only shorten the recorded hold.
 func (h *hold) check() (valid bool) {
-	if h.lost {
-		return false
+	asked := h.Log.Now()
+	left := min(max(h.lock.Remaining(), 0), 365*24*time.Hour) // a driver may report "forever" as the largest duration
+	if left > 0 {
+		h.confirmed = asked
 	}
-	e := h.eventOf(history.Holds)
-	e.Until = h.Log.Now()
-	left := h.lock.Remaining()
-	e.Until += min(max(left, 0), 365*24*time.Hour) // a driver may report "forever" as the largest duration
-	h.record(e)
-	if h.lost = left <= 0; h.lost {
-		h.record(h.eventOf(history.Lost))
+	if h.job == nil && (left > 0 || !h.lost) {
+		e := h.eventOf(history.Holds)
+		e.Until = asked + left
+		if h.record(e); left == 0 {
+			h.record(h.eventOf(history.Lost))
+		}
 	}
+	h.lost = left == 0
 	return !h.lost
 }
 
@@ -67,8 +73,8 @@ func (h *hold) check() (valid bool) {
 func (h *hold) use(length time.Duration, extendEarly bool) {
 	h.lastGrant.Store(int64(h.since))
 	h.halfTime.Store(int64(h.since + length/2))
-	if job, ok := h.lock.(*job); ok {
-		h.watch(job, h.since+length)
+	if h.job != nil {
+		h.watch(h.since + length)
 	} else {
 		h.update(h.since+length, extendEarly)
 	}
@@ -78,22 +84,18 @@ func (h *hold) use(length time.Duration, extendEarly bool) {
 
 // update reads and writes the store until the given time. Like a careful program, it checks the
 // lock before each write. A pause takes effect after that check, where no lock can protect the write.
-func (h *hold) update(end time.Duration, extend bool) {
-	extender, canExtend := h.lock.(driver.Extender)
-	for h.check() {
-		version := h.store.Access(h.eventOf(history.Read)).Version
+func (h *hold) update(end time.Duration, extendEarly bool) {
+	for !h.lost {
+		write := h.eventOf(history.Write)
+		h.unlessCrashed(func() { write.Based = h.store.Access(h.eventOf(history.Read)).Version })
 		if inject.Sleep(h.ctx, min(end-h.Log.Now(), h.ttl/4)) != nil || !h.check() {
 			return
 		}
-		if h.waitWhilePaused(); h.ctx.Err() != nil {
-			return
-		}
-		write := h.eventOf(history.Write)
-		write.Based = version
-		h.store.Access(write)
-		if canExtend && (extend || h.lock.Remaining() < h.ttl/2) {
-			h.call(history.Extended, func(ctx context.Context) error { return extender.Extend(ctx, h.ttl) })
-			extend = false
+		h.waitWhilePaused()
+		h.unlessCrashed(func() { h.store.Access(write) })
+		if h.check() && (extendEarly || h.lock.Remaining() < h.ttl/2) {
+			h.extend()
+			extendEarly = false
 		}
 		if h.Log.Now() >= end || h.over.Load() {
 			return
@@ -101,42 +103,61 @@ func (h *hold) update(end time.Duration, extend bool) {
 	}
 }
 
-// watch keeps a command's job running until end, and throughout a pause. The recorded hold
-// ends when the last answered request was sent. The job was therefore running for the whole hold,
-// even if it was killed or its answers were delayed.
-func (h *hold) watch(job *job, end time.Duration) {
-	holds, release := h.eventOf(history.Holds), h.eventOf(history.Release)
-	holds.At, holds.Until = h.since, h.since
-	for last := false; !last && inject.Sleep(h.ctx, poll) == nil; {
+// watch keeps a command's job running until the given time, and throughout a pause.
+func (h *hold) watch(end time.Duration) {
+	for last := h.lost; !last && inject.Sleep(h.ctx, poll) == nil; {
 		last = h.paused() == nil && (h.Log.Now() >= end || h.over.Load())
-		asked := h.Log.Now()
-		if !job.answers() {
-			release.Kind = history.Lost
-			break
-		}
-		holds.Until = asked
+		last = !h.check() || last
 	}
-	release.At = holds.Until
-	h.Log.Put(holds)
-	h.Log.Put(release)
+}
+
+// extend extends the lock if the library can. A library that fails may give the lock up at any
+// time during the call, so the hold then ends where the call began.
+func (h *hold) extend() {
+	extender, ok := h.lock.(driver.Extender)
+	if !ok || h.ctx.Err() != nil {
+		return
+	}
+	lost := h.eventOf(history.Lost)
+	lost.At = h.Log.Now()
+	err := h.call(history.Extended, func(ctx context.Context) error { return extender.Extend(ctx, h.ttl) })
+	if err != nil && !h.lost && h.lock.Remaining() <= 0 {
+		h.lost = true
+		h.Log.Put(lost)
+	}
+	h.check()
 }
 
 // release releases the lock even if it has expired, as a deferred call in a program would.
 func (h *hold) release() {
-	if h.ctx.Err() == nil {
-		h.record(h.eventOf(history.Release))
-		h.call(history.Released, h.lock.Release)
+	if h.ctx.Err() != nil {
+		return
 	}
+	end := h.eventOf(history.Release)
+	if h.job == nil {
+		h.record(end)
+	} else {
+		holds := h.eventOf(history.Holds)
+		holds.At, holds.Until = h.since, max(h.since, h.confirmed)
+		if end.At = holds.Until; h.lost {
+			end.Kind = history.Lost
+		}
+		h.Log.Put(holds)
+		h.Log.Put(end)
+	}
+	_ = h.call(history.Released, h.lock.Release) // errors are expected during faults
 }
 
 // call calls the driver with a timeout, and records the result.
-func (h *hold) call(kind history.Kind, f func(context.Context) error) {
+func (h *hold) call(kind history.Kind, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(h.ctx, h.Recovery)
 	defer cancel()
 	e := h.eventOf(kind)
 	e.Called = h.Log.Now()
-	if err := f(ctx); err != nil {
+	err := f(ctx)
+	if err != nil {
 		e.Class, e.Text = errorClass, describe(err)
 	}
 	h.record(e)
+	return err
 }

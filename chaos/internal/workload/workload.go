@@ -3,13 +3,15 @@
 package workload
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
@@ -46,33 +48,44 @@ type run struct {
 
 	clients   []atomic.Pointer[client] // by number - 1; a crash replaces the client
 	replace   chan struct{}            // full while a client is being replaced
+	expiry    check.Outcome
 	workers   sync.WaitGroup
 	lastGrant atomic.Int64 // as a time of the log
 	over      atomic.Bool  // workers finish their current attempt and return
 }
 
+// A Result has what the history of a run does not show.
+type Result struct {
+	Stderr []byte        // of the clients that are commands
+	Expiry check.Outcome // without a name
+}
+
 // Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
-// and lets one lock expire. It returns the standard error of the clients that are commands.
-func Run(ctx context.Context, config Config) (stderr []byte, err error) {
+// and lets one lock expire.
+func Run(ctx context.Context, config Config) (Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &run{
 		Config: config, ttl: config.Plan.MaxTTL(), store: resource.NewStore(config.Log), fail: cancel,
 		clients: make([]atomic.Pointer[client], config.Plan.Clients), replace: make(chan struct{}, 1),
+		expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"},
 	}
-	err = r.run(ctx)
+	err := r.run(ctx)
 	cancel(err)
 	for i := range r.clients {
 		if c := r.clients[i].Load(); c != nil {
-			c.close()
-			if command, ok := c.locker.(*Command); ok {
-				stderr = command.appendStderr(stderr, history.Owner(c.number))
-			}
+			r.workers.Go(c.close)
 		}
 	}
-	if !errors.Is(err, errHung) {
-		err = errors.Join(err, r.wait(context.WithoutCancel(ctx), 0))
+	if err := cmp.Or(r.wait(context.WithoutCancel(ctx), 0), err); err != nil {
+		return Result{}, err
 	}
-	return stderr, err
+	result := Result{Expiry: r.expiry}
+	for i := range r.clients {
+		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
+			result.Stderr = fmt.Appendf(result.Stderr, "== %s\n%s\n", history.Owner(c.number), bytes.TrimSpace(c.command.stderr))
+		}
+	}
+	return result, nil
 }
 
 func (r *run) run(ctx context.Context) error {
@@ -95,45 +108,17 @@ func (r *run) run(ctx context.Context) error {
 	healed := r.Log.Now()
 	recovered := r.until(ctx, r.Recovery, func() bool { return time.Duration(r.lastGrant.Load()) > healed })
 	r.over.Store(true)
-	if err := r.wait(ctx, 2*r.Recovery); err != nil { // one acquisition and one release
+	if err := r.wait(ctx, 3*r.Recovery); err != nil { // an acquisition, an extension and a release
 		return err
 	}
-	if _, isCommand := r.clients[0].Load().locker.(*Command); recovered && !isCommand {
-		r.workers.Go(func() { r.expire(ctx) })
-		if err := r.wait(ctx, 2*r.ttl+7*r.Recovery); err != nil { // its limits, and a timeout for each call
+	if recovered {
+		r.workers.Go(func() { r.expiry.Status, r.expiry.Detail = r.expire(ctx) })
+		if err := r.wait(ctx, 12*(r.ttl+r.Recovery)); err != nil { // more than all its waits and timeouts
 			return err
 		}
 	}
 	r.Log.Add(history.Event{Kind: history.Calm})
 	return context.Cause(ctx)
-}
-
-// expire tests the end of a lock, which short holds never reach. One client keeps its lock until a
-// second client acquires it, which exposes an overstated validity. The first client then releases
-// its expired lock and tries again, which exposes a release that deletes another holder's key.
-func (r *run) expire(ctx context.Context) {
-	one, other := r.clients[0].Load(), r.clients[1].Load()
-	var first, second *hold
-	try := func(c *client) *hold {
-		h := c.acquire(false)
-		_ = inject.Sleep(ctx, r.ttl/100) // paces the attempts, and gives a hold a length
-		return h
-	}
-	if !r.until(ctx, r.Recovery, func() bool { first = try(one); return first != nil }) {
-		return
-	}
-	r.until(ctx, 2*r.ttl, func() bool { // a library may extend its locks by itself
-		first.check()
-		second = try(other)
-		return second != nil
-	})
-	first.release()
-	if second != nil {
-		if third := try(one); third != nil {
-			third.release()
-		}
-		second.release()
-	}
 }
 
 // until polls done until it reports true, the limit passes or ctx ends.
@@ -190,11 +175,12 @@ func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), 
 	if s.Fault == plan.PauseClient {
 		return c.pause(), nil
 	}
-	if command, ok := c.locker.(*Command); ok {
-		c.signal(command, s.Fault)
+	if c.command != nil {
+		c.signal(s.Fault)
 		return func() {}, nil
 	}
 	c.crash()
+	r.workers.Go(c.close)
 	if err := r.connect(ctx, target); err != nil {
 		return nil, err
 	}

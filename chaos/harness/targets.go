@@ -1,0 +1,61 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorumlock/redlock/chaos/testbed/chance"
+)
+
+// targets chooses the nodes or clients for one repetition of a fault.
+type targets struct {
+	dice chance.Dice
+	turn int   // the number of earlier repetitions
+	busy []int // nodes that have another fault of their server
+}
+
+// choose returns the numbers, from 1 to n, that a value of [Fault.Nodes] selects.
+func (t targets) choose(selector string, n int) (chosen []int, err error) {
+	var free []int
+	for i := 1; i <= n; i++ {
+		if !slices.Contains(t.busy, i) {
+			free = append(free, i)
+		}
+	}
+	if count, ok := map[string]int{"one": 1, "minority": (n - 1) / 2, "majority": n/2 + 1, "all": n}[selector]; ok {
+		return t.sample(free, count)
+	}
+	if selector == "rolling" {
+		selector = strconv.Itoa(t.turn%n + 1)
+	}
+	for item := range strings.SplitSeq(selector, ",") {
+		target, err := strconv.Atoi(strings.TrimSpace(item))
+		if err != nil || target < 1 || target > n || slices.Contains(chosen, target) {
+			return nil, fmt.Errorf("got %q, want distinct numbers from 1 to %d, or one, minority, majority, all or rolling", selector, n)
+		}
+		if !slices.Contains(free, target) {
+			return nil, fmt.Errorf("node %d has another server fault at that time", target)
+		}
+		chosen = append(chosen, target)
+	}
+	return chosen, nil
+}
+
+// sample returns count of the candidates. Every subset is equally likely.
+func (t targets) sample(candidates []int, count int) (chosen []int, err error) {
+	switch {
+	case count == 0:
+		return nil, errors.New("a minority needs a total of at least three")
+	case count > len(candidates):
+		return nil, errors.New("too many nodes have another server fault at that time")
+	}
+	for i, candidate := range candidates {
+		if t.dice.For(uint64(i)).Int(len(candidates)-i) < count-len(chosen) {
+			chosen = append(chosen, candidate)
+		}
+	}
+	return chosen, nil
+}

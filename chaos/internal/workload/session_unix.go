@@ -1,0 +1,91 @@
+//go:build unix
+
+package workload
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strconv"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+const sigContinue = syscall.SIGCONT
+
+var faultSignals = map[string]syscall.Signal{
+	plan.CrashClient: syscall.SIGKILL,
+	plan.CloseClient: syscall.SIGTERM,
+	plan.PauseClient: syscall.SIGSTOP,
+}
+
+// watchdogScript kills a session when its standard input closes, so that no command survives the
+// harness, however the harness ends.
+const watchdogScript = `read -r id || exit; read -r _; kill -s KILL -- "-$id"; pkill -KILL -s "$id"`
+
+// A session has the processes of one run of a command. A process group would not do, because
+// wrappers such as timeout start their own.
+type session struct {
+	watchdog *exec.Cmd
+	stdin    io.WriteCloser // of the watchdog
+
+	mu sync.Mutex
+	id int // 0 when the session has ended; guarded by mu
+}
+
+func startInSession(cmd *exec.Cmd) (_ *session, err error) {
+	s := &session{watchdog: exec.Command("sh", "-c", watchdogScript)}
+	s.watchdog.SysProcAttr, cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}, &syscall.SysProcAttr{Setsid: true}
+	if s.stdin, err = s.watchdog.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if err := s.watchdog.Start(); err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		s.end()
+		return nil, err
+	}
+	s.id = cmd.Process.Pid
+	_, _ = fmt.Fprintln(s.stdin, s.id) // the run does not depend on the watchdog
+	return s, nil
+}
+
+// signal sends a signal to the session's process groups, and reports whether it has any. Without
+// /proc, it finds only the first group.
+func (s *session) signal(sig syscall.Signal) (sent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.id == 0 {
+		return false
+	}
+	groups := map[int]bool{s.id: true}
+	processes, _ := os.ReadDir("/proc")
+	for _, p := range processes {
+		pid, _ := strconv.Atoi(p.Name())
+		if id, _ := unix.Getsid(pid); pid != 0 && id == s.id {
+			if group, err := unix.Getpgid(pid); err == nil {
+				groups[group] = true
+			}
+		}
+	}
+	for group := range groups {
+		sent = unix.Kill(-group, sig) == nil || sent
+	}
+	return sent
+}
+
+// end kills the processes that are left, and the watchdog.
+func (s *session) end() {
+	s.signal(syscall.SIGKILL)
+	s.mu.Lock()
+	s.id = 0
+	s.mu.Unlock()
+	_ = s.watchdog.Process.Kill()
+	_ = s.watchdog.Wait()
+}
