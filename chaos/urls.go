@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -16,10 +17,13 @@ const keyPrefix = "redlock-chaos:"
 // urlsEnv is an alternative to -urls, because other users of the machine can see a command line.
 const urlsEnv = "REDLOCK_CHAOS_URLS"
 
+// nodesEnv holds the nodes of the redlock command. It is used if urlsEnv is empty.
+const nodesEnv = "REDLOCK_NODES"
+
 // own sets the URLs of user-supplied servers, the number of nodes and this run's key prefix.
 func (s *settings) own(urls []string) {
 	if len(urls) == 0 && s.backend == "urls" {
-		urls = split(os.Getenv(urlsEnv))
+		urls = split(cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv)))
 	}
 	s.urls, s.prefix = urls, keyPrefix+strings.ToLower(rand.Text()[:8])+":"
 	if len(urls) > 0 && !s.chosen["nodes"] {
@@ -29,6 +33,18 @@ func (s *settings) own(urls []string) {
 
 // announce prints what the run will do to user-supplied servers.
 func (s *settings) announce() error {
+	if err := s.announceServers(); err != nil {
+		return err
+	}
+	s.announceTraffic()
+	if s.yes {
+		fmt.Fprintln(s.out)
+	}
+	return nil
+}
+
+// announceServers lists the servers and describes the faults. Its text is true for any lock.
+func (s *settings) announceServers() error {
 	masters, err := cluster.Masters(s.urls)
 	if err != nil {
 		return err
@@ -37,22 +53,30 @@ func (s *settings) announce() error {
 	for i, m := range masters {
 		fmt.Fprintf(s.out, "  node %d  %v\n", i+1, m)
 	}
-	fmt.Fprintf(s.out, `
-Its clients acquire, extend and release locks for about a minute, at up to a few hundred commands
-per second, and inspect their keys at the end.
-  keys      only keys with the prefix %[1]s; each expires within 2 s
-            (10 s during the initial connection test)
-  commands  SET NX PX, GET, PTTL, HELLO, AUTH, SELECT, and two scripts (SCRIPT LOAD, EVALSHA or
-            EVAL) that call GET, PTTL, PEXPIRE and DEL; the scripts stay in the script cache
-  faults    client side only: a local proxy drops, delays, duplicates and forges messages and
-            closes connections; clients crash, pause and have skewed clocks
-It does not change settings, access other keys, or stop or slow down a server.
-Its Redis user needs only these permissions:
-  ACL SETUSER chaos on >PASSWORD ~%[2]s* resetchannels -@all
-  ACL SETUSER chaos +hello +select +set +get +del +pttl +pexpire +evalsha +eval +script|load
-`, s.prefix, keyPrefix)
-	if s.yes {
-		fmt.Fprintln(s.out)
-	}
+	fmt.Fprint(s.out, `
+Faults are injected only on the client side: a local proxy drops, delays, duplicates and forges
+messages and closes connections, and clients crash, pause and have skewed clocks. No server is
+stopped or reconfigured.
+`)
 	return nil
+}
+
+// announceTraffic describes what redlock clients without fencing send, whatever the plan.
+func (s *settings) announceTraffic() {
+	fmt.Fprintf(s.out, `
+The clients acquire, extend and release locks. The plan sets the duration, the load and the TTLs.
+  keys      only keys with the prefix %[1]s
+            a string for each lock, which expires within its TTL (10 s in the connection test)
+            a sorted set for each lock with waiters, which expires within 60 s
+  channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
+  commands  HELLO, AUTH, SELECT, PING, SET, GET, PTTL, SUBSCRIBE, SCRIPT LOAD, EVALSHA, EVAL,
+            and INFO SERVER if the plan has a restart guard
+  scripts   call GET, SET, DEL, PTTL, PEXPIRE, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
+            PUBSUB NUMSUB, and stay in the script cache
+The Redis user needs only these permissions:
+  ACL SETUSER chaos on >PASSWORD ~%[2]s* resetchannels &redlock:wake:* -@all
+  ACL SETUSER chaos +hello +select +ping +info|server +script|load +evalsha +eval
+  ACL SETUSER chaos +set +get +del +pttl +pexpire
+  ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
+`, s.prefix, keyPrefix)
 }

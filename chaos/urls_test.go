@@ -2,25 +2,23 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"io"
-	"math/big"
+	"maps"
 	"net"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
@@ -28,23 +26,26 @@ import (
 
 const secret = "s3cret"
 
-// ownMasters returns URLs of five servers with other users' keys, in database 2, for a
-// user with the rights that the run says are enough. The last one is reached by
-// TLS.
-func ownMasters(t *testing.T) (servers []*process.Server, urls []string) {
+// ownMasters starts n servers that have another user's key in database 2, and returns URLs for a
+// user with exactly the printed ACL. The last URL uses TLS.
+func ownMasters(t *testing.T, n int) (servers []*process.Server, urls []string) {
 	t.Helper()
-	servers = process.Nodes(t, 5, process.Config{})
+	authority, err := process.NewAuthority(t.TempDir())
+	require.NoError(t, err)
+	servers = append(process.Nodes(t, n-1, process.Config{}), process.Nodes(t, 1, process.Config{TLS: authority})...)
+	var out strings.Builder
+	(&settings{out: &out}).announceTraffic()
 	for i, s := range servers {
-		_, err := s.Do(strings.Fields("ACL SETUSER chaos on >" + secret +
-			" ~redlock-chaos:* resetchannels -@all +hello +select +set +get +del +pttl +pexpire +evalsha +eval +script|load")...)
-		require.NoError(t, err)
-		if i < len(servers)-1 {
+		for _, line := range regexp.MustCompile(`ACL SETUSER .*`).FindAllString(out.String(), -1) {
+			_, err := s.Do(strings.Fields(strings.Replace(line, "PASSWORD", secret, 1))...)
+			require.NoError(t, err)
+		}
+		if i < n-1 {
 			urls = append(urls, fmt.Sprintf("redis://chaos:%s@%s/2", secret, s.Addr()))
 		} else {
-			urls = append(urls, fmt.Sprintf("rediss://chaos:%s@%s/2?skip_verify=true", secret, behindTLS(t, s.Addr())))
+			urls = append(urls, fmt.Sprintf("rediss://chaos:%s@%s/2?skip_verify=true", secret, s.SecureAddr()))
 		}
-		_, err = master(t, s).Set(context.Background(), "job-1", "another user's", 0).Result()
-		require.NoError(t, err)
+		require.NoError(t, master(t, s).Set(t.Context(), "job-1", "another user's", 0).Err())
 	}
 	return servers, urls
 }
@@ -56,60 +57,209 @@ func master(t *testing.T, s *process.Server) *redis.Client {
 	return client
 }
 
-// behindTLS forwards from a TLS listener to addr.
-func behindTLS(t *testing.T, addr string) string {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	require.NoError(t, err)
-	about := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
-	cert, err := x509.CreateCertificate(rand.Reader, about, about, &key.PublicKey, key)
-	require.NoError(t, err)
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: key}}})
-	require.NoError(t, err)
-	var work sync.WaitGroup
-	t.Cleanup(func() { l.Close(); work.Wait() })
-	work.Go(func() {
-		for {
-			near, err := l.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", addr)
-			if err != nil {
-				near.Close()
-				continue
-			}
-			work.Go(func() { _, _ = io.Copy(far, near); far.Close() })
-			work.Go(func() { _, _ = io.Copy(near, far); near.Close() })
-		}
-	})
-	return l.Addr().String()
+// A consent is the parsed text of announceTraffic. Commands are spelled as in an ACL.
+type consent struct {
+	prefix, channels         string
+	testTTL, queueTTL        time.Duration
+	direct, scripted, grants []string
 }
 
-// What users want to know before they run this on their masters: by the masters' own
-// record only keys with the run's prefix are touched, and nothing is left.
-func TestOnUserSuppliedMastersOnlyKeysWithThePrefixAreTouched(t *testing.T) {
+func parseConsent(t *testing.T, out string) consent {
+	t.Helper()
+	find := func(pattern string) string {
+		match := regexp.MustCompile(`(?s)` + pattern).FindStringSubmatch(out)
+		require.NotNil(t, match, "%s in %s", pattern, out)
+		return match[1]
+	}
+	seconds := func(pattern string) time.Duration {
+		d, err := time.ParseDuration(find(pattern) + "s")
+		require.NoError(t, err)
+		return d
+	}
+	commands := func(text string) (names []string) {
+		for _, name := range regexp.MustCompile(`[A-Z]+( [A-Z]+)?`).FindAllString(text, -1) {
+			names = append(names, strings.ToLower(strings.ReplaceAll(name, " ", "|")))
+		}
+		return names
+	}
+	c := consent{
+		prefix: find(`keys with the prefix (redlock-chaos:\w+:)\n`), channels: find(`channels with the prefix (\S+)`),
+		testTTL: seconds(`\((\d+) s in the connection test`), queueTTL: seconds(`waiters, which expires within (\d+) s`),
+		direct: commands(find(`\n  commands (.*)\n  scripts`)), scripted: commands(find(`\n  scripts (.*script cache)`)),
+	}
+	for _, match := range regexp.MustCompile(` \+([a-z|]+)`).FindAllStringSubmatch(out, -1) {
+		c.grants = append(c.grants, match[1])
+	}
+	return c
+}
+
+// usage counts the commands that a server executed, by ACL name.
+type usage struct{ direct, scripted map[string]int }
+
+// requireAsAnnounced monitors the servers during run, which returns the command's output and takes
+// locks for at most maxTTL. It checks every command against the output, and requires that no
+// command was denied and that every remaining key expires.
+func requireAsAnnounced(t *testing.T, servers []*process.Server, maxTTL time.Duration, run func([]*process.Monitor) string) (all []usage) {
+	t.Helper()
+	var monitors []*process.Monitor
+	for _, s := range servers {
+		m, err := s.Monitor()
+		require.NoError(t, err)
+		defer m.Close()
+		monitors = append(monitors, m)
+	}
+	out := run(monitors)
+	require.NotContains(t, out, secret)
+	promised := parseConsent(t, out)
+	for i, m := range monitors {
+		commands, err := m.Commands()
+		require.NoError(t, err)
+		used := usage{map[string]int{}, map[string]int{}}
+		all = append(all, used)
+		for _, c := range commands {
+			name := aclName(c.Args)
+			if c.Client == "lua" {
+				require.Contains(t, promised.scripted, name)
+				used.scripted[name]++
+			} else {
+				require.Contains(t, promised.direct, name)
+				used.direct[name]++
+			}
+			promised.requireArguments(t, c, maxTTL)
+		}
+		require.Positive(t, used.direct["set"], "%v was used", servers[i])
+		client := master(t, servers[i])
+		denied, err := servers[i].Do("ACL", "LOG")
+		require.NoError(t, err)
+		require.Empty(t, denied)
+		require.Equal(t, "another user's", client.Get(t.Context(), "job-1").Val())
+		for _, key := range client.Keys(t.Context(), promised.prefix+"*").Val() {
+			ttl, err := client.PTTL(t.Context(), key).Result()
+			require.NoError(t, err)
+			require.NotEqual(t, time.Duration(-1), ttl, "%s does not expire", key)
+		}
+	}
+	return all
+}
+
+func aclName(args []string) string {
+	name := strings.ToLower(args[0])
+	if name == "script" || name == "pubsub" || name == "info" {
+		name += "|" + strings.ToLower(args[1])
+	}
+	return name
+}
+
+// requireArguments checks the database, key, channel and lifetime of a command.
+func (p *consent) requireArguments(t *testing.T, c process.Command, maxTTL time.Duration) {
+	t.Helper()
+	name, key := aclName(c.Args), ""
+	switch name {
+	case "hello", "auth", "select", "ping", "script|load", "info|server":
+		return
+	case "subscribe", "publish":
+		require.True(t, strings.HasPrefix(c.Args[1], p.channels), "%q", c.Args)
+		return
+	case "pubsub|numsub":
+		require.True(t, strings.HasPrefix(c.Args[2], p.channels), "%q", c.Args)
+		return
+	case "eval", "evalsha":
+		require.Equal(t, "1", c.Args[2], "the number of keys")
+		key = c.Args[3]
+	default:
+		key = c.Args[1]
+	}
+	require.True(t, strings.HasPrefix(key, p.prefix), "%q", c.Args)
+	require.Equal(t, 2, c.DB, "%q", c.Args)
+	if name != "set" && name != "pexpire" {
+		return
+	}
+	if name == "set" {
+		require.Equal(t, "px", strings.ToLower(c.Args[len(c.Args)-2]), "%q", c.Args)
+	}
+	ms, err := strconv.Atoi(c.Args[len(c.Args)-1])
+	require.NoError(t, err)
+	switch ttl := time.Duration(ms) * time.Millisecond; {
+	case strings.HasSuffix(key, " (waiting)"):
+		require.Equal(t, p.queueTTL, ttl, "%q", c.Args)
+	case key == p.prefix+"hello":
+		require.Equal(t, p.testTTL, ttl, "%q", c.Args)
+	default:
+		require.LessOrEqual(t, ttl, maxTTL, "%q", c.Args)
+	}
+}
+
+func TestTheConsentTextAndACLMatchTheTraffic(t *testing.T) {
 	process.Need(t)
 	t.Parallel()
-	servers, urls := ownMasters(t)
-	servers, urls = servers[2:], urls[2:]
-	requireOnlyPrefixTouched(t, servers, func() string {
-		return runSafely(t, []string{plan.CrashClient}, "-backend", "urls", "-yes", "-urls", strings.Join(urls, ","))
+	servers, urls := ownMasters(t, 3)
+	calm, _ := plan.Named("calm")
+	var out string
+	requireAsAnnounced(t, servers, slices.Max(calm.Make(1, 3).TTLs), func([]*process.Monitor) string {
+		out = runSafely(t, []string{plan.CrashClient}, "-backend", "urls", "-yes", "-urls", strings.Join(urls, ","))
+		return out
 	})
-	for _, s := range servers {
-		client := master(t, s)
-		require.Eventually(t, func() bool { return client.DBSize(t.Context()).Val() == 1 }, time.Minute, 10*time.Millisecond)
+	promised := parseConsent(t, out)
+	used := requireAsAnnounced(t, servers[:1], time.Hour, func(monitors []*process.Monitor) string {
+		useEveryCommand(t, monitors[0], urls[0], promised.prefix)
+		return out
+	})[0]
+
+	require.ElementsMatch(t, promised.scripted, slices.Collect(maps.Keys(used.scripted)))
+	for _, name := range promised.direct {
+		// A client sends AUTH if the server rejects HELLO, and PING after a few idle seconds.
+		if name != "auth" && name != "ping" {
+			require.Positive(t, used.direct[name], "%s is announced but not used", name)
+		}
 	}
+	listed := slices.Compact(slices.Sorted(slices.Values(slices.Concat(promised.direct, promised.scripted))))
+	require.ElementsMatch(t, listed, append(promised.grants, "auth"), "AUTH needs no permission")
+}
+
+// useEveryCommand makes the client send each of its commands, which a short run does only on a
+// fast machine or with another plan.
+func useEveryCommand(t *testing.T, monitor *process.Monitor, url, prefix string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	open := func(guard time.Duration) *redlock.Client {
+		client, err := redlock.Open([]string{url}, &redlock.Options{KeyPrefix: prefix, NodeTimeout: time.Minute, RestartGuard: guard})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, client.Close()) })
+		return client
+	}
+	require.NoError(t, open(time.Hour).Connect(ctx))
+	c, err := cluster.NewURLs((&settings{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: prefix}, 1), []string{url})
+	require.NoError(t, err) // it has run the connection test
+	require.NoError(t, c.Close())
+
+	done := make(chan error, 1)
+	lock, err := open(0).TryAcquire(ctx, "handoff", time.Hour)
+	require.NoError(t, err)
+	waiter := open(0)
+	go func() {
+		next, err := waiter.Acquire(ctx, "handoff", time.Hour, redlock.HoldAtLeast(time.Hour))
+		if err == nil {
+			err = next.Release(ctx)
+		}
+		done <- err
+	}()
+	require.Eventually(t, func() bool {
+		commands, _ := monitor.Commands()
+		return slices.ContainsFunc(commands, func(c process.Command) bool { return aclName(c.Args) == "zadd" })
+	}, time.Minute, 10*time.Millisecond)
+	require.NoError(t, lock.Release(ctx))
+	require.NoError(t, <-done)
 }
 
 func TestSoakAShortAttackOnUserSuppliedMasters(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	servers, urls := ownMasters(t)
+	servers, urls := ownMasters(t, 5)
 	t.Setenv("REDLOCK_CHAOS_URLS", strings.Join(urls, ","))
 	var status int
 	var out string
-	touched := requireOnlyPrefixTouched(t, servers, func() string {
+	used := requireAsAnnounced(t, servers, 1500*time.Millisecond, func([]*process.Monitor) string {
 		status, out = chaos(t, "-backend", "urls", "-yes", "-duration", "8s")
 		return out
 	})
@@ -117,60 +267,56 @@ func TestSoakAShortAttackOnUserSuppliedMasters(t *testing.T) {
 	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
 	require.Contains(t, out, "Plan client-slow, seed 1 (assumption broken): expected violation\n")
 	for i, s := range servers {
-		require.Greater(t, touched[i], 100, "%v was used", s)
-		require.Equal(t, []string{"job-1"}, master(t, s).Keys(t.Context(), "*").Val())
-	}
-}
-
-// requireOnlyPrefixTouched monitors the servers during run, which returns the command's
-// output. It returns the number of commands with a key that each server received.
-func requireOnlyPrefixTouched(t *testing.T, servers []*process.Server, run func() string) []int {
-	t.Helper()
-	var monitors []*process.Monitor
-	for _, s := range servers {
-		m, err := s.Monitor()
-		require.NoError(t, err)
-		t.Cleanup(func() { m.Close() })
-		monitors = append(monitors, m)
-	}
-
-	out := run()
-	require.NotContains(t, out, secret)
-	prefix := regexp.MustCompile(`with the prefix (redlock-chaos:[a-z0-9]+:);`).FindStringSubmatch(out)[1]
-	t.Log(out)
-
-	touched := make([]int, len(servers))
-	for i, m := range monitors {
-		commands, err := m.Commands()
-		require.NoError(t, err)
-		for _, c := range commands {
-			if key, ok := keyOf(c.Args); ok {
-				require.True(t, strings.HasPrefix(key, prefix), "%q", c.Args)
-				require.Equal(t, 2, c.DB, "%q", c.Args)
-				touched[i]++
-				continue
-			}
-			require.Contains(t, []string{"hello", "auth", "select", "script"}, strings.ToLower(c.Args[0]), "%q", c.Args)
+		require.Greater(t, used[i].scripted["get"], 100, "%v was used", s)
+		require.Positive(t, used[i].scripted["publish"], "%v handed locks to waiters", s)
+		for _, key := range master(t, s).Keys(t.Context(), "*").Val() {
+			require.True(t, key == "job-1" || strings.HasSuffix(key, " (waiting)"), "%s is left", key)
 		}
-		require.Positive(t, touched[i], "%v was used", servers[i])
-
-		value, err := master(t, servers[i]).Get(context.Background(), "job-1").Result()
-		require.NoError(t, err)
-		require.Equal(t, "another user's", value)
 	}
-	return touched
 }
 
-// keyOf returns the key of a command that the lock may send.
-func keyOf(args []string) (string, bool) {
-	switch strings.ToLower(args[0]) {
-	case "set", "get", "del", "pexpire", "pttl":
-		return args[1], true
-	case "eval", "evalsha":
-		return args[3], args[2] == "1"
-	default:
-		return "", false
+func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
+	folder := t.TempDir()
+	authority, err := process.NewAuthority(folder)
+	require.NoError(t, err)
+	url := "rediss://" + process.Nodes(t, 1, process.Config{TLS: authority})[0].SecureAddr()
+	connect := func(ca string) error {
+		t.Setenv("REDLOCK_CA", ca)
+		setup := (&settings{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: keyPrefix}, 1)
+		c, err := cluster.NewURLs(setup, []string{url})
+		if err != nil {
+			return err
+		}
+		return c.Close()
 	}
+	other := t.TempDir()
+	_, err = process.NewAuthority(other)
+	require.NoError(t, err)
+
+	require.NoError(t, connect(filepath.Join(folder, "cert.pem")))
+	require.ErrorContains(t, connect(""), "unknown authority")
+	require.ErrorContains(t, connect(filepath.Join(other, "cert.pem")), "unknown authority")
+	require.ErrorContains(t, connect(filepath.Join(folder, "key.pem")), "contains no PEM certificate")
+	require.ErrorIs(t, connect(filepath.Join(folder, "missing.pem")), os.ErrNotExist)
+}
+
+func TestTheNodesOfTheRedlockCommandAreTheLastChoice(t *testing.T) {
+	three := func() string {
+		return fmt.Sprintf("redis://%s,redis://%s,redis://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
+	}
+	chosen := func(args ...string) string {
+		s, _, done := parse(args, t.Output(), t.Output())
+		require.False(t, done)
+		return strings.Join(s.urls, ",")
+	}
+	nodes, variable, flag := three(), three(), three()
+	t.Setenv("REDLOCK_NODES", nodes)
+	t.Setenv("REDLOCK_CHAOS_URLS", "")
+	require.Empty(t, chosen())
+	require.Equal(t, nodes, chosen("-backend", "urls"))
+	t.Setenv("REDLOCK_CHAOS_URLS", variable)
+	require.Equal(t, variable, chosen("-backend", "urls"))
+	require.Equal(t, flag, chosen("-backend", "urls", "-urls", flag))
 }
 
 // forbiddenAddr returns the address of a listener that fails the test if anything connects.
@@ -201,7 +347,7 @@ func TestUserSuppliedMastersAreLeftAloneWithoutYes(t *testing.T) {
 func TestMastersThatCannotBeUsedAreNamed(t *testing.T) {
 	process.Need(t)
 	t.Parallel()
-	servers, urls := ownMasters(t)
+	servers, urls := ownMasters(t, 4)
 	run := func(urls ...string) string {
 		status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls, ","), "-yes", "-plan", "calm")
 		require.Equal(t, exitCannotRun, status, out)
@@ -236,8 +382,8 @@ func testMatrixOnURLs(t *testing.T, supported ...trial) {
 	all := trials
 	t.Cleanup(func() { trials = all })
 	trials = append([]trial{{"A2 broken: a majority is flushed", "flush-majority"}}, supported...)
-	_, urls := ownMasters(t)
-	status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls[:3], ","), "-yes", "-matrix")
+	_, urls := ownMasters(t, 3)
+	status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls, ","), "-yes", "-matrix")
 	requirePass(t, status, out)
 	require.Contains(t, strings.Join(strings.Fields(out), " "), "flush: not possible on this backend: it would modify a user-supplied server")
 	require.Contains(t, out, "flush-majority: skipped")

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -18,11 +20,11 @@ import (
 )
 
 // NewURLs returns a cluster of user-supplied servers. Faults are injected only on the client side,
-// by proxies and in the clients. The servers receive only the lock's commands, GET and PTTL, and
-// only for keys with the plan's KeyPrefix, which expire within a TTL.
+// by proxies and in the clients. Besides the clients' commands, the servers receive GET, PTTL and
+// the commands for one test lock with a TTL of 10 s, all for keys with the plan's KeyPrefix.
 //
 // A proxy must be able to read messages, so it terminates TLS: it connects to the server with TLS,
-// verifies the certificate as the URL specifies, and serves plain text on loopback. Clients
+// verifies the certificate as described at [Masters], and serves plain text on loopback. Clients
 // authenticate themselves.
 func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	if s.Plan.KeyPrefix == "" {
@@ -49,20 +51,47 @@ func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 type Master struct{ options *redis.Options }
 
 // Masters parses URLs as redlock.Open does. Errors do not contain the URLs.
+//
+// As in the redlock command, the environment variable REDLOCK_CA may name a PEM file with the CA
+// certificates for rediss:// URLs, which replace the system's.
 func Masters(urls []string) (masters []Master, err error) {
 	client, err := redlock.Open(urls, nil) // checks the URLs, and does not connect yet
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
+	roots, err := readRoots()
+	if err != nil {
+		return nil, err
+	}
 	for _, u := range urls {
 		options, err := redis.ParseURL(u)
 		if err != nil {
 			return nil, errors.New("go-redis cannot parse a URL") // Open would have said so
 		}
+		if options.TLSConfig != nil {
+			options.TLSConfig.RootCAs = roots
+		}
 		masters = append(masters, Master{options})
 	}
 	return masters, nil
+}
+
+// readRoots returns the certificates that REDLOCK_CA names, or nil if it is empty.
+func readRoots() (*x509.CertPool, error) {
+	path := os.Getenv("REDLOCK_CA")
+	if path == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the CA file: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("the CA file %s contains no PEM certificate", path)
+	}
+	return roots, nil
 }
 
 // String describes the server without its password.
