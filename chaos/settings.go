@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -99,7 +100,9 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	flags.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server binaries, assigned to nodes round-robin")
 	flags.BoolVar(&s.apart, "client-processes", false, "run each client in its own process, killed and paused with signals; not with sim or wire")
 	flags.StringVar(&images, "image", "redis:8", "with -backend docker: comma-separated images, one per node, round-robin")
-	flags.StringVar(&urls, "urls", "", "with -backend urls: comma-separated URLs of your Redis primaries,\nredis://user:password@host:port/db (default: $"+urlsEnv+")")
+	flags.StringVar(&urls, "urls", "", "with -backend urls: comma-separated URLs of your Redis primaries,\nredis://user:password@host:port/db (default: $"+urlsEnv+", or else $"+nodesEnv+")")
+	flags.Func("ca", "with -backend urls: PEM `file` with CA certificates for rediss://\n(default: $REDLOCK_CA, or else the system's)",
+		func(file string) error { return os.Setenv("REDLOCK_CA", file) }) // package cluster reads it
 	flags.BoolVar(&s.yes, "yes", false, "with -backend urls: confirm the run; without it, only print what would be done")
 	flags.StringVar(&s.metrics, "metrics", "", "serve the clients' Prometheus metrics on this `address`, such as 127.0.0.1:9151")
 	err := flags.Parse(args)
@@ -137,6 +140,8 @@ func (s *settings) validate(rest []string) error {
 		return fmt.Errorf("-backend %s with %d -urls: want both or none", s.backend, len(s.urls))
 	case s.yes && s.backend != "urls":
 		return fmt.Errorf("-yes with -backend %s, want urls", s.backend)
+	case s.chosen["ca"] && s.backend != "urls":
+		return fmt.Errorf("-ca with -backend %s, want urls", s.backend)
 	case len(s.urls) > 0 && s.nodes != len(s.urls):
 		return fmt.Errorf("-nodes %d with %d -urls", s.nodes, len(s.urls))
 	case s.nodes != 3 && s.nodes != 5 && s.nodes != 7 && (s.nodes != 1 || s.plan != plan.RestartsName):

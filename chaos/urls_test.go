@@ -300,6 +300,19 @@ func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
 	require.ErrorIs(t, connect(filepath.Join(folder, "missing.pem")), os.ErrNotExist)
 }
 
+func TestTheCAFlagOverridesTheVariable(t *testing.T) {
+	t.Setenv("REDLOCK_CA", filepath.Join(t.TempDir(), "variable.pem"))
+	ca := filepath.Join(t.TempDir(), "flag.pem")
+	urls := fmt.Sprintf("rediss://%s,rediss://%s,rediss://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
+	status, out := chaos(t, "-backend", "urls", "-urls", urls, "-ca", ca)
+	require.Equal(t, exitCannotRun, status)
+	require.Contains(t, out, "read the CA file: open "+ca)
+
+	status, out = chaos(t, "-list", "-ca", ca)
+	require.Equal(t, exitCannotRun, status)
+	require.Contains(t, out, "-ca with -backend embedded, want urls")
+}
+
 func TestTheNodesOfTheRedlockCommandAreTheLastChoice(t *testing.T) {
 	three := func() string {
 		return fmt.Sprintf("redis://%s,redis://%s,redis://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
