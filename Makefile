@@ -17,10 +17,8 @@ race: ## the same with the race detector (needs a C compiler)
 lint: ## run golangci-lint (format and vet too) in every module
 	.ci/lint
 
-chaos: ## the lock on redis-servers that are killed, stopped and cut off, for a minute
-	report=$$(mktemp) && trap 'rm "$$report"' EXIT && \
-	REDLOCK_SOAK=$$report go test -race -v -run SoakStress ./chaos/live -stress.for=60s -stress.pairs=100000 && \
-	test ! -s "$$report"
+chaos: ## inject faults into embedded nodes and check the locks, in about a minute
+	go run ./chaos
 
 fuzz: ## search for inputs that break something, ten seconds with each target
 	.ci/fuzz
