@@ -16,6 +16,7 @@ source .ci/lib/docker.sh
 
 temporary=$(mktemp -d)
 current_step=
+selected_steps=()
 cleanup() {
 	remove_docker_resources
 	rm -rf "$temporary"
@@ -26,9 +27,24 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# step NAME COMMAND... runs the command and prints its duration.
+# select_steps SCRIPT [NAME...] limits the run to the named steps of the script, whose names
+# must be single words. Without a name, all steps run.
+select_steps() {
+	local known name
+	known=$(awk '$1 == "step" { print $2 }' "$1")
+	selected_steps=("${@:2}")
+	for name in "${selected_steps[@]}"; do
+		if ! grep -qxF -e "$name" <<<"$known"; then
+			printf 'unknown step "%s"; the steps are:\n%s\n' "$name" "$known" >&2
+			exit 2
+		fi
+	done
+}
+
+# step NAME COMMAND... runs the command and prints its duration, unless select_steps excluded it.
 step() {
 	local started=$SECONDS
+	((${#selected_steps[@]} == 0)) || [[ " ${selected_steps[*]} " == *" $1 "* ]] || return 0
 	current_step=$1
 	printf '\n== %s\n' "$1"
 	"${@:2}"
