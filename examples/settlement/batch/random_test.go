@@ -30,13 +30,25 @@ func TestAnyNumberOfDeathsLeavesTheResultOfOneRun(t *testing.T) {
 	if testing.Short() {
 		days = 3
 	}
-	require.NoError(t, playDays(t, days, func(sql string) string { return sql }))
+	dsn := database(t)
+	group, ctx := errgroup.WithContext(t.Context())
+	group.SetLimit(daysAtOnce)
+	for seed := range uint64(days) {
+		group.Go(func() error {
+			if err := play(ctx, dsn, seed, func(sql string) string { return sql }); err != nil {
+				return fmt.Errorf("seed %d: %w", seed, err)
+			}
+			return nil
+		})
+	}
+	require.NoError(t, group.Wait())
 }
 
 // Without any one of its guards the job fails the test above.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	t.Parallel()
-	const atMost = 200 // days, of which the first few should do
+	// The first seed usually exposes every missing guard, but that depends on the scheduler.
+	const first, atMost = 10, 200
 	guards := map[string]func(string) string{
 		"fence of a claim": without(batch.ClaimStatement, "WHERE f.fence <= EXCLUDED.fence", ""),
 		"fence of a row":   without(batch.RegisterStatement, "WHERE s.fence <= EXCLUDED.fence", ""),
@@ -47,31 +59,15 @@ WHERE s.fence <= EXCLUDED.fence`, ""),
 	}
 	for name, edit := range guards {
 		t.Run(name, func(t *testing.T) {
-			err := playDays(t, atMost, edit)
+			dsn := database(t)
+			var err error
+			for seed := uint64(first); err == nil && seed < first+atMost; seed++ {
+				err = play(t.Context(), dsn, seed, edit)
+			}
 			require.ErrorIs(t, err, errDiffers)
 			t.Log(err)
 		})
 	}
-}
-
-// playDays plays days until one is wrong.
-func playDays(t *testing.T, days int, edit func(string) string) error {
-	t.Helper()
-	dsn := database(t)
-	group, ctx := errgroup.WithContext(t.Context())
-	group.SetLimit(daysAtOnce)
-	for seed := range days {
-		if ctx.Err() != nil {
-			break
-		}
-		group.Go(func() error {
-			if err := play(ctx, dsn, uint64(seed), edit); err != nil {
-				return fmt.Errorf("day %d: %w", seed+1, err)
-			}
-			return nil
-		})
-	}
-	return group.Wait()
 }
 
 // errDiffers: the result is not that of a single run.
