@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/race"
 )
 
 const (
@@ -35,6 +37,9 @@ type consumer struct {
 
 func newConsumer(t *testing.T, env ...string) *consumer {
 	t.Helper()
+	if race.Enabled {
+		t.Skip("only runs the go command, which the race detector does not observe")
+	}
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -19,7 +20,7 @@ import (
 // Locks that were acquired together are due together. Their extensions must not
 // all be sent at once: they would wait longer in queues than NodeTimeout.
 func TestManyLocksAreKeptAliveInTurns(t *testing.T) {
-	const locks, limit = 3000, 512
+	const locks, limit = 3000 / race.Stride, 512
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)

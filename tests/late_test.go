@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -137,13 +138,14 @@ func TestNoLockOutlivesAClientThatIsClosedMeanwhile(t *testing.T) {
 
 // Twenty thousand extensions take longer than this lock has left, and it is the last to ask.
 func TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst(t *testing.T) {
+	const locks = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)
 		var last *redlock.Lock
-		for i := range 20_000 {
+		for i := range locks {
 			ttl := time.Minute
-			if i == 19_999 {
+			if i == locks-1 {
 				ttl = 2200 * ms
 			}
 			lock, err := client.TryAcquire(ctx, fmt.Sprint("job-", i), ttl)

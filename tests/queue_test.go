@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -335,7 +336,7 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 
 // Callers that give up, nodes that are in trouble: the lock goes on, and nothing is left.
 func TestACrowdInTroubleLeavesNothingAndGoesOn(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := uint64(0); seed < 12; seed += race.Stride {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			count := 3 + 2*int(seed%2)
@@ -390,10 +391,11 @@ func TestACrowdInTroubleLeavesNothingAndGoesOn(t *testing.T) {
 // A holder may keep the lock for an hour. Waiters ask now and then whether a
 // message was lost, the seldomer the more are before them.
 func TestWaitersForALongHoldAskSeldom(t *testing.T) {
+	const seconds = 3600 / race.Stride
 	inCrowd(t, 5, func(t *testing.T, c *crowd) {
 		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, 2*time.Hour)
 		require.NoError(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
 		defer cancel()
 		var all sync.WaitGroup
 		for range 16 {
@@ -409,7 +411,7 @@ func TestWaitersForALongHoldAskSeldom(t *testing.T) {
 		for _, n := range c.nodes {
 			asked += n.Count(node.OpQueue)
 		}
-		assert.Less(t, asked, 40*3600, "40 a second, on one node")
+		assert.Less(t, asked, 40*seconds, "40 a second, on one node")
 		require.NoError(t, holder.Release(t.Context()))
 		c.nothingLeft(t)
 	})
