@@ -12,14 +12,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/race"
 )
 
 // longRTT is the longest round-trip time tested with the default NodeTimeout.
 const longRTT = defaultNodeTimeout * 9 / 10
 
+// manyCallers is the highest load. The stress tests have 128 callers under the race detector too.
+const manyCallers = 128 / race.Stride
+
 // onEachLoad runs test in fake time for each number of callers, with and without fencing.
-// The calling test must not be parallel; see fakeTime.
+// Under the race detector it uses only the last number. The calling test must not be parallel;
+// see fakeTime.
 func onEachLoad(t *testing.T, callers []int, test func(t *testing.T, callers int, opts *redlock.Options)) {
+	if race.Enabled {
+		callers = callers[len(callers)-1:]
+	}
 	for _, n := range callers {
 		for _, fencing := range []bool{false, true} {
 			fakeTime.subtest(t, fmt.Sprintf("callers=%d,fencing=%v", n, fencing), func(t *testing.T, _ layer) {
@@ -69,7 +77,7 @@ func checkDuration(op string, took, want time.Duration) error {
 func TestConcurrentCallsTakeOneRoundTrip(t *testing.T) {
 	for _, rtt := range []time.Duration{10 * time.Millisecond, 30 * time.Millisecond, longRTT} {
 		t.Run(rtt.String(), func(t *testing.T) {
-			onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
+			onEachLoad(t, []int{1, 2, 16, manyCallers}, func(t *testing.T, callers int, opts *redlock.Options) {
 				client := settledClient(t, withRTT(t, startEmbedded(t, 5), rtt), opts)
 				assertOneRoundTrip(t, client, callers, rtt)
 			})
@@ -122,7 +130,7 @@ func TestConcurrentCallsShareOnePingAfterALongIdlePeriod(t *testing.T) {
 }
 
 func TestConcurrentCallsTakeOneRoundTripWithAHungMinority(t *testing.T) {
-	onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
+	onEachLoad(t, []int{1, 2, 16, manyCallers}, func(t *testing.T, callers int, opts *redlock.Options) {
 		masters := startEmbedded(t, 5)
 		client := settledClient(t, withRTT(t, masters, longRTT), opts)
 		masters[0].Hang()
@@ -136,14 +144,14 @@ func TestConcurrentCallsTakeOneRoundTripWithAHungMinority(t *testing.T) {
 
 func TestConcurrentCallsTakeTheMedianOfUnequalRoundTrips(t *testing.T) {
 	const ms = time.Millisecond
-	onEachLoad(t, []int{1, 2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
+	onEachLoad(t, []int{1, 2, 16, manyCallers}, func(t *testing.T, callers int, opts *redlock.Options) {
 		nodes := withRTT(t, startEmbedded(t, 5), longRTT, 2*ms, 30*ms, 40*ms, 10*ms)
 		assertOneRoundTrip(t, settledClient(t, nodes, opts), callers, 30*ms)
 	})
 }
 
 func TestConcurrentCallsForContendedNamesGetTheLockOrErrHeld(t *testing.T) {
-	onEachLoad(t, []int{2, 16, 128}, func(t *testing.T, callers int, opts *redlock.Options) {
+	onEachLoad(t, []int{2, 16, manyCallers}, func(t *testing.T, callers int, opts *redlock.Options) {
 		nodes := withRTT(t, startEmbedded(t, 5), longRTT)
 		clients := []*redlock.Client{settledClient(t, nodes, opts), settledClient(t, nodes, opts)}
 		var results errorCount

@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/testbed"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -43,6 +44,9 @@ func TestHealNetworkSuspendsMessageLoss(t *testing.T) {
 
 // The liveness check applies after healing. This test requires progress during message loss.
 func TestLocksAreGrantedOnALossyNetwork(t *testing.T) {
+	if testbed.Race {
+		t.Skip("a long simulation, which .ci/run runs without the race detector")
+	}
 	for name, run := range map[string]func(*testing.T, *plan.Plan, uint64) *history.History{
 		"sim": sim.Run, "wire": sim.RunWire,
 	} {

@@ -11,11 +11,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
 var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestRandomRestartsOverlapWithoutTheGuard runs for each cluster size")
 
 func TestRandomRestartsOverlapWithoutTheGuard(t *testing.T) {
+	if testbed.Race {
+		t.Skip("a long simulation, which .ci/run runs without the race detector")
+	}
 	maker, _ := plan.Named(plan.RestartsName)
 	for _, nodes := range []int{1, 3, 5} {
 		schedules, overlaps := 0, 0
