@@ -15,7 +15,7 @@ import (
 // validateScenario returns an error for a flag that does not apply to -scenario.
 func (s *settings) validateScenario() error {
 	if s.scenario == "" {
-		return errors.New("-scenario needs a file or a name, such as minority-killed, and -command needs -scenario")
+		return errors.New("add -scenario with a file or a name, such as minority-killed")
 	}
 	if isSimulated(s.backend) {
 		return fmt.Errorf("-scenario with -backend %s, want a real-time backend", s.backend)
@@ -42,7 +42,7 @@ func (s *settings) runScenario(ctx context.Context) (outcome, error) {
 	fmt.Fprintln(s.out)
 	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: config.Report}
 	if result.Verdict == harness.Inconclusive {
-		o.reason, _, _ = strings.Cut(o.reason, "; ") // the checks above have the details
+		o.reason, _, _ = strings.Cut(o.reason, "; ") // the checks above have the other causes
 	}
 	return o, result.Summary.WriteText(s.out)
 }

@@ -25,7 +25,7 @@ func scenarioFile(t *testing.T, text string) string {
 
 func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 	for args, want := range map[string]string{
-		"-command true":                        "-command needs -scenario",
+		"-command true":                        "add -scenario with a file or a name",
 		"-scenario flush -backend sim":         "want a real-time backend",
 		"-scenario flush -plan calm":           "-plan does not apply to -scenario",
 		"-scenario absent.yaml":                "neither a file nor a shipped scenario",
@@ -45,7 +45,7 @@ func TestACommandThatNeverRunsItsJobIsInconclusive(t *testing.T) {
 	scenario := scenarioFile(t, "{nodes: 1, ttl: 100ms, duration: 100ms, recovery: 100ms, faults: []}")
 	status, out := chaos(t, "-scenario", scenario, "-command", "false")
 	require.Equal(t, exitInconclusive, status, out)
-	require.Contains(t, out, "too few grants")
+	require.Contains(t, out, "never connected")
 }
 
 // The wrappers write to a FIFO, which reaches its end when all of them have exited.

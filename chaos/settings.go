@@ -83,8 +83,8 @@ func parse(args []string, out, errs io.Writer) (s *settings, status int, done bo
 	var faults, binaries, images, urls string
 	flags.StringVar(&s.backend, "backend", "embedded", backendHelp)
 	flags.IntVar(&s.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName)
-	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run or a scenario")
-	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run or a scenario injects faults;\nrecovery takes a few seconds more")
+	flags.IntVar(&s.clients, "clients", 4, "number of clients in the default run; if given, it overrides a scenario's")
+	flags.DurationVar(&s.duration, "duration", 25*time.Second, "how long the default run injects faults; recovery takes a few seconds more;\nif given, it overrides a scenario's duration")
 	flags.DurationVar(&s.round, "round", time.Minute, "length of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	flags.Uint64Var(&s.seed, "seed", 1, "random seed")
 	flags.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
@@ -132,6 +132,8 @@ func split(list string) []string {
 // validate returns an error for the first invalid flag.
 func (s *settings) validate(rest []string) error {
 	switch {
+	case len(rest) > 0 && s.chosen["command"]:
+		return fmt.Errorf("unknown argument %q; put the command in quotes", rest[0])
 	case len(rest) > 0:
 		return fmt.Errorf("unknown argument %q", rest[0])
 	case !slices.Contains(backends, s.backend):

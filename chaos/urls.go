@@ -36,7 +36,13 @@ func (s *settings) announce() error {
 	if err := s.announceServers(); err != nil {
 		return err
 	}
-	s.announceTraffic()
+	if s.chosen["command"] {
+		s.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
+			"gets the servers' credentials, and everything that it sends is forwarded. It should keep to the key "+
+			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", keyPrefix)
+	} else {
+		s.announceTraffic()
+	}
 	if s.yes {
 		fmt.Fprintln(s.out)
 	}
@@ -63,14 +69,19 @@ stopped or reconfigured.
 
 // announceTraffic describes what redlock clients without fencing send, whatever the plan.
 func (s *settings) announceTraffic() {
+	prefix := s.prefix
+	if s.scenario != "" {
+		prefix = keyPrefix // the harness adds its own random part
+	}
 	fmt.Fprintf(s.out, `
-The clients acquire, extend and release locks. The plan sets the duration, the load and the TTLs.
+The clients acquire, extend and release locks. The plan or scenario sets the duration, the load and
+the TTLs.
   keys      only keys with the prefix %[1]s
             a string for each lock, which expires within its TTL (10 s in the connection test)
             a sorted set for each lock with waiters, which expires within 60 s
   channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
   commands  HELLO, AUTH, SELECT, PING, SET, GET, PTTL, SUBSCRIBE, SCRIPT LOAD, EVALSHA, EVAL,
-            and INFO SERVER if the plan has a restart guard
+            and INFO SERVER with a restart guard
   scripts   call GET, SET, DEL, PTTL, PEXPIRE, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
             PUBSUB NUMSUB, and stay in the script cache
 The Redis user needs only these permissions:
@@ -78,5 +89,5 @@ The Redis user needs only these permissions:
   ACL SETUSER chaos +hello +select +ping +info|server +script|load +evalsha +eval
   ACL SETUSER chaos +set +get +del +pttl +pexpire
   ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
-`, s.prefix, keyPrefix)
+`, prefix, keyPrefix)
 }

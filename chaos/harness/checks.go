@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/words"
 )
@@ -19,7 +20,7 @@ const (
 	fencing         checkName = "fencing"
 	recovery        checkName = "recovery"
 	activity        checkName = "activity"
-	expiryCheck     checkName = "expiry"
+	expiry          checkName = "expiry"
 )
 
 // violations says what the failure of a safety check means.
@@ -97,7 +98,7 @@ func (c *checker) lostUpdates() check.Outcome {
 	case damage.Lost > 0:
 		return lostUpdates.is(check.Inconclusive, "a client stalled between checking its lock and writing")
 	case damage.Writes == 0:
-		return lostUpdates.is(check.Skipped, "nothing was written; a command's job does not write")
+		return lostUpdates.is(check.Skipped, "no holder wrote to the store; commands never do")
 	default:
 		return lostUpdates.is(check.Passed, "none in "+words.Plural(damage.Writes, "write"))
 	}
@@ -130,6 +131,14 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 	return c.unlessStalled(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
 }
 
+// expiry must run after mutualExclusion, whose findings it attributes to the expiry test.
+func (c *checker) expiry(work workload.Result) check.Outcome {
+	if slices.ContainsFunc(c.findings, func(f check.Finding) bool { return f.Check == check.CheckOverlap && f.From >= work.ExpiryStart }) {
+		return expiry.is(check.Failed, "holds overlapped without a fault: the lock overstates its validity, or a late extension or release affects the next holder")
+	}
+	return c.unlessStalled(expiry.is(work.Expiry.Status, work.Expiry.Detail))
+}
+
 // unlessStalled makes a missed time limit inconclusive if the machine stalled.
 func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
 	if o.Status == check.Failed && check.Stalled(&c.Header) {
@@ -142,23 +151,25 @@ func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
 func (c *checker) activity(floors history.Floors) check.Outcome {
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
-	notes := check.Honesty(&history.History{Header: c.Header, Events: c.Events[max(start, 0):end]}, floors)
+	var notes []string // the most likely cause first
 	if c.Noise >= maxStall {
-		notes = slices.Insert(notes, 0, "the machine stalled for "+words.Length(c.Noise))
-	}
-	if len(c.unusedNodes) == c.Nodes {
-		notes = append(notes, "the lock never connected to a node")
-	}
-	status := check.Inconclusive
-	if len(notes) == 0 {
-		status, notes = check.Passed, []string{fmt.Sprintf("at least %d grants and contended calls, and every kind of fault was verified", floors.Grants)}
-	}
-	if len(c.unusedNodes) > 0 && len(c.unusedNodes) < c.Nodes {
-		notes = append(notes, "not exercised, because the lock never connected: node "+words.Numbers(c.unusedNodes))
+		notes = append(notes, "the machine stalled for "+words.Length(c.Noise))
 	}
 	failed := func(e history.Event) bool { return e.Kind == history.Failed && e.Text != "" }
-	if i := slices.IndexFunc(c.Events, failed); i >= 0 && len(c.grants) < floors.Grants {
-		notes = append(notes, "the first error was: "+c.Events[i].Text)
+	if i := slices.IndexFunc(c.Events, failed); i >= 0 && len(c.grants) == 0 {
+		notes = append(notes, "no grants: "+c.Events[i].Text)
+	}
+	if len(c.unusedNodes) == c.Nodes {
+		notes = append(notes, "the lock never connected to the nodes that it was given")
+	}
+	notes = append(notes, check.Honesty(&history.History{Header: c.Header, Events: c.Events[max(start, 0):end]}, floors)...)
+	status := check.Inconclusive
+	if len(notes) == 0 {
+		verified := len(slices.DeleteFunc(slices.Clone(c.Faults), func(f history.Episode) bool { return !f.Seen }))
+		status, notes = check.Passed, []string{fmt.Sprintf("at least %d grants and contended calls; %d of %d faults verified", floors.Grants, verified, len(c.Faults))}
+	}
+	if len(c.unusedNodes) > 0 && len(c.unusedNodes) < c.Nodes {
+		notes = append(notes, "nodes not exercised, because the lock never connected to them: "+words.Numbers(c.unusedNodes))
 	}
 	return activity.is(status, strings.Join(notes, "; "))
 }

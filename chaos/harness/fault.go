@@ -102,7 +102,7 @@ func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
 	case kind.Instant && f.For != 0:
 		return strict.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
 	case !kind.Instant && f.For == 0 && f.Every != 0:
-		return strict.At(path+"for", errors.New("a fault that repeats needs a duration"))
+		return strict.At(path+"for", errors.New("a fault that repeats needs this key"))
 	case f.Every == 0 && (f.Nodes == "rolling" || f.Clients == "rolling"):
 		return strict.At(path+"every", errors.New("a rolling fault needs an interval"))
 	case f.Name == plan.RestartLate && f.For <= p.MaxTTL():

@@ -96,7 +96,7 @@ func (c *Cluster) run(ctx context.Context, config *Config) (_ *Result, err error
 		return nil, err
 	}
 	c.setup.Log.Add(history.Event{Kind: history.End})
-	result, run := judge(&history.History{Header: header, Events: c.setup.Log.Events()}, c.scenario, c.setup.Plan, unused, work.Expiry, config.Checks)
+	result, run := judge(&history.History{Header: header, Events: c.setup.Log.Events()}, c.scenario, c.setup.Plan, unused, work, config.Checks)
 	run.Stderr, run.Commit = work.Stderr, publish.Commit()
 	if folder == nil {
 		result.Summary = report.Summarize(run)
@@ -120,8 +120,9 @@ func (c *Cluster) header(config *Config, longestStall time.Duration) history.Hea
 // report goes to t.ArtifactDir, which "go test -artifacts" keeps.
 func Test(t testing.TB, config Config) *Result {
 	t.Helper()
+	note := ""
 	if config.Report == "" {
-		config.Report = filepath.Join(t.ArtifactDir(), "chaos-report")
+		config.Report, note = filepath.Join(t.ArtifactDir(), "chaos-report"), " (kept only with go test -artifacts)"
 	}
 	result, err := Run(t.Context(), config)
 	if err != nil {
@@ -129,9 +130,9 @@ func Test(t testing.TB, config Config) *Result {
 	}
 	var text strings.Builder
 	_ = result.Summary.WriteText(&text) // a Builder does not fail
-	t.Logf("\n%s", &text)
+	t.Logf("\n%sReport: %s%s", &text, config.Report, note)
 	if result.Verdict != Pass {
-		t.Errorf("%s: %s. Report: %s", result.Verdict, result.Reason, config.Report)
+		t.Errorf("%s: %s", result.Verdict, result.Reason)
 	}
 	return result
 }

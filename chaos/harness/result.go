@@ -2,11 +2,13 @@ package harness
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
+	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 )
@@ -57,16 +59,23 @@ func (c Check) outcome(h *history.History) check.Outcome {
 }
 
 // judge checks a history. It returns the result without its summary, and the input of the report.
-func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, expiry check.Outcome, own []Check) (*Result, report.Run) {
+func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, work workload.Result, own []Check) (*Result, report.Run) {
 	c := newChecker(h, unusedNodes)
 	safety := []check.Outcome{c.mutualExclusion(), c.lostUpdates(), c.fencing()}
-	others := []check.Outcome{c.recovery(s.Recovery), c.activity(p.Floors), c.unlessStalled(expiryCheck.is(expiry.Status, expiry.Detail))}
+	others := []check.Outcome{c.recovery(s.Recovery), c.activity(p.Floors), c.expiry(work)}
 	for _, extra := range own {
 		others = append(others, extra.outcome(h))
 	}
 	r := &Result{Checks: slices.Concat(safety, others), History: h}
 	verdict, reason := decide(safety, others, s.Expect == expectViolation)
-	if r.Reason = reason; p.Breaks != "" && verdict != check.ProvedNothing {
+	r.Reason = reason
+	if verdict.OK() && len(p.Steps) == 0 {
+		r.Reason += "; the scenario has no faults"
+	}
+	if verdict.OK() && len(unusedNodes) > 0 {
+		r.Reason += fmt.Sprintf("; the lock used only %d of %d nodes", p.Nodes-len(unusedNodes), p.Nodes)
+	}
+	if verdict != check.ProvedNothing && p.Breaks != "" {
 		r.Reason += "; the scenario breaks " + p.Breaks
 	}
 	run := report.Run{

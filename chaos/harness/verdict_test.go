@@ -56,6 +56,11 @@ func TestACorrectLockPassesTheChecksThatApply(t *testing.T) {
 	assert.Equal(t, "fewer than two grants had a fencing token", r.Checks[2].Detail)
 }
 
+func TestAPassSaysWhatWasNotTested(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: short(), Driver: flaws{nodes: 1}.driver})
+	assert.Equal(t, "no violation; the scenario has no faults; the lock used only 1 of 3 nodes", r.Reason)
+}
+
 func TestALockThatIsGivenUpInAFailedExtensionIsNoLongerHeld(t *testing.T) {
 	s := short()
 	s.Hold = plan.Span{Min: 80 * ms, Max: 80 * ms}
@@ -87,6 +92,9 @@ func TestBrokenLocksFail(t *testing.T) {
 			assert.Equal(t, harness.Fail, r.Verdict)
 			assert.Equal(t, test.reason, r.Reason)
 			assert.Equal(t, 1, r.Summary.Exit)
+			if test.faults == nil && !test.flaws.constantFences {
+				assert.Equal(t, check.Failed, r.Checks[5].Status, "the expiry check names the likely causes")
+			}
 		})
 	}
 }
@@ -102,7 +110,7 @@ func TestARunThatTestedTooLittleIsInconclusive(t *testing.T) {
 		{"a lock that claims no validity", flaws{nodes: 1, claimsTooMuch: -time.Hour}, nil, "the lock was granted with no validity left"},
 		{"grants only after the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", Nodes: "all"}}, "too few grants"},
 		{"grants only before the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", At: 250 * ms, Nodes: "all"}}, "too few grants"},
-		{"a fault on an unused node", flaws{nodes: 1}, []harness.Fault{{Name: "kill", Nodes: "3"}}, "too few verified kill faults (0, need 1); not exercised"},
+		{"a fault on an unused node", flaws{nodes: 1}, []harness.Fault{{Name: "kill", Nodes: "3"}}, "too few verified kill faults (0, need 1); nodes not exercised"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := simulate(t, harness.Config{Scenario: short(test.faults...), Driver: test.flaws.driver})

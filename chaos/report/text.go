@@ -99,7 +99,7 @@ func (a *Attack) slowestRecovery() string {
 	return words.Length(ofMillis(a.RecoveryMax))
 }
 
-func (c Clock) isExact() bool { return c.LowMS == 0 && c.HighMS == 0 }
+func (c Clock) isExact() bool { return max(-c.LowMS, c.HighMS) < 0.5 } // allows for measurement error
 
 // clockTable shows the measured offsets of clocks from real time.
 func clockTable(clocks []Clock) *table.Table {

@@ -1,4 +1,4 @@
-description: Two of five nodes are killed every two seconds, and restart with their data.
+description: A minority of the nodes is killed every two seconds, and restarts with its data.
 nodes: 5
 faults:
   - {fault: kill, at: 1s, for: 1s, every: 2s, nodes: minority}

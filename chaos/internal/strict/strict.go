@@ -138,17 +138,15 @@ func (f *File) decode(path string, n *yaml.Node, v reflect.Value) error {
 }
 
 func (f *File) decodeStruct(parent string, n *yaml.Node, v reflect.Value) error {
-	fields := slices.DeleteFunc(reflect.VisibleFields(v.Type()), func(s reflect.StructField) bool { return s.Tag.Get("json") == "" })
-	keys := make([]string, len(fields))
-	for i, field := range fields {
-		keys[i], _, _ = strings.Cut(field.Tag.Get("json"), ",")
-	}
+	fields, keys := keysOf(v.Type())
 	for pair := range slices.Chunk(n.Content, 2) {
 		key, value := strings.ToLower(pair[0].Value), pair[1]
 		path := strings.TrimPrefix(parent+"."+key, ".")
 		first, i := f.lines[path], slices.Index(keys, key)
 		f.lines[path] = pair[0].Line
 		switch {
+		case i < 0 && value.Tag == "!!null" && n.Style == yaml.FlowStyle:
+			return At(path, errors.New("not a key; a list needs brackets, as in [1, 2]"))
 		case i < 0:
 			return At(path, fmt.Errorf("unknown key; the keys are %s", strings.Join(keys, ", ")))
 		case first > 0:
@@ -165,6 +163,16 @@ func (f *File) decodeStruct(parent string, n *yaml.Node, v reflect.Value) error 
 		}
 	}
 	return nil
+}
+
+// keysOf returns the fields of a struct that have a key, and their keys.
+func keysOf(t reflect.Type) (fields []reflect.StructField, keys []string) {
+	for _, field := range reflect.VisibleFields(t) {
+		if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); key != "" {
+			fields, keys = append(fields, field), append(keys, key)
+		}
+	}
+	return fields, keys
 }
 
 // decodeScalar sets v if n is a valid scalar for it, and describes the values that v accepts.
@@ -192,6 +200,7 @@ func (f *File) decodeScalar(n *yaml.Node, v reflect.Value) (want string, ok bool
 	case v.Kind() == reflect.Slice:
 		return "a list", false
 	default:
-		return "keys with values", false
+		_, keys := keysOf(v.Type())
+		return "keys with values, such as {" + strings.Join(keys[:min(len(keys), 2)], ": ..., ") + ": ...}", false
 	}
 }

@@ -38,7 +38,7 @@ type Command struct {
 }
 
 // TryAcquire starts the command, and returns when the probe has connected or the command has
-// exited. A command that exits without an error message is taken to have found the lock held.
+// exited. A command that fails without an error message is taken to have found the lock held.
 func (c *Command) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -137,6 +137,8 @@ func (j *job) failure() error {
 	switch status := j.cmd.ProcessState.ExitCode(); {
 	case status == 126, status == 127: // the shell's statuses for "not executable" and "not found"
 		return fmt.Errorf("%w: %s", errCannotStart, state)
+	case len(text) == 0 && status == 0:
+		return errors.New("the command exited with status 0 without running its arguments")
 	case len(text) == 0:
 		return driver.ErrHeld
 	}

@@ -49,6 +49,7 @@ func TestACommandThatDoesNotRunItsJobHasFailed(t *testing.T) {
 	for text, want := range map[string]string{
 		"exit 75": driver.ErrHeld.Error(),
 		"echo Traceback >&2; echo no module >&2; exit 1": "exit status 1: no module",
+		"exit 0":   "without running its arguments",
 		"exit 126": errCannotStart.Error(),
 	} {
 		_, err := script(t, text).TryAcquire(t.Context(), "job-1", time.Minute)

@@ -31,7 +31,7 @@ type hold struct {
 // returns nil.
 func (c *client) granted(lock driver.Lock, call int) *hold {
 	h := &hold{client: c, lock: lock, since: c.Log.Now()}
-	h.event = history.Event{Client: c.number, Name: plan.NameOf(1), Call: call, Token: strconv.Itoa(call)}
+	h.event = history.Event{Client: c.number, Name: plan.NameOf(1), Call: call, Token: "#" + strconv.Itoa(call)}
 	if fencer, ok := lock.(driver.Fencer); ok {
 		h.event.Fence = fencer.Fence()
 	}

@@ -48,7 +48,7 @@ type run struct {
 
 	clients   []atomic.Pointer[client] // by number - 1; a crash replaces the client
 	replace   chan struct{}            // full while a client is being replaced
-	expiry    check.Outcome
+	result    Result
 	workers   sync.WaitGroup
 	lastGrant atomic.Int64 // as a time of the log
 	over      atomic.Bool  // workers finish their current attempt and return
@@ -56,8 +56,9 @@ type run struct {
 
 // A Result has what the history of a run does not show.
 type Result struct {
-	Stderr []byte        // of the clients that are commands
-	Expiry check.Outcome // without a name
+	Stderr      []byte        // of the clients that are commands
+	Expiry      check.Outcome // without a name
+	ExpiryStart time.Duration // when the expiry test began, or was skipped
 }
 
 // Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
@@ -67,7 +68,6 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r := &run{
 		Config: config, ttl: config.Plan.MaxTTL(), store: resource.NewStore(config.Log), fail: cancel,
 		clients: make([]atomic.Pointer[client], config.Plan.Clients), replace: make(chan struct{}, 1),
-		expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"},
 	}
 	err := r.run(ctx)
 	cancel(err)
@@ -79,7 +79,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err := cmp.Or(r.wait(context.WithoutCancel(ctx), 0), err); err != nil {
 		return Result{}, err
 	}
-	result := Result{Expiry: r.expiry}
+	result := r.result
 	for i := range r.clients {
 		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
 			result.Stderr = fmt.Appendf(result.Stderr, "== %s\n%s\n", history.Owner(c.number), bytes.TrimSpace(c.command.stderr))
@@ -111,8 +111,9 @@ func (r *run) run(ctx context.Context) error {
 	if err := r.wait(ctx, 3*r.Recovery); err != nil { // an acquisition, an extension and a release
 		return err
 	}
+	r.result = Result{Expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"}, ExpiryStart: r.Log.Now()}
 	if recovered {
-		r.workers.Go(func() { r.expiry.Status, r.expiry.Detail = r.expire(ctx) })
+		r.workers.Go(func() { r.result.Expiry.Status, r.result.Expiry.Detail = r.expire(ctx) })
 		if err := r.wait(ctx, 12*(r.ttl+r.Recovery)); err != nil { // more than all its waits and timeouts
 			return err
 		}
