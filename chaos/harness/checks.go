@@ -131,9 +131,9 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 	return c.unlessStalled(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
 }
 
-// expiry must run after mutualExclusion, whose findings it attributes to the expiry test.
 func (c *checker) expiry(work workload.Result) check.Outcome {
-	if slices.ContainsFunc(c.findings, func(f check.Finding) bool { return f.Check == check.CheckOverlap && f.From >= work.ExpiryStart }) {
+	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.At > work.ExpiryStart })
+	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
 		return expiry.is(check.Failed, "holds overlapped without a fault: the lock overstates its validity, or a late extension or release affects the next holder")
 	}
 	return c.unlessStalled(expiry.is(work.Expiry.Status, work.Expiry.Detail))

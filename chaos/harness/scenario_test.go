@@ -116,6 +116,7 @@ func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 	require.NoError(t, err)
 	for name, text := range map[string]string{
 		"CRLF": crlf, "UTF-8 with a BOM": "\uFEFF" + crlf, "UTF-16": string(utf16LE), "Windows-1252": strings.ReplaceAll(crlf, "é", "\xe9"),
+		"no-break spaces": strings.ReplaceAll(crlf, ": ", ":\u00A0"),
 	} {
 		got, err := load(t, text)
 		require.NoError(t, err, name)
@@ -130,6 +131,7 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		"nodes: 3\nfault: []":                "s.yaml:2: fault: unknown key; the keys are name, description, nodes,",
 		"faults: []\nttl: 2":                 `s.yaml:2: ttl: got "2", want a duration with a unit`,
 		"faults: []\nttl: 1s\nttl: 2s":       "s.yaml:3: ttl: already set on line 2",
+		"faults:\n\t- fault: flush":          "line 2: found character that cannot start any token; indent with spaces",
 		"faults: []\nnodes: 0":               "s.yaml:2: nodes: must not be zero or empty",
 		"faults: []\nnodes: 2.5":             `s.yaml:2: nodes: got "2.5", want a whole number`,
 		"faults: []\nhold: 1s":               "s.yaml:2: hold: got \"1s\", want keys with values, such as {min: ..., max: ...}",

@@ -45,7 +45,8 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 		data = toYAML(data)
 	}
 	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) { // the YAML library reads UTF-16
-		data = bytes.ToValidUTF8(data, []byte("\uFFFD")) // such as a comment in Windows-1252
+		data = bytes.ToValidUTF8(data, []byte("\uFFFD"))             // such as a comment in Windows-1252
+		data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // text copied from a web page
 	}
 	var root, next yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(data))
@@ -54,6 +55,8 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 		return fmt.Errorf("%s: the file is empty", f.Name)
 	case err != nil && regexp.MustCompile(`(?m)(^|\s)/[/*]`).Match(data):
 		return fmt.Errorf("%s: %w; comments start with #", f.Name, err)
+	case err != nil && strings.Contains(err.Error(), "cannot start any token"):
+		return fmt.Errorf("%s: %w; indent with spaces instead of tabs, and remove Markdown fences", f.Name, err)
 	case err != nil:
 		return fmt.Errorf("%s: %w", f.Name, err)
 	}

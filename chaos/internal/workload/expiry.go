@@ -23,6 +23,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		_ = inject.Sleep(ctx, r.ttl/100) // paces the attempts, and gives a hold a length
 		return h
 	}
+	_ = inject.Sleep(ctx, poll) // separates the test from the holds before it
 	var first, second *hold
 	if !r.until(ctx, r.Recovery, func() bool { first = try(one, r.Recovery); return first != nil }) {
 		return check.Inconclusive, "client 1 did not get the free lock after the faults"
