@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/report"
-	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // A run has the figures of one library in one scenario with one seed. It omits the verdict, which
@@ -67,8 +65,8 @@ func table(runs []run) string {
 		}
 		groups[key] = append(groups[key], r)
 	}
-	text := "| Scenario | Library | Result (runs) | Grants | Grants during faults | Faults verified/injected | Overlaps | Lost updates | Slowest recovery |\n" +
-		"| --- | --- | --- | ---: | ---: | ---: | ---: | ---: | ---: |\n"
+	text := "| Scenario | Library | Result (runs) | Grants | Grants during faults | Faults verified/injected | Overlaps | Lost updates |\n" +
+		"| --- | --- | --- | ---: | ---: | ---: | ---: | ---: |\n"
 	for _, key := range keys {
 		text += "| " + key + " | " + cells(groups[key]) + " |\n"
 	}
@@ -86,16 +84,14 @@ func table(runs []run) string {
 
 // cells counts the runs with each result, and adds up their figures.
 func cells(runs []run) string {
-	var grants, duringFaults, verified, injected, recovered, overlaps, lostUpdates int
-	var slowestMS float64
+	var grants, duringFaults, verified, injected, overlaps, lostUpdates int
 	counts := map[string]int{}
 	for _, r := range runs {
 		counts[r.result()]++
 		grants, duringFaults = grants+r.Counts.Grants, duringFaults+r.DuringFaults
 		overlaps, lostUpdates = overlaps+r.Counts.Overlaps, lostUpdates+r.Counts.LostUpdates
 		for _, f := range r.Faults {
-			verified, injected, recovered = verified+f.Seen, injected+f.Struck, recovered+f.Recovered
-			slowestMS = max(slowestMS, f.RecoveryMax)
+			verified, injected = verified+f.Seen, injected+f.Struck
 		}
 	}
 	var results []string
@@ -103,10 +99,5 @@ func cells(runs []run) string {
 		results = append(results, fmt.Sprintf("%s (%d)", result, n))
 	}
 	slices.Sort(results)
-	recovery := words.Length(time.Duration(slowestMS * float64(time.Millisecond)))
-	if recovered < injected {
-		recovery = "never"
-	}
-	return fmt.Sprintf("%s | %d | %d | %d/%d | %d | %d | %s",
-		strings.Join(results, "; "), grants, duringFaults, verified, injected, overlaps, lostUpdates, recovery)
+	return fmt.Sprintf("%s | %d | %d | %d/%d | %d | %d", strings.Join(results, "; "), grants, duringFaults, verified, injected, overlaps, lostUpdates)
 }

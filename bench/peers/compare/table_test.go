@@ -27,19 +27,19 @@ func TestTheTableAddsUpSeedsAndShowsAnExpectedViolationAsAViolation(t *testing.T
 		summary := report.Summary{Plan: "kill", Seed: 7, Counts: counts, Attacks: []report.Attack{fault}}
 		return newRun(library, &harness.Result{Verdict: harness.Pass, Checks: checks, Summary: summary, History: h})
 	}
-	slow := report.Attack{Struck: 2, Seen: 2, Recovered: 2, RecoveryMax: 1500}
-	fast := report.Attack{Struck: 2, Seen: 1, Recovered: 2, RecoveryMax: 20}
+	verified := report.Attack{Struck: 2, Seen: 2}
+	half := report.Attack{Struck: 2, Seen: 1}
 	idle := check.Outcome{Name: "activity", Status: check.Inconclusive, Detail: "too few grants; node 2 was not used"}
 
 	got := table([]run{
-		passed("a", 4, slow, check.Outcome{Name: "mutual exclusion", Status: check.Failed}, idle),
-		passed("b", 0, report.Attack{Struck: 2, Recovered: 1}, idle),
-		passed("a", 0, fast, check.Outcome{Name: "fencing", Status: check.Skipped}),
-		passed("a", 0, fast, check.Outcome{Name: "fencing", Status: check.Passed, Detail: "3 tokens in order"}),
+		passed("a", 4, verified, check.Outcome{Name: "mutual exclusion", Status: check.Failed}, idle),
+		passed("b", 0, report.Attack{Struck: 2}, idle),
+		passed("a", 0, half, check.Outcome{Name: "fencing", Status: check.Skipped}),
+		passed("a", 0, half, check.Outcome{Name: "fencing", Status: check.Passed, Detail: "3 tokens in order"}),
 	})
 	require.Equal(t, []string{
-		"| kill | a | no violation (2); violation: mutual exclusion (1) | 9 | 3 | 4/6 | 4 | 8 | 1.5 s |",
-		"| kill | b | inconclusive: too few grants (1) | 3 | 1 | 0/2 | 0 | 0 | never |",
+		"| kill | a | no violation (2); violation: mutual exclusion (1) | 9 | 3 | 4/6 | 4 | 8 |",
+		"| kill | b | inconclusive: too few grants (1) | 3 | 1 | 0/2 | 0 | 0 |",
 		"",
 		"a (kill, seed 7): 3 tokens in order.",
 		"",
