@@ -48,10 +48,11 @@ type run struct {
 
 	clients   []atomic.Pointer[client] // by number - 1; a crash replaces the client
 	replace   chan struct{}            // full while a client is being replaced
-	result    Result
+	result    Result                   // complete when the workers have returned
 	workers   sync.WaitGroup
-	lastGrant atomic.Int64 // as a time of the log
-	over      atomic.Bool  // workers finish their current attempt and return
+	closers   sync.WaitGroup // Close can hang like any other call
+	lastGrant atomic.Int64   // as a time of the log
+	over      atomic.Bool    // workers finish their current attempt and return
 }
 
 // A Result has what the history of a run does not show.
@@ -73,10 +74,10 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	cancel(err)
 	for i := range r.clients {
 		if c := r.clients[i].Load(); c != nil {
-			r.workers.Go(c.close)
+			r.closers.Go(c.close)
 		}
 	}
-	if err := cmp.Or(r.wait(context.WithoutCancel(ctx), 0), err); err != nil {
+	if err := cmp.Or(wait(context.WithoutCancel(ctx), 0, &r.closers, &r.workers), err); err != nil {
 		return Result{}, err
 	}
 	result := r.result
@@ -108,13 +109,13 @@ func (r *run) run(ctx context.Context) error {
 	healed := r.Log.Now()
 	recovered := r.until(ctx, r.Recovery, func() bool { return time.Duration(r.lastGrant.Load()) > healed })
 	r.over.Store(true)
-	if err := r.wait(ctx, 3*r.Recovery); err != nil { // an acquisition, an extension and a release
+	if err := wait(ctx, 3*r.Recovery, &r.workers); err != nil { // an acquisition, an extension and a release
 		return err
 	}
 	r.result = Result{Expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"}, ExpiryStart: r.Log.Now()}
 	if recovered {
 		r.workers.Go(func() { r.result.Expiry.Status, r.result.Expiry.Detail = r.expire(ctx) })
-		if err := r.wait(ctx, 12*(r.ttl+r.Recovery)); err != nil { // more than all its waits and timeouts
+		if err := wait(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // more than all its waits and timeouts
 			return err
 		}
 	}
@@ -134,11 +135,13 @@ func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) 
 
 var errHung = fmt.Errorf("a call to the driver has not returned %v after its context ended", hangAfter)
 
-// wait waits for the workers, which should return within d.
-func (r *run) wait(ctx context.Context, d time.Duration) error {
+// wait waits for goroutines that should return within d.
+func wait(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error {
 	done := make(chan struct{})
 	go func() {
-		r.workers.Wait()
+		for _, g := range groups {
+			g.Wait()
+		}
 		close(done)
 	}()
 	select {
@@ -181,7 +184,7 @@ func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), 
 		return func() {}, nil
 	}
 	c.crash()
-	r.workers.Go(c.close)
+	r.closers.Go(c.close)
 	if err := r.connect(ctx, target); err != nil {
 		return nil, err
 	}
