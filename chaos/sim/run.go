@@ -1,7 +1,7 @@
 // Package sim runs plans in simulated time: the real client, nodes in memory, and
-// a network and clocks that do what the seed says. The same plan and seed give the
-// same history, event for event, unless the runtime preempts a goroutine or the plan
-// has lock sets.
+// a network and clocks that do what the seed says. The same plan and seed usually
+// give the same history, event for event. The runtime's order of goroutines can change
+// it, for example after a preemption or in a plan with lock sets.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package sim
