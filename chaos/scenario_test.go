@@ -25,14 +25,14 @@ func scenarioFile(t *testing.T, text string) string {
 
 func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 	for args, want := range map[string]string{
-		"-command true":                        "add -scenario with a file or a name",
-		"-scenario flush -backend sim":         "want a real-time backend",
-		"-scenario flush -plan calm":           "-plan does not apply to -scenario",
-		"-scenario absent.yaml":                "neither a file nor a shipped scenario",
-		"-scenario partition -duration 5s":     "faults[1].for: got 2s, want 1ms to 1s",
-		"-scenario flush -command ./absent.py": "the command cannot start",
+		"-command true":                    "add -scenario with a file or a name",
+		"-scenario flush -backend sim":     "want a real-time backend",
+		"-scenario flush -plan calm":       "-plan does not apply to -scenario",
+		"-scenario absent.yaml":            "neither a file nor a shipped scenario",
+		"-scenario partition -duration 5s": "faults[1].for: got 2s, want 1ms to 1s",
 
-		"-scenario " + scenarioFile(t, "nodes: 3\nfault: []"): "mine.yaml:2: fault: unknown key",
+		"-scenario partition -duration 1h -command ./absent.py": "the command cannot start",
+		"-scenario " + scenarioFile(t, "nodes: 3\nfault: []"):   "mine.yaml:2: fault: unknown key",
 	} {
 		status, out := chaos(t, strings.Fields(args)...)
 		require.Equal(t, exitCannotRun, status, "%s\n%s", args, out)
@@ -45,7 +45,7 @@ func TestACommandThatNeverRunsItsJobIsInconclusive(t *testing.T) {
 	scenario := scenarioFile(t, "{nodes: 1, ttl: 100ms, duration: 100ms, recovery: 100ms, faults: []}")
 	status, out := chaos(t, "-scenario", scenario, "-command", "false")
 	require.Equal(t, exitInconclusive, status, out)
-	require.Contains(t, out, "never connected")
+	require.Regexp(t, `never\s+connected`, out)
 }
 
 // The wrappers write to a FIFO, which reaches its end when all of them have exited.

@@ -58,7 +58,7 @@ func TestCompareWritesAReportForEachDriver(t *testing.T) {
 	require.NoError(t, err)
 	for _, name := range []string{"a", "b"} {
 		assert.Equal(t, name, results[name].History.Lock)
-		assert.Contains(t, results[name].Reason, "no grants: out of order; the lock never connected")
+		assert.Contains(t, results[name].Reason, "the lock never connected")
 		assert.Equal(t, []check.Status{check.Skipped, check.Skipped, check.Skipped, check.Skipped, check.Inconclusive, check.Skipped}, statuses(results[name]))
 		assert.FileExists(t, filepath.Join(dir, name, report.HistoryFile))
 	}

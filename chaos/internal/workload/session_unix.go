@@ -3,8 +3,7 @@
 package workload
 
 import (
-	"fmt"
-	"io"
+	"errors"
 	"os"
 	"os/exec"
 	"strconv"
@@ -32,27 +31,32 @@ const watchdogScript = `read -r id || exit; read -r _; kill -s KILL -- "-$id"; p
 // wrappers such as timeout start their own.
 type session struct {
 	watchdog *exec.Cmd
-	stdin    io.WriteCloser // of the watchdog
+	stdin    *os.File // of the watchdog
 
 	mu sync.Mutex
 	id int // 0 when the session has ended; guarded by mu
 }
 
-func startInSession(cmd *exec.Cmd) (_ *session, err error) {
-	s := &session{watchdog: exec.Command("sh", "-c", watchdogScript)}
-	s.watchdog.SysProcAttr, cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}, &syscall.SysProcAttr{Setsid: true}
-	if s.stdin, err = s.watchdog.StdinPipe(); err != nil {
+// startInSession starts a command that runs "sh -c SCRIPT".
+func startInSession(cmd *exec.Cmd) (*session, error) {
+	r, w, err := os.Pipe()
+	if err != nil {
 		return nil, err
 	}
+	defer r.Close()
+	s := &session{watchdog: exec.Command("sh", "-c", watchdogScript), stdin: w}
+	s.watchdog.Stdin, s.watchdog.SysProcAttr = r, &syscall.SysProcAttr{Setsid: true}
 	if err := s.watchdog.Start(); err != nil {
-		return nil, err
+		return nil, errors.Join(err, w.Close())
 	}
+	// The shell sends its own ID to the watchdog, because the harness could die before it does.
+	cmd.Args[2] = "echo $$ >&3; exec 3>&-; " + cmd.Args[2]
+	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{w}, &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		s.end()
 		return nil, err
 	}
 	s.id = cmd.Process.Pid
-	_, _ = fmt.Fprintln(s.stdin, s.id) // the run does not depend on the watchdog
 	return s, nil
 }
 
@@ -88,4 +92,5 @@ func (s *session) end() {
 	s.mu.Unlock()
 	_ = s.watchdog.Process.Kill()
 	_ = s.watchdog.Wait()
+	_ = s.stdin.Close()
 }
