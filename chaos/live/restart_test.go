@@ -25,17 +25,16 @@ func TestAMasterThatForgotAndCameBackTooSoonMakesTwoHolders(t *testing.T) {
 		} {
 			masters := l.start(t, 5)
 			forgetful, spare := masters[2], masters[3:]
-			for _, m := range spare {
-				m.Down()
-			}
 			a, b := newClient(t, options(masters), patient()), newClient(t, options(masters), patient())
-			reach(t, a, "", masters[:3]...)
+			reach(t, a, "", masters...)
 			first := acquire(t, a, "job", time.Minute)
-			eventually(t, bound, "three masters hold it", func() bool { return holders(masters[:3], first) == 3 })
-			forgetful.Down()
+			// Leave the key on a bare quorum. If the spare masters were down instead, a request that is
+			// still connecting could set the key when they come back.
+			eventually(t, bound, "all masters hold it", func() bool { return holders(masters, first) == 5 })
 			for _, m := range spare {
-				m.Up()
+				forget(m)
 			}
+			forgetful.Down()
 
 			reach(t, b, "", masters[0], masters[1], masters[3], masters[4])
 			_, err := b.TryAcquire(context.Background(), "job", time.Minute)
