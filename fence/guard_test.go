@@ -1,5 +1,5 @@
-// Package fence_test tests what package fence decides without a database; chaos/store
-// has its tests on databases.
+// Package fence_test tests what package fence decides without a database. The tests on
+// databases are in tests/integration/sql.
 package fence_test
 
 import (

@@ -18,7 +18,7 @@ import (
 )
 
 // Whatever keeps a waiter from the lock, it tries as often as its waits allow. What
-// that costs its process is measured in chaos/live.
+// that costs its process is measured in tests/integration/redis.
 func TestAWaiterIsNoBusyLoop(t *testing.T) {
 	const wait = 10 * time.Second
 	readOnly := errors.New("READONLY You can't write against a read only replica")

@@ -63,7 +63,7 @@ func simulated(plans ...string) (trials []Trial) {
 // Directories of the tests that kill most mutants.
 const (
 	lockTests      = "tests"
-	liveTests      = "chaos/live"
+	liveTests      = "tests/integration/redis"
 	transportTests = "internal/redisnode"
 )
 

@@ -1,3 +1,0 @@
-// Package store has the tests of package fence on databases: PostgreSQL, MariaDB and
-// SQLite.
-package store

@@ -1,0 +1,259 @@
+package faults_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/node"
+)
+
+// look returns what the server of a node has under the key.
+func (r *run) look(server int, key string) entry {
+	e, err := r.fleet.servers[server].look(key)
+	require.NoError(r, err)
+	if e.ttl == -1 {
+		r.Errorf("node %d has %q without a TTL", server, key)
+	}
+	return e
+}
+
+// holders returns on how many nodes the lock's key lives at least for so long.
+func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
+	var ttls []time.Duration
+	for server := range r.n {
+		if e := r.look(server, r.key); strings.HasPrefix(e.value, lock.Token()) {
+			ttls = append(ttls, e.ttl)
+		}
+	}
+	count, at := 0, left() // read last: the keys have lived on meanwhile
+	for _, ttl := range ttls {
+		if ttl >= at {
+			count++
+		}
+	}
+	return count
+}
+
+// honest checks that a quorum keeps the key for as long as the lock believes, and
+// the drift of its TTL longer.
+func (r *run) honest(lock *redlock.Lock, ttl time.Duration) {
+	drift, err := redlock.DefaultDrift().For(ttl)
+	require.NoError(r, err)
+	rounding := r.fleet.tolerance.rounding
+	for {
+		start, before := time.Now(), lock.Remaining()
+		var believed time.Duration
+		count := r.holders(lock, func() time.Duration {
+			believed = lock.Remaining()
+			return believed + drift - rounding
+		})
+		if err := lock.Err(); err != nil { // the lock claims nothing any more
+			require.True(r, r.mayHaveExpired(), "the lock ended early: %v", err)
+			r.timing.Errorf("the lock is not held: %v", err)
+			return
+		}
+		if believed > before-time.Since(start)+rounding {
+			continue // keep-alive has extended it meanwhile
+		}
+		if count < r.need() {
+			r.Errorf("%d nodes keep the key for the %v that the lock believes to have left, and the drift of %v", count, believed, drift)
+		}
+		if believed <= 0 || believed > ttl-drift {
+			r.Errorf("%v are left of a TTL of %v", believed, ttl)
+		}
+		return
+	}
+}
+
+// hold returns a lock that is held on every node.
+func (r *run) hold(ttl time.Duration) *redlock.Lock {
+	lock, err := r.client.TryAcquire(context.Background(), r.key, ttl)
+	require.NoError(r.timing, err, "before the fault")
+	require.True(r.timing, until(nodeTimeout, func() bool {
+		return r.holders(lock, func() time.Duration { return 0 }) == r.n
+	}), "before the fault every node has the key")
+	r.heardAll()
+	return lock
+}
+
+// heardAll waits until the client has every answer of what it sent before, so that
+// what a fault meets is part of the operation.
+func (r *run) heardAll() {
+	answers := make(chan node.Answer, r.n)
+	for _, server := range r.nodes {
+		nothing := &node.Command{Op: node.OpRelease, Key: r.key + "/nothing", Value: "nobody's"}
+		server.Send(node.NewRequest(nothing, patience, func(a node.Answer) { answers <- a }))
+	}
+	for range r.n {
+		require.Equal(r.timing, node.VoteAbsent, (<-answers).Vote)
+	}
+}
+
+// letGo releases a lock whether the fault is still there or not. Where it may
+// keep a quorum from confirming that, nothing may be left all the same.
+func (r *run) letGo(lock *redlock.Lock) {
+	r.delivered()
+	err := lock.Release(context.Background())
+	if len(r.targets.nodes) > r.spare() {
+		r.verdict("release at the end", err, nil, redlock.ErrNoQuorum)
+		return
+	}
+	r.verdict("release at the end", err, nil)
+}
+
+// again calls f until it succeeds, as it must once the fault is gone and the
+// client has connected anew.
+func (r *run) again(what string, f func() error) {
+	var err error
+	if !until(second+2*nodeTimeout+retryMax+r.fleet.tolerance.scheduling, func() bool { err = f(); return err == nil }) {
+		r.timing.Errorf("%s does not succeed after the fault: %v", what, err)
+		r.timing.FailNow()
+	}
+}
+
+// over notes that the operation is over.
+func (r *run) over() { r.calm = time.Now() }
+
+const foreignTTL = 10 * time.Minute
+
+func (r *run) foreignKey() string { return r.key + "/foreign" }
+
+// plantForeign puts a key on every node that is none of the lock's business.
+func (r *run) plantForeign() {
+	for server := range r.n {
+		r.plant(server, r.foreignKey())
+	}
+}
+
+const stranger = "5555555555555555555555555555555555555555/stranger"
+
+// A plant is a key of a stranger.
+type plant struct {
+	server int
+	key    string
+}
+
+// A span is a time that is not known more exactly.
+type span struct{ from, to time.Time }
+
+// plant makes a stranger the holder of a key on a node.
+func (r *run) plant(server int, key string) {
+	before := time.Now()
+	require.NoError(r, r.fleet.servers[server].direct.Set(context.Background(), key, stranger, foreignTTL).Err())
+	r.planted[plant{server, key}] = span{before, time.Now()}
+}
+
+// untouched checks that the strangers' keys are as they were.
+func (r *run) untouched() {
+	for p, at := range r.planted {
+		before := time.Now()
+		e := r.look(p.server, p.key)
+		after := time.Now()
+		assert.Equal(r, stranger, e.value, "%v", p)
+		rounding := r.fleet.tolerance.rounding + time.Duration(r.fleet.tolerance.clockRate*float64(after.Sub(at.from)))
+		if e.ttl < foreignTTL-after.Sub(at.from)-rounding || e.ttl > foreignTTL-before.Sub(at.to)+rounding {
+			r.Errorf("%v has a TTL of %v after %v", p, e.ttl, after.Sub(at.from))
+		}
+	}
+}
+
+// uproot deletes a stranger's key.
+func (r *run) uproot(key string) {
+	for p := range r.planted {
+		if p.key == key {
+			r.remove(key, p.server)
+			delete(r.planted, p)
+		}
+	}
+}
+
+func (r *run) remove(key string, nodes ...int) {
+	for _, server := range nodes {
+		require.NoError(r, r.fleet.servers[server].direct.Del(context.Background(), key).Err())
+	}
+}
+
+func (r *run) allNodes() []int {
+	var all []int
+	for server := range r.n {
+		all = append(all, server)
+	}
+	return all
+}
+
+// clean checks that soon after the fault nothing of the lock is left.
+func (r *run) clean() {
+	// What is still under way may arrive after a look, which then proves nothing.
+	// Only time tells: the proxy does not.
+	time.Sleep(time.Until(r.calm.Add(r.fault.lingers + resolution)))
+	r.delivered()
+	limit := max(r.fault.lingers, r.lives) + nodeTimeout + second - time.Since(r.calm)
+	dirty := r.allNodes()
+	var left []entry
+	r.soon(max(limit, 0), "no key is left", func() bool {
+		left = left[:0]
+		dirty = slices.DeleteFunc(dirty, func(server int) bool {
+			e := r.look(server, r.key)
+			gone := e.value == "" || e.value == stranger
+			if !gone {
+				left = append(left, e)
+			}
+			return gone
+		})
+		return len(dirty) == 0
+	})
+	if len(dirty) > 0 {
+		r.timing.Errorf("left on nodes %v: %v", dirty, left)
+	}
+}
+
+// delivered waits until the copies of commands have been delivered: a SET that
+// comes again after the release lives for its TTL, which nobody can prevent.
+func (r *run) delivered() {
+	if r.fault.repeats {
+		r.soon(r.fault.lingers, "all copies are delivered", func() bool {
+			return !slices.ContainsFunc(r.proxies, func(p *proxy.Proxy) bool { return p.Kept() > 0 })
+		})
+	}
+}
+
+// afterwards checks what must be so when the operation is over and the fault is
+// gone.
+func (r *run) afterwards() {
+	r.clean()
+	r.next("another client", r.fleet.others[r.n])
+	r.again("an acquisition by the same client", func() error {
+		lock, err := r.client.TryAcquire(context.Background(), r.key, leaseTTL)
+		r.either(lock, err)
+		if err == nil {
+			r.honest(lock, leaseTTL)
+			r.verdict("release by the same client", lock.Release(context.Background()), nil)
+		}
+		return err
+	})
+	r.calm = time.Now()
+	r.clean()
+}
+
+// next checks that the name is free.
+func (r *run) next(who string, client *redlock.Client) {
+	var lock *redlock.Lock
+	var err error
+	r.within(0, who+" acquires", func() { lock, err = client.TryAcquire(context.Background(), r.key, leaseTTL) })
+	r.either(lock, err)
+	if lock == nil {
+		r.timing.Errorf("%s cannot acquire: %v", who, err)
+		return
+	}
+	r.honest(lock, leaseTTL)
+	r.verdict(who+" releases", lock.Release(context.Background()), nil)
+	r.calm = time.Now()
+	r.clean()
+}

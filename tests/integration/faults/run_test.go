@@ -1,0 +1,293 @@
+package faults_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/node"
+)
+
+const (
+	hangGuard = time.Minute
+	patience  = 10 * time.Second // with what has no limit of its own
+	second    = time.Second      // the longest pause of hunts, probes and redials
+	leaseTTL  = 10 * time.Second // longer than all limits: what is left shows
+)
+
+// A run is a cell that is being played. It is testify's TestingT for findings that a
+// stalled machine cannot cause, which include all safety violations.
+type run struct {
+	*cell
+	t       *testing.T
+	timing  require.TestingT // for findings that a stall can cause in real time
+	began   time.Time
+	fleet   *fleet
+	key     string
+	proxies []*proxy.Proxy // of the targets, in their order
+	nodes   []node.Node
+	client  *redlock.Client
+	heard   events
+	planted map[plant]span // when the keys of strangers expire
+	lives   time.Duration  // how long a key may stay that a copy of a command made
+	calm    time.Time      // when the operation was over and the fault gone
+}
+
+// Errorf fails the cell.
+func (r *run) Errorf(format string, args ...any) {
+	r.t.Helper()
+	r.t.Errorf(format, args...)
+}
+
+// FailNow ends the cell. It is called from the goroutine that plays it.
+func (r *run) FailNow() { r.t.FailNow() }
+
+// play runs the cell once.
+func (c *cell) play(t *testing.T, timing require.TestingT, f *fleet) {
+	r := &run{cell: c, t: t, timing: timing, began: time.Now(), fleet: f, key: "sweep/" + c.String(), planted: map[plant]span{}}
+	defer r.stop()
+	defer r.uproot(r.foreignKey())
+	defer r.untouched() // also if a timing finding ends the cell early
+	r.start()
+	r.op.play(r)
+	r.afterwards()
+}
+
+// start makes the cell's proxies and its client, which is connected to all nodes
+// unless connecting is what is tested.
+func (r *run) start() {
+	r.fleet.starting <- struct{}{}
+	defer func() { <-r.fleet.starting }() // a crowd that connects at once would be all that the machine can do
+	r.plantForeign()
+	timeout := patience
+	if r.op.name == "connect" {
+		timeout = connectTimeout
+	}
+	for i := range r.n {
+		opts := r.fleet.servers[i].options()
+		if r.targets.has(i) {
+			var p *proxy.Proxy
+			p, opts = r.fleet.servers[i].startProxy(r.t, uint64(i+1))
+			r.proxies = append(r.proxies, p)
+		}
+		server, err := redlock.RedisNode(opts, &redlock.Options{ConnectTimeout: timeout})
+		require.NoError(r, err)
+		r.nodes = append(r.nodes, server)
+	}
+	var err error
+	r.client, err = redlock.NewFrom(r.nodes, &redlock.Options{
+		NodeTimeout: nodeTimeout, ConnectTimeout: timeout, RetryMax: retryMax, Owner: "sweep", Trace: r.heard.trace(),
+	})
+	require.NoError(r, err)
+	if r.op.name == "connect" {
+		return
+	}
+	for _, server := range r.nodes {
+		require.NoError(r.timing, server.Connect(context.Background()))
+	}
+}
+
+func (r *run) stop() {
+	if r.client != nil {
+		_ = r.client.Close()
+	} else {
+		for _, server := range r.nodes {
+			_ = server.Close()
+		}
+	}
+	for _, p := range r.proxies {
+		if err := p.Close(); err != nil {
+			r.Errorf("%v", err)
+		}
+	}
+}
+
+// strike makes the fault act from now on.
+func (r *run) strike() {
+	f := r.fault.Fault
+	if !r.fault.ofPort() {
+		f.Commands, f.Handshake = r.variant.commands, r.op.name == "connect"
+		if f.Reply == "NOSCRIPT" && f.Commands != nil { // never the answer to EVAL
+			f.Commands = slices.DeleteFunc(slices.Clone(f.Commands), func(c string) bool { return c == "EVAL" })
+		}
+		if r.variant.first {
+			f.Count = 1
+		}
+	}
+	for _, p := range r.proxies {
+		if f.Kind != "" {
+			p.Add(f)
+		}
+		if r.fault.sever {
+			p.Sever()
+		}
+	}
+}
+
+// heal ends the fault.
+func (r *run) heal() {
+	for _, p := range r.proxies {
+		p.Heal()
+	}
+	r.calm = time.Now()
+}
+
+// under calls f while the fault acts, which then has to have acted on all of the
+// targets.
+func (r *run) under(limit time.Duration, what string, f func()) {
+	r.strike()
+	var healing sync.WaitGroup
+	if r.variant.mid {
+		healing.Go(func() {
+			r.awaitActed(second)
+			r.heal()
+		})
+	}
+	r.within(limit, what, f)
+	healing.Wait()
+	r.hasActed(r.targets.nodes)
+}
+
+// hasActed waits until the fault has acted on the nodes: a cell whose fault did
+// not act proves nothing.
+func (r *run) hasActed(nodes []int) {
+	if !r.awaitActed(second, nodes...) {
+		var counts []string
+		for i, p := range r.proxies {
+			counts = append(counts, fmt.Sprintf("node %d: %v", r.targets.nodes[i], p.Counts()))
+		}
+		r.timing.Errorf("the fault did not act on all of nodes %v: %v", nodes, counts)
+	}
+}
+
+// awaitActed waits until the fault has acted on the nodes, none meaning all
+// targets.
+func (r *run) awaitActed(limit time.Duration, nodes ...int) bool {
+	if nodes == nil {
+		nodes = r.targets.nodes
+	}
+	return until(limit, func() bool {
+		for _, server := range nodes {
+			if r.fleet.tolerance.withdrawals && r.heard.withdrewSet(r.nodes[server].String()) {
+				continue
+			}
+			counts := r.proxyOf(server).Counts()
+			for _, kind := range r.fault.counts() {
+				if counts[kind] == 0 {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+func (r *run) proxyOf(server int) *proxy.Proxy {
+	for i, target := range r.targets.nodes {
+		if target == server {
+			return r.proxies[i]
+		}
+	}
+	return nil
+}
+
+// within calls f and checks how long it took.
+func (r *run) within(limit time.Duration, what string, f func()) {
+	done := make(chan struct{})
+	start := time.Now()
+	go func() { defer close(done); f() }()
+	select {
+	case <-done:
+	case <-time.After(hangGuard):
+		r.t.Fatalf("%s has not returned after %v, want at most %v", what, hangGuard, limit)
+	}
+	if took := time.Since(start); took > limit+r.fleet.tolerance.scheduling {
+		r.timing.Errorf("%s took %v, want at most %v", what, took, limit)
+	}
+}
+
+// soon checks that the condition holds within limit.
+func (r *run) soon(limit time.Duration, what string, is func() bool) {
+	if !until(limit+r.fleet.tolerance.scheduling, is) {
+		r.timing.Errorf("not within %v: %s", limit, what)
+	}
+}
+
+// until polls the condition and reports whether it holds within limit.
+func until(limit time.Duration, is func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
+		over := !time.Now().Before(deadline)
+		if is() {
+			return true
+		}
+		if over {
+			return false
+		}
+		time.Sleep(min(pause, time.Until(deadline)))
+	}
+}
+
+// events are what the client told of.
+type events struct {
+	mu        sync.Mutex
+	attempts  int      // decided; guarded by mu
+	extended  []error  // guarded by mu
+	withdrawn []string // nodes whose SET was never sent; guarded by mu
+}
+
+func (e *events) trace() *redlock.Trace {
+	return &redlock.Trace{
+		Attempt: func(context.Context, redlock.AttemptInfo) {
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			e.attempts++
+		},
+		Answered: func(i redlock.AnsweredInfo) {
+			if i.Op == node.OpAcquire && errors.Is(i.Err, node.ErrWithdrawn) {
+				e.mu.Lock()
+				defer e.mu.Unlock()
+				e.withdrawn = append(e.withdrawn, i.Node)
+			}
+		},
+		Extended: func(_ context.Context, i redlock.ExtendedInfo) {
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			e.extended = append(e.extended, i.Err)
+		},
+	}
+}
+
+// extensions returns how many extensions have succeeded and failed.
+func (e *events) extensions() (succeeded, failed int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, err := range e.extended {
+		if err == nil {
+			succeeded++
+		} else {
+			failed++
+		}
+	}
+	return succeeded, failed
+}
+
+func (e *events) withdrewSet(addr string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Contains(e.withdrawn, addr)
+}
+
+func (e *events) decided() int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.attempts
+}

@@ -1,0 +1,106 @@
+package faults_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock"
+)
+
+var classes = []error{
+	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
+	context.Canceled, context.DeadlineExceeded,
+}
+
+// verdict checks that err is of one of the classes, and of no other. A nil class
+// is success.
+func (r *run) verdict(what string, err error, allowed ...error) {
+	var found []error
+	for _, class := range classes {
+		if errors.Is(err, class) {
+			found = append(found, class)
+		}
+	}
+	switch {
+	case err == nil && slices.Contains(allowed, nil):
+	case len(found) == 1 && slices.Contains(allowed, found[0]):
+	case len(found) <= 1 && r.stallCanCause(err, allowed):
+		r.timing.Errorf("%s: %v, want one of %v", what, err, allowed)
+	default:
+		r.Errorf("%s: %v, want one of %v", what, err, allowed)
+	}
+	r.account(err)
+}
+
+// stallCanCause reports whether a correct client can return err, instead of one of the
+// allowed classes, when the machine stalls.
+func (r *run) stallCanCause(err error, allowed []error) bool {
+	switch {
+	case slices.Contains(allowed, redlock.ErrReleased): // needs no reply
+		return false
+	case err == nil:
+		// A delayed reply can beat an overdue timeout, and a brief fault can miss its
+		// command. Neither explains success when a quorum has no key of ours.
+		noMajority := r.op.name == "undo" || r.variant.name == "lost"
+		return !noMajority && (r.fault.lingers > 0 || r.variant.mid || r.variant.first)
+	case errors.Is(err, redlock.ErrLost):
+		return r.mayHaveExpired()
+	default: // replies or rollbacks were late
+		return errors.Is(err, redlock.ErrNoQuorum) || errors.Is(err, redlock.ErrHeld) || errors.Is(err, redlock.ErrSplit)
+	}
+}
+
+// mayHaveExpired reports whether the cell has run long enough for its lock to expire.
+func (r *run) mayHaveExpired() bool {
+	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-second
+}
+
+// account checks what a QuorumError says of the nodes.
+func (r *run) account(err error) {
+	var e *redlock.QuorumError
+	if !errors.As(err, &e) || e.Nodes == nil {
+		return
+	}
+	assert.Equal(r, r.need(), e.Need)
+	if assert.Len(r, e.Nodes, r.n) {
+		for i, n := range e.Nodes {
+			assert.Equal(r, r.nodes[i].String(), n.Node)
+		}
+	}
+}
+
+// either checks that there is a lock or an error.
+func (r *run) either(lock *redlock.Lock, err error) {
+	if (lock == nil) == (err == nil) {
+		r.Errorf("a lock or an error, not %v and %v", lock, err)
+	}
+}
+
+// want returns the classes that an operation may have whose commands meet the
+// effect.
+func (r *run) want(e effect) []error {
+	switch {
+	case !r.decisive(e):
+		return []error{nil}
+	case r.variant.mid && r.fault.reversible():
+		return []error{nil, redlock.ErrNoQuorum}
+	default:
+		return []error{redlock.ErrNoQuorum}
+	}
+}
+
+// limit returns how long one round may take whose commands meet the effect.
+func (r *run) limit(e effect) time.Duration {
+	switch {
+	case !r.decisive(e):
+		return r.fault.delay // nobody waits for a minority
+	case e == silent || r.variant.mid && r.fault.reversible():
+		return nodeTimeout
+	default:
+		return 0
+	}
+}

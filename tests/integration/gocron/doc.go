@@ -1,0 +1,3 @@
+// Package gocron tests package redlockgocron with real Redis servers and in real time. The tests
+// are in this module so that users of redlockgocron do not inherit the testbed's dependencies.
+package gocron

@@ -1,0 +1,10 @@
+// Package redis holds tests of the lock on live nodes: miniredis inside the test's
+// process and redis-server as processes of the machine.
+//
+// A test runs on up to three layers: on miniredis in fake time with exact time limits,
+// on redis-server without time limits, and, as a TestSoak test, on redis-server with
+// time limits. Only the last depends on the speed of the machine.
+//
+// Tests that need redis-server are skipped if it is missing, unless the environment
+// variable REDLOCK_REQUIRE contains "process": then they fail.
+package redis

@@ -1,0 +1,530 @@
+package redis_test
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	mathrand "math/rand/v2"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A log is what MONITOR tells of one server.
+type log struct {
+	t *testing.T
+	m *process.Monitor
+}
+
+// monitor records what the servers carry out.
+func monitor(t *testing.T, masters []master) []log {
+	t.Helper()
+	logs := make([]log, len(masters))
+	for i, m := range masters {
+		r, err := m.(*processMaster).Monitor()
+		require.NoError(t, err)
+		t.Cleanup(func() { r.Close() })
+		m.Do("PING") // gives the first command a preceding timestamp
+		logs[i] = log{t, r}
+	}
+	return logs
+}
+
+func (l log) read() []process.Command {
+	l.t.Helper()
+	commands, err := l.m.Commands()
+	require.NoError(l.t, err)
+	return commands
+}
+
+// A key is what a server may hold under a name, as far as its record tells: values
+// with the times at which they expire. Keys expire unrecorded, and around the end
+// of a TTL nobody can say whether one has; so a SET may have worked or not, and
+// there may be several.
+type key map[string]interval
+
+// An interval bounds a reading of the server's clock. MONITOR does not report the reading
+// that a command used, but it lies between the timestamp of the command and the last
+// timestamp before the client's request.
+type interval struct{ earliest, latest time.Time }
+
+// expiry returns when a key expires that was given the TTL during i.
+func (i interval) expiry(ttl time.Duration) interval {
+	const rounding = 2 * time.Millisecond // the server counts whole milliseconds
+	return interval{i.earliest.Add(ttl - rounding), i.latest.Add(ttl + rounding)}
+}
+
+// seen counts what was in a record.
+type seen struct{ sets, handovers, extensions, deletes, late int }
+
+// replay goes through a record and checks, command by command, that
+//   - every SET of a client has NX, and every SET PX, so that no key lives forever;
+//   - a script writes only to the key that it was called for, and its queue: it deletes,
+//     extends or replaces only the value of its caller, and what it sets is its caller's, or
+//     that of somebody who waits in the queue, with the TTL wanted there;
+//   - once a client has sent the release of a token, it never sets, extends or queues it;
+//   - once the release has run, no other client hands the key to that token. MONITOR also
+//     reports an EVALSHA that failed with NOSCRIPT, which leaves the token in the queue.
+//
+// On a server that hung, what was sent to it before may come on its old connection
+// after what was sent later on a new one: with late, such commands are counted, and
+// must have been undone in the end.
+func replay(t require.TestingT, server string, record []process.Command, late bool) seen {
+	r := &replayed{
+		t:    struct{ require.TestingT }{t}, // hides Helper, which would dominate the run time
+		late: late, state: map[string]key{}, queues: map[string]map[string]place{},
+		releaseSent: map[string]bool{}, released: map[string]bool{}, undone: map[string]bool{},
+	}
+	for i, c := range record {
+		r.where = fmt.Sprintf("command %d of %v: %q", i, server, c.Args)
+		if c.Client == "lua" {
+			r.now.latest = c.Time
+			r.inScript(c)
+		} else {
+			r.now = interval{r.now.latest, c.Time}
+			r.byClient(c)
+		}
+	}
+	if late {
+		for token := range r.released {
+			require.True(t, r.undone[token], "%v: set again after its release, and left: %s", server, token)
+		}
+	}
+	return r.seen
+}
+
+// replayed is what a record has shown so far.
+type replayed struct {
+	t     require.TestingT
+	where string
+	now   interval // when the current command ran
+	late  bool
+	seen
+
+	state       map[string]key
+	queues      map[string]map[string]place // those that wait for a key, by value
+	releaseSent map[string]bool             // tokens whose release reached the server
+	released    map[string]bool             // tokens whose release has run
+	undone      map[string]bool             // tokens of which nothing was left after their last release
+	script      script                      // the one that runs, or ran last
+}
+
+// A place in a queue is what a client has left there.
+type place struct{ channel, ttl, value string }
+
+// A script is a call of one.
+type script struct {
+	key     string
+	own     place
+	kind    string          // release, extend, queue or swap
+	ends    string          // the token that it releases, until its first command runs
+	mine    map[string]bool // the values that it may replace: its caller's, and those it has set
+	added   bool            // to the queue, which still needs its expiry
+	checked string          // the channel whose subscribers it counted last; a dead waiter is removed
+}
+
+const wakeChannel = "redlock:wake:"
+
+// scriptOf returns what a call of a script is for, as its words show.
+func scriptOf(args []string) script {
+	s := script{key: args[3], own: place{value: args[4]}, mine: map[string]bool{args[4]: true}}
+	if len(args) > 5 {
+		s.own.ttl = args[5]
+	}
+	switch {
+	case len(args) == 5:
+		s.kind = "release"
+	case len(args) == 6:
+		s.kind = "extend"
+	case !strings.HasPrefix(args[6], wakeChannel):
+		s.kind = "swap"
+		s.mine[args[6]] = true
+	default:
+		s.kind, s.own.channel = "release", args[6]
+		if len(args) == 8 {
+			s.kind = "queue"
+		}
+	}
+	return s
+}
+
+// byClient judges a command that a client has sent.
+func (r *replayed) byClient(c process.Command) {
+	require.False(r.t, r.script.added, "a queue without an expiry: %s", r.where)
+	switch strings.ToLower(c.Args[0]) {
+	case "set":
+		require.Len(r.t, c.Args, 6, r.where)
+		require.Equal(r.t, []string{"nx", "px"}, lower(c.Args[3:5]), r.where)
+		r.comes(c.Args[2], r.releaseSent)
+		r.sets++
+		r.state[c.Args[1]] = r.state[c.Args[1]].put(r.now, c.Args[2], r.ttl(c.Args[5]))
+	case "evalsha", "eval":
+		require.GreaterOrEqual(r.t, len(c.Args), 5, r.where)
+		require.Equal(r.t, "1", c.Args[2], r.where)
+		r.script = scriptOf(c.Args)
+		switch r.script.kind {
+		case "release":
+			r.beginRelease(r.script.own.value)
+		case "swap":
+			if old := c.Args[6]; old != r.script.own.value {
+				r.beginRelease(old)
+			}
+		case "extend":
+			r.isCurrent(r.script.own.value, r.releaseSent)
+		}
+	case "subscribe":
+		require.True(r.t, strings.HasPrefix(c.Args[1], wakeChannel), r.where)
+	case "get", "pttl", "dbsize", "keys", "script", "hello", "select", "client", "ping", "echo", "info":
+	default:
+		require.Fail(r.t, "unexpected command", r.where)
+	}
+}
+
+// inScript judges a command of a script.
+func (r *replayed) inScript(c process.Command) {
+	s, verb := &r.script, strings.ToLower(c.Args[0])
+	if s.ends != "" {
+		r.goes(s.ends)
+		s.ends = ""
+	}
+	if verb == "pubsub" {
+		require.Equal(r.t, "NUMSUB", c.Args[1], r.where)
+		s.checked = c.Args[2]
+		return
+	}
+	if verb == "publish" {
+		require.Contains(r.t, r.queues[s.key], c.Args[2], "it does not wait: %s", r.where)
+		require.Equal(r.t, r.queues[s.key][c.Args[2]].channel, c.Args[1], r.where)
+		return
+	}
+	if c.Args[1] == s.key+node.QueueSuffix {
+		r.inQueue(verb, c.Args[2:])
+		return
+	}
+	require.Equal(r.t, s.key, c.Args[1], "not the script's key: %s", r.where)
+	switch verb {
+	case "get", "pttl":
+	case "set":
+		r.setInScript(c)
+	case "del":
+		require.Equal(r.t, "release", s.kind, r.where)
+		r.takes()
+		r.deletes++
+		delete(r.state, s.key)
+	case "pexpire":
+		require.Equal(r.t, "extend", s.kind, r.where)
+		require.Contains(r.t, r.state[s.key].at(r.now), s.own.value, "the key is not the caller's: %s", r.where)
+		r.extensions++
+		r.state[s.key] = key{s.own.value: r.now.expiry(r.ttl(c.Args[2]))}
+	default:
+		require.Fail(r.t, "unexpected command", r.where)
+	}
+}
+
+// setInScript judges a SET that replaces what the script may replace.
+func (r *replayed) setInScript(c process.Command) {
+	s, value := &r.script, c.Args[2]
+	require.Len(r.t, c.Args, 5, r.where)
+	require.Equal(r.t, "px", strings.ToLower(c.Args[3]), r.where)
+	r.takes()
+	want, ended := s.own, r.releaseSent
+	if value != want.value || s.kind == "release" {
+		require.Contains(r.t, r.queues[s.key], value, "it does not wait: %s", r.where)
+		want, ended = r.queues[s.key][value], r.released
+		r.handovers++
+	}
+	require.Equal(r.t, want.ttl, c.Args[4], r.where)
+	r.comes(value, ended)
+	r.sets++
+	s.mine[value] = true
+	r.state[s.key] = key{value: r.now.expiry(r.ttl(c.Args[4]))}
+}
+
+// inQueue judges a command on the queue of the script's key.
+func (r *replayed) inQueue(verb string, args []string) {
+	s := &r.script
+	switch verb {
+	case "zrange", "zrank":
+	case "zadd":
+		require.Equal(r.t, "queue", s.kind, r.where)
+		require.Equal(r.t, s.own.String(), args[1], r.where)
+		r.comes(s.own.value, r.releaseSent)
+		if r.queues[s.key] == nil {
+			r.queues[s.key] = map[string]place{}
+		}
+		r.queues[s.key][s.own.value] = s.own
+		s.added = true
+	case "pexpire":
+		require.Equal(r.t, "queue", s.kind, r.where)
+		s.added = false
+	case "zrem":
+		entry := strings.SplitN(args[0], " ", 3)
+		channel, value := entry[0], entry[2]
+		require.True(r.t, s.mine[value] || channel == s.checked, "takes somebody else out of the queue: %s", r.where)
+		delete(r.queues[s.key], value)
+	default:
+		require.Fail(r.t, "unexpected command", r.where)
+	}
+}
+
+func (p place) String() string { return p.channel + " " + p.ttl + " " + p.value }
+
+// ttl reads a TTL.
+func (r *replayed) ttl(ms string) time.Duration {
+	n, err := strconv.Atoi(ms)
+	require.NoError(r.t, err, r.where)
+	require.Positive(r.t, n, r.where)
+	return time.Duration(n) * time.Millisecond
+}
+
+// takes checks that the script finds no key there, or one that it may replace.
+func (r *replayed) takes() {
+	found := r.state[r.script.key]
+	if found.mayBeFree(r.now) {
+		return
+	}
+	for value := range found.at(r.now) {
+		if r.script.mine[value] {
+			r.undone[value] = true
+			return
+		}
+	}
+	require.Fail(r.t, "the key is not the caller's", r.where)
+}
+
+// comes notes that a server may have a token from now on.
+func (r *replayed) comes(value string, ended map[string]bool) {
+	r.isCurrent(value, ended)
+	r.undone[value] = false
+}
+
+// beginRelease records that the current script releases a token, if the script runs.
+func (r *replayed) beginRelease(value string) { r.releaseSent[value], r.script.ends = true, value }
+
+// goes notes the release of a token.
+func (r *replayed) goes(value string) { r.released[value], r.undone[value] = true, true }
+
+// isCurrent checks that a token is not among the ended tokens.
+func (r *replayed) isCurrent(value string, ended map[string]bool) {
+	if ended[value] {
+		require.True(r.t, r.late, "after its release: %s", r.where)
+		r.seen.late++
+	}
+}
+
+func lower(words []string) []string {
+	l := make([]string, len(words))
+	for i, w := range words {
+		l[i] = strings.ToLower(w)
+	}
+	return l
+}
+
+// at returns what the key may hold at a time.
+func (k key) at(now interval) key {
+	alive := key{}
+	for value, until := range k {
+		if now.earliest.Before(until.latest) {
+			alive[value] = until
+		}
+	}
+	return alive
+}
+
+// put returns the key after SET key value NX PX ttl.
+func (k key) put(now interval, value string, ttl time.Duration) key {
+	alive := k.at(now)
+	if k.mayBeFree(now) {
+		alive[value] = now.expiry(ttl)
+	}
+	return alive
+}
+
+// mayBeFree reports whether there may be no key at a time.
+func (k key) mayBeFree(now interval) bool {
+	alive := k.at(now)
+	free := len(alive) < len(k) || len(k) == 0
+	for _, until := range alive {
+		free = free || now.latest.After(until.earliest)
+	}
+	return free
+}
+
+// Traffic of all kinds with faults of all kinds, and the record of every server.
+func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
+	onLayers(t, testRecordedRun, functional)
+}
+
+func TestSoakRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testRecordedRun, realTime)
+}
+
+func testRecordedRun(t *testing.T, l layer) {
+	masters := l.start(t, 5)
+	logs := monitor(t, masters)
+	hanging := masters[3:]
+	var late sync.Map // masters that have not answered in time: the order of the others is strict
+	run := 2 * time.Second
+	if testing.Short() {
+		run = time.Second
+	}
+	least := int(run/time.Second) * 100
+	ctx, cancel := context.WithTimeout(context.Background(), run+bound)
+	defer cancel()
+
+	var wg sync.WaitGroup
+	for i := range 4 {
+		opts := patient()
+		if i >= 2 { // suspicion, hunts
+			opts.NodeTimeout = 50 * time.Millisecond
+		}
+		opts.RetryMax = 20 * time.Millisecond
+		opts.Owner = fmt.Sprint("worker-", i)
+		opts.Trace = &redlock.Trace{Answered: func(i redlock.AnsweredInfo) {
+			if errors.Is(i.Err, node.ErrTimeout) {
+				late.Store(i.Node, true)
+			}
+		}}
+		client := newClient(t, options(masters), opts)
+		for range 6 {
+			wg.Go(func() {
+				for ctx.Err() == nil {
+					traffic(ctx, t, client)
+				}
+			})
+		}
+	}
+	count := func(command string) (n int) {
+		for _, m := range masters {
+			n += calls(t, m, command)
+		}
+		return n
+	}
+	enough := func() bool { // each ZADD comes with a PEXPIRE of the queue
+		return count("set") > 5*least && count("pexpire")-count("zadd") > least && count("del") > 2*least && count("publish") > 0
+	}
+	wg.Go(func() { // faults
+		defer cancel()
+		for n, start := 0, time.Now(); ctx.Err() == nil && (time.Since(start) < run || !enough()); n++ {
+			m := hanging[n%2]
+			m.Hang()
+			time.Sleep(time.Duration(n%4) * 40 * time.Millisecond)
+			m.Resume()
+			masters[n%5].Do("SCRIPT", "FLUSH")
+			time.Sleep(20 * time.Millisecond)
+		}
+	})
+	wg.Wait()
+	if l.timed {
+		eventuallyClean(l.timing, masters, l.limit(10*time.Second)) // TTLs and hunts
+	}
+	eventuallyGone(t, masters, lockKeys, bound) // a node that timed out may keep a queue until it expires
+	var total seen
+	for i, log := range logs {
+		_, isLate := late.Load(masters[i].String())
+		s := replay(t, masters[i].String(), log.read(), isLate)
+		t.Logf("%v: %+v", masters[i], s)
+		total.sets += s.sets
+		total.extensions += s.extensions
+		total.deletes += s.deletes
+		total.handovers += s.handovers
+	}
+	require.Greater(t, total.sets, 5*least, "too little traffic")
+	require.Greater(t, total.extensions, least, "too few extensions")
+	require.Greater(t, total.deletes, 2*least, "too few releases")
+	require.Positive(t, total.handovers, "nobody has waited in a queue")
+}
+
+// traffic is one thing that a user of a lock may do.
+func traffic(ctx context.Context, t *testing.T, client *redlock.Client) {
+	name := fmt.Sprint("job ", mathrand.N(12))
+	switch mathrand.N(6) {
+	case 0: // gives up in the middle
+		ctx, cancel := context.WithTimeout(ctx, mathrand.N(2*time.Millisecond))
+		defer cancel()
+		if lock, err := client.TryAcquire(ctx, name, 5*time.Second); err == nil {
+			_ = lock.Release(ctx)
+		}
+	case 1: // sleeps past the end, and releases what is another's by then
+		if lock, err := client.TryAcquire(ctx, name, 100*time.Millisecond); err == nil {
+			time.Sleep(90*time.Millisecond + mathrand.N(40*time.Millisecond))
+			_ = lock.Extend(context.Background(), 100*time.Millisecond)
+			_ = lock.Release(context.Background())
+		}
+	case 2: // is never heard of again
+		_, _ = client.TryAcquire(ctx, name, 60*time.Millisecond)
+	case 3:
+		_ = client.TryDo(ctx, name, 20*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
+			assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 2 * time.Millisecond}))
+			time.Sleep(mathrand.N(10 * time.Millisecond))
+			return nil
+		})
+	default:
+		lock, err := client.Acquire(ctx, name, 5*time.Second)
+		if err != nil {
+			return
+		}
+		for range mathrand.N(4) {
+			_ = lock.Extend(context.Background(), 6*time.Second)
+		}
+		_ = lock.Release(context.Background())
+	}
+}
+
+// Two applications share the servers under prefixes of their own, and touch
+// nothing else.
+func TestEveryKeyHasItsClientsPrefix(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	masters := startServers(t, 3, process.Config{})
+	logs := monitor(t, masters)
+	prefixes := []string{"billing:", "{mail}/" + rand.Text() + "/"}
+	var locks []*redlock.Lock
+	for _, prefix := range prefixes {
+		opts := patient()
+		opts.KeyPrefix = prefix
+		client := newClient(t, options(masters), opts)
+		lock := acquire(t, client, "job", time.Minute)
+		require.NoError(t, lock.Extend(context.Background(), 2*time.Minute))
+		_, err := client.TryAcquire(context.Background(), "job", time.Minute)
+		require.ErrorIs(t, err, redlock.ErrHeld)
+		locks = append(locks, lock)
+	}
+	for _, m := range masters {
+		eventually(t, bound, "a key for each prefix", func() bool {
+			return get(m, prefixes[0]+"job") != "" && get(m, prefixes[1]+"job") != ""
+		})
+	}
+	for _, lock := range locks {
+		require.NoError(t, lock.Release(context.Background()))
+	}
+	eventuallyClean(t, masters, bound)
+	for i, log := range logs {
+		replay(t, masters[i].String(), log.read(), false)
+		keys := map[string]bool{}
+		for _, c := range log.read() {
+			switch strings.ToLower(c.Args[0]) {
+			case "set", "get", "pttl", "pexpire", "del", "zrange", "zadd", "zrem", "zrank":
+				keys[strings.TrimSuffix(c.Args[1], node.QueueSuffix)] = true
+			case "evalsha", "eval":
+				keys[c.Args[3]] = true
+			}
+		}
+		require.Len(t, keys, 2, "%v", keys)
+		for _, prefix := range prefixes {
+			require.True(t, keys[prefix+"job"], "%v", keys)
+		}
+	}
+}

@@ -1,0 +1,550 @@
+package redis_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/node"
+)
+
+// Tests of the operations with which a key goes from one client to the next.
+
+// tokenOf returns the value of the client with that number.
+func tokenOf(i int) string { return fmt.Sprintf("%040d/waiter:1", i) }
+
+const lineTTL = time.Minute
+
+// queue asks for "job" as a client that waits its turn.
+func queue(n node.Node, i int) *asked {
+	return askedTo(&node.Command{
+		Op: node.OpQueue, Key: "job", Value: tokenOf(i), TTL: lineTTL, Wait: node.MaxWait,
+	}, bound).send(n)
+}
+
+// pass gives "job" back for the next, also if the client only waits for it.
+func pass(n node.Node, i int) *asked {
+	return askedTo(&node.Command{
+		Op: node.OpRelease, Key: "job", Value: tokenOf(i), TTL: lineTTL, Pass: true,
+	}, bound).send(n)
+}
+
+// take acquires "job", which is free.
+func take(t *testing.T, n node.Node) {
+	t.Helper()
+	a := askedTo(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n).wait(t)
+	require.Equal(t, node.Answer{Vote: node.VoteYes}, a)
+}
+
+// line returns the values that wait for "job", in order.
+func line(m master) []string {
+	var values []string
+	for _, member := range m.Do("ZRANGE", "job"+node.QueueSuffix, 0, -1).([]any) {
+		values = append(values, strings.SplitN(member.(string), " ", 3)[2])
+	}
+	return values
+}
+
+// waits waits until those clients, and no others, wait for "job".
+func waits(t *testing.T, m master, want ...int) {
+	t.Helper()
+	var values []string
+	for _, i := range want {
+		values = append(values, tokenOf(i))
+	}
+	eventually(t, bound, fmt.Sprintf("%v wait", want), func() bool { return slices.Equal(line(m), values) })
+}
+
+// yes checks that it is the client's turn now.
+func yes(t *testing.T, a *asked) {
+	t.Helper()
+	answer := a.wait(t)
+	require.Equal(t, node.VoteYes, answer.Vote, "%v", answer.Err)
+}
+
+// nodeFor returns a node for which no machine is too busy.
+func nodeFor(t *testing.T, o *redis.Options) node.Node {
+	t.Helper()
+	n, err := redlock.RedisNode(o, patient())
+	require.NoError(t, err)
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func open(t *testing.T, m master) node.Node {
+	t.Helper()
+	return nodeFor(t, m.Options())
+}
+
+func TestAKeyGoesFromOneToTheNextInOrder(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		a, b := open(t, m), open(t, m)
+		yes(t, queue(a, 0))
+		first := queue(a, 1)
+		waits(t, m, 1)
+		second := queue(b, 2)
+		waits(t, m, 1, 2)
+		third := queue(a, 3)
+		waits(t, m, 1, 2, 3)
+		urgent := askedTo(&node.Command{
+			Op: node.OpQueue, Key: "job", Value: tokenOf(4), TTL: lineTTL, Wait: node.MaxWait, First: true,
+		}, bound).send(b)
+		waits(t, m, 4, 1, 2, 3)
+
+		for _, next := range []struct {
+			releases int
+			waits    *asked
+		}{{0, urgent}, {4, first}, {1, second}, {2, third}} {
+			yes(t, pass(a, next.releases))
+			yes(t, next.waits)
+			require.Equal(t, next.waits.Value, get(m, "job"))
+			require.Positive(t, pttl(m, "job"))
+		}
+		yes(t, pass(b, 3))
+		require.Empty(t, m.Do("KEYS", "*"))
+	})
+}
+
+func TestAnAbsentKeyGoesToTheFirstWhoeverAsks(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		n := open(t, m)
+		for i, ask := range []func() *asked{
+			func() *asked { return queue(n, 9) },
+			func() *asked { return pass(n, 9) },
+		} {
+			set(m, "job", stranger, time.Minute)
+			next := queue(n, i)
+			waits(t, m, i)
+			m.Do("DEL", "job")
+			a := ask()
+			yes(t, next)
+			if a.Op == node.OpRelease {
+				require.Equal(t, node.VoteAbsent, a.wait(t).Vote)
+			}
+			forget(m)
+		}
+	})
+}
+
+func TestAClientThatIsGoneIsPassedOver(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		a, b, c := open(t, m), open(t, m), open(t, m)
+		take(t, a)
+		gone := queue(b, 1)
+		waits(t, m, 1)
+		next := queue(c, 2)
+		waits(t, m, 1, 2)
+		require.NoError(t, b.Close())
+		answer := gone.wait(t)
+		require.Contains(t, []node.Vote{node.VoteQueued, node.VoteUnknown}, answer.Vote, "its answer may not have come yet")
+		require.ErrorIs(t, answer.Err, node.ErrClosed)
+		eventually(t, bound, "the server knows", func() bool {
+			return len(m.Do("PUBSUB", "CHANNELS").([]any)) == 1
+		})
+		yes(t, pass(a, 0))
+		yes(t, next)
+		require.Empty(t, line(m))
+	})
+}
+
+// waitingUser returns arguments for a server with a user who may wait for locks.
+func waitingUser(more ...string) []string {
+	return minimalUser(append([]string{
+		"+zadd", "+zrem", "+zrange", "+zrank", "+publish", "+subscribe", "&redlock:wake:*",
+	}, more...)...)
+}
+
+// limited returns a node that uses a server as the user of minimalUser.
+func limited(t *testing.T, m master) node.Node {
+	t.Helper()
+	o := m.Options()
+	o.Username, o.Password = "locker", "open-sesame"
+	return nodeFor(t, o)
+}
+
+func TestAReleaseThatMayTellNobodyLeavesTheQueue(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	for _, right := range []string{"-publish", "-zrange", "-zrem"} {
+		m := startServers(t, 1, process.Config{Args: waitingUser("~job*", right)})[0]
+		a, b := limited(t, m), open(t, m)
+		take(t, a)
+		next := queue(b, 1)
+		waits(t, m, 1)
+		yes(t, pass(a, 0))
+		if right == "-zrem" { // tells all the same
+			yes(t, next)
+			continue
+		}
+		require.Empty(t, get(m, "job"))
+		waits(t, m, 1)
+		yes(t, queue(b, 1)) // asks again
+	}
+}
+
+func TestAServerThatCannotTellAnswersUnsupported(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	for right, reason := range map[string]string{
+		"-subscribe": "'subscribe'", "resetchannels": "channels", "-zadd": "script",
+	} {
+		m := startServers(t, 1, process.Config{Args: waitingUser("~job*", right)})[0]
+		set(m, "job", stranger, time.Minute)
+		n := limited(t, m)
+		for range 2 {
+			answer := queue(n, 1).wait(t)
+			require.Equal(t, node.VoteError, answer.Vote)
+			require.ErrorIs(t, answer.Err, node.ErrUnsupported)
+			require.NotErrorIs(t, answer.Err, node.ErrConfig)
+			require.ErrorContains(t, answer.Err, reason)
+		}
+	}
+	for _, c := range []struct{ says, want string }{{"-ERR unknown command 'SUBSCRIBE'", "unknown"}, {"hangs up", "EOF"}} {
+		n := redisNode(t, &redis.Options{Addr: accepting(t, func(c2 net.Conn) {
+			say(c2, func(command string) string {
+				if command != "SUBSCRIBE" {
+					return ""
+				}
+				if c.says == "hangs up" {
+					c2.Close()
+				}
+				return c.says
+			})
+		})})
+		answer := queue(n, 1).wait(t)
+		require.ErrorIs(t, answer.Err, node.ErrUnsupported)
+		require.ErrorContains(t, answer.Err, c.want)
+	}
+}
+
+// What a client gives up is gone when its release is answered, in whatever state the request
+// was, and no other is kept waiting.
+func TestWhatIsWithdrawnLeavesNothing(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		holder, other := open(t, m), open(t, m)
+		for round := range 40 {
+			n := holder
+			if round%4 == 0 {
+				n = open(t, m) // no subscription yet
+			}
+			take(t, holder)
+			a := queue(n, 1)
+			if round%4 > 1 {
+				waits(t, m, 1)
+			}
+			next := queue(other, 2)
+			if round%4 > 1 {
+				waits(t, m, 1, 2)
+			}
+			released := make(chan *asked)
+			go func() {
+				if round%4 == 3 { // its turn comes in that moment
+					released <- pass(holder, 0)
+				}
+				close(released)
+			}()
+			time.Sleep(time.Duration(round) * 5 * time.Microsecond)
+			a.Withdraw(context.Canceled)
+			a.wait(t)
+			require.Contains(t, []node.Vote{node.VoteYes, node.VoteAbsent, node.VoteForeign}, pass(n, 1).wait(t).Vote)
+			require.NotEqual(t, tokenOf(1), get(m, "job"))
+			require.NotContains(t, line(m), tokenOf(1))
+
+			if r := <-released; r != nil {
+				yes(t, r)
+			} else {
+				yes(t, pass(holder, 0))
+			}
+			yes(t, next)
+			yes(t, pass(other, 2))
+			require.Empty(t, m.Do("KEYS", "*"))
+			if n != holder {
+				n.Close()
+			}
+		}
+	})
+}
+
+func TestALostSubscriptionAnswersAllThatWait(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	m := startServers(t, 1, process.Config{})[0]
+	n := open(t, m)
+	take(t, n)
+	waiting := []*asked{queue(n, 1)}
+	waits(t, m, 1)
+	waiting = append(waiting, queue(n, 2))
+	waits(t, m, 1, 2)
+	require.Equal(t, int64(1), m.Do("CLIENT", "KILL", "TYPE", "pubsub"))
+	for _, a := range waiting {
+		answer := a.wait(t)
+		require.Equal(t, node.VoteQueued, answer.Vote)
+		require.Error(t, answer.Err)
+	}
+	again := queue(n, 1)
+	eventually(t, bound, "there is another", func() bool { return len(m.Do("PUBSUB", "CHANNELS").([]any)) == 1 })
+	waits(t, m, 1, 2)
+	yes(t, pass(n, 0))
+	yes(t, again)
+}
+
+func TestAServerWithoutMemoryTellsNobody(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	m := startServers(t, 1, process.Config{})[0]
+	n := open(t, m)
+	take(t, n)
+	next := queue(n, 1)
+	waits(t, m, 1)
+	m.Do("CONFIG", "SET", "maxmemory", 1)
+	holder := &node.Command{Op: node.OpRelease, Key: "job", Value: tokenOf(0), Pass: true}
+	yes(t, askedTo(holder, bound).send(n))
+	require.Empty(t, get(m, "job"))
+	require.Zero(t, next.answers.Load())
+	m.Do("CONFIG", "SET", "maxmemory", 0)
+	waits(t, m, 1)
+	yes(t, queue(n, 1))
+}
+
+// A message that the client missed is made good by asking again, with a whole TTL.
+func TestAskingAgainFindsTheKey(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		n := open(t, m)
+		take(t, n)
+		impatient := askedTo(&node.Command{Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL}, bound).send(n)
+		require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0), Position: 1}, impatient.wait(t))
+		yes(t, pass(n, 0))
+		m.Do("PEXPIRE", "job", 20_000)
+		yes(t, queue(n, 1))
+		require.Greater(t, pttl(m, "job"), lineTTL-l.limit(time.Millisecond))
+	})
+}
+
+func TestSwapReplacesItsOldValueAlone(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		n := open(t, m)
+		for _, fences := range []string{"", "fences"} {
+			swap := func(to int) node.Answer {
+				return askedTo(&node.Command{
+					Op: node.OpSwap, Key: "job", Value: tokenOf(to), Old: tokenOf(to - 1), TTL: lineTTL,
+					Fences: fences, Stripe: 7, Fence: 1,
+				}, bound).send(n).wait(t)
+			}
+			var number int64
+			if fences != "" {
+				number = 1
+			}
+			require.Equal(t, node.Answer{Vote: node.VoteYes, Fence: number}, swap(1))
+			require.Equal(t, node.Answer{Vote: node.VoteYes, Fence: 2 * number, Replaced: true}, swap(2))
+			require.Equal(t, node.Answer{Vote: node.VoteForeign, Value: tokenOf(2)}, swap(2), "its own value is no reason")
+			require.Equal(t, tokenOf(2), get(m, "job"))
+			require.Positive(t, pttl(m, "job"))
+			forget(m)
+		}
+	})
+}
+
+// A tap is a way to a node that keeps back what the server says on some connections, and
+// counts them.
+type tap struct {
+	*embedded.Node
+	made, open atomic.Int32
+	held       atomic.Pointer[chan struct{}] // until it is closed nothing is read
+	holds      int32                         // on which connection
+}
+
+type tapped struct {
+	net.Conn
+	t     *tap
+	index int32
+	ended atomic.Bool
+}
+
+func (c *tapped) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if held := c.t.held.Load(); held != nil && c.index == c.t.holds {
+		<-*held
+	}
+	return n, err
+}
+
+func (c *tapped) Close() error {
+	if !c.ended.Swap(true) {
+		c.t.open.Add(-1)
+	}
+	return c.Conn.Close()
+}
+
+// inLine runs a test in fake time on a node with a tap. The first connection is that for
+// commands, the second that for turns.
+func inLine(t *testing.T, test func(t *testing.T, w *tap, n node.Node)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, stop := embedded.Start(1)
+		t.Cleanup(stop)
+		w := &tap{Node: nodes[0]}
+		o := w.Options()
+		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			c, err := w.Dial(ctx)
+			w.open.Add(1)
+			return &tapped{Conn: c, t: w, index: w.made.Add(1)}, err
+		}
+		n, err := redlock.RedisNode(o, nil)
+		require.NoError(t, err)
+		t.Cleanup(func() { n.Close() })
+		require.NoError(t, n.Connect(t.Context()))
+		test(t, w, n)
+	})
+}
+
+func TestATurnThatIsToldBeforeTheReplyCounts(t *testing.T) {
+	inLine(t, func(t *testing.T, w *tap, n node.Node) {
+		take(t, n)
+		queue(n, 1) // makes the subscription
+		synctest.Wait()
+		require.Equal(t, node.VoteForeign, pass(n, 1).wait(t).Vote)
+		held := make(chan struct{})
+		w.holds = 1
+		w.held.Store(&held)
+		next := queue(n, 2)
+		synctest.Wait()
+		w.Delete("job")
+		other, err := redlock.RedisNode(w.Options(), nil)
+		require.NoError(t, err)
+		defer other.Close()
+		pass(other, 0).wait(t)
+		synctest.Wait()
+		value, _ := w.Get("job")
+		require.Equal(t, tokenOf(2), value)
+		require.Zero(t, next.answers.Load())
+		w.held.Store(nil)
+		close(held)
+		start := time.Now()
+		yes(t, next)
+		require.Zero(t, time.Since(start))
+	})
+}
+
+func TestTheSubscriptionEndsWhenNobodyWaits(t *testing.T) {
+	inLine(t, func(t *testing.T, w *tap, n node.Node) {
+		require.Equal(t, int32(1), w.open.Load())
+		take(t, n)
+		for range 2 {
+			a := queue(n, 1)
+			<-a.answered
+			require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0), Position: 1}, a.answer)
+			require.Equal(t, node.MaxWait, a.took)
+			time.Sleep(25 * time.Second)
+			require.Equal(t, int32(2), w.open.Load())
+			time.Sleep(10 * time.Second)
+			require.Equal(t, int32(1), w.open.Load())
+			yes(t, askedTo(&node.Command{Op: node.OpExtend, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n))
+		}
+		require.Equal(t, int32(3), w.made.Load())
+	})
+}
+
+func TestASilentSubscriptionIsGivenUp(t *testing.T) {
+	inLine(t, func(t *testing.T, w *tap, n node.Node) {
+		take(t, n)
+		a := queue(n, 1)
+		synctest.Wait()
+		held := make(chan struct{})
+		defer close(held)
+		w.holds = 2
+		w.held.Store(&held)
+		require.ErrorIs(t, a.wait(t).Err, node.ErrTimeout)
+		require.LessOrEqual(t, a.took, 3*time.Second)
+	})
+}
+
+func TestClosingAnswersThoseThatWait(t *testing.T) {
+	inLine(t, func(t *testing.T, _ *tap, n node.Node) { // fails if a goroutine is left
+		take(t, n)
+		a := queue(n, 1)
+		synctest.Wait()
+		b := queue(n, 2)
+		require.NoError(t, n.Close())
+		for _, a := range []*asked{a, b, queue(n, 3)} {
+			assert.ErrorIs(t, a.wait(t).Err, node.ErrClosed)
+			assert.Zero(t, a.took)
+		}
+	})
+}
+
+// A holder may keep the lock for long. Whoever waits asks again every few seconds, and the server
+// must not forget the queue meanwhile.
+func TestAWaiterKeepsItsPlaceWhileItAsksAgain(t *testing.T) {
+	inLine(t, func(t *testing.T, w *tap, n node.Node) {
+		yes(t, askedTo(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: time.Hour}, bound).send(n))
+		for range 12 { // two minutes
+			a := queue(n, 1)
+			<-a.answered
+			require.Equal(t, node.VoteQueued, a.answer.Vote)
+			left, _ := w.PTTL("job" + node.QueueSuffix)
+			require.Greater(t, left, node.MaxWait, "until it has asked again")
+		}
+	})
+}
+
+// A machine may die with many that wait on it.
+func TestAllWhoAreGoneArePassedOverAtOnce(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		a, b, c := open(t, m), open(t, m), open(t, m)
+		take(t, a)
+		const gone = 30
+		for i := range gone {
+			queue(b, 1+i)
+		}
+		eventually(t, bound, "they wait", func() bool { return len(line(m)) == gone })
+		next := queue(c, 1+gone)
+		eventually(t, bound, "the next one waits", func() bool { return len(line(m)) == gone+1 })
+		require.NoError(t, b.Close())
+		eventually(t, bound, "the server knows", func() bool {
+			return len(m.Do("PUBSUB", "CHANNELS").([]any)) == 1
+		})
+		yes(t, pass(a, 0))
+		yes(t, next)
+		require.Empty(t, line(m))
+	})
+}
+
+// The time that it takes to subscribe is not taken from the time that a server has to answer.
+func TestARequestThatWaitedForTheSubscriptionHasItsWholeTime(t *testing.T) {
+	inLine(t, func(t *testing.T, w *tap, n node.Node) {
+		take(t, n)
+		held := make(chan struct{})
+		w.holds = 2
+		w.held.Store(&held)
+		next := askedTo(&node.Command{
+			Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL, Wait: node.MaxWait,
+		}, 50*time.Millisecond).send(n)
+		time.Sleep(300 * time.Millisecond)
+		w.held.Store(nil)
+		close(held)
+		synctest.Wait()
+		require.Zero(t, next.answers.Load(), "%v", next.answer.Err)
+		yes(t, pass(n, 0))
+		yes(t, next)
+	})
+}

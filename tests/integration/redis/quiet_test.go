@@ -1,0 +1,477 @@
+package redis_test
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+// What a job meets that runs once in a while: connections that nobody has used since
+// the last time.
+
+// silence is longer than an idle connection is trusted without a PING.
+const silence = 600 * time.Millisecond
+
+// bare hides all but the methods of a net.Conn, as a caller's wrapper does: nothing
+// can be peeked at.
+type bare struct{ net.Conn }
+
+// A cabling is a kind of connection.
+type cabling struct {
+	name string
+	tls  bool
+	bare bool
+}
+
+var cablings = []cabling{{"socket", false, false}, {"wrapped", false, true}, {"TLS", true, false}, {"wrapped TLS", true, true}}
+
+// connect returns three servers, a proxy for each, and options that connect through the proxies.
+// The proxies do not terminate TLS, so their faults also affect the TLS handshake.
+func (w cabling) connect(t *testing.T, l layer) ([]master, []*proxy.Proxy, []*redis.Options) {
+	const n = 3
+	t.Helper()
+	masters, proxies, opts := make([]master, n), make([]*proxy.Proxy, n), make([]*redis.Options, n)
+	for i := range n {
+		m, server := w.start(t, l)
+		p, o := l.startProxy(t, server)
+		if w.bare || l.fake {
+			w.setDialer(o)
+		}
+		masters[i], proxies[i], opts[i] = m, p, o
+	}
+	return masters, proxies, opts
+}
+
+// startProxy returns a proxy for the server and options that connect through it. Clients
+// connect in memory in fake time, and over TCP otherwise.
+func (l layer) startProxy(t *testing.T, server *redis.Options) (*proxy.Proxy, *redis.Options) {
+	t.Helper()
+	if l.fake {
+		o := dialing(t, server.Dialer) // separately started embedded nodes have the same address
+		o.TLSConfig = server.TLSConfig
+		return addProxy(t, o), o
+	}
+	p, err := proxy.Start(server.Addr, 1)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, p.Close()) })
+	return p, &redis.Options{Addr: p.Addr(), TLSConfig: server.TLSConfig}
+}
+
+// start starts a server that speaks TLS if the cabling does.
+func (w cabling) start(t *testing.T, l layer) (master, *redis.Options) {
+	t.Helper()
+	if w.tls && !l.fake {
+		return onTLS(t)
+	}
+	m := l.start(t, 1)[0]
+	if !w.tls {
+		return m, m.Options()
+	}
+	authority, err := process.NewAuthority(t.TempDir())
+	require.NoError(t, err)
+	o := l.endpoint(t, func(c net.Conn) { lead(tls.Server(c, authority.Server()), m.Options()) })
+	o.TLSConfig = authority.Client()
+	return m, o
+}
+
+// setDialer gives o a custom dialer that does the wrapping and the TLS itself.
+func (w cabling) setDialer(o *redis.Options) {
+	dial, config := dialerOf(o), o.TLSConfig.Clone()
+	if w.tls {
+		config.ServerName = "127.0.0.1"
+	}
+	o.TLSConfig = nil
+	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		if w.bare {
+			c = bare{c}
+		}
+		if w.tls {
+			c = tls.Client(c, config)
+		}
+		return c, nil
+	}
+}
+
+// onEachCabling runs the test with each kind of connection on each of the layers.
+func onEachCabling(t *testing.T, test func(*testing.T, layer, cabling), layers ...layer) {
+	for _, l := range layers {
+		for _, w := range cablings {
+			l.subtest(t, l.name+"/"+w.name, func(t *testing.T, l layer) { test(t, l, w) })
+		}
+	}
+}
+
+// quiet returns options with which an idle connection is pinged after half a second
+// instead of five.
+func (l layer) quiet() *redlock.Options {
+	return &redlock.Options{NodeTimeout: l.timeout(nodeTimeout), ConnectTimeout: l.timeout(3 * time.Second), TCPKeepAlive: 3 * time.Second}
+}
+
+// The first command after an outage gets the nodes as they are, not the error that
+// they had.
+func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	type step struct {
+		name  string
+		first func(t *testing.T, client *redlock.Client, lock *redlock.Lock)
+	}
+	for _, s := range []step{
+		{"acquire", func(t *testing.T, client *redlock.Client, _ *redlock.Lock) {
+			_, err := client.TryAcquire(context.Background(), "job", time.Minute)
+			require.NoError(t, err)
+		}},
+		{"extend", func(t *testing.T, _ *redlock.Client, lock *redlock.Lock) {
+			require.NoError(t, lock.Extend(context.Background(), time.Hour))
+		}},
+		{"release", func(t *testing.T, _ *redlock.Client, lock *redlock.Lock) {
+			require.NoError(t, lock.Release(context.Background()))
+		}},
+		{"connect", func(t *testing.T, client *redlock.Client, _ *redlock.Lock) {
+			require.NoError(t, client.Connect(context.Background()))
+		}},
+	} {
+		for back, pause := range map[string]time.Duration{"just back": 0, "back for long": 2 * time.Second} {
+			for _, dead := range []int{0, 1} {
+				t.Run(fmt.Sprintf("%s, %s, %d dead", s.name, back, dead), func(t *testing.T) {
+					t.Parallel()
+					masters := durable(t, 3)
+					client := connected(t, masters, functional.quiet())
+					lock := acquire(t, client, "before", time.Hour)
+					eventually(t, bound, "all nodes hold it", func() bool { return holders(masters, lock) == 3 })
+					for _, m := range masters {
+						m.Down()
+					}
+					for range 5 { // the pauses grow
+						_, err := client.TryAcquire(context.Background(), "job", time.Minute)
+						require.ErrorIs(t, err, redlock.ErrNoQuorum)
+						require.ErrorContains(t, err, "refused")
+					}
+					for _, m := range masters[dead:] {
+						m.Up()
+					}
+					time.Sleep(pause)
+					s.first(t, client, lock)
+				})
+			}
+		}
+	}
+}
+
+// The network forgot the connections without a word. The job runs all the same.
+func TestConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+	t.Parallel()
+	onEachCabling(t, testForgottenConnections, fakeTime)
+}
+
+func TestSoakConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+	soak.Only(t)
+	onEachCabling(t, testForgottenConnections, realTime)
+}
+
+func testForgottenConnections(t *testing.T, l layer, w cabling) {
+	masters, proxies, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	forget := func() {
+		for _, p := range proxies {
+			p.Silence()
+		}
+		time.Sleep(silence)
+	}
+	const limit = 2 * nodeTimeout // one to find out, and one for the job
+	for range 3 {
+		forget()
+		l.within(limit, "an hourly job", func() {
+			lock := acquire(l.timing, client, "hourly", time.Minute)
+			require.NoError(l.timing, lock.Release(context.Background()))
+		})
+	}
+	lock := acquire(l.timing, client, "long", time.Hour)
+	for range 2 {
+		forget()
+		l.within(limit, "an extension", func() { require.NoError(l.timing, lock.Extend(context.Background(), time.Hour)) })
+	}
+	forget()
+	l.within(limit, "its release", func() { require.NoError(l.timing, lock.Release(context.Background())) })
+	eventuallyClean(t, masters, bound)
+}
+
+// One connection of three is silent: the two that are left make the quorum, and nobody
+// waits to find out about the third.
+func TestForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+	t.Parallel()
+	onEachCabling(t, testForgottenMinority, fakeTime)
+}
+
+func TestSoakForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+	soak.Only(t)
+	onEachCabling(t, testForgottenMinority, realTime)
+}
+
+func testForgottenMinority(t *testing.T, l layer, w cabling) {
+	masters, proxies, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	proxies[1].Silence()
+	time.Sleep(silence)
+	l.within(nodeTimeout/4, "a job", func() {
+		lock := acquire(l.timing, client, "job", time.Minute)
+		require.NoError(l.timing, lock.Release(context.Background()))
+	})
+	untilCounted(t, client, masters[1])
+}
+
+// A PING costs a round trip, so there is none while traffic flows.
+func TestOnlyAConnectionThatWasSilentForLongIsAsked(t *testing.T) {
+	t.Parallel()
+	fakeTime.run(t, func(t *testing.T, l layer) {
+		var pings atomic.Int32
+		server := l.endpoint(t, func(c net.Conn) {
+			say(c, func(command string) string {
+				switch command {
+				case "PING":
+					pings.Add(1)
+				case "EVALSHA":
+					return ":1"
+				}
+				return ""
+			})
+		})
+		client := newClient(t, []*redis.Options{server}, l.quiet())
+		lockAfter := func(pause time.Duration) {
+			time.Sleep(pause)
+			require.NoError(t, acquire(t, client, "job", time.Minute).Release(context.Background()))
+		}
+		for range 10 {
+			lockAfter(silence / 6)
+		}
+		assert.Zero(t, pings.Load())
+		lockAfter(silence)
+		assert.Equal(t, int32(1), pings.Load())
+	})
+}
+
+// All nodes are healthy; their servers closed what was idle, and connecting anew takes
+// several slow round trips.
+func TestServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+	t.Parallel()
+	onEachCabling(t, testDistantServersCloseConnections, fakeTime, functional)
+}
+
+func TestSoakServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+	soak.Only(t)
+	onEachCabling(t, testDistantServersCloseConnections, realTime)
+}
+
+func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
+	masters, proxies, opts := w.connect(t, l)
+	client := newClient(t, opts, l.quiet())
+	warm(t, client, "", masters...)
+	for _, p := range proxies {
+		p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: 2 * nodeTimeout / 5}) // two round trips to connect, and one for a command
+	}
+	ended := func(look func(m master)) {
+		for i, p := range proxies {
+			eventually(t, bound, "the end of the idle connections", func() bool {
+				look(masters[i])
+				return p.Connections().Open == 0
+			})
+		}
+		time.Sleep(50 * time.Millisecond) // one that cannot be peeked at is trusted for 20 ms
+	}
+	killed := func() { ended(disconnect) } // again and again: one may be on its way to the server
+	timedOut := func() {
+		for _, m := range masters {
+			m.Do("CONFIG", "SET", "timeout", 1)
+		}
+		ended(func(master) {})
+	}
+	closers := []func(){killed}
+	if l.timed && !l.fake { // only redis-server has an idle timeout, and it also hits a slow client
+		closers = append(closers, timedOut)
+	}
+	for _, closeAll := range closers {
+		closeAll()
+		lock := acquire(l.timing, client, "job", time.Minute)
+		closeAll()
+		require.NoError(l.timing, lock.Extend(context.Background(), time.Hour))
+		closeAll()
+		require.NoError(l.timing, lock.Release(context.Background()))
+	}
+	eventuallyClean(t, masters, bound)
+}
+
+// A connection that was idle is used again, whatever it is made of.
+func TestIdleConnectionsAreKept(t *testing.T) {
+	t.Parallel()
+	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
+		masters, proxies, opts := w.connect(t, l)
+		const short = 100 * time.Millisecond // three of them are a pause
+		client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(short)})
+		warm(t, client, "", masters...)
+		before := make([]int, len(proxies))
+		for i, p := range proxies {
+			before[i] = p.Connections().Accepted
+		}
+		for _, idle := range []time.Duration{0, 2 * time.Millisecond, 30 * time.Millisecond, 3 * short, 3 * short, silence} {
+			time.Sleep(idle)
+			lock := acquire(t, client, "job", time.Minute)
+			time.Sleep(idle)
+			require.NoError(t, lock.Extend(context.Background(), time.Minute))
+			time.Sleep(idle)
+			require.NoError(t, lock.Release(context.Background()))
+		}
+		for i, p := range proxies {
+			assert.Equal(t, before[i], p.Connections().Accepted, "connections to node %d", i)
+		}
+	}, fakeTime, functional)
+}
+
+// A server that became a replica is not dialed for every attempt, and counts again soon
+// after it was promoted.
+func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
+	t.Parallel()
+	onLayers(t, testReadOnlyServers, functional)
+}
+
+func TestSoakReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testReadOnlyServers, realTime)
+}
+
+func testReadOnlyServers(t *testing.T, l layer) {
+	masters := l.start(t, 3)
+	client := connected(t, masters, l.quiet())
+	accepted := func(m master) int {
+		_, count, _ := strings.Cut(m.Do("INFO", "stats").(string), "total_connections_received:")
+		var n int
+		_, err := fmt.Sscanf(count, "%d", &n)
+		require.NoError(t, err)
+		return n
+	}
+	before := make([]int, len(masters))
+	for i, m := range masters {
+		m.Do("REPLICAOF", "127.0.0.1", "1")
+		before[i] = accepted(m)
+	}
+	start := time.Now()
+	const tries = 300
+	for range tries {
+		_, err := client.TryAcquire(context.Background(), "job", time.Minute)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		require.ErrorContains(l.timing, err, "READONLY")
+	}
+	// Pauses of 10 ms and more that double up to half a second and more, and the
+	// looks of this test: less than a tenth of the tries, plus a few
+	// a second. A script that changes nothing is answered, and makes the next pause
+	// short again.
+	allowed := tries/10 + 3*int(time.Since(start)/time.Second)
+	for i, m := range masters {
+		assert.LessOrEqual(t, accepted(m)-before[i], allowed, "connections for %d tries in %v", tries, time.Since(start))
+		m.Do("REPLICAOF", "NO", "ONE")
+	}
+	l.within(recoveryTime, "the promoted servers count", func() {
+		ctx, cancel := context.WithTimeout(context.Background(), bound)
+		defer cancel()
+		_, err := client.Acquire(ctx, "job", time.Minute)
+		require.NoError(t, err)
+	})
+}
+
+// A TLS handshake that hangs ends with the client, also with the dialer that go-redis
+// puts into a client's options.
+func TestClosedClientLeavesNoHandshake(t *testing.T) {
+	t.Parallel()
+	onLayers(t, testCloseDuringHandshake, functional)
+}
+
+func TestSoakClosedClientLeavesNoHandshake(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testCloseDuringHandshake, realTime)
+}
+
+func testCloseDuringHandshake(t *testing.T, l layer) {
+	held, ended := make(chan struct{}), make(chan struct{})
+	var first sync.Once
+	addr := accepting(t, func(c net.Conn) {
+		first.Do(func() { // later connections probe for plain text, and end by themselves
+			close(held)
+			_, _ = io.Copy(io.Discard, c)
+			close(ended)
+		})
+	})
+	theirs := redis.NewClient(&redis.Options{Addr: addr, DialTimeout: time.Hour, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}})
+	defer theirs.Close()
+	client := newClient(t, []*redis.Options{theirs.Options()}, &redlock.Options{ConnectTimeout: time.Hour})
+	go client.Connect(context.Background()) //nolint:errcheck // it fails when the client is closed
+	<-held
+	start := time.Now()
+	require.NoError(t, client.Close())
+	select {
+	case <-ended:
+	case <-time.After(bound):
+	}
+	assert.Less(l.timing, time.Since(start), l.timeout(2*time.Second), "the handshake ends with the client")
+}
+
+// A deaf connection takes deadlines and does not keep them.
+type deaf struct{ net.Conn }
+
+func (deaf) SetDeadline(time.Time) error      { return nil }
+func (deaf) SetReadDeadline(time.Time) error  { return nil }
+func (deaf) SetWriteDeadline(time.Time) error { return nil }
+
+// A connection that ignores deadlines and falls silent does not stop its sender forever.
+func TestConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
+	t.Parallel()
+	onLayers(t, testIgnoredDeadlines, fakeTime)
+}
+
+func TestSoakConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
+	soak.Only(t)
+	onLayers(t, testIgnoredDeadlines, realTime)
+}
+
+func testIgnoredDeadlines(t *testing.T, l layer) {
+	_, proxies, opts := cabling{}.connect(t, l)
+	for _, o := range opts {
+		dial := dialerOf(o)
+		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			c, err := dial(ctx, network, addr)
+			return deaf{c}, err
+		}
+	}
+	client := newClient(t, opts, l.quiet())
+	lock := acquire(l.timing, client, "job", time.Minute)
+	for _, p := range proxies {
+		p.Silence()
+	}
+	l.within(3*nodeTimeout, "to give up the connections", func() {
+		if err := lock.Extend(context.Background(), time.Minute); err != nil { // nil: that was noticed before it was sent
+			require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		}
+	})
+	eventually(t, bound, "new connections", func() bool { return lock.Extend(context.Background(), time.Minute) == nil })
+	require.NoError(l.timing, lock.Release(context.Background()))
+}

@@ -1,0 +1,237 @@
+package redis_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// clients is how many meet the same fault at the same moment.
+const clients = 20
+
+// The pauses between attempts to connect grow to a second or so, and clients that began
+// together do not go on together.
+func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		dials := make([][]time.Duration, clients)
+		nodes := make([]node.Node, clients)
+		for i := range nodes {
+			nodes[i] = bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+				dials[i] = append(dials[i], time.Since(start))
+				return nil, errors.New("refused")
+			})
+		}
+		const lasts = 10 * time.Second
+		for time.Since(start) < lasts {
+			if time.Since(start) > time.Second { // the dials whose spread is checked are over
+				nodes = nodes[:3]
+			}
+			for _, n := range nodes {
+				newAsked(node.OpAcquire, "job", time.Minute).send(n)
+			}
+			time.Sleep(time.Millisecond)
+			synctest.Wait()
+		}
+		const doublings = 6 // from 20 ms to a second
+		for i, d := range dials {
+			assert.Less(t, len(d), doublings+2*int(lasts/time.Second)+5, "client %d", i)
+			for j := 1; j < len(d); j++ {
+				assert.LessOrEqual(t, d[j]-d[j-1], 1500*time.Millisecond+2*time.Millisecond, "client %d asks on", i)
+			}
+		}
+		for k := 2; k < doublings; k++ {
+			spread(t, dials, k)
+		}
+	})
+}
+
+// Once a server has answered again, its next absence begins with short pauses.
+func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials []time.Time
+		var server net.Conn // nil: it is down
+		isDown := true
+		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+			dials = append(dials, time.Now())
+			if isDown {
+				return nil, errors.New("refused")
+			}
+			var client net.Conn
+			client, server = net.Pipe()
+			go say(server, func(string) string { return "" })
+			return client, nil
+		})
+		askFor := func(d time.Duration) {
+			for begin := time.Now(); time.Since(begin) < d; time.Sleep(time.Millisecond) {
+				newAsked(node.OpAcquire, "job", time.Minute).send(n)
+				synctest.Wait()
+			}
+		}
+		askFor(5 * time.Second) // pauses have grown by then
+		isDown = false
+		askFor(2 * time.Second)
+		require.NotNil(t, server)
+		isDown = true
+		server.Close()
+		before := len(dials)
+		askFor(200 * time.Millisecond)
+		require.Greater(t, len(dials), before+2)
+	})
+}
+
+// A stall that all clients see does not make them all connect at one moment.
+func TestDialsAfterASharedStallAreSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		var stalled atomic.Bool
+		dials := make([][]time.Duration, clients)
+		nodes := make([]node.Node, clients)
+		for i := range nodes {
+			nodes[i] = bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+				dials[i] = append(dials[i], time.Since(start))
+				client, server := net.Pipe()
+				go func() {
+					defer server.Close()
+					say(server, func(string) string {
+						if stalled.Load() {
+							time.Sleep(time.Second)
+						}
+						return ""
+					})
+				}()
+				return client, nil
+			})
+		}
+		all := func(vote node.Vote) {
+			t.Helper()
+			asked := make([]*asked, clients)
+			for i, n := range nodes {
+				asked[i] = newAsked(node.OpAcquire, "job", 100*time.Millisecond).send(n)
+			}
+			for _, a := range asked {
+				require.Equal(t, vote, a.wait(t).Vote)
+			}
+		}
+		all(node.VoteYes)
+		stalled.Store(true)
+		all(node.VoteUnknown)
+		stalled.Store(false)
+		time.Sleep(maxSilence)
+		synctest.Wait() // every client has dropped its connection
+		all(node.VoteYes)
+		spread(t, dials, 1)
+		time.Sleep(time.Second) // the stalled answers
+	})
+}
+
+// spread checks that the clients' dials number k are not all at one moment.
+func spread(t *testing.T, dials [][]time.Duration, k int) {
+	t.Helper()
+	together := map[time.Duration]int{}
+	for i, d := range dials {
+		require.Greater(t, len(d), k, "client %d", i)
+		together[d[k].Truncate(time.Millisecond)]++
+	}
+	for at, n := range together {
+		assert.LessOrEqual(t, n, clients/2, "so many dial at %v", at)
+	}
+}
+
+// bubbleNode returns a node that is reached by dial, in fake time.
+func bubbleNode(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) node.Node {
+	t.Helper()
+	n, err := redlock.RedisNode(&redis.Options{Addr: "node.invalid:6379", Dialer: dial}, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+// An attempt to connect that takes long is followed by another one, and may succeed after that.
+func TestOfTwoAttemptsThatSucceedOneConnectionIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials, open atomic.Int32
+		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+			if dials.Add(1) == 1 {
+				time.Sleep(2 * time.Second)
+			}
+			client, server := net.Pipe()
+			open.Add(1)
+			go func() {
+				defer open.Add(-1)
+				say(server, func(string) string { return "" })
+			}()
+			return client, nil
+		})
+		require.NoError(t, n.Connect(t.Context()))
+		require.Equal(t, int32(2), dials.Load())
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		require.Equal(t, int32(1), open.Load())
+	})
+}
+
+// Where nothing can be peeked at, a short read shows that this end of a connection is open. That is
+// no word of the server.
+func TestAServerThatIsNotAskedAnythingMustAnswerAPingOnceInAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pings atomic.Int32
+		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go say(server, func(command string) string {
+				if command == "PING" {
+					pings.Add(1)
+				}
+				return ""
+			})
+			return client, nil
+		})
+		for range 60 { // callers look whether there is a connection, and then need none
+			require.NoError(t, n.Connect(t.Context()))
+			time.Sleep(time.Second)
+		}
+		require.InDelta(t, 11, pings.Load(), 2, "one in five seconds of silence")
+	})
+}
+
+// The release of an attempt that was cancelled waits for the answer to its SET. It has its whole time
+// from then on.
+func TestAReleaseThatWaitedForItsPredecessorHasItsWholeTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var late atomic.Bool
+		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go say(server, func(command string) string {
+				if late.Load() {
+					time.Sleep(40 * time.Millisecond) // of the 50 that a node has
+				}
+				if command == "EVALSHA" {
+					return ":1"
+				}
+				return ""
+			})
+			return client, nil
+		})
+		client, err := redlock.NewFrom([]node.Node{n}, &redlock.Options{Trace: flawless(t)})
+		require.NoError(t, err)
+		defer client.Close()
+		require.NoError(t, client.Connect(t.Context()))
+		late.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		_, err = client.TryAcquire(ctx, "job", time.Minute)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		time.Sleep(time.Second)
+	})
+}

@@ -1,0 +1,106 @@
+package upgrade
+
+import (
+	"context"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+)
+
+const (
+	hangTimeout  = time.Minute
+	pollInterval = 5 * time.Millisecond
+	keyPrefix    = "app:" // as in testdata/client
+)
+
+// A cluster is three Redis servers.
+type cluster struct {
+	t     *testing.T
+	urls  []string
+	nodes []*redis.Client
+}
+
+func startCluster(t *testing.T) *cluster {
+	t.Helper()
+	c := &cluster{t: t}
+	for _, server := range process.Nodes(t, 3, process.Config{}) {
+		node := redis.NewClient(&redis.Options{Addr: server.Addr(), Protocol: 2, DialTimeout: hangTimeout, ReadTimeout: hangTimeout})
+		t.Cleanup(func() { assert.NoError(t, node.Close()) })
+		c.urls, c.nodes = append(c.urls, "redis://"+server.Addr()), append(c.nodes, node)
+	}
+	return c
+}
+
+// reset returns the cluster for the subtest t, without the connections and keys of earlier subtests.
+func (c *cluster) reset(t *testing.T) *cluster {
+	t.Helper()
+	for _, node := range c.nodes {
+		for _, kind := range []string{"normal", "pubsub"} {
+			require.NoError(t, node.ClientKillByFilter(t.Context(), "TYPE", kind).Err())
+		}
+		require.NoError(t, node.FlushAll(t.Context()).Err())
+	}
+	return &cluster{t: t, urls: c.urls, nodes: c.nodes}
+}
+
+// awaitOwner waits until exactly count nodes store the named lock for owner. Client
+// calls return at a quorum, so the last node may lag.
+func (c *cluster) awaitOwner(name, owner string, count int) {
+	c.t.Helper()
+	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+		found := 0
+		for _, node := range c.nodes {
+			if strings.HasSuffix(node.Get(c.t.Context(), keyPrefix+name).Val(), "/"+owner) {
+				found++
+			}
+		}
+		assert.Equal(t, count, found, "nodes that store %s for %s", name, owner)
+	}, hangTimeout, pollInterval)
+}
+
+// awaitQueue waits until one node has length waiters for the named lock. It returns
+// that node and its queue entries.
+func (c *cluster) awaitQueue(name string, length int) (node *redis.Client, entries []string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		for _, node = range c.nodes {
+			entries = node.ZRange(c.t.Context(), keyPrefix+name+" (waiting)", 0, -1).Val()
+			if len(entries) == length {
+				return true
+			}
+		}
+		return false
+	}, hangTimeout, pollInterval, "no node has a queue of %d waiters", length)
+	return node, entries
+}
+
+// runCLI runs a subcommand of v's redlock program, checks its exit status and returns
+// its output.
+func (c *cluster) runCLI(v version, wantStatus int, subcommand string, args ...string) string {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), hangTimeout)
+	defer cancel()
+	line := c.commandLine(v, subcommand, args...)
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+	output, err := cmd.CombinedOutput()
+	require.Equal(c.t, wantStatus, cmd.ProcessState.ExitCode(), "%v: %s", err, output)
+	return string(output)
+}
+
+// commandLine returns the arguments for a subcommand of version v.
+func (c *cluster) commandLine(v version, subcommand string, args ...string) []string {
+	if subcommand == "run" || subcommand == "once" {
+		args = append([]string{"-ttl", "1h"}, args...)
+	}
+	return append([]string{
+		v.cli, subcommand, "-v", "-nodes", strings.Join(c.urls, ","), "-prefix", keyPrefix, "-owner", v.name,
+		"-node-timeout", "30s", "-connect-timeout", "30s",
+	}, args...)
+}

@@ -1,0 +1,86 @@
+package upgrade
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+)
+
+const (
+	statusRecordedFailure = 65
+	statusHeld            = 75
+)
+
+// Each kind of period has its own form of ID. -for keeps the test away from period boundaries.
+func testPeriodRecords(t *testing.T, c *cluster, a, b version) {
+	earlier := time.Now().Add(-2 * time.Hour).Format(time.RFC3339)
+	once := func(v version, wantStatus int, flags string, job ...string) string {
+		return c.runCLI(v, wantStatus, "once", slices.Concat([]string{"-for", earlier, "-wait", "1m"}, strings.Fields(flags), job)...)
+	}
+	ranAgain := filepath.Join(t.TempDir(), "again")
+	for _, flags := range []string{
+		"-period hour hourly", "-period day daily", "-period week weekly", "-period month monthly", "-period 15m often",
+		"-period hour -tz Asia/Kolkata local", "-period day -tz Europe/Berlin -offset 2h shifted",
+	} {
+		once(a, 0, flags, "true")
+		assert.Contains(t, once(b, 0, flags, "touch", ranAgain), a.name, flags)
+	}
+	once(a, 1, "-period day -keep-failed bad", "false")
+	once(b, statusRecordedFailure, "-period day bad", "touch", ranAgain)
+	assert.NoFileExists(t, ranAgain)
+}
+
+// -held-exit 0 applies only if the holder's owner names the same period.
+func testRunningPeriods(t *testing.T, c *cluster, a, b version) {
+	flags := []string{"-period", "day", "-for", time.Now().UTC().Format(time.DateOnly), "-wait", "0", "-held-exit", "0", "job"}
+	// The job of a is a call of b, which must not look like a nested call.
+	other := c.commandLine(b, "once", append(flags, "false")...)
+	assert.Contains(t, c.runCLI(a, 0, "once", slices.Concat(flags, []string{"env", "-u", "REDLOCK_TOKEN"}, other)...), "the lock is held")
+}
+
+func testTickets(t *testing.T, c *cluster, a, b version) {
+	first := c.startClient(a, clientOptions{owner: "first"})
+	second := c.startClient(b, clientOptions{owner: "second"})
+	first.must("acquire job")
+	ticket := first.call("detach")
+	second.must("resume " + ticket)
+	assert.Contains(t, first.call("resume "+ticket), "lock lost")
+	require.Equal(t, "held by second", first.call("try job"))
+	second.must("extend")
+
+	first.must("acquire other")
+	second.must("discard " + first.call("detach"))
+	c.awaitOwner("other", first.owner, 0)
+}
+
+func testUnlockMarkers(t *testing.T, c *cluster, a, b version) {
+	holder := c.startClient(b, clientOptions{owner: "holder"})
+	other := c.startClient(b, clientOptions{owner: "other"})
+	holder.must("acquire job")
+	c.awaitOwner("job", holder.owner, len(c.nodes))
+	value := c.nodes[0].Get(t.Context(), keyPrefix+"job").Val()
+	unlock := func(delay string) []string {
+		return []string{"-token", value, "-yes", "-reason", "test", "-even-if-alive", "-delay", delay, "job"}
+	}
+
+	line := c.commandLine(a, "unlock", unlock("1h")...)
+	delaying, err := process.StartChild(exec.Command(line[0], line[1:]...))
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, delaying.Kill()) })
+	c.awaitOwner("job", "holder (forced unlock) (finished)", len(c.nodes))
+	require.NoError(t, delaying.Kill())
+
+	assert.Contains(t, holder.call("extend"), "lock lost")
+	assert.Equal(t, "held by holder (forced unlock) (finished)", other.call("try job"))
+	assert.Contains(t, c.runCLI(b, 0, "inspect", "job"), "unlocking")
+	c.runCLI(b, 0, "unlock", unlock("1ms")...) // shortens the delay
+	other.must("acquire job")
+}
