@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/internal/strict"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/traffic/work"
+)
+
+const (
+	maxDuration = 48 * time.Hour
+	maxText     = 150
+	maxRequests = 200_000 // estimated; each can take 6 KB of memory
+)
+
+// checkLimits returns an error for the first value with which a hand-written plan would not do what
+// its author meant, or would make the run hang, panic or exhaust memory.
+func checkLimits(p *plan.Plan) error {
+	t, n := &p.Traffic, &p.Network
+	node, rate, share, workers := between(1, p.Nodes), between(0.01, 100), between(0.0, 1), between(1, 100)
+	long, short := duration(100*time.Microsecond), duration(10*time.Microsecond)
+	errs := []error{
+		matches("class", string(p.Class), `^(in model|slack|out of model|)$`, `"in model", "slack" or "out of model"`),
+		matches("breaks", p.Breaks, `^(A[0-5](, A[0-5])*)?$`, `assumptions from "A0" to "A5", such as "A1" or "A1, A2"`),
+		matches("key_prefix", p.KeyPrefix, ``, "a short prefix"),
+		matches("owner", p.Owner, `^([\pL\pP\pS ][\pL\pM\pN\pP\pS ]*)?$`, "printable text that does not start with a digit"),
+		between(1, 15)("nodes", p.Nodes), between(1, 100)("clients", p.Clients), between(1, 100)("names", p.Names),
+		workers("traffic.workers", t.Workers), each("traffic.callers", t.Callers, workers), between(0, 100)("slowdown", p.Slowdown),
+		long("length", p.Length), long("restart_guard", p.RestartGuard), long("max_wait", p.MaxWait), long("traffic.beat", t.Beat),
+		each("ttls", p.TTLs, long), each("ttls", p.TTLs, between(10*time.Millisecond, maxDuration)),
+		each("ttls", p.TTLs, func(_ string, ttl time.Duration) error { return between(0, ttl/2)("stop_margin", p.StopMargin) }),
+		between(0, 0.25)("drift", p.Drift), each("node_rates", p.NodeRates, rate), each("client_rates", p.ClientRates, rate),
+		each("client_walls", p.ClientWalls, between(-maxDuration, maxDuration)),
+		each("members", p.Members, func(path string, nodes []int) error { return cmp.Or(each(path, nodes, node), distinct(path, nodes)) }),
+		share("traffic.try", t.Try), share("traffic.keep_alive", t.KeepAlive), share("traffic.extend", t.Extend),
+		share("traffic.cancel", t.Cancel), share("traffic.abandon", t.Abandon), share("traffic.do", t.Do),
+		share("traffic.options", t.Options), share("traffic.polling", t.Polling), share("traffic.limits", t.Limits),
+		share("traffic.second", t.Second), share("traffic.detach", t.Detach), share("traffic.sets", t.Sets),
+		share("traffic.patient", t.Patient), share("network.drop_request", n.DropRequest), share("network.drop_reply", n.DropReply),
+		share("network.duplicate", n.Duplicate), share("network.delayed", n.Delayed),
+		each("steps", p.Steps, func(path string, s plan.Step) error {
+			by := long(path+".by", s.By)
+			if s.Fault == plan.ClockJump || s.Fault == plan.ClockStrobe || s.Fault == plan.ClientClockJump {
+				by = long(path+".by", s.By.Abs())
+			}
+			return cmp.Or(long(path+".at", s.At), long(path+".for", s.For), by, rate(path+".rate", cmp.Or(s.Rate, 1)),
+				distinct(path+".nodes", s.Nodes), distinct(path+".clients", s.Clients), matches(path+".reply", s.Reply, `^\PC*$`, "one line"))
+		}),
+	}
+	for _, s := range spans(p) {
+		errs = append(errs, short(s.path+".min", s.Min), short(s.path+".max", s.Max), between(s.Min, maxDuration)(s.path+".max", s.Max))
+	}
+	if t.Try < 1 {
+		errs = append(errs, between(time.Millisecond, maxDuration)("traffic.patience.max", t.Patience.Max))
+	}
+	if err := cmp.Or(errs...); err != nil || len(p.TTLs) == 0 {
+		return err
+	}
+	if timeout := work.Options().NodeTimeout * time.Duration(max(p.Slowdown, 1)); 2*n.Delay.Max >= timeout {
+		return strict.At("network.delay.max", fmt.Errorf(`a round trip would reach the node timeout of %v, which "slowdown" multiplies`, timeout))
+	}
+	if requests(p) > maxRequests {
+		return strict.At("traffic", fmt.Errorf("the run could send more than %d requests; raise think or hold, or reduce length, nodes, clients or workers", maxRequests))
+	}
+	return nil
+}
+
+// requests estimates how many requests the nodes receive in a run.
+func requests(p *plan.Plan) float64 {
+	t, workers := &p.Traffic, 0
+	for client := range p.Clients {
+		workers += p.WorkersOf(client + 1)
+	}
+	mean := func(s plan.Span) float64 { return (s.Min + s.Max).Seconds() / 2 }
+	// A call that does not wait can fail at once. Any other waits for its turn, but retries and
+	// renewals send requests in the meantime.
+	turn := (mean(t.Hold) + 4*mean(p.Network.Delay)) * float64(max(workers/p.Names, 1))
+	cycle := mean(t.Think) + t.Beat.Seconds() + (1-t.Try)*(1-t.Options)*min(turn, mean(t.Patience))
+	cycle = min(cycle, max(mean(t.Think), 0.25*float64(max(p.Slowdown, 1))))
+	length := p.Length + max(p.MaxTTL()+p.RestartGuard+t.Hold.Max, 8*p.MaxWait)
+	return float64(workers*p.Nodes) * length.Seconds() / cycle
+}
+
+// A namedSpan is a span of a plan, with its path in a file.
+type namedSpan struct {
+	path string
+	*plan.Span
+}
+
+func spans(p *plan.Plan) []namedSpan {
+	t, n := &p.Traffic, &p.Network
+	return []namedSpan{
+		{"traffic.think", &t.Think}, {"traffic.hold", &t.Hold}, {"traffic.patience", &t.Patience},
+		{"traffic.stagger", &t.Stagger}, {"network.delay", &n.Delay}, {"network.late", &n.Late},
+	}
+}
+
+func between[T int | float64 | time.Duration](least, most T) func(string, T) error {
+	return func(path string, v T) error {
+		if v < least || v > most {
+			return strict.At(path, fmt.Errorf("got %v, want %v to %v", v, least, most))
+		}
+		return nil
+	}
+}
+
+// duration accepts zero, and values from least. Smaller values were meant in another unit.
+func duration(least time.Duration) func(string, time.Duration) error {
+	return func(path string, d time.Duration) error {
+		if d > 0 && d < least {
+			return strict.At(path, fmt.Errorf(`%v is below %v; a bare number is in nanoseconds, so write "%[3]ds" or "%[3]dms"`, d, least, int64(d)))
+		}
+		return between(0, maxDuration)(path, d)
+	}
+}
+
+func matches(path, v, pattern, want string) error {
+	if len(v) > maxText || !regexp.MustCompile(pattern).MatchString(v) {
+		return strict.At(path, fmt.Errorf("got %.40q, want %s (at most %d bytes)", v, want, maxText))
+	}
+	return nil
+}
+
+func distinct(path string, numbers []int) error {
+	if len(slices.Compact(slices.Sorted(slices.Values(numbers)))) < len(numbers) {
+		return strict.At(path, errors.New("a number is repeated"))
+	}
+	return nil
+}
+
+func each[T any](path string, list []T, check func(string, T) error) (err error) {
+	for i := 0; i < len(list) && err == nil; i++ {
+		err = check(fmt.Sprintf("%s[%d]", path, i), list[i])
+	}
+	return err
+}

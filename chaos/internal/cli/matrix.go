@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// A trial is a row of the matrix: an assumption that is kept or broken, and the plan that does so.
+type trial struct{ assumption, plan string }
+
+var trials = []trial{
+	{"all kept", "random"},
+	{"A0 kept: same node lists", "calm"},
+	{"A0 broken: node lists differ", "unlike-lists"},
+	{"A1 kept: 1% clock drift", "drift"},
+	{"A1 broken: node clock jumps", "clock-jump"},
+	{"A1 broken: fast node clocks", "clock-fast"},
+	{"A1 broken: slow client clock", "client-slow"},
+	{"A2 kept: late empty restart", "restart-late"},
+	{"A2 kept: tolerated data loss", "slack"},
+	{"A2 broken: empty restart", "restart-forget"},
+	{"A2 kept: RestartGuard", "restart-guard"},
+	{"A2 broken: majority flushed", "flush-majority"},
+	{"A2 broken: majority evicted", "evict-majority"},
+	{"A3: loss, delay, duplicates", "network"},
+	{"A3: asymmetric partitions", "partition"},
+	{"A4 kept: short pause", "short-pause"},
+	{"A4 broken: pause past expiry", "long-pause"},
+	{"A5 kept: counters intact", "wall-clocks"},
+	{"A5 kept: wall clocks right", "right-clocks"},
+	{"A5 broken: neither holds", "lost-fences"},
+}
+
+// matrixSeeds is how many seeds each plan runs in simulated time.
+const matrixSeeds = 20
+
+// runMatrix runs every trial and prints the table.
+func (s *settings) runMatrix(ctx context.Context) (outcome, error) {
+	backend, seeds := s.backend, 1
+	if !s.chosen["backend"] {
+		backend = "sim"
+	}
+	if isSimulated(backend) {
+		seeds = matrixSeeds
+	}
+	s.say("Each plan keeps or deliberately breaks one assumption (A0 to A5 in docs/guarantees.md).")
+	s.say("Where an assumption is broken, a violation is expected and the checker must detect it.")
+	s.say("Backend %s, %d nodes, %s per plan starting at %d.", backend, s.nodes, words.Plural(seeds, "seed"), s.seed)
+	var matrix report.Matrix
+	worst := outcome{status: exitPass}
+	skipped := 0
+	for i, t := range trials {
+		line, r, err := s.try(ctx, backend, t, seeds)
+		progress := r.verdict.Label()
+		switch {
+		case errors.Is(err, cluster.ErrCannot):
+			line.Verdict, progress = "skipped", "skipped: "+err.Error()
+			skipped++
+		case err != nil:
+			return outcome{}, err
+		default:
+			line.Verdict, worst = string(r.verdict), worst.worse(r.outcome())
+		}
+		fmt.Fprintln(s.err, words.Paragraph("", fmt.Sprintf("[%d/%d] %s: %s", i+1, len(trials), t.plan, progress)))
+		if err == nil && !r.verdict.OK() {
+			s.printReplay(backend, r)
+		}
+		matrix = append(matrix, line)
+	}
+	fmt.Fprintln(s.out)
+	if err := matrix.WriteText(s.out); err != nil {
+		return outcome{}, err
+	}
+	s.say("(lost if fenced: updates lost by a store that checks fencing tokens; " +
+		"breaking A5 makes fencing tokens too small and causes no overlaps)")
+	if worst.status == exitPass {
+		worst.reason = fmt.Sprintf("all %d plans gave the expected result", len(trials))
+		if skipped > 0 {
+			worst.reason = fmt.Sprintf("%s gave the expected result; skipped %d that this backend cannot run",
+				words.Plural(len(trials)-skipped, "plan"), skipped)
+		}
+	}
+	worst.report = filepath.Join(s.folder, "matrix.md")
+	if err := writeMatrix(worst.report, matrix); err != nil {
+		return outcome{}, err
+	}
+	return worst, nil
+}
+
+// writeMatrix writes the table as Markdown.
+func writeMatrix(path string, m report.Matrix) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	var page bytes.Buffer
+	if err := m.WriteMarkdown(&page); err != nil {
+		return err
+	}
+	return os.WriteFile(path, page.Bytes(), 0o666)
+}
+
+// try runs one trial. It returns the row's counts and the worst result among the seeds.
+func (s *settings) try(ctx context.Context, backend string, t trial, seeds int) (report.Line, result, error) {
+	line := report.Line{Assumption: t.assumption, Plan: t.plan}
+	if isSimulated(backend) {
+		sum := newTally()
+		if err := schedule(ctx, sum, backend, t.plan, s.nodes, s.seed, seeds); err != nil {
+			return line, result{}, err
+		}
+		line.Grants, line.Overlaps, line.LostUpdates, line.FencedLost = sum.sum.Grants, sum.sum.Overlaps, sum.sum.LostUpdates, sum.sum.FencedLost
+		if sum.worst != nil {
+			return line, simulatedResult(t.plan, sum.worst), nil
+		}
+		return line, result{plan: t.plan, verdict: slices.Collect(maps.Keys(sum.verdicts))[0]}, nil
+	}
+	maker, _ := plan.Named(t.plan)
+	p := maker.Make(s.seed, s.nodes)
+	one := *s
+	one.backend, one.err = backend, io.Discard
+	h, err := one.record(ctx, &p, s.seed)
+	if err != nil {
+		return line, result{}, err
+	}
+	judged, _ := judge(h, &p)
+	line.Grants, line.Overlaps, line.LostUpdates, line.FencedLost = judged.Stats.Grants, judged.Stats.Overlaps, judged.Stats.Damage.Lost, judged.Stats.Numbers.Lost
+	return line, resultOf(h, &judged), nil
+}

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// Exit statuses.
+const (
+	exitPass = iota
+	exitFail
+	exitCannotRun
+	exitInconclusive
+)
+
+// An outcome is how a run ended. Every mode returns one, and only [settings.execute] prints it.
+type outcome struct {
+	status int
+	reason string
+	advice string // what to do about an inconclusive run
+	report string // the report's path, or "" if none was written
+}
+
+// line returns the last line of the output. It fits the terminal, except for the report's path.
+func (o outcome) line() string {
+	word := "INCONCLUSIVE: "
+	switch o.status {
+	case exitPass:
+		word = "PASS: "
+	case exitFail:
+		word = "FAIL: "
+	}
+	rest := ". Report: "
+	if o.report == "" {
+		rest = ". No report."
+	}
+	if o.advice != "" {
+		rest = "; " + o.advice + rest
+	}
+	return word + words.Shortened(words.Clean(o.reason), words.Columns-len(word)-len(rest)) + rest + o.report
+}
+
+// explanation returns the reason and the advice in full, for the report.
+func (o outcome) explanation() string { return strings.TrimSuffix(o.reason+"; "+o.advice, "; ") }
+
+// worse returns the more severe of two outcomes, or o if they are equally severe.
+func (o outcome) worse(other outcome) outcome {
+	if severity(other.status) > severity(o.status) {
+		return other
+	}
+	return o
+}
+
+// severity orders exit statuses from best to worst.
+func severity(status int) int {
+	switch status {
+	case exitPass:
+		return 0
+	case exitInconclusive:
+		return 1
+	default:
+		return 2
+	}
+}
+
+func exitOf(v check.Verdict) int {
+	switch {
+	case v.OK():
+		return exitPass
+	case v == check.ProvedNothing:
+		return exitInconclusive
+	default:
+		return exitFail
+	}
+}
+
+// stalled returns the outcome of a run that a stall of the machine made inconclusive.
+func stalled(stall time.Duration) outcome {
+	return outcome{
+		status: exitInconclusive, reason: "the machine stalled for " + words.Length(stall),
+		advice: "rerun when it is idle, or use -backend sim",
+	}
+}
+
+// A result is the checker's verdict on one run of a plan.
+type result struct {
+	plan    string
+	seed    uint64
+	verdict check.Verdict
+	why     string        // see check.Report.Why
+	check   string        // the first check with a finding
+	grants  int           // successful acquisitions
+	stall   time.Duration // zero unless it was long enough to affect the verdict
+}
+
+func resultOf(h *history.History, judged *check.Report) result {
+	r := result{plan: h.Plan, seed: h.Seed, verdict: judged.Verdict, why: judged.Why, grants: judged.Stats.Grants}
+	if len(judged.Findings) > 0 {
+		r.check = judged.Findings[0].Check
+	}
+	if check.Stalled(&h.Header) {
+		r.stall = h.Noise
+	}
+	return r
+}
+
+// outcome explains the verdict. The caller adds the report's path.
+func (r result) outcome() outcome {
+	var reason string
+	switch r.verdict {
+	case check.AsPromised:
+		reason = "no violation in " + words.Plural(r.grants, "grant")
+	case check.UnsafeDetected:
+		reason = "the checker detected the expected violation"
+	case check.Unexpected:
+		reason = "the expected violation was not detected"
+	case check.ProvedNothing:
+		if r.stall > 0 {
+			return stalled(r.stall)
+		}
+		cause, _, _ := strings.Cut(r.why, ": ") // the details are printed above the last line
+		return outcome{status: exitInconclusive, reason: cause, advice: "try another -seed"}
+	default:
+		reason = check.Describe(r.check)
+	}
+	return outcome{status: exitOf(r.verdict), reason: fmt.Sprintf("%s (plan %s, seed %d)", reason, r.plan, r.seed)}
+}

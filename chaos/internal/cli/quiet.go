@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/quiet"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// quietPlan is the plan that package quiet runs.
+const quietPlan = "quiet"
+
+// quietExpect is its expected result.
+const quietExpect = "every job runs once, and no call fails because of a stale connection"
+
+// quietTimeout is the NodeTimeout of its clients: all servers and clients are on one machine, which
+// may be too busy for the default of 50 ms.
+const quietTimeout = 300 * time.Millisecond
+
+// validateQuiet returns an error for a flag that is invalid with -plan quiet.
+func (s *settings) validateQuiet() error {
+	if s.jobs < 1 {
+		return fmt.Errorf("-jobs %d, want at least 1", s.jobs)
+	}
+	if s.chosen["backend"] && s.backend != "process" {
+		return fmt.Errorf("-plan %s with -backend %s, want process", quietPlan, s.backend)
+	}
+	for name := range s.chosen {
+		if !slices.Contains([]string{"plan", "jobs", "seed", "backend"}, name) {
+			return fmt.Errorf("-%s with -plan %s, which accepts only -jobs and -seed", name, quietPlan)
+		}
+	}
+	return nil
+}
+
+// runQuiet runs the quiet plan and prints its results.
+func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
+	s.say("Plan %s: three servers compete for each of %d jobs. Between jobs, Redis closes idle connections, "+
+		"proxies drop them silently, and nodes restart or go down. Nodes are local or 26 ms away, with and without TLS. "+
+		"NodeTimeout %v, seed %d.", quietPlan, s.jobs, quietTimeout, s.seed)
+	s.say("Expected: %s.\n", quietExpect)
+	started, printed := time.Now(), time.Now()
+	progress := make(chan int, 1)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for n := range progress {
+			if time.Since(printed) > 10*time.Second {
+				printed = time.Now()
+				fmt.Fprintf(s.err, "%d of %d jobs after %v\n", n, s.jobs, time.Since(started).Round(time.Second))
+			}
+		}
+	}()
+	h, err := quiet.Run(ctx, quiet.Settings{
+		Jobs: s.jobs, Seed: s.seed, NodeTimeout: quietTimeout,
+		Progress: func(n int) {
+			select {
+			case progress <- n:
+			default: // the next call reports more
+			}
+		},
+	})
+	close(progress)
+	<-ended
+	if err != nil {
+		return outcome{}, err
+	}
+	wrong, missing := judgeQuiet(h, s.jobs, quietTimeout)
+	if err := s.printQuiet(h); err != nil {
+		return outcome{}, err
+	}
+	const shown = 10
+	s.printDetails(slices.Concat(wrong[:min(len(wrong), shown)], missing[:min(len(missing), shown)]))
+	switch {
+	case len(wrong) > 0:
+		return outcome{status: exitFail, reason: words.Plural(len(wrong), "violation") + ": a job did not run exactly once, or a call failed"}, nil
+	case len(missing) > 0 && quietStalled(h, quietTimeout):
+		return outcome{status: exitInconclusive, reason: missing[0], advice: "rerun when it is idle"}, nil
+	case len(missing) > 0:
+		return outcome{status: exitInconclusive, reason: missing[0], advice: "try another -seed"}, nil
+	}
+	return outcome{status: exitPass, reason: words.Plural(s.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
+}
+
+// quietStalled reports whether the machine stalled for half the clients' timeout, which can make any
+// call fail.
+func quietStalled(h *quiet.History, timeout time.Duration) bool { return h.Stall >= timeout/2 }
+
+// judgeQuiet returns the violations of a run, and the reasons why it is inconclusive.
+func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missing []string) {
+	wrong, missing = quiet.Check(h), quiet.Floors(h, jobs)
+	if !quietStalled(h, timeout) || quiet.RanTwice(h) && len(wrong) > 0 {
+		return wrong, missing
+	}
+	return nil, slices.Concat([]string{stalled(h.Stall).reason}, wrong, missing)
+}
+
+// printQuiet prints the run's totals.
+func (s *settings) printQuiet(h *quiet.History) error {
+	outcomes := map[quiet.Outcome]int{}
+	var begun []time.Duration
+	first := map[string]int{}
+	for _, c := range h.Calls {
+		if c.Op != "job" {
+			first[c.Op]++
+			continue
+		}
+		outcomes[c.Outcome]++
+		if c.Outcome == quiet.Ran {
+			begun = append(begun, c.Begun-c.From)
+		}
+	}
+	if len(begun) == 0 {
+		return errors.New("no job ran")
+	}
+	slices.Sort(begun)
+	at := func(q float64) time.Duration {
+		return begun[int(q*float64(len(begun)-1))].Round(100 * time.Microsecond)
+	}
+	out := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+	for _, row := range []struct {
+		what string
+		is   any
+	}{
+		{"jobs", quiet.Jobs(h)},
+		{"ran", outcomes[quiet.Ran]},
+		{"skipped because the lock was held", outcomes[quiet.Held]},
+		{"failed with ErrNoQuorum", outcomes[quiet.NoQuorum]},
+		{"failed with another error", outcomes[quiet.Failed]},
+		{"job start latency: p50, p99, max", fmt.Sprint(at(0.5), ", ", at(0.99), ", ", at(1))},
+		{"extensions, releases after an idle period", fmt.Sprint(first["extend"], ", ", first["release"])},
+		{"idle connections closed by servers, dropped by proxies", fmt.Sprint(h.Closed, ", ", h.Forgotten)},
+		{"restarts, full outages, jobs with a minority down", fmt.Sprint(h.Restarts, ", ", h.Blackouts, ", ", h.Short)},
+		{"connections opened", h.Dials},
+	} {
+		fmt.Fprintf(out, "%s\t%v\n", row.what, row.is)
+	}
+	return out.Flush()
+}

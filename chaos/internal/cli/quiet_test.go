@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/quiet"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+func TestSoakJobsBetweenSilencesRunOnce(t *testing.T) {
+	soak.Only(t)
+	process.Need(t)
+	const jobs = 20
+	h, err := quiet.Run(t.Context(), quiet.Settings{Jobs: jobs, Seed: 1, NodeTimeout: 3 * quietTimeout})
+	require.NoError(t, err)
+	wrong, missing := judgeQuiet(h, jobs, 3*quietTimeout)
+	assert.Empty(t, wrong)
+	assert.Equal(t, jobs, quiet.Jobs(h))
+	if len(missing) > 0 {
+		soak.Inconclusive(t, strings.Join(missing, "; "))
+	}
+}
+
+func TestAStallMakesFailedJobsInconclusiveButNotDuplicateJobs(t *testing.T) {
+	for _, test := range []struct {
+		second         quiet.Call
+		stall          time.Duration
+		wrong, missing bool
+	}{
+		{quiet.Call{Outcome: quiet.Held}, 0, false, false},
+		{quiet.Call{Outcome: quiet.Held}, quietTimeout, false, true},
+		{quiet.Call{Outcome: quiet.NoQuorum}, 0, true, false},
+		{quiet.Call{Outcome: quiet.NoQuorum}, quietTimeout, false, true},
+		{quiet.Call{Outcome: quiet.Ran}, quietTimeout, true, false},
+		{quiet.Call{Outcome: quiet.Failed, Begun: time.Second}, quietTimeout, true, false},
+	} {
+		test.second.Op = "job"
+		h := &quiet.History{Servers: 2, Nodes: 3, Stall: test.stall, Calls: []quiet.Call{{Op: "job", Outcome: quiet.Ran}, test.second}}
+		wrong, missing := judgeQuiet(h, 1, quietTimeout)
+		assert.Equal(t, test.wrong, len(wrong) > 0, "%+v: %v", test, wrong)
+		assert.Equal(t, test.missing, len(missing) > 0, "%+v: %v", test, missing)
+	}
+}
+
+func TestQuietTakesItsOwnFlagsOnly(t *testing.T) {
+	for args, want := range map[string]string{
+		"-jobs=10":                      "-jobs is for -plan quiet",
+		"-plan=quiet -jobs=0":           "-jobs 0, want at least 1",
+		"-plan=quiet -backend=sim":      "want process",
+		"-plan=quiet -nodes=3":          "-nodes with -plan quiet",
+		"-plan=quiet -client-processes": "-client-processes with -plan quiet",
+	} {
+		var out, errs strings.Builder
+		_, status, done := parse(strings.Fields(args), &out, &errs)
+		assert.True(t, done, args)
+		assert.Equal(t, exitCannotRun, status, args)
+		assert.Contains(t, errs.String(), want, args)
+	}
+	var out strings.Builder
+	s, _, done := parse(strings.Fields("-plan=quiet -jobs=7 -seed=3 -backend=process"), &out, &out)
+	require.False(t, done, out.String())
+	assert.Equal(t, 7, s.jobs)
+}

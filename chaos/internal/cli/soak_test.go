@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+// requirePass ends a soak test unless the command exited with status 0. Status 3
+// is inconclusive, and any other status fails the test.
+func requirePass(t *testing.T, status int, out string) {
+	t.Helper()
+	if status == exitInconclusive {
+		soak.Inconclusive(t, "the run was inconclusive")
+		t.Skip(out)
+	}
+	require.Equal(t, exitPass, status, out)
+}
+
+// What a soak leaves, in memory and on disk, is one round, however many there
+// were, and one line for each.
+func TestSoakIsJudgedRoundByRound(t *testing.T) {
+	soak.Only(t)
+	process.Need(t)
+	folder := filepath.Join(t.TempDir(), "report")
+	status, out := command(t, "-backend", "process", "-clients", "2", "-duration", "20s", "-round", "10s", "-out", folder)
+	requirePass(t, status, out)
+	require.Contains(t, out, "2 rounds in ")
+	require.Contains(t, out, "PASS: no violation in a soak test of 20s (seed 1). Report: "+folder)
+
+	rounds, err := os.Open(filepath.Join(folder, report.RoundsFile))
+	require.NoError(t, err)
+	defer rounds.Close()
+	var last report.SoakRound
+	number := 0
+	for lines := bufio.NewScanner(rounds); lines.Scan(); {
+		number++
+		last = report.SoakRound{}
+		require.NoError(t, json.Unmarshal(lines.Bytes(), &last))
+		require.Equal(t, number, last.Round)
+		require.Equal(t, exitPass, last.Exit)
+		require.Positive(t, last.Counts.Grants)
+	}
+	require.Equal(t, 2, number)
+
+	f, err := os.Open(filepath.Join(folder, report.HistoryFile))
+	require.NoError(t, err)
+	defer f.Close()
+	p, seed, err := readPlan(f.Name())
+	require.NoError(t, err)
+	require.Equal(t, last.Seed, seed, "the report is that of the last round")
+	require.Equal(t, "soak", p.Name)
+	events := 0
+	for lines := bufio.NewScanner(f); lines.Scan(); {
+		events++
+	}
+	require.Equal(t, last.Events, events-1, "lines after the header")
+}
+
+func TestGrowingResourceUseInASoakIsAViolation(t *testing.T) {
+	line := func(round int, own, clients history.Use) *report.SoakRound {
+		return &report.SoakRound{Round: round, Own: own, Clients: clients}
+	}
+	const mb = 1 << 20
+	k := &soakRun{}
+	require.Empty(t, k.grown(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
+	require.Empty(t, k.grown(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
+	require.Empty(t, k.grown(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))
+	require.Contains(t, k.grown(line(4, history.Use{Heap: 22 * mb}, history.Use{})), "idle heap grew from 9437184 to 23068672 bytes")
+	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Heap: 10 * mb})), "a client's idle heap grew")
+	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Goroutines: 29})), "a client's idle goroutines grew from 12 to 29")
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/quorumlock/redlock/chaos/cluster"
+)
+
+// keyPrefix starts every key on user-supplied servers, so that an ACL can restrict the run to
+// these keys.
+const keyPrefix = "redlock-chaos:"
+
+// urlsEnv is an alternative to -urls, because other users of the machine can see a command line.
+const urlsEnv = "REDLOCK_CHAOS_URLS"
+
+// nodesEnv holds the nodes of the redlock command. It is used if urlsEnv is empty.
+const nodesEnv = "REDLOCK_NODES"
+
+// own sets the URLs of user-supplied servers, the number of nodes and this run's key prefix.
+func (s *settings) own(urls []string) {
+	if len(urls) == 0 && s.backend == "urls" {
+		urls = split(cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv)))
+	}
+	s.urls, s.prefix = urls, keyPrefix+strings.ToLower(rand.Text()[:8])+":"
+	if len(urls) > 0 && !s.chosen["nodes"] {
+		s.nodes = len(urls)
+	}
+}
+
+// announce prints what the run will do to user-supplied servers.
+func (s *settings) announce() error {
+	if err := s.announceServers(); err != nil {
+		return err
+	}
+	if s.chosen["command"] {
+		s.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
+			"gets the servers' credentials, and everything that it sends is forwarded. It should keep to the key "+
+			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", keyPrefix)
+	} else {
+		s.announceTraffic()
+	}
+	if s.yes {
+		fmt.Fprintln(s.out)
+	}
+	return nil
+}
+
+// announceServers lists the servers and describes the faults. Its text is true for any lock.
+func (s *settings) announceServers() error {
+	masters, err := cluster.Masters(s.urls)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(s.out, "This run uses %d of your Redis servers:\n", len(masters))
+	for i, m := range masters {
+		fmt.Fprintf(s.out, "  node %d  %v\n", i+1, m)
+	}
+	fmt.Fprint(s.out, `
+Faults are injected only on the client side: a local proxy drops, delays, duplicates and forges
+messages and closes connections, and clients crash, pause and have skewed clocks. No server is
+stopped or reconfigured.
+`)
+	return nil
+}
+
+// announceTraffic describes what redlock clients without fencing send, whatever the plan.
+func (s *settings) announceTraffic() {
+	prefix := s.prefix
+	if s.scenario != "" {
+		prefix = keyPrefix // the harness adds its own random part
+	}
+	fmt.Fprintf(s.out, `
+The clients acquire, extend and release locks. The plan or scenario sets the duration, the load and
+the TTLs.
+  keys      only keys with the prefix %[1]s
+            a string for each lock, which expires within its TTL (10 s in the connection test)
+            a sorted set for each lock with waiters, which expires within 60 s
+  channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
+  commands  HELLO, AUTH, SELECT, PING, SET, GET, PTTL, SUBSCRIBE, SCRIPT LOAD, EVALSHA, EVAL,
+            and INFO SERVER with a restart guard
+  scripts   call GET, SET, DEL, PTTL, PEXPIRE, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
+            PUBSUB NUMSUB, and stay in the script cache
+The Redis user needs only these permissions:
+  ACL SETUSER chaos on >PASSWORD ~%[2]s* resetchannels &redlock:wake:* -@all
+  ACL SETUSER chaos +hello +select +ping +info|server +script|load +evalsha +eval
+  ACL SETUSER chaos +set +get +del +pttl +pexpire
+  ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
+`, prefix, keyPrefix)
+}
