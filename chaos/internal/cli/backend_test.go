@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,7 +10,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
-	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/testbed/docker"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
@@ -71,21 +68,26 @@ func runSafely(t *testing.T, faults []string, args ...string) string {
 	return out
 }
 
-func writePlan(t *testing.T, p *plan.Plan) (path string) {
-	t.Helper()
-	data, err := json.Marshal(p)
-	require.NoError(t, err)
-	path = filepath.Join(t.TempDir(), "plan.json")
-	require.NoError(t, os.WriteFile(path, data, 0o666))
-	return path
+func TestAPlanThatASimulationCannotDoIsRefused(t *testing.T) {
+	maker, _ := plan.Named("calm")
+	p := maker.Make(1, 3)
+	p.Steps = []plan.Step{{Fault: plan.Cut, At: time.Second, For: time.Second, Nodes: []int{1}}}
+	path := writePlan(t, &p)
+	for _, backend := range []string{"sim", "embedded"} {
+		status, out := chaos(t, "-backend", backend, "-replay", path)
+		require.Equal(t, exitCannotRun, status, out)
+		require.Contains(t, out, "cut: not possible on this backend: the nodes have no network of their own")
+	}
 }
 
-func readHistory(t *testing.T, folder string) *history.History {
-	t.Helper()
-	f, err := os.Open(filepath.Join(folder, report.HistoryFile))
-	require.NoError(t, err)
-	defer f.Close()
-	h, err := history.Decode(f)
-	require.NoError(t, err)
-	return h
+func TestPlansOfConnectionsNeedConnections(t *testing.T) {
+	for _, name := range []string{"idle", "connections", "high-rtt"} {
+		for _, schedules := range []string{"0", "5"} {
+			status, out := chaos(t, "-backend", "sim", "-plan", name, "-schedules", schedules)
+			require.Equal(t, exitCannotRun, status, out)
+			require.Contains(t, out, "plan "+name+": not possible on this backend: it needs real connections; use -backend wire")
+		}
+	}
+	status, out := chaos(t, "-backend", "wire", "-plan", "idle", "-schedules", "3")
+	require.Equal(t, exitPass, status, out)
 }

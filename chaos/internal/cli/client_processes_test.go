@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"errors"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -14,25 +11,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
-
-// commandVariable makes this program the command instead of its tests.
-const commandVariable = "REDLOCK_CHAOS_COMMAND"
-
-// command runs the command as a process: its goroutines, which a run counts, are
-// not those of other tests.
-func command(t *testing.T, args ...string) (status int, out string) {
-	t.Helper()
-	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(os.Environ(), commandVariable+"=1")
-	data, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
-	}
-	status = cmd.ProcessState.ExitCode()
-	requireOneVerdict(t, status, string(data))
-	return status, string(data)
-}
 
 // Holders that are processes of their own are stopped by the kernel for longer
 // than their lock is valid. What they write when they wake is late, for nothing

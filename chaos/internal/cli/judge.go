@@ -54,3 +54,14 @@ func pace(r check.Rates) string {
 	}
 	return line
 }
+
+// expectSafe revises the verdict on a plan with ExpectSafe, for which the checker expects a violation.
+func expectSafe(r *check.Report) {
+	switch r.Verdict {
+	case check.UnsafeDetected:
+		r.Verdict = check.Violation
+	case check.Unexpected:
+		r.Verdict = check.AsPromised
+	default:
+	}
+}

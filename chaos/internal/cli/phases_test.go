@@ -1,16 +1,20 @@
 package cli
 
 import (
+	"bytes"
+	"context"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
 func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
@@ -27,4 +31,45 @@ func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)<h1>FAIL</h1>\s*<p>two clients held the same lock.*FAIL.*Phase 1a.*skipped.*Phase 1b.*skipped.*Phase 2`+
 		`.*failed</b></td><td>mutual exclusion.*<svg.*href="restart-forget/history.jsonl"`, string(page))
+}
+
+// The real client, go-redis and the scripts, in real time.
+func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
+	soak.Only(t)
+	folder := filepath.Join(t.TempDir(), "report")
+	status, out := chaos(t, "-duration", "5s", "-out", folder, "-metrics", "127.0.0.1:0")
+	requirePass(t, status, out)
+	require.Contains(t, out, "Plan attack, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "Plan high-rtt, seed 1 (assumptions hold): no violation")
+	require.Contains(t, out, "Plan clock-jump, seed 1 (assumption broken): expected violation\n")
+	require.Contains(t, out, "skewed clock")
+	require.Contains(t, out, "PASS: no violation in phase 1, and the checker detected the one forced in phase 2")
+	require.Equal(t, "attack", summary(t, filepath.Join(folder, "attack")).Plan)
+	require.Equal(t, "clock-jump", summary(t, filepath.Join(folder, "clock-jump")).Plan)
+	requireAcquisitionMetrics(t, out)
+}
+
+func TestAnInterruptedRunSaysSo(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	s, _, done := parse([]string{"-duration", "30s", "-out", filepath.Join(t.TempDir(), "report")}, &out, &out)
+	require.False(t, done)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	require.Equal(t, exitCannotRun, s.execute(ctx))
+	requireOneVerdict(t, exitCannotRun, out.String())
+	require.Contains(t, out.String(), "INCONCLUSIVE: interrupted")
+}
+
+func TestTheDefaultRunFindsNoFalseOutageAtHighRTT(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	folder := t.TempDir()
+	s, _, done := parse([]string{"-out", folder}, &out, &out)
+	require.False(t, done)
+	o, err := s.runHighRTT(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, out.String(), "up to 45ms")
+	require.Equal(t, "high-rtt", summary(t, filepath.Join(folder, "high-rtt")).Plan)
+	require.Equal(t, exitPass, o.status, out.String())
 }

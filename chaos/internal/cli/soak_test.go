@@ -10,21 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/planfile"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
-
-// requirePass ends a soak test unless the command exited with status 0. Status 3
-// is inconclusive, and any other status fails the test.
-func requirePass(t *testing.T, status int, out string) {
-	t.Helper()
-	if status == exitInconclusive {
-		soak.Inconclusive(t, "the run was inconclusive")
-		t.Skip(out)
-	}
-	require.Equal(t, exitPass, status, out)
-}
 
 // What a soak leaves, in memory and on disk, is one round, however many there
 // were, and one line for each.
@@ -55,7 +45,7 @@ func TestSoakIsJudgedRoundByRound(t *testing.T) {
 	f, err := os.Open(filepath.Join(folder, report.HistoryFile))
 	require.NoError(t, err)
 	defer f.Close()
-	p, seed, err := readPlan(f.Name())
+	p, seed, err := planfile.Read(f.Name())
 	require.NoError(t, err)
 	require.Equal(t, last.Seed, seed, "the report is that of the last round")
 	require.Equal(t, "soak", p.Name)

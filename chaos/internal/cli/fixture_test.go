@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+// commandVariable makes this program the command instead of its tests.
+const commandVariable = "REDLOCK_CHAOS_COMMAND"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(commandVariable) != "" {
+		os.Exit(Main())
+	}
+	os.Exit(m.Run())
+}
+
+// chaos runs the command in this process.
+func chaos(t *testing.T, args ...string) (status int, out string) {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	if !strings.Contains(strings.Join(args, " "), "-out") {
+		args = append(args, "-out", filepath.Join(t.TempDir(), "report"))
+	}
+	s, status, done := parse(args, &stdout, &stderr)
+	if !done {
+		status = s.execute(context.Background())
+		if !s.list {
+			requireOneVerdict(t, status, stdout.String())
+		}
+	}
+	return status, stdout.String() + stderr.String()
+}
+
+func summary(t *testing.T, folder string) (s report.Summary) {
+	data, err := os.ReadFile(filepath.Join(folder, report.SummaryFile))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(data, &s))
+	return s
+}
+
+// command runs the command as a process: its goroutines, which a run counts, are
+// not those of other tests.
+func command(t *testing.T, args ...string) (status int, out string) {
+	t.Helper()
+	cmd := exec.Command(os.Args[0], args...)
+	cmd.Env = append(os.Environ(), commandVariable+"=1")
+	data, err := cmd.CombinedOutput()
+	var exit *exec.ExitError
+	if err != nil && !errors.As(err, &exit) {
+		t.Fatal(err)
+	}
+	status = cmd.ProcessState.ExitCode()
+	requireOneVerdict(t, status, string(data))
+	return status, string(data)
+}
+
+// requirePass ends a soak test unless the command exited with status 0. Status 3
+// is inconclusive, and any other status fails the test.
+func requirePass(t *testing.T, status int, out string) {
+	t.Helper()
+	if status == exitInconclusive {
+		soak.Inconclusive(t, "the run was inconclusive")
+		t.Skip(out)
+	}
+	require.Equal(t, exitPass, status, out)
+}
+
+func writePlan(t *testing.T, p *plan.Plan) (path string) {
+	t.Helper()
+	data, err := json.Marshal(p)
+	require.NoError(t, err)
+	path = filepath.Join(t.TempDir(), "plan.json")
+	require.NoError(t, os.WriteFile(path, data, 0o666))
+	return path
+}
+
+func readHistory(t *testing.T, folder string) *history.History {
+	t.Helper()
+	f, err := os.Open(filepath.Join(folder, report.HistoryFile))
+	require.NoError(t, err)
+	defer f.Close()
+	h, err := history.Decode(f)
+	require.NoError(t, err)
+	return h
+}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+func TestBadFlagsAreRefusedWithTheRule(t *testing.T) {
+	url := "redis://" + forbiddenAddr(t)
+	t.Setenv(nodesEnv, "")
+	for args, want := range map[string]string{
+		"-backend cloud":              "want one of embedded, sim, wire, process",
+		"-nodes 4":                    "want 3, 5 or 7",
+		"-nodes 1":                    "or 1 with -plan restarts",
+		"-plan restarts":              "restart-stale: not possible on this backend",
+		"-nodes x":                    "invalid value",
+		"-clients 1":                  "want 2 to 20",
+		"-duration 1s":                "want 5 s or more",
+		"-schedules 10":               "want a number above 0 and sim",
+		"-plan nonsense":              "is unknown, see -list",
+		"-faults kill,nonsense":       `"nonsense" is unknown`,
+		"-faults flush":               "not part of the default run; plans that use it: crowd-trouble, slack, taught, flush-majority",
+		"-faults kill,clock-strobe":   "plans that use it: clock-strobe",
+		"-faults cut":                 "-faults: cut: not possible on this backend",
+		"-plan calm -matrix":          "mutually exclusive",
+		"-plan calm -duration 10s":    "applies only to the default run",
+		"-servers valkey":             "want process",
+		"-client-processes -matrix":   "needs a real-time backend",
+		"-nonsense":                   "flag provided but not defined",
+		"nonsense":                    `unknown argument "nonsense"`,
+		"-replay no/such/file":        "no such file",
+		"-replay flags_test.go":       "flags_test.go",
+		"-backend sim -schedules -1":  "want a number above 0",
+		"-image x":                    "want docker",
+		"-backend urls":               "with 0 -urls",
+		"-urls URL":                   "-backend embedded with 1 -urls",
+		"-yes":                        "want urls",
+		"-metrics :0 -backend sim":    "-metrics needs in-process clients and a real-time backend",
+		"-backend urls -urls URL,URL": "want 3, 5 or 7",
+		"-backend urls -nodes 5 -urls URL,URL,URL": "-nodes 5 with 3 -urls",
+		"-backend process -servers no-such-server": "executable file not found",
+	} {
+		status, out := chaos(t, strings.Fields(strings.ReplaceAll(args, "URL", url))...)
+		require.Equal(t, exitCannotRun, status, "%s\n%s", args, out)
+		require.Contains(t, out, want, args)
+	}
+}
+
+func TestHelpSaysWhatTheExitStatusMeans(t *testing.T) {
+	status, out := chaos(t, "-h")
+	require.Equal(t, exitPass, status)
+	require.Regexp(t, `(?s)0  PASS.*1  FAIL.*2  INCONCLUSIVE.*3  INCONCLUSIVE`, out)
+	require.Contains(t, out, "Phase 2 deliberately breaks an assumption")
+	requireFitsTerminal(t, out)
+}
+
+func TestListNamesEveryFaultAndPlan(t *testing.T) {
+	t.Parallel()
+	status, out := chaos(t, "-list")
+	require.Equal(t, exitPass, status)
+	for _, f := range plan.Faults {
+		require.Contains(t, out, f.Name)
+	}
+	for _, m := range plan.Catalog {
+		require.Contains(t, out, m.Name)
+	}
+	requireFitsTerminal(t, out)
+}

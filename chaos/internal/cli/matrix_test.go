@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+func TestTheMatrixIsAsPromised(t *testing.T) {
+	if testbed.Race {
+		t.Skip("takes half a minute with the race detector, under which other tests run the same simulation")
+	}
+	t.Parallel()
+	status, out := chaos(t, "-matrix", "-nodes", "3")
+	require.Equal(t, exitPass, status, out)
+	require.Contains(t, out, "PASS: all 20 plans gave the expected result")
+	requireFitsTerminal(t, out)
+}
+
+func TestTheMatrixNamesWhatABackendCannotDo(t *testing.T) {
+	testMatrixOnURLs(t)
+}
+
+func TestSoakTheMatrixRunsWhatABackendCanDo(t *testing.T) {
+	soak.Only(t)
+	testMatrixOnURLs(t, trial{"A0 kept: the same nodes for every client", "calm"})
+}
+
+// testMatrixOnURLs runs a matrix of one unsupported trial followed by the supported trials.
+func testMatrixOnURLs(t *testing.T, supported ...trial) {
+	process.Need(t)
+	all := trials
+	t.Cleanup(func() { trials = all })
+	trials = append([]trial{{"A2 broken: a majority is flushed", "flush-majority"}}, supported...)
+	_, urls := ownMasters(t, 3)
+	status, out := chaos(t, "-backend", "urls", "-urls", strings.Join(urls, ","), "-yes", "-matrix")
+	requirePass(t, status, out)
+	require.Contains(t, strings.Join(strings.Fields(out), " "), "flush: not possible on this backend: it would modify a user-supplied server")
+	require.Contains(t, out, "flush-majority: skipped")
+	require.Contains(t, out, "Backend urls, 3 nodes")
+	require.Contains(t, out, "gave the expected result; skipped 1 that this backend cannot run")
+}
