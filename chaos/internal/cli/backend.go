@@ -2,47 +2,61 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/chaos/testbed/scratch"
-	"github.com/quorumlock/redlock/chaos/traffic"
 )
+
+var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}
+
+// A backend says where the nodes and clients run.
+type backend struct {
+	name     string
+	binaries []string // for process
+	images   []string // for docker
+	urls     []string // for urls
+	prefix   string   // of the keys, for urls
+
+	clientProcesses bool
+	trace           *redlock.Trace // records the clients' metrics; may be nil
+}
+
+// isSimulated reports whether the backend runs in simulated time.
+func (b *backend) isSimulated() bool { return b.name == "sim" || b.name == "wire" }
+
+// commandLine returns the start of a command that uses this backend, without passwords.
+func (b *backend) commandLine() string {
+	line := "go run ./chaos -backend " + b.name
+	switch {
+	case b.name == "urls":
+		line += " -urls URLS -yes"
+	case b.name == "docker":
+		line += " -image " + strings.Join(b.images, ",")
+	case len(b.binaries) > 0:
+		line += " -servers " + strings.Join(b.binaries, ",")
+	}
+	if b.clientProcesses {
+		line += " -client-processes"
+	}
+	return line
+}
 
 // setup returns the configuration of a real-time cluster. Its clock starts when it is first read,
 // because creating the cluster may take a while.
-func (s *settings) setup(p *plan.Plan, seed uint64) cluster.Setup {
+func (b *backend) setup(p *plan.Plan, seed uint64) cluster.Setup {
 	start := sync.OnceValue(time.Now)
 	log := history.NewRecorder(func() time.Duration { return time.Since(start()) })
-	return cluster.Setup{Plan: p, Seed: seed, Apart: s.apart, Log: log, Trace: s.trace}
-}
-
-// record runs the plan on the backend and returns its history.
-func (s *settings) record(ctx context.Context, p *plan.Plan, seed uint64) (*history.History, error) {
-	if isSimulated(s.backend) {
-		return s.simulated(ctx, p, seed)
-	}
-	setup := s.setup(p, seed)
-	c, err := s.newCluster(s.backend, setup)
-	if err != nil {
-		return nil, err
-	}
-	if err := can(c.Can, p); err != nil {
-		return nil, errors.Join(err, c.Close())
-	}
-	stop := report.Progress(s.err, s.isTerminal(), func() report.Status { return statusOf(setup.Log, p) })
-	h, err := traffic.Run(ctx, setup, c)
-	stop()
-	h.Backend = s.backend
-	return h, err
+	return cluster.Setup{Plan: p, Seed: seed, Apart: b.clientProcesses, Log: log, Trace: b.trace}
 }
 
 // can returns an error if the cluster cannot do one of the plan's faults.
@@ -55,41 +69,41 @@ func can(do func(fault string) error, p *plan.Plan) error {
 	return nil
 }
 
-// canSimulate returns an error if a backend in simulated time cannot do one of the plan's faults.
-func canSimulate(backend string, p *plan.Plan) error {
-	if backend == "wire" {
+// canSimulate returns an error if a simulated backend does not support one of the plan's faults.
+func (b *backend) canSimulate(p *plan.Plan) error {
+	if b.name == "wire" {
 		return can(cluster.CanWire, p)
 	}
 	return sim.CanRun(p)
 }
 
-// newCluster makes a cluster in real time.
-func (s *settings) newCluster(backend string, setup cluster.Setup) (cluster.Cluster, error) {
-	switch backend {
+// newCluster starts a real-time cluster.
+func (b *backend) newCluster(setup cluster.Setup) (cluster.Cluster, error) {
+	switch b.name {
 	case "process":
-		return cluster.NewProcess(setup, s.binaries)
+		return cluster.NewProcess(setup, b.binaries)
 	case "docker":
-		return cluster.NewDocker(setup, s.images)
+		return cluster.NewDocker(setup, b.images)
 	case "urls":
-		setup.Plan.KeyPrefix = s.prefix
-		setup.Plan.Fencing = false // it would leave a key that does not run out
-		return cluster.NewURLs(setup, s.urls)
+		setup.Plan.KeyPrefix = b.prefix
+		setup.Plan.Fencing = false // it would leave a key that never expires
+		return cluster.NewURLs(setup, b.urls)
 	default:
 		return cluster.NewEmbedded(setup)
 	}
 }
 
-// simulated runs the plan in simulated time.
-func (s *settings) simulated(ctx context.Context, p *plan.Plan, seed uint64) (*history.History, error) {
-	if err := canSimulate(s.backend, p); err != nil {
+// simulate runs the plan in simulated time.
+func (b *backend) simulate(ctx context.Context, p *plan.Plan, seed uint64) (*history.History, error) {
+	if err := b.canSimulate(p); err != nil {
 		return nil, err
 	}
 	folder, err := scratch.New()
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = folder.Remove() }() // or the next run does
-	job := sim.Job{Wire: s.backend == "wire", Data: p, First: seed, Count: 1, Write: filepath.Join(folder.Path(), report.HistoryFile)}
+	defer func() { _ = folder.Remove() }() // after a failure, the next run removes it
+	job := sim.Job{Wire: b.name == "wire", Data: p, First: seed, Count: 1, Write: filepath.Join(folder.Path(), report.HistoryFile)}
 	if err := sim.Start(ctx, job, func(sim.Result) {}); err != nil {
 		return nil, err
 	}
@@ -101,11 +115,9 @@ func (s *settings) simulated(ctx context.Context, p *plan.Plan, seed uint64) (*h
 	return history.Decode(f)
 }
 
-// statusOf returns the progress of a real-time run.
-func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
-	counts := log.Counts()
-	return report.Status{
-		Done: int(log.Now().Seconds()), Total: int(p.Length.Seconds()), Unit: "s", Unchecked: true,
-		Grants: max(counts[history.Begin]-counts[history.Failed]-counts[history.Crash], 0), Faults: counts[history.Fault],
-	}
+// probe returns a one-node cluster, to query which faults the backend supports.
+func (b *backend) probe() (cluster.Cluster, error) {
+	p := plan.Plan{Name: "probe", Nodes: 1}
+	setup := cluster.Setup{Plan: &p, Log: history.NewRecorder(func() time.Duration { return 0 })}
+	return b.newCluster(setup)
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -90,4 +91,12 @@ func TestPlansOfConnectionsNeedConnections(t *testing.T) {
 	}
 	status, out := chaos(t, "-backend", "wire", "-plan", "idle", "-schedules", "3")
 	require.Equal(t, exitPass, status, out)
+}
+
+func TestAReplayCommandSelectsTheSameBackend(t *testing.T) {
+	for _, args := range []string{"-backend sim", "-backend docker -image a,b", "-backend process -servers a,b -client-processes"} {
+		f, _, err := parseMode(strings.Fields(args)...)
+		require.NoError(t, err)
+		require.Equal(t, "go run ./chaos "+args, f.backend.commandLine())
+	}
 }

@@ -1,62 +1,79 @@
-// Package cli implements the chaos command.
+// Package cli implements the chaos command. The flags select a [mode], which returns an [outcome]:
+// the exit status and the last line of the output.
 package cli
 
 import (
 	"context"
+	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/redis/go-redis/v9/logging"
-
-	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // Main runs the command with the arguments of the process, and returns the exit status.
 func Main() int {
 	logging.Disable() // go-redis would log the effects of faults
-	s, status, done := parse(os.Args[1:], os.Stdout, os.Stderr)
-	if !done {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		status = s.execute(ctx)
-		stop()
-	}
-	return status
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return run(ctx, os.Args[1:], console{os.Stdout, os.Stderr})
 }
 
-// execute runs the selected mode until it ends or ctx is cancelled, prints the last line and returns
-// the exit status. -list runs nothing, so it has no such line.
-func (s *settings) execute(ctx context.Context) int {
-	if s.list {
-		if err := s.printList(); err != nil {
-			fmt.Fprintln(s.err, "chaos:", err)
-			return exitCannotRun
-		}
+// A mode is one kind of run, such as a scenario or the matrix. Its constructor validates the flags
+// that are specific to it.
+type mode interface {
+	// run returns the verdict. With an error, only the outcome's report is meaningful.
+	run(ctx context.Context) (outcome, error)
+}
+
+// run runs the command until it ends or ctx is cancelled, and returns the exit status.
+func run(ctx context.Context, args []string, c console) int {
+	f, err := parse(args, c)
+	if errors.Is(err, flag.ErrHelp) {
 		return exitPass
+	} else if err != nil {
+		return exitCannotRun
 	}
-	o, err := s.run(ctx)
+	m, err := f.selectMode()
+	if err != nil {
+		fmt.Fprintf(c.err, "chaos: %v; see -h\n", err)
+		return exitCannotRun
+	}
+	o, err := execute(ctx, f, m)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		o = outcome{status: exitCannotRun, reason: "interrupted", advice: "rerun and let it finish", report: o.report}
 	case err != nil:
-		fmt.Fprintln(s.err, "chaos:", err)
+		fmt.Fprintln(c.err, "chaos:", err)
 		o = outcome{status: exitCannotRun, reason: "could not run", advice: "fix the error above", report: o.report}
 	}
-	fmt.Fprintf(s.out, "\n%s\n", o.line())
+	if !f.list { // a list has no verdict
+		fmt.Fprintf(c.out, "\n%s\n", o.line())
+	}
 	return o.status
 }
 
-// say prints a line of results, wrapped to the terminal's width.
-func (s *settings) say(format string, args ...any) {
-	for _, line := range words.Wrap(fmt.Sprintf(format, args...), words.Columns) {
-		fmt.Fprintln(s.out, line)
+// execute runs the mode. It uses the user's servers only after describing the run, and with -yes.
+func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
+	if f.list {
+		return m.run(ctx)
 	}
-}
-
-// printDetails prints an indented list, such as the reasons why a run is inconclusive.
-func (s *settings) printDetails(details []string) {
-	for _, text := range details {
-		fmt.Fprintln(s.out, words.Paragraph("  ", text))
+	if f.backend.name == "urls" {
+		if err := announce(f); err != nil {
+			return outcome{}, err
+		}
+		if !f.yes {
+			return outcome{status: exitCannotRun, reason: "nothing was run", advice: "add -yes to run against these servers"}, nil
+		}
+		fmt.Fprintln(f.out)
 	}
+	if f.metrics != "" {
+		if f.backend.trace, err = serveMetrics(f.metrics, f.err); err != nil {
+			return outcome{}, err
+		}
+	}
+	return m.run(ctx)
 }

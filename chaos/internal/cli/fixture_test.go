@@ -2,9 +2,9 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,6 +29,16 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// parseMode parses and validates a command line without running it.
+func parseMode(args ...string) (*flags, mode, error) {
+	f, err := parse(args, console{io.Discard, io.Discard})
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := f.selectMode()
+	return f, m, err
+}
+
 // chaos runs the command in this process.
 func chaos(t *testing.T, args ...string) (status int, out string) {
 	t.Helper()
@@ -36,12 +46,9 @@ func chaos(t *testing.T, args ...string) (status int, out string) {
 	if !strings.Contains(strings.Join(args, " "), "-out") {
 		args = append(args, "-out", filepath.Join(t.TempDir(), "report"))
 	}
-	s, status, done := parse(args, &stdout, &stderr)
-	if !done {
-		status = s.execute(context.Background())
-		if !s.list {
-			requireOneVerdict(t, status, stdout.String())
-		}
+	status = run(t.Context(), args, console{&stdout, &stderr})
+	if f, _, err := parseMode(args...); err == nil && !f.list {
+		requireOneVerdict(t, status, stdout.String())
 	}
 	return status, stdout.String() + stderr.String()
 }

@@ -2,9 +2,9 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
@@ -15,53 +15,61 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// printList lists faults, scenarios and plans.
-func (s *settings) printList() error {
+// listMode lists the faults, scenarios and plans.
+type listMode struct{ *runner }
+
+func (m listMode) run(context.Context) (outcome, error) {
+	return outcome{status: exitPass}, cmp.Or(m.printFaults(), m.printScenarios(), m.printPlans())
+}
+
+func (m listMode) printFaults() error {
 	clusters, unavailable := map[string]cluster.Cluster{}, []string(nil)
-	for _, backend := range backends {
-		if backend == "sim" || backend == "urls" { // nothing to probe
+	b := m.backend
+	for _, b.name = range backends {
+		if b.name == "sim" || b.name == "urls" { // nothing to probe
 			continue
 		}
-		c, err := s.probe(backend)
+		c, err := b.probe()
 		if err != nil {
-			unavailable = append(unavailable, fmt.Sprintf("-backend %s is unavailable: %v", backend, err))
+			unavailable = append(unavailable, fmt.Sprintf("-backend %s is unavailable: %v", b.name, err))
 			continue
 		}
 		defer c.Close()
-		clusters[backend] = c
+		clusters[b.name] = c
 	}
 	faults := table.New("FAULT", "BACKENDS", "EFFECT")
 	for _, f := range plan.Faults {
 		faults.Add(f.Name, cmp.Or(strings.Join(where(clusters, f), " "), "none on this machine"), f.About)
 	}
-	if err := faults.WriteText(s.out); err != nil {
+	if err := faults.WriteText(m.out); err != nil {
 		return err
 	}
 	for _, text := range unavailable {
-		s.say("\n%s", text)
+		m.say("\n%s", text)
 	}
-	if err := s.printScenarios(); err != nil {
-		return err
-	}
-	s.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
+	return nil
+}
+
+func (m listMode) printPlans() error {
+	m.say("\nPlans that keep the assumptions (A0 to A5 in docs/guarantees.md); any violation is a bug:")
 	kept, broken := table.New("PLAN", "SCENARIO", "EXPECTED"), table.New("PLAN", "BREAKS", "SCENARIO", "EXPECTED")
-	for _, m := range plan.Catalog {
-		if p := m.Make(s.seed, s.nodes); p.Class == history.OutOfModel {
+	for _, maker := range plan.Catalog {
+		if p := maker.Make(m.seed, m.nodes); p.Class == history.OutOfModel {
 			broken.Add(p.Name, p.Breaks, p.About, p.Expect)
 		} else {
 			kept.Add(p.Name, p.About, p.Expect)
 		}
 	}
 	kept.Add(quietPlan, "idle connections are closed, dropped or broken by restarts and outages between jobs (-backend process)", quietExpect)
-	if err := kept.WriteText(s.out); err != nil {
+	if err := kept.WriteText(m.out); err != nil {
 		return err
 	}
-	s.say("\nPlans that deliberately break an assumption; the checker must detect the violation:")
-	return broken.WriteText(s.out)
+	m.say("\nPlans that deliberately break an assumption; the checker must detect the violation:")
+	return broken.WriteText(m.out)
 }
 
-func (s *settings) printScenarios() error {
-	s.say("\nScenarios for -scenario, which can test any lock:")
+func (m listMode) printScenarios() error {
+	m.say("\nScenarios for -scenario, which can test any lock:")
 	list := table.New("NAME", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, err := harness.Load(name)
@@ -70,7 +78,7 @@ func (s *settings) printScenarios() error {
 		}
 		list.Add(name, scenario.Description)
 	}
-	return list.WriteText(s.out)
+	return list.WriteText(m.out)
 }
 
 // where returns the backends that support the fault on this machine.
@@ -86,11 +94,4 @@ func where(clusters map[string]cluster.Cluster, f plan.Fault) (names []string) {
 		}
 	}
 	return names
-}
-
-// probe returns a one-node cluster, to query which faults the backend supports.
-func (s *settings) probe(backend string) (cluster.Cluster, error) {
-	p := plan.Plan{Name: "probe", Nodes: 1}
-	setup := cluster.Setup{Plan: &p, Log: history.NewRecorder(func() time.Duration { return 0 })}
-	return s.newCluster(backend, setup)
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,26 +44,28 @@ var trials = []trial{
 	{"A5 broken: neither holds", "lost-fences"},
 }
 
-// matrixSeeds is how many seeds each plan runs in simulated time.
-const matrixSeeds = 20
+// matrixMode runs every trial and prints the table.
+type matrixMode struct {
+	*runner
+	seeds int // per trial
+}
 
-// runMatrix runs every trial and prints the table.
-func (s *settings) runMatrix(ctx context.Context) (outcome, error) {
-	backend, seeds := s.backend, 1
-	if !s.chosen["backend"] {
-		backend = "sim"
+func newMatrixMode(f *flags) mode {
+	if f.backend.isSimulated() {
+		return matrixMode{f.runner, cmp.Or(f.schedules, 20)}
 	}
-	if isSimulated(backend) {
-		seeds = matrixSeeds
-	}
-	s.say("Each plan keeps or deliberately breaks one assumption (A0 to A5 in docs/guarantees.md).")
-	s.say("Where an assumption is broken, a violation is expected and the checker must detect it.")
-	s.say("Backend %s, %d nodes, %s per plan starting at %d.", backend, s.nodes, words.Plural(seeds, "seed"), s.seed)
+	return matrixMode{f.runner, 1}
+}
+
+func (m matrixMode) run(ctx context.Context) (outcome, error) {
+	m.say("Each plan keeps or deliberately breaks one assumption (A0 to A5 in docs/guarantees.md).")
+	m.say("Where an assumption is broken, a violation is expected and the checker must detect it.")
+	m.say("Backend %s, %d nodes, %s per plan starting at %d.", m.backend.name, m.nodes, words.Plural(m.seeds, "seed"), m.seed)
 	var matrix report.Matrix
 	worst := outcome{status: exitPass}
 	skipped := 0
 	for i, t := range trials {
-		line, r, err := s.try(ctx, backend, t, seeds)
+		line, r, err := m.try(ctx, t)
 		progress := r.verdict.Label()
 		switch {
 		case errors.Is(err, cluster.ErrCannot):
@@ -73,17 +76,17 @@ func (s *settings) runMatrix(ctx context.Context) (outcome, error) {
 		default:
 			line.Verdict, worst = string(r.verdict), worst.worse(r.outcome())
 		}
-		fmt.Fprintln(s.err, words.Paragraph("", fmt.Sprintf("[%d/%d] %s: %s", i+1, len(trials), t.plan, progress)))
+		fmt.Fprintln(m.err, words.Paragraph("", fmt.Sprintf("[%d/%d] %s: %s", i+1, len(trials), t.plan, progress)))
 		if err == nil && !r.verdict.OK() {
-			s.printReplay(backend, r)
+			m.printReplay(r)
 		}
 		matrix = append(matrix, line)
 	}
-	fmt.Fprintln(s.out)
-	if err := matrix.WriteText(s.out); err != nil {
+	fmt.Fprintln(m.out)
+	if err := matrix.WriteText(m.out); err != nil {
 		return outcome{}, err
 	}
-	s.say("(lost if fenced: updates lost by a store that checks fencing tokens; " +
+	m.say("(lost if fenced: updates lost by a store that checks fencing tokens; " +
 		"breaking A5 makes fencing tokens too small and causes no overlaps)")
 	if worst.status == exitPass {
 		worst.reason = fmt.Sprintf("all %d plans gave the expected result", len(trials))
@@ -92,7 +95,7 @@ func (s *settings) runMatrix(ctx context.Context) (outcome, error) {
 				words.Plural(len(trials)-skipped, "plan"), skipped)
 		}
 	}
-	worst.report = filepath.Join(s.folder, "matrix.md")
+	worst.report = filepath.Join(m.folder, "matrix.md")
 	if err := writeMatrix(worst.report, matrix); err != nil {
 		return outcome{}, err
 	}
@@ -112,11 +115,11 @@ func writeMatrix(path string, m report.Matrix) error {
 }
 
 // try runs one trial. It returns the row's counts and the worst result among the seeds.
-func (s *settings) try(ctx context.Context, backend string, t trial, seeds int) (report.Line, result, error) {
+func (m matrixMode) try(ctx context.Context, t trial) (report.Line, result, error) {
 	line := report.Line{Assumption: t.assumption, Plan: t.plan}
-	if isSimulated(backend) {
+	if m.backend.isSimulated() {
 		sum := newTally()
-		if err := schedule(ctx, sum, backend, t.plan, s.nodes, s.seed, seeds); err != nil {
+		if err := m.runSeeds(ctx, sum, t.plan, m.seeds); err != nil {
 			return line, result{}, err
 		}
 		line.Grants, line.Overlaps, line.LostUpdates, line.FencedLost = sum.sum.Grants, sum.sum.Overlaps, sum.sum.LostUpdates, sum.sum.FencedLost
@@ -126,10 +129,10 @@ func (s *settings) try(ctx context.Context, backend string, t trial, seeds int) 
 		return line, result{plan: t.plan, verdict: slices.Collect(maps.Keys(sum.verdicts))[0]}, nil
 	}
 	maker, _ := plan.Named(t.plan)
-	p := maker.Make(s.seed, s.nodes)
-	one := *s
-	one.backend, one.err = backend, io.Discard
-	h, err := one.record(ctx, &p, s.seed)
+	p := maker.Make(m.seed, m.nodes)
+	silent := *m.runner
+	silent.err = io.Discard
+	h, err := silent.record(ctx, &p, m.seed)
 	if err != nil {
 		return line, result{}, err
 	}

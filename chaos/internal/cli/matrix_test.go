@@ -45,3 +45,11 @@ func testMatrixOnURLs(t *testing.T, supported ...trial) {
 	require.Contains(t, out, "Backend urls, 3 nodes")
 	require.Contains(t, out, "gave the expected result; skipped 1 that this backend cannot run")
 }
+
+func TestSchedulesSetsTheSeedsOfTheMatrix(t *testing.T) {
+	for args, want := range map[string]int{"-matrix": 20, "-matrix -schedules 3": 3, "-matrix -backend process": 1} {
+		_, m, err := parseMode(strings.Fields(args)...)
+		require.NoError(t, err)
+		require.Equal(t, want, m.(matrixMode).seeds, args)
+	}
+}

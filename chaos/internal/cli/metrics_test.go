@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"strings"
@@ -13,15 +14,20 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
+type emptyMode struct{}
+
+func (emptyMode) run(context.Context) (outcome, error) { return outcome{}, nil }
+
 func TestMetricsOfClientsAreServed(t *testing.T) {
 	var out strings.Builder
-	s, _, done := parse([]string{"-metrics", "127.0.0.1:0"}, &out, &out)
-	require.False(t, done)
-	require.NoError(t, s.serveMetrics())
+	f, err := parse([]string{"-metrics", "127.0.0.1:0"}, console{&out, &out})
+	require.NoError(t, err)
+	_, err = execute(t.Context(), f, emptyMode{})
+	require.NoError(t, err)
 	client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{
-		Trace: s.setup(nil, 1).Trace, NodeTimeout: time.Minute, ConnectTimeout: time.Minute,
+		Trace: f.backend.setup(nil, 1).Trace, NodeTimeout: time.Minute, ConnectTimeout: time.Minute,
 	})
-	_, err := client.TryAcquire(t.Context(), "job", time.Hour)
+	_, err = client.TryAcquire(t.Context(), "job", time.Hour)
 	require.NoError(t, err)
 	requireAcquisitionMetrics(t, out.String())
 }

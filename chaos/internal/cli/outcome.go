@@ -18,7 +18,7 @@ const (
 	exitInconclusive
 )
 
-// An outcome is how a run ended. Every mode returns one, and only [settings.execute] prints it.
+// An outcome is how a run ended. Every mode returns one, and only [run] prints it.
 type outcome struct {
 	status int
 	reason string

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
@@ -19,64 +20,117 @@ Phase 1 keeps the assumptions in docs/guarantees.md, so any violation is a bug.
 const aboutPhase2 = `Phase 2 deliberately breaks an assumption to validate the checker, so overlaps there are expected.
 `
 
-// runDefault runs both phases of the default run, or a soak if -duration is long enough.
-func (s *settings) runDefault(ctx context.Context) (outcome, error) {
-	c, err := s.probe(s.backend)
+// defaultMode runs the two phases that the introduction describes.
+type defaultMode struct {
+	*runner
+	clients  int
+	duration time.Duration
+	faults   []string // if empty, all that the backend supports
+}
+
+// newDefaultMode returns the default run, or a soak test if it lasts for two rounds or more.
+func newDefaultMode(f *flags) (mode, error) {
+	switch {
+	case f.clients < 2 || f.clients > 20:
+		return nil, fmt.Errorf("-clients %d, want 2 to 20", f.clients)
+	case f.duration < 5*time.Second:
+		return nil, fmt.Errorf("-duration %v, want 5 s or more", f.duration)
+	case f.round < 10*time.Second:
+		return nil, fmt.Errorf("-round %v, want 10 s or more", f.round)
+	}
+	for _, name := range f.faults {
+		switch fault, ok := plan.Find(name); {
+		case !ok:
+			return nil, fmt.Errorf("-faults %q is unknown, see -list", name)
+		case fault.Drawn == plan.ByName:
+			return nil, fmt.Errorf("-faults %s: not part of the default run; plans that use it: %s", name, strings.Join(plansWith(name), ", "))
+		}
+	}
+	m := defaultMode{f.runner, f.clients, f.duration, f.faults}
+	if rounds := int(f.duration / f.round); rounds >= 2 {
+		return &soakMode{defaultMode: m, rounds: rounds}, nil
+	}
+	return m, nil
+}
+
+// plansWith returns the names of the plans that use the fault.
+func plansWith(fault string) (names []string) {
+	const seeds = 20 // some plans choose their faults at random
+	for _, m := range plan.Catalog {
+		for seed := range uint64(seeds) {
+			p := m.Make(seed, 5)
+			if slices.Contains(p.Faults(), fault) {
+				names = append(names, m.Name)
+				break
+			}
+		}
+	}
+	return names
+}
+
+func (m defaultMode) run(ctx context.Context) (outcome, error) {
+	can, err := m.supportedFaults()
 	if err != nil {
 		return outcome{}, err
 	}
-	can := func(fault string) bool { return c.Can(fault) == nil }
-	for _, fault := range s.faults {
+	attack, broken := plan.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.breaker(can)
+	// This page replaces that of an earlier run, and remains if the run is interrupted.
+	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
+		return outcome{}, err
+	}
+	fmt.Fprint(m.out, introduction, aboutPhase2)
+	fmt.Fprintf(m.out, "\n== Phase 1a: %v of faults on %d %s nodes with %d clients, seed %d\n",
+		m.duration, m.nodes, m.backend.name, m.clients, m.seed)
+	return m.runPhases(ctx, &attack, &broken)
+}
+
+// supportedFaults returns a function that reports whether the backend supports a fault. It returns
+// an error if -faults names an unsupported fault.
+func (m defaultMode) supportedFaults() (can func(fault string) bool, err error) {
+	c, err := m.backend.probe()
+	if err != nil {
+		return nil, err
+	}
+	for _, fault := range m.faults {
 		if err := c.Can(fault); err != nil {
-			return outcome{}, errors.Join(fmt.Errorf("-faults: %w", err), c.Close())
+			return nil, errors.Join(fmt.Errorf("-faults: %w", err), c.Close())
 		}
 	}
-	attack := plan.Attack(s.seed, s.nodes, s.clients, s.duration, s.faults, can)
-	broken := s.breaker(can)
-	if err := c.Close(); err != nil {
-		return outcome{}, err
+	supported := map[string]bool{}
+	for _, fault := range plan.Faults {
+		supported[fault.Name] = c.Can(fault.Name) == nil
 	}
-	if s.isSoak() {
-		return s.runSoak(ctx, can)
-	}
-	// This page replaces that of an earlier run, and remains if the run is interrupted.
-	if err := report.WriteIndex(s.folder, exitCannotRun, "the run has not finished", nil); err != nil {
-		return outcome{}, err
-	}
-	fmt.Fprint(s.out, introduction, aboutPhase2)
-	fmt.Fprintf(s.out, "\n== Phase 1a: %v of faults on %d %s nodes with %d clients, seed %d\n",
-		s.duration, s.nodes, s.backend, s.clients, s.seed)
-	return s.runPhases(ctx, &attack, &broken)
+	return func(fault string) bool { return supported[fault] }, c.Close()
 }
 
 // runPhases runs the phases of the default run, and writes the page that shows them all.
-func (s *settings) runPhases(ctx context.Context, attack, broken *plan.Plan) (outcome, error) {
-	first, err := s.runPlan(ctx, attack, s.seed)
+func (m defaultMode) runPhases(ctx context.Context, attack, broken *plan.Plan) (outcome, error) {
+	first, err := m.runPlan(ctx, attack, m.seed, m.folder+"/"+attack.Name)
 	if err != nil {
 		return first, err
 	}
 	var rtt, second outcome
 	// Simulated time gives a verdict even if a stall made the first plan inconclusive.
 	if first.status != exitFail {
-		if rtt, err = s.runHighRTT(ctx); err != nil {
+		if rtt, err = m.runHighRTT(ctx); err != nil {
 			return first, err
 		}
 	}
 	o := first.worse(rtt)
 	if o.status == exitPass {
-		fmt.Fprintf(s.out, "\n== Phase 2: break assumption %s on purpose; overlaps are expected\n", broken.Breaks)
-		s.say("Scenario: %s.", broken.About)
-		if second, err = s.runPlan(ctx, broken, s.seed); err != nil {
-			return outcome{report: s.folder}, err
+		fmt.Fprintf(m.out, "\n== Phase 2: break assumption %s on purpose; overlaps are expected\n", broken.Breaks)
+		m.say("Scenario: %s.", broken.About)
+		if second, err = m.runPlan(ctx, broken, m.seed, m.folder+"/"+broken.Name); err != nil {
+			return outcome{report: m.folder}, err
 		}
 		o.reason = "no violation in phase 1, and the checker detected the one forced in phase 2"
 	} else {
-		s.say("\nPhase 2 was skipped because phase 1 did not pass.")
+		m.say("\nPhase 2 was skipped because phase 1 did not pass.")
 	}
 	o = o.worse(second)
-	o.report = s.folder
-	folder := func(phase outcome) string { return strings.TrimPrefix(phase.report, s.folder+"/") }
-	return o, report.WriteIndex(s.folder, o.status, o.explanation(), []report.Section{
+	o.report = m.folder
+	folder := func(phase outcome) string { return strings.TrimPrefix(phase.report, m.folder+"/") }
+	return o, report.WriteIndex(m.folder, o.status, o.explanation(), []report.Section{
 		{Title: "Phase 1a: faults that keep the assumptions", Folder: folder(first)},
 		{Title: "Phase 1b: long round trips, in simulated time", Folder: folder(rtt)},
 		{Title: "Phase 2: an assumption broken on purpose, to validate the checker", Folder: folder(second)},
@@ -85,21 +139,21 @@ func (s *settings) runPhases(ctx context.Context, attack, broken *plan.Plan) (ou
 
 // runHighRTT checks the real transport for false outages. It uses simulated time whatever
 // the backend is, because in real time a busy machine can exceed any timeout.
-func (s *settings) runHighRTT(ctx context.Context) (outcome, error) {
+func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
 	maker, _ := plan.Named("high-rtt")
-	p := maker.Make(s.seed, s.nodes)
-	fmt.Fprintf(s.out, "\n== Phase 1b: round trips of up to %v must not cause false outages (simulated time)\n",
+	p := maker.Make(m.seed, m.nodes)
+	fmt.Fprintf(m.out, "\n== Phase 1b: round trips of up to %v must not cause false outages (simulated time)\n",
 		2*p.Network.Delay.Max)
-	wire := settings{out: s.out, err: s.err, backend: "wire", folder: s.folder}
-	return wire.runPlan(ctx, &p, s.seed)
+	wire := runner{console: m.console, backend: backend{name: "wire"}}
+	return wire.runPlan(ctx, &p, m.seed, m.folder+"/"+p.Name)
 }
 
 // breaker returns the plan for phase 2: one that breaks an assumption with faults that the backend
 // supports.
-func (s *settings) breaker(can func(string) bool) (p plan.Plan) {
+func (m defaultMode) breaker(can func(string) bool) (p plan.Plan) {
 	for _, name := range []string{"clock-jump", "restart-forget", "client-slow"} {
 		maker, _ := plan.Named(name)
-		p = maker.Make(s.seed, s.nodes)
+		p = maker.Make(m.seed, m.nodes)
 		if !slices.ContainsFunc(p.Faults(), func(fault string) bool { return !can(fault) }) {
 			break
 		}

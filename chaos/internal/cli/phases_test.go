@@ -22,7 +22,7 @@ func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
 	maker, _ := plan.Named("restart-forget")
 	p := maker.Make(1, 3)
 	p.Class, p.Breaks = history.InModel, "" // makes its overlaps violations
-	s := &settings{out: io.Discard, err: io.Discard, backend: "sim", seed: 1, nodes: 3, folder: t.TempDir()}
+	s := defaultMode{runner: &runner{console: console{io.Discard, io.Discard}, backend: backend{name: "sim"}, seed: 1, nodes: 3, folder: t.TempDir()}}
 	o, err := s.runPhases(t.Context(), &p, nil)
 	require.NoError(t, err)
 	require.Equal(t, exitFail, o.status)
@@ -52,11 +52,10 @@ func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 func TestAnInterruptedRunSaysSo(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	s, _, done := parse([]string{"-duration", "30s", "-out", filepath.Join(t.TempDir(), "report")}, &out, &out)
-	require.False(t, done)
+	args := []string{"-duration", "30s", "-out", filepath.Join(t.TempDir(), "report")}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	require.Equal(t, exitCannotRun, s.execute(ctx))
+	require.Equal(t, exitCannotRun, run(ctx, args, console{&out, &out}))
 	requireOneVerdict(t, exitCannotRun, out.String())
 	require.Contains(t, out.String(), "INCONCLUSIVE: interrupted")
 }
@@ -65,9 +64,9 @@ func TestTheDefaultRunFindsNoFalseOutageAtHighRTT(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	folder := t.TempDir()
-	s, _, done := parse([]string{"-out", folder}, &out, &out)
-	require.False(t, done)
-	o, err := s.runHighRTT(t.Context())
+	f, err := parse([]string{"-out", folder}, console{&out, &out})
+	require.NoError(t, err)
+	o, err := defaultMode{runner: f.runner}.runHighRTT(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, out.String(), "up to 45ms")
 	require.Equal(t, "high-rtt", summary(t, filepath.Join(folder, "high-rtt")).Plan)

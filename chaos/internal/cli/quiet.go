@@ -22,28 +22,33 @@ const quietExpect = "every job runs once, and no call fails because of a stale c
 // may be too busy for the default of 50 ms.
 const quietTimeout = 300 * time.Millisecond
 
-// validateQuiet returns an error for a flag that is invalid with -plan quiet.
-func (s *settings) validateQuiet() error {
-	if s.jobs < 1 {
-		return fmt.Errorf("-jobs %d, want at least 1", s.jobs)
-	}
-	if s.chosen["backend"] && s.backend != "process" {
-		return fmt.Errorf("-plan %s with -backend %s, want process", quietPlan, s.backend)
-	}
-	for name := range s.chosen {
-		if !slices.Contains([]string{"plan", "jobs", "seed", "backend"}, name) {
-			return fmt.Errorf("-%s with -plan %s, which accepts only -jobs and -seed", name, quietPlan)
-		}
-	}
-	return nil
+// quietMode runs jobs with idle periods between them, on its own servers.
+type quietMode struct {
+	console
+	jobs int
+	seed uint64
 }
 
-// runQuiet runs the quiet plan and prints its results.
-func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
-	s.say("Plan %s: three servers compete for each of %d jobs. Between jobs, Redis closes idle connections, "+
+func newQuietMode(f *flags) (mode, error) {
+	if f.jobs < 1 {
+		return nil, fmt.Errorf("-jobs %d, want at least 1", f.jobs)
+	}
+	if f.given["backend"] && f.backend.name != "process" {
+		return nil, fmt.Errorf("-plan %s with -backend %s, want process", quietPlan, f.backend.name)
+	}
+	for name := range f.given {
+		if !slices.Contains([]string{"plan", "jobs", "seed", "backend"}, name) {
+			return nil, fmt.Errorf("-%s with -plan %s, which accepts only -jobs and -seed", name, quietPlan)
+		}
+	}
+	return quietMode{f.console, f.jobs, f.seed}, nil
+}
+
+func (m quietMode) run(ctx context.Context) (outcome, error) {
+	m.say("Plan %s: three servers compete for each of %d jobs. Between jobs, Redis closes idle connections, "+
 		"proxies drop them silently, and nodes restart or go down. Nodes are local or 26 ms away, with and without TLS. "+
-		"NodeTimeout %v, seed %d.", quietPlan, s.jobs, quietTimeout, s.seed)
-	s.say("Expected: %s.\n", quietExpect)
+		"NodeTimeout %v, seed %d.", quietPlan, m.jobs, quietTimeout, m.seed)
+	m.say("Expected: %s.\n", quietExpect)
 	started, printed := time.Now(), time.Now()
 	progress := make(chan int, 1)
 	ended := make(chan struct{})
@@ -52,12 +57,12 @@ func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
 		for n := range progress {
 			if time.Since(printed) > 10*time.Second {
 				printed = time.Now()
-				fmt.Fprintf(s.err, "%d of %d jobs after %v\n", n, s.jobs, time.Since(started).Round(time.Second))
+				fmt.Fprintf(m.err, "%d of %d jobs after %v\n", n, m.jobs, time.Since(started).Round(time.Second))
 			}
 		}
 	}()
 	h, err := quiet.Run(ctx, quiet.Settings{
-		Jobs: s.jobs, Seed: s.seed, NodeTimeout: quietTimeout,
+		Jobs: m.jobs, Seed: m.seed, NodeTimeout: quietTimeout,
 		Progress: func(n int) {
 			select {
 			case progress <- n:
@@ -70,12 +75,12 @@ func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	wrong, missing := judgeQuiet(h, s.jobs, quietTimeout)
-	if err := s.printQuiet(h); err != nil {
+	wrong, missing := judgeQuiet(h, m.jobs, quietTimeout)
+	if err := m.printTotals(h); err != nil {
 		return outcome{}, err
 	}
 	const shown = 10
-	s.printDetails(slices.Concat(wrong[:min(len(wrong), shown)], missing[:min(len(missing), shown)]))
+	m.printDetails(slices.Concat(wrong[:min(len(wrong), shown)], missing[:min(len(missing), shown)]))
 	switch {
 	case len(wrong) > 0:
 		return outcome{status: exitFail, reason: words.Plural(len(wrong), "violation") + ": a job did not run exactly once, or a call failed"}, nil
@@ -84,7 +89,7 @@ func (s *settings) runQuiet(ctx context.Context) (outcome, error) {
 	case len(missing) > 0:
 		return outcome{status: exitInconclusive, reason: missing[0], advice: "try another -seed"}, nil
 	}
-	return outcome{status: exitPass, reason: words.Plural(s.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
+	return outcome{status: exitPass, reason: words.Plural(m.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
 }
 
 // quietStalled reports whether the machine stalled for half the clients' timeout, which can make any
@@ -100,8 +105,8 @@ func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missi
 	return nil, slices.Concat([]string{stalled(h.Stall).reason}, wrong, missing)
 }
 
-// printQuiet prints the run's totals.
-func (s *settings) printQuiet(h *quiet.History) error {
+// printTotals prints the run's totals.
+func (m quietMode) printTotals(h *quiet.History) error {
 	outcomes := map[quiet.Outcome]int{}
 	var begun []time.Duration
 	first := map[string]int{}
@@ -122,7 +127,7 @@ func (s *settings) printQuiet(h *quiet.History) error {
 	at := func(q float64) time.Duration {
 		return begun[int(q*float64(len(begun)-1))].Round(100 * time.Microsecond)
 	}
-	out := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
+	out := tabwriter.NewWriter(m.out, 0, 0, 2, ' ', 0)
 	for _, row := range []struct {
 		what string
 		is   any

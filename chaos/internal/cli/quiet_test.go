@@ -57,13 +57,12 @@ func TestQuietTakesItsOwnFlagsOnly(t *testing.T) {
 		"-plan=quiet -client-processes": "-client-processes with -plan quiet",
 	} {
 		var out, errs strings.Builder
-		_, status, done := parse(strings.Fields(args), &out, &errs)
-		assert.True(t, done, args)
+		status := run(t.Context(), strings.Fields(args), console{&out, &errs})
+		assert.Empty(t, out.String(), args)
 		assert.Equal(t, exitCannotRun, status, args)
 		assert.Contains(t, errs.String(), want, args)
 	}
-	var out strings.Builder
-	s, _, done := parse(strings.Fields("-plan=quiet -jobs=7 -seed=3 -backend=process"), &out, &out)
-	require.False(t, done, out.String())
-	assert.Equal(t, 7, s.jobs)
+	_, m, err := parseMode("-plan=quiet", "-jobs=7", "-seed=3", "-backend=process")
+	require.NoError(t, err)
+	assert.Equal(t, 7, m.(quietMode).jobs)
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -13,30 +15,62 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// runReplay runs the plan in the file of -replay.
-func (s *settings) runReplay(ctx context.Context) (outcome, error) {
-	if s.schedules > 0 {
-		return outcome{}, errors.New("-schedules does not work with -replay; run the file again with another -seed")
+// replayMode runs the plan in a file.
+type replayMode struct {
+	*runner
+	file                  string
+	nodesGiven, seedGiven bool
+}
+
+func newReplayMode(f *flags) (mode, error) {
+	if f.schedules > 0 {
+		return nil, errors.New("-schedules does not work with -replay; run the file again with another -seed")
 	}
-	p, seed, err := planfile.Read(s.replay)
+	return replayMode{f.runner, f.replay, f.given["nodes"], f.given["seed"]}, nil
+}
+
+func (m replayMode) run(ctx context.Context) (outcome, error) {
+	p, seed, err := planfile.Read(m.file)
 	if err != nil {
 		return outcome{}, err
 	}
-	if s.chosen["nodes"] && s.nodes != p.Nodes {
-		return outcome{}, fmt.Errorf(`-nodes %d with -replay of a plan for %d nodes; set "nodes" in the file instead`, s.nodes, p.Nodes)
+	if m.nodesGiven && m.nodes != p.Nodes {
+		return outcome{}, fmt.Errorf(`-nodes %d with -replay of a plan for %d nodes; set "nodes" in the file instead`, m.nodes, p.Nodes)
 	}
-	if s.chosen["seed"] {
-		seed = s.seed
+	if m.seedGiven {
+		seed = m.seed
+	}
+	path, err := m.path(p)
+	if err != nil {
+		return outcome{}, err
 	}
 	classify(p)
-	s.introduce(p)
+	m.introduce(p)
 	if !p.ExpectSafe {
-		return s.runPlan(ctx, p, seed)
+		return m.runPlan(ctx, p, seed, path)
 	}
-	s.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assume.Describe(strings.Split(p.Breaks, ", ")))
-	o, err := s.runPlan(ctx, p, seed)
+	m.say("Note: this plan breaks %s, so Redlock does not guarantee safety (docs/guarantees.md).", assume.Describe(strings.Split(p.Breaks, ", ")))
+	o, err := m.runPlan(ctx, p, seed, path)
 	o.reason = strings.Replace(o.reason, " (plan ", " with "+p.Breaks+" broken (plan ", 1)
 	return o, err
+}
+
+// path returns the folder for the report, which must not replace the history being replayed.
+func (m replayMode) path(p *plan.Plan) (string, error) {
+	path := m.reportPath(p.Name)
+	for isSameFolder(path, filepath.Dir(m.file)) {
+		if m.folderGiven {
+			return "", fmt.Errorf("-out %s: it contains the history being replayed; choose another folder", path)
+		}
+		path += "-again"
+	}
+	return path, nil
+}
+
+func isSameFolder(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // classify finds the assumptions that a plan breaks, unless the plan expects a violation. The checks

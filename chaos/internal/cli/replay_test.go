@@ -130,8 +130,8 @@ func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
 	p := &plan.Plan{Name: "calm"}
 	for _, last := range []string{"calm", "calm-again", "calm-again-again"} {
 		require.NoError(t, os.Mkdir(filepath.Join(folder, last), 0o777))
-		s := &settings{folder: folder, replay: filepath.Join(folder, last, report.HistoryFile)}
-		path, err := s.path(p)
+		m := replayMode{runner: &runner{folder: folder}, file: filepath.Join(folder, last, report.HistoryFile)}
+		path, err := m.path(p)
 		require.NoError(t, err)
 		require.NotEqual(t, filepath.Join(folder, last), path)
 	}

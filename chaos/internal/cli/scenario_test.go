@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,6 +29,8 @@ func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 		"-command true":                    "add -scenario with a file or a name",
 		"-scenario flush -backend sim":     "want a real-time backend",
 		"-scenario flush -plan calm":       "-plan does not apply to -scenario",
+		"-scenario flush -nodes 10":        "nodes: got 10, want 1 to 9",
+		"-scenario flush -clients 0":       "must not be zero",
 		"-scenario absent.yaml":            "neither a file nor a shipped scenario",
 		"-scenario partition -duration 5s": "faults[1].for: got 2s, want 1ms to 1s",
 
@@ -46,6 +49,20 @@ func TestACommandThatNeverRunsItsJobIsInconclusive(t *testing.T) {
 	status, out := chaos(t, "-scenario", scenario, "-command", "false")
 	require.Equal(t, exitInconclusive, status, out)
 	require.Regexp(t, `never\s+connected`, out)
+}
+
+func TestFlagsOverrideAScenarioWithAnyValueThatItsFileCouldHave(t *testing.T) {
+	t.Parallel()
+	scenario, folder := scenarioFile(t, "{ttl: 100ms, recovery: 100ms, faults: []}"), t.TempDir()
+	status, out := chaos(t, "-scenario", scenario, "-command", "false", "-nodes", "1", "-clients", "2", "-duration", "100ms", "-out", folder)
+	require.Equal(t, exitInconclusive, status, out)
+	h := readHistory(t, folder)
+	require.Equal(t, 1, h.Nodes)
+	require.Equal(t, 2, h.Clients)
+	require.Equal(t, 100*time.Millisecond, h.Length)
+
+	_, out = chaos(t, "-scenario", scenario, "-backend", "urls", "-urls", "redis://"+forbiddenAddr(t))
+	require.Contains(t, out, "This run uses 1 of your Redis servers")
 }
 
 // The wrappers write to a FIFO, which reaches its end when all of them have exited.

@@ -61,7 +61,7 @@ func TestGrowingResourceUseInASoakIsAViolation(t *testing.T) {
 		return &report.SoakRound{Round: round, Own: own, Clients: clients}
 	}
 	const mb = 1 << 20
-	k := &soakRun{}
+	k := &soakMode{}
 	require.Empty(t, k.grown(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
 	require.Empty(t, k.grown(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
 	require.Empty(t, k.grown(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))

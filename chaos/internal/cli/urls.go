@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -20,46 +21,47 @@ const urlsEnv = "REDLOCK_CHAOS_URLS"
 // nodesEnv holds the nodes of the redlock command. It is used if urlsEnv is empty.
 const nodesEnv = "REDLOCK_NODES"
 
-// own sets the URLs of user-supplied servers, the number of nodes and this run's key prefix.
-func (s *settings) own(urls []string) {
-	if len(urls) == 0 && s.backend == "urls" {
-		urls = split(cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv)))
+// setURLDefaults completes the flags of the backend urls, and chooses this run's key prefix.
+func (f *flags) setURLDefaults() {
+	b := &f.backend
+	b.prefix = keyPrefix + strings.ToLower(rand.Text()[:8]) + ":"
+	if len(b.urls) == 0 {
+		b.urls = split(cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv)))
 	}
-	s.urls, s.prefix = urls, keyPrefix+strings.ToLower(rand.Text()[:8])+":"
-	if len(urls) > 0 && !s.chosen["nodes"] {
-		s.nodes = len(urls)
+	if len(b.urls) > 0 && !f.given["nodes"] {
+		f.nodes = len(b.urls)
 	}
 }
 
 // announce prints what the run will do to user-supplied servers.
-func (s *settings) announce() error {
-	if err := s.announceServers(); err != nil {
+func announce(f *flags) error {
+	if err := announceServers(f.out, f.backend.urls); err != nil {
 		return err
 	}
-	if s.chosen["command"] {
-		s.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
+	switch {
+	case f.given["command"]:
+		f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
 			"gets the servers' credentials, and everything that it sends is forwarded. It should keep to the key "+
 			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", keyPrefix)
-	} else {
-		s.announceTraffic()
-	}
-	if s.yes {
-		fmt.Fprintln(s.out)
+	case f.scenario != "":
+		announceTraffic(f.out, keyPrefix) // the harness adds its own random part
+	default:
+		announceTraffic(f.out, f.backend.prefix)
 	}
 	return nil
 }
 
 // announceServers lists the servers and describes the faults. Its text is true for any lock.
-func (s *settings) announceServers() error {
-	masters, err := cluster.Masters(s.urls)
+func announceServers(w io.Writer, urls []string) error {
+	masters, err := cluster.Masters(urls)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "This run uses %d of your Redis servers:\n", len(masters))
+	fmt.Fprintf(w, "This run uses %d of your Redis servers:\n", len(masters))
 	for i, m := range masters {
-		fmt.Fprintf(s.out, "  node %d  %v\n", i+1, m)
+		fmt.Fprintf(w, "  node %d  %v\n", i+1, m)
 	}
-	fmt.Fprint(s.out, `
+	fmt.Fprint(w, `
 Faults are injected only on the client side: a local proxy drops, delays, duplicates and forges
 messages and closes connections, and clients crash, pause and have skewed clocks. No server is
 stopped or reconfigured.
@@ -68,12 +70,8 @@ stopped or reconfigured.
 }
 
 // announceTraffic describes what redlock clients without fencing send, whatever the plan.
-func (s *settings) announceTraffic() {
-	prefix := s.prefix
-	if s.scenario != "" {
-		prefix = keyPrefix // the harness adds its own random part
-	}
-	fmt.Fprintf(s.out, `
+func announceTraffic(w io.Writer, prefix string) {
+	fmt.Fprintf(w, `
 The clients acquire, extend and release locks. The plan or scenario sets the duration, the load and
 the TTLs.
   keys      only keys with the prefix %[1]s

@@ -34,7 +34,7 @@ func ownMasters(t *testing.T, n int) (servers []*process.Server, urls []string) 
 	require.NoError(t, err)
 	servers = append(process.Nodes(t, n-1, process.Config{}), process.Nodes(t, 1, process.Config{TLS: authority})...)
 	var out strings.Builder
-	(&settings{out: &out}).announceTraffic()
+	announceTraffic(&out, keyPrefix)
 	for i, s := range servers {
 		for _, line := range regexp.MustCompile(`ACL SETUSER .*`).FindAllString(out.String(), -1) {
 			_, err := s.Do(strings.Fields(strings.Replace(line, "PASSWORD", secret, 1))...)
@@ -229,7 +229,7 @@ func useEveryCommand(t *testing.T, monitor *process.Monitor, url, prefix string)
 		return client
 	}
 	require.NoError(t, open(time.Hour).Connect(ctx))
-	c, err := cluster.NewURLs((&settings{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: prefix}, 1), []string{url})
+	c, err := cluster.NewURLs((&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: prefix}, 1), []string{url})
 	require.NoError(t, err) // it has run the connection test
 	require.NoError(t, c.Close())
 
@@ -282,7 +282,7 @@ func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
 	url := "rediss://" + process.Nodes(t, 1, process.Config{TLS: authority})[0].SecureAddr()
 	connect := func(ca string) error {
 		t.Setenv("REDLOCK_CA", ca)
-		setup := (&settings{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: keyPrefix}, 1)
+		setup := (&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: keyPrefix}, 1)
 		c, err := cluster.NewURLs(setup, []string{url})
 		if err != nil {
 			return err
@@ -318,9 +318,9 @@ func TestTheNodesOfTheRedlockCommandAreTheLastChoice(t *testing.T) {
 		return fmt.Sprintf("redis://%s,redis://%s,redis://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
 	}
 	chosen := func(args ...string) string {
-		s, _, done := parse(args, t.Output(), t.Output())
-		require.False(t, done)
-		return strings.Join(s.urls, ",")
+		f, _, err := parseMode(args...)
+		require.NoError(t, err)
+		return strings.Join(f.backend.urls, ",")
 	}
 	nodes, variable, flag := three(), three(), three()
 	t.Setenv("REDLOCK_NODES", nodes)

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// A console is where the command prints.
+type console struct {
+	out io.Writer // results
+	err io.Writer // progress and errors
+}
+
+// say prints a line of results, wrapped to the terminal's width.
+func (c console) say(format string, args ...any) {
+	for _, line := range words.Wrap(fmt.Sprintf(format, args...), words.Columns) {
+		fmt.Fprintln(c.out, line)
+	}
+}
+
+// printDetails prints an indented list, such as the reasons why a run is inconclusive.
+func (c console) printDetails(details []string) {
+	for _, text := range details {
+		fmt.Fprintln(c.out, words.Paragraph("  ", text))
+	}
+}
+
+// showProgress prints the status periodically until stop is called.
+func (c console) showProgress(status func() report.Status) (stop func()) {
+	f, ok := c.err.(*os.File)
+	return report.Progress(c.err, ok && report.Terminal(f), status)
+}

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/sim"
+)
+
+// A tally adds up the results of schedules.
+type tally struct {
+	mu        sync.Mutex
+	runs      int
+	sum       sim.Stats
+	simulated time.Duration
+	seen      map[string]int
+	verdicts  map[check.Verdict]int
+	worst     *sim.Result // the first with the worst verdict; nil if all passed
+}
+
+func newTally() *tally {
+	return &tally{seen: map[string]int{}, verdicts: map[check.Verdict]int{}}
+}
+
+func (t *tally) add(r sim.Result) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.runs++
+	t.sum.Add(r.Stats)
+	t.simulated += r.True
+	for fault, n := range r.Seen {
+		t.seen[fault] += n
+	}
+	t.verdicts[r.Verdict]++
+	if !r.Verdict.OK() && (t.worst == nil || rank(r.Verdict) > rank(t.worst.Verdict)) {
+		t.worst = &r
+	}
+}
+
+// rank orders verdicts from best to worst.
+func rank(v check.Verdict) int {
+	return slices.Index([]check.Verdict{check.ProvedNothing, check.Unexpected, check.Violation}, v)
+}
+
+// runSeeds simulates the named plan with count consecutive seeds, in one process per CPU, and adds
+// the results to t.
+func (r *runner) runSeeds(ctx context.Context, t *tally, name string, count int) error {
+	workers := min(runtime.GOMAXPROCS(0), count)
+	g, ctx := errgroup.WithContext(ctx)
+	for i := range workers {
+		job := sim.Job{
+			Wire: r.backend.name == "wire", Plan: name, Nodes: r.nodes, First: r.seed + uint64(i), Stride: uint64(workers),
+			Count: (count - i + workers - 1) / workers,
+		}
+		g.Go(func() error { return sim.Start(ctx, job, t.add) })
+	}
+	return g.Wait()
+}
+
+// enoughSchedules is the number of schedules from which each injected fault must have taken effect
+// at least once.
+const enoughSchedules = 50
+
+// missing returns what the schedules as a whole failed to exercise: a fault that never took effect or,
+// if they transferred locks, a use of tickets or lock sets.
+func (t *tally) missing() (missing []string) {
+	if t.runs < enoughSchedules {
+		return nil
+	}
+	for _, fault := range slices.Sorted(maps.Keys(t.seen)) {
+		if t.seen[fault] == 0 {
+			missing = append(missing, fmt.Sprintf("fault %s never took effect", fault))
+		}
+	}
+	for i, count := range t.sum.Counts() {
+		if count == 0 && t.sum.Transfers > 0 {
+			missing = append(missing, "there were no "+history.MixLabels[i])
+		}
+	}
+	return missing
+}
+
+func simulatedResult(name string, of *sim.Result) result {
+	r := result{plan: name, seed: of.Seed, verdict: of.Verdict, why: of.Why, grants: of.Stats.Grants}
+	if len(of.Checks) > 0 {
+		r.check = of.Checks[0]
+	}
+	return r
+}
