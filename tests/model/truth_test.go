@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package tests
+package model
 
 import (
 	"errors"
