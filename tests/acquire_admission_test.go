@@ -17,9 +17,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// maxAttempts is the number of acquisition attempts that a client runs concurrently.
-const maxAttempts = 512
-
 // saturate starts maxAttempts+extra acquisitions whose SETs take d, and checks that exactly
 // maxAttempts are admitted. The returned function checks that all end with want.
 func (c *delayCase) saturate(extra int, d time.Duration, want error) (wait func()) {
@@ -36,11 +33,6 @@ func (c *delayCase) saturate(extra int, d time.Duration, want error) (wait func(
 	synctest.Wait()
 	assert.Equal(c.t, maxAttempts*len(c.nodes), c.sent(node.OpAcquire)-before, "SETs in flight")
 	return callers.Wait
-}
-
-func (c *delayCase) assertAllSlotsFree() {
-	c.t.Helper()
-	c.saturate(1, shortDelay, nil)()
 }
 
 func TestWaitingForAdmissionCostsNoValidity(t *testing.T) {
@@ -61,6 +53,11 @@ func TestExtendAndReleaseBypassWaitingAcquisitions(t *testing.T) {
 			require.NoError(t, lock.Release(ctx))
 		}))
 	})
+}
+
+func (c *delayCase) assertAllSlotsFree() {
+	c.t.Helper()
+	c.saturate(1, shortDelay, nil)()
 }
 
 func TestWaitingForAdmissionFailsAsOverloadedAtMaxLocalDelay(t *testing.T) {

@@ -4,6 +4,7 @@ package tests
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -15,9 +16,60 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
+
+// Servers whose timers fire at once must not all skip because each got a part of
+// the nodes: one of them runs, and the others know who.
+func TestOfContendersThatStartTogetherExactlyOneGetsTheLock(t *testing.T) {
+	const rounds = 1000 / race.Stride
+	for _, contenders := range []int{2, 3, 5, 10} {
+		for _, down := range []int{0, 1} {
+			t.Run(fmt.Sprintf("%d contenders, %d of 5 nodes", contenders, 5-down), func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					nodes := redlocktest.Nodes(5)
+					clients := make([]*redlock.Client, contenders)
+					for i := range clients {
+						clients[i] = farClient(t, nodes, i)
+					}
+					for _, n := range nodes[5-down:] {
+						n.Down()
+					}
+					for round := range rounds {
+						contend(t, clients, fmt.Sprint("round-", round))
+					}
+				})
+			})
+		}
+	}
+}
+
+func contend(t *testing.T, clients []*redlock.Client, name string) {
+	locks, errs := make([]*redlock.Lock, len(clients)), make([]error, len(clients))
+	var all sync.WaitGroup
+	for i, c := range clients {
+		all.Go(func() { locks[i], errs[i] = c.TryAcquire(ctx, name, 10*time.Second) })
+	}
+	all.Wait()
+	winner := -1
+	for i, l := range locks {
+		if l != nil {
+			require.Equal(t, -1, winner, "%s: two hold it", name)
+			winner = i
+		}
+	}
+	require.NotEqual(t, -1, winner, "%s: nobody holds it: %v", name, errs)
+	for i, err := range errs {
+		if i == winner {
+			continue
+		}
+		require.ErrorIs(t, err, redlock.ErrHeld)
+		require.Equal(t, fmt.Sprint("server-", winner), quorumError(t, err).Holder(), "%v", err)
+	}
+}
 
 // A server carries out one thing after the other, and takes its time.
 type server struct {

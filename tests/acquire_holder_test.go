@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,124 +15,143 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/race"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Servers whose timers fire at once must not all skip because each got a part of
-// the nodes: one of them runs, and the others know who.
-func TestOfContendersThatStartTogetherExactlyOneGetsTheLock(t *testing.T) {
-	const rounds = 1000 / race.Stride
-	for _, contenders := range []int{2, 3, 5, 10} {
-		for _, down := range []int{0, 1} {
-			t.Run(fmt.Sprintf("%d contenders, %d of 5 nodes", contenders, 5-down), func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					nodes := redlocktest.Nodes(5)
-					clients := make([]*redlock.Client, contenders)
-					for i := range clients {
-						clients[i] = farClient(t, nodes, i)
-					}
-					for _, n := range nodes[5-down:] {
-						n.Down()
-					}
-					for round := range rounds {
-						contend(t, clients, fmt.Sprint("round-", round))
-					}
-				})
-			})
-		}
-	}
-}
-
-// farClient returns a client with a way of its own to every node, so that no two
-// messages of a round arrive at the same time.
-func farClient(t *testing.T, nodes []*redlocktest.Node, i int) *redlock.Client {
-	ways := make([]node.Node, len(nodes))
-	for j, n := range nodes {
-		delay := time.Duration((i*7+j*13)%11+1)*37*time.Microsecond + time.Duration(i*len(nodes)+j)
-		ways[j] = far{n.Conn(), delay}
-	}
-	client, err := redlock.NewFrom(ways, &redlock.Options{Owner: fmt.Sprint("server-", i)})
-	require.NoError(t, err)
-	t.Cleanup(func() { client.Close() })
-	return client
-}
-
-func contend(t *testing.T, clients []*redlock.Client, name string) {
-	locks, errs := make([]*redlock.Lock, len(clients)), make([]error, len(clients))
-	var all sync.WaitGroup
-	for i, c := range clients {
-		all.Go(func() { locks[i], errs[i] = c.TryAcquire(ctx, name, 10*time.Second) })
-	}
-	all.Wait()
-	winner := -1
-	for i, l := range locks {
-		if l != nil {
-			require.Equal(t, -1, winner, "%s: two hold it", name)
-			winner = i
-		}
-	}
-	require.NotEqual(t, -1, winner, "%s: nobody holds it: %v", name, errs)
-	for i, err := range errs {
-		if i == winner {
-			continue
-		}
-		require.ErrorIs(t, err, redlock.ErrHeld)
-		require.Equal(t, fmt.Sprint("server-", winner), quorumError(t, err).Holder(), "%v", err)
-	}
-}
-
-// Whenever the caller cancels, it gets a lock or an error, at once, and in the
-// second case the nodes are clean soon after.
-func TestCancelledAttemptLeavesNothingWheneverItIsCancelled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(5)
-		client := farClient(t, nodes, 0)
-		for _, n := range nodes {
-			n.Slow(700 * time.Microsecond)
-		}
-		require.NoError(t, client.Connect(ctx))
-		locks := 0
-		for cancelAt := time.Duration(0); cancelAt < 3*ms; cancelAt += 50 * time.Microsecond {
-			start := time.Now()
-			cause := errors.New("the caller had enough")
-			cancelled, cancel := context.WithTimeoutCause(ctx, cancelAt, cause)
-			lock, err := client.TryAcquire(cancelled, "sweep", 10*time.Second)
-			cancel()
-			if lock != nil {
-				require.NoError(t, err)
-				require.NoError(t, lock.Release(ctx))
-				locks++
-			} else {
-				require.ErrorIs(t, err, context.DeadlineExceeded)
-				require.ErrorIs(t, err, cause)
-				require.NotErrorIs(t, err, redlock.ErrNoQuorum)
-				require.Equal(t, cancelAt, time.Since(start))
-			}
-			time.Sleep(100 * ms)
-			require.Zero(t, keys(nodes), "cancelled after %v", cancelAt)
-		}
-		require.Positive(t, locks)
+// A token that with a silent node could have a quorum, and is gone before NodeTimeout is
+// over, was that of an attempt that failed.
+func TestPossibleHolderThatIsGoneSoonHeldNothing(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("failing", time.Hour, c.nodes[0])
+		c.nodes[1].Down()
+		time.AfterFunc(5*time.Millisecond, func() { c.nodes[0].Delete(caseKey) })
+		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err, "nobody else would run")
+		require.NoError(t, lock.Release(t.Context()))
 	})
 }
 
-func TestLastDecidedAttemptIsToldWhenTheContextEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(3)
-		holder := redlocktest.NewClient(t, nodes, &redlock.Options{Owner: "holder"})
-		_, err := holder.TryAcquire(ctx, "job", time.Minute)
-		require.NoError(t, err)
+// A token that with silent nodes could have a quorum is looked at twice.
+func TestPossibleHolderIsHeldOnlyIfHeStays(t *testing.T) {
+	const foreign = "0123456789012345678901234567890123456789/somebody"
+	for _, stays := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := redlocktest.Nodes(5)
+			client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: &redlock.Trace{
+				Wait: func(context.Context, redlock.WaitInfo) {
+					if !stays {
+						nodes[0].Delete("job")
+					}
+				},
+			}})
+			nodes[0].Set("job", foreign, time.Minute)
+			nodes[3].Down()
+			nodes[4].Answer(errors.New("LOADING Redis is loading the dataset in memory"))
+			nodes[1].Down()
+			_, err := client.TryAcquire(ctx, "job", time.Minute)
+			if stays {
+				require.ErrorIs(t, err, redlock.ErrHeld)
+				require.Equal(t, "somebody", quorumError(t, err).Holder())
+			} else {
+				require.ErrorIs(t, err, redlock.ErrNoQuorum)
+			}
+		})
+	}
+}
 
-		client := redlocktest.NewClient(t, nodes, nil)
-		limited, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		_, err = client.Acquire(limited, "job", time.Minute)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorIs(t, err, redlock.ErrHeld)
-		require.NotErrorIs(t, err, redlock.ErrNoQuorum)
-		require.Equal(t, "holder", quorumError(t, err).Holder())
+// distant is a Redis server some way off: a request cannot be taken back once it is sent, and
+// SET NX does not say what it found.
+type distant struct {
+	node.Node
+	way time.Duration
+}
+
+func (d distant) Send(r *node.Request) {
+	if !r.Begin() {
+		return
+	}
+	time.AfterFunc(d.way, func() {
+		d.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
+			if r.Op == node.OpAcquire {
+				a.Value = ""
+			}
+			time.AfterFunc(d.way, func() { r.Answer(a) })
+		}))
+	})
+}
+
+// A round trip of 30 ms is within the NodeTimeout of 50 ms, two of them are not.
+func TestAHeldLockIsHeldAlsoFarAway(t *testing.T) {
+	for name, acquire := range map[string]func(c *redlock.Client) (*redlock.Lock, error){
+		"TryAcquire": func(c *redlock.Client) (*redlock.Lock, error) { return c.TryAcquire(ctx, caseKey, time.Minute) },
+		"SkipHeld": func(c *redlock.Client) (*redlock.Lock, error) {
+			return c.Acquire(ctx, caseKey, time.Minute, redlock.SkipHeld())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes := redlocktest.Nodes(3)
+				conns := make([]node.Node, len(nodes))
+				for i, n := range nodes {
+					conns[i] = distant{n.Conn(), 15 * time.Millisecond}
+				}
+				client, err := redlock.NewFrom(conns, nil)
+				require.NoError(t, err)
+				defer client.Close()
+				free, err := client.TryAcquire(ctx, "free", time.Minute)
+				require.NoError(t, err, "locks work at this distance")
+				require.NoError(t, free.Release(ctx))
+
+				job := caseLock(t, redlocktest.NewClient(t, nodes, nil), time.Minute)
+				time.AfterFunc(30*time.Second, func() { _ = job.Release(ctx) }) // it is done
+				began := time.Now()
+				_, err = acquire(client)
+				assert.ErrorIs(t, err, redlock.ErrHeld)
+				assert.Less(t, time.Since(began), time.Second)
+			})
+		})
+	}
+}
+
+// The value of another library has no owner, although it may have a slash.
+func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
+	for _, value := range []string{"dGhpcyBp/cyBhIHRva2Vu+A==", "worker/1", strings.Repeat("A", 40) + "/who", strings.Repeat("a", 40)} {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
+			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+			q := requireQuorumError(t, redlock.ErrHeld, err)
+			assert.Empty(t, q.Holder(), value)
+			assert.ErrorContains(t, err, fmt.Sprintf("held by value %q", value))
+		})
+	}
+}
+
+// An empty value holds as any other does.
+func TestAnEmptyValueHolds(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.each(func(n *redlocktest.Node) { n.Set(caseKey, "", time.Minute) })
+		took := caseTakes(func() {
+			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+			requireClass(t, redlock.ErrHeld, err)
+			assert.ErrorContains(t, err, `held by value ""`)
+		})
+		assert.Less(t, took, caseTimeout)
+	})
+}
+
+func TestOtherCallsSayThatTheHolderIsUnconfirmed(t *testing.T) {
+	withLeftover(t, time.Minute, func(t *testing.T, c *fieldCase) {
+		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+		assert.ErrorContains(t, err, "possibly held by gone")
+		assert.True(t, requireQuorumError(t, redlock.ErrHeld, err).Unconfirmed)
+
+		for limit := 100 * time.Millisecond; limit < 1500*time.Millisecond; limit += 110 * time.Millisecond {
+			_, err = c.client.Acquire(t.Context(), caseKey, time.Second, redlock.WaitAtMost(limit))
+			var q *redlock.QuorumError
+			require.ErrorAs(t, err, &q)
+			assert.True(t, q.Unconfirmed || !errors.Is(err, redlock.ErrHeld), "%v", err)
+		}
 	})
 }
 
@@ -190,131 +209,86 @@ func TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt(t *testing.T) {
 	})
 }
 
-// A token that with a silent node could have a quorum, and is gone before NodeTimeout is
-// over, was that of an attempt that failed.
-func TestPossibleHolderThatIsGoneSoonHeldNothing(t *testing.T) {
+// An attempt leaves its key on all nodes. When it has been deleted on one, the client still knows the
+// others as its own.
+func TestAnOrphanIsKnownUntilItIsGoneFromAllNodes(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		occupy("failing", time.Hour, c.nodes[0])
-		c.nodes[1].Down()
-		time.AfterFunc(5*time.Millisecond, func() { c.nodes[0].Delete(caseKey) })
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-		require.NoError(t, err, "nobody else would run")
-		require.NoError(t, lock.Release(t.Context()))
+		for _, n := range c.nodes {
+			n.DropReplies(1)
+		}
+		go func() {
+			time.Sleep(time.Millisecond)
+			for _, n := range c.nodes {
+				n.Down()
+			}
+		}()
+		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Hour)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		c.nodes[0].Up()
+		for c.nodes[0].Len() > 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		time.Sleep(10 * time.Second)
+		c.nodes[1].Up()
+		c.nodes[2].Up()
+		require.Equal(t, 1, c.nodes[1].Len(), "the test needs the key there")
+		require.NoError(t, c.held(time.Minute).Release(t.Context()))
+		synctest.Wait()
 	})
 }
 
-// A token that with silent nodes could have a quorum is looked at twice.
-func TestPossibleHolderIsHeldOnlyIfHeStays(t *testing.T) {
-	const foreign = "0123456789012345678901234567890123456789/somebody"
-	for _, stays := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			nodes := redlocktest.Nodes(5)
-			client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: &redlock.Trace{
-				Wait: func(context.Context, redlock.WaitInfo) {
-					if !stays {
-						nodes[0].Delete("job")
+func TestAKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
+	for fault, lose := range lostReplies {
+		for _, count := range []int{1, 3, 5} {
+			t.Run(fmt.Sprint(fault, " ", count), func(t *testing.T) {
+				var trace caseTrace
+				inFieldCase(t, count, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+					for _, n := range c.nodes[:c.client.Quorum()] {
+						lose(n)
 					}
-				},
-			}})
-			nodes[0].Set("job", foreign, time.Minute)
-			nodes[3].Down()
-			nodes[4].Answer(errors.New("LOADING Redis is loading the dataset in memory"))
-			nodes[1].Down()
-			_, err := client.TryAcquire(ctx, "job", time.Minute)
-			if stays {
-				require.ErrorIs(t, err, redlock.ErrHeld)
-				require.Equal(t, "somebody", quorumError(t, err).Holder())
-			} else {
-				require.ErrorIs(t, err, redlock.ErrNoQuorum)
-			}
-		})
+					_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+					requireClass(t, redlock.ErrNoQuorum, err)
+					c.clean(2 * caseTimeout)
+
+					for _, n := range c.nodes[:c.client.Quorum()] {
+						lose(n)
+					}
+					var lock *redlock.Lock
+					took := caseTakes(func() { lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute) })
+					require.NoError(t, err)
+					assert.Less(t, took, 3*caseTimeout)
+					assert.NoError(t, lock.Err())
+					assert.GreaterOrEqual(t, c.holding(lock), c.client.Quorum())
+					for _, err := range trace.attempts {
+						assert.NotErrorIs(t, err, redlock.ErrHeld, "nobody else was ever there")
+					}
+				})
+			})
+		}
 	}
 }
 
-// A node may notice just before the client that the time for its answer is over. The
-// others that have not answered by then are silent, too, and leave no quorum.
-func TestTheFirstTimeoutSpeaksForAllThatAreSilent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(3)
-		nodes[2].Hang()
-		client, err := redlock.NewFrom([]node.Node{
-			punctual{nodes[0], 0, node.Answer{Vote: node.VoteForeign}},
-			punctual{nodes[1], 1, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}},
-			nodes[2],
-		}, nil)
-		require.NoError(t, err)
-		defer client.Close()
-		_, err = client.TryAcquire(t.Context(), caseKey, time.Minute)
-		require.Equal(t, 2, timedOut(requireQuorumError(t, redlock.ErrNoQuorum, err)))
-	})
-}
+// Even on a quorum a key that the client knows for its own orphan is no holder.
+func TestOurOwnOrphanIsNoHolder(t *testing.T) {
+	for _, count := range []int{1, 3, 5} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+				c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
+				time.AfterFunc(caseTimeout-1, func() { // the undo
+					c.each(func(n *redlocktest.Node) { n.DeliverLate(1, time.Second) })
+				})
+				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				requireClass(t, redlock.ErrNoQuorum, err)
+				c.each(func(n *redlocktest.Node) { require.Equal(t, 1, n.Len(), "the orphan") })
 
-// A punctual node gives the same answer to every SET, after so many timeouts.
-type punctual struct {
-	*redlocktest.Node
-	after  time.Duration
-	answer node.Answer
-}
-
-func (n punctual) Send(r *node.Request) {
-	if r.Op != node.OpAcquire {
-		n.Node.Send(r)
-		return
-	}
-	if r.Begin() {
-		afterFunc(n.after*r.Timeout, func() { r.Answer(n.answer) })
-	}
-}
-
-// distant is a Redis server some way off: a request cannot be taken back once it is sent, and
-// SET NX does not say what it found.
-type distant struct {
-	node.Node
-	way time.Duration
-}
-
-func (d distant) Send(r *node.Request) {
-	if !r.Begin() {
-		return
-	}
-	time.AfterFunc(d.way, func() {
-		d.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
-			if r.Op == node.OpAcquire {
-				a.Value = ""
-			}
-			time.AfterFunc(d.way, func() { r.Answer(a) })
-		}))
-	})
-}
-
-// A round trip of 30 ms is within the NodeTimeout of 50 ms, two of them are not.
-func TestAHeldLockIsHeldAlsoFarAway(t *testing.T) {
-	for name, acquire := range map[string]func(c *redlock.Client) (*redlock.Lock, error){
-		"TryAcquire": func(c *redlock.Client) (*redlock.Lock, error) { return c.TryAcquire(ctx, caseKey, time.Minute) },
-		"SkipHeld": func(c *redlock.Client) (*redlock.Lock, error) {
-			return c.Acquire(ctx, caseKey, time.Minute, redlock.SkipHeld())
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				nodes := redlocktest.Nodes(3)
-				conns := make([]node.Node, len(nodes))
-				for i, n := range nodes {
-					conns[i] = distant{n.Conn(), 15 * time.Millisecond}
+				lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				require.NotErrorIs(t, err, redlock.ErrHeld)
+				if err != nil {
+					lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute)
 				}
-				client, err := redlock.NewFrom(conns, nil)
 				require.NoError(t, err)
-				defer client.Close()
-				free, err := client.TryAcquire(ctx, "free", time.Minute)
-				require.NoError(t, err, "locks work at this distance")
-				require.NoError(t, free.Release(ctx))
-
-				job := caseLock(t, redlocktest.NewClient(t, nodes, nil), time.Minute)
-				time.AfterFunc(30*time.Second, func() { _ = job.Release(ctx) }) // it is done
-				began := time.Now()
-				_, err = acquire(client)
-				assert.ErrorIs(t, err, redlock.ErrHeld)
-				assert.Less(t, time.Since(began), time.Second)
+				time.Sleep(2 * time.Second)
+				assert.NoError(t, lock.Extend(t.Context(), time.Minute), "a late undo is of another token")
 			})
 		})
 	}

@@ -5,7 +5,6 @@ package tests
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,58 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/redlocktest"
 )
-
-// lostReplies are the ways in which a node carries out a command and nobody
-// learns of it.
-var lostReplies = map[string]func(n *redlocktest.Node){
-	"the reply is dropped": func(n *redlocktest.Node) { n.DropReplies(1) },
-	"the connection breaks": func(n *redlocktest.Node) {
-		n.Slow(20 * time.Millisecond)
-		time.AfterFunc(time.Millisecond, func() {
-			n.Slow(0)
-			n.Down()
-			n.Up()
-		})
-	},
-	"the reply is too late": func(n *redlocktest.Node) {
-		n.Slow(time.Minute)
-		time.AfterFunc(time.Millisecond, func() { n.Slow(0) })
-	},
-	"the command is late, too": func(n *redlocktest.Node) { n.DeliverLate(1, 30*time.Millisecond) },
-}
-
-func TestAKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
-	for fault, lose := range lostReplies {
-		for _, count := range []int{1, 3, 5} {
-			t.Run(fmt.Sprint(fault, " ", count), func(t *testing.T) {
-				var trace caseTrace
-				inFieldCase(t, count, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
-					for _, n := range c.nodes[:c.client.Quorum()] {
-						lose(n)
-					}
-					_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-					requireClass(t, redlock.ErrNoQuorum, err)
-					c.clean(2 * caseTimeout)
-
-					for _, n := range c.nodes[:c.client.Quorum()] {
-						lose(n)
-					}
-					var lock *redlock.Lock
-					took := caseTakes(func() { lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute) })
-					require.NoError(t, err)
-					assert.Less(t, took, 3*caseTimeout)
-					assert.NoError(t, lock.Err())
-					assert.GreaterOrEqual(t, c.holding(lock), c.client.Quorum())
-					for _, err := range trace.attempts {
-						assert.NotErrorIs(t, err, redlock.ErrHeld, "nobody else was ever there")
-					}
-				})
-			})
-		}
-	}
-}
 
 func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	type ending struct {
@@ -109,47 +57,6 @@ func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 				})
 			})
 		}
-	}
-}
-
-func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
-	const ttl = 10 * time.Second
-	for _, delay := range []time.Duration{500 * time.Millisecond, 5 * time.Second} {
-		t.Run(delay.String(), func(t *testing.T) {
-			var found []redlock.OrphanState
-			opts := &redlock.Options{Trace: &redlock.Trace{
-				Orphan: func(i redlock.OrphanInfo) { found = append(found, i.State) },
-			}}
-			inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
-				occupy("other", time.Minute, c.nodes[0])
-				c.nodes[1].Down()
-				c.nodes[2].DeliverLate(1, delay)
-				start := time.Now()
-				_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
-				// By design: with the silent nodes, the other could have a quorum.
-				requireClass(t, redlock.ErrHeld, err)
-
-				c.nodes[0].Delete(caseKey)
-				c.nodes[1].Up()
-				next := caseLock(t, c.contender("next"), time.Minute)
-				require.NoError(t, next.Release(t.Context()))
-
-				time.Sleep(delay - time.Since(start) + time.Nanosecond)
-				synctest.Wait()
-				_, left, ok := c.nodes[2].Get(caseKey)
-				require.True(t, ok, "the orphan")
-				assert.LessOrEqual(t, left, ttl)
-				next = caseLock(t, c.contender("another"), time.Minute)
-				time.Sleep(1001 * time.Millisecond) // a hunt's longest pause
-				synctest.Wait()
-				_, _, ok = c.nodes[2].Get(caseKey)
-				assert.False(t, ok, "the orphan, or the next holder's heal")
-				assert.Contains(t, found, redlock.OrphanDeleted)
-				assert.NoError(t, next.Err())
-				require.NoError(t, next.Release(t.Context()))
-				c.clean(0)
-			})
-		})
 	}
 }
 
@@ -196,23 +103,6 @@ func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
 			})
 		})
 	}
-}
-
-// What the network delivers after everything else lives for its TTL.
-func TestASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
-	const ttl = 10 * time.Second
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.nodes[0].Down()
-		c.nodes[1].Down()
-		c.nodes[2].Hang()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
-		requireClass(t, redlock.ErrNoQuorum, err)
-		require.NoError(t, c.client.Close())
-		time.Sleep(time.Hour)
-		c.nodes[2].Resume()
-		time.Sleep(ttl)
-		c.clean(0)
-	})
 }
 
 func TestAFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
@@ -270,32 +160,6 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 				for _, err := range trace.attempts {
 					assert.False(t, errors.Is(err, redlock.ErrHeld), "%v", err)
 				}
-			})
-		})
-	}
-}
-
-// Even on a quorum a key that the client knows for its own orphan is no holder.
-func TestOurOwnOrphanIsNoHolder(t *testing.T) {
-	for _, count := range []int{1, 3, 5} {
-		t.Run(fmt.Sprint(count), func(t *testing.T) {
-			inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
-				c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
-				time.AfterFunc(caseTimeout-1, func() { // the undo
-					c.each(func(n *redlocktest.Node) { n.DeliverLate(1, time.Second) })
-				})
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-				requireClass(t, redlock.ErrNoQuorum, err)
-				c.each(func(n *redlocktest.Node) { require.Equal(t, 1, n.Len(), "the orphan") })
-
-				lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-				require.NotErrorIs(t, err, redlock.ErrHeld)
-				if err != nil {
-					lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute)
-				}
-				require.NoError(t, err)
-				time.Sleep(2 * time.Second)
-				assert.NoError(t, lock.Extend(t.Context(), time.Minute), "a late undo is of another token")
 			})
 		})
 	}

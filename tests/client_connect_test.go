@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 // A dialCase is a client that has not yet connected to its three embedded servers.
@@ -178,5 +179,19 @@ func TestADialThatFailsAfterAQuorumHasConnectedMarksItsNode(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		assert.Equal(t, []redlock.NodeState{redlock.NodeDown}, c.changesOf(0))
 		assert.Empty(t, c.changesOf(1))
+	})
+}
+
+// The first acquisition of a client may have to wait for connections, too.
+func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.each((*redlocktest.Node).Hang)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		assert.Equal(t, time.Second, caseTakes(func() {
+			_, err := c.client.Acquire(ctx, caseKey, time.Minute)
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+		}))
+		assert.Zero(t, c.commands())
 	})
 }

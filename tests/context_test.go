@@ -5,7 +5,9 @@ package tests
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -115,22 +117,22 @@ func TestAnEndedContextSendsNothing(t *testing.T) {
 	}
 }
 
-func TestNoWaitIsBoundedByTheTTL(t *testing.T) {
-	for _, ttl := range []time.Duration{20 * time.Millisecond, 500 * time.Millisecond} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-			occupy("holder", time.Minute, c.nodes...)
-			var lock *redlock.Lock
-			took := caseTakes(func() {
-				var err error
-				lock, err = c.client.Acquire(context.Background(), caseKey, ttl)
-				require.NoError(t, err)
-			})
-			assert.GreaterOrEqual(t, took, time.Minute)
-			assert.LessOrEqual(t, took, time.Minute+time.Second, "RetryMax")
-			assert.LessOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl))
-			assert.GreaterOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl)-ttl/8)
-		})
-	}
+func TestLastDecidedAttemptIsToldWhenTheContextEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		holder := redlocktest.NewClient(t, nodes, &redlock.Options{Owner: "holder"})
+		_, err := holder.TryAcquire(ctx, "job", time.Minute)
+		require.NoError(t, err)
+
+		client := redlocktest.NewClient(t, nodes, nil)
+		limited, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_, err = client.Acquire(limited, "job", time.Minute)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, redlock.ErrHeld)
+		require.NotErrorIs(t, err, redlock.ErrNoQuorum)
+		require.Equal(t, "holder", quorumError(t, err).Holder())
+	})
 }
 
 func TestTheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
@@ -202,4 +204,63 @@ func TestCancellingOneContextOfALockLeavesTheOthersAttached(t *testing.T) {
 			requireClass(t, redlock.ErrLost, context.Cause(other))
 		}
 	})
+}
+
+// A lookingContext is a parent that looks at the lock whenever it is asked anything.
+type lookingContext struct {
+	context.Context
+	lock *atomic.Pointer[redlock.Lock]
+	done chan struct{}
+}
+
+func (c lookingContext) look() {
+	if l := c.lock.Load(); l != nil {
+		_, _, _ = l.Err(), l.Remaining(), l.Done()
+	}
+}
+
+func (c lookingContext) Value(key any) any     { c.look(); return c.Context.Value(key) }
+func (c lookingContext) Done() <-chan struct{} { c.look(); return c.done }
+func (c lookingContext) Err() error {
+	c.look()
+	select {
+	case <-c.done:
+		return context.Canceled
+	default:
+		return nil
+	}
+}
+
+// Contexts of the caller's own may look at the lock while it ends. In real time: fake
+// time stands still for a goroutine that waits for a mutex.
+func TestContextsThatLookAtTheLockDoNotStopItsEnd(t *testing.T) {
+	for name, end := range map[string]func(client *redlock.Client, lock *redlock.Lock){
+		"released": func(_ *redlock.Client, lock *redlock.Lock) { _ = lock.Release(context.Background()) },
+		"run out":  func(_ *redlock.Client, lock *redlock.Lock) { time.Sleep(lock.Remaining()); _ = lock.Err() },
+		"closed":   func(client *redlock.Client, _ *redlock.Lock) { _ = client.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				client := redlocktest.New(t, 3)
+				lock := caseLock(t, client, 300*time.Millisecond)
+				var shared atomic.Pointer[redlock.Lock]
+				shared.Store(lock)
+				parent := lookingContext{context.Background(), &shared, make(chan struct{})}
+				ctx, cancel := lock.Context(parent)
+				told, ended := make(chan struct{}), make(chan struct{})
+				context.AfterFunc(ctx, func() { _ = lock.Err(); close(told) })
+				go func() { defer close(ended); end(client, lock) }()
+				for _, event := range []chan struct{}{ended, told} {
+					select {
+					case <-event:
+					case <-time.After(20 * time.Second):
+						panic("it hangs") // the cleanup of the test would hang as well
+					}
+				}
+				cancel()
+				close(parent.done)
+			})
+		})
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,27 +16,81 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-type runFunc = func(context.Context, *redlock.Lock) error
+func TestNothingRunsWithoutTheLock(t *testing.T) {
+	for name, without := range map[string]struct {
+		make func(c *fieldCase)
+		want error
+	}{
+		"held":   {func(c *fieldCase) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
+		"down":   {func(c *fieldCase) { c.each((*redlocktest.Node).Down) }, redlock.ErrNoQuorum},
+		"late":   {func(c *fieldCase) { c.each(func(n *redlocktest.Node) { n.Slow(time.Second) }) }, redlock.ErrNoQuorum},
+		"closed": {func(c *fieldCase) { require.NoError(c.t, c.client.Close()) }, redlock.ErrClosed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, &redlock.Options{Attempts: 2}, func(t *testing.T, c *fieldCase) {
+				without.make(c)
+				requireClass(t, without.want, c.client.Do(t.Context(), caseKey, time.Minute, mustNotRun))
+				requireClass(t, without.want, c.client.TryDo(t.Context(), caseKey, time.Minute, mustNotRun))
+			})
+		})
+	}
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), caseKey, time.Minute, nil))
+		assert.Zero(t, c.commands())
+	})
+}
 
-func nothing(context.Context, *redlock.Lock) error { return nil }
-
-// toldByREADME is what the README's program does with the result of a job.
-func toldByREADME(err error) string {
-	switch {
-	case redlock.Ran(err) && err == nil:
-		return "done"
-	case redlock.Ran(err):
-		return "failed"
-	case errors.Is(err, redlock.ErrHeld):
-		return "skipped"
-	default:
-		return "not run"
+func TestDoReleasesHoweverItsFunctionEnds(t *testing.T) {
+	failed := errors.New("failed")
+	for name, end := range map[string]func() error{
+		"nil":    func() error { return nil },
+		"error":  func() error { return failed },
+		"panic":  func() error { panic(failed) },
+		"goexit": func() error { runtime.Goexit(); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				var held *redlock.Lock
+				var err error
+				var panicked any
+				var all sync.WaitGroup
+				all.Go(func() {
+					defer func() { panicked = recover() }()
+					err = c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
+						assert.NoError(t, ctx.Err())
+						assert.Equal(t, 3, c.holding(lock))
+						held = lock
+						return end()
+					})
+				})
+				all.Wait()
+				assert.Equal(t, name == "error", errors.Is(err, failed))
+				assert.Equal(t, name == "panic", panicked != nil)
+				requireClass(t, redlock.ErrReleased, held.Err())
+				c.clean(0)
+			})
+		})
 	}
 }
+
+func TestDoReleasesThoughItsContextEnded(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		ctx, cancel := context.WithCancel(t.Context())
+		err := c.client.Do(ctx, caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
+			cancel()
+			return ctx.Err()
+		})
+		requireClass(t, context.Canceled, err)
+		require.ErrorIs(t, err, context.Canceled)
+		c.clean(0)
+	})
+}
+
+type runFunc = func(context.Context, *redlock.Lock) error
 
 func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -119,175 +175,6 @@ func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
 	})
 }
 
-func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each((*redlocktest.Node).Down)
-		time.AfterFunc(5*time.Second, func() { c.each((*redlocktest.Node).Up) })
-		start := time.Now()
-		const servers = 5
-		results := make(chan string, servers)
-		for i := range servers {
-			client := c.contender(fmt.Sprint("server-", i))
-			go func() {
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				defer cancel()
-				results <- toldByREADME(client.Do(ctx, caseKey, 10*time.Second, func(context.Context, *redlock.Lock) error {
-					time.Sleep(20 * time.Second)
-					return nil
-				}, redlock.SkipHeld()))
-			}()
-		}
-		told := map[string]int{}
-		for i := range servers {
-			told[<-results]++
-			if i == servers-2 { // all but the one that runs it
-				assert.Less(t, time.Since(start), 8*time.Second, "they skip at once")
-			}
-		}
-		assert.Equal(t, map[string]int{"done": 1, "skipped": servers - 1}, told)
-	})
-}
-
-func TestWithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each((*redlocktest.Node).Down)
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		start := time.Now()
-		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.SkipHeld())
-		assert.Equal(t, 30*time.Second, time.Since(start))
-		assert.ErrorIs(t, err, context.DeadlineExceeded)
-		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
-	})
-}
-
-// What an attempt leaves that fails itself looks like a holder for a moment.
-func TestATokenThatIsGoneAtTheSecondLookWasNoHolder(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		occupy("failing", time.Minute, c.nodes[:2]...)
-		time.AfterFunc(caseTimeout/2, func() {
-			for _, n := range c.nodes {
-				n.Delete(caseKey)
-			}
-		})
-		lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld())
-		require.NoError(t, err, "somebody must run")
-		require.NoError(t, lock.Release(t.Context()))
-
-		occupy("holder", time.Minute, c.nodes[:2]...)
-		took := caseTakes(func() { _, err = c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld()) })
-		requireClass(t, redlock.ErrHeld, err)
-		assert.LessOrEqual(t, took, 3*caseTimeout/2+10*time.Millisecond)
-
-		// Another holder at each look: each must stay.
-		c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
-		occupy("one", caseTimeout/2, c.nodes...)
-		time.AfterFunc(3*caseTimeout/4, func() {
-			for _, n := range c.nodes {
-				n.Set(caseKey, "2222222222222222222222222222222222222222/two", time.Minute)
-			}
-		})
-		took = caseTakes(func() { _, err = c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld()) })
-		assert.Equal(t, "two", requireQuorumError(t, redlock.ErrHeld, err).Holder())
-		assert.Greater(t, took, 2*caseTimeout, "the second one is looked for again, too")
-	})
-}
-
-// Without SkipHeld the servers that were not first take over from one that crashed.
-func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		occupy("crashed", 10*time.Second, c.nodes...)
-		start := time.Now()
-		err := c.client.Do(t.Context(), caseKey, time.Minute, nothing, redlock.WaitAtMost(time.Minute))
-		require.NoError(t, err)
-		assert.Less(t, time.Since(start), 12*time.Second)
-	})
-}
-
-func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		require.NoError(t, c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
-			time.Sleep(time.Hour)
-			return ctx.Err()
-		}, redlock.WaitAtMost(5*time.Second)), "the job lives on")
-
-		occupy("holder", time.Hour, c.nodes...)
-		for name, acquire := range map[string]func(limit redlock.CallOption) error{
-			"Acquire": func(limit redlock.CallOption) error {
-				_, err := c.client.Acquire(t.Context(), caseKey, time.Minute, limit)
-				return err
-			},
-			"Do": func(limit redlock.CallOption) error {
-				return c.client.Do(t.Context(), caseKey, time.Minute, nothing, limit)
-			},
-		} {
-			var err error
-			took := caseTakes(func() { err = acquire(redlock.WaitAtMost(5 * time.Second)) })
-			assert.Equal(t, 5*time.Second, took, name)
-			assert.Equal(t, 5*time.Second, requireQuorumError(t, redlock.ErrHeld, err).WaitLimit, name)
-			assert.NotErrorIs(t, err, context.DeadlineExceeded, "%s: the caller has no deadline", name)
-			assert.Contains(t, err.Error(), "wait limit of 5s")
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.WaitAtMost(5*time.Second))
-		assert.ErrorIs(t, err, context.DeadlineExceeded)
-		assert.ErrorIs(t, err, redlock.ErrHeld)
-		c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
-
-		c.each((*redlocktest.Node).Hang)
-		took := caseTakes(func() {
-			_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(20*time.Millisecond))
-		})
-		assert.Equal(t, 20*time.Millisecond, took)
-		requireClass(t, redlock.ErrNoQuorum, err)
-		c.each((*redlocktest.Node).Resume)
-		c.clean(time.Second)
-
-		_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(-1))
-		requireClass(t, redlock.ErrInvalid, err)
-	})
-}
-
-// One program has a short lock and a long one, one that it waits for and one that it
-// does not, over one set of connections.
-func TestSettingsAreThoseOfTheCall(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{Owner: "all"}, func(t *testing.T, c *fieldCase) {
-		short, err := c.client.TryAcquire(t.Context(), "short", 200*time.Millisecond, func(o *redlock.Options) {
-			o.NodeTimeout, o.StopMargin, o.Owner = 5*time.Millisecond, 10*time.Millisecond, "short"
-		})
-		require.NoError(t, err)
-		value, _, _ := c.nodes[0].Get("short")
-		assert.Equal(t, short.Token()+"/short", value)
-		assert.Less(t, time.Until(time.Now().Add(short.Remaining())), 200*time.Millisecond)
-		long, err := c.client.Acquire(t.Context(), "long", time.Hour)
-		require.NoError(t, err)
-		value, _, _ = c.nodes[0].Get("long")
-		assert.Equal(t, long.Token()+"/all", value)
-
-		c.each((*redlocktest.Node).Hang)
-		assert.Equal(t, 5*time.Millisecond, caseTakes(func() { requireClass(t, redlock.ErrNoQuorum, short.Extend(t.Context(), time.Second)) }))
-		assert.Equal(t, caseTimeout, caseTakes(func() { requireClass(t, redlock.ErrNoQuorum, long.Extend(t.Context(), time.Hour)) }))
-		c.each((*redlocktest.Node).Resume)
-
-		before := c.commands()
-		for field, change := range map[string]redlock.CallOption{
-			"ConnectTimeout": func(o *redlock.Options) { o.ConnectTimeout = time.Minute },
-			"TCPKeepAlive":   func(o *redlock.Options) { o.TCPKeepAlive = time.Minute },
-			"KeyPrefix":      func(o *redlock.Options) { o.KeyPrefix = "other:" },
-			"Clock":          func(o *redlock.Options) { o.Clock = clock.System() },
-			"Trace":          func(o *redlock.Options) { o.Trace = &redlock.Trace{} },
-			"NodeTimeout":    func(o *redlock.Options) { o.NodeTimeout = time.Microsecond },
-			"Owner":          func(o *redlock.Options) { o.Owner = "\n" },
-		} {
-			_, err := c.client.TryAcquire(t.Context(), "refused", time.Minute, change)
-			requireClass(t, redlock.ErrInvalid, err)
-			assert.ErrorContains(t, err, field)
-		}
-		assert.Equal(t, before, c.commands(), "nothing is sent")
-	})
-}
-
 // The same lock again under its own context would wait for itself.
 func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
@@ -334,27 +221,66 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	})
 }
 
-// A process cannot take over a lock by its value. It waits for the name, and the one
-// before releases it when the other has said that it waits: in between nobody else may
-// come if both order themselves by the store, as they must anyway.
-func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
+// The function does not begin with a lock that has ended before.
+func TestDoDoesNotCallTheFunctionWithAnEndedLock(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		first := c.held(time.Minute)
-		next := c.contender("next")
-		got := make(chan *redlock.Lock)
-		go func() {
-			lock, err := next.Acquire(t.Context(), caseKey, time.Minute)
-			assert.NoError(t, err)
-			got <- lock
-		}()
-		time.Sleep(30 * time.Second) // the first one's work, while the other waits
-		require.NoError(t, first.Release(t.Context()))
-		second := <-got
-		require.NotNil(t, second)
-		require.NoError(t, second.Err())
-		requireClass(t, redlock.ErrReleased, first.Err())
-		require.NoError(t, second.Release(t.Context()))
+		// A context whose values are asked for after keep-alive has begun stops the
+		// caller there for longer than the lock lives.
+		ctx := &stoppingContext{Context: context.Background(), stop: func() { time.Sleep(time.Hour) }}
+		c.each((*redlocktest.Node).Hang)
+		c.each((*redlocktest.Node).Resume)
+		ctx.after = func() bool { return c.sent(node.OpAcquire) == 3 }
+		err := c.client.Do(ctx, caseKey, 300*time.Millisecond, func(context.Context, *redlock.Lock) error {
+			assert.Fail(t, "it has no lock")
+			return nil
+		}, func(o *redlock.Options) { o.KeepAlive.MaxCount = 1 })
+		require.Error(t, err)
+		assert.False(t, redlock.Ran(err))
+		assert.ErrorIs(t, err, redlock.ErrLost)
 	})
+}
+
+type stoppingContext struct {
+	context.Context
+	after func() bool
+	stop  func()
+	once  bool
+}
+
+func (c *stoppingContext) Value(key any) any {
+	if c.after() && !c.once {
+		c.once = true
+		c.stop()
+	}
+	return c.Context.Value(key)
+}
+
+func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
+	own := errors.New("the work was broken off")
+	for name, lose := range map[string]func(n *redlocktest.Node){
+		"forgot": (*redlocktest.Node).Forget,
+		"down":   (*redlocktest.Node).Down,
+		"hung":   (*redlocktest.Node).Hang,
+	} {
+		for _, want := range []error{nil, own} {
+			t.Run(name, func(t *testing.T) {
+				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+					var returned time.Time
+					err := c.client.Do(t.Context(), caseKey, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
+						c.each(lose)
+						<-ctx.Done()
+						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
+						assert.Positive(t, lock.Remaining()+1, "it learns of it in time")
+						returned = time.Now()
+						return want
+					})
+					assert.LessOrEqual(t, time.Since(returned), caseTimeout)
+					require.ErrorIs(t, err, redlock.ErrLost)
+					assert.Equal(t, want != nil, errors.Is(err, own))
+				})
+			})
+		}
+	}
 }
 
 func TestARunReportsALossThatOnlyItsReleaseReveals(t *testing.T) {

@@ -183,3 +183,13 @@ func TestLeaderDoesNotGuessWhenNodesHaveFailed(t *testing.T) {
 		assert.Empty(t, c.leader(), "a marker")
 	})
 }
+
+func TestAMarkerDoesNotHideAPossibleLeader(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("former"+node.MarkSuffix, time.Minute, c.nodes[0])
+		occupy("leader", time.Minute, c.nodes[1:]...)
+		c.nodes[2].Down()
+		_, err := c.client.Leader(t.Context(), caseKey)
+		requireClass(t, redlock.ErrNoQuorum, err)
+	})
+}

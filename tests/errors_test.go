@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -17,14 +18,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
-
-// faults are those that last, for one node.
-var faults = map[string]func(n *redlocktest.Node){
-	"down":   (*redlocktest.Node).Down,
-	"hung":   (*redlocktest.Node).Hang,
-	"slow":   func(n *redlocktest.Node) { n.Slow(time.Second) },
-	"broken": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING dataset in memory")) },
-}
 
 func TestHeldIsToldFromUnreachable(t *testing.T) {
 	for name, fail := range faults {
@@ -258,72 +251,106 @@ func hasClass(err error) bool {
 	return false
 }
 
-func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
-	noperm := "NOPERM this user has no permissions to run the 'set' command"
-	for name, c := range map[string]struct {
-		err   error
-		cures bool
-	}{
-		"of the configuration": {err: fmt.Errorf("dial: %w", node.ConfigError(errors.New(noperm)))},
-		"that may pass":        {err: errors.New("LOADING Redis is loading the dataset in memory"), cures: true},
-	} {
-		for failed := range 4 {
-			t.Run(fmt.Sprint(failed, " of 3 ", name), func(t *testing.T) {
-				var trace caseTrace
-				inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, fc *fieldCase) {
-					for _, n := range fc.nodes[:failed] {
-						n.Answer(c.err)
-					}
-					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-					defer cancel()
-					start := time.Now()
-					_, err := fc.client.Acquire(ctx, caseKey, time.Minute)
-					if failed < 2 {
-						require.NoError(t, err)
-						return
-					}
-					requireClass(t, redlock.ErrNoQuorum, err)
-					assert.ErrorContains(t, err, c.err.Error())
-					assert.Equal(t, c.cures, errors.Is(err, context.DeadlineExceeded))
-					if c.cures {
-						assert.Equal(t, 2*time.Second, time.Since(start))
-						assert.Greater(t, len(trace.attempts), 2)
-					} else {
-						assert.Zero(t, time.Since(start))
-						assert.Len(t, trace.attempts, 1)
-					}
-				})
-			})
-		}
-	}
-}
-
-// One node that is set up wrongly does not keep anybody from waiting.
-func TestOneWrongNodeDoesNotEndTheWait(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.nodes[0].Answer(errors.New("NOPERM"))
-		occupy("holder", 5*time.Second, c.nodes[1:]...)
-		lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+// A node may notice just before the client that the time for its answer is over. The
+// others that have not answered by then are silent, too, and leave no quorum.
+func TestTheFirstTimeoutSpeaksForAllThatAreSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		nodes[2].Hang()
+		client, err := redlock.NewFrom([]node.Node{
+			punctual{nodes[0], 0, node.Answer{Vote: node.VoteForeign}},
+			punctual{nodes[1], 1, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}},
+			nodes[2],
+		}, nil)
 		require.NoError(t, err)
-		assert.Equal(t, 2, c.holding(lock))
+		defer client.Close()
+		_, err = client.TryAcquire(t.Context(), caseKey, time.Minute)
+		require.Equal(t, 2, timedOut(requireQuorumError(t, redlock.ErrNoQuorum, err)))
 	})
 }
 
-func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
-	const ttl = 3 * time.Second
-	for _, every := range []time.Duration{2668 * time.Millisecond, ttl, time.Hour} {
-		inFieldCase(t, 3, &redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: every}}, func(t *testing.T, c *fieldCase) {
-			requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), caseKey, ttl, mustNotRun))
-			requireClass(t, redlock.ErrInvalid, c.client.TryDo(t.Context(), caseKey, ttl, mustNotRun))
-			assert.Zero(t, c.commands())
+// A punctual node gives the same answer to every SET, after so many timeouts.
+type punctual struct {
+	*redlocktest.Node
+	after  time.Duration
+	answer node.Answer
+}
 
-			lock := c.held(ttl)
-			requireClass(t, redlock.ErrInvalid, lock.KeepAlive(redlock.KeepAliveOptions{}))
-			requireClass(t, redlock.ErrInvalid, lock.KeepAlive(redlock.KeepAliveOptions{Every: -1}))
-			require.NoError(t, lock.Err())
-			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Second}))
-			time.Sleep(10 * ttl)
-			assert.NoError(t, lock.Err())
+func (n punctual) Send(r *node.Request) {
+	if r.Op != node.OpAcquire {
+		n.Node.Send(r)
+		return
+	}
+	if r.Begin() {
+		afterFunc(n.after*r.Timeout, func() { r.Answer(n.answer) })
+	}
+}
+
+func TestAMalformedAnswerIsAFailedVote(t *testing.T) {
+	for _, vote := range []node.Vote{node.VoteError, node.VoteUnknown, node.VoteNotSent, 0, 200} {
+		synctest.Test(t, func(t *testing.T) {
+			broken := node.Func("broken", func(context.Context, *node.Command) node.Answer { return node.Answer{Vote: vote} })
+			client, err := redlock.NewFrom([]node.Node{broken}, nil)
+			require.NoError(t, err)
+			defer client.Close()
+
+			_, err = client.TryAcquire(t.Context(), caseKey, time.Second)
+			result := requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[0]
+			assert.True(t, result.Vote.Failed(), "vote %v", vote)
+			assert.Error(t, result.Err, "vote %v", vote)
+			_, err = client.Look(t.Context(), caseKey)
+			requireClass(t, redlock.ErrNoQuorum, err)
+			assert.NotEqual(t, redlock.NodeUp, client.Health()[0].State)
 		})
 	}
+}
+
+func TestARefusedDialIsNotDescribedAsATimeout(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		var refusing []node.Node
+		for _, n := range c.nodes {
+			n.Down()
+			refusing = append(refusing, slowDial{n.Conn()})
+		}
+		client, err := redlock.NewFrom(refusing, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		_, err = client.TryAcquire(t.Context(), caseKey, time.Second)
+		assert.Positive(t, requireQuorumError(t, redlock.ErrNoQuorum, err).Connecting)
+		assert.ErrorContains(t, err, "connection refused")
+		assert.NotContains(t, err.Error(), "within")
+	})
+}
+
+// A slowDial is a node whose dials take a millisecond.
+type slowDial struct{ node.Node }
+
+func (n slowDial) Connect(ctx context.Context) error {
+	time.Sleep(time.Millisecond)
+	return n.Node.Connect(ctx)
+}
+
+func TestAWaitForAHeldLockEndsWithoutAVoteCount(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("holder", time.Minute, c.nodes...)
+		_, err := c.client.Acquire(t.Context(), caseKey, time.Second, redlock.WaitAtMost(2*time.Second))
+		assert.EqualError(t, err, `redlock: acquire "settle:2026-06-30": held by holder: gave up after the wait limit of 2s`)
+	})
+}
+
+// A test of code that handles an error can make one.
+func TestAQuorumErrorCanBeMade(t *testing.T) {
+	err := error(&redlock.QuorumError{
+		Op: "acquire", Name: "report", Need: 2, Class: redlock.ErrHeld,
+		Nodes: []redlock.NodeResult{
+			{Node: "a:6379", Vote: node.VoteForeign, Holder: "worker-1:4711"},
+			{Node: "b:6379", Vote: node.VoteForeign, Holder: "worker-1:4711"},
+			{Node: "c:6379", Vote: node.VoteUnknown, Err: node.ErrTimeout},
+		},
+	})
+	require.ErrorIs(t, err, redlock.ErrHeld)
+	var q *redlock.QuorumError
+	require.ErrorAs(t, err, &q)
+	assert.Equal(t, "worker-1:4711", q.Holder())
+	assert.EqualError(t, err, `redlock: acquire "report": held by worker-1:4711`)
 }

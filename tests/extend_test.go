@@ -5,6 +5,8 @@ package tests
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,10 +15,34 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
+
+func TestAnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Second)
+		ctx, cancel := lock.Context(t.Context())
+		defer cancel()
+		done := lock.Done()
+		time.Sleep(500 * time.Millisecond)
+		require.NoError(t, lock.Extend(t.Context(), 5*time.Second))
+		time.Sleep(2500 * time.Millisecond)
+		assert.NoError(t, lock.Err())
+		assert.NoError(t, ctx.Err())
+		assertDone(t, false, done)
+		assert.Equal(t, 2448*time.Millisecond, lock.Remaining())
+
+		require.NoError(t, lock.Extend(t.Context(), time.Second), "shorter")
+		assert.Equal(t, 2448*time.Millisecond, lock.Remaining(), "it never shortens")
+		time.Sleep(1900 * time.Millisecond)
+		assert.NoError(t, lock.Err())
+		time.Sleep(time.Second)
+		requireClass(t, redlock.ErrLost, lock.Err())
+		assertDone(t, true, done)
+		assert.Equal(t, lock.Err(), context.Cause(ctx))
+	})
+}
 
 func TestAnExtensionNeverBringsALostLockBack(t *testing.T) {
 	const ttl = 200 * time.Millisecond
@@ -62,31 +88,6 @@ func TestAnExtensionNeverBringsALostLockBack(t *testing.T) {
 	}
 }
 
-func TestOnlyAQuorumHealsANodeThatForgot(t *testing.T) {
-	for _, forgetful := range []int{1, 2} {
-		inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
-			lock := c.held(time.Second)
-			for _, n := range c.nodes[:forgetful] {
-				n.Forget()
-			}
-			time.Sleep(500 * time.Millisecond)
-			require.NoError(t, lock.Extend(t.Context(), time.Second))
-			synctest.Wait()
-			assert.Equal(t, 5, c.holding(lock))
-			c.coversValidity(lock)
-			require.NoError(t, lock.Release(t.Context()))
-			c.clean(0)
-		})
-	}
-}
-
-// requireLost fails unless the lock is lost, for whatever further reason.
-func requireLost(t *testing.T, lock *redlock.Lock) {
-	t.Helper()
-	require.ErrorIs(t, lock.Err(), redlock.ErrLost)
-	assertDone(t, true, lock.Done())
-}
-
 func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 	const ttl = time.Second
 	for name, slow := range map[string]struct {
@@ -130,82 +131,6 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 	}
 }
 
-// A clockOfLateTimers is one of a busy process: its timers are late.
-type clockOfLateTimers struct {
-	clock.Clock
-	late time.Duration
-}
-
-func (c clockOfLateTimers) AfterFunc(d time.Duration, f func()) clock.Timer {
-	return c.Clock.AfterFunc(d+c.late, f)
-}
-
-func TestLateTimersProlongNothing(t *testing.T) {
-	const ttl = time.Second
-	const lost = ttl - ttl/100 - 2*time.Millisecond - ttl/10
-	type question struct {
-		early time.Duration
-		ask   func(c *fieldCase, lock *redlock.Lock) error
-	}
-	for name, q := range map[string]question{
-		"err":        {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.Err() }},
-		"extend":     {0, func(c *fieldCase, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), ttl) }},
-		"keep alive": {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.KeepAlive(redlock.KeepAliveOptions{}) }},
-		"context": {0, func(c *fieldCase, lock *redlock.Lock) error {
-			ctx, cancel := lock.Context(c.t.Context())
-			defer cancel()
-			return context.Cause(ctx)
-		}},
-		"an extension under way": {1, func(c *fieldCase, lock *redlock.Lock) error {
-			c.each(func(n *redlocktest.Node) { n.Slow(1) })
-			return lock.Extend(c.t.Context(), ttl)
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				late := &redlock.Options{Clock: clockOfLateTimers{clock.System(), time.Hour}}
-				c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
-				c.client = redlocktest.NewClient(t, c.nodes, late)
-				lock := c.held(ttl)
-				done := lock.Done()
-				time.Sleep(lost - q.early)
-				requireClass(t, redlock.ErrLost, q.ask(c, lock))
-				assertDone(t, true, done) // a caller that asks finds out
-				time.Sleep(ttl - lost)
-				assert.Zero(t, lock.Remaining())
-			})
-		})
-	}
-}
-
-func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
-	own := errors.New("the work was broken off")
-	for name, lose := range map[string]func(n *redlocktest.Node){
-		"forgot": (*redlocktest.Node).Forget,
-		"down":   (*redlocktest.Node).Down,
-		"hung":   (*redlocktest.Node).Hang,
-	} {
-		for _, want := range []error{nil, own} {
-			t.Run(name, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-					var returned time.Time
-					err := c.client.Do(t.Context(), caseKey, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
-						c.each(lose)
-						<-ctx.Done()
-						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
-						assert.Positive(t, lock.Remaining()+1, "it learns of it in time")
-						returned = time.Now()
-						return want
-					})
-					assert.LessOrEqual(t, time.Since(returned), caseTimeout)
-					require.ErrorIs(t, err, redlock.ErrLost)
-					assert.Equal(t, want != nil, errors.Is(err, own))
-				})
-			})
-		}
-	}
-}
-
 func TestAnExtensionWaitsForConnectionsWhileTheLockIsHeldAndNotLonger(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(time.Second)
@@ -216,5 +141,161 @@ func TestAnExtensionWaitsForConnectionsWhileTheLockIsHeldAndNotLonger(t *testing
 		assert.LessOrEqual(t, caseTakes(func() {
 			requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
 		}), time.Second)
+	})
+}
+
+func TestAnExtensionWhoseContextEndsGivesItsTurnBack(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Minute)
+		for _, n := range c.nodes {
+			n.Slow(10 * time.Millisecond)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
+		defer cancel()
+		require.ErrorIs(t, lock.Extend(ctx, time.Minute), context.DeadlineExceeded)
+		ctx, cancel = context.WithTimeout(t.Context(), caseTimeout)
+		defer cancel()
+		require.NoError(t, lock.Extend(ctx, time.Minute))
+		require.NoError(t, lock.Release(t.Context()))
+	})
+}
+
+func TestAnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
+	for name, fault := range hiccups {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				lock := c.held(3 * time.Second)
+				c.each(fault.make)
+				before := lock.Remaining()
+				took := caseTakes(func() {
+					requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), 3*time.Second))
+				})
+				assert.NoError(t, lock.Err())
+				assert.Equal(t, before, lock.Remaining()+took)
+
+				c.each(fault.mend)
+				require.NoError(t, lock.Extend(t.Context(), 3*time.Second))
+				assert.Equal(t, 3*time.Second-caseDrift(3*time.Second), lock.Remaining())
+			})
+		})
+	}
+}
+
+// lateYes is a node that carries out the first extension at once and answers it late.
+// Later extensions are lost.
+type lateYes struct {
+	*redlocktest.Node
+	extensions atomic.Int32
+}
+
+func (n *lateYes) Send(r *node.Request) {
+	if r.Op != node.OpExtend {
+		n.Node.Send(r)
+		return
+	}
+	if r.Begin() && n.extensions.Add(1) == 1 {
+		n.Node.Send(node.NewRequest(r.Command, time.Hour, func(a node.Answer) {
+			time.AfterFunc(75*ms, func() { r.Answer(a) })
+		}))
+	}
+}
+
+// A node that has extended a key for a second has not extended it for a minute.
+func TestALateYesCountsForItsOwnExtensionOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		client, err := redlock.NewFrom([]node.Node{nodes[0], &lateYes{Node: nodes[1]}, &lateYes{Node: nodes[2]}}, nil)
+		require.NoError(t, err)
+		t.Cleanup(func() { client.Close() })
+		lock, err := client.TryAcquire(ctx, "late", time.Second)
+		require.NoError(t, err)
+		require.ErrorIs(t, lock.Extend(ctx, time.Second), redlock.ErrNoQuorum)
+		require.ErrorIs(t, lock.Extend(ctx, time.Minute), redlock.ErrNoQuorum)
+		require.Less(t, lock.Remaining(), time.Second)
+	})
+}
+
+func TestAnExtensionReportsALossThatTheLastReplyProves(t *testing.T) {
+	for name, fail := range map[string]func(*redlocktest.Node){
+		"down":   (*redlocktest.Node).Down,
+		"hung":   (*redlocktest.Node).Hang,
+		"faulty": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING")) },
+	} {
+		for _, count := range []int{3, 4, 5} {
+			t.Run(fmt.Sprint(name, " of ", count), func(t *testing.T) {
+				inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+					lock := c.held(30 * time.Second)
+					for i, n := range c.nodes {
+						n.Forget()
+						n.Slow(time.Duration(i) * time.Millisecond)
+					}
+					fail(c.nodes[0])
+					took := caseTakes(func() { requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), 30*time.Second)) })
+					assert.Equal(t, time.Duration(count-c.client.Quorum()+1)*time.Millisecond, took)
+					assert.ErrorIs(t, lock.Err(), redlock.ErrLost)
+				})
+			})
+		}
+	}
+}
+
+// A late "absent" says what was, not what is: the key was given back since.
+func TestLateAbsentOfAnOldExtensionIsNoLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		conns := make([]node.Node, len(nodes))
+		for i, n := range nodes {
+			conns[i] = n.Conn()
+		}
+		late := &lateAbsent{Node: conns[2]}
+		conns[2] = late
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		lock := caseLock(t, client, time.Hour)
+		time.Sleep(time.Millisecond)
+		nodes[2].Forget()
+		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // its "absent" is on its way
+		time.Sleep(2 * caseTimeout)
+		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // absent at once: it is healed
+		time.Sleep(2 * caseTimeout)
+		require.Equal(t, 1, nodes[2].Len())
+		late.deliver()
+		nodes[0].Forget()
+		require.NoError(t, lock.Release(t.Context()), "two of three had it to the end")
+	})
+}
+
+// A lateAbsent keeps the answer to the first extension.
+type lateAbsent struct {
+	node.Node
+	first *node.Request
+}
+
+func (n *lateAbsent) Send(r *node.Request) {
+	if r.Op != node.OpExtend || n.first != nil {
+		n.Node.Send(r)
+		return
+	}
+	n.first = r
+	r.Begin()
+}
+
+func (n *lateAbsent) deliver() { n.first.Answer(node.Answer{Vote: node.VoteAbsent}) }
+
+// Err names the last extension if that failed, not one from before an extension that succeeded.
+func TestAnExtensionThatSucceedsClearsTheBlameOfTheOneBefore(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Second)
+		c.each((*redlocktest.Node).Hang)
+		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Second))
+		c.each((*redlocktest.Node).Resume)
+		require.NoError(t, lock.Extend(t.Context(), time.Second))
+		before := c.sent(node.OpRelease)
+		time.Sleep(time.Second)
+		requireClass(t, redlock.ErrLost, lock.Err())
+		assert.NotContains(t, lock.Err().Error(), "extend")
+		time.Sleep(time.Second)
+		assert.Equal(t, before, c.sent(node.OpRelease), "its keys have run out by themselves")
 	})
 }

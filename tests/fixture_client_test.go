@@ -3,15 +3,11 @@
 package tests
 
 import (
-	"context"
-	"errors"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
@@ -138,105 +134,28 @@ func caseTakes(do func()) time.Duration {
 	return time.Since(start)
 }
 
-var caseClasses = []error{
-	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
+// withLeftover runs test with a key that nobody holds on the first of three nodes, and no quorum
+// of votes without that node.
+func withLeftover(t *testing.T, ttl time.Duration, test func(t *testing.T, c *fieldCase)) {
+	for name, fail := range map[string]func(nodes []*redlocktest.Node){
+		"one down":    func(nodes []*redlocktest.Node) { nodes[0].Down() },
+		"one hung":    func(nodes []*redlocktest.Node) { nodes[0].Hang() },
+		"two down":    func(nodes []*redlocktest.Node) { nodes[0].Down(); nodes[1].Down() },
+		"two restart": func(nodes []*redlocktest.Node) { restart(nodes...) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+				occupy("gone", ttl, c.nodes[0])
+				fail(c.nodes[1:])
+				test(t, c)
+			})
+		})
+	}
 }
 
-// requireClass fails unless err is of the class and of no other.
-func requireClass(t *testing.T, class, err error) {
+func detach(t *testing.T, lock *redlock.Lock) string {
 	t.Helper()
-	require.Error(t, err)
-	for _, other := range caseClasses {
-		require.Equal(t, errors.Is(class, other), errors.Is(err, other), "is it %q?\n%v", other, err)
-	}
-	if errors.Is(class, redlock.ErrHeld) || errors.Is(class, redlock.ErrNoQuorum) {
-		var q *redlock.QuorumError
-		require.ErrorAs(t, err, &q, "it tells about the nodes")
-	}
-}
-
-// requireQuorumError fails unless err is of the class and tells about the nodes.
-func requireQuorumError(t *testing.T, class, err error) *redlock.QuorumError {
-	t.Helper()
-	requireClass(t, class, err)
-	var q *redlock.QuorumError
-	require.ErrorAs(t, err, &q)
-	return q
-}
-
-// timedOut returns how many nodes did not answer in time. One whose timeout was
-// not needed for the decision may not be among them.
-func timedOut(q *redlock.QuorumError) (count int) {
-	for _, n := range q.Nodes {
-		if errors.Is(n.Err, node.ErrTimeout) {
-			count++
-		}
-	}
-	return count
-}
-
-// A caseTrace notes what a client tells. Its zero value is ready.
-type caseTrace struct {
-	mu       sync.Mutex
-	attempts []error
-	waits    map[any][]time.Duration // by the value of caseWaiter in the context
-	tries    map[any]int             // likewise
-	extended []error
-	lost     []error
-}
-
-type caseWaiter struct{}
-
-func (c *caseTrace) hooks() *redlock.Trace {
-	c.waits, c.tries = map[any][]time.Duration{}, map[any]int{}
-	return &redlock.Trace{
-		Attempt: func(ctx context.Context, i redlock.AttemptInfo) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.attempts = append(c.attempts, i.Err)
-			c.tries[ctx.Value(caseWaiter{})]++
-		},
-		Wait: func(ctx context.Context, i redlock.WaitInfo) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			who := ctx.Value(caseWaiter{})
-			c.waits[who] = append(c.waits[who], i.Duration)
-		},
-		Extended: func(_ context.Context, i redlock.ExtendedInfo) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.extended = append(c.extended, i.Err)
-		},
-		Ended: func(_ context.Context, i redlock.EndedInfo) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if errors.Is(i.Err, redlock.ErrLost) {
-				c.lost = append(c.lost, i.Err)
-			}
-		},
-	}
-}
-
-// failedExtensions returns how many extensions failed.
-func (c *caseTrace) failedExtensions() (count int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, err := range c.extended {
-		if err != nil {
-			count++
-		}
-	}
-	return count
-}
-
-// assertDone fails unless the channel is closed, or open.
-func assertDone(t *testing.T, want bool, done <-chan struct{}) {
-	t.Helper()
-	synctest.Wait()
-	select {
-	case <-done:
-		assert.True(t, want, "closed")
-	default:
-		assert.False(t, want, "not closed")
-	}
+	ticket, err := lock.Detach()
+	require.NoError(t, err)
+	return ticket
 }

@@ -95,3 +95,8 @@ func requireOverloaded(t *testing.T, err error) {
 	require.Zero(t, timedOut(requireQuorumError(t, redlock.ErrNoQuorum, err)), "%v", err)
 	require.ErrorIs(t, err, redlock.ErrOverloaded)
 }
+
+const (
+	shortDelay = 20 * caseTimeout                    // a local delay that calls must survive
+	delayLimit = caseTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
+)

@@ -5,36 +5,14 @@ package tests
 import (
 	"context"
 	"errors"
-	"testing"
+	"runtime"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
 var ctx = context.Background()
-
-// quorumError returns what err says node by node.
-func quorumError(t *testing.T, err error) *redlock.QuorumError {
-	t.Helper()
-	var q *redlock.QuorumError
-	require.True(t, errors.As(err, &q), "%v is no QuorumError", err)
-	return q
-}
-
-// far is a node behind a network that takes its time: a request arrives after
-// the delay, and can be withdrawn until then.
-type far struct {
-	node.Node
-	delay time.Duration
-}
-
-func (f far) Send(r *node.Request) {
-	time.AfterFunc(f.delay, func() { f.Node.Send(r) })
-}
 
 // keys returns how many keys the nodes hold in all.
 func keys(nodes []*redlocktest.Node) int {
@@ -44,3 +22,69 @@ func keys(nodes []*redlocktest.Node) int {
 	}
 	return n
 }
+
+// maxAttempts is the number of acquisition attempts that a client runs concurrently.
+const maxAttempts = 512
+
+// callsWithTTL are all the calls that take a TTL. Each runs on a client of its
+// own nodes; extend also needs a lock.
+var callsWithTTL = map[string]func(c *redlock.Client, lock *redlock.Lock, ttl time.Duration) error{
+	"TryAcquire": func(c *redlock.Client, _ *redlock.Lock, ttl time.Duration) error {
+		_, err := c.TryAcquire(context.Background(), "another", ttl)
+		return err
+	},
+	"Acquire": func(c *redlock.Client, _ *redlock.Lock, ttl time.Duration) error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, err := c.Acquire(ctx, "another", ttl)
+		return err
+	},
+	"Do": func(c *redlock.Client, _ *redlock.Lock, ttl time.Duration) error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		return c.Do(ctx, "another", ttl, mustNotRun)
+	},
+	"TryDo": func(c *redlock.Client, _ *redlock.Lock, ttl time.Duration) error {
+		return c.TryDo(context.Background(), "another", ttl, mustNotRun)
+	},
+	"Extend": func(_ *redlock.Client, lock *redlock.Lock, ttl time.Duration) error {
+		return lock.Extend(context.Background(), ttl)
+	},
+}
+
+func mustNotRun(context.Context, *redlock.Lock) error { return errors.New("it ran without the lock") }
+
+func nothing(context.Context, *redlock.Lock) error { return nil }
+
+// toldByREADME is what the README's program does with the result of a job.
+func toldByREADME(err error) string {
+	switch {
+	case redlock.Ran(err) && err == nil:
+		return "done"
+	case redlock.Ran(err):
+		return "failed"
+	case errors.Is(err, redlock.ErrHeld):
+		return "skipped"
+	default:
+		return "not run"
+	}
+}
+
+// heapGrowth returns how many bytes f adds to the live heap. Like [testing.AllocsPerRun], it uses
+// one processor, because the runtime allocates for each processor and thread that it starts to use.
+func heapGrowth(f func()) int64 {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	before := heapInUse()
+	f()
+	return heapInUse() - before
+}
+
+func heapInUse() int64 {
+	runtime.GC()
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+const ms = time.Millisecond

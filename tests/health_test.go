@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,31 +19,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
-
-// A refusing node answers one operation with an error, and carries out the others.
-type refusing struct {
-	node.Node
-	op  node.Op
-	mu  sync.Mutex
-	err error
-}
-
-func (n *refusing) say(err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.err = err
-}
-
-func (n *refusing) Send(r *node.Request) {
-	n.mu.Lock()
-	err := n.err
-	n.mu.Unlock()
-	if err == nil || r.Op != n.op {
-		n.Node.Send(r)
-	} else if r.Begin() {
-		r.Answer(node.Answer{Vote: node.VoteError, Err: err})
-	}
-}
 
 // A healthLog records what Trace tells of nodes.
 type healthLog struct {
@@ -71,8 +45,6 @@ func (l *healthLog) take() (told []string) {
 	l.told = nil
 	return told
 }
-
-var errNoPerm = node.ConfigError(errors.New("NOPERM this user has no permissions to run the 'set' command"))
 
 // A minority is broken; all goes well; and somebody hears of it before the next node
 // breaks.
@@ -211,108 +183,21 @@ func TestANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
 	}
 }
 
-// What others write into a key is shown, and forges nothing.
-func TestAForeignValueForgesNoLine(t *testing.T) {
-	token := strings.Repeat("0123456789", 4)
-	for name, value := range map[string]string{
-		"no token":       "x/worker-1\n\tb:6379: yes after 1ms\x1b[31m",
-		"an owner":       token + "/worker-1\n\tb:6379: yes after 1ms\x1b[31m",
-		"a long one":     token + "/" + strings.Repeat("x", 10_000) + "\n",
-		"a cut rune":     strings.Repeat("x", 255) + "é"[:1],
-		"a cut rune, 80": strings.Repeat("x", 79) + "€€€€",
-		"no UTF-8":       "\xff\xfe\x00",
+func TestHealthRecoversFromAnErrorToARareCommand(t *testing.T) {
+	for want, reply := range map[redlock.NodeState]error{
+		redlock.NodeUp:     errors.New("LOADING Redis is loading the dataset in memory"),
+		redlock.NodeFaulty: node.ConfigError(errors.New("NOPERM this user has no permissions to run the 'pttl' command")),
 	} {
-		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-				q := requireQuorumError(t, redlock.ErrHeld, err)
-				shown := []string{q.Holder()}
-				for _, n := range q.Nodes {
-					shown = append(shown, n.String(), n.Holder)
-				}
-				assert.True(t, isPrintable(err.Error()), "one line: %q", err)
-				lines := strings.Split(fmt.Sprintf("%+v", err), "\n\t")
-				require.Len(t, lines, 1+3, "one line for each node: %+v", err)
-				for _, s := range append(shown, lines...) {
-					assert.True(t, isPrintable(s), "%q", s)
-					assert.NotContains(t, s, "�")
-					assert.Less(t, len(s), 600)
-				}
-				if name == "a cut rune, 80" {
-					assert.Contains(t, err.Error(), strings.Repeat("x", 79)+`"... (91 bytes)`)
-				}
-			})
-		})
-	}
-}
-
-func isPrintable(s string) bool {
-	for _, r := range s {
-		if r < ' ' || r == 0x7f || r == '�' {
-			return false
-		}
-	}
-	return true
-}
-
-// The value of another library has no owner, although it may have a slash.
-func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
-	for _, value := range []string{"dGhpcyBp/cyBhIHRva2Vu+A==", "worker/1", strings.Repeat("A", 40) + "/who", strings.Repeat("a", 40)} {
 		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-			c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-			q := requireQuorumError(t, redlock.ErrHeld, err)
-			assert.Empty(t, q.Holder(), value)
-			assert.ErrorContains(t, err, fmt.Sprintf("held by value %q", value))
+			c.nodes[0].Answer(reply)
+			_, err := c.client.Look(t.Context(), caseKey)
+			require.NoError(t, err)
+			require.Equal(t, redlock.NodeFaulty, c.client.Health()[0].State)
+			c.nodes[0].Answer(nil)
+			for range 4 {
+				require.NoError(t, c.held(time.Second).Release(t.Context()))
+			}
+			assert.Equal(t, want, c.client.Health()[0].State, "after %v", reply)
 		})
 	}
-}
-
-// An empty value holds as any other does.
-func TestAnEmptyValueHolds(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each(func(n *redlocktest.Node) { n.Set(caseKey, "", time.Minute) })
-		took := caseTakes(func() {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-			requireClass(t, redlock.ErrHeld, err)
-			assert.ErrorContains(t, err, `held by value ""`)
-		})
-		assert.Less(t, took, caseTimeout)
-	})
-}
-
-// The text of a server's error is shown, and forges nothing.
-func TestAnErrorOfAServerForgesNoLine(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each(func(n *redlocktest.Node) {
-			n.Answer(errors.New("ERR\n\tb:6379: yes\x1b[31m" + strings.Repeat("x", 10_000)))
-		})
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-		requireClass(t, redlock.ErrNoQuorum, err)
-		require.Len(t, strings.Split(fmt.Sprintf("%+v", err), "\n"), 1+3)
-		assert.Less(t, len(fmt.Sprintf("%+v", err)), 4000)
-		assert.True(t, isPrintable(err.Error()), "%q", err)
-		assert.Less(t, len(err.Error()), 600)
-		assert.Less(t, len(c.client.Health()[0].String()), 600)
-	})
-}
-
-func TestSetThatIsNotPermittedOutranksTheHolder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(3)
-		conns := make([]node.Node, len(nodes))
-		for i, n := range nodes {
-			conns[i] = &refusing{Node: n.Conn(), op: node.OpAcquire, err: errNoPerm}
-		}
-		occupy("holder", time.Hour, nodes...)
-		client, err := redlock.NewFrom(conns, nil)
-		require.NoError(t, err)
-		defer client.Close()
-		assert.Less(t, caseTakes(func() {
-			_, err := client.Acquire(context.Background(), caseKey, time.Minute)
-			requireClass(t, redlock.ErrNoQuorum, err)
-			assert.ErrorContains(t, err, "NOPERM")
-		}), time.Second, "it would wait for a lock that it may not have")
-	})
 }

@@ -109,3 +109,61 @@ func TestUrgentLocksLeaveTheirPlacesToNobodyElse(t *testing.T) {
 		require.NoError(t, short.Err())
 	})
 }
+
+// Locks that have long to live, whose extensions are not answered, do not make one wait
+// that has not.
+func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
+	inFieldCase(t, 3, &redlock.Options{NodeTimeout: 700 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
+		const crowd = 600
+		for i := range crowd {
+			lock, err := c.client.TryAcquire(t.Context(), fmt.Sprint("crowd ", i), 30*time.Second)
+			require.NoError(t, err)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+		}
+		time.Sleep(10*time.Second - 390*time.Millisecond)
+		short := c.held(1200 * time.Millisecond)
+		require.NoError(t, short.KeepAlive(redlock.KeepAliveOptions{}))
+		time.Sleep(385 * time.Millisecond) // the crowd is due in 5 ms, and the short one in 15
+		c.each(func(n *redlocktest.Node) { n.DropReplies(1_000_000) })
+		time.Sleep(10 * time.Millisecond)
+		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
+		require.Zero(t, c.extended(caseKey))
+		time.Sleep(1500 * time.Millisecond)
+		require.NoError(t, short.Err(), "it was kept alive")
+	})
+}
+
+// extended returns how many extensions of a key arrived at the first node.
+func (c *fieldCase) extended(key string) (count int) {
+	for _, r := range c.nodes[0].Commands() {
+		if r.Op == node.OpExtend && r.Key == key {
+			count++
+		}
+	}
+	return count
+}
+
+// Twenty thousand extensions take longer than this lock has left, and it is the last to ask.
+func TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst(t *testing.T) {
+	const locks = 20_000 / race.Stride
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		client := redlocktest.NewClient(t, nodes, nil)
+		var last *redlock.Lock
+		for i := range locks {
+			ttl := time.Minute
+			if i == locks-1 {
+				ttl = 2200 * ms
+			}
+			lock, err := client.TryAcquire(ctx, fmt.Sprint("job-", i), ttl)
+			require.NoError(t, err)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 500 * ms}))
+			last = lock
+		}
+		for _, n := range nodes {
+			n.Slow(45 * ms)
+		}
+		time.Sleep(3 * time.Second)
+		require.NoError(t, last.Err())
+	})
+}

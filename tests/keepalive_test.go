@@ -4,7 +4,7 @@ package tests
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -56,24 +56,6 @@ func TestNothingIsExtendedAfterRelease(t *testing.T) {
 	})
 }
 
-// hiccups are faults that go by; both make and mend act on every node.
-var hiccups = map[string]struct{ make, mend func(n *redlocktest.Node) }{
-	"down": {(*redlocktest.Node).Down, (*redlocktest.Node).Up},
-	"hung": {(*redlocktest.Node).Hang, (*redlocktest.Node).Resume},
-	"loading": {
-		func(n *redlocktest.Node) { n.Answer(errors.New("LOADING dataset in memory")) },
-		func(n *redlocktest.Node) { n.Answer(nil) },
-	},
-	"too slow": {
-		func(n *redlocktest.Node) { n.Slow(time.Minute) },
-		func(n *redlocktest.Node) { n.Slow(0) },
-	},
-	"deaf": { // carries out, and nobody learns of it
-		func(n *redlocktest.Node) { n.DropReplies(1_000_000) },
-		func(n *redlocktest.Node) { n.DropReplies(0) },
-	},
-}
-
 func TestAFailedExtensionIsTriedAgainInTime(t *testing.T) {
 	for name, fault := range hiccups {
 		t.Run(name, func(t *testing.T) {
@@ -119,25 +101,19 @@ func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
 	}
 }
 
-func TestAnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
-	for name, fault := range hiccups {
-		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				lock := c.held(3 * time.Second)
-				c.each(fault.make)
-				before := lock.Remaining()
-				took := caseTakes(func() {
-					requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), 3*time.Second))
-				})
-				assert.NoError(t, lock.Err())
-				assert.Equal(t, before, lock.Remaining()+took)
-
-				c.each(fault.mend)
-				require.NoError(t, lock.Extend(t.Context(), 3*time.Second))
-				assert.Equal(t, 3*time.Second-caseDrift(3*time.Second), lock.Remaining())
-			})
-		})
-	}
+// Acquire's least wait is not that of extensions.
+func TestExtensionsAreTriedAgainSoonWhateverAcquireWaits(t *testing.T) {
+	inFieldCase(t, 3, &redlock.Options{RetryMin: 2 * time.Second}, func(t *testing.T, c *fieldCase) {
+		lock := c.held(6 * time.Second)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 4 * time.Second}))
+		time.Sleep(4*time.Second - 10*time.Millisecond)
+		c.each((*redlocktest.Node).Hang)
+		time.Sleep(80 * time.Millisecond)
+		c.each((*redlocktest.Node).Resume)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, lock.Err())
+		require.NoError(t, lock.Release(t.Context()))
+	})
 }
 
 func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
@@ -185,124 +161,87 @@ func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
 	}
 }
 
-func TestKeepAliveEndsAtItsCap(t *testing.T) {
-	const ttl = 3 * time.Second
-	for name, capped := range map[string]struct {
-		caps redlock.KeepAliveOptions
-		keys time.Duration // when the last key is gone
-	}{
-		"count":                     {redlock.KeepAliveOptions{MaxCount: 4}, 4*ttl/3 + ttl},
-		"time":                      {redlock.KeepAliveOptions{MaxHold: 10 * time.Second}, 10 * time.Second},
-		"less than one TTL":         {redlock.KeepAliveOptions{MaxHold: time.Second}, ttl},
-		"count and time, count":     {redlock.KeepAliveOptions{MaxHold: time.Hour, MaxCount: 1}, ttl/3 + ttl},
-		"count and time, time":      {redlock.KeepAliveOptions{MaxHold: 5 * time.Second, MaxCount: 1000}, 5 * time.Second},
-		"a rate of its own, count":  {redlock.KeepAliveOptions{Every: 100 * time.Millisecond, MaxCount: 10}, time.Second + ttl},
-		"a rate of its own, slower": {redlock.KeepAliveOptions{Every: 2 * time.Second, MaxHold: 20 * time.Second}, 20 * time.Second},
-	} {
-		for _, where := range []string{"call", "options", "do"} {
-			t.Run(name+", "+where, func(t *testing.T) {
-				opts := &redlock.Options{KeepAlive: capped.caps}
-				if where == "call" {
-					opts = nil
-				}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
-					start := time.Now()
-					stuck := func(ctx context.Context, lock *redlock.Lock) error { // a holder that never ends by itself
-						<-ctx.Done()
-						requireClass(t, redlock.ErrLost, context.Cause(ctx))
-						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrKeepAliveLimit)
-						assert.ErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
-						assert.Less(t, time.Since(start), capped.keys)
-						assert.Greater(t, time.Since(start), capped.keys-ttl/3)
-						time.Sleep(time.Until(start.Add(capped.keys)) - 100*time.Millisecond)
-						assert.Equal(t, 3, c.holding(lock))
-						time.Sleep(100 * time.Millisecond)
-						c.clean(0)
-						return nil
-					}
-					if where == "do" {
-						err := c.client.Do(t.Context(), caseKey, ttl, stuck)
-						requireClass(t, redlock.ErrLost, err)
-						assert.ErrorIs(t, err, redlock.ErrKeepAliveLimit)
-						return
-					}
+func TestKeepAliveOutlivesExtensionsByHand(t *testing.T) {
+	const ttl = 30 * time.Second
+	for _, by := range []time.Duration{time.Second, 10 * time.Second, ttl, 5 * time.Minute} {
+		for name, at := range map[string]time.Duration{"between": time.Second, "at the same time": ttl/3 - caseDrift(ttl)} {
+			t.Run(fmt.Sprint(by, " ", name), func(t *testing.T) {
+				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 					lock := c.held(ttl)
-					caps := redlock.KeepAliveOptions{}
-					if where == "call" {
-						caps = capped.caps
-					}
-					require.NoError(t, lock.KeepAlive(caps))
-					ctx, cancel := lock.Context(t.Context())
-					defer cancel()
-					require.NoError(t, stuck(ctx, lock))
+					require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+					time.Sleep(at)
+					require.NoError(t, lock.Extend(t.Context(), by))
+					time.Sleep(time.Hour)
+					assert.NoError(t, lock.Err(), "nothing caps it")
+					assert.Equal(t, 3, c.holding(lock))
 				})
 			})
 		}
 	}
 }
 
-// A cap that was raised is no reason for what happens later.
-func TestARaisedCapIsNotBlamed(t *testing.T) {
-	const ttl = 3 * time.Second
+// An interval that the TTL of an extension by hand has no room for.
+func TestKeepAliveFitsItselfToAShorterTTL(t *testing.T) {
+	const ttl = 30 * time.Second
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		lock := c.held(ttl)
-		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
-		time.Sleep(2500 * time.Millisecond) // it is capped, and not lost yet
-		require.NoError(t, lock.Err())
-		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1000}))
-		time.Sleep(5 * ttl)
-		require.NoError(t, lock.Err())
-		c.each((*redlocktest.Node).Down)
-		time.Sleep(ttl)
-		requireLost(t, lock)
-		assert.NotErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
-		assert.ErrorIs(t, lock.Err(), redlock.ErrNoQuorum, "this is why")
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 26 * time.Second}))
+		time.Sleep(25500 * time.Millisecond)
+		require.NoError(t, lock.Extend(t.Context(), 10*time.Second)) // moves the end
+		time.Sleep(time.Hour)
+		assert.NoError(t, lock.Err())
 	})
 }
 
-// The TTL is the holder's, however much a cap cut off the last extension.
-func TestARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
-	const ttl = 30 * time.Second
-	for _, every := range []time.Duration{0, 26 * time.Second} {
-		t.Run(every.String(), func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				lock := c.held(ttl)
-				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every, MaxHold: 57 * time.Second}))
-				time.Sleep(54 * time.Second)
-				require.NoError(t, lock.Err())
-				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every, MaxHold: time.Hour}))
-				time.Sleep(50 * time.Minute)
-				require.NoError(t, lock.Err())
-				commands := c.nodes[0].Commands()
-				assert.Equal(t, ttl, commands[len(commands)-1].TTL)
-			})
+func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
+	const ttl = 3 * time.Second
+	for _, every := range []time.Duration{2668 * time.Millisecond, ttl, time.Hour} {
+		inFieldCase(t, 3, &redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: every}}, func(t *testing.T, c *fieldCase) {
+			requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), caseKey, ttl, mustNotRun))
+			requireClass(t, redlock.ErrInvalid, c.client.TryDo(t.Context(), caseKey, ttl, mustNotRun))
+			assert.Zero(t, c.commands())
+
+			lock := c.held(ttl)
+			requireClass(t, redlock.ErrInvalid, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			requireClass(t, redlock.ErrInvalid, lock.KeepAlive(redlock.KeepAliveOptions{Every: -1}))
+			require.NoError(t, lock.Err())
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: time.Second}))
+			time.Sleep(10 * ttl)
+			assert.NoError(t, lock.Err())
 		})
 	}
 }
 
-// A holder needs as long to stop, however much a cap cut off the last extension.
-func TestACapLeavesTheHolderItsTimeToStop(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		lock := c.held(10 * time.Second)
-		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the second extension is for 2.5 s
-		require.NoError(t, lock.KeepAlive(caps))
-		<-lock.Done()
-		require.ErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
-		assert.Equal(t, time.Second, lock.Remaining(), "a tenth of the TTL")
-	})
-}
-
-// No cap, and an interval that is short against the TTL, or even its drift.
-func TestWithoutACapNothingIsCapped(t *testing.T) {
-	const ttl = 30 * time.Second
-	for _, every := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
-		t.Run(every.String(), func(t *testing.T) {
-			inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
-				lock := c.held(ttl)
-				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
-				time.Sleep(2 * ttl)
-				require.NoError(t, lock.Err())
-			})
+// The default interval leaves room for tries whatever the margins are.
+func TestDefaultKeepAliveKeepsToItsOwnRule(t *testing.T) {
+	for _, o := range []*redlock.Options{
+		nil,
+		{StopMargin: 20 * time.Second},
+		{StopMargin: 29 * time.Second},
+		{Drift: &redlock.Drift{Factor: 0.57}},
+		{Drift: &redlock.Drift{Factor: 0.8}},
+	} {
+		inFieldCase(t, 3, o, func(t *testing.T, c *fieldCase) {
+			lock := c.held(30 * time.Second)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+			time.Sleep(5 * time.Minute)
+			require.NoError(t, lock.Err(), "%+v", o)
+			require.NoError(t, lock.Release(t.Context()))
 		})
 	}
+}
+
+func TestKeepAliveWithoutRoomIsRefused(t *testing.T) {
+	inFieldCase(t, 3, &redlock.Options{StopMargin: 900 * time.Millisecond, Drift: &redlock.Drift{Fixed: 99 * time.Millisecond}}, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Second)
+		err := lock.KeepAlive(redlock.KeepAliveOptions{})
+		requireClass(t, redlock.ErrInvalid, err)
+		assert.ErrorContains(t, err, "StopMargin 900ms")
+		require.NoError(t, lock.Err())
+		require.NoError(t, lock.Release(t.Context()))
+		before := c.commands()
+		err = c.client.Do(t.Context(), caseKey, time.Second, nothing)
+		requireClass(t, redlock.ErrInvalid, err)
+		assert.Equal(t, before, c.commands(), "nothing is sent")
+	})
 }

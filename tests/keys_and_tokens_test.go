@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -152,5 +154,44 @@ func TestNoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
 		}
 		// Half of them, give or take more than twenty standard deviations.
 		assert.InDelta(t, attempts/2, ascending, attempts/20)
+	})
+}
+
+// All options are the same, so that nothing but the token tells attempts apart.
+func TestEveryAttemptHasATokenOfItsOwn(t *testing.T) {
+	const goroutines = 60
+	opts := &redlock.Options{Owner: "one and the same", Polling: true, RetryMin: time.Millisecond, RetryMax: 5 * time.Millisecond}
+	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+		clients := []*redlock.Client{c.client, redlocktest.NewClient(t, c.nodes, opts)}
+		c.each(func(n *redlocktest.Node) { n.Slow(100 * time.Microsecond) })
+		var holders, grants atomic.Int32
+		var all sync.WaitGroup
+		for i := range goroutines {
+			all.Go(func() {
+				lock, err := clients[i%2].Acquire(t.Context(), caseKey, time.Minute)
+				if !assert.NoError(t, err) {
+					return
+				}
+				grants.Add(1)
+				assert.EqualValues(t, 1, holders.Add(1))
+				time.Sleep(time.Millisecond)
+				holders.Add(-1)
+				assert.NoError(t, lock.Release(t.Context()))
+			})
+		}
+		all.Wait()
+		assert.EqualValues(t, goroutines, grants.Load())
+		c.clean(time.Second)
+		for _, n := range c.nodes {
+			seen := map[string]bool{}
+			for _, r := range n.Commands() {
+				if r.Op == node.OpAcquire {
+					assert.Regexp(t, "^[0-9a-f]{40}/one and the same$", r.Value)
+					assert.False(t, seen[r.Value], "used again")
+					seen[r.Value] = true
+				}
+			}
+			assert.Greater(t, len(seen), 2*goroutines)
+		}
 	})
 }

@@ -4,6 +4,7 @@ package tests
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -199,4 +200,22 @@ func TestALockWhoseMinimumIsAllButOverLeavesNoMark(t *testing.T) {
 		assert.Zero(t, c.sent(node.OpMark))
 		c.clean(0)
 	})
+}
+
+func TestAnOwnerIsNeverReadAsAMarker(t *testing.T) {
+	longest := strings.Repeat("x", redlock.MaxOwner-len(node.MarkSuffix)) + node.MarkSuffix
+	for _, owner := range []string{"job (finished)", "job (finished) ", "job (finished) (finished)", "job ", longest} {
+		inFieldCase(t, 3, &redlock.Options{Owner: owner, MinHold: time.Second}, func(t *testing.T, c *fieldCase) {
+			look := func() string {
+				found, err := c.contender("other").Look(t.Context(), caseKey)
+				require.NoError(t, err)
+				holder, _ := found.Holder()
+				return fmt.Sprintf("%q %v", holder.Owner, holder.Finished)
+			}
+			lock := c.held(time.Minute)
+			assert.Equal(t, fmt.Sprintf("%q false", owner), look())
+			require.NoError(t, lock.Release(t.Context()))
+			assert.Equal(t, fmt.Sprintf("%q true", owner), look())
+		})
+	}
 }

@@ -13,12 +13,6 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/redlocktest"
-)
-
-const (
-	shortDelay = 20 * caseTimeout                    // a local delay that calls must survive
-	delayLimit = caseTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
 )
 
 // onEachDelay runs test with a delay of d before the write, and again before the read.
@@ -183,52 +177,4 @@ func TestHandoffSurvivesLocalDelay(t *testing.T) {
 		assert.Equal(t, 3, c.holding(second))
 		assert.Equal(t, time.Minute-caseDrift(time.Minute)-shortDelay, second.Remaining())
 	})
-}
-
-// A lateReplyNode lets every SET time out, and leaves the late reply to the test.
-type lateReplyNode struct {
-	node.Node
-	sets chan *node.Request
-}
-
-func (n lateReplyNode) Send(r *node.Request) {
-	r.TimeByNode()
-	if r.Op != node.OpAcquire {
-		n.Node.Send(r)
-	} else if r.Begin() {
-		n.sets <- r
-		time.AfterFunc(r.Timeout, func() { r.Answer(node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}) })
-	}
-}
-
-func TestLateReplyEndsCleanupRechecks(t *testing.T) {
-	for vote, want := range map[node.Vote]redlock.OrphanState{node.VoteYes: redlock.OrphanDeleted, node.VoteForeign: redlock.OrphanGone} {
-		t.Run(vote.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server, sets := redlocktest.Nodes(1)[0], make(chan *node.Request, 1)
-				var log orphanLog
-				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{Trace: log.trace()})
-				require.NoError(t, err)
-				defer client.Close()
-				assert.Equal(t, caseTimeout, caseTakes(func() { _, err = client.TryAcquire(ctx, caseKey, time.Hour) }))
-				requireClass(t, redlock.ErrNoQuorum, err)
-				require.NotErrorIs(t, err, redlock.ErrOverloaded)
-				time.Sleep(time.Minute)
-				rechecks := server.Count(node.OpRelease)
-				require.Greater(t, rechecks, 2)
-				require.Zero(t, log.count(want))
-
-				set := <-sets
-				if vote == node.VoteYes {
-					server.Set(set.Key, set.Value, set.TTL)
-				}
-				set.AnswerLate(node.Answer{Vote: vote})
-				time.Sleep(time.Millisecond)
-				assert.Equal(t, 1, log.count(want))
-				assert.Zero(t, server.Len())
-				time.Sleep(time.Hour)
-				assert.Equal(t, rechecks+1, server.Count(node.OpRelease))
-			})
-		})
-	}
 }

@@ -4,7 +4,6 @@ package tests
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -160,20 +160,159 @@ func queueNodeOf(t *testing.T, c *fieldCase) int {
 	return slices.IndexFunc(probe.nodes, func(n *redlocktest.Node) bool { return n.Count(node.OpQueue) > 0 })
 }
 
-func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
+// One client with many callers does not keep another out.
+func TestACrowdOfOneClientLetsOthersIn(t *testing.T) {
 	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		occupy("holder", time.Hour, c.nodes...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
-		c.queue(ctx, t, &all, 0, c.client(t, nil), 0)
-		queueNode := c.nodes[c.lead()]
-		queueNode.Answer(errors.New("LOADING"))
+		crowded := c.client(t, nil)
+		for range 30 {
+			all.Go(func() {
+				for ctx.Err() == nil {
+					c.take(ctx, t, 0, crowded, 5*time.Millisecond)
+				}
+			})
+		}
+		time.Sleep(100 * time.Millisecond)
+		alone := c.client(t, nil)
+		for range 10 {
+			before := c.grants()
+			c.take(ctx, t, 1, alone, 0)
+			assert.LessOrEqual(t, c.grants()-before, 22, "one run may be under way, and another begin")
+		}
 		cancel()
 		all.Wait()
-		time.Sleep(100 * way)
-		require.NotEmpty(t, queueNode.Waiting(caseKey))
-		queueNode.Answer(nil)
-		time.Sleep(2 * time.Second)
-		assert.Empty(t, queueNode.Waiting(caseKey))
+		c.nothingLeft(t)
+	})
+}
+
+func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
+	for _, way := range []struct {
+		name    string
+		acquire func(*redlock.Client, context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error)
+		within  time.Duration
+	}{
+		{"Acquire", (*redlock.Client).Acquire, 300 * time.Millisecond},
+		{"TryAcquire", (*redlock.Client).TryAcquire, 5 * time.Second}, // it does not queue, and may come in between
+	} {
+		t.Run(way.name, func(t *testing.T) {
+			inCrowd(t, 3, func(t *testing.T, c *crowd) {
+				ctx, cancel := context.WithCancel(t.Context())
+				var all sync.WaitGroup
+				greedy := c.client(t, nil)
+				all.Go(func() {
+					for ctx.Err() == nil {
+						lock, err := way.acquire(greedy, ctx, caseKey, time.Minute)
+						if err != nil {
+							time.Sleep(time.Millisecond)
+							continue
+						}
+						time.Sleep(50 * time.Millisecond)
+						assert.NoError(t, lock.Release(ctx))
+					}
+				})
+				other := c.client(t, nil)
+				for range 20 {
+					time.Sleep(70 * time.Millisecond)
+					c.take(ctx, t, 1, other, 0)
+				}
+				assert.Len(t, c.order, 20)
+				assert.Less(t, c.longest, way.within)
+				cancel()
+				all.Wait()
+				c.nothingLeft(t)
+			})
+		})
+	}
+}
+
+// Somebody who does not queue may get the other nodes first. The one whose turn it was stays
+// the next.
+func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		client := c.client(t, nil)
+		c.queue(t.Context(), t, &all, 1, client, 0)
+		lead := c.lead()
+		time.AfterFunc(3*way/2, func() {
+			for i, n := range c.nodes {
+				if i != lead {
+					n.Set(caseKey, "a stranger", 20*time.Millisecond)
+				}
+			}
+		})
+		require.NoError(t, holder.Release(t.Context()))
+		all.Wait()
+		var first []bool
+		for _, sent := range c.nodes[lead].Commands() {
+			if sent.Op == node.OpQueue {
+				first = append(first, sent.First)
+			}
+		}
+		require.Greater(t, len(first), 1)
+		assert.False(t, first[0])
+		assert.True(t, first[1])
+	})
+}
+
+// TryAcquire does not queue. Right after its client has given a lock to another one, it would
+// come in between.
+func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		greedy := c.client(t, &redlock.Options{RetryMin: 100 * time.Millisecond})
+		lock, err := greedy.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		other := c.client(t, nil)
+		var all sync.WaitGroup
+		c.queue(t.Context(), t, &all, 1, other, time.Second)
+		require.NoError(t, lock.Release(t.Context()))
+		time.Sleep(2 * way) // the node that has given the lock to the other has said so
+		began := time.Now()
+		_, err = greedy.TryAcquire(t.Context(), caseKey, time.Minute)
+		requireClass(t, redlock.ErrHeld, err)
+		assert.GreaterOrEqual(t, time.Since(began), 90*time.Millisecond)
+		all.Wait()
+	})
+}
+
+// Those who do not queue get the lock again and again at the moment of a handover.
+func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		first := occupy("first", time.Hour, c.nodes...)
+		var all sync.WaitGroup
+		client := c.client(t, nil)
+		c.queue(t.Context(), t, &all, 1, client, 0)
+		lead := c.lead()
+		c.nodes[lead].Delete(caseKey)
+		others := slices.Delete(slices.Clone(c.nodes), lead, lead+1)
+		for i := range 300 {
+			for _, n := range others {
+				n.Set(caseKey, fmt.Sprint(first, i), time.Hour)
+			}
+			time.Sleep(3 * way)
+		}
+		tries := c.nodes[lead].Count(node.OpQueue)
+		for _, n := range others {
+			n.Delete(caseKey)
+		}
+		all.Wait()
+		assert.Greater(t, tries, 30, "in 900 ms, of which it waits 250 for its first turn")
+	})
+}
+
+// Callers of one client hand the lock on up to eight times in a row, but not for longer than a second.
+func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		client, other := c.client(t, nil), c.client(t, nil)
+		var all sync.WaitGroup
+		for i := range 8 {
+			c.queue(t.Context(), t, &all, i, client, 400*time.Millisecond)
+		}
+		c.queue(t.Context(), t, &all, 8, other, 0)
+		all.Wait()
+		assert.Equal(t, 3, slices.Index(c.order, 8), "%v: the third has it until 1.2 s are over", c.order)
+		c.nothingLeft(t)
 	})
 }

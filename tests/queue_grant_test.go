@@ -33,54 +33,6 @@ func (f freezable) Send(r *node.Request) {
 	}
 }
 
-// A renamed node is the same server under another host name.
-type renamed struct {
-	node.Node
-	name string
-}
-
-func (r renamed) String() string { return r.name }
-
-// A nonPassing node deletes keys without granting them to a waiter. Clients of release 2e577bd
-// do that on all nodes but the first two of their own ranking.
-type nonPassing struct{ node.Node }
-
-func (n nonPassing) Send(r *node.Request) {
-	if !r.Pass {
-		n.Node.Send(r)
-		return
-	}
-	command := *r.Command
-	command.Pass, command.TTL = false, 0
-	if r.Begin() {
-		n.Node.Send(node.NewRequest(&command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
-	}
-}
-
-// wrappedClient is like crowd.client, but passes the connection to each node through wrap.
-func (c *crowd) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
-	conns := make([]node.Node, len(c.nodes))
-	for i, n := range c.nodes {
-		conns[i] = far{wrap(i, n.Conn()), way}
-	}
-	client, err := redlock.NewFrom(conns, nil)
-	require.NoError(t, err)
-	t.Cleanup(func() { client.Close() })
-	return client
-}
-
-// queueNode returns the node on which clients with the nodes' own names wait.
-func (c *crowd) queueNode(t *testing.T) int {
-	holder := caseLock(t, c.client(t, nil), time.Minute)
-	var waiter sync.WaitGroup
-	c.queue(t.Context(), t, &waiter, 0, c.client(t, nil), 0)
-	i := c.lead()
-	require.NoError(t, holder.Release(t.Context()))
-	waiter.Wait()
-	c.order = nil
-	return i
-}
-
 func TestAFrozenWaiterBlocksAFreeLockOnlyBriefly(t *testing.T) {
 	inCrowd(t, 3, func(t *testing.T, c *crowd) {
 		c.nodes[(c.queueNode(t)+1)%3].Down()
@@ -167,6 +119,30 @@ func TestALateRefreshDoesNotShortenAnExtendedLock(t *testing.T) {
 		_, left, _ := c.nodes[queueNode].Get(caseKey)
 		assert.Greater(t, left, lock.Remaining())
 	})
+}
+
+// A renamed node is the same server under another host name.
+type renamed struct {
+	node.Node
+	name string
+}
+
+func (r renamed) String() string { return r.name }
+
+// A nonPassing node deletes keys without granting them to a waiter. Clients of release 2e577bd
+// do that on all nodes but the first two of their own ranking.
+type nonPassing struct{ node.Node }
+
+func (n nonPassing) Send(r *node.Request) {
+	if !r.Pass {
+		n.Node.Send(r)
+		return
+	}
+	command := *r.Command
+	command.Pass, command.TTL = false, 0
+	if r.Begin() {
+		n.Node.Send(node.NewRequest(&command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+	}
 }
 
 // The host names decide where a client queues. Each spelling is tried beside current clients,

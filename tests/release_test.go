@@ -4,7 +4,6 @@ package tests
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -88,71 +88,6 @@ func TestAReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
 	})
 }
 
-// The keys run out while their deletion is on its way: that is no loss. Before the end it is one.
-func TestAReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
-	for before, want := range map[time.Duration]error{time.Millisecond: nil, 100 * time.Millisecond: redlock.ErrLost} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-			lock := c.held(200 * time.Millisecond)
-			time.Sleep(lock.Remaining() - before)
-			if want != nil {
-				c.each((*redlocktest.Node).Forget)
-			}
-			c.each((*redlocktest.Node).Hang)
-			time.AfterFunc(20*time.Millisecond, func() { c.each((*redlocktest.Node).Up) })
-			require.ErrorIs(t, lock.Release(t.Context()), want)
-		})
-	}
-}
-
-// An extension is on its way before the deletion, and is the first to find that the key has run
-// out.
-func TestAReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		occupy("another", time.Hour, c.nodes[2])
-		lock := c.held(200 * time.Millisecond)
-		time.Sleep(lock.Remaining() - 25*time.Millisecond) // before StopMargin
-		c.nodes[0].Hang()
-		extended := make(chan error)
-		go func() { extended <- lock.Extend(t.Context(), 200*time.Millisecond) }()
-		time.Sleep(time.Millisecond)
-		time.AfterFunc(40*time.Millisecond, c.nodes[0].Up)
-		assert.NoError(t, lock.Release(t.Context()))
-		assert.Error(t, <-extended)
-	})
-}
-
-func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
-	for name, fault := range map[string]struct {
-		make func(n *redlocktest.Node)
-		took time.Duration
-	}{
-		"nodes are well":   {func(n *redlocktest.Node) {}, 0},
-		"nodes are slow":   {func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) }, 10 * time.Millisecond},
-		"nodes are down":   {(*redlocktest.Node).Down, 0},
-		"nodes hang":       {(*redlocktest.Node).Hang, caseTimeout},
-		"nodes forgot":     {(*redlocktest.Node).Forget, 0},
-		"nodes are broken": {func(n *redlocktest.Node) { n.Answer(errors.New("MISCONF no disk")) }, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				lock := c.held(100 * time.Millisecond)
-				time.Sleep(200 * time.Millisecond)
-				c.each(fault.make)
-				assert.Equal(t, fault.took, caseTakes(func() {
-					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
-				}))
-				synctest.Wait()
-				c.each(func(n *redlocktest.Node) {
-					assert.LessOrEqual(t, n.Count(node.OpRelease), 1, "nothing is retried")
-				})
-				assert.Zero(t, caseTakes(func() {
-					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
-				}), "the answer is final")
-			})
-		})
-	}
-}
-
 func TestReleaseIgnoresThatTheContextEnded(t *testing.T) {
 	for name, ended := range map[string]func(ctx context.Context) (context.Context, context.CancelFunc){
 		"cancelled": func(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -180,19 +115,6 @@ func TestReleaseIgnoresThatTheContextEnded(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestDoReleasesThoughItsContextEnded(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		ctx, cancel := context.WithCancel(t.Context())
-		err := c.client.Do(ctx, caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
-			cancel()
-			return ctx.Err()
-		})
-		requireClass(t, context.Canceled, err)
-		require.ErrorIs(t, err, context.Canceled)
-		c.clean(0)
-	})
 }
 
 func TestOnlyOneReleaseSucceeds(t *testing.T) {
@@ -243,41 +165,6 @@ func TestAReleaseThatWasNotConfirmedCanBeRepeated(t *testing.T) {
 	})
 }
 
-func TestALockBelongsToNoGoroutine(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		const ttl = time.Second
-		c.each(func(n *redlocktest.Node) { n.Slow(time.Millisecond) })
-		first, second := make(chan *redlock.Lock), make(chan *redlock.Lock)
-		go func() {
-			lock := c.held(ttl)
-			assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
-			first <- lock
-		}()
-		go func() {
-			lock := <-first
-			time.Sleep(5 * ttl)
-			assert.NoError(t, lock.Extend(t.Context(), 2*ttl))
-			second <- lock
-		}()
-		lock := <-second
-		time.Sleep(5 * ttl)
-		var all sync.WaitGroup
-		for range 20 {
-			all.Go(func() { assert.NoError(t, lock.Extend(t.Context(), ttl)) })
-			all.Go(func() { assert.Positive(t, lock.Remaining()) })
-			all.Go(func() { assert.Contains(t, lock.String(), caseKey) })
-			all.Go(func() { assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{})) })
-			all.Go(func() {
-				_, cancel := lock.Context(t.Context())
-				cancel()
-			})
-		}
-		all.Wait()
-		require.NoError(t, lock.Release(t.Context()))
-		c.clean(0)
-	})
-}
-
 func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 	for _, count := range []int{3, 5} {
 		for hung := range count + 1 {
@@ -309,45 +196,6 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 			})
 		}
 	}
-}
-
-// A node that never granted the lock does not know that others lost it, however
-// soon it answers.
-func TestReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(5)
-		client := redlocktest.NewClient(t, nodes, nil)
-		nodes[3].Down()
-		nodes[4].Down()
-		lock, err := client.TryAcquire(ctx, "job", time.Minute)
-		require.NoError(t, err)
-
-		nodes[3].Up()
-		nodes[4].Up()
-		nodes[2].Forget()
-		other, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)
-		require.NoError(t, err, "a quorum that overlaps in the node that forgot")
-		nodes[2].Slow(20 * ms)
-		require.ErrorIs(t, lock.Release(ctx), redlock.ErrLost)
-		require.NoError(t, other.Release(ctx))
-	})
-}
-
-// A node that was known to have lost the lock confirms nothing either.
-func TestReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(5)
-		lock, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)
-		require.NoError(t, err)
-		nodes[0].Forget()
-		nodes[0].Set("job", "another", 0)
-		require.NoError(t, lock.Extend(ctx, time.Minute))
-		for _, n := range nodes[1:3] {
-			n.Forget()
-			n.Slow(20 * ms)
-		}
-		require.ErrorIs(t, lock.Release(ctx), redlock.ErrLost)
-	})
 }
 
 // A parted node keeps extensions, unsent, until its connection is back.
@@ -406,14 +254,117 @@ func TestAnExtensionThatWaitsForItsConnectionIsWithdrawnByTheRelease(t *testing.
 	})
 }
 
-func TestCleanupLastsAsLongAsTheExtendedKey(t *testing.T) {
+// An extension that begins when the lock is released at the same moment must not take
+// the place of the release, which waits for an earlier command on a node.
+func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
+		moment := &momentClock{Clock: clock.System()}
+		c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{Clock: moment})
+		lock := c.held(time.Hour)
+		released := false
+		for reading := 1; !released; reading++ { // at each reading of the clock by Extend, until there is none
+			c.nodes[2].Slow(20 * time.Millisecond) // its answer to the SET is under way
+			lock := caseLockOf(t, c.client, fmt.Sprint("job ", reading))
+			done := false
+			moment.at(reading, func() {
+				done = true
+				assert.NoError(t, lock.Release(context.Background()))
+			})
+			_ = lock.Extend(t.Context(), time.Hour)
+			moment.at(0, nil)
+			released = !done
+			if released {
+				require.Greater(t, reading, 3)
+				require.NoError(t, lock.Release(t.Context()))
+			}
+			c.nodes[2].Slow(0)
+			time.Sleep(200 * time.Millisecond)
+			assert.Zero(t, c.holding(lock), "released at reading %d", reading)
+		}
+		require.NoError(t, lock.Release(t.Context()))
+	})
+}
+
+func caseLockOf(t *testing.T, client *redlock.Client, name string) *redlock.Lock {
+	t.Helper()
+	lock, err := client.TryAcquire(t.Context(), name, time.Hour)
+	require.NoError(t, err)
+	return lock
+}
+
+// A momentClock does something at one of its next readings.
+type momentClock struct {
+	clock.Clock
+	mu   sync.Mutex
+	left int
+	do   func()
+}
+
+func (c *momentClock) at(reading int, do func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left, c.do = reading, do
+}
+
+func (c *momentClock) Now() time.Duration {
+	c.mu.Lock()
+	c.left--
+	do := c.do
+	now := c.left == 0 && do != nil
+	c.mu.Unlock()
+	if now {
+		do()
+	}
+	return c.Clock.Now()
+}
+
+// Node 3 never got the lock, because it was a suspect: there is nothing on it to be confirmed.
+func TestReleaseNeedsNoWordOfANodeThatNeverGotTheLock(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		lock := c.held(time.Second)
-		require.NoError(t, lock.Extend(t.Context(), time.Hour))
-		c.each((*redlocktest.Node).Down)
-		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
-		time.Sleep(10 * time.Second)
-		c.each((*redlocktest.Node).Up)
-		c.clean(10 * time.Second)
+		mute(t, c)
+		asked := len(c.nodes[2].Commands())
+		lock := c.held(time.Hour)
+		require.Len(t, c.nodes[2].Commands(), asked, "it was to be left out")
+		c.nodes[0].Down()
+		c.nodes[1].Slow(2 * time.Millisecond)
+		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context())) })
+		assert.Equal(t, 2*time.Millisecond, took)
+	})
+}
+
+// Node 3 was down when the lock was acquired, and is the first to say that it has nothing.
+func TestReleaseWaitsForTheNodeThatHasTheLock(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[2].Down()
+		lock := c.held(time.Hour)
+		c.nodes[2].Up()
+		c.nodes[0].Down()
+		c.nodes[1].Slow(2 * time.Millisecond)
+		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context())) })
+		assert.Equal(t, 2*time.Millisecond, took)
+	})
+}
+
+// A process cannot take over a lock by its value. It waits for the name, and the one
+// before releases it when the other has said that it waits: in between nobody else may
+// come if both order themselves by the store, as they must anyway.
+func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		first := c.held(time.Minute)
+		next := c.contender("next")
+		got := make(chan *redlock.Lock)
+		go func() {
+			lock, err := next.Acquire(t.Context(), caseKey, time.Minute)
+			assert.NoError(t, err)
+			got <- lock
+		}()
+		time.Sleep(30 * time.Second) // the first one's work, while the other waits
+		require.NoError(t, first.Release(t.Context()))
+		second := <-got
+		require.NotNil(t, second)
+		require.NoError(t, second.Err())
+		requireClass(t, redlock.ErrReleased, first.Err())
+		require.NoError(t, second.Release(t.Context()))
 	})
 }

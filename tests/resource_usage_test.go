@@ -3,7 +3,6 @@
 package tests
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"testing"
@@ -13,33 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/node"
 )
-
-// yes is a node that agrees to everything and keeps nothing.
-type yes struct{ name string }
-
-func (n yes) String() string              { return n.name }
-func (yes) Connect(context.Context) error { return nil }
-func (yes) Ready() bool                   { return true }
-func (yes) Close() error                  { return nil }
-func (yes) Send(r *node.Request) {
-	if r.Begin() {
-		r.Answer(node.Answer{Vote: node.VoteYes})
-	}
-}
-
-func yesClient(tb testing.TB, n int, opts *redlock.Options) *redlock.Client {
-	var nodes []node.Node
-	for i := range n {
-		nodes = append(nodes, yes{fmt.Sprint("yes-", i)})
-	}
-	client, err := redlock.NewFrom(nodes, opts)
-	require.NoError(tb, err)
-	tb.Cleanup(func() { client.Close() })
-	require.NoError(tb, client.Connect(ctx))
-	return client
-}
 
 // The runtime never shrinks its list of timers, so each case runs in a bubble, which has its
 // own list. The owner is fixed because the default contains the host name.
@@ -69,23 +42,6 @@ func TestHeldLockCostsAtMostOneKiBAndNoGoroutine(t *testing.T) {
 			})
 		})
 	}
-}
-
-// heapGrowth returns how many bytes f adds to the live heap. Like [testing.AllocsPerRun], it uses
-// one processor, because the runtime allocates for each processor and thread that it starts to use.
-func heapGrowth(f func()) int64 {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	before := heapInUse()
-	f()
-	return heapInUse() - before
-}
-
-func heapInUse() int64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }
 
 // The library's own allocations; those of go-redis come on top.

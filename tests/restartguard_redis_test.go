@@ -17,24 +17,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// withOldServers runs test in fake time, with embedded servers that have outlived the guard.
-func withOldServers(t *testing.T, count int, test func(t *testing.T, servers []*embedded.Node)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		servers, stop := embedded.Start(count)
-		t.Cleanup(stop)
-		time.Sleep(2 * guard)
-		test(t, servers)
-	})
-}
-
-func guardedRedisClient(t *testing.T, nodes ...*redis.Options) *redlock.Client {
-	client, err := redlock.New(nodes, guarded())
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = client.Close() })
-	return client
-}
-
 // Redis counts its uptime in whole seconds, so the error depends on when within a second it
 // starts and is asked.
 func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {

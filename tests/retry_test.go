@@ -4,6 +4,7 @@ package tests
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
@@ -96,9 +98,89 @@ func TestEveryCallHasItsOwnAttempts(t *testing.T) {
 	}
 }
 
-func requireHeldBy(t *testing.T, owner string, err error) {
-	t.Helper()
-	assert.Equal(t, owner, requireQuorumError(t, redlock.ErrHeld, err).Holder())
+func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
+	const roundTrip = 7 * time.Millisecond
+	for _, attempts := range []int{1, 3} {
+		for _, free := range []bool{true, false} {
+			t.Run(fmt.Sprint(attempts, free), func(t *testing.T) {
+				var trace caseTrace
+				opts := &redlock.Options{Attempts: attempts, RetryMin: time.Second, Trace: trace.hooks()}
+				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+					c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
+					if free {
+						c.nodes[0].Down()
+						c.nodes[1].Down()
+					} else {
+						occupy("holder", time.Hour, c.nodes...)
+					}
+					took := caseTakes(func() {
+						_, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+						require.Error(t, err)
+					})
+					waits := trace.waits[nil]
+					require.Len(t, waits, attempts-1)
+					for _, d := range waits {
+						took -= d
+					}
+					assert.LessOrEqual(t, took, time.Duration(attempts)*2*roundTrip, "a SET and its undo")
+					synctest.Wait()
+				})
+			})
+		}
+	}
+}
+
+// Whatever keeps a waiter from the lock, it tries as often as its waits allow. What
+// that costs its process is measured in tests/integration/redis.
+func TestAWaiterIsNoBusyLoop(t *testing.T) {
+	const wait = 10 * time.Second
+	readOnly := errors.New("READONLY You can't write against a read only replica")
+	for name, c := range map[string]struct {
+		block func(c *fieldCase)
+		tries int // of one turn of Acquire, at most
+	}{
+		"held":      {func(c *fieldCase) { occupy("holder", time.Hour, c.nodes...) }, 1},
+		"read only": {func(c *fieldCase) { c.each(func(n *redlocktest.Node) { n.Answer(readOnly) }) }, 1},
+		"down":      {func(c *fieldCase) { c.each((*redlocktest.Node).Down) }, 1},
+		"hung":      {func(c *fieldCase) { c.each((*redlocktest.Node).Hang) }, 1},
+		"split": {func(c *fieldCase) {
+			for i, n := range c.nodes {
+				occupy(fmt.Sprint("contender-", i), time.Hour, n)
+			}
+		}, 8},
+	} {
+		for _, opts := range []struct {
+			redlock.Options
+			turns int // at most
+		}{
+			// A wait is 505 ms in the mean, once the window is open.
+			{redlock.Options{}, 60},
+			{redlock.Options{RetryMin: 100 * time.Millisecond, RetryMax: 100 * time.Millisecond}, 101},
+		} {
+			t.Run(fmt.Sprint(name, opts.RetryMax), func(t *testing.T) {
+				var trace caseTrace
+				opts.Trace, opts.Polling = trace.hooks(), true
+				inFieldCase(t, 3, &opts.Options, func(t *testing.T, f *fieldCase) {
+					require.NoError(t, f.held(time.Minute).Release(t.Context())) // it has connected
+					trace.attempts = nil
+					c.block(f)
+					before := f.nodes[0].Count(node.OpAcquire)
+					ctx, cancel := context.WithTimeout(t.Context(), wait)
+					defer cancel()
+					_, err := f.client.Acquire(ctx, caseKey, time.Minute)
+					require.ErrorIs(t, err, context.DeadlineExceeded)
+
+					most := opts.turns * c.tries
+					assert.LessOrEqual(t, len(trace.attempts), most)
+					assert.Greater(t, len(trace.attempts), 10, "it does try")
+					for _, n := range f.nodes {
+						assert.LessOrEqual(t, n.Count(node.OpAcquire)-before, most, "one a try")
+						assert.LessOrEqual(t, n.Count(node.OpRelease), most+1, "and its undo")
+					}
+				})
+			})
+		}
+	}
 }
 
 func TestTheWaitEndsWithItsContext(t *testing.T) {
@@ -140,70 +222,146 @@ func TestTheWaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// The first acquisition of a client may have to wait for connections, too.
-func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
+func TestNoWaitIsBoundedByTheTTL(t *testing.T) {
+	for _, ttl := range []time.Duration{20 * time.Millisecond, 500 * time.Millisecond} {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			occupy("holder", time.Minute, c.nodes...)
+			var lock *redlock.Lock
+			took := caseTakes(func() {
+				var err error
+				lock, err = c.client.Acquire(context.Background(), caseKey, ttl)
+				require.NoError(t, err)
+			})
+			assert.GreaterOrEqual(t, took, time.Minute)
+			assert.LessOrEqual(t, took, time.Minute+time.Second, "RetryMax")
+			assert.LessOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl))
+			assert.GreaterOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl)-ttl/8)
+		})
+	}
+}
+
+func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each((*redlocktest.Node).Hang)
+		require.NoError(t, c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
+			time.Sleep(time.Hour)
+			return ctx.Err()
+		}, redlock.WaitAtMost(5*time.Second)), "the job lives on")
+
+		occupy("holder", time.Hour, c.nodes...)
+		for name, acquire := range map[string]func(limit redlock.CallOption) error{
+			"Acquire": func(limit redlock.CallOption) error {
+				_, err := c.client.Acquire(t.Context(), caseKey, time.Minute, limit)
+				return err
+			},
+			"Do": func(limit redlock.CallOption) error {
+				return c.client.Do(t.Context(), caseKey, time.Minute, nothing, limit)
+			},
+		} {
+			var err error
+			took := caseTakes(func() { err = acquire(redlock.WaitAtMost(5 * time.Second)) })
+			assert.Equal(t, 5*time.Second, took, name)
+			assert.Equal(t, 5*time.Second, requireQuorumError(t, redlock.ErrHeld, err).WaitLimit, name)
+			assert.NotErrorIs(t, err, context.DeadlineExceeded, "%s: the caller has no deadline", name)
+			assert.Contains(t, err.Error(), "wait limit of 5s")
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		assert.Equal(t, time.Second, caseTakes(func() {
-			_, err := c.client.Acquire(ctx, caseKey, time.Minute)
-			assert.ErrorIs(t, err, context.DeadlineExceeded)
-		}))
-		assert.Zero(t, c.commands())
+		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.WaitAtMost(5*time.Second))
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.ErrorIs(t, err, redlock.ErrHeld)
+		c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
+
+		c.each((*redlocktest.Node).Hang)
+		took := caseTakes(func() {
+			_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(20*time.Millisecond))
+		})
+		assert.Equal(t, 20*time.Millisecond, took)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		c.each((*redlocktest.Node).Resume)
+		c.clean(time.Second)
+
+		_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(-1))
+		requireClass(t, redlock.ErrInvalid, err)
 	})
 }
 
-func TestAFreeLockTakesOneRoundTrip(t *testing.T) {
-	const roundTrip = 7 * time.Millisecond
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
-		for _, acquire := range []func(context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error){
-			c.client.TryAcquire, c.client.Acquire,
-		} {
-			before := c.commands()
-			var lock *redlock.Lock
-			var err error
-			assert.Equal(t, roundTrip, caseTakes(func() { lock, err = acquire(t.Context(), caseKey, time.Minute) }))
-			require.NoError(t, err)
-			assert.Equal(t, before+3, c.commands())
-			assert.Equal(t, roundTrip, caseTakes(func() { require.NoError(t, lock.Extend(t.Context(), time.Minute)) }))
-			assert.Equal(t, before+6, c.commands())
-			assert.Equal(t, roundTrip, caseTakes(func() { require.NoError(t, lock.Release(t.Context())) }))
-			time.Sleep(time.Second)
-			assert.Equal(t, before+9, c.commands(), "one for each node and step")
-		}
-	})
-}
-
-func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
-	const roundTrip = 7 * time.Millisecond
-	for _, attempts := range []int{1, 3} {
-		for _, free := range []bool{true, false} {
-			t.Run(fmt.Sprint(attempts, free), func(t *testing.T) {
+func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+	noperm := "NOPERM this user has no permissions to run the 'set' command"
+	for name, c := range map[string]struct {
+		err   error
+		cures bool
+	}{
+		"of the configuration": {err: fmt.Errorf("dial: %w", node.ConfigError(errors.New(noperm)))},
+		"that may pass":        {err: errors.New("LOADING Redis is loading the dataset in memory"), cures: true},
+	} {
+		for failed := range 4 {
+			t.Run(fmt.Sprint(failed, " of 3 ", name), func(t *testing.T) {
 				var trace caseTrace
-				opts := &redlock.Options{Attempts: attempts, RetryMin: time.Second, Trace: trace.hooks()}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
-					c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
-					if free {
-						c.nodes[0].Down()
-						c.nodes[1].Down()
+				inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, fc *fieldCase) {
+					for _, n := range fc.nodes[:failed] {
+						n.Answer(c.err)
+					}
+					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+					defer cancel()
+					start := time.Now()
+					_, err := fc.client.Acquire(ctx, caseKey, time.Minute)
+					if failed < 2 {
+						require.NoError(t, err)
+						return
+					}
+					requireClass(t, redlock.ErrNoQuorum, err)
+					assert.ErrorContains(t, err, c.err.Error())
+					assert.Equal(t, c.cures, errors.Is(err, context.DeadlineExceeded))
+					if c.cures {
+						assert.Equal(t, 2*time.Second, time.Since(start))
+						assert.Greater(t, len(trace.attempts), 2)
 					} else {
-						occupy("holder", time.Hour, c.nodes...)
+						assert.Zero(t, time.Since(start))
+						assert.Len(t, trace.attempts, 1)
 					}
-					took := caseTakes(func() {
-						_, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
-						require.Error(t, err)
-					})
-					waits := trace.waits[nil]
-					require.Len(t, waits, attempts-1)
-					for _, d := range waits {
-						took -= d
-					}
-					assert.LessOrEqual(t, took, time.Duration(attempts)*2*roundTrip, "a SET and its undo")
-					synctest.Wait()
 				})
 			})
 		}
 	}
+}
+
+// One node that is set up wrongly does not keep anybody from waiting.
+func TestOneWrongNodeDoesNotEndTheWait(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[0].Answer(errors.New("NOPERM"))
+		occupy("holder", 5*time.Second, c.nodes[1:]...)
+		lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		assert.Equal(t, 2, c.holding(lock))
+	})
+}
+
+func TestSetThatIsNotPermittedOutranksTheHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		conns := make([]node.Node, len(nodes))
+		for i, n := range nodes {
+			conns[i] = &refusing{Node: n.Conn(), op: node.OpAcquire, err: errNoPerm}
+		}
+		occupy("holder", time.Hour, nodes...)
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		assert.Less(t, caseTakes(func() {
+			_, err := client.Acquire(context.Background(), caseKey, time.Minute)
+			requireClass(t, redlock.ErrNoQuorum, err)
+			assert.ErrorContains(t, err, "NOPERM")
+		}), time.Second, "it would wait for a lock that it may not have")
+	})
+}
+
+// Without SkipHeld the servers that were not first take over from one that crashed.
+func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("crashed", 10*time.Second, c.nodes...)
+		start := time.Now()
+		err := c.client.Do(t.Context(), caseKey, time.Minute, nothing, redlock.WaitAtMost(time.Minute))
+		require.NoError(t, err)
+		assert.Less(t, time.Since(start), 12*time.Second)
+	})
 }

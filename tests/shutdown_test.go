@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -163,54 +165,6 @@ func TestShutdownThatRunsOutOfTimeSaysWhatIsLeft(t *testing.T) {
 	})
 }
 
-// A caller may change what it has passed.
-func TestTheTraceOfTheOptionsIsCopied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		told := 0
-		trace := &redlock.Trace{Attempt: func(context.Context, redlock.AttemptInfo) { told++ }}
-		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: trace})
-		trace.Attempt = func(context.Context, redlock.AttemptInfo) { assert.Fail(t, "changed afterwards") }
-		lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
-		require.NoError(t, err)
-		require.NoError(t, lock.Release(t.Context()))
-		assert.Equal(t, 1, told)
-	})
-}
-
-// The function does not begin with a lock that has ended before.
-func TestDoDoesNotCallTheFunctionWithAnEndedLock(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		// A context whose values are asked for after keep-alive has begun stops the
-		// caller there for longer than the lock lives.
-		ctx := &stoppingContext{Context: context.Background(), stop: func() { time.Sleep(time.Hour) }}
-		c.each((*redlocktest.Node).Hang)
-		c.each((*redlocktest.Node).Resume)
-		ctx.after = func() bool { return c.sent(node.OpAcquire) == 3 }
-		err := c.client.Do(ctx, caseKey, 300*time.Millisecond, func(context.Context, *redlock.Lock) error {
-			assert.Fail(t, "it has no lock")
-			return nil
-		}, func(o *redlock.Options) { o.KeepAlive.MaxCount = 1 })
-		require.Error(t, err)
-		assert.False(t, redlock.Ran(err))
-		assert.ErrorIs(t, err, redlock.ErrLost)
-	})
-}
-
-type stoppingContext struct {
-	context.Context
-	after func() bool
-	stop  func()
-	once  bool
-}
-
-func (c *stoppingContext) Value(key any) any {
-	if c.after() && !c.once {
-		c.once = true
-		c.stop()
-	}
-	return c.Context.Value(key)
-}
-
 // Shutdown comes when Do has just got its lock.
 func TestDoThatShutdownBreaksOffIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -231,4 +185,44 @@ func TestDoThatShutdownBreaksOffIsClosed(t *testing.T) {
 		assert.False(t, redlock.Ran(err))
 		assert.ErrorIs(t, err, redlock.ErrClosed)
 	})
+}
+
+// A closing clock closes the client when it is read for the n-th time.
+type closingClock struct {
+	clock.Clock
+	client *redlock.Client
+	n      atomic.Int32
+}
+
+func (c *closingClock) Now() time.Duration {
+	if c.n.Add(-1) == 0 {
+		c.client.Close()
+	}
+	return c.Clock.Now()
+}
+
+// Close may come at any moment of an acquisition, also when a quorum has just agreed.
+func TestNoLockOutlivesAClientThatIsClosedMeanwhile(t *testing.T) {
+	acquired := 0
+	for n := int32(1); acquired == 0; n++ {
+		synctest.Test(t, func(t *testing.T) {
+			c := &closingClock{Clock: clock.System()}
+			var err error
+			c.client, err = redlock.NewFrom([]node.Node{redlocktest.NewNode("node", nil)}, &redlock.Options{Clock: c})
+			require.NoError(t, err)
+			require.NoError(t, c.client.Connect(ctx))
+			c.n.Store(n)
+			lock, err := c.client.TryAcquire(ctx, "job", time.Second)
+			switch {
+			case c.n.Load() > 0: // it was not read so often
+				acquired++
+				require.NoError(t, err)
+				require.NoError(t, c.client.Close())
+			case err != nil:
+				require.ErrorIs(t, err, redlock.ErrClosed)
+				return
+			}
+			require.ErrorIs(t, lock.Err(), redlock.ErrLost)
+		})
+	}
 }

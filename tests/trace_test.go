@@ -155,23 +155,6 @@ func TestTraceIsToldOfNoEndBeforeTheBeginning(t *testing.T) {
 	})
 }
 
-// A test of code that handles an error can make one.
-func TestAQuorumErrorCanBeMade(t *testing.T) {
-	err := error(&redlock.QuorumError{
-		Op: "acquire", Name: "report", Need: 2, Class: redlock.ErrHeld,
-		Nodes: []redlock.NodeResult{
-			{Node: "a:6379", Vote: node.VoteForeign, Holder: "worker-1:4711"},
-			{Node: "b:6379", Vote: node.VoteForeign, Holder: "worker-1:4711"},
-			{Node: "c:6379", Vote: node.VoteUnknown, Err: node.ErrTimeout},
-		},
-	})
-	require.ErrorIs(t, err, redlock.ErrHeld)
-	var q *redlock.QuorumError
-	require.ErrorAs(t, err, &q)
-	assert.Equal(t, "worker-1:4711", q.Holder())
-	assert.EqualError(t, err, `redlock: acquire "report": held by worker-1:4711`)
-}
-
 func TestTraceCostsNothingWhereNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := func(client *redlock.Client) float64 {

@@ -3,20 +3,22 @@
 package tests
 
 import (
+	"context"
 	"fmt"
 	"math"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
-
-const ms = time.Millisecond
 
 func TestValidityIsTTLLessElapsedLessDrift(t *testing.T) {
 	fixed := redlock.Drift{Fixed: 2 * ms}
@@ -135,4 +137,220 @@ func requireUndone(t *testing.T, nodes []*redlocktest.Node) {
 		require.GreaterOrEqual(t, n.Count(node.OpRelease), 1, "%v", n)
 	}
 	require.Zero(t, keys(nodes))
+}
+
+func TestDriftAndElapsedTimeAreSubtracted(t *testing.T) {
+	for _, count := range []int{1, 3, 5} {
+		for _, slow := range []time.Duration{0, time.Nanosecond, time.Millisecond, 200 * time.Millisecond} {
+			for _, ttl := range []time.Duration{time.Second, 30 * time.Second} {
+				t.Run(fmt.Sprint(count, slow, ttl), func(t *testing.T) {
+					opts := &redlock.Options{NodeTimeout: 300 * time.Millisecond}
+					inFieldCase(t, count, opts, func(t *testing.T, c *fieldCase) {
+						c.each(func(n *redlocktest.Node) { n.Slow(slow) })
+						lock := c.held(ttl)
+						assert.Equal(t, ttl-slow-caseDrift(ttl), lock.Remaining())
+						c.coversValidity(lock)
+
+						time.Sleep(ttl / 4)
+						require.NoError(t, lock.Extend(t.Context(), ttl))
+						assert.Equal(t, ttl-slow-caseDrift(ttl), lock.Remaining())
+						c.coversValidity(lock)
+					})
+				})
+			}
+		}
+	}
+}
+
+// The answer that makes the quorum is the one whose time counts.
+func TestValidityCountsToTheDecidingAnswer(t *testing.T) {
+	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+		for i, n := range c.nodes {
+			n.Slow(time.Duration(10*i+7) * time.Millisecond)
+		}
+		var lock *redlock.Lock
+		assert.Equal(t, 27*time.Millisecond, caseTakes(func() { lock = c.held(time.Second) }))
+		assert.Equal(t, 961*time.Millisecond, lock.Remaining())
+		require.NoError(t, lock.Release(t.Context()))
+		c.clean(caseTimeout)
+	})
+}
+
+func TestAWaiterGetsItsWholeValidity(t *testing.T) {
+	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 45 * time.Millisecond} {
+		t.Run(slow.String(), func(t *testing.T) {
+			var trace caseTrace
+			inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+				c.each(func(n *redlocktest.Node) { n.Slow(slow) })
+				const ttl = time.Second
+				caseLock(t, c.contender("holder"), 1500*time.Millisecond) // and lets it run out
+
+				var lock *redlock.Lock
+				waited := caseTakes(func() {
+					limited, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					var err error
+					lock, err = c.client.Acquire(limited, caseKey, ttl)
+					require.NoError(t, err)
+				})
+				require.Greater(t, waited, ttl, "longer than the lock's own life")
+				whole := ttl - slow - caseDrift(ttl)
+				assert.LessOrEqual(t, lock.Remaining(), whole)
+				assert.GreaterOrEqual(t, lock.Remaining(), whole-ttl/8, "a node may have set its key before the others")
+
+				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+				time.Sleep(5 * ttl)
+				assert.NoError(t, lock.Err())
+				assert.Zero(t, trace.failedExtensions())
+				assert.Empty(t, trace.lost)
+			})
+		})
+	}
+}
+
+func TestAQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
+	const ttl = 200 * time.Millisecond
+	const limit = ttl - 4*time.Millisecond - ttl/10 // elapsed, with nothing left but StopMargin
+	opts := &redlock.Options{NodeTimeout: 400 * time.Millisecond}
+	for _, count := range []int{1, 3, 5} {
+		for _, slow := range []time.Duration{limit - 1, limit, ttl, 300 * time.Millisecond} {
+			t.Run(fmt.Sprint(count, slow), func(t *testing.T) {
+				inFieldCase(t, count, opts, func(t *testing.T, c *fieldCase) {
+					c.each(func(n *redlocktest.Node) { n.Slow(slow) })
+					start := time.Now()
+					lock, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+					assert.LessOrEqual(t, time.Since(start), opts.NodeTimeout)
+					if slow < limit {
+						require.NoError(t, err)
+						assert.Equal(t, ttl/10+1, lock.Remaining())
+						return
+					}
+					assert.Nil(t, lock)
+					q := requireQuorumError(t, redlock.ErrNoQuorum, err)
+					assert.True(t, q.Late)
+					assert.Contains(t, err.Error(), "used up the validity")
+					assert.LessOrEqual(t, c.sent(node.OpAcquire), count, "it is not tried again")
+					c.clean(0)
+				})
+			})
+		}
+	}
+}
+
+func TestAnExtensionThatAgreesTooLateIsALoss(t *testing.T) {
+	const ttl = 200 * time.Millisecond
+	inFieldCase(t, 3, &redlock.Options{NodeTimeout: 400 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
+		lock := c.held(ttl)
+		c.each(func(n *redlocktest.Node) { n.Slow(300 * time.Millisecond) })
+		var all sync.WaitGroup
+		for range 3 { // one after another
+			all.Go(func() { requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute)) })
+		}
+		all.Wait()
+		assert.Equal(t, 3, c.sent(node.OpExtend), "nothing is sent for a lost lock")
+		requireClass(t, redlock.ErrLost, lock.Err())
+		assert.Zero(t, lock.Remaining(), "a late yes counts for nothing")
+		assertDone(t, true, lock.Done())
+
+		time.Sleep(time.Second)
+		assert.Zero(t, c.holding(lock), "the nodes did it, for a minute that nobody uses")
+		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+		c.clean(0)
+	})
+}
+
+// slowToSend is a node that takes a while to be sent a request, after it has got it.
+type slowToSend struct{ node.Node }
+
+func (n slowToSend) Send(r *node.Request) {
+	n.Node.Send(r)
+	time.Sleep(10 * ms)
+}
+
+// The first key may run out a TTL after the first request was sent.
+func TestALockCountsFromBeforeItsFirstRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		client, err := redlock.NewFrom([]node.Node{slowToSend{nodes[0]}, slowToSend{nodes[1]}, slowToSend{nodes[2]}}, nil)
+		require.NoError(t, err)
+		t.Cleanup(func() { client.Close() })
+		lock, err := client.TryAcquire(ctx, "slow", time.Second)
+		require.NoError(t, err)
+		_, left, ok := nodes[0].Get("slow")
+		require.True(t, ok)
+		require.Less(t, lock.Remaining(), left)
+		require.NoError(t, lock.Extend(ctx, time.Second))
+		_, left, _ = nodes[0].Get("slow")
+		require.Less(t, lock.Remaining(), left)
+	})
+}
+
+// A clockOfLateTimers is one of a busy process: its timers are late.
+type clockOfLateTimers struct {
+	clock.Clock
+	late time.Duration
+}
+
+func (c clockOfLateTimers) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return c.Clock.AfterFunc(d+c.late, f)
+}
+
+func TestLateTimersProlongNothing(t *testing.T) {
+	const ttl = time.Second
+	const lost = ttl - ttl/100 - 2*time.Millisecond - ttl/10
+	type question struct {
+		early time.Duration
+		ask   func(c *fieldCase, lock *redlock.Lock) error
+	}
+	for name, q := range map[string]question{
+		"err":        {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.Err() }},
+		"extend":     {0, func(c *fieldCase, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), ttl) }},
+		"keep alive": {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.KeepAlive(redlock.KeepAliveOptions{}) }},
+		"context": {0, func(c *fieldCase, lock *redlock.Lock) error {
+			ctx, cancel := lock.Context(c.t.Context())
+			defer cancel()
+			return context.Cause(ctx)
+		}},
+		"an extension under way": {1, func(c *fieldCase, lock *redlock.Lock) error {
+			c.each(func(n *redlocktest.Node) { n.Slow(1) })
+			return lock.Extend(c.t.Context(), ttl)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				late := &redlock.Options{Clock: clockOfLateTimers{clock.System(), time.Hour}}
+				c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
+				c.client = redlocktest.NewClient(t, c.nodes, late)
+				lock := c.held(ttl)
+				done := lock.Done()
+				time.Sleep(lost - q.early)
+				requireClass(t, redlock.ErrLost, q.ask(c, lock))
+				assertDone(t, true, done) // a caller that asks finds out
+				time.Sleep(ttl - lost)
+				assert.Zero(t, lock.Remaining())
+			})
+		})
+	}
+}
+
+// A shiftedClock has an arbitrary origin.
+type shiftedClock struct {
+	clock.Clock
+	shift time.Duration
+}
+
+func (c shiftedClock) Now() time.Duration { return c.Clock.Now() + c.shift }
+
+func TestTheOriginOfTheClockDoesNotMatter(t *testing.T) {
+	const century = 100 * 365 * 24 * time.Hour
+	for _, reading := range []time.Duration{-century, -3 * time.Hour, -time.Second, 0, century} {
+		synctest.Test(t, func(t *testing.T) {
+			system := clock.System()
+			client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Clock: shiftedClock{system, reading - system.Now()}})
+			var lock *redlock.Lock
+			assert.Zero(t, caseTakes(func() { lock = caseLock(t, client, time.Second) }), "from %v", reading)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: 5 * time.Second}))
+			assert.InDelta(t, 5*time.Second, caseTakes(func() { <-lock.Done() }), float64(200*time.Millisecond), "from %v", reading)
+		})
+	}
 }

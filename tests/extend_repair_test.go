@@ -3,7 +3,6 @@
 package tests
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,10 +10,38 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
+
+func TestOnlyAQuorumHealsANodeThatForgot(t *testing.T) {
+	for _, forgetful := range []int{1, 2} {
+		inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+			lock := c.held(time.Second)
+			for _, n := range c.nodes[:forgetful] {
+				n.Forget()
+			}
+			time.Sleep(500 * time.Millisecond)
+			require.NoError(t, lock.Extend(t.Context(), time.Second))
+			synctest.Wait()
+			assert.Equal(t, 5, c.holding(lock))
+			c.coversValidity(lock)
+			require.NoError(t, lock.Release(t.Context()))
+			c.clean(0)
+		})
+	}
+}
+
+func TestOnlyNodesThatHadLostTheKeyAreGivenItAgain(t *testing.T) {
+	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Second)
+		c.nodes[1].Forget()
+		require.NoError(t, lock.Extend(t.Context(), time.Second))
+		synctest.Wait()
+		require.Equal(t, 1, c.sent(node.OpHeal))
+		require.Equal(t, 5, c.holding(lock))
+	})
+}
 
 // The quorum confirms each extension long before the lagging node answers, so another
 // extension always arrives while that node's repair is waiting to be sent.
@@ -30,22 +57,5 @@ func TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode(t *testing.T) {
 		}
 		assert.Equal(t, 3, keys(c.nodes))
 		assert.LessOrEqual(t, lagging.Count(node.OpHeal), 2, "at most two extensions precede the first repair")
-	})
-}
-
-func TestALaggingNodeIsSparedTheDeleteOfAKeyThatItNeverGot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := redlocktest.Nodes(3)
-		var backlog atomic.Pointer[localDelay]
-		backlog.Store(&localDelay{write: 100 * time.Millisecond})
-		opts := &redlock.Options{NodeTimeout: 50 * time.Millisecond}
-		client, err := redlock.NewFrom([]node.Node{nodes[0], nodes[1], selfTimedNode{nodes[2], &backlog}}, opts)
-		require.NoError(t, err)
-		defer client.Close()
-
-		require.NoError(t, caseLock(t, client, time.Minute).Release(t.Context()))
-		time.Sleep(time.Second)
-		assert.Zero(t, keys(nodes))
-		assert.Empty(t, nodes[2].Commands())
 	})
 }

@@ -1,0 +1,299 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
+	const ttl = 10 * time.Second
+	for _, delay := range []time.Duration{500 * time.Millisecond, 5 * time.Second} {
+		t.Run(delay.String(), func(t *testing.T) {
+			var found []redlock.OrphanState
+			opts := &redlock.Options{Trace: &redlock.Trace{
+				Orphan: func(i redlock.OrphanInfo) { found = append(found, i.State) },
+			}}
+			inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+				occupy("other", time.Minute, c.nodes[0])
+				c.nodes[1].Down()
+				c.nodes[2].DeliverLate(1, delay)
+				start := time.Now()
+				_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+				// By design: with the silent nodes, the other could have a quorum.
+				requireClass(t, redlock.ErrHeld, err)
+
+				c.nodes[0].Delete(caseKey)
+				c.nodes[1].Up()
+				next := caseLock(t, c.contender("next"), time.Minute)
+				require.NoError(t, next.Release(t.Context()))
+
+				time.Sleep(delay - time.Since(start) + time.Nanosecond)
+				synctest.Wait()
+				_, left, ok := c.nodes[2].Get(caseKey)
+				require.True(t, ok, "the orphan")
+				assert.LessOrEqual(t, left, ttl)
+				next = caseLock(t, c.contender("another"), time.Minute)
+				time.Sleep(1001 * time.Millisecond) // a hunt's longest pause
+				synctest.Wait()
+				_, _, ok = c.nodes[2].Get(caseKey)
+				assert.False(t, ok, "the orphan, or the next holder's heal")
+				assert.Contains(t, found, redlock.OrphanDeleted)
+				assert.NoError(t, next.Err())
+				require.NoError(t, next.Release(t.Context()))
+				c.clean(0)
+			})
+		})
+	}
+}
+
+// What the network delivers after everything else lives for its TTL.
+func TestASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
+	const ttl = 10 * time.Second
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[0].Down()
+		c.nodes[1].Down()
+		c.nodes[2].Hang()
+		_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		require.NoError(t, c.client.Close())
+		time.Sleep(time.Hour)
+		c.nodes[2].Resume()
+		time.Sleep(ttl)
+		c.clean(0)
+	})
+}
+
+// "Absent" from a node that has not answered the SET proves nothing: the SET may
+// come later.
+func TestSetThatIsDeliveredAfterItsUndoIsFoundAndDeleted(t *testing.T) {
+	for _, late := range []time.Duration{60 * ms, 500 * ms, 3 * time.Second, 9 * time.Second} {
+		t.Run(late.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var log orphanLog
+				client, nodes := log.withOneNodeLeft(t)
+				nodes[2].DeliverLate(1, late)
+				_, err := client.TryAcquire(ctx, "late", 10*time.Second)
+				require.ErrorIs(t, err, redlock.ErrNoQuorum)
+				time.Sleep(late + time.Second)
+				require.Zero(t, keys(nodes))
+				require.Equal(t, 1, log.count(redlock.OrphanDeleted))
+				require.Less(t, nodes[2].Count(node.OpRelease), 25, "an undo a second, and some to begin with")
+			})
+		})
+	}
+}
+
+// onHeal has something done to a node just before it is healed.
+type onHeal struct {
+	*redlocktest.Node
+	do func(n *redlocktest.Node)
+}
+
+func (o onHeal) Send(r *node.Request) {
+	if r.Op == node.OpHeal {
+		o.do(o.Node)
+	}
+	o.Node.Send(r)
+}
+
+// A node that is healed has two SETs of one lock, and the first may arrive last:
+// that the release has deleted one key does not mean that none will follow.
+func TestSetThatIsDeliveredAfterTheReleaseOfAHealedLockIsHunted(t *testing.T) {
+	const late = 500 * ms
+	for what, c := range map[string]struct {
+		heal, release func(n *redlocktest.Node) // what happens to each
+	}{
+		"the SET is late":             {},
+		"the heal is late, too":       {heal: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
+		"the release is lost":         {release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
+		"its answer is lost":          {release: func(n *redlocktest.Node) { n.DropReplies(1) }},
+		"both SETs, and it, are late": {heal: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }, release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
+		"the heal's answer is lost":   {heal: func(n *redlocktest.Node) { n.DropReplies(1) }},
+	} {
+		t.Run(what, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes := redlocktest.Nodes(3)
+				voters := []node.Node{nodes[0], nodes[1], nodes[2]}
+				if c.heal != nil {
+					voters[2] = onHeal{nodes[2], c.heal}
+				}
+				var log orphanLog
+				client, err := redlock.NewFrom(voters, &redlock.Options{Trace: log.trace()})
+				require.NoError(t, err)
+				t.Cleanup(func() { client.Close() })
+				require.NoError(t, client.Connect(ctx))
+				nodes[2].DeliverLate(1, late)
+				lock, err := client.TryAcquire(ctx, "late", 10*time.Second)
+				require.NoError(t, err)
+				time.Sleep(60 * ms)
+				require.NoError(t, lock.Extend(ctx, 10*time.Second))
+				time.Sleep(60 * ms)
+				if c.release != nil {
+					c.release(nodes[2])
+				}
+				require.NoError(t, lock.Release(ctx))
+				time.Sleep(4*late + time.Second)
+				require.Zero(t, keys(nodes), "after the last of them has arrived")
+				time.Sleep(10 * time.Second)
+				require.Equal(t, 1, log.count(redlock.OrphanPending))
+				require.Equal(t, 1, log.count(redlock.OrphanDeleted)+log.count(redlock.OrphanGone))
+			})
+		})
+	}
+}
+
+// A detour delivers requests of one kind late, and their answers, although their client has given them up.
+type detour struct {
+	node.Node
+	op    node.Op
+	takes time.Duration
+}
+
+func (n detour) Send(r *node.Request) {
+	if r.Op != n.op {
+		n.Node.Send(r)
+		return
+	}
+	if r.Begin() {
+		time.AfterFunc(n.takes, func() {
+			n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+		})
+	}
+}
+
+// Searches for keys that live for long have long pauses. The late answer to a SET ends the pause.
+func TestAKeyIsDeletedAsSoonAsItsLateSetIsAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const late = 10 * time.Minute
+		nodes := redlocktest.Nodes(3)
+		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), detour{nodes[2].Conn(), node.OpAcquire, late}}, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		require.NoError(t, client.Connect(t.Context()))
+		nodes[0].Down()
+		nodes[1].Down()
+		_, err = client.TryAcquire(t.Context(), "job", 2*time.Hour, redlock.WaitAtMost(10*time.Millisecond))
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		time.Sleep(late - time.Second)
+		require.Zero(t, keys(nodes), "it has not arrived")
+		time.Sleep(2 * time.Second)
+		require.Equal(t, 1, nodes[2].Count(node.OpAcquire))
+		require.Zero(t, keys(nodes))
+	})
+}
+
+// While a node is silent the search for a key learns nothing: the SET may arrive, and begin
+// its TTL, after the node has answered again.
+func TestASetThatArrivesAfterALongSilenceIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log orphanLog
+		client, nodes := log.withOneNodeLeft(t)
+		nodes[2].DeliverLate(1, 14*time.Second)
+		_, err := client.TryAcquire(ctx, "late", 10*time.Second)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		nodes[2].Hang()
+		time.Sleep(11 * time.Second)
+		nodes[2].Resume()
+		time.Sleep(5 * time.Second)
+		require.Equal(t, 1, log.count(redlock.OrphanDeleted))
+		require.Zero(t, keys(nodes))
+	})
+}
+
+// More than 127 heals whose answers got lost: what one of them sets in the end is found.
+func TestHundredsOfLostHealsAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		third := &lostHeals{Node: nodes[2].Conn()}
+		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), third}, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		const heals = 200 // as an int8: -56
+		lock := caseLock(t, client, 24*time.Hour)
+		time.Sleep(time.Second)
+		value, _, _ := nodes[2].Get(caseKey)
+		nodes[2].Forget()
+		for third.lost < heals {
+			require.NoError(t, lock.Extend(t.Context(), 24*time.Hour))
+			time.Sleep(2 * time.Second) // the probe is due again
+		}
+		require.NoError(t, lock.Release(t.Context()))
+		time.Sleep(time.Minute)
+		nodes[2].Set(caseKey, value, time.Hour) // what a lost heal does
+		time.Sleep(20 * time.Minute)
+		require.Zero(t, nodes[2].Len())
+	})
+}
+
+// A node of lostHeals never answers a heal.
+type lostHeals struct {
+	node.Node
+	lost int
+}
+
+func (n *lostHeals) Send(r *node.Request) {
+	if r.Op != node.OpHeal {
+		n.Node.Send(r)
+	} else if r.Begin() {
+		n.lost++
+		time.AfterFunc(r.Timeout, func() { r.Answer(node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}) })
+	}
+}
+
+// A lateReplyNode lets every SET time out, and leaves the late reply to the test.
+type lateReplyNode struct {
+	node.Node
+	sets chan *node.Request
+}
+
+func (n lateReplyNode) Send(r *node.Request) {
+	r.TimeByNode()
+	if r.Op != node.OpAcquire {
+		n.Node.Send(r)
+	} else if r.Begin() {
+		n.sets <- r
+		time.AfterFunc(r.Timeout, func() { r.Answer(node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}) })
+	}
+}
+
+func TestLateReplyEndsCleanupRechecks(t *testing.T) {
+	for vote, want := range map[node.Vote]redlock.OrphanState{node.VoteYes: redlock.OrphanDeleted, node.VoteForeign: redlock.OrphanGone} {
+		t.Run(vote.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, sets := redlocktest.Nodes(1)[0], make(chan *node.Request, 1)
+				var log orphanLog
+				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{Trace: log.trace()})
+				require.NoError(t, err)
+				defer client.Close()
+				assert.Equal(t, caseTimeout, caseTakes(func() { _, err = client.TryAcquire(ctx, caseKey, time.Hour) }))
+				requireClass(t, redlock.ErrNoQuorum, err)
+				require.NotErrorIs(t, err, redlock.ErrOverloaded)
+				time.Sleep(time.Minute)
+				rechecks := server.Count(node.OpRelease)
+				require.Greater(t, rechecks, 2)
+				require.Zero(t, log.count(want))
+
+				set := <-sets
+				if vote == node.VoteYes {
+					server.Set(set.Key, set.Value, set.TTL)
+				}
+				set.AnswerLate(node.Answer{Vote: vote})
+				time.Sleep(time.Millisecond)
+				assert.Equal(t, 1, log.count(want))
+				assert.Zero(t, server.Len())
+				time.Sleep(time.Hour)
+				assert.Equal(t, rechecks+1, server.Count(node.OpRelease))
+			})
+		})
+	}
+}

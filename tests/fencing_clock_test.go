@@ -1,0 +1,80 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// The time of day stands in for counters that are lost, on all nodes at once.
+func TestFencesGrowWithTheClockWhereAllCountersAreLost(t *testing.T) {
+	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
+		last := int64(0)
+		for range 100 {
+			other := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true})
+			lock := job(t, other)
+			require.Greater(t, lock.Fence(), last)
+			last = lock.Fence()
+			for _, n := range nodes {
+				n.Forget()
+			}
+			time.Sleep(time.Microsecond)
+		}
+	})
+}
+
+// Another may have had the lock, and written, since a caller began to wait.
+func TestTheFenceOfACallerThatHasWaitedIsNotAsOldAsItsWait(t *testing.T) {
+	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
+		job(t, client)
+		var forgotten time.Time
+		time.AfterFunc(10*time.Second, func() {
+			forgotten = time.Now()
+			for _, n := range nodes {
+				n.Forget()
+			}
+		})
+		other := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true})
+		lock, err := other.Acquire(t.Context(), "job", time.Minute)
+		require.NoError(t, err)
+		require.GreaterOrEqual(t, lock.Fence(), forgotten.UnixMicro())
+	})
+}
+
+// A clock that is set back, or that was never set, makes no smaller numbers: the client
+// goes on from its last.
+func TestAClientsOwnClockThatIsSetBackDoesNoHarm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := clock.NewSkewed(nil), redlocktest.Nodes(1)
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true, Clock: c})
+		last := int64(0)
+		for _, step := range []time.Duration{0, -time.Hour, -50 * 365 * 24 * time.Hour, 0} {
+			c.StepWall(step)
+			lock := job(t, client)
+			require.Greater(t, lock.Fence(), last, "after %v", step)
+			last = lock.Fence()
+			require.NoError(t, lock.Release(t.Context()))
+			nodes[0].Forget()
+		}
+		unset := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true, Clock: c})
+		require.EqualValues(t, 1, job(t, unset).Fence())
+	})
+}
+
+// Numbers from such a clock would be those of centuries to come, and all others would have to go on from there.
+func TestAClockThatIsCenturiesAheadUsesUpNoFences(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clock.NewSkewed(nil)
+		c.StepWall(250 * 365 * 24 * time.Hour)
+		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Fencing: true, Clock: c})
+		require.EqualValues(t, 1, job(t, client).Fence())
+	})
+}

@@ -1,0 +1,233 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// rounds notes how many rounds each attempt took to get its number.
+func rounds() (*redlock.Trace, *[]redlock.NumberedInfo) {
+	var all []redlock.NumberedInfo
+	return &redlock.Trace{Numbered: func(_ context.Context, i redlock.NumberedInfo) { all = append(all, i) }}, &all
+}
+
+// The validity counts from the first round: from then on keys may run out.
+func TestNodesWithUnlikeNumbersAreAskedOnceMore(t *testing.T) {
+	trace, numbered := rounds()
+	withFencing(t, 3, redlock.Options{Trace: trace}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
+		ahead := time.Now().Add(time.Hour).UnixMicro()
+		raise(nodes[0], ahead)
+		raise(nodes[1], ahead-1000) // any two nodes differ
+		for _, n := range nodes {
+			n.Slow(10 * time.Millisecond)
+		}
+		lock := job(t, client)
+		require.Greater(t, lock.Fence(), ahead)
+		require.Equal(t, time.Minute-caseDrift(time.Minute)-20*time.Millisecond, lock.Remaining())
+		require.Equal(t, []redlock.NumberedInfo{{Name: "job", Token: lock.Token(), Fence: lock.Fence(), Rounds: 2}}, *numbered)
+		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+
+		require.NoError(t, lock.Release(t.Context()))
+		next := job(t, client)
+		require.Equal(t, lock.Fence()+1, next.Fence())
+		require.Equal(t, 1, (*numbered)[1].Rounds, "the nodes agree again")
+	})
+}
+
+// The number that a node gives in the second round belongs to a key that it has: what is
+// asked for it comes after the SET has been answered.
+func TestANumberIsAskedForAfterTheKeyOnEachNode(t *testing.T) {
+	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
+		raise(nodes[0], time.Now().Add(time.Hour).UnixMicro())
+		nodes[2].Slow(30 * time.Millisecond)
+		lock := job(t, client)
+		time.Sleep(time.Second)
+		commands := nodes[2].Commands()
+		require.Len(t, commands, 3)
+		require.Equal(t, node.OpRaise, commands[1].Op, "it has learnt the fence meanwhile")
+		require.Equal(t, node.OpNumber, commands[2].Op)
+		require.Equal(t, 30*time.Millisecond, commands[2].Arrived.Sub(commands[0].Arrived))
+		require.Greater(t, commands[2].Answer.Fence, lock.Fence())
+	})
+}
+
+// divided is a node that adds its own to every number.
+type divided struct {
+	node.Node
+	own int64
+}
+
+func (n divided) Send(r *node.Request) {
+	if r.Begin() {
+		n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
+			if a.Fence > 0 {
+				a.Fence += n.own
+			}
+			r.Answer(a)
+		}))
+	}
+}
+
+func TestAQuorumThatAgreesOnNoNumberGivesNoLock(t *testing.T) {
+	trace, numbered := rounds()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		client, err := redlock.NewFrom([]node.Node{divided{nodes[0], 0}, divided{nodes[1], 1}, divided{nodes[2], 2}},
+			&redlock.Options{Fencing: true, Trace: trace})
+		require.NoError(t, err)
+		defer client.Close()
+		_, err = client.TryAcquire(t.Context(), "job", time.Minute)
+		require.ErrorIs(t, err, redlock.ErrNoQuorum)
+		require.NotErrorIs(t, err, redlock.ErrSplit)
+		q := quorumError(t, err)
+		require.True(t, q.Numbers)
+		require.ErrorContains(t, err, "no quorum of nodes on a fencing token: the nodes issued different tokens (2 of 3 nodes said yes, need 2)")
+		require.Contains(t, q.Detail(), fmt.Sprintf("node-1: yes with fencing token %d", q.Nodes[0].Fence))
+		require.Equal(t, q.Nodes[0].Fence+1, q.Nodes[1].Fence)
+
+		require.Len(t, *numbered, 8, "each try of TryAcquire")
+		for _, i := range *numbered {
+			require.Zero(t, i.Fence)
+			require.Equal(t, 2, i.Rounds, "never a third")
+		}
+		synctest.Wait()
+		require.Zero(t, keys(nodes))
+	})
+}
+
+// robbed is a node whose lock becomes another's before it can be asked for a second number.
+type robbed struct{ *redlocktest.Node }
+
+func (n robbed) Send(r *node.Request) {
+	if r.Op == node.OpNumber {
+		n.Set(r.Key, "0123456789012345678901234567890123456789/another", time.Minute)
+	}
+	n.Node.Send(r)
+}
+
+// Otherwise the fence could be smaller than that of a lock which was held before this one.
+func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var all []node.Node
+		for i, n := range redlocktest.Nodes(3) {
+			raise(n, time.Now().Add(time.Duration(i)*time.Hour).UnixMicro())
+			all = append(all, robbed{n})
+		}
+		client, err := redlock.NewFrom(all, &redlock.Options{Fencing: true})
+		require.NoError(t, err)
+		defer client.Close()
+		_, err = client.TryAcquire(t.Context(), "job", time.Minute)
+		require.ErrorIs(t, err, redlock.ErrHeld)
+	})
+}
+
+// What ends an acquisition between its rounds, and what it returns.
+func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
+	const roundTrip = 20 * time.Millisecond
+	for says, c := range map[string]struct {
+		at   time.Duration // half a round trip later if zero
+		end  func(t *testing.T, client *redlock.Client, cancel func(), nodes []*redlocktest.Node)
+		want error
+		left int
+	}{
+		"the caller cancels": {
+			end:  func(_ *testing.T, _ *redlock.Client, cancel func(), _ []*redlocktest.Node) { cancel() },
+			want: context.Canceled,
+		},
+		"the client shuts down": {
+			end: func(t *testing.T, client *redlock.Client, _ func(), _ []*redlocktest.Node) {
+				go func() { assert.NoError(t, client.Shutdown(context.Background())) }()
+			},
+			want: redlock.ErrClosed,
+		},
+		"the client closes": {
+			end:  func(_ *testing.T, client *redlock.Client, _ func(), _ []*redlocktest.Node) { client.Close() },
+			want: redlock.ErrClosed, left: 3, // they run out
+		},
+		"two nodes hang": {
+			at: roundTrip / 2, // what they carried out before they still answer
+			end: func(_ *testing.T, _ *redlock.Client, _ func(), nodes []*redlocktest.Node) {
+				nodes[0].Hang()
+				nodes[1].Hang()
+				time.AfterFunc(10*time.Second, func() { nodes[0].Up(); nodes[1].Up() })
+			},
+			want: redlock.ErrNoQuorum,
+		},
+		"two nodes are killed": {
+			end: func(_ *testing.T, _ *redlock.Client, _ func(), nodes []*redlocktest.Node) {
+				nodes[0].Down()
+				nodes[1].Down()
+				time.AfterFunc(10*time.Second, func() { nodes[0].Up(); nodes[1].Up() })
+			},
+			want: redlock.ErrNoQuorum,
+		},
+	} {
+		t.Run(says, func(t *testing.T) {
+			withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
+				raise(nodes[0], time.Now().Add(time.Hour).UnixMicro())
+				raise(nodes[1], time.Now().Add(2*time.Hour).UnixMicro())
+				for _, n := range nodes {
+					n.Slow(roundTrip)
+				}
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				time.AfterFunc(cmp.Or(c.at, roundTrip+roundTrip/2), func() { c.end(t, client, cancel, nodes) })
+				start := time.Now()
+				_, err := client.TryAcquire(ctx, "job", time.Minute)
+				require.ErrorIs(t, err, c.want)
+				require.LessOrEqual(t, time.Since(start), 2*caseTimeout, "an attempt takes two rounds at most")
+				for _, n := range nodes {
+					require.Equal(t, 1, n.Count(node.OpNumber))
+				}
+				time.Sleep(20 * time.Second)
+				require.Equal(t, c.left, keys(nodes))
+			})
+		})
+	}
+}
+
+// A counting node gives numbers to other locks before it is asked for the second one of an attempt.
+type counting struct {
+	*redlocktest.Node
+	next int64
+}
+
+func (n counting) Send(r *node.Request) {
+	if r.Op == node.OpNumber {
+		raise(n.Node, n.next)
+	}
+	n.Node.Send(r)
+}
+
+// Names share counters. What others are given between the rounds of an attempt does not spoil its fence.
+func TestTheSecondRoundAsksForNumbersThatOthersHaveNotReached(t *testing.T) {
+	trace, numbered := rounds()
+	synctest.Test(t, func(t *testing.T) {
+		ahead := time.Now().Add(time.Hour).UnixMicro()
+		var nodes []node.Node
+		for i, n := range redlocktest.Nodes(3) {
+			raise(n, ahead-int64(i)) // any two nodes differ
+			nodes = append(nodes, counting{n, ahead + 10*int64(i+1)})
+		}
+		client, err := redlock.NewFrom(nodes, &redlock.Options{Fencing: true, Trace: trace})
+		require.NoError(t, err)
+		defer client.Close()
+		lock := job(t, client)
+		require.Greater(t, lock.Fence(), ahead)
+		require.Len(t, *numbered, 1, "the first attempt has got the lock")
+		require.Equal(t, 2, (*numbered)[0].Rounds)
+	})
+}

@@ -1,0 +1,97 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// coversValidity fails unless a quorum of keys outlives the lock's validity.
+func (c *fieldCase) coversValidity(lock *redlock.Lock) {
+	c.t.Helper()
+	longer := 0
+	c.each(func(n *redlocktest.Node) {
+		if _, left, ok := n.Get(lock.Name()); ok && left >= lock.Remaining() {
+			longer++
+		}
+	})
+	assert.GreaterOrEqual(c.t, longer, c.client.Quorum(), "nodes that outlive %v", lock.Remaining())
+}
+
+func requireHeldBy(t *testing.T, owner string, err error) {
+	t.Helper()
+	assert.Equal(t, owner, requireQuorumError(t, redlock.ErrHeld, err).Holder())
+}
+
+// requireLost fails unless the lock is lost, for whatever further reason.
+func requireLost(t *testing.T, lock *redlock.Lock) {
+	t.Helper()
+	require.ErrorIs(t, lock.Err(), redlock.ErrLost)
+	assertDone(t, true, lock.Done())
+}
+
+var caseClasses = []error{
+	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
+}
+
+// requireClass fails unless err is of the class and of no other.
+func requireClass(t *testing.T, class, err error) {
+	t.Helper()
+	require.Error(t, err)
+	for _, other := range caseClasses {
+		require.Equal(t, errors.Is(class, other), errors.Is(err, other), "is it %q?\n%v", other, err)
+	}
+	if errors.Is(class, redlock.ErrHeld) || errors.Is(class, redlock.ErrNoQuorum) {
+		var q *redlock.QuorumError
+		require.ErrorAs(t, err, &q, "it tells about the nodes")
+	}
+}
+
+// requireQuorumError fails unless err is of the class and tells about the nodes.
+func requireQuorumError(t *testing.T, class, err error) *redlock.QuorumError {
+	t.Helper()
+	requireClass(t, class, err)
+	var q *redlock.QuorumError
+	require.ErrorAs(t, err, &q)
+	return q
+}
+
+// timedOut returns how many nodes did not answer in time. One whose timeout was
+// not needed for the decision may not be among them.
+func timedOut(q *redlock.QuorumError) (count int) {
+	for _, n := range q.Nodes {
+		if errors.Is(n.Err, node.ErrTimeout) {
+			count++
+		}
+	}
+	return count
+}
+
+// assertDone fails unless the channel is closed, or open.
+func assertDone(t *testing.T, want bool, done <-chan struct{}) {
+	t.Helper()
+	synctest.Wait()
+	select {
+	case <-done:
+		assert.True(t, want, "closed")
+	default:
+		assert.False(t, want, "not closed")
+	}
+}
+
+// quorumError returns what err says node by node.
+func quorumError(t *testing.T, err error) *redlock.QuorumError {
+	t.Helper()
+	var q *redlock.QuorumError
+	require.True(t, errors.As(err, &q), "%v is no QuorumError", err)
+	return q
+}

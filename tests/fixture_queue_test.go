@@ -1,0 +1,185 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A crowd is callers that want one lock, each with its own client or all with one.
+type crowd struct {
+	nodes   []*redlocktest.Node
+	trouble bool // nodes fail
+
+	mu      sync.Mutex
+	order   []int         // who had the lock
+	holders int           // now
+	longest time.Duration // wait
+}
+
+// way is how long a message takes from a client of a crowd to a node, and back.
+const way = time.Millisecond
+
+// client returns a client that is some way from the nodes.
+func (c *crowd) client(t *testing.T, opts *redlock.Options) *redlock.Client {
+	conns := make([]node.Node, len(c.nodes))
+	for i, n := range c.nodes {
+		conns[i] = far{n.Conn(), way}
+	}
+	client, err := redlock.NewFrom(conns, opts)
+	require.NoError(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// take waits for the lock, holds it, and releases it.
+func (c *crowd) take(ctx context.Context, t *testing.T, caller int, client *redlock.Client, hold time.Duration) {
+	began := time.Now()
+	lock, err := client.Acquire(ctx, caseKey, time.Minute)
+	if ctx.Err() != nil && err != nil {
+		return
+	}
+	if !assert.NoError(t, err) {
+		return
+	}
+	c.mu.Lock()
+	c.order = append(c.order, caller)
+	c.holders++
+	assert.Equal(t, 1, c.holders, "holders at once")
+	c.longest = max(c.longest, time.Since(began))
+	c.mu.Unlock()
+	time.Sleep(hold)
+	c.mu.Lock()
+	c.holders--
+	c.mu.Unlock()
+	if err := lock.Release(context.WithoutCancel(ctx)); !c.trouble || !errors.Is(err, redlock.ErrNoQuorum) {
+		assert.NoError(t, err)
+	}
+}
+
+// queue lets a caller take the lock in its turn, and returns when it waits for that.
+func (c *crowd) queue(ctx context.Context, t *testing.T, all *sync.WaitGroup, caller int, client *redlock.Client, hold time.Duration) {
+	all.Go(func() { c.take(ctx, t, caller, client, hold) })
+	time.Sleep(10 * way)
+}
+
+// grants returns how often somebody has had the lock.
+func (c *crowd) grants() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.order)
+}
+
+// lead returns the first node at which somebody waits, or -1.
+func (c *crowd) lead() int {
+	return slices.IndexFunc(c.nodes, func(n *redlocktest.Node) bool { return len(n.Waiting(caseKey)) > 0 })
+}
+
+// nothingLeft fails unless the nodes have no key and nobody waits there.
+func (c *crowd) nothingLeft(t *testing.T) {
+	t.Helper()
+	time.Sleep(time.Second)
+	for _, n := range c.nodes {
+		assert.Zero(t, n.Len(), "keys of %s", n)
+		assert.Empty(t, n.Waiting(caseKey), "who waits at %s", n)
+	}
+}
+
+// commands returns how many commands the nodes got, per node.
+func (c *crowd) commands() float64 {
+	sent := 0
+	for _, n := range c.nodes {
+		sent += len(n.Commands())
+	}
+	return float64(sent) / float64(len(c.nodes))
+}
+
+func inCrowd(t *testing.T, count int, test func(t *testing.T, c *crowd)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := &crowd{nodes: redlocktest.Nodes(count)}
+		for _, n := range c.nodes {
+			n.Slow(way)
+		}
+		test(t, c)
+	})
+}
+
+// givesUp has a caller that waits first give up so long after the holder's release, and checks that
+// the next one, of another client, has the lock soon. meanwhile is called at the release.
+func (c *crowd) givesUp(t *testing.T, holds, waits *redlock.Client, after time.Duration, meanwhile func()) {
+	t.Helper()
+	holder, err := holds.Acquire(t.Context(), caseKey, time.Minute)
+	require.NoError(t, err)
+	impatient, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var all sync.WaitGroup
+	c.queue(impatient, t, &all, 1, waits, 0)
+	c.queue(t.Context(), t, &all, 2, c.client(t, nil), 0)
+	if meanwhile != nil {
+		meanwhile()
+	}
+	time.AfterFunc(after, cancel)
+	released := time.Now()
+	require.NoError(t, holder.Release(t.Context()))
+	all.Wait()
+	assert.Equal(t, []int{2}, c.order)
+	assert.Less(t, time.Since(released), 50*time.Millisecond)
+	c.nothingLeft(t)
+}
+
+// hasty is a node that answers a node.OpQueue at once.
+type hasty struct {
+	node.Node
+	asked  *atomic.Int64
+	answer node.Answer
+}
+
+func (n hasty) Send(r *node.Request) {
+	if r.Op != node.OpQueue {
+		n.Node.Send(r)
+		return
+	}
+	n.asked.Add(1)
+	if r.Begin() {
+		r.Answer(n.answer)
+	}
+}
+
+// wrappedClient is like crowd.client, but passes the connection to each node through wrap.
+func (c *crowd) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
+	conns := make([]node.Node, len(c.nodes))
+	for i, n := range c.nodes {
+		conns[i] = far{wrap(i, n.Conn()), way}
+	}
+	client, err := redlock.NewFrom(conns, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// queueNode returns the node on which clients with the nodes' own names wait.
+func (c *crowd) queueNode(t *testing.T) int {
+	holder := caseLock(t, c.client(t, nil), time.Minute)
+	var waiter sync.WaitGroup
+	c.queue(t.Context(), t, &waiter, 0, c.client(t, nil), 0)
+	i := c.lead()
+	require.NoError(t, holder.Release(t.Context()))
+	waiter.Wait()
+	c.order = nil
+	return i
+}

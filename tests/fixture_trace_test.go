@@ -1,0 +1,111 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A caseTrace notes what a client tells. Its zero value is ready.
+type caseTrace struct {
+	mu       sync.Mutex
+	attempts []error
+	waits    map[any][]time.Duration // by the value of caseWaiter in the context
+	tries    map[any]int             // likewise
+	extended []error
+	lost     []error
+}
+
+type caseWaiter struct{}
+
+func (c *caseTrace) hooks() *redlock.Trace {
+	c.waits, c.tries = map[any][]time.Duration{}, map[any]int{}
+	return &redlock.Trace{
+		Attempt: func(ctx context.Context, i redlock.AttemptInfo) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.attempts = append(c.attempts, i.Err)
+			c.tries[ctx.Value(caseWaiter{})]++
+		},
+		Wait: func(ctx context.Context, i redlock.WaitInfo) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			who := ctx.Value(caseWaiter{})
+			c.waits[who] = append(c.waits[who], i.Duration)
+		},
+		Extended: func(_ context.Context, i redlock.ExtendedInfo) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.extended = append(c.extended, i.Err)
+		},
+		Ended: func(_ context.Context, i redlock.EndedInfo) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if errors.Is(i.Err, redlock.ErrLost) {
+				c.lost = append(c.lost, i.Err)
+			}
+		},
+	}
+}
+
+// failedExtensions returns how many extensions failed.
+func (c *caseTrace) failedExtensions() (count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, err := range c.extended {
+		if err != nil {
+			count++
+		}
+	}
+	return count
+}
+
+// orphanLog records what Trace tells of hunts.
+type orphanLog struct {
+	mu     sync.Mutex
+	states map[redlock.OrphanState]int
+	last   map[string]redlock.OrphanState // by key
+}
+
+func (o *orphanLog) trace() *redlock.Trace {
+	o.states = make(map[redlock.OrphanState]int)
+	o.last = make(map[string]redlock.OrphanState)
+	return &redlock.Trace{Orphan: func(i redlock.OrphanInfo) {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.states[i.State]++
+		o.last[i.Key] = i.State
+	}}
+}
+
+func (o *orphanLog) count(s redlock.OrphanState) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.states[s]
+}
+
+func (o *orphanLog) state(key string) redlock.OrphanState {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.last[key]
+}
+
+// withOneNodeLeft returns a client of three nodes, of which two are down.
+func (o *orphanLog) withOneNodeLeft(t *testing.T) (*redlock.Client, []*redlocktest.Node) {
+	t.Helper()
+	nodes := redlocktest.Nodes(3)
+	client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: o.trace()})
+	require.NoError(t, client.Connect(ctx))
+	nodes[0].Down()
+	nodes[1].Down()
+	return client, nodes
+}

@@ -1,0 +1,231 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func TestKeepAliveEndsAtItsCap(t *testing.T) {
+	const ttl = 3 * time.Second
+	for name, capped := range map[string]struct {
+		caps redlock.KeepAliveOptions
+		keys time.Duration // when the last key is gone
+	}{
+		"count":                     {redlock.KeepAliveOptions{MaxCount: 4}, 4*ttl/3 + ttl},
+		"time":                      {redlock.KeepAliveOptions{MaxHold: 10 * time.Second}, 10 * time.Second},
+		"less than one TTL":         {redlock.KeepAliveOptions{MaxHold: time.Second}, ttl},
+		"count and time, count":     {redlock.KeepAliveOptions{MaxHold: time.Hour, MaxCount: 1}, ttl/3 + ttl},
+		"count and time, time":      {redlock.KeepAliveOptions{MaxHold: 5 * time.Second, MaxCount: 1000}, 5 * time.Second},
+		"a rate of its own, count":  {redlock.KeepAliveOptions{Every: 100 * time.Millisecond, MaxCount: 10}, time.Second + ttl},
+		"a rate of its own, slower": {redlock.KeepAliveOptions{Every: 2 * time.Second, MaxHold: 20 * time.Second}, 20 * time.Second},
+	} {
+		for _, where := range []string{"call", "options", "do"} {
+			t.Run(name+", "+where, func(t *testing.T) {
+				opts := &redlock.Options{KeepAlive: capped.caps}
+				if where == "call" {
+					opts = nil
+				}
+				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+					start := time.Now()
+					stuck := func(ctx context.Context, lock *redlock.Lock) error { // a holder that never ends by itself
+						<-ctx.Done()
+						requireClass(t, redlock.ErrLost, context.Cause(ctx))
+						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrKeepAliveLimit)
+						assert.ErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
+						assert.Less(t, time.Since(start), capped.keys)
+						assert.Greater(t, time.Since(start), capped.keys-ttl/3)
+						time.Sleep(time.Until(start.Add(capped.keys)) - 100*time.Millisecond)
+						assert.Equal(t, 3, c.holding(lock))
+						time.Sleep(100 * time.Millisecond)
+						c.clean(0)
+						return nil
+					}
+					if where == "do" {
+						err := c.client.Do(t.Context(), caseKey, ttl, stuck)
+						requireClass(t, redlock.ErrLost, err)
+						assert.ErrorIs(t, err, redlock.ErrKeepAliveLimit)
+						return
+					}
+					lock := c.held(ttl)
+					caps := redlock.KeepAliveOptions{}
+					if where == "call" {
+						caps = capped.caps
+					}
+					require.NoError(t, lock.KeepAlive(caps))
+					ctx, cancel := lock.Context(t.Context())
+					defer cancel()
+					require.NoError(t, stuck(ctx, lock))
+				})
+			})
+		}
+	}
+}
+
+// A cap that was raised is no reason for what happens later.
+func TestARaisedCapIsNotBlamed(t *testing.T) {
+	const ttl = 3 * time.Second
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(ttl)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
+		time.Sleep(2500 * time.Millisecond) // it is capped, and not lost yet
+		require.NoError(t, lock.Err())
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1000}))
+		time.Sleep(5 * ttl)
+		require.NoError(t, lock.Err())
+		c.each((*redlocktest.Node).Down)
+		time.Sleep(ttl)
+		requireLost(t, lock)
+		assert.NotErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
+		assert.ErrorIs(t, lock.Err(), redlock.ErrNoQuorum, "this is why")
+	})
+}
+
+// The TTL is the holder's, however much a cap cut off the last extension.
+func TestARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
+	const ttl = 30 * time.Second
+	for _, every := range []time.Duration{0, 26 * time.Second} {
+		t.Run(every.String(), func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				lock := c.held(ttl)
+				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every, MaxHold: 57 * time.Second}))
+				time.Sleep(54 * time.Second)
+				require.NoError(t, lock.Err())
+				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every, MaxHold: time.Hour}))
+				time.Sleep(50 * time.Minute)
+				require.NoError(t, lock.Err())
+				commands := c.nodes[0].Commands()
+				assert.Equal(t, ttl, commands[len(commands)-1].TTL)
+			})
+		})
+	}
+}
+
+// A holder needs as long to stop, however much a cap cut off the last extension.
+func TestACapLeavesTheHolderItsTimeToStop(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(10 * time.Second)
+		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the second extension is for 2.5 s
+		require.NoError(t, lock.KeepAlive(caps))
+		<-lock.Done()
+		require.ErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
+		assert.Equal(t, time.Second, lock.Remaining(), "a tenth of the TTL")
+	})
+}
+
+// No cap, and an interval that is short against the TTL, or even its drift.
+func TestWithoutACapNothingIsCapped(t *testing.T) {
+	const ttl = 30 * time.Second
+	for _, every := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
+		t.Run(every.String(), func(t *testing.T) {
+			inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+				lock := c.held(ttl)
+				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
+				time.Sleep(2 * ttl)
+				require.NoError(t, lock.Err())
+			})
+		})
+	}
+}
+
+// The cap is raised while the extension is under way that reaches the old one.
+func TestCapRaisedDuringTheLastExtensionCounts(t *testing.T) {
+	for name, caps := range map[string][2]redlock.KeepAliveOptions{
+		"MaxCount": {{MaxCount: 1}, {MaxCount: 1000}},
+		"MaxHold":  {{MaxHold: 4 * time.Second}, {MaxHold: time.Hour}},
+	} {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			lock := c.held(3 * time.Second)
+			c.each(func(n *redlocktest.Node) { n.Slow(20 * time.Millisecond) })
+			require.NoError(t, lock.KeepAlive(caps[0]))
+			for c.sent(node.OpExtend) == 0 {
+				time.Sleep(time.Millisecond)
+			}
+			require.NoError(t, lock.KeepAlive(caps[1]), name)
+			time.Sleep(time.Minute)
+			require.NoError(t, lock.Err(), name)
+			require.NoError(t, lock.Release(t.Context()))
+		})
+	}
+}
+
+// An extension that waits for connections may be for less than it was going to be.
+func TestMaxHoldCountsTheWaitForConnections(t *testing.T) {
+	for _, hold := range []time.Duration{1200 * ms, 1700 * ms} { // with the second it was for a whole TTL
+		synctest.Test(t, func(t *testing.T) {
+			nodes := redlocktest.Nodes(3)
+			client := redlocktest.NewClient(t, nodes, nil)
+			lock, err := client.TryAcquire(ctx, "job", time.Second)
+			require.NoError(t, err)
+			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 600 * ms, MaxHold: hold}))
+			time.Sleep(500 * ms)
+			for _, n := range nodes[:2] {
+				n.Down() // ends the connections
+				n.Hang() // and accepts no other
+			}
+			time.Sleep(300 * ms) // the extension that is due at 600 ms waits for a quorum
+			nodes[0].Resume()
+			nodes[1].Resume()
+			time.Sleep(100 * ms)
+			require.LessOrEqual(t, lock.Remaining(), hold-900*ms, "900 ms after the acquisition")
+			require.Greater(t, lock.Remaining(), hold-950*ms, "it was extended")
+			<-lock.Done()
+			require.Equal(t, 100*ms, lock.Remaining(), "StopMargin is a tenth of the TTL that was asked for")
+		})
+	}
+}
+
+func TestAFailedExtensionDoesNotCount(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(300 * time.Millisecond)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 100 * time.Millisecond, MaxCount: 1}))
+		time.Sleep(90 * time.Millisecond)
+		c.each((*redlocktest.Node).Down)
+		time.Sleep(20 * time.Millisecond) // in which the extension fails
+		c.each((*redlocktest.Node).Up)
+		time.Sleep(240 * time.Millisecond)
+		require.NoError(t, lock.Err(), "350 ms after the grant only an extension can have kept it")
+	})
+}
+
+// The longest durations are bounds that are never reached, or refused; none overflows.
+func TestLongestDurationsDoNotOverflow(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		time.Sleep(time.Hour) // the clock is far from its origin
+		lock := c.held(3 * time.Second)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: math.MaxInt64}))
+		time.Sleep(time.Minute)
+		require.NoError(t, lock.Err(), "no cap was reached")
+		require.NoError(t, lock.Release(t.Context()))
+		before := c.commands()
+		for field, change := range map[string]redlock.CallOption{
+			"StopMargin":      func(o *redlock.Options) { o.StopMargin = math.MaxInt64 },
+			"NodeTimeout":     func(o *redlock.Options) { o.NodeTimeout = math.MaxInt64 },
+			"RetryMin":        func(o *redlock.Options) { o.RetryMin = math.MaxInt64 },
+			"RetryMax":        func(o *redlock.Options) { o.RetryMax = math.MaxInt64 },
+			"MinHold":         func(o *redlock.Options) { o.MinHold = math.MaxInt64 },
+			"KeepAlive.Every": func(o *redlock.Options) { o.KeepAlive.Every = math.MaxInt64 },
+		} {
+			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, change)
+			requireClass(t, redlock.ErrInvalid, err)
+			assert.ErrorContains(t, err, field)
+		}
+		for _, o := range []redlock.Options{{ConnectTimeout: math.MaxInt64}, {TCPKeepAlive: math.MaxInt64}} {
+			require.ErrorIs(t, o.Validate(), redlock.ErrInvalid)
+		}
+		assert.Equal(t, before, c.commands(), "nothing is sent")
+		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(math.MaxInt64))
+		require.NoError(t, err)
+	})
+}

@@ -1,0 +1,145 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// A caller gives up when it has just got its turn: the next one need not find out by itself.
+func TestAWaiterThatGivesUpInItsTurnWakesTheNext(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		c.givesUp(t, c.client(t, nil), c.client(t, nil), 5*way/2, nil) // it has been told, and asks the other nodes
+	})
+}
+
+// The context of a caller ends when its client has just begun to give it the lock.
+func TestACallerThatGivesUpAsItsTurnComesLeavesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		conns := make([]node.Node, len(nodes))
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		for i, n := range nodes {
+			conns[i] = onSwap{n.Conn(), func() { cancel(); synctest.Wait() }}
+		}
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		all.Go(func() {
+			_, err := client.Acquire(ctx, caseKey, time.Minute)
+			assert.ErrorIs(t, err, context.Canceled)
+		})
+		synctest.Wait()
+		require.NoError(t, lock.Release(t.Context()))
+		all.Wait()
+		synctest.Wait()
+		require.Error(t, ctx.Err(), "the lock was to be handed on")
+		require.Zero(t, keys(nodes))
+	})
+}
+
+// onSwap is a node that calls a function before it gets a node.OpSwap.
+type onSwap struct {
+	node.Node
+	call func()
+}
+
+func (n onSwap) Send(r *node.Request) {
+	if r.Op == node.OpSwap {
+		n.call()
+	}
+	n.Node.Send(r)
+}
+
+// A client may have queued on a node that is none of the first any more when it gives up.
+func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		queue := func(client *redlock.Client) (lead int, leave func()) {
+			ctx, cancel := context.WithCancel(t.Context())
+			var all sync.WaitGroup
+			all.Go(func() { c.take(ctx, t, 0, client, 0) })
+			time.Sleep(600 * time.Millisecond)
+			lead = c.lead()
+			require.GreaterOrEqual(t, lead, 0)
+			return lead, func() { cancel(); all.Wait() }
+		}
+		client := c.client(t, nil)
+		var before []int
+		for range 2 { // the first two in the order are down
+			lead, leave := queue(client)
+			leave()
+			c.nodes[lead].Down()
+			before = append(before, lead)
+		}
+		third, leave := queue(client)
+		require.NotContains(t, before, third)
+		for _, i := range before {
+			c.nodes[i].Up()
+		}
+		time.Sleep(2 * time.Second)
+		leave()
+		time.Sleep(time.Second)
+		assert.Empty(t, c.nodes[third].Waiting(caseKey))
+	})
+}
+
+// The next caller of the client gives up before the command has left that hands it the lock.
+// Another client waits, too.
+func TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		client := c.client(t, nil)
+		c.givesUp(t, client, client, way/2, nil)
+	})
+}
+
+// A waiter whose turn came to nothing gives up before it has queued again.
+func TestAWaiterThatGivesUpAfterItsTurnWakesTheNext(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		c.givesUp(t, c.client(t, nil), c.client(t, nil), 6*way, func() {
+			lead := c.lead()
+			time.AfterFunc(3*way/2, func() { // somebody who does not queue comes in between, for 5 ms
+				for i, n := range c.nodes {
+					if i != lead {
+						n.Set(caseKey, "a stranger", 5*way)
+					}
+				}
+			})
+		})
+	})
+}
+
+func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		occupy("holder", time.Hour, c.nodes...)
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		c.queue(ctx, t, &all, 0, c.client(t, nil), 0)
+		queueNode := c.nodes[c.lead()]
+		queueNode.Answer(errors.New("LOADING"))
+		cancel()
+		all.Wait()
+		time.Sleep(100 * way)
+		require.NotEmpty(t, queueNode.Waiting(caseKey))
+		queueNode.Answer(nil)
+		time.Sleep(2 * time.Second)
+		assert.Empty(t, queueNode.Waiting(caseKey))
+	})
+}

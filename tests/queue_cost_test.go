@@ -1,0 +1,148 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A contended lock costs as much as an uncontended one, plus one command on the queue node.
+func TestALockThatManyWantCostsTwoCommandsANode(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		const callers, rounds = 16, 20
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		for i := range callers {
+			client := c.client(t, nil)
+			all.Go(func() {
+				for range rounds {
+					c.take(ctx, t, i, client, 2*time.Millisecond)
+				}
+			})
+		}
+		time.Sleep(500 * time.Millisecond) // of the first, each has to find out that others are there
+		before, granted := c.commands(), c.grants()
+		time.Sleep(time.Second)
+		commands, grants := c.commands()-before, c.grants()-granted
+		cancel()
+		all.Wait()
+		assert.Greater(t, grants, 100, "a round trip to hand it over, one to ask the others, and the work")
+		assert.LessOrEqual(t, commands/float64(grants), 2.1+1.0/5, "commands per lock and node")
+		for caller := range callers {
+			got := 0
+			for _, other := range c.order[granted : granted+grants] {
+				if other == caller {
+					got++
+				}
+			}
+			assert.InDelta(t, grants/callers, got, 1, "of caller %d", caller)
+		}
+		c.nothingLeft(t)
+	})
+}
+
+// It takes a while until each has had the lock again, and none may forget meanwhile that the
+// others wait.
+func TestALongQueueCostsTwoCommandsANode(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		for i := range 128 {
+			client := c.client(t, nil)
+			all.Go(func() {
+				for ctx.Err() == nil {
+					c.take(ctx, t, i, client, 20*time.Millisecond)
+				}
+			})
+		}
+		time.Sleep(6 * time.Second) // two rounds of the queue
+		commands, grants := c.commands(), c.grants()
+		time.Sleep(6 * time.Second)
+		commands, grants = c.commands()-commands, c.grants()-grants
+		assert.Greater(t, grants, 200)
+		assert.Less(t, commands/float64(grants), 2.1+1.0/5)
+		cancel()
+		all.Wait()
+	})
+}
+
+// A holder may keep the lock for an hour. Waiters ask now and then whether a
+// message was lost, the seldomer the more are before them.
+func TestWaitersForALongHoldAskSeldom(t *testing.T) {
+	const seconds = 3600 / race.Stride
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, 2*time.Hour)
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
+		defer cancel()
+		var all sync.WaitGroup
+		for range 16 {
+			client := c.client(t, nil)
+			all.Go(func() {
+				_, err := client.Acquire(ctx, caseKey, time.Minute)
+				assert.ErrorIs(t, err, redlock.ErrHeld)
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
+			})
+		}
+		all.Wait()
+		asked := 0
+		for _, n := range c.nodes {
+			asked += n.Count(node.OpQueue)
+		}
+		assert.Less(t, asked, 40*seconds, "40 a second, on one node")
+		require.NoError(t, holder.Release(t.Context()))
+		c.nothingLeft(t)
+	})
+}
+
+// A node may answer at once that somebody has the key, instead of keeping the request.
+func TestANodeThatKeepsNobodyWaitingIsAskedSeldom(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var asked atomic.Int64
+		conns := make([]node.Node, len(c.nodes))
+		for i, n := range c.nodes {
+			conns[i] = hasty{n.Conn(), &asked, node.Answer{Vote: node.VoteQueued, Value: "a stranger"}}
+		}
+		client, err := redlock.NewFrom(conns, &redlock.Options{RetryMin: 20 * time.Millisecond})
+		require.NoError(t, err)
+		defer client.Close()
+		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(10*time.Second))
+		requireClass(t, redlock.ErrHeld, err)
+		assert.Positive(t, asked.Load())
+		assert.LessOrEqual(t, asked.Load(), int64(10*time.Second/(20*time.Millisecond)))
+	})
+}
+
+// The node on which waiters queue has lost the key of a lock that is held for long.
+func TestAWaiterThatGetsTheKeyOfALockThatIsHeldAsksSeldom(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		client := c.client(t, nil)
+		c.queue(ctx, t, &all, 1, client, 0)
+		lead := c.lead()
+		c.nodes[lead].Delete(caseKey)
+		time.Sleep(time.Second)
+		before := c.commands()
+		time.Sleep(10 * time.Second)
+		assert.Less(t, c.commands()-before, 600.0, "60 a second and node")
+		cancel()
+		all.Wait()
+		require.NoError(t, holder.Release(t.Context()))
+	})
+}

@@ -1,0 +1,134 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+)
+
+// One client cannot reach the node on which the others queue, and queues on the next.
+func TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		others := c.client(t, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		c.queue(ctx, t, &all, 1, others, 0)
+		lead := c.lead()
+		cancel()
+		all.Wait()
+
+		conns := make([]node.Node, len(c.nodes))
+		for i, n := range c.nodes {
+			conns[i] = n.Conn()
+			if i == lead {
+				conns[i] = node.Func(n.String(), func(context.Context, *node.Command) node.Answer {
+					return node.Answer{Vote: node.VoteUnknown, Err: errors.New("no route to host")}
+				})
+			}
+		}
+		apart, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer apart.Close()
+		all.Go(func() { c.take(t.Context(), t, 2, apart, 0) })
+		time.Sleep(100 * way)
+		require.Empty(t, c.nodes[lead].Waiting(caseKey))
+		released := time.Now()
+		require.NoError(t, holder.Release(t.Context()))
+		all.Wait()
+		assert.Equal(t, []int{2}, c.order)
+		assert.Less(t, time.Since(released), 20*way)
+	})
+}
+
+// The client that the first node of the order gave the key has died, and those who have the lock do
+// without that node.
+func TestAWaiterLeavesANodeThatTheOthersGoOnWithout(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		occupy("holder", time.Hour, c.nodes...)
+		var all sync.WaitGroup
+		client := c.client(t, nil)
+		c.queue(t.Context(), t, &all, 1, client, 0)
+		lead := c.lead()
+		c.nodes[lead].Set(caseKey, "dead", time.Hour)
+		time.Sleep(5 * time.Minute)
+		for i, n := range c.nodes {
+			if i != lead {
+				n.Delete(caseKey)
+			}
+		}
+		all.Wait()
+		assert.Less(t, c.longest, 5*time.Minute+1500*time.Millisecond)
+	})
+}
+
+// A plain node knows no queue.
+type plain struct{ node.Node }
+
+func (p plain) Send(r *node.Request) {
+	if r.Op == node.OpQueue || r.Op == node.OpSwap {
+		r.Answer(node.Answer{Vote: node.VoteError, Err: errors.New("ERR unknown command")})
+		return
+	}
+	p.Node.Send(r)
+}
+
+func TestANodeThatCannotQueueHasTheLocksOfARunToo(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		conns := []node.Node{plain{c.nodes[0].Conn()}, c.nodes[1].Conn(), c.nodes[2].Conn()}
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		var all sync.WaitGroup
+		var had atomic.Int32
+		const callers = 8
+		for range callers {
+			all.Go(func() {
+				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				if !assert.NoError(t, err) {
+					return
+				}
+				time.Sleep(10 * way)
+				if value, _, _ := c.nodes[0].Get(caseKey); strings.HasPrefix(value, lock.Token()) {
+					had.Add(1)
+				}
+				assert.NoError(t, lock.Release(t.Context()))
+			})
+		}
+		all.Wait()
+		assert.GreaterOrEqual(t, int(had.Load()), callers-1, "it refuses one, which shows what it is")
+		c.nothingLeft(t)
+	})
+}
+
+func TestANodeThatCannotQueueIsAskedOnceAMinute(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+		require.NoError(t, err)
+		var asked atomic.Int64
+		conns := make([]node.Node, len(c.nodes))
+		for i, n := range c.nodes {
+			conns[i] = hasty{n.Conn(), &asked, node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}}
+		}
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(10*time.Minute-time.Second))
+		requireClass(t, redlock.ErrHeld, err)
+		assert.Positive(t, asked.Load())
+		assert.LessOrEqual(t, asked.Load(), int64(10*len(c.nodes)))
+	})
+}

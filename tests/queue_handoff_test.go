@@ -1,0 +1,152 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func TestCallersOfOneClientHandTheLockOnWithOneCommandANode(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		const callers = 90
+		client := c.client(t, nil)
+		var all sync.WaitGroup
+		for i := range callers {
+			all.Go(func() { c.take(t.Context(), t, i, client, time.Millisecond) })
+			synctest.Wait()
+		}
+		all.Wait()
+		assert.Len(t, c.order, callers)
+		assert.True(t, slices.IsSorted(c.order), "%v", c.order)
+		assert.LessOrEqual(t, c.commands()/callers, 1.2, "commands per lock and node")
+		c.nothingLeft(t)
+	})
+}
+
+// The node on which a client queues may lag behind the callers, and delete the key of one that
+// has given the lock on long ago. Then it must not forget the next one.
+func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
+	for _, lag := range []time.Duration{2 * way, 8 * way, 11 * way} {
+		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+			client := c.client(t, nil)
+			come := func() {
+				var all sync.WaitGroup
+				for i := range 40 {
+					all.Go(func() { c.take(t.Context(), t, i, client, 0) })
+				}
+				all.Wait()
+			}
+			come()
+			lead := slices.IndexFunc(c.nodes, func(n *redlocktest.Node) bool { return n.Count(node.OpQueue) > 0 })
+			c.nodes[lead].Slow(lag)
+			for range 5 {
+				come()
+			}
+			assert.Less(t, c.longest, 250*time.Millisecond, "lag %v: a caller that is forgotten asks again after so long", lag)
+			c.nothingLeft(t)
+		})
+	}
+}
+
+// A node that is slower than the callers does not wake another client for each of them.
+func TestNobodyIsToldWhileTheLockGoesOnWithinAClient(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		client := c.client(t, nil)
+		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		other := c.client(t, nil)
+		all.Go(func() { c.take(t.Context(), t, 9, other, 0) })
+		for i := range 8 {
+			all.Go(func() { c.take(t.Context(), t, i, client, 0) })
+			time.Sleep(4 * way)
+		}
+		lead := c.lead()
+		c.nodes[lead].Slow(5 * way)
+		require.NoError(t, lock.Release(t.Context()))
+		all.Wait()
+		assert.True(t, slices.IsSorted(c.order), "%v", c.order)
+		assert.Equal(t, 3, c.nodes[(lead+1)%3].Count(node.OpAcquire), "the first lock, the other's first try, and its turn")
+		c.nothingLeft(t)
+	})
+}
+
+// Each token replaces the one before, where that is: what a node in trouble has missed, or
+// kept, is cleaned up all the same.
+func TestHandoversLeaveNothingOnANodeInTrouble(t *testing.T) {
+	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		client := c.client(t, nil)
+		var all sync.WaitGroup
+		for i := range 300 {
+			all.Go(func() { c.take(t.Context(), t, i, client, 3*time.Millisecond) })
+			synctest.Wait()
+		}
+		for i := range 10 {
+			time.Sleep(110 * time.Millisecond) // one at a time
+			switch n := c.nodes[i%5]; i % 3 {
+			case 0:
+				n.Slow(20 * time.Millisecond)
+				time.AfterFunc(15*time.Millisecond, func() { n.Slow(way) })
+			case 1:
+				n.Forget()
+			case 2:
+				n.DropReplies(2)
+			}
+		}
+		all.Wait()
+		assert.Len(t, c.order, 300)
+		c.nothingLeft(t)
+	})
+}
+
+// Nodes that cannot replace a key delete it, and the next caller asks for it.
+func TestWhereNodesCannotSwapALockIsReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(3)
+		conns := make([]node.Node, len(nodes))
+		for i, n := range nodes {
+			conns[i] = noSwap{n.Conn()}
+		}
+		client, err := redlock.NewFrom(conns, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		var all sync.WaitGroup
+		for range 3 {
+			all.Go(func() {
+				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				if !assert.NoError(t, err) {
+					return
+				}
+				time.Sleep(time.Millisecond)
+				began := time.Now()
+				assert.NoError(t, lock.Release(t.Context()))
+				assert.Zero(t, time.Since(began))
+			})
+		}
+		all.Wait()
+	})
+}
+
+// noSwap is a node that does not know node.OpSwap.
+type noSwap struct{ node.Node }
+
+func (n noSwap) Send(r *node.Request) {
+	if r.Op != node.OpSwap {
+		n.Node.Send(r)
+		return
+	}
+	if r.Begin() {
+		r.Answer(node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported})
+	}
+}

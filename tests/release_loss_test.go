@@ -1,0 +1,183 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// The keys run out while their deletion is on its way: that is no loss. Before the end it is one.
+func TestAReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
+	for before, want := range map[time.Duration]error{time.Millisecond: nil, 100 * time.Millisecond: redlock.ErrLost} {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			lock := c.held(200 * time.Millisecond)
+			time.Sleep(lock.Remaining() - before)
+			if want != nil {
+				c.each((*redlocktest.Node).Forget)
+			}
+			c.each((*redlocktest.Node).Hang)
+			time.AfterFunc(20*time.Millisecond, func() { c.each((*redlocktest.Node).Up) })
+			require.ErrorIs(t, lock.Release(t.Context()), want)
+		})
+	}
+}
+
+// An extension is on its way before the deletion, and is the first to find that the key has run
+// out.
+func TestAReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		occupy("another", time.Hour, c.nodes[2])
+		lock := c.held(200 * time.Millisecond)
+		time.Sleep(lock.Remaining() - 25*time.Millisecond) // before StopMargin
+		c.nodes[0].Hang()
+		extended := make(chan error)
+		go func() { extended <- lock.Extend(t.Context(), 200*time.Millisecond) }()
+		time.Sleep(time.Millisecond)
+		time.AfterFunc(40*time.Millisecond, c.nodes[0].Up)
+		assert.NoError(t, lock.Release(t.Context()))
+		assert.Error(t, <-extended)
+	})
+}
+
+func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
+	for name, fault := range map[string]struct {
+		make func(n *redlocktest.Node)
+		took time.Duration
+	}{
+		"nodes are well":   {func(n *redlocktest.Node) {}, 0},
+		"nodes are slow":   {func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) }, 10 * time.Millisecond},
+		"nodes are down":   {(*redlocktest.Node).Down, 0},
+		"nodes hang":       {(*redlocktest.Node).Hang, caseTimeout},
+		"nodes forgot":     {(*redlocktest.Node).Forget, 0},
+		"nodes are broken": {func(n *redlocktest.Node) { n.Answer(errors.New("MISCONF no disk")) }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				lock := c.held(100 * time.Millisecond)
+				time.Sleep(200 * time.Millisecond)
+				c.each(fault.make)
+				assert.Equal(t, fault.took, caseTakes(func() {
+					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+				}))
+				synctest.Wait()
+				c.each(func(n *redlocktest.Node) {
+					assert.LessOrEqual(t, n.Count(node.OpRelease), 1, "nothing is retried")
+				})
+				assert.Zero(t, caseTakes(func() {
+					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+				}), "the answer is final")
+			})
+		})
+	}
+}
+
+// A node that never granted the lock does not know that others lost it, however
+// soon it answers.
+func TestReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(5)
+		client := redlocktest.NewClient(t, nodes, nil)
+		nodes[3].Down()
+		nodes[4].Down()
+		lock, err := client.TryAcquire(ctx, "job", time.Minute)
+		require.NoError(t, err)
+
+		nodes[3].Up()
+		nodes[4].Up()
+		nodes[2].Forget()
+		other, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)
+		require.NoError(t, err, "a quorum that overlaps in the node that forgot")
+		nodes[2].Slow(20 * ms)
+		require.ErrorIs(t, lock.Release(ctx), redlock.ErrLost)
+		require.NoError(t, other.Release(ctx))
+	})
+}
+
+// A node that was known to have lost the lock confirms nothing either.
+func TestReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := redlocktest.Nodes(5)
+		lock, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)
+		require.NoError(t, err)
+		nodes[0].Forget()
+		nodes[0].Set("job", "another", 0)
+		require.NoError(t, lock.Extend(ctx, time.Minute))
+		for _, n := range nodes[1:3] {
+			n.Forget()
+			n.Slow(20 * ms)
+		}
+		require.ErrorIs(t, lock.Release(ctx), redlock.ErrLost)
+	})
+}
+
+// The SET to node 3 is still on its way when node 1 loses the key: both say so to the extension, which
+// ends the lock. The release may not call that a success because the SET might have arrived.
+func TestAReleaseDoesNotForgetThatTheLockWasDenied(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[2].DeliverLate(1, time.Hour)
+		lock := c.held(time.Minute)
+		time.Sleep(2 * caseTimeout)
+		c.nodes[0].Forget()
+		requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
+		c.nodes[2].Down() // so that it cannot deny again
+		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+	})
+}
+
+func TestAReleaseDoesNotCountANodeThatDeniesAfterItsSetTimedOut(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.nodes[0].DropReplies(1)
+		lock := c.held(time.Minute)
+		time.Sleep(2 * caseTimeout)
+		c.nodes[0].Forget()
+		c.nodes[1].Forget()
+		c.nodes[2].Slow(time.Millisecond)
+		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+	})
+}
+
+// A denial by one node of three and a suspect: what the third says decides.
+func TestReleaseBesideASuspectHearsAllOtherNodes(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Hour)
+		c.nodes[0].Hang()
+		require.NoError(t, lock.Extend(t.Context(), time.Hour))
+		time.Sleep(2 * caseTimeout) // node-1 is suspect
+		c.nodes[1].Forget()
+		c.nodes[2].Slow(2 * time.Millisecond)
+		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context()), "nothing is left on two of three") })
+		assert.Equal(t, 2*time.Millisecond, took, "the third was heard, the suspect not waited for")
+	})
+	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Hour)
+		c.nodes[0].Hang()
+		require.NoError(t, lock.Extend(t.Context(), time.Hour))
+		time.Sleep(2 * caseTimeout)
+		c.nodes[1].Forget()
+		c.nodes[2].Forget()
+		c.nodes[3].Forget()
+		c.nodes[4].Slow(2 * time.Millisecond)
+		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+	})
+}
+
+// Node 1 has lost the key and node 2 deletes it: whether the lock was lost is for node 3 to say.
+func TestReleaseAfterALossHearsAllNodes(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		lock := c.held(time.Hour)
+		c.nodes[0].Forget()
+		c.nodes[2].Forget()
+		c.nodes[2].Slow(2 * time.Millisecond)
+		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
+	})
+}
