@@ -16,8 +16,6 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// These tests check that no result rests on a reply that has not arrived.
-
 func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each((*redlocktest.Node).Down)

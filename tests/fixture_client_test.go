@@ -15,9 +15,6 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The case_*_test.go files cover kinds of bug that users have reported in lock
-// libraries for many languages.
-
 const (
 	caseKey     = "settle:2026-06-30"
 	caseTimeout = 50 * time.Millisecond // the default NodeTimeout

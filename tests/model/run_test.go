@@ -39,7 +39,7 @@ const modelFeatureFloor = 5
 // Lock tokens and the order of goroutines within one instant remain random, so a failure
 // may need several runs to recur:
 //
-//	go test ./tests -run 'TestModel$' -model.seed 17 -model.seeds 1 -count 20
+//	go test ./tests/model -model.seed 17 -model.seeds 1 -count 20
 func TestModel(t *testing.T) {
 	features := map[string]int{}
 	completed := 0
