@@ -16,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
+// The nodes are away for five seconds at the second at which the job starts.
 func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.each((*redlocktest.Node).Down)

@@ -150,7 +150,6 @@ func TestARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
 	})
 }
 
-// The nodes are away for five seconds at the second at which the job starts.
 // In an errgroup the error of one job is the cause for which the others' context ends. A
 // job that waited for nodes meanwhile has neither run nor been skipped.
 func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {

@@ -162,7 +162,6 @@ func TestTheMinimumDoesNotBoundExtensions(t *testing.T) {
 	})
 }
 
-// Servers keep time in milliseconds, and refuse a key that is to live for none.
 func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 	for name, test := range map[string]struct {
 		outage, free time.Duration
@@ -192,6 +191,7 @@ func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 	}
 }
 
+// Servers keep time in milliseconds, and refuse a key that is to live for none.
 func TestALockWhoseMinimumIsAllButOverLeavesNoMark(t *testing.T) {
 	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
 		lock := c.held(30 * time.Second)
