@@ -134,7 +134,7 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 func (c *checker) expiry(work workload.Result) check.Outcome {
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.At > work.ExpiryStart })
 	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
-		return expiry.is(check.Failed, "holds overlapped without a fault: the lock overstates its validity, or a late extension or release affects the next holder")
+		return expiry.is(check.Failed, "holds overlapped without a fault: the lock is not exclusive, ends too early, or lets a late extension or release affect the next holder")
 	}
 	return c.unlessStalled(expiry.is(work.Expiry.Status, work.Expiry.Detail))
 }

@@ -12,20 +12,22 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/inject"
 )
 
 // flaws are the bugs of a small Redlock implementation. The zero value is a correct lock.
 type flaws struct {
-	noNX           bool
-	noExpiry       bool
-	deletesAnyKey  bool
-	nodes          int           // it uses only the first nodes; 0 means all
-	quorum         int           // 0 means a majority
-	claimsTooMuch  time.Duration // is added to the validity
-	constantFences bool
-	extendsLocally bool
-	extendsAnyKey  bool
-	cannotExtend   bool // not a bug: Extend slowly gives the lock up
+	noNX                   bool
+	noExpiry               bool
+	deletesAnyKey          bool
+	nodes                  int           // it uses only the first nodes; 0 means all
+	quorum                 int           // 0 means a majority
+	claimsTooMuch          time.Duration // is added to the validity
+	constantFences         bool
+	extendsLocally         bool
+	extendsAnyKey          bool
+	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
+	slowStart, slowRelease time.Duration // not bugs: delays before an attempt and after a release
 }
 
 func (f flaws) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
@@ -46,6 +48,9 @@ type flawedLocker struct {
 func (l *flawedLocker) Close() error { return nil }
 
 func (l *flawedLocker) TryAcquire(ctx context.Context, name string, ttl time.Duration) (driver.Lock, error) {
+	if err := inject.Sleep(ctx, l.slowStart); err != nil {
+		return nil, err
+	}
 	lock := &flawedLock{l, name, rand.Text(), time.Now().Add(ttl*98/100 + l.claimsTooMuch)}
 	set := []string{"SET", name, lock.token}
 	if !l.noNX {
@@ -124,7 +129,7 @@ func (l *flawedLock) Release(ctx context.Context) error {
 	} else {
 		l.deleteOwnKeys(ctx)
 	}
-	return nil
+	return inject.Sleep(ctx, l.slowRelease)
 }
 
 func (l *flawedLock) deleteOwnKeys(ctx context.Context) {

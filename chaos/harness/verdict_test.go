@@ -110,6 +110,8 @@ func TestARunThatTestedTooLittleIsInconclusive(t *testing.T) {
 		{"a lock that claims no validity", flaws{nodes: 1, claimsTooMuch: -time.Hour}, nil, "the lock was granted with no validity left"},
 		{"grants only after the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", Nodes: "all"}}, "too few grants"},
 		{"grants only before the faults", flaws{nodes: 1}, []harness.Fault{{Name: "partition", At: 250 * ms, Nodes: "all"}}, "too few grants"},
+		{"a slow start that hides a bug", flaws{deletesAnyKey: true, slowStart: 60 * ms}, nil, "too slow to test a late release"},
+		{"a slow release that hides a bug", flaws{deletesAnyKey: true, slowRelease: 60 * ms}, nil, "too slow to test a late release"},
 		{"a fault on an unused node", flaws{nodes: 1}, []harness.Fault{{Name: "kill", Nodes: "3"}}, "too few verified kill faults (0, need 1); nodes not exercised"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -27,8 +27,9 @@ type client struct {
 	command  *Command // the locker, if it is a command
 	ctx      context.Context
 	cancel   context.CancelFunc
-	close    func()       // closes the locker once
-	halfTime atomic.Int64 // the middle of the current hold, as a time of the log; 0 between holds
+	close    func()        // closes the locker once
+	halfTime atomic.Int64  // the middle of the current hold, as a time of the log; 0 between holds
+	fastest  time.Duration // the shortest successful acquisition
 
 	mu      sync.Mutex
 	crashed bool          // a crashed client records nothing; guarded by mu
@@ -38,7 +39,7 @@ type client struct {
 
 // connect creates the client with that number, or replaces it.
 func (r *run) connect(ctx context.Context, number int) (err error) {
-	c := &client{run: r, number: number}
+	c := &client{run: r, number: number, fastest: r.Recovery}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	if c.locker, err = r.Connect(c.ctx, number); err != nil {
 		return fmt.Errorf("connecting client %d: %w", number, err)
@@ -76,7 +77,7 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	call := c.Log.NextCall()
+	call, start := c.Log.NextCall(), c.Log.Now()
 	c.record(history.Event{Kind: history.Begin, Call: call, TTL: c.ttl, Try: !wait})
 	lock, err := acquire(ctx, c.Plan.KeyPrefix+plan.NameOf(1), c.ttl)
 	switch {
@@ -89,6 +90,7 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	case lock == nil:
 		c.fail(errors.New("the driver returned neither a lock nor an error"))
 	default:
+		c.fastest = min(c.fastest, c.Log.Now()-start)
 		return c.granted(lock, call)
 	}
 	return nil

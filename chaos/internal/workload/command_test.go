@@ -129,3 +129,14 @@ func TestAKilledJobDoesNotOverlapTheNextJob(t *testing.T) {
 	assert.Len(t, h.Intervals().Beliefs, 2)
 	assert.Zero(t, check.Overlaps(h).Count)
 }
+
+func TestAStoppedCommandThatKeepsItsLockIsInconclusive(t *testing.T) {
+	r, _, other := commandClients(t)
+	other.locker = script(t, "false")
+	// The clock advances by an hour whenever it is read, so the wait for expiry ends at once.
+	var now atomic.Int64
+	r.Log, r.ttl = history.NewRecorder(func() time.Duration { return time.Duration(now.Add(int64(time.Hour))) }), time.Second
+	status, detail := r.expire(t.Context())
+	assert.Equal(t, check.Inconclusive, status)
+	assert.Contains(t, detail, "did not expire")
+}
