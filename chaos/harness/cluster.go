@@ -105,8 +105,8 @@ func (c *Cluster) Inject(f Fault) (heal func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if kind.On.OfClients() || f.At != 0 || f.For != 0 || f.Every != 0 {
-		return nil, errors.New("client faults and schedules need a scenario; use Run")
+	if kind.On.OfClients() || f.Clients == "holder" || f.At != 0 || f.For != 0 || f.Every != 0 {
+		return nil, errors.New(`client faults, "holder" and schedules need a scenario; use Run`)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

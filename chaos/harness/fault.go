@@ -25,8 +25,8 @@ type Fault struct {
 	// each repetition, or "rolling" for each node in turn.
 	Nodes string `json:"nodes" list:"true"`
 
-	// Clients selects clients in the same way. A network fault affects all clients by default. A
-	// client fault affects "holder" by default, which waits for a client that has the lock.
+	// Clients selects clients in the same way, or is "holder", which waits for a client that has
+	// the lock. The default is "all" for a network fault, and "holder" for a client fault.
 	Clients string `json:"clients" list:"true"`
 
 	By    time.Duration `json:"by"`    // the size of a clock step, or the delay of messages
@@ -167,7 +167,7 @@ func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, t targets) (s pl
 			return s, strict.At(path+"nodes", err)
 		}
 	}
-	s.IfHeld = kind.On.OfClients() && cmp.Or(f.Clients, "holder") == "holder"
+	s.IfHeld = f.Clients == "holder" || f.Clients == "" && kind.On.OfClients()
 	if f.Clients != "" && !s.IfHeld {
 		t.dice = t.dice.ForText("clients")
 		if s.Clients, err = t.choose(f.Clients, p.Clients); err != nil {

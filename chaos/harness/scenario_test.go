@@ -165,7 +165,7 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		"fault: slow, by: -1s":               "by: got -1s, want a positive duration",
 		"fault: clock-rate, rate: -1":        "rate: got -1",
 		"fault: crash-client, nodes: 1":      "nodes: crash-client does not use this key",
-		"fault: partition, clients: holder":  `clients: got "holder"`,
+		"fault: partition, nodes: holder":    `nodes: got "holder"`,
 		"fault: flush, nodes: 2, at: 1500ms": "nodes: node 2 has another server fault at that time",
 		"fault: flush, nodes: all, at: 1s":   "nodes: too many nodes have another server fault",
 		"fault: flush, nodes: rolling":       "every: a rolling fault needs an interval",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -176,6 +177,21 @@ func TestAHoldLongerThanTheTTLIsExtended(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(&redlock.Options{NodeTimeout: 10 * ms})})
 	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
 	assert.Equal(t, 250*ms, r.History.Intervals().Beliefs[0].Length())
+}
+
+func TestANetworkFaultCanTargetTheHolder(t *testing.T) {
+	s := short(harness.Fault{Name: "partition", At: 50 * ms, For: 150 * ms, Every: 300 * ms, Nodes: "all", Clients: "holder"})
+	s.Hold, s.Duration = plan.Span{Min: 250 * ms, Max: 250 * ms}, time.Second
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	require.Equal(t, harness.Pass, r.Verdict, r.Reason)
+	run := r.History.Intervals()
+	require.Len(t, run.Faults, 9)
+	for _, fault := range run.Faults {
+		i := slices.IndexFunc(run.Beliefs, func(b history.Belief) bool { return b.From <= fault.From && fault.From < b.To })
+		require.GreaterOrEqual(t, i, 0)
+		assert.Equal(t, run.Beliefs[i].Client, fault.Client)
+		assert.Less(t, run.Beliefs[i].To, fault.To, "the holder could not extend its lock")
+	}
 }
 
 func TestAUsersCheckCanFailOrBeSkipped(t *testing.T) {

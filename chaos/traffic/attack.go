@@ -17,14 +17,14 @@ func (r *run) attack(ctx context.Context) error {
 }
 
 // ifHeld returns what a step with IfHeld acts on.
-func (r *run) ifHeld(ctx context.Context, s *plan.Step) []int {
+func (r *run) ifHeld(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	if fault, _ := plan.Find(s.Fault); fault.On.OfClients() {
-		return r.holder(ctx, s.Clients)
+		return s.Nodes, r.holder(ctx, s.Clients)
 	}
 	if r.isHeldElsewhere(ctx, s) {
-		return s.Nodes
+		return s.Nodes, s.Clients
 	}
-	return nil
+	return nil, nil
 }
 
 // holder waits until one of the clients is found to have its key on a quorum of nodes, and

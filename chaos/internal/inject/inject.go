@@ -25,7 +25,7 @@ type Schedule struct {
 	Begin func(s *plan.Step, target int) (end func(), err error)
 
 	// IfHeld selects the targets of a step that has [plan.Step.IfHeld] set.
-	IfHeld func(ctx context.Context, s *plan.Step) []int
+	IfHeld func(ctx context.Context, s *plan.Step) (nodes, clients []int)
 }
 
 // maxDelay limits a delayed schedule to this multiple of the plan's length.
@@ -71,15 +71,17 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 	if at > s.At && at >= maxDelay*r.Plan.Length {
 		return
 	}
-	targets := s.Nodes
-	if ofClients(s) {
-		targets = s.Clients
-	}
 	if s.IfHeld {
 		if Sleep(ctx, start+at-r.Log.Now()) != nil {
 			return
 		}
-		targets = r.IfHeld(ctx, s)
+		selected := *s
+		selected.Nodes, selected.Clients = r.IfHeld(ctx, s)
+		s = &selected
+	}
+	targets := s.Nodes
+	if ofClients(s) {
+		targets = s.Clients
 	}
 	var episodes sync.WaitGroup
 	for _, target := range targets {

@@ -155,17 +155,18 @@ func wait(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error
 }
 
 // holder waits for a client that is in the first half of a hold, so that it still has the lock
-// when its fault starts. It returns nil if there is none within the recovery limit.
-func (r *run) holder(ctx context.Context, _ *plan.Step) (found []int) {
+// when its fault starts. It returns the step's nodes and that client, or no targets if there is
+// no holder within the recovery limit.
+func (r *run) holder(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	r.until(ctx, r.Recovery, func() bool {
 		for i := range r.clients {
 			if r.Log.Now() < time.Duration(r.clients[i].Load().halfTime.Load()) {
-				found = []int{i + 1}
+				nodes, clients = s.Nodes, []int{i + 1}
 			}
 		}
-		return found != nil
+		return clients != nil
 	})
-	return found
+	return nodes, clients
 }
 
 // begin starts a fault on a node or client.
