@@ -31,7 +31,8 @@ type Scenario struct {
 	Hold    plan.Span     `json:"hold"`    // how long a client keeps the lock; by default 1% to 10% of the TTL
 
 	// Duration is the time within which all faults end. The default is 10 s, or longer if the
-	// faults need it. The run then waits for a grant and lets one lock expire.
+	// faults need it or if a TTL and four holds would not fit after the first fault. The run then
+	// waits for a grant and lets one lock expire.
 	Duration time.Duration `json:"duration"`
 
 	// Recovery is the time within which a grant must follow the end of Duration. The default is
@@ -130,9 +131,10 @@ func (s Scenario) withDefaults() *Scenario {
 		if i == 0 || f.At < first {
 			first = f.At
 		}
-		needed = max(needed, min(f.At+f.For+time.Second, time.Hour))
+		needed = max(needed, f.At+f.For+time.Second)
 	}
-	s.Duration = cmp.Or(s.Duration, needed)
+	needed = max(needed, first+s.TTL+4*s.Hold.Max) // a fault can block the lock for one TTL
+	s.Duration = cmp.Or(s.Duration, min(needed, time.Hour))
 	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second)
 	s.MinGrants = cmp.Or(s.MinGrants, min(max(int((s.Duration-first)/max(4*s.Hold.Max, 1)), 2), 10))
 	return &s

@@ -194,6 +194,12 @@ func TestANetworkFaultCanTargetTheHolder(t *testing.T) {
 	}
 }
 
+func TestTheDefaultDurationOutlastsTheLockOfACrashedHolder(t *testing.T) {
+	s := harness.Scenario{Nodes: 1, Clients: 2, TTL: 30 * time.Second, Faults: []harness.Fault{{Name: "crash-client", At: 2 * time.Second}}}
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
+}
+
 func TestAUsersCheckCanFailOrBeSkipped(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: short(), Driver: flaws{nodes: 1}.driver, Checks: []harness.Check{
 		{Name: "passes", Run: func(*history.History) error { return nil }},
