@@ -83,6 +83,11 @@ func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
 		if s.Plan.Fencing {
 			return nil, errFencingOnURLs
 		}
+		for _, fault := range s.Plan.Faults() { // before any server is contacted
+			if err := cluster.CanURLs(fault); err != nil {
+				return nil, err
+			}
+		}
 		s.Plan.KeyPrefix = "redlock-chaos:" + strings.ToLower(rand.Text()[:8]) + ":"
 		return cluster.NewURLs(s, c.Servers)
 	}

@@ -42,6 +42,7 @@ func TestARunThatCannotDoWhatItSaysIsAnError(t *testing.T) {
 		"the embedded backend takes no servers":     {Driver: idle, Servers: []string{"redis-server"}},
 		"fencing would leave a permanent key":       {Driver: idle, Scenario: fenced, Backend: "urls"},
 		"cut: not possible on this backend":         {Driver: idle, Scenario: short(harness.Fault{Name: "cut"})},
+		"kill: not possible on this backend":        {Driver: idle, Scenario: short(harness.Fault{Name: "kill"}), Backend: "urls"},
 		"the fault evict works only with":           {Driver: idle, Scenario: short(harness.Fault{Name: "evict"})},
 		"connecting client 1: bad options":          {Driver: refuses, Scenario: briefest},
 		"to which the job can be appended":          {Driver: harness.Command("./lock.sh; "), Scenario: briefest},

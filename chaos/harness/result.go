@@ -72,6 +72,9 @@ func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, wor
 	if verdict.OK() && len(p.Steps) == 0 {
 		r.Reason += "; the scenario has no faults"
 	}
+	if verdict.OK() && s.Hold.Min > s.TTL && !slices.ContainsFunc(c.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL }) {
+		r.Reason += "; no hold outlasted the TTL"
+	}
 	if verdict.OK() && len(unusedNodes) > 0 {
 		r.Reason += fmt.Sprintf("; the lock used only %d of %d nodes", p.Nodes-len(unusedNodes), p.Nodes)
 	}

@@ -55,11 +55,17 @@ func TestACorrectLockPassesTheChecksThatApply(t *testing.T) {
 	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
 	assert.Equal(t, []check.Status{check.Passed, check.Passed, check.Skipped, check.Passed, check.Passed, check.Passed}, statuses(r))
 	assert.Equal(t, "fewer than two grants had a fencing token", r.Checks[2].Detail)
+	assert.InDelta(t, 0.1, r.Summary.During.Seconds, 0.001)
 }
 
 func TestAPassSaysWhatWasNotTested(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: short(), Driver: flaws{nodes: 1}.driver})
 	assert.Equal(t, "no violation; the scenario has no faults; the lock used only 1 of 3 nodes", r.Reason)
+
+	s := short()
+	s.Hold = plan.Span{Min: 150 * ms, Max: 150 * ms}
+	r = simulate(t, harness.Config{Scenario: s, Driver: flaws{cannotExtend: true}.driver})
+	assert.Equal(t, "no violation; the scenario has no faults; no hold outlasted the TTL", r.Reason)
 }
 
 func TestALockThatIsGivenUpInAFailedExtensionIsNoLongerHeld(t *testing.T) {

@@ -148,8 +148,12 @@ func Summarize(run Run) Summary {
 	s.Seconds = end.Seconds()
 	healed := healedAt(v)
 	begun := end + 1 // without faults all is before them
+	var ended time.Duration
 	for i := range v.Faults {
-		begun = min(begun, v.Faults[i].From)
+		begun, ended = min(begun, v.Faults[i].From), max(ended, v.Faults[i].To)
+	}
+	if h.Lock != "" { // unlike a plan, a scenario has no lossy network beside its faults
+		healed = min(healed, ended)
 	}
 	healed = max(healed, min(begun, end))
 	s.Before = phase(grants, history.Span{To: min(begun, end)}, end < begun)

@@ -69,7 +69,8 @@ func (m scenarioMode) run(ctx context.Context) (outcome, error) {
 	fmt.Fprintln(m.out)
 	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: m.config.Report}
 	if result.Verdict == harness.Inconclusive {
-		o.reason, _, _ = strings.Cut(o.reason, "; ") // the checks above have the other causes
+		o.reason, _, _ = strings.Cut(o.reason, "; ")
+		o.advice = "see the checks above"
 	}
 	return o, result.Summary.WriteText(m.out)
 }
