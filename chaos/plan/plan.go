@@ -1,6 +1,8 @@
 // Package plan describes attacks as data: the clients and the locks that they contend for,
 // the network between clients and nodes, and the faults with their times. A plan says in
 // advance which class it has, and so what its run must show.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package plan
 
 import (

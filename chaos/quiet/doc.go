@@ -13,4 +13,6 @@
 // few of these faults is inconclusive. The chaos command uses a NodeTimeout of 300 ms, because
 // all processes share one machine. A stall of half that time also makes the run inconclusive,
 // unless a job ran twice.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package quiet

@@ -1,5 +1,7 @@
 // Package testbed says which tests must run. The packages below it have servers and
 // networks that misbehave.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package testbed
 
 import (

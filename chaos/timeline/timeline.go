@@ -1,11 +1,14 @@
 // Package timeline draws a chaos run as an SVG picture: when each client held the lock, which
 // keys each node stored, and when faults were injected.
+//
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package timeline
 
 import (
 	"bytes"
 
 	svgo "github.com/ajstarks/svgo/float"
+
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
