@@ -1,6 +1,8 @@
 package faults_test
 
 import (
+	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 // A fleet is a set of servers. Cells that share a fleet use different keys.
@@ -34,10 +37,13 @@ type tolerance struct {
 }
 
 // newFleet returns a fleet for cells with the given numbers of nodes.
-func newFleet(t *testing.T, servers []*server, sizes ...int) *fleet {
-	f := &fleet{servers: servers, others: map[int]*redlock.Client{}, starting: make(chan struct{}, 4)}
+func newFleet(t *testing.T, servers []*fixture.Server, sizes ...int) *fleet {
+	f := &fleet{others: map[int]*redlock.Client{}, starting: make(chan struct{}, 4)}
+	for _, s := range servers {
+		f.servers = append(f.servers, newServer(t, s))
+	}
 	for _, n := range sizes {
-		f.others[n] = newOtherClient(t, servers[:n])
+		f.others[n] = newOtherClient(t, f.servers[:n])
 	}
 	return f
 }
@@ -59,21 +65,52 @@ func newOtherClient(t *testing.T, servers []*server) *redlock.Client {
 
 // A server is one master.
 type server struct {
-	options func() *redis.Options // reach it without faults
-	direct  *redis.Client
-	look    func(key string) (entry, error)
-
-	// startProxy returns a new proxy for the server and options that reach the proxy.
-	startProxy func(t *testing.T, seed uint64) (*proxy.Proxy, *redis.Options)
+	*fixture.Server
+	direct *redis.Client // pooled, because the cells poll their keys
 }
 
-// connect creates the direct client.
-func (s *server) connect(t *testing.T) {
+func newServer(t *testing.T, base *fixture.Server) *server {
+	s := &server{Server: base}
 	o := s.options()
-	o.MaxRetries, o.ReadTimeout, o.PoolTimeout, o.Protocol, o.DisableIdentity = -1, hangGuard, hangGuard, 2, true
-	o.PoolSize = 4
-	s.direct = redis.NewClient(o)
+	o.PoolSize, o.Protocol, o.DisableIdentity = 4, 2, true
+	s.direct = fixture.Direct(o)
 	t.Cleanup(func() { require.NoError(t, s.direct.Close()) })
+	return s
+}
+
+// options returns options that reach the server without faults.
+func (s *server) options() *redis.Options {
+	if s.Embedded != nil {
+		return inLockstep(s.Options())
+	}
+	return s.Options()
+}
+
+// startProxy returns a new proxy for the server and options that reach the proxy.
+func (s *server) startProxy(t *testing.T, seed uint64) (*proxy.Proxy, *redis.Options) {
+	if s.Embedded != nil {
+		p, o := proxy.New(s.Embedded.Dial, seed), s.Options()
+		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.Dial(ctx) }
+		return p, inLockstep(o)
+	}
+	p, err := proxy.Start(s.Process.Addr(), seed)
+	require.NoError(t, err)
+	return p, &redis.Options{Addr: p.Addr()}
+}
+
+// look reads a key. On an embedded server, it takes no fake time and does not round the TTL.
+func (s *server) look(key string) (entry, error) {
+	if s.Embedded != nil {
+		value, _ := s.Embedded.Get(key)
+		ttl, _ := s.Embedded.PTTL(key)
+		return entry{value, ttl}, nil
+	}
+	pipe := s.direct.Pipeline()
+	value, ttl := pipe.Get(context.Background(), key), pipe.PTTL(context.Background(), key)
+	if _, err := pipe.Exec(context.Background()); err != nil && err != redis.Nil { //nolint:errorlint // go-redis returns it bare
+		return entry{}, err
+	}
+	return entry{value.Val(), ttl.Val()}, nil
 }
 
 // An entry is a key as a server has it.

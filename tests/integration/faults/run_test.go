@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 const (
@@ -221,20 +222,7 @@ func (r *run) soon(limit time.Duration, what string, is func() bool) {
 	}
 }
 
-// until polls the condition and reports whether it holds within limit.
-func until(limit time.Duration, is func() bool) bool {
-	deadline := time.Now().Add(limit)
-	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
-		over := !time.Now().Before(deadline)
-		if is() {
-			return true
-		}
-		if over {
-			return false
-		}
-		time.Sleep(min(pause, time.Until(deadline)))
-	}
-}
+var until = fixture.Poll
 
 // events are what the client told of.
 type events struct {

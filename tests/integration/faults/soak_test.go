@@ -13,11 +13,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
-	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 var parallelFlag = flag.Int("sweep.parallel", 96, "number of cells that run concurrently on real servers")
@@ -55,38 +54,12 @@ func TestSoakSweep(t *testing.T) {
 }
 
 func newProcessFleet(t *testing.T) *fleet {
-	var servers []*server
-	for _, p := range process.Nodes(t, 5, process.Config{}) {
-		servers = append(servers, newProcessServer(t, p.Addr()))
-	}
-	f := newFleet(t, servers, 3, 5)
+	f := newFleet(t, fixture.StartProcesses(t, 5, process.Config{}), 3, 5)
 	f.tolerance = tolerance{scheduling: 250 * time.Millisecond, rounding: 2 * time.Millisecond, clockRate: 0.02, withdrawals: true}
+	for _, s := range f.servers {
+		s.pollForMissingTTLs(t)
+	}
 	return f
-}
-
-func newProcessServer(t *testing.T, addr string) *server {
-	s := &server{
-		options: func() *redis.Options { return &redis.Options{Addr: addr} },
-		startProxy: func(t *testing.T, seed uint64) (*proxy.Proxy, *redis.Options) {
-			p, err := proxy.Start(addr, seed)
-			require.NoError(t, err)
-			return p, &redis.Options{Addr: p.Addr()}
-		},
-	}
-	s.connect(t)
-	s.look = s.query
-	s.pollForMissingTTLs(t)
-	return s
-}
-
-// query reads a key over the direct connection.
-func (s *server) query(key string) (entry, error) {
-	pipe := s.direct.Pipeline()
-	value, ttl := pipe.Get(context.Background(), key), pipe.PTTL(context.Background(), key)
-	if _, err := pipe.Exec(context.Background()); err != nil && err != redis.Nil { //nolint:errorlint // go-redis returns it bare
-		return entry{}, err
-	}
-	return entry{value.Val(), ttl.Val()}, nil
 }
 
 var keysWithoutTTL = redis.NewScript(`

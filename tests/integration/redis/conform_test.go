@@ -103,7 +103,7 @@ func onTLS(t *testing.T) (master, *redis.Options) {
 	authority, err := process.NewAuthority(t.TempDir())
 	require.NoError(t, err)
 	m := startServers(t, 1, process.Config{TLS: authority})[0]
-	return m, &redis.Options{Addr: m.(*processMaster).SecureAddr(), TLSConfig: authority.Client()}
+	return m, &redis.Options{Addr: m.Process.SecureAddr(), TLSConfig: authority.Client()}
 }
 
 // sparePort returns a port that nobody gets but who binds it on purpose: that

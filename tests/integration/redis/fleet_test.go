@@ -3,155 +3,34 @@ package redis_test
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"fmt"
-	"net"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
-	"github.com/quorumlock/redlock/chaos/testbed/pipe"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
-// A master is one node: what happens to it, and what is in it, without the lock
-// having a part in that.
-type master interface {
-	fmt.Stringer // its address
-	Options() *redis.Options
+type master = *fixture.Server
 
-	Down()   // as killed by SIGKILL
-	Up()     // started again with what it remembers
-	Hang()   // as stopped by SIGSTOP
-	Resume() // goes on after Hang
-
-	// Do carries out a command over a connection of its own. It fails the
-	// test if the node is down or hangs.
-	Do(args ...any) any
-	// Do, too; but an error reply is returned.
-	Try(args ...any) (any, error)
-}
-
-type embeddedMaster struct {
-	*embedded.Node
-	tb testing.TB
-}
-
-func startEmbedded(tb testing.TB, n int) []master {
-	tb.Helper()
-	nodes, stop := embedded.Start(n)
-	tb.Cleanup(stop)
-	masters := make([]master, n)
-	for i, node := range nodes {
-		masters[i] = &embeddedMaster{Node: node, tb: tb}
-	}
-	return masters
-}
-
-// direct returns a client for the test's own commands, with long timeouts and no retries.
-func direct(opt *redis.Options) *redis.Client {
-	opt.MaxRetries = -1
-	opt.DialTimeout, opt.ReadTimeout = bound, bound
-	return redis.NewClient(opt)
-}
-
-// Options returns options whose connections can be peeked at like sockets, so that the
-// client's idle check takes no fake time.
-func (m *embeddedMaster) Options() *redis.Options {
-	o := m.Node.Options()
-	o.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		server, err := m.Dial(ctx)
-		if err != nil {
-			return nil, err
-		}
-		near, far := pipe.New(addr)
-		go splice(far, server)
-		return near, nil
-	}
-	return o
-}
-
-// Down returns once the clients' connections are closed. It works only in fake time.
-func (m *embeddedMaster) Down() {
-	m.Node.Down()
-	synctest.Wait()
-}
-
-func (m *embeddedMaster) Try(args ...any) (any, error) {
-	client := direct(m.Node.Options())
-	defer client.Close()
-	reply, err := client.Do(context.Background(), args...).Result()
-	if errors.Is(err, redis.Nil) {
-		return nil, nil
-	}
-	return reply, err
-}
-
-func (m *embeddedMaster) Do(args ...any) any {
-	m.tb.Helper()
-	return must(m.tb, m, args)
-}
-
-type processMaster struct {
-	*process.Server
-	tb testing.TB
-}
-
-func startServers(tb testing.TB, n int, config process.Config) []master {
-	tb.Helper()
-	masters := make([]master, n)
-	for i, s := range process.Nodes(tb, n, config) {
-		masters[i] = &processMaster{Server: s, tb: tb}
-	}
-	return masters
-}
+var (
+	startEmbedded = fixture.StartEmbedded
+	startServers  = fixture.StartProcesses
+	asMaster      = fixture.FromProcess
+	direct        = fixture.Direct
+	poll          = fixture.Poll
+)
 
 // durable are servers that forget nothing when they are killed.
 func durable(tb testing.TB, n int) []master {
 	tb.Helper()
 	return startServers(tb, n, process.Config{AppendOnly: true})
-}
-
-func (m *processMaster) Options() *redis.Options { return &redis.Options{Addr: m.Addr()} }
-
-func (m *processMaster) Down()   { m.check(m.Kill()) }
-func (m *processMaster) Up()     { m.check(m.Restart(true)) }
-func (m *processMaster) Hang()   { m.check(m.Pause()) }
-func (m *processMaster) Resume() { m.check(m.Server.Resume()) }
-
-func (m *processMaster) check(err error) {
-	m.tb.Helper()
-	if err != nil {
-		m.tb.Errorf("%v: %v", m, err)
-	}
-}
-
-func (m *processMaster) Try(args ...any) (any, error) {
-	words := make([]string, len(args))
-	for i, arg := range args {
-		words[i] = fmt.Sprint(arg)
-	}
-	return m.Server.Do(words...)
-}
-
-func (m *processMaster) Do(args ...any) any {
-	m.tb.Helper()
-	return must(m.tb, m, args)
-}
-
-func must(tb testing.TB, m master, args []any) any {
-	tb.Helper()
-	reply, err := m.Try(args...)
-	require.NoError(tb, err, "%v on %v", args, m)
-	return reply
 }
 
 // get returns the value under key, "" if there is none.

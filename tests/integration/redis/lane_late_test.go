@@ -107,7 +107,7 @@ func TestUndoWhoseTimeIsOverBeforeItsAttemptsIsNotForgotten(t *testing.T) {
 			c := &lateClock{Clock: clock.System()}
 			client := connected(t, masters, &redlock.Options{NodeTimeout: 5 * time.Second, ConnectTimeout: 5 * time.Second, Clock: c})
 			var sets atomic.Int32
-			masters[0].(*embeddedMaster).Watch(func(c embedded.Change) {
+			masters[0].Embedded.Watch(func(c embedded.Change) {
 				if c.Key == "job" && len(c.Command) > 0 && c.Command[0] == "set" {
 					sets.Add(1)
 				}

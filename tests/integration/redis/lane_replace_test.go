@@ -49,7 +49,7 @@ func connections(m master) (ids []string) {
 // disconnect ends all connections that m has, records too, but for the one that
 // says so.
 func disconnect(m master) {
-	if _, ok := m.(*embeddedMaster); ok { // miniredis has no CLIENT KILL
+	if m.Embedded != nil { // miniredis has no CLIENT KILL
 		m.Down()
 		m.Up()
 		return

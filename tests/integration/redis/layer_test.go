@@ -10,12 +10,13 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 const (
 	// bound is the hang guard for every wait. It is well below the usual TTL of one
 	// minute, so that an expired key is not mistaken for a deleted key.
-	bound = 30 * time.Second
+	bound = fixture.Timeout
 
 	// nodeTimeout is the NodeTimeout in tests that measure time.
 	nodeTimeout = 500 * time.Millisecond

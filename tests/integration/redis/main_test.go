@@ -1,7 +1,6 @@
 package redis_test
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -10,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 )
 
 // programEnv makes the test binary one of programs instead of running tests.
@@ -33,7 +32,7 @@ func TestMain(m *testing.M) {
 		_ = flag.Set("test.parallel", "10")
 	}
 	// go-redis tells stderr of every failed dial, and these tests make many.
-	redis.SetLogger(silent{})
+	logging.Disable()
 	code := m.Run()
 	// A lookup of a name that several had asked for goes on until the resolver gives up.
 	if left := leftRunning(time.Now().Add(30 * time.Second)); code == 0 && left != "" {
@@ -42,10 +41,6 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(code)
 }
-
-type silent struct{}
-
-func (silent) Printf(context.Context, string, ...any) {}
 
 // leftRunning waits until no goroutine of the lock or of a client library is
 // running, and returns the stacks of those that are at the deadline.

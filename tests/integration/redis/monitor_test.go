@@ -32,7 +32,7 @@ func monitor(t *testing.T, masters []master) []log {
 	t.Helper()
 	logs := make([]log, len(masters))
 	for i, m := range masters {
-		r, err := m.(*processMaster).Monitor()
+		r, err := m.Process.Monitor()
 		require.NoError(t, err)
 		t.Cleanup(func() { r.Close() })
 		m.Do("PING") // gives the first command a preceding timestamp

@@ -2,7 +2,6 @@ package redis_test
 
 import (
 	"context"
-	"io"
 	"net"
 	"sync"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/pipe"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
 // dialerOf returns the dialer of o, or a plain dialer without TLS if o has none.
@@ -111,19 +111,6 @@ func listen(t *testing.T, addr string) (l net.Listener) {
 // lead connects a connection with the server at to, until one of the two ends.
 func lead(c net.Conn, to *redis.Options) {
 	if server, err := dialerOf(to)(context.Background(), "tcp", to.Addr); err == nil {
-		splice(c, server)
+		fixture.Splice(c, server)
 	}
-}
-
-// splice copies data both ways until either connection ends, and closes both.
-func splice(c, server net.Conn) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_, _ = io.Copy(server, c)
-		server.Close()
-	}()
-	_, _ = io.Copy(c, server)
-	c.Close()
-	<-done
 }

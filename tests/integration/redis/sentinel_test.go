@@ -34,8 +34,6 @@ func fromClients(t *testing.T, opts *redlock.Options, clients ...*redis.Client) 
 	return client
 }
 
-func asMaster(t *testing.T, s *process.Server) master { return &processMaster{Server: s, tb: t} }
-
 func holdsLock(m master, lock *redlock.Lock) bool {
 	return strings.HasPrefix(get(m, lock.Name()), lock.Token())
 }

@@ -278,7 +278,7 @@ func testHandshakeFailures(t *testing.T, l layer) {
 	require.NoError(t, err)
 	closed, open := startServers(t, 1, process.Config{Args: []string{"--requirepass", "sesame"}})[0], l.start(t, 2)
 	old := startServers(t, 1, process.Config{Args: []string{"--rename-command", "HELLO", ""}})[0]
-	secure := startServers(t, 1, process.Config{TLS: authority})[0].(*processMaster).SecureAddr()
+	secure := startServers(t, 1, process.Config{TLS: authority})[0].Process.SecureAddr()
 	plain := l.start(t, 1)[0]
 	for _, c := range []struct {
 		what string

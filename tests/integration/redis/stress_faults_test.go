@@ -360,7 +360,7 @@ func stressWithFaults(t *testing.T, l layer, run time.Duration) {
 	}
 	closeLogs(t, logs)
 	for i, m := range masters {
-		require.NoError(t, m.(*processMaster).Stop(), i)
+		require.NoError(t, m.Process.Stop(), i)
 	}
 	l.goroutinesBack(before, stressTimeout+time.Second)
 }

@@ -10,23 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// poll reports whether condition becomes true within limit.
-func poll(limit time.Duration, condition func() bool) bool {
-	for start := time.Now(); ; {
-		elapsed := time.Since(start)
-		if condition() {
-			return true
-		}
-		if elapsed > limit {
-			return false
-		}
-		// The last check is a nanosecond late so that, in fake time, it sees the
-		// events that are due exactly at the limit.
-		backoff := min(time.Millisecond+elapsed/10, 50*time.Millisecond)
-		time.Sleep(min(backoff, limit-time.Since(start)+time.Nanosecond))
-	}
-}
-
 // eventually stops the test unless condition becomes true within limit.
 func eventually(t require.TestingT, limit time.Duration, what string, condition func() bool) {
 	require.True(t, poll(limit, condition), "not within %v: %s", limit, what)
