@@ -33,6 +33,17 @@ func durable(tb testing.TB, n int) []master {
 	return startServers(tb, n, process.Config{AppendOnly: true})
 }
 
+// hang pauses the masters while f runs.
+func hang(masters []master, f func()) {
+	for _, m := range masters {
+		m.Hang()
+	}
+	f()
+	for _, m := range masters {
+		m.Resume()
+	}
+}
+
 // get returns the value under key, "" if there is none.
 func get(m master, key string) string {
 	value, _ := m.Do("GET", key).(string)

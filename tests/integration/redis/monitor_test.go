@@ -397,7 +397,7 @@ func testRecordedRun(t *testing.T, l layer) {
 				late.Store(i.Node, true)
 			}
 		}}
-		client := newClient(t, options(masters), opts)
+		client := newClient(t, named(masters), opts)
 		for range 6 {
 			wg.Go(func() {
 				for ctx.Err() == nil {
@@ -422,6 +422,9 @@ func testRecordedRun(t *testing.T, l layer) {
 			m.Hang()
 			time.Sleep(time.Duration(n%4) * 40 * time.Millisecond)
 			m.Resume()
+			for _, id := range connections(masters[n%5]) { // spares the MONITOR connection
+				masters[n%5].Do("CLIENT", "KILL", "ID", id)
+			}
 			masters[n%5].Do("SCRIPT", "FLUSH")
 			time.Sleep(20 * time.Millisecond)
 		}
