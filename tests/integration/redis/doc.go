@@ -1,5 +1,5 @@
-// Package redis holds tests of the lock on live nodes: miniredis inside the test's
-// process and redis-server as processes of the machine.
+// Package redis tests the client against Redis servers: miniredis in the test's process,
+// and local redis-server processes.
 //
 // A test runs on up to three layers: on miniredis in fake time with exact time limits,
 // on redis-server without time limits, and, as a TestSoak test, on redis-server with

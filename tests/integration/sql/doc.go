@@ -1,3 +1,5 @@
-// Package sql has the tests of package fence on databases: PostgreSQL, MariaDB and
-// SQLite.
+// Package sql tests package fence on PostgreSQL, MariaDB and SQLite.
+//
+// A test skips if its server is missing. It fails instead if REDLOCK_REQUIRE contains
+// the server's name, "postgres" or "mariadb".
 package sql
