@@ -31,7 +31,9 @@ func (m *claims) excuses(x *index, i int, nodeFaults history.Spans) bool {
 	if m.asked[c.Client].Count(s) > 1 { // one is the call itself
 		return true
 	}
-	if x.Prompt && x.Reliable && x.Exact && x.Calls[i].Incarnation == 0 {
+	// A request of a crashed process may be in flight for one TTL, and its key lives for another.
+	crashed := x.disrupted.crash[c.Client].Meet(history.Span{From: s.From - 2*x.lease() - x.Timeout, To: s.From})
+	if x.Prompt && x.Reliable && x.Exact && !crashed {
 		return m.own[c.Client].Meet(s) // it knows of everything else that it has left
 	}
 	if m.held[c.Client].Meet(s) {

@@ -8,8 +8,8 @@ import (
 
 // ends know when each lock had ended for certain, whatever the history leaves open.
 type ends struct {
-	of      map[history.Holding]*ending
-	clocked map[int]bool // clients whose clocks were set: they cannot know an end
+	of    map[history.Holding]*ending
+	index *index
 }
 
 // An ending is what is known of one lock's end.
@@ -22,7 +22,7 @@ type ending struct {
 }
 
 func (x *index) ends() *ends {
-	k := &ends{of: map[history.Holding]*ending{}, clocked: map[int]bool{}}
+	k := &ends{of: map[history.Holding]*ending{}, index: x}
 	open := map[int][]*ending{}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -52,8 +52,6 @@ func (x *index) ends() *ends {
 				o.crashed = !o.over
 			}
 			delete(open, e.Client)
-		case history.Offset:
-			k.clocked[e.Client] = k.clocked[e.Client] || e.Client != 0
 		}
 	}
 	return k
@@ -68,12 +66,22 @@ func (k *ends) firstRelease(e *history.Event) time.Duration {
 	return e.Called
 }
 
+// known returns the ending of e's lock, or nil if its expiry is uncertain: the client crashed while
+// it held the lock, or had a clock fault between the acquire call and e.
+func (k *ends) known(e *history.Event) *ending {
+	own := k.of[history.Holding{Client: e.Client, Token: e.Token}]
+	if own == nil || own.crashed || k.index.disrupted.clock[e.Client].Meet(k.index.sinceAcquire(e)) {
+		return nil
+	}
+	return own
+}
+
 // passed reports whether at the time at, for the client of e, no more than left can have been
 // left of the lock that e is about. An extension that returned afterwards may have moved the
 // end before it was announced.
 func (k *ends) passed(e *history.Event, at, left time.Duration) (end time.Duration, ok bool) {
-	own := k.of[history.Holding{Client: e.Client, Token: e.Token}]
-	if own == nil || own.crashed || k.clocked[e.Client] || own.extended >= at {
+	own := k.known(e)
+	if own == nil || own.extended >= at {
 		return 0, false
 	}
 	return own.latest, at > own.latest-left+instantly
@@ -82,6 +90,6 @@ func (k *ends) passed(e *history.Event, at, left time.Duration) (end time.Durati
 // ahead reports whether at the time at, for the client of e, the end of the lock that e is about had still
 // to come.
 func (k *ends) ahead(e *history.Event, at time.Duration) bool {
-	own := k.of[history.Holding{Client: e.Client, Token: e.Token}]
-	return own != nil && !own.crashed && !k.clocked[e.Client] && at < own.latest-instantly
+	own := k.known(e)
+	return own != nil && at < own.latest-instantly
 }

@@ -9,7 +9,8 @@ import (
 // An index is what all checkers know of a history.
 type index struct {
 	*history.Intervals
-	starts []*history.Event // the Started events, by time
+	starts    []*history.Event // the Started events, by time
+	disrupted disruptions
 
 	results []checked // of the checks that have run
 	skipped string    // why the running check does not apply; see lacks
@@ -17,6 +18,7 @@ type index struct {
 
 func newIndex(h *history.History) *index {
 	x := &index{Intervals: h.Intervals()}
+	x.disrupted = newDisruptions(x.Intervals)
 	for i := range x.Events {
 		if e := &x.Events[i]; e.Kind == history.Started {
 			x.starts = append(x.starts, e)
@@ -31,6 +33,15 @@ func (x *index) callOf(b *history.Belief) history.Call {
 		return *c
 	}
 	return history.Call{}
+}
+
+// sinceAcquire returns the span from the acquire call of e's lock to e. The span starts with the run
+// if the lock is unknown.
+func (x *index) sinceAcquire(e *history.Event) history.Span {
+	if b := x.BeliefOf(e); b != nil {
+		return history.Span{From: x.callOf(b).From, To: e.At}
+	}
+	return history.Span{To: e.At}
 }
 
 // lease returns how long a key of the longest TTL in use may live.

@@ -34,7 +34,7 @@ func TestALookAfterTheEndMustTellOfTheLoss(t *testing.T) {
 		{"an extension that failed", 1, held().looks(570, 1, "a", 569).extends(600, history.NoQuorum, 450)},
 		{"an extension long before", 1, held().extends(300, history.OK, 290).looks(570, 1, "a", 569)},
 		{"the client crashed, and may have extended it", 0, held().looks(570, 1, "a", 569).crashes(571, 1)},
-		{"its clock was set", 0, held().measures(20, 0, 1, 100).looks(570, 1, "a", 569)},
+		{"its clock was set", 0, held().stepsClock(20, 1).looks(570, 1, "a", 569)},
 		{"the end was not known well", 0, held().then(11, history.Event{
 			Kind: history.Holds, Client: 1, Name: "job", Token: "a", Call: 1, Until: ms(500), Within: ms(80),
 		}).looks(570, 1, "a", 569)},

@@ -16,8 +16,8 @@ import (
 //   - in a Watched history, a lock that was reported lost more than StopMargin (a tenth of the TTL)
 //     before its expiry, although a quorum of nodes had kept the key for NodeTimeout.
 //
-// Clients with faults are excluded: a paused client notices late, and a clock step moves every
-// expiry.
+// A lock is exempt if its client was paused or had a clock fault between the acquire call and the
+// end of the lock: a paused client notices late, and a clock fault moves the expiry.
 func Losses(h *history.History) Findings { return newIndex(h).losses() }
 
 func (x *index) losses() Findings {
@@ -25,12 +25,6 @@ func (x *index) losses() Findings {
 		return Findings{}
 	}
 	var wrong Findings
-	struck := map[int]bool{}
-	for i := range x.Faults {
-		if e := &x.Faults[i]; e.OfClient() && e.To > e.From {
-			struck[e.Client] = true
-		}
-	}
 	add := func(b *history.Belief, what string) {
 		wrong.add(func() Finding {
 			return Finding{
@@ -43,7 +37,7 @@ func (x *index) losses() Findings {
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
 		switch {
-		case struck[b.Client]:
+		case x.disrupted.timers[b.Client].Meet(history.Span{From: b.Asked, To: b.To + instantly}):
 		case b.Grant && b.Until <= b.From:
 			add(b, "had already expired when it was granted")
 		case b.Grant && !b.Extended && b.Until-b.From < x.Margin-instantly:

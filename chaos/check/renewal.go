@@ -6,12 +6,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Renewals checks keep-alive. It applies only to simulated time, and to clients without faults. It
-// finds
+// Renewals checks keep-alive. It applies only to simulated time. It finds
 //   - a lock that was extended more often, or for longer, than its client allowed;
 //   - a lock without such a limit that was lost although the network was reliable and no node had a
 //     fault for the length of a lease. TTLs below three times NodeTimeout are excluded, because a
 //     few slow replies use them up.
+//
+// A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
 func Renewals(h *history.History) Findings { return newIndex(h).renewals() }
 
 // A renewal is a lock that is kept alive.
@@ -30,7 +31,6 @@ func (x *index) renewals() (wrong Findings) {
 	if x.lacks(x.exact()) {
 		return wrong
 	}
-	_, faultsOf := x.clientFaults()
 	nodeFaults, of := x.nodeFaults(), map[history.Holding]*renewal{}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -38,9 +38,9 @@ func (x *index) renewals() (wrong Findings) {
 		r := of[holding]
 		text := ""
 		switch {
-		case e.Kind == history.Renews && faultsOf[e.Client] == nil:
+		case e.Kind == history.Renews:
 			of[holding] = &renewal{Event: e}
-		case r == nil:
+		case r == nil, x.disrupted.timers[e.Client].Meet(x.sinceAcquire(e)):
 		case e.Kind == history.Holds && r.exceeds(e):
 			text = fmt.Sprintf("was extended %d times, to %v, which exceeds its client's limit", r.times, e.Until)
 		case e.Kind == history.Lost && r.Count == 0 && r.Until == 0 && x.isCalm(e, nodeFaults):

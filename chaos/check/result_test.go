@@ -68,7 +68,7 @@ func TestAReleaseInTimeIsNoLoss(t *testing.T) {
 			deletes(102, 1, "a", "a").deletes(102, 3, "a", "a").released(105, history.IsLost, 100)},
 		{"a second release", 1, keptBy(5).releases(900, 1, "a").deletes(901, 1, "a", "a").deletes(901, 2, "a", "a").deletes(901, 3, "a", "a").
 			released(905, history.OK, 900).released(911, history.IsLost, 906)},
-		{"the client's clock was set", 0, keptBy(5).measures(50, 0, 1, 20).releases(100, 1, "a").released(105, history.IsLost, 100)},
+		{"the client's clock was set", 0, keptBy(5).stepsClock(50, 1).releases(100, 1, "a").released(105, history.IsLost, 100)},
 		{"in real time", 0, keptBy(5).with(inRealTime).releases(100, 1, "a").released(105, history.IsLost, 100)},
 	} {
 		t.Run(test.story, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // A story is a history told line by line, in milliseconds. Clients are 1, 2, 3;
@@ -154,6 +155,10 @@ func (s *story) calm(at int) *story   { return s.then(at, history.Event{Kind: hi
 
 func (s *story) measures(at, node, client, offset int) *story {
 	return s.then(at, history.Event{Kind: history.Offset, Node: node, Client: client, Offset: ms(offset)})
+}
+
+func (s *story) stepsClock(at, client int) *story {
+	return s.fault(at, plan.ClientClockJump, 0, client).measures(at, 0, client, 100).heals(at, plan.ClientClockJump, 0, client)
 }
 
 func (s *story) ends(at, goroutines int) *story {

@@ -15,9 +15,12 @@ import (
 //   - the last node or network fault ended.
 //
 // The check applies if the history is Watched, Reliable and Prompt, because a SET that arrives
-// after the rollback lives for its TTL. It skips the keys of crashed clients and of locks that were
-// never released. For the keys of tickets and lock sets, [Leaks] describes which client is
-// responsible, and from when.
+// after the rollback lives for its TTL. It skips the keys of locks that were never released. For
+// the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
+//
+// A key is exempt if the responsible client crashed between the release of the lock or the use of
+// the ticket, and the time limit. For a failed attempt, that span starts one TTL before the key was
+// set, because the request may have been in flight during the crash.
 func Undone(h *history.History) Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left Findings) {
@@ -38,11 +41,11 @@ func (x *index) undone() (left Findings) {
 	nodeFaults, limit := x.nodeFaults(), x.Timeout+x.Clean
 	dutyFor := x.duties()
 	for _, k := range x.Keys() {
-		f := fates[k.Token]
+		f, known := fates[k.Token] // known: the responsible process was running at f.over
 		if d, ok := dutyFor(&k); ok {
-			f, k.Client = fate{over: d.from, held: d.client == 0}, d.client
+			f, k.Client, known = fate{over: d.from, held: d.client == 0}, d.client, d.detached > 0
 		}
-		if f.held || x.Crashes[k.Client] > 0 {
+		if f.held {
 			continue
 		}
 		due := max(k.From, f.over) + limit
@@ -53,7 +56,11 @@ func (x *index) undone() (left Findings) {
 			}
 			due = last.To + limit + 1
 		}
-		if k.To > due && due < x.Calm {
+		cleanup := history.Span{From: k.From - x.lease(), To: due}
+		if known {
+			cleanup.From = f.over
+		}
+		if k.To > due && due < x.Calm && !x.disrupted.crash[k.Client].Meet(cleanup) {
 			left.add(func() Finding {
 				return Finding{
 					Check: CheckHygiene, Name: k.Name, From: k.From, To: k.To, Clients: []int{k.Client}, Tokens: []string{k.Token},

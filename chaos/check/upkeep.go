@@ -11,8 +11,8 @@ import (
 
 // Upkeeps finds locks that were to be kept alive and were not extended in time: an automatic
 // extension begins at most a third of the TTL after the last one, also if that has failed. It judges
-// only simulated time, and leaves out clients on which a fault acted, and locks that are kept alive up to
-// a limit.
+// only simulated time, and skips intervals in which the client had a fault, and locks that are kept
+// alive up to a limit.
 func Upkeeps(h *history.History) Findings { return newIndex(h).upkeep() }
 
 // An upkeep is a lock that is kept alive.
