@@ -15,6 +15,11 @@ var contentionMutants = []Mutant{
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
 	{
+		Name: "backoff-ignores-the-context", Breaks: "Acquire sleeps until the end of its backoff although its context has ended",
+		Edits:  []Edit{{"Loop.sleep", "l.await(ctx, over, wake)", "l.await(hit(context.WithoutCancel(ctx)), over, wake)"}},
+		Trials: simulated("majority-down"), Killers: []string{check.CheckDuration},
+	},
+	{
 		Name: "suspects-waited-for", Breaks: "nodes that did not answer in time are asked and waited for like the others",
 		Edits: []Edit{
 			{"round.decideSuspects", "r.ignoreSuspects()", ""},

@@ -1,6 +1,8 @@
 package main
 
-// Bugs that let a restarted node vote too early.
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs that let a restarted node vote too early or too late.
 var guardMutants = []Mutant{
 	{
 		Name: "guard-trusts-the-first-second", Breaks: "the uptime that Redis reports is used although it can be a second too high",
@@ -16,6 +18,11 @@ var guardMutants = []Mutant{
 		Name: "guard-without-drift", Breaks: "the restart window has no allowance for drift",
 		Edits:  []Edit{{"Options.restartWindow", "min(drift, MaxTTL)", "min(drift, hit(time.Duration(0)))"}},
 		Trials: byTest("TestARestartedNodeVotesAfterTheGuardPlusDrift"), Killers: []string{killTest},
+	},
+	{
+		Name: "guard-lasts-too-long", Breaks: "a restarted node stays excluded for 2 s after the restart window",
+		Edits:  []Edit{{"Options.restartWindow", "min(drift, MaxTTL)", "min(drift, MaxTTL) + hit(2*time.Second)"}},
+		Trials: simulated("restarts"), Killers: []string{check.CheckResume},
 	},
 	{
 		Name: "guard-keeps-the-age-after-reconnecting", Breaks: "a new connection inherits the uptime of the first one",
