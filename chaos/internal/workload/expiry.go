@@ -76,7 +76,7 @@ func (c *client) challenge(holder *hold) (conclusive bool) {
 	}
 	h := c.try(timeout)
 	if h == nil { // a command that times out may be waiting for the lock, or still starting
-		return left() > 0 || timeout > 3*c.fastest
+		return left() > 0 || timeout > 2*c.fastest
 	}
 	defer h.release()
 	if h.check(); left() <= 0 {
