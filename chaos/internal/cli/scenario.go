@@ -70,7 +70,7 @@ func (m scenarioMode) run(ctx context.Context) (outcome, error) {
 	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: m.config.Report}
 	if result.Verdict == harness.Inconclusive {
 		o.reason, _, _ = strings.Cut(o.reason, "; ")
-		o.advice = "see the checks above"
+		o.advice = "see above"
 	}
 	return o, result.Summary.WriteText(m.out)
 }
