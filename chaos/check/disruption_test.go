@@ -67,6 +67,7 @@ func TestAClientFaultExemptsOnlyWhatItCanAffect(t *testing.T) {
 		{"released after expiry, clock step", check.Lies, lateRelease, step, []int{7100}, []int{6999, 7611}},
 		{"false loss, clock step", check.FalseLosses, falseLoss, step, []int{7050}, []int{6999, 7111}},
 		{"key of a failed attempt, crash", check.Undone, orphan, crash, []int{4000, 8100}, []int{3900, 8101}},
+		{"key of a failed attempt, pause", check.Undone, orphan, pause, []int{8000}, []int{7500, 8101}},
 		{"key of a released lock, crash", check.Undone, released, crash, []int{7111, 8210}, []int{6999, 8211}},
 		{"key of a ticket, crash", check.Undone, ticket, crash, []int{7111, 8210}, []int{7060, 8211}},
 		{"refused by its own key, crash", refusals, selfRefusal, crash, []int{7150}, []int{1000, 7211}},

@@ -5,6 +5,8 @@
 // class of the plan. The class follows from the faults that the plan injects, never from what
 // was observed, which would be circular.
 //
+// To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
+//
 // # Checks
 //
 // The comment of each function states its limits and exemptions. Many checks need simulated time,

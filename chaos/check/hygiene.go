@@ -30,16 +30,19 @@ type Dirt struct {
 //     nodes answered and that no message could be late: the network is reliable except for
 //     faults, every message arrives at most once (what is doubled may queue for the lock
 //     again, and get its key much later), and the last fault and the last crash were longer
-//     ago than a key lives. The keys of an unused ticket are exempt from this limit.
+//     ago than a key lives. This limit does not apply to an unused ticket, or to a lock that
+//     expired without a release, because no client deletes their keys.
 func Hygiene(h *history.History) Dirt { return newIndex(h).hygiene() }
 
 func (x *index) hygiene() Dirt {
 	var d Dirt
 	limit, strict := x.orphanLimit()
 	believed := map[string]time.Duration{} // until when, by token
+	abandoned := map[string]bool{}
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
 		believed[b.Token] = max(believed[b.Token], b.To)
+		abandoned[b.Token] = b.Ended == history.Lost && b.Released == 0
 	}
 	tickets := x.ticketDuties()
 	type key struct {
@@ -68,6 +71,9 @@ func (x *index) hygiene() Dirt {
 			at := limit
 			if d, isTicket := tickets[e.Token]; !strict || isTicket && d.client == 0 {
 				at = max(limit, kept[k]+x.lease()+1)
+			}
+			if strict && abandoned[e.Token] {
+				at = max(at, believed[e.Token]+x.lease()+1)
 			}
 			switch {
 			case e.Until == 0:

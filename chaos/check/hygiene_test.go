@@ -10,6 +10,7 @@ import (
 )
 
 func TestWhatIsAnOrphan(t *testing.T) {
+	lost := func() *story { return prompt().asks(5000, 1).holds(5010, 1, "a", 9950).loses(8950, 1, "a") }
 	for _, test := range []struct {
 		story              string
 		orphans, lingering int
@@ -34,6 +35,9 @@ func TestWhatIsAnOrphan(t *testing.T) {
 		{"not reliable", 0, 1, tell().with(longTTL).calm(9000).finds(10050, 1, "x", 11000)},
 		{"a fault shortly before", 0, 1, prompt().fault(4000, "kill", 1, 0).heals(5000, "kill", 1, 0).calm(9000).finds(10050, 1, "x", 11000)},
 		{"a fault long before", 1, 0, prompt().fault(3000, "kill", 1, 0).heals(3900, "kill", 1, 0).calm(9000).finds(10050, 1, "x", 11000)},
+		{"never released", 0, 1, lost().calm(9000).finds(10050, 1, "a", 10100)},
+		{"never released, a TTL later", 1, 0, lost().calm(9000).finds(14050, 1, "a", 15000)},
+		{"released after its loss", 1, 0, lost().released(8990, history.IsLost, 8980).calm(9000).finds(10050, 1, "a", 10100)},
 		{"a crash shortly before", 0, 1, prompt().crashes(5000, 1).calm(9000).finds(10050, 1, "x", 11000)},
 	} {
 		t.Run(test.story, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // from the last of these events:
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
-//   - the last node or network fault ended.
+//   - the last node or network fault ended, or the last pause or clock fault of the client.
 //
 // The check applies if the history is Watched, Reliable and Prompt, because a SET that arrives
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
@@ -50,7 +50,11 @@ func (x *index) undone() (left Findings) {
 		}
 		due := max(k.From, f.over) + limit
 		for {
-			last, ok := nodeFaults.Last(history.Span{From: due - limit, To: due})
+			allowed := history.Span{From: due - limit, To: due}
+			last, ok := nodeFaults.Last(allowed)
+			if !ok {
+				last, ok = x.disrupted.timers[k.Client].Last(allowed)
+			}
 			if !ok {
 				break
 			}
