@@ -18,6 +18,7 @@ type Conn struct {
 	in, out *stream
 	addr    address
 	aborts  atomic.Bool // Close resets the connection
+	closed  atomic.Bool // set before Close wakes a reader, whose next Write must fail
 }
 
 // New returns the two ends of a connection to the server at addr.
@@ -35,6 +36,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 // Write implements [net.Conn]. It never waits. To what the other end does not read any more
 // it answers with a reset, as TCP does.
 func (c *Conn) Write(b []byte) (int, error) {
+	if c.closed.Load() {
+		return 0, c.explain("write", net.ErrClosed)
+	}
 	heard, err := c.out.write(b)
 	if err != nil {
 		return 0, c.explain("write", err)
@@ -59,6 +63,7 @@ func (c *Conn) SetLinger(sec int) error {
 
 // Close implements [net.Conn]. It resets the connection if something arrived that was not read.
 func (c *Conn) Close() error {
+	c.closed.Store(true)
 	if unread := c.in.close(); unread || c.aborts.Load() {
 		c.out.end(syscall.ECONNRESET)
 	}
