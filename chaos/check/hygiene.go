@@ -31,7 +31,7 @@ type Dirt struct {
 //     faults, every message arrives at most once (what is doubled may queue for the lock
 //     again, and get its key much later), and the last fault and the last crash were longer
 //     ago than a key lives. This limit does not apply to an unused ticket, or to a lock that
-//     expired without a release, because no client deletes their keys.
+//     was lost and never released: their keys may stay until they expire.
 func Hygiene(h *history.History) Dirt { return newIndex(h).hygiene() }
 
 func (x *index) hygiene() Dirt {

@@ -18,9 +18,9 @@ import (
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
 // the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
 //
-// A key is exempt if the responsible client crashed between the release of the lock or the use of
-// the ticket, and the time limit. For a failed attempt, that span starts one TTL before the key was
-// set, because the request may have been in flight during the crash.
+// A key is exempt if the responsible client crashed during its time for cleanup. That time starts
+// when the client releases the lock or uses the ticket. For a failed attempt, it starts one TTL
+// before the key was set, because the request may have been in flight during the crash.
 func Undone(h *history.History) Findings { return newIndex(h).undone() }
 
 func (x *index) undone() (left Findings) {

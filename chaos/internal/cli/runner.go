@@ -26,8 +26,8 @@ type runner struct {
 	folderGiven bool   // by -out
 }
 
-// reportPath returns the folder for a mode's only report: that of -out, or else a named subfolder
-// of the default.
+// reportPath returns the folder of -out if that flag was given, and otherwise the named subfolder
+// of the default folder.
 func (r *runner) reportPath(name string) string {
 	if r.folderGiven {
 		return r.folder
