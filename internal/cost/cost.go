@@ -26,6 +26,9 @@ func (c Count) Plus(others ...Count) Count {
 	return c
 }
 
+// Minus returns the difference of c and other.
+func (c Count) Minus(other Count) Count { return c.Plus(other.Times(-1)) }
+
 // Times returns c multiplied by n.
 func (c Count) Times(n int) Count { return Count{n * c.Received, n * c.Executed} }
 

@@ -2,14 +2,17 @@ package e2e_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 func TestMastersAreMeasured(t *testing.T) {
@@ -34,6 +37,26 @@ func TestMastersAreMeasured(t *testing.T) {
 	status, _, errs = apptest.Run("plan", "-connect-timeout", "1m", "-nodes", nodes)
 	assert.Equal(t, 69, status)
 	assert.Contains(t, errs, "1 of 3")
+}
+
+func TestPlanPredictsTheCommandsThatRunExecutes(t *testing.T) {
+	const flags = " -ttl 30m -restart-guard 30m -node-timeout 30s"
+	_, out, _ := apptest.Run(strings.Fields("plan -json -rtt 2ms -job 1s" + flags)...)
+	var p struct {
+		Fleets []struct{ Run struct{ Job cost.Count } }
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &p))
+
+	servers := startAged(t)[:1] // of several nodes, a short job may not wait for the slowest
+	monitor, err := servers[0].Monitor()
+	require.NoError(t, err)
+	defer monitor.Close()
+	require.Zero(t, servers.command(t, strings.Fields("run"+flags+" lock true")...).run())
+	commands, err := monitor.Commands()
+	require.NoError(t, err)
+	// A stall of the machine can add a PING.
+	commands = slices.DeleteFunc(commands, func(c process.Command) bool { return c.Args[0] == "ping" })
+	assert.Len(t, commands, p.Fleets[0].Run.Job.Executed)
 }
 
 // Flags are validated before the job is looked up. Acquiring a lock within the planned node

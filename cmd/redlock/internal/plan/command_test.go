@@ -31,6 +31,10 @@ func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 		{"-rtt 2ms redis://locks:hunter2@a", `"redis://***@a"`},
 		{"-rtt 2ms -crash-wait 4s", "-crash-wait 4s is too short"},
 		{"-rtt 2ms -restart-guard 24s", "-ttl 25s, which is longer than -restart-guard 24s"},
+		{"-rtt 2ms -ttl 0", "-ttl 0s is too short"},
+		{"-rtt 2ms -ttl 4ms", "-ttl 4ms is too short"},
+		{"-rtt 2ms -ttl 9999w", "is too long"},
+		{"-rtt 2ms -ttl 30s -restart-guard 24s", "-restart-guard 24s"},
 		{"", "-rtt"},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)
@@ -69,4 +73,29 @@ func TestThePlanHasARestartGuardThatCoversItsTTLs(t *testing.T) {
 		assert.Zero(t, status, errs)
 		assert.Contains(t, out, want, args)
 	}
+}
+
+func TestAGivenTTLIsCheckedAgainstEachRequirement(t *testing.T) {
+	for _, c := range []struct {
+		args, want string
+		warnings   int
+	}{
+		{"-ttl 31s", "-ttl 31s meets -outage 10s and -crash-wait 1m", 0},
+		{"-ttl 20s", "does not survive -outage 10s with redlock run", 1},
+		{"-ttl 4s", "redlock run -ttl 4s -grace 1s", 2},
+		{"-ttl 2m", "longer than -crash-wait 1m", 1},
+		{"-ttl 30s -grace 20s", "too short for redlock run, which needs -ttl 30.91s with -grace 20s", 1},
+		{"-ttl 5ms", "shorter than 10 node timeouts", 3},
+	} {
+		status, out, errs := apptest.Run(strings.Fields("plan -rtt 2ms/15ms " + c.args)...)
+		assert.Zero(t, status, errs)
+		assert.Contains(t, out, c.want)
+		assert.Equal(t, c.warnings, strings.Count(out, "warning: "), out)
+		assert.NotEqual(t, strings.Contains(out, "too short for redlock run"), strings.Contains(out, "NAME COMMAND"), out)
+	}
+}
+
+func TestTheLatencyIsRounded(t *testing.T) {
+	_, out, _ := apptest.Run("plan", "-rtt", "12.655171ms")
+	assert.Contains(t, out, "latency of 12.7ms ")
 }

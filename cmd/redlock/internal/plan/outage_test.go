@@ -29,7 +29,7 @@ func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
 				nodes, stop := embedded.Start(3)
 				t.Cleanup(stop)
 				lock := hold(t, nodes, user.NodeTimeout, ttl)
-				time.Sleep(2*user.Every(ttl) - ms)
+				time.Sleep(2*user.Workload(ttl, 0).Every() - ms)
 				for _, n := range nodes {
 					fault.begin(n)
 				}

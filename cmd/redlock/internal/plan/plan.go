@@ -2,11 +2,11 @@
 package plan
 
 import (
-	"math"
 	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // A User is what holds a lock: a program with the library, or redlock run.
@@ -19,23 +19,18 @@ type User struct {
 // and the lock to be released.
 func (u User) Slack() time.Duration { return 250*time.Millisecond + u.NodeTimeout }
 
-// Margin returns how long before its end a lock counts as lost.
-func (u User) Margin(ttl time.Duration) time.Duration {
+// DefaultGrace returns the grace of redlock run without -grace.
+func DefaultGrace(ttl time.Duration) time.Duration { return min(longestDefaultGrace, ttl/4) }
+
+const longestDefaultGrace = 5 * time.Second
+
+// Workload describes one job of the user, with the restart guard that every plan recommends.
+func (u User) Workload(ttl, job time.Duration) cost.Workload {
+	w := cost.Workload{Jobs: 1, Duration: job, TTL: ttl, RestartGuard: true}
 	if u.Grace > 0 {
-		return u.Grace + u.Slack()
+		w.ShortLived, w.StopMargin = true, u.Grace+u.Slack()
 	}
-	return min(ttl/10, time.Second) // as Options.StopMargin
-}
-
-// Every returns the time from one automatic extension to the next.
-func (u User) Every(ttl time.Duration) time.Duration { return min(ttl/3, u.room(ttl)/2) }
-
-// room is the time from the beginning of an extension until the loss without another.
-func (u User) room(ttl time.Duration) time.Duration { return ttl - drift(ttl) - u.Margin(ttl) }
-
-func drift(ttl time.Duration) time.Duration {
-	d, _ := redlock.DefaultDrift().For(ttl) // an error needs a TTL below 0
-	return d
+	return w
 }
 
 // ShortestTTL returns the shortest TTL for which a job can be run: a third of it must be left
@@ -49,30 +44,27 @@ func (u User) ShortestTTL() time.Duration {
 // Survives returns how long all masters may be away without a lock being lost: the outage
 // begins just before an extension, and one more must get through after it.
 func (u User) Survives(ttl time.Duration) time.Duration {
-	return u.room(ttl) - u.Every(ttl) - again*u.NodeTimeout
+	w := u.Workload(ttl, 0)
+	return w.Terms().Window() - w.Every() - again*u.NodeTimeout
 }
 
 // again is how many node timeouts an extension takes after an outage: up to a quarter of what
 // is left passes before it is tried, and connections have to be made.
 const again = 3
 
+// timeoutsPerTTL is the shortest recommended TTL, in node timeouts.
+const timeoutsPerTTL = 10
+
 // LeastTTL returns the shortest TTL, a multiple of step, that survives an outage, or 0 if
 // none up to most does.
 func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	for ttl := step; ttl <= most; ttl += step {
-		if u.Survives(ttl) >= outage && ttl >= 10*u.NodeTimeout && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
+		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.NodeTimeout && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
 			return ttl
 		}
 	}
 	return 0
 }
-
-// Extensions returns the number of extensions during a job, including an extension that is
-// due just as the job ends.
-func (u User) Extensions(ttl, job time.Duration) int { return int(job / u.Every(ttl)) }
-
-// Commands returns how many commands all masters get for a lock.
-func Commands(nodes, extensions int) int { return nodes * (2 + extensions) }
 
 // NodeTimeout returns the node timeout for what the slowest answer took that a quorum needs.
 func NodeTimeout(slowest time.Duration) time.Duration {
@@ -95,16 +87,3 @@ func RestartWait(guard time.Duration) time.Duration {
 }
 
 func roundUp(d, step time.Duration) time.Duration { return (d + step - 1) / step * step }
-
-// Availability returns the probability that a quorum is up if each node is down for a part
-// of the time, independently of the others.
-func Availability(nodes int, down float64) float64 {
-	missing, ways := 0.0, 1.0 // of k nodes that are down
-	for k := range nodes + 1 {
-		if nodes-k < nodes/2+1 {
-			missing += ways * math.Pow(down, float64(k)) * math.Pow(1-down, float64(nodes-k))
-		}
-		ways *= float64(nodes-k) / float64(k+1)
-	}
-	return 1 - missing
-}

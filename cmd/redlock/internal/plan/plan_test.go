@@ -33,25 +33,13 @@ func TestOutageThatATTLSurvives(t *testing.T) {
 func TestLeastTTL(t *testing.T) {
 	for _, outage := range []time.Duration{10 * sec, 20 * sec, 40 * sec} {
 		u := plan.User{NodeTimeout: 50 * ms, Grace: 5 * sec}
-		solved := float64(outage+u.Margin(0)+3*u.NodeTimeout+2*ms) / (0.99 - 1.0/3)
+		solved := float64(outage+u.Grace+u.Slack()+3*u.NodeTimeout+2*ms) / (0.99 - 1.0/3)
 		assert.InDelta(t, solved, u.LeastTTL(outage, time.Hour, ms), float64(2*ms), outage)
 	}
 	u := plan.User{NodeTimeout: 50 * ms}
 	assert.Equal(t, 20*sec, u.LeastTTL(10*sec, time.Minute, 5*sec))
 	assert.Zero(t, u.LeastTTL(time.Minute, time.Minute, 5*sec))
 	assert.Equal(t, 10*sec, plan.User{NodeTimeout: sec}.LeastTTL(0, time.Minute, 5*sec), "ten node timeouts")
-}
-
-func TestExtensionsAndCommands(t *testing.T) {
-	u := plan.User{NodeTimeout: 50 * ms}
-	for _, c := range []struct {
-		job  time.Duration
-		want int
-	}{{5 * sec, 0}, {10*sec - ms, 0}, {10 * sec, 1}, {20*sec - ms, 1}, {20 * sec, 2}, {60 * sec, 6}} {
-		assert.Equal(t, c.want, u.Extensions(30*sec, c.job), c.job)
-	}
-	assert.Equal(t, 35, plan.Commands(5, 5), "as docs/choosing.md counts them")
-	assert.Equal(t, 6, plan.Commands(3, 0))
 }
 
 func TestNodeTimeoutAndTTLWithoutExtension(t *testing.T) {
@@ -62,23 +50,6 @@ func TestNodeTimeoutAndTTLWithoutExtension(t *testing.T) {
 	assert.Equal(t, 10*sec, plan.Fixed(2*sec, 2*sec))
 	assert.Equal(t, 2*time.Minute, plan.Fixed(40*sec, 40*sec))
 	assert.Zero(t, plan.Fixed(time.Minute, 15*time.Minute))
-}
-
-func TestAvailability(t *testing.T) {
-	const year = 365 * 24 * 60 // minutes
-	for _, c := range []struct {
-		nodes   int
-		down    float64
-		percent float64
-		minutes float64
-	}{
-		{1, 0.001, 99.9, 526}, {3, 0.001, 99.9997, 1.58}, {5, 0.001, 99.999999, 0.0053},
-		{1, 0.01, 99, 5256}, {3, 0.01, 99.9702, 156.6}, {5, 0.01, 99.999015, 5.18}, {7, 0.01, 99.9999658, 0.18},
-	} {
-		a := plan.Availability(c.nodes, c.down)
-		assert.InDelta(t, c.percent, 100*a, 5e-7, "%+v", c)
-		assert.InEpsilon(t, c.minutes, (1-a)*year, 0.01, "%+v", c)
-	}
 }
 
 // What the plan says of validity is what the library says.

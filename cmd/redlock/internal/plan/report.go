@@ -7,24 +7,49 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 func (p *plan) print(w io.Writer) error {
 	s, t := p.settings, tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, s.rtt.most)
+	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, rounded(s.rtt.most))
 	if p.NodeTimeout > millis(50*time.Millisecond) {
 		fmt.Fprint(t, "; typical values are 5ms to 50ms")
 	}
 	fmt.Fprintf(t, "\nrestart guard %v: after a majority of nodes restarts, no lock is granted for up to %v", p.Guard, p.GuardWait)
-	fmt.Fprint(t, "\n\n\tGo library\tredlock run\n")
-	row := func(what string, value func(lease) any) {
-		fmt.Fprintf(t, "%s\t%v\t%v\n", what, value(p.Library), value(p.Run))
+	p.printTimings(t)
+	p.printFleets(t)
+	fmt.Fprintf(t, `
+options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s}
+err = client.Do(ctx, "NAME", %s, work)
+`, inGo(p.NodeTimeout), inGo(p.Guard), inGo(p.Library.TTL))
+	if p.Run != nil {
+		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v NAME COMMAND\n", p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard)
 	}
-	row("TTL (longest wait after a crash)", func(l lease) any { return l.TTL })
-	row("longest total outage survived", func(l lease) any { return millis(time.Duration(l.Survives).Truncate(100 * time.Millisecond)) })
-	row("extensions for a "+short(s.job.usual)+" job", func(l lease) any { return l.Extensions })
+	if len(p.Warnings) > 0 {
+		fmt.Fprintf(t, "\nwarning: %s\n", strings.Join(p.Warnings, "\nwarning: "))
+	} else if s.ttl > 0 {
+		fmt.Fprintf(t, "\n-ttl %s meets -outage %s and -crash-wait %s\n", short(s.ttl), short(s.outage), short(s.crashWait))
+	}
+	return t.Flush()
+}
+
+func (p *plan) printTimings(t io.Writer) {
+	s := p.settings
+	fmt.Fprint(t, "\n\n\tGo library\tredlock run\n")
+	row := func(what string, value func(*timing) string) {
+		run := "-"
+		if p.Run != nil {
+			run = value(p.Run)
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\n", what, value(p.Library), run)
+	}
+	row("TTL (longest wait after a crash)", func(l *timing) string { return l.TTL.String() })
+	row("longest total outage survived", func(l *timing) string { return short(time.Duration(l.Survives).Truncate(100 * time.Millisecond)) })
+	row("extensions for a "+short(s.job.usual)+" job", func(l *timing) string { return strconv.Itoa(l.Extensions) })
 	if s.job.most > s.job.usual {
-		row("extensions for a "+short(s.job.most)+" job", func(l lease) any { return l.Longest })
+		row("extensions for a "+short(s.job.most)+" job", func(l *timing) string { return strconv.Itoa(l.Longest) })
 	}
 	if p.Fixed > 0 {
 		fmt.Fprintf(t, "TTL without extensions\t%v", p.Fixed)
@@ -33,17 +58,38 @@ func (p *plan) print(w io.Writer) error {
 		}
 		fmt.Fprintln(t)
 	}
-	fmt.Fprintf(t, "\nnodes\tdowntime (minutes/year)\tcommands per %s job\tcommands per day\n", short(s.job.usual))
-	for _, f := range p.Fleets {
-		fmt.Fprintf(t, "%d\t%.4g\t%d\t%d\n", f.Nodes, f.Down, f.Commands, f.Daily)
-	}
-	fmt.Fprintf(t, `
-options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s}
-err = client.Do(ctx, "NAME", %s, work)
+}
 
-redlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v NAME COMMAND
-`, inGo(p.NodeTimeout), inGo(p.Guard), inGo(p.Library.TTL), p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard)
-	return t.Flush()
+func (p *plan) printFleets(t io.Writer) {
+	fmt.Fprint(t, "\nnodes\tdowntime (minutes/year)\n")
+	for _, f := range p.Fleets {
+		fmt.Fprintf(t, "%d\t%.4g\n", f.Nodes, f.Down)
+	}
+	fmt.Fprintf(t, "\ncommands received/executed\tnodes\tper %s job\tper day\tper skip\tper 1m wait\n", short(p.settings.job.usual))
+	row := func(user string, nodes int, c *commands) {
+		fmt.Fprintf(t, "%s\t%d", user, nodes)
+		for _, count := range []cost.Count{c.Job, c.Day, c.Skip, c.Wait} {
+			fmt.Fprintf(t, "\t%d/%d", count.Received, count.Executed)
+		}
+		fmt.Fprintln(t)
+	}
+	for _, f := range p.Fleets {
+		row("Go library", f.Nodes, f.Library)
+	}
+	for _, f := range p.Fleets {
+		if f.Run != nil {
+			row("redlock run", f.Nodes, f.Run)
+		}
+	}
+}
+
+// rounded returns d with three significant digits.
+func rounded(d time.Duration) time.Duration {
+	unit := time.Nanosecond
+	for d/unit >= 1000 {
+		unit *= 10
+	}
+	return d.Round(unit)
 }
 
 // short returns a duration without the zeros at its end.

@@ -107,7 +107,7 @@ func (s *settings) complete(c *cli.Command) error {
 	}
 	s.waitIsSet = c.IsSet("wait")
 	if !c.IsSet("grace") {
-		s.grace = min(5*time.Second, s.ttl/4)
+		s.grace = plan.DefaultGrace(s.ttl)
 	}
 	if least := s.user().ShortestTTL(); s.ttl < least {
 		return exit.Errorf(exit.Usage, "-ttl %v is too short for -grace %v: want at least %v", s.ttl, s.grace, least)

@@ -1,0 +1,166 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+// A plan is what -json prints.
+type plan struct {
+	Version     int      `json:"v"`
+	NodeTimeout millis   `json:"node_timeout_ms"`
+	Library     *timing  `json:"library"`
+	Run         *timing  `json:"run,omitempty"`            // nil if redlock run rejects -ttl
+	Fixed       millis   `json:"ttl_without_extension_ms"` // 0: extend
+	Guard       millis   `json:"restart_guard_ms"`
+	GuardWait   millis   `json:"restart_wait_ms"` // the longest time for which a restarted node does not vote
+	Fleets      []fleet  `json:"fleets"`
+	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl misses
+
+	settings *settings
+}
+
+// A timing describes a lock with a given TTL.
+type timing struct {
+	TTL        millis `json:"ttl_ms"`
+	Survives   millis `json:"survives_outage_ms"`
+	Validity   millis `json:"validity_ms"`   // after an acquisition with the median latency
+	Extensions int    `json:"extensions"`    // of the median job
+	Longest    int    `json:"extensions_99"` // of the p99 job
+
+	job cost.Workload // the median job
+}
+
+// A fleet holds the downtime and the cost of a node count.
+type fleet struct {
+	Nodes    int       `json:"nodes"`
+	Down     float64   `json:"down_minutes_a_year"`
+	Commands int       `json:"commands"` // received for the library's median job, without PINGs
+	Daily    int       `json:"commands_a_day"`
+	Library  *commands `json:"library"`
+	Run      *commands `json:"run,omitempty"`
+}
+
+// commands holds one user's command counts, summed over all nodes.
+type commands struct {
+	Job  cost.Count `json:"job"`
+	Day  cost.Count `json:"day"`
+	Skip cost.Count `json:"skip"`
+	Wait cost.Count `json:"wait_1m"`
+}
+
+func (s *settings) plan() (p *plan, err error) {
+	timeout := NodeTimeout(s.rtt.most)
+	library, run := User{NodeTimeout: timeout}, User{NodeTimeout: timeout, Grace: s.grace}
+	p = &plan{Version: 1, NodeTimeout: millis(timeout), Fixed: millis(Fixed(s.job.usual, s.job.most)), settings: s}
+	if p.Library, err = s.timing(library); err != nil {
+		return nil, err
+	}
+	longest := time.Duration(p.Library.TTL)
+	if s.ttl == 0 || s.ttl >= run.ShortestTTL() {
+		if p.Run, err = s.timing(run); err != nil {
+			return nil, err
+		}
+		longest = max(longest, time.Duration(p.Run.TTL))
+	}
+	guard := cmp.Or(s.masters.RestartGuard, longest)
+	if guard < longest {
+		return nil, exit.Errorf(exit.Usage, "-outage %s needs -ttl %s, which is longer than -restart-guard %s: raise -restart-guard on every client",
+			short(s.outage), short(longest), short(guard))
+	}
+	p.Guard, p.GuardWait = millis(guard), millis(RestartWait(guard))
+	for _, n := range []int{1, 3, 5} {
+		locking := p.Library.job.Predict(n).Holders.Locking().Received
+		p.Fleets = append(p.Fleets, fleet{
+			Nodes: n, Down: (1 - cost.Availability(n, float64(s.down))) * 365 * 24 * 60,
+			Commands: locking, Daily: s.daily(locking), Library: s.commands(p.Library, n), Run: s.commands(p.Run, n),
+		})
+	}
+	if s.ttl > 0 {
+		p.Warnings = s.warnings(library, run)
+	}
+	return p, nil
+}
+
+func (s *settings) timing(u User) (*timing, error) {
+	ttl := s.ttl
+	if ttl == 0 {
+		if ttl = u.LeastTTL(s.outage, s.crashWait, step); ttl == 0 {
+			return nil, s.infeasible(u.NodeTimeout)
+		}
+	}
+	validity, err := redlock.Validity(ttl, s.rtt.usual, redlock.DefaultDrift())
+	job := u.Workload(ttl, s.job.usual)
+	return &timing{
+		TTL: millis(ttl), Survives: millis(max(u.Survives(ttl), 0)), Validity: millis(max(validity, 0)),
+		Extensions: job.Extensions(), Longest: u.Workload(ttl, s.job.most).Extensions(), job: job,
+	}, err
+}
+
+// commands returns nil if t is nil.
+func (s *settings) commands(t *timing, nodes int) *commands {
+	if t == nil {
+		return nil
+	}
+	w := t.job
+	w.Interval, w.Contended = s.period, 1
+	job, skip := secondJob(w, nodes)
+	w.Interval, w.Duration, w.Wait = time.Hour, time.Minute, true // a waiter that shares nothing with others
+	_, wait := secondJob(w, nodes)
+	return &commands{Job: job, Day: cost.Count{Received: s.daily(job.Received), Executed: s.daily(job.Executed)}, Skip: skip, Wait: wait}
+}
+
+// secondJob returns the cost that a second job adds to w, which leaves out the handshake of a
+// long-lived client.
+func secondJob(w cost.Workload, nodes int) (holder, contender cost.Count) {
+	one := w.Predict(nodes)
+	w.Jobs++
+	two := w.Predict(nodes)
+	return two.Holders.Total().Minus(one.Holders.Total()), two.Contenders.Total().Minus(one.Contenders.Total())
+}
+
+func (s *settings) daily(perJob int) int {
+	return int(float64(perJob) * float64(24*time.Hour) / float64(s.period))
+}
+
+// warnings describes the requirements that -ttl misses.
+func (s *settings) warnings(library, run User) (all []string) {
+	warn := func(format string, a ...any) { all = append(all, "-ttl "+short(s.ttl)+" "+fmt.Sprintf(format, a...)) }
+	checkOutage := func(u User, name string) {
+		if u.Survives(s.ttl) < s.outage {
+			warn("does not survive -outage %s with %s: raise -ttl, or omit it for a recommendation", short(s.outage), name)
+		}
+	}
+	checkOutage(library, "the Go library")
+	if least := run.ShortestTTL(); s.ttl < least {
+		warn("is too short for redlock run, which needs -ttl %s with -grace %s", short(least), short(s.grace))
+	} else {
+		checkOutage(run, "redlock run")
+	}
+	if least := timeoutsPerTTL * library.NodeTimeout; s.ttl < least {
+		warn("is shorter than %d node timeouts: use at least %s", timeoutsPerTTL, short(least))
+	}
+	if s.ttl > s.crashWait {
+		warn("blocks the lock for longer than -crash-wait %s after a crash: lower -ttl", short(s.crashWait))
+	}
+	return all
+}
+
+// infeasible returns the error for requirements that no TTL meets. It suggests a shorter outage
+// only if that would give a plan for both the library and redlock run.
+func (s *settings) infeasible(nodeTimeout time.Duration) error {
+	library, run := User{NodeTimeout: nodeTimeout}, User{NodeTimeout: nodeTimeout, Grace: s.grace}
+	longest := s.crashWait.Truncate(step)
+	outage := min(library.Survives(longest), run.Survives(longest)).Truncate(100 * time.Millisecond)
+	if outage <= 0 || library.LeastTTL(outage, longest, step) == 0 || run.LeastTTL(outage, longest, step) == 0 {
+		return exit.Errorf(exit.Usage, "-crash-wait %s is too short for any TTL (a multiple of %v) with -grace %s and a node timeout of %v: raise -crash-wait",
+			short(s.crashWait), step, short(s.grace), nodeTimeout)
+	}
+	return exit.Errorf(exit.Usage, "no TTL up to -crash-wait %s survives -outage %s: raise -crash-wait, or lower -outage to %s",
+		short(s.crashWait), short(s.outage), short(outage))
+}
