@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lease"
@@ -50,16 +51,27 @@ func (l *Lock) extendSemaphore() chan struct{} {
 }
 
 // extend runs one extension. The caller holds the semaphore.
-func (l *Lock) extend(ctx context.Context, terms lease.Terms) error {
+func (l *Lock) extend(ctx context.Context, terms lease.Terms, automatic bool) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
 	nodes := l.client.nodes
+	if automatic && nodes.IsIdle() {
+		// A PING before each renewal would double the cost of a lone job. If the connections turn
+		// out to be dead, the renewal is repeated on new connections.
+		if err := l.extendOnNodes(ctx, terms, 0); !errors.Is(err, ErrNoQuorum) {
+			return err
+		}
+	}
 	connectWait, err := nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, l.state().LostAt-l.now()))
 	if err != nil {
 		return l.extendInterrupted(ctx, err)
 	}
+	return l.extendOnNodes(ctx, terms, connectWait)
+}
 
+// extendOnNodes runs one round. connectWait is the time spent connecting without success.
+func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait time.Duration) error {
 	start := l.now()
 	if err := l.check(start); err != nil {
 		return err

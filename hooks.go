@@ -118,10 +118,10 @@ func (l *Lock) traceEnd(reason error) {
 func (l *Lock) tracedExtend(ctx context.Context, terms lease.Terms, automatic bool) error {
 	hook := l.opts.Trace.Extended
 	if hook == nil {
-		return l.extend(ctx, terms)
+		return l.extend(ctx, terms, automatic)
 	}
 	began := time.Now()
-	err := l.extend(ctx, terms)
+	err := l.extend(ctx, terms, automatic)
 	hook(ctx, ExtendedInfo{LockInfo: l.info(), Automatic: automatic, Elapsed: time.Since(began), Remaining: l.Remaining(), Err: err})
 	return err
 }

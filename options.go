@@ -50,7 +50,7 @@ type Options struct {
 	// it. Default 30 s.
 	//
 	// A connection that has been idle for a sixth of this time, or 5 s if it is negative,
-	// is checked with a PING before it is used.
+	// is checked with a PING before it is used, except by an automatic extension.
 	TCPKeepAlive time.Duration
 
 	// Drift is the allowance for differences in clock rates. Clients of the same lock may

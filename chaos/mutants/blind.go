@@ -153,7 +153,7 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "old-clock-reading", Breaks: "whether an extension came too late is judged by the time when it began",
-		Edits:  []Edit{{"Lock.extend", "l.check(now)", "l.check(hit(start))"}},
+		Edits:  []Edit{{"Lock.extendOnNodes", "l.check(now)", "l.check(hit(start))"}},
 		Trials: byTest("TestLateTimersProlongNothing"), Killers: []string{killTest},
 	},
 	{

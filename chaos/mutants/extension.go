@@ -6,13 +6,13 @@ import "github.com/quorumlock/redlock/chaos/check"
 var extensionMutants = []Mutant{
 	{
 		Name: "end-moved-before-the-answers", Breaks: "an extension moves the end first, and not back when it fails",
-		Edits:  []Edit{{"Lock.extend", "extension :=", "l.prolong(terms, hit(l.now()), 0)\nextension :="}},
+		Edits:  []Edit{{"Lock.extendOnNodes", "extension :=", "l.prolong(terms, hit(l.now()), 0)\nextension :="}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckOverlap, check.CheckLoss},
 	},
 	{
 		Name: "late-answers-revive", Breaks: "an extension that is answered after the loss makes the lock held again",
 		Edits: []Edit{
-			{"Lock.extend", "l.check(now); err != nil", "l.check(now); err != nil && found.Verdict != lockkey.Held"},
+			{"Lock.extendOnNodes", "l.check(now); err != nil", "l.check(now); err != nil && found.Verdict != lockkey.Held"},
 			{"Lock.prolong", "if l.reason == nil {", "if l.reason == nil || hit(true) {\nl.reason = nil"},
 		},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
@@ -37,7 +37,7 @@ var extensionMutants = []Mutant{
 			},
 			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
 			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
-			{"Lock.extend", "l.check(start)", "unlessReleased(l.check(start))"},
+			{"Lock.extendOnNodes", "l.check(start)", "unlessReleased(l.check(start))"},
 			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
 			{"round.dispatch", "req.Op.Deletes()", "req.Op != node.OpAcquire"},
 		},

@@ -61,7 +61,7 @@ var powerMutants = []Mutant{
 		Edits: []Edit{
 			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
 			{"handoff.seal", "h.startTimer()", "h.start = hit(h.nodes().Now())\nh.startTimer()"},
-			{"Lock.extend", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
+			{"Lock.extendOnNodes", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
 		},
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
 	},

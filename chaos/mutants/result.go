@@ -65,7 +65,7 @@ var resultMutants = []Mutant{
 var upkeepMutants = []Mutant{
 	{
 		Name: "extension-never-succeeds", Breaks: "an extension to which a quorum agreed fails",
-		Edits:  []Edit{{"Lock.extend", "found.Verdict != lockkey.Held", "found.Verdict != lockkey.Held || hit(true)"}},
+		Edits:  []Edit{{"Lock.extendOnNodes", "found.Verdict != lockkey.Held", "found.Verdict != lockkey.Held || hit(true)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
@@ -80,7 +80,7 @@ var upkeepMutants = []Mutant{
 	},
 	{
 		Name: "heal-never", Breaks: "a node that has lost the key is not given it again",
-		Edits:  []Edit{{"Lock.extend", "extension.Repair()", "reached()"}},
+		Edits:  []Edit{{"Lock.extendOnNodes", "extension.Repair()", "reached()"}},
 		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
 	},
 	{

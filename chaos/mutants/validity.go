@@ -25,7 +25,7 @@ var validityMutants = []Mutant{
 	},
 	{
 		Name: "extension-from-the-round's-end", Breaks: "the validity of an extended lock begins when the round ends",
-		Edits:  []Edit{{"Lock.extend", "l.prolong(terms, start, now)", "l.prolong(terms, hit(now), now)"}},
+		Edits:  []Edit{{"Lock.extendOnNodes", "l.prolong(terms, start, now)", "l.prolong(terms, hit(now), now)"}},
 		Trials: simulated("drift", "long-work"), Killers: []string{check.CheckDeadline, check.CheckOverlap},
 	},
 	{

@@ -141,13 +141,23 @@ func (s *Set) AwaitQuorum(ctx, stop context.Context, limit time.Duration) (waste
 	return time.Since(began), nil
 }
 
-func (s *Set) isReady() bool {
-	ready := 0
+func (s *Set) isReady() bool { return s.hasQuorum(node.Node.Ready) }
+
+// IsIdle reports whether a quorum has connections, but AwaitQuorum would check them first.
+func (s *Set) IsIdle() bool {
+	return !s.isReady() && s.hasQuorum(func(n node.Node) bool {
+		redis, ok := n.(interface{ HasConnection() bool }) // see redisnode
+		return ok && redis.HasConnection()
+	})
+}
+
+func (s *Set) hasQuorum(matches func(node.Node) bool) bool {
+	found := 0
 	for _, m := range s.Members {
-		if m.node.Ready() {
-			ready++
+		if matches(m.node) {
+			found++
 		}
-		if ready >= s.Quorum {
+		if found >= s.Quorum {
 			return true
 		}
 	}

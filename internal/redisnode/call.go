@@ -32,6 +32,10 @@ type call struct {
 	expired    bool    // it timed out, and only keeps its reply's place in the stream
 }
 
+// replacesPing reports whether a request can itself check an idle connection. An extension can,
+// because it creates no key and may be repeated on the next connection.
+func (c *call) replacesPing() bool { return c.r.Op == node.OpExtend }
+
 // A result is an answer to deliver once the sender's mutex is released, because
 // receivers may send further requests.
 type result struct {

@@ -42,7 +42,7 @@ type pingState uint8
 const (
 	noPing pingState = iota
 	pingWanted
-	pingSent
+	pingSent // or a request that replaces the PING; any reply ends the check
 )
 
 var errHungUp = errors.New("the server closed the idle connection")
@@ -61,6 +61,10 @@ func (c *conn) wakeWriter() {
 func (c *conn) markHeardLocked() {
 	c.heard, c.idleSince = time.Now(), c.sender.clock.Now()
 	c.observed = false
+	if c.ping == pingSent {
+		c.ping = noPing
+		c.sender.changeLocked()
+	}
 }
 
 // needsPingLocked reports whether the connection is idle and may be dead. A NAT or

@@ -75,9 +75,7 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 	case answered.kind == authCall:
 		c.authenticatedLocked(err)
 		return nil
-	case answered.kind == pingCall:
-		c.ping = noPing
-		c.sender.changeLocked()
+	case answered.kind == pingCall: // only an error matters
 	case reply.Kind == resp.String:
 		c.loadedLocked(answered.script, string(reply.Data), nil)
 		c.sender.observer.connected(c.scripts)

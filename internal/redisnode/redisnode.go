@@ -62,6 +62,13 @@ func (n *Node) Connect(ctx context.Context) error { return n.sender.connect(ctx)
 // Ready implements node.Node.
 func (n *Node) Ready() bool { return n.sender.ready() }
 
+// HasConnection reports whether a connection is open, even if it is idle and therefore not ready.
+func (n *Node) HasConnection() bool {
+	n.sender.mu.Lock()
+	defer n.sender.mu.Unlock()
+	return n.sender.conn != nil
+}
+
 // Send implements node.Node.
 func (n *Node) Send(r *node.Request) {
 	if !isSupported(r.Command) {

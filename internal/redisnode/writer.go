@@ -50,7 +50,8 @@ func (c *conn) writeLoop() {
 // to batch. It also returns the requests that turned out to be withdrawn.
 func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 	s, now, uptime := c.sender, time.Now(), c.uptime()
-	if c.ping == noPing && s.queue.len() > 0 && !c.heard.After(s.queue.all()[0].start) && c.needsPingLocked() {
+	idle := c.ping == noPing && s.queue.len() > 0 && !c.heard.After(s.queue.all()[0].start) && c.needsPingLocked()
+	if idle && (!s.queue.all()[0].replacesPing() || c.hasInput()) {
 		c.ping = pingWanted
 	}
 	switch c.ping {
@@ -69,7 +70,7 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 		batch = c.appendLoadsLocked(batch, now)
 	}
 	for s.queue.len() > 0 && c.hasRoomLocked() && !c.isStalledLocked(now) {
-		if len(batch) >= maxWrite {
+		if len(batch) >= maxWrite || idle && !s.queue.all()[0].replacesPing() {
 			c.wakeWriter()
 			break
 		}
@@ -89,6 +90,9 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 		default:
 			withdrawn = append(withdrawn, result{r: next.r, Answer: notSent(node.ErrWithdrawn)})
 		}
+	}
+	if idle && len(batch) > 0 {
+		c.ping = pingSent
 	}
 	return batch, withdrawn
 }

@@ -217,6 +217,40 @@ func testForgottenConnections(t *testing.T, l layer, w cabling) {
 	eventuallyClean(t, masters, bound)
 }
 
+func TestAutomaticExtensionsSucceedWhenIdleConnectionsAreDropped(t *testing.T) {
+	t.Parallel()
+	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
+		masters, proxies, nodes := w.connect(t, l)
+		extended := make(chan redlock.ExtendedInfo, 1)
+		opts := l.quiet()
+		opts.Trace = &redlock.Trace{Extended: func(_ context.Context, i redlock.ExtendedInfo) { extended <- i }}
+		client := newClient(t, nodes, opts)
+		warm(t, client, "", masters...)
+		lock := acquire(t, client, "long", time.Minute)
+		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
+		for _, dropped := range []int{3, 3, 2, 1, 3} {
+			time.Sleep(10 * time.Second)
+			for _, p := range proxies[:dropped] {
+				p.Silence()
+			}
+			extension := <-extended
+			require.NoError(t, extension.Err, "%d dropped", dropped)
+			assert.Less(t, extension.Elapsed, 2*nodeTimeout, "%d dropped", dropped)
+		}
+
+		// An acquisition during such an extension must not be written to the dead connections.
+		time.Sleep(10 * time.Second)
+		for _, p := range proxies {
+			p.Silence()
+		}
+		time.Sleep(10*time.Second + nodeTimeout/2)
+		require.NoError(t, acquire(t, client, "other", time.Minute).Release(t.Context()))
+		require.NoError(t, (<-extended).Err)
+		require.NoError(t, lock.Release(t.Context()))
+		eventuallyClean(t, masters, bound)
+	}, fakeTime)
+}
+
 // One connection of three is silent: the two that are left make the quorum, and nobody
 // waits to find out about the third.
 func TestForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
