@@ -80,8 +80,12 @@ type Options struct {
 	RestartGuard time.Duration
 
 	// RetryMin and RetryMax bound the random backoff between attempts, whose window doubles
-	// from 2*RetryMin to RetryMax. A queued waiter polls every RetryMax/4 to RetryMax/2.
-	// RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or 2*RetryMin if that is more.
+	// from 2*RetryMin to RetryMax. RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or
+	// 2*RetryMin if that is more.
+	//
+	// A queued waiter is notified of a release. In case it is not, as when another library
+	// releases, it also polls every RetryMax/4 to RetryMax/2. Unless RetryMax is set, that
+	// interval grows to a quarter of the time waited, but stays below 5 s.
 	RetryMin, RetryMax time.Duration
 
 	// Polling makes Acquire retry with backoff instead of waiting in a queue. Use it if
@@ -149,7 +153,6 @@ func (o *Options) complete() (Options, error) {
 	setDefault(&c.ConnectTimeout, max(5*time.Second, c.NodeTimeout))
 	setDefault(&c.TCPKeepAlive, 30*time.Second)
 	setDefault(&c.RetryMin, 10*time.Millisecond)
-	setDefault(&c.RetryMax, max(time.Second, 2*c.RetryMin))
 	drift := DefaultDrift()
 	if c.Drift != nil {
 		drift = *c.Drift // the caller may change it
@@ -166,6 +169,10 @@ func (o *Options) complete() (Options, error) {
 	}
 	return c, c.check()
 }
+
+// retryMax returns RetryMax or its default. The field stays zero, because only a value that the
+// caller has set limits the polls of a queued waiter.
+func (o *Options) retryMax() time.Duration { return cmp.Or(o.RetryMax, max(time.Second, 2*o.RetryMin)) }
 
 func setDefault(field *time.Duration, d time.Duration) {
 	if *field == 0 {
@@ -208,7 +215,7 @@ func (o *Options) check() error {
 		return invalidOption("RestartGuard", o.RestartGuard, "at least 1ms, or 0")
 	case o.RetryMin < time.Millisecond:
 		return invalidOption("RetryMin", o.RetryMin, "at least 1ms")
-	case o.RetryMax < o.RetryMin:
+	case o.retryMax() < o.RetryMin:
 		return invalidOption("RetryMax", o.RetryMax, fmt.Sprintf("at least RetryMin, which is %v", o.RetryMin))
 	case o.WaitLimit < 0:
 		return invalidOption("WaitLimit", o.WaitLimit, "at least 0")
@@ -271,7 +278,7 @@ func (o *Options) restartWindow() (time.Duration, error) {
 func (o *Options) retryPolicy(wait bool) retry.Policy {
 	return retry.Policy{
 		Wait: wait, Polling: o.Polling, SkipHeld: o.SkipHeld, Confirm: wait && o.SkipHeld, Attempts: o.Attempts,
-		RetryMin: o.RetryMin, RetryMax: o.RetryMax, NodeTimeout: o.NodeTimeout,
+		RetryMin: o.RetryMin, RetryMax: o.retryMax(), LongPolls: o.RetryMax == 0, NodeTimeout: o.NodeTimeout,
 	}
 }
 

@@ -57,22 +57,24 @@ func TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo(t *testing.T) {
 // The client that the first node of the order gave the key has died, and those who have the lock do
 // without that node.
 func TestAWaiterLeavesANodeThatTheOthersGoOnWithout(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		occupy("holder", time.Hour, c.nodes...)
-		var all sync.WaitGroup
-		client := c.client(t, nil)
-		c.queue(t.Context(), t, &all, 1, client, 0)
-		lead := c.lead()
-		c.nodes[lead].Set(caseKey, "dead", time.Hour)
-		time.Sleep(5 * time.Minute)
-		for i, n := range c.nodes {
-			if i != lead {
-				n.Delete(caseKey)
+	for retryMax, limit := range map[time.Duration]time.Duration{time.Second: 1500 * time.Millisecond, 0: 5 * time.Second} {
+		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+			occupy("holder", time.Hour, c.nodes...)
+			var all sync.WaitGroup
+			client := c.client(t, &redlock.Options{RetryMax: retryMax})
+			c.queue(t.Context(), t, &all, 1, client, 0)
+			lead := c.lead()
+			c.nodes[lead].Set(caseKey, "dead", time.Hour)
+			time.Sleep(5 * time.Minute)
+			for i, n := range c.nodes {
+				if i != lead {
+					n.Delete(caseKey)
+				}
 			}
-		}
-		all.Wait()
-		assert.Less(t, c.longest, 5*time.Minute+1500*time.Millisecond)
-	})
+			all.Wait()
+			assert.Less(t, c.longest, 5*time.Minute+limit, "RetryMax %v", retryMax)
+		})
+	}
 }
 
 // A plain node knows no queue.

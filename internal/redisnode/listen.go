@@ -20,6 +20,10 @@ const (
 	listenerPause = 200 * time.Millisecond // after an attempt to make one has failed
 )
 
+// ListenerPolls is the number of poll intervals between two PINGs of a listener, so that the PINGs
+// become rarer together with the polls.
+const ListenerPolls = 8
+
 // listenerWait returns how long a request waits for a new listener: enough round trips
 // for a handshake, but at most a second unless its own timeout is longer.
 func listenerWait(timeout time.Duration) time.Duration {
@@ -33,7 +37,7 @@ func (t *turns) listen() {
 	if err != nil {
 		return
 	}
-	t.watch(c, false)
+	t.watch(c, false, ListenerPolls*node.MaxWait) // the first beat sends a PING
 	err = t.hear(c)
 	if t.sender.closeCtx.Err() != nil {
 		err = node.ErrClosed
@@ -115,31 +119,34 @@ func (t *turns) hear(c *socket) error {
 	}
 }
 
-// watch looks after the listener at every beat: it closes one that has been idle for long, or
-// is silent while requests wait. asked: it was to say something since the last beat.
-func (t *turns) watch(c *socket, asked bool) {
-	time.AfterFunc(max(listenerBeat, t.sender.settings.NodeTimeout), func() {
-		if t.retire(c) || asked && !c.hasInput() && !t.heard.Load() {
+// watch checks the listener at every beat. It closes a listener that is no longer used, or that
+// has not answered the PING of the previous beat. unchecked is the time since the last PING.
+func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
+	beat := max(listenerBeat, t.sender.settings.NodeTimeout)
+	time.AfterFunc(beat, func() {
+		switch {
+		case t.retire(c) || pinged && !c.hasInput() && !t.heard.Load():
 			t.lose(c, node.ErrTimeout)
-			return
-		}
-		awaited := t.isAwaited()
-		if awaited {
+		case t.needsPing(unchecked + beat):
 			t.heard.Store(false)
 			_, _ = c.Write(resp.AppendCommand(nil, "ping")) // hear gets the error, too
+			t.watch(c, true, 0)
+		default:
+			t.watch(c, false, unchecked+beat)
 		}
-		t.watch(c, awaited)
 	})
 }
 
-// isAwaited reports whether a request waits for its turn.
-func (t *turns) isAwaited() bool {
+// needsPing reports whether a waiting request needs a check of the listener after unchecked.
+func (t *turns) needsPing(unchecked time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.expected) > 0 {
-		t.used = time.Now()
+	for _, w := range t.expected {
+		if unchecked >= ListenerPolls*min(w.r.Wait, node.MaxWait) {
+			return true
+		}
 	}
-	return len(t.expected) > 0
+	return false
 }
 
 // retire reports whether the listener is of no use any more; then no request counts on it.
@@ -149,7 +156,10 @@ func (t *turns) retire(c *socket) bool {
 	switch {
 	case t.listener != c: // it has ended
 		return true
-	case len(t.expected) > 0 || time.Since(t.used) < listenerIdle:
+	case len(t.expected) > 0:
+		t.used = time.Now()
+		return false
+	case time.Since(t.used) < listenerIdle:
 		return false
 	}
 	t.listener = nil

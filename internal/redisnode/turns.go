@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,7 @@ type turns struct {
 type turn struct {
 	r     *node.Request
 	timer clock.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
-	told  bool        // its turn came before the reply that it has to wait
+	told  node.Vote   // what a message that arrived before the reply asks to answer, or 0
 	found node.Answer // that reply
 }
 
@@ -117,9 +118,9 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		if a.Vote == node.VoteQueued {
 			a.Err = errMissed
 		}
-	case a.Vote != node.VoteQueued || r.IsAnswered():
+	case a.Vote != node.VoteQueued || r.IsAnswered() || w.told == node.VoteQueued:
 		delete(t.expected, r.Value)
-	case w.told:
+	case w.told == node.VoteYes:
 		// Were that older than the request, the reply would be a yes, or the key's TTL
 		// over, and with it that of the request.
 		delete(t.expected, r.Value)
@@ -146,20 +147,30 @@ func (t *turns) drop(w *turn) {
 	}
 }
 
-// tell answers the request with a value that has got its key.
-func (t *turns) tell(value string) {
+// tell handles a message from the server: the value that has been granted its key, or "poll "
+// and a value whose wait must end early. See turns.lua and mark.lua.
+func (t *turns) tell(message string) {
+	vote := node.VoteYes
+	value, poll := strings.CutPrefix(message, "poll ")
+	if poll {
+		vote = node.VoteQueued
+	}
 	t.mu.Lock()
 	w := t.expected[value]
 	switch {
 	case w == nil: // its client has given up, and takes the key back
 	case w.timer == nil:
-		w.told = true
+		w.told = vote
 		w = nil
 	default:
 		delete(t.expected, value)
 	}
 	t.mu.Unlock()
-	if w != nil && w.timer.Stop() {
+	switch {
+	case w == nil || !w.timer.Stop():
+	case poll:
+		w.r.Answer(w.found)
+	default:
 		w.r.Answer(node.Answer{Vote: node.VoteYes})
 	}
 }

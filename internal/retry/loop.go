@@ -78,17 +78,18 @@ func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 	f.ConnectWait = l.connectWait
 	l.plan(f, report.RoundTrip, start, elapsed)
 	if l.step.inspect {
-		if replies, ok := l.inspect(l.ctx); ok {
+		if replies, ok := l.inspect(l.ctx, 0); ok {
 			l.planner.holder.observeTTLs(replies, l.scheduler.nodes.Now())
 		}
 	}
 }
 
-// inspect reads the key on the nodes that are not suspect. It returns false if it was interrupted.
-func (l *Loop) inspect(ctx context.Context) (nodeset.Complete, bool) {
+// inspect reads the key on the nodes that are neither suspect nor in skip. It returns false if it
+// was interrupted.
+func (l *Loop) inspect(ctx context.Context, skip nodeset.Mask) (nodeset.Complete, bool) {
 	spec := &l.waiter.spec
 	suspects, _ := l.scheduler.nodes.Suspects()
-	replies, err := lockkey.Inspect(ctx, spec.Env, spec.Key, suspects, spec.NodeTimeout)
+	replies, err := lockkey.Inspect(ctx, spec.Env, spec.Key, suspects|skip, spec.NodeTimeout)
 	return replies, err == nil
 }
 

@@ -18,6 +18,7 @@ type Policy struct {
 	Attempts int  // the maximum number of series, or 0
 
 	RetryMin, RetryMax time.Duration
+	LongPolls          bool // the poll interval may grow beyond RetryMax; see LongPoll
 	NodeTimeout        time.Duration
 }
 

@@ -48,10 +48,11 @@ func (l *Loop) awaitGrant() bool {
 func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	nodes, member := l.scheduler.nodes, l.scheduler.nodes.Members[i]
 	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
-	l.watch.join(nodes.Now())
+	joined := nodes.Now()
+	l.watch.join(joined)
 	for {
 		asked := nodes.Now()
-		request.Wait, request.Old = l.pollInterval(route), l.watch.toConfirm()
+		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
 		if err != nil || reply.Vote == node.VoteYes {
@@ -83,13 +84,25 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	}
 }
 
-// pollInterval returns how long the first waiter waits for a grant before it asks again.
-func (l *Loop) pollInterval(route *waitlist.Route) time.Duration {
+// pollInterval returns the node.Command.Wait of the next poll.
+func (l *Loop) pollInterval(route *waitlist.Route, waited time.Duration) time.Duration {
 	if l.watch.isEager(route) {
 		return l.planner.RetryMin
 	}
 	least := l.planner.RetryMax / 4
-	return least + l.key.Value().Jitter(least)
+	interval := least + l.key.Value().Jitter(least)
+	if l.planner.LongPolls && l.watch.isSteady() {
+		// The node adds an eighth for each earlier waiter. That must not exceed the limit,
+		// because the earlier waiters may leave.
+		return max(interval, LongPoll(waited)*8/time.Duration(8+l.watch.ahead))
+	}
+	return interval
+}
+
+// LongPoll returns the default poll interval of a waiter whose queue is not moving. The longest
+// interval is just short of the 5 s after which an idle connection needs a PING.
+func LongPoll(waited time.Duration) time.Duration {
+	return min(max(waited/4, 500*time.Millisecond), 4800*time.Millisecond)
 }
 
 // isStuck reports whether node i still stores value although no quorum does, as when a
@@ -100,11 +113,29 @@ func (l *Loop) isStuck(ctx context.Context, i int, value token.Found) bool {
 	if _, quorumLeft := nodes.Suspects(); !quorumLeft {
 		return true
 	}
-	replies, ok := l.inspect(ctx)
+	if l.othersConfirm(ctx, i, value) {
+		l.planner.holder.observe(value, true, nodes.Now())
+		return false
+	}
+	replies, ok := l.inspect(ctx, 0)
 	if !ok || replies[i].Found != value {
 		return false
 	}
 	confirmed := replies.Copies(value) >= nodes.Quorum
 	l.planner.holder.observe(value, confirmed, nodes.Now())
 	return !confirmed
+}
+
+// othersConfirm asks only as many nodes as node i needs for a quorum, and reports whether they
+// all store value.
+func (l *Loop) othersConfirm(ctx context.Context, i int, value token.Found) bool {
+	members, needed := l.scheduler.nodes.Members, l.scheduler.nodes.Quorum-1
+	var asked nodeset.Mask
+	for step := 1; step < len(members) && asked.Len() < needed; step++ {
+		if j := (i + step) % len(members); members[j].Responsive() {
+			asked |= nodeset.Bit(j)
+		}
+	}
+	replies, _ := l.inspect(ctx, ^asked)
+	return replies.Copies(value) == needed
 }

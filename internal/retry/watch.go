@@ -23,6 +23,7 @@ const (
 type queueWatch struct {
 	holder token.Found // at the last poll
 	polls  int         // consecutive polls that found holder since join
+	ahead  int         // earlier waiters at the last poll
 	front  frontWatch
 }
 
@@ -34,6 +35,9 @@ func (w *queueWatch) join(now time.Duration) { w.polls, w.front.since, w.front.p
 func (w *queueWatch) isEager(route *waitlist.Route) bool {
 	return w.polls <= 1 && w.front.first || w.polls == 0 && route.Doubted
 }
+
+// isSteady reports whether consecutive polls have found the same holder.
+func (w *queueWatch) isSteady() bool { return w.polls > 1 }
 
 // toConfirm returns a value that has been seen only once, or "". The next poll returns at once
 // if that value is still there, so that an abandoned key is detected after a single wait.
@@ -50,7 +54,7 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 	if changed {
 		w.polls = 0
 	}
-	w.holder = reply.Found
+	w.holder, w.ahead = reply.Found, max(reply.Position-1, 0)
 	w.polls++
 
 	if w.front.observe(reply.Position == 1, changed, asked) {
@@ -58,7 +62,7 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 		return bypassed
 	}
 	route.Doubted = w.front.first && (w.front.changes > 0 || joined && route.Doubted)
-	if w.polls > 1 && bits.OnesCount(uint(w.polls)) == 1 { // ever more rarely during a long hold
+	if w.isSteady() && bits.OnesCount(uint(w.polls)) == 1 { // ever more rarely during a long hold
 		return unchanged
 	}
 	return normal

@@ -119,6 +119,27 @@ func TestAKeyGoesFromOneToTheNextInOrder(t *testing.T) {
 	})
 }
 
+func TestAShortMarkerMakesTheFirstWaiterPoll(t *testing.T) {
+	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
+		m := l.start(t, 1)[0]
+		n := open(t, m)
+		take(t, n)
+		subscriber := redis.NewClient(m.Options())
+		defer subscriber.Close()
+		messages := subscriber.Subscribe(t.Context(), "channel")
+		defer messages.Close()
+		_, err := messages.ReceiveTimeout(t.Context(), bound)
+		require.NoError(t, err)
+		m.Do("ZADD", "job"+node.QueueSuffix, 1, "channel 1000 "+tokenOf(1), 2, "channel 1000 "+tokenOf(2))
+
+		yes(t, askedTo(&node.Command{Op: node.OpMark, Key: "job", Value: tokenOf(0), TTL: node.MaxWait - time.Millisecond}, bound).send(n))
+		message, err := messages.ReceiveTimeout(t.Context(), bound)
+		require.NoError(t, err)
+		assert.Equal(t, &redis.Message{Channel: "channel", Payload: "poll " + tokenOf(1)}, message)
+		waits(t, m, 1, 2)
+	})
+}
+
 func TestAnAbsentKeyGoesToTheFirstWhoeverAsks(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]

@@ -1,0 +1,94 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/resp"
+)
+
+// A tappedClient is a connected client that counts the commands that it writes.
+type tappedClient struct {
+	*redlock.Client
+	commands, pings atomic.Int64
+	subscription    atomic.Pointer[tappedConn] // the latest
+}
+
+func newTappedClient(t *testing.T, servers []*embedded.Node, opts *redlock.Options) *tappedClient {
+	c := &tappedClient{}
+	nodes := make([]*redis.Options, len(servers))
+	for i, server := range servers {
+		nodes[i] = server.Options()
+		nodes[i].Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := server.Dial(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return &tappedConn{Conn: conn, client: c}, nil
+		}
+	}
+	var err error
+	c.Client, err = redlock.New(nodes, opts)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	require.NoError(t, c.Connect(t.Context()))
+	synctest.Wait()
+	c.commands.Store(0)
+	return c
+}
+
+// wait starts to acquire name. The channel receives the time of the acquisition.
+func (c *tappedClient) wait(t *testing.T, name string) <-chan time.Time {
+	acquired := make(chan time.Time, 1)
+	go func() {
+		_, err := c.Acquire(t.Context(), name, 30*time.Second)
+		assert.NoError(t, err)
+		acquired <- time.Now()
+	}()
+	return acquired
+}
+
+type tappedConn struct {
+	net.Conn
+	client  *tappedClient
+	deaf    atomic.Bool // discard all input
+	partial []byte      // the written part of the next command
+}
+
+func (c *tappedConn) Read(b []byte) (int, error) {
+	for {
+		if n, err := c.Conn.Read(b); err != nil || !c.deaf.Load() {
+			return n, err
+		}
+	}
+}
+
+func (c *tappedConn) Write(b []byte) (int, error) {
+	c.partial = append(c.partial, b...)
+	for {
+		command, size, err := resp.Parse(c.partial)
+		if err != nil {
+			return c.Conn.Write(b)
+		}
+		c.partial = c.partial[size:]
+		c.client.commands.Add(1)
+		switch name, _, _ := resp.Parse(command.Data); string(name.Data) {
+		case "ping":
+			c.client.pings.Add(1)
+		case "subscribe":
+			c.client.subscription.Store(c)
+		}
+	}
+}

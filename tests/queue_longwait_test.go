@@ -1,0 +1,191 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/race"
+)
+
+// A longWait is a lock with keep-alive on three embedded servers, and a client that will wait for it.
+type longWait struct {
+	servers        []*embedded.Node
+	holder, waiter *tappedClient
+	lock           *redlock.Lock
+}
+
+func withLongWait(t *testing.T, opts *redlock.Options, test func(t *testing.T, w longWait)) {
+	t.Helper()
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		w := longWait{servers: servers, holder: newTappedClient(t, servers, opts), waiter: newTappedClient(t, servers, opts)}
+		w.lock = caseLock(t, w.holder.Client, 30*time.Second)
+		require.NoError(t, w.lock.KeepAlive(redlock.KeepAliveOptions{}))
+		synctest.Wait()
+		test(t, w)
+	})
+}
+
+// releaseSilently deletes the key as another library does, without notifying a waiter.
+func (w longWait) releaseSilently(t *testing.T) time.Time {
+	require.NoError(t, w.holder.Close()) // a concurrent extension could repair the key
+	synctest.Wait()
+	for _, server := range w.servers {
+		server.Delete(caseKey)
+	}
+	return time.Now()
+}
+
+// waitTimes returns durations from 100 ms to 90 s that end at different points between two polls.
+func waitTimes() (times []time.Duration) {
+	for d := 100 * time.Millisecond; d < 90*time.Second; d += d / 2 {
+		times = append(times, d)
+	}
+	return times
+}
+
+func TestAMinuteOfWaitingSendsAtMost45Commands(t *testing.T) {
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		acquired := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Minute)
+		assert.Zero(t, w.holder.pings.Load(), "before the holder's extensions")
+		released := time.Now()
+		require.NoError(t, w.lock.Release(t.Context()))
+		assert.Zero(t, (<-acquired).Sub(released))
+		synctest.Wait()
+		assert.LessOrEqual(t, w.waiter.commands.Load(), int64(45), "including the acquisition")
+	})
+}
+
+func TestWaitersOnManyNamesCostNoMoreEach(t *testing.T) {
+	const waiters = 100 / race.Stride
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		var acquired []<-chan time.Time
+		for i := range waiters {
+			_, err := w.holder.TryAcquire(t.Context(), strconv.Itoa(i), time.Minute)
+			require.NoError(t, err)
+			synctest.Wait()
+			acquired = append(acquired, w.waiter.wait(t, strconv.Itoa(i)))
+		}
+		for _, done := range acquired {
+			<-done
+		}
+		assert.LessOrEqual(t, w.waiter.commands.Load(), int64(45*waiters))
+	})
+}
+
+func TestASilentReleaseIsNoticedWithinAQuarterOfTheWait(t *testing.T) {
+	for _, waited := range waitTimes() {
+		withLongWait(t, nil, func(t *testing.T, w longWait) {
+			acquired := w.waiter.wait(t, caseKey)
+			time.Sleep(waited)
+			released := w.releaseSilently(t)
+			assert.LessOrEqual(t, (<-acquired).Sub(released), min(max(waited/4, 500*time.Millisecond), 5*time.Second), "after %v", waited)
+		})
+	}
+}
+
+func TestRetryMaxLimitsThePollsOfALongWait(t *testing.T) {
+	withLongWait(t, &redlock.Options{RetryMax: time.Second}, func(t *testing.T, w longWait) {
+		acquired := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Minute)
+		released := w.releaseSilently(t)
+		assert.LessOrEqual(t, (<-acquired).Sub(released), 500*time.Millisecond)
+		assert.GreaterOrEqual(t, w.waiter.commands.Load(), int64(120))
+	})
+}
+
+func TestASilentReleaseIsNoticedAfterEarlierWaitersHaveLeft(t *testing.T) {
+	for waited := 30 * time.Second; waited < 40*time.Second; waited += 3 * time.Second {
+		withLongWait(t, nil, func(t *testing.T, w longWait) {
+			for range 8 {
+				earlier := newTappedClient(t, w.servers, &redlock.Options{WaitLimit: waited - time.Millisecond})
+				go func() {
+					_, err := earlier.Acquire(t.Context(), caseKey, time.Minute)
+					assert.ErrorIs(t, err, redlock.ErrHeld)
+				}()
+			}
+			synctest.Wait()
+			acquired := w.waiter.wait(t, caseKey)
+			time.Sleep(waited)
+			released := w.releaseSilently(t)
+			assert.Less(t, (<-acquired).Sub(released), 5*time.Second, "after %v", waited)
+		})
+	}
+}
+
+func TestALongWaitEndsWhenTheKeyOfACrashedHolderExpires(t *testing.T) {
+	for _, waited := range waitTimes() {
+		withLongWait(t, nil, func(t *testing.T, w longWait) {
+			acquired := w.waiter.wait(t, caseKey)
+			time.Sleep(waited)
+			require.NoError(t, w.holder.Close())
+			left, ok := w.servers[0].PTTL(caseKey)
+			require.True(t, ok)
+			expiry := time.Now().Add(left)
+			assert.WithinDuration(t, expiry, <-acquired, 20*time.Millisecond, "after %v", waited)
+		})
+	}
+}
+
+func TestALongWaitEndsWhenAShortHoldMarkerExpires(t *testing.T) {
+	for _, waited := range waitTimes() {
+		hold := waited + 50*time.Millisecond
+		withLongWait(t, &redlock.Options{MinHold: hold}, func(t *testing.T, w longWait) {
+			acquired := w.waiter.wait(t, caseKey)
+			time.Sleep(waited)
+			require.NoError(t, w.lock.Release(t.Context()))
+			synctest.Wait()
+			left, ok := w.servers[0].PTTL(caseKey)
+			require.True(t, ok)
+			expiry := time.Now().Add(left)
+			assert.WithinDuration(t, expiry, <-acquired, 20*time.Millisecond, "after %v", waited)
+		})
+	}
+}
+
+func TestAWaiterPollsAtOnceWhenItsSubscriptionIsClosed(t *testing.T) {
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		acquired := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Minute)
+		released := w.releaseSilently(t)
+		require.NoError(t, w.waiter.subscription.Load().Close())
+		assert.LessOrEqual(t, (<-acquired).Sub(released), 10*time.Millisecond)
+	})
+}
+
+func TestASilentSubscriptionIsReplacedDuringALongWait(t *testing.T) {
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		acquired := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Minute)
+		w.waiter.subscription.Load().deaf.Store(true)
+		time.Sleep(41 * time.Second)
+		released := time.Now()
+		require.NoError(t, w.lock.Release(t.Context()))
+		assert.Zero(t, (<-acquired).Sub(released))
+	})
+}
+
+func TestALongWaitSurvivesTheFailureOfAnyNode(t *testing.T) {
+	for _, fail := range []func(*embedded.Node){(*embedded.Node).Down, (*embedded.Node).Hang} {
+		for i := range 3 {
+			withLongWait(t, nil, func(t *testing.T, w longWait) {
+				acquired := w.waiter.wait(t, caseKey)
+				time.Sleep(15 * time.Second)
+				fail(w.servers[i])
+				time.Sleep(time.Minute)
+				released := time.Now()
+				require.NoError(t, w.lock.Release(t.Context()))
+				assert.Zero(t, (<-acquired).Sub(released), "node %d", i)
+			})
+		}
+	}
+}
