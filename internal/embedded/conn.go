@@ -148,10 +148,17 @@ func (n *Node) carryOut(c *conn, command []string) bool {
 		return false
 	}
 	n.tickLocked()
-	if isInfoServer(command) {
+	switch {
+	case isInfo(command, "server"):
 		c.peer.WriteBulk(n.infoServerLocked())
-	} else {
+		n.process.commands++
+	case isInfo(command, "stats"):
+		c.peer.WriteBulk(fmt.Sprintf("# Stats\r\ntotal_commands_processed:%d\r\n", n.process.commands))
+		n.process.commands++
+	default:
+		before := n.redis.CommandCount() // also counts the node's own commands
 		n.redis.Server().Dispatch(c.peer, command)
+		n.process.commands += n.redis.CommandCount() - before
 	}
 	n.compareLocked(command)
 	c.peer.Flush()

@@ -11,17 +11,18 @@ import (
 
 // A process is one run of a node, from its start until it goes down.
 type process struct {
-	runID   string
-	started time.Time // by the node's clock
+	runID    string
+	started  time.Time // by the node's clock
+	commands int       // executed for clients, including the calls inside scripts
 }
 
 func (n *Node) newProcess() process {
 	return process{runID: rand.Text(), started: n.origin.Add(n.clock.Now())}
 }
 
-// isInfoServer reports whether command is INFO server, which miniredis does not support.
-func isInfoServer(command []string) bool {
-	return len(command) == 2 && strings.EqualFold(command[0], "info") && strings.EqualFold(command[1], "server")
+// isInfo reports whether command is INFO for the given section.
+func isInfo(command []string, section string) bool {
+	return len(command) == 2 && strings.EqualFold(command[0], "info") && strings.EqualFold(command[1], section)
 }
 
 // infoServerLocked returns the reply to INFO server. Like Redis, it computes the uptime from

@@ -1,0 +1,168 @@
+// Package workload runs a [cost.Workload] through the real client, in simulated or real time,
+// and measures its traffic.
+package workload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+const (
+	nodeTimeout    = time.Second      // long, because one timeout would change the counts
+	cleanupTimeout = 10 * time.Second // for a Shutdown, and for deleting the keys
+)
+
+// A Result is the traffic of a run, summed over all nodes.
+type Result struct {
+	Traffic
+	Setup    Traffic        // the part of Traffic that opened each client's first connections
+	Commands map[string]int // received, by upper-case name
+	Executed int            // includes the servers' other clients; 0 if a server did not report it
+	Lag      time.Duration  // the longest delay of a job's start or end
+}
+
+// Logins returns the number of login commands other than HELLO.
+func (r Result) Logins() (n int) {
+	for _, name := range loginCommands {
+		n += r.Commands[name]
+	}
+	return n
+}
+
+// Run runs w on the servers, with keys that start with prefix. It deletes those keys even if it
+// fails or ctx ends; the error wraps [ErrCleanup] if keys may remain.
+func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix string) (Result, error) {
+	o := newObserver(servers, keys(w, prefix))
+	defer o.close()
+	if err := o.deleteKeys(ctx); err != nil { // write nothing that cannot be deleted
+		return Result{}, fmt.Errorf("testing the servers; check their URLs and permissions:\n%w", err)
+	}
+	r := runner{Workload: w, servers: servers, prefix: prefix, meter: newMeter(), lags: make([]time.Duration, w.Jobs)}
+	before, counted := o.executed(ctx)
+	err := r.run(ctx)
+	result := r.meter.read()
+	result.Lag = slices.Max(r.lags)
+	if after, ok := o.executed(ctx); ok && counted {
+		result.Executed = max(after-before, 0) // the counters may have been reset
+	}
+	if failed := o.deleteKeys(context.WithoutCancel(ctx)); failed != nil {
+		err = errors.Join(err, fmt.Errorf("%w; delete %s* from these servers:\n%w", ErrCleanup, prefix, failed))
+	}
+	return result, err
+}
+
+func lockName(job int) string { return fmt.Sprintf("job-%04d", job) }
+
+type runner struct {
+	cost.Workload
+	servers []*redis.Options
+	prefix  string
+	meter   *meter
+	began   time.Time
+	lags    []time.Duration // by job
+
+	holders, contenders *redlock.Client // nil if clients are short-lived
+}
+
+func (r *runner) run(ctx context.Context) error {
+	if r.ShortLived {
+		return r.runJobs(ctx)
+	}
+	return r.withClient(nil, func(holders *redlock.Client) error {
+		return r.withClient(nil, func(contenders *redlock.Client) error {
+			r.holders, r.contenders = holders, contenders
+			return r.runJobs(ctx)
+		})
+	})
+}
+
+// withClient calls use with the shared client, or with a temporary client if shared is nil.
+func (r *runner) withClient(shared *redlock.Client, use func(*redlock.Client) error) error {
+	if shared != nil {
+		return use(shared)
+	}
+	var nodes []*redis.Options
+	for _, server := range r.servers {
+		nodes = append(nodes, r.meter.wrap(server))
+	}
+	client, err := redlock.New(nodes, &redlock.Options{
+		NodeTimeout: nodeTimeout, KeyPrefix: r.prefix, Fencing: r.Fencing, StopMargin: r.StopMargin,
+	})
+	if err != nil {
+		return err
+	}
+	err = use(client)
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+	defer cancel()
+	return cmp.Or(err, client.Shutdown(ctx))
+}
+
+func (r *runner) runJobs(ctx context.Context) error {
+	r.began = time.Now()
+	group, running := errgroup.WithContext(ctx)
+	for i := 0; i < r.Jobs && r.sleepUntil(running, r.Job(i).Start) == nil; i++ {
+		held := make(chan struct{})
+		group.Go(func() error { return r.hold(running, i, held) })
+		if r.Job(i).Contended {
+			group.Go(func() error { return r.contend(running, i, held) })
+		}
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
+}
+
+// hold runs job i, and closes held when it has the lock.
+func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
+	job := r.Job(i)
+	return r.withClient(r.holders, func(client *redlock.Client) error {
+		return client.TryDo(ctx, lockName(i), r.TTL, func(ctx context.Context, _ *redlock.Lock) error {
+			close(held)
+			startLag := time.Since(r.began) - job.Start
+			err := r.sleepUntil(ctx, job.End)
+			r.lags[i] = max(startLag, time.Since(r.began)-job.End)
+			return err
+		})
+	})
+}
+
+// contend runs the contender of job i, which must not overtake a slow holder.
+func (r *runner) contend(ctx context.Context, i int, held <-chan struct{}) error {
+	select {
+	case <-held:
+	case <-ctx.Done():
+	}
+	if err := r.sleepUntil(ctx, r.Job(i).Arrival); err != nil {
+		return err
+	}
+	return r.withClient(r.contenders, func(client *redlock.Client) error {
+		do := client.TryDo
+		if r.Wait {
+			do = client.Do
+		}
+		err := do(ctx, lockName(i), r.TTL, func(context.Context, *redlock.Lock) error { return nil })
+		if !r.Wait && errors.Is(err, redlock.ErrHeld) {
+			return nil
+		}
+		return err
+	})
+}
+
+// sleepUntil waits for a time in the schedule, or for ctx to end.
+func (r *runner) sleepUntil(ctx context.Context, at time.Duration) error {
+	if d := at - time.Since(r.began); d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
