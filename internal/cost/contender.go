@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/retry"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
 )
@@ -16,12 +18,6 @@ const (
 	listenerBeat = time.Second            // how often a client considers a PING on its subscription
 	listenerIdle = 30 * time.Second       // how long a client keeps an unused subscription
 )
-
-const listenerPolls = 4
-
-func longPoll(waited time.Duration) time.Duration {
-	return min(max(waited/4, 500*time.Millisecond), 4800*time.Millisecond)
-}
 
 func (w Workload) contenders(nodes int) Bill {
 	ops, count, polls := w.operations(), w.Contenders(), w.polls()
@@ -66,7 +62,7 @@ func pollInterval(polls []time.Duration, i int) time.Duration {
 	if i == 0 {
 		return firstPoll
 	}
-	return longPoll(polls[i])
+	return retry.LongPoll(polls[i])
 }
 
 // traffic describes how a client's contenders use one node.
@@ -125,14 +121,14 @@ func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
 	for i, job := range t.waiters {
 		if i == 0 || job.Arrival-t.waiters[i-1].End >= listenerIdle {
 			subscriptions++
-			beat, checked = job.Arrival, job.Arrival
+			beat, checked = job.Arrival, 0 // a new subscription is checked at its first beat
 		}
 		if i+1 < len(t.waiters) {
 			job.End = min(job.End, t.waiters[i+1].Arrival)
 		}
 		for ; beat < job.End; beat += listenerBeat {
 			sent, _ := slices.BinarySearch(polls, beat-job.Arrival)
-			if sent > 0 && beat-checked >= listenerPolls*pollInterval(polls, sent-1) {
+			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*pollInterval(polls, sent-1)) {
 				pings++
 				checked = beat
 			}

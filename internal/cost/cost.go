@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/waitlist"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -159,6 +160,21 @@ func (w Workload) isIdle(now time.Duration, from, to int) bool {
 		}
 	}
 	return true
+}
+
+// Pair returns the commands received when a busy client acquires and releases a free lock.
+func Pair(nodes int) int { return Workload{}.operations().acquire.Plus(release).Times(nodes).Received }
+
+// Turn returns the commands received and the locks granted during one client's turn at a lock
+// that always has waiters. A client with several waiters hands the lock over internally before
+// it releases the lock to the next client.
+func Turn(nodes, waitersPerClient int) (received, locks int) {
+	handoffs := 0
+	if waitersPerClient > 1 {
+		handoffs = waitlist.MaxHandoffs
+	}
+	swaps := Workload{}.operations().swap.Times(nodes * handoffs)
+	return poll.Received + Pair(nodes) + swaps.Received, 1 + handoffs
 }
 
 // Availability returns the probability that a quorum of the nodes is up, if each node is

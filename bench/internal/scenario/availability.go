@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -18,25 +19,6 @@ import (
 
 // Down lists the fractions of time for which each node is down.
 var Down = []float64{0.001, 0.01}
-
-// Available returns the probability that a quorum of n nodes is up, if each node is
-// independently down with the given probability.
-func Available(n int, down float64) float64 {
-	lacking := 0.0 // summed from the smallest term, to limit rounding error
-	for failed := n; failed > n-quorum.Majority(n); failed-- {
-		lacking += choose(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
-	}
-	return 1 - lacking
-}
-
-// choose returns how many sets of k there are among n.
-func choose(n, k int) float64 {
-	c := 1.0
-	for i := range k {
-		c = c * float64(n-i) / float64(i+1)
-	}
-	return c
-}
 
 // Availability compares the predicted availability with the behavior of the client.
 var Availability = Scenario{
@@ -79,8 +61,8 @@ func (e *Env) availabilityOf(ctx context.Context, n int) error {
 		}
 		add("quorum", report.Number, float64(need), nil)
 		add("failures survived", report.Number, float64(n-need), nil)
-		add("closed form", report.Nines, Available(n, p), nil)
-		add("without, a year", report.Time, (1-Available(n, p))*microsecondsAYear, nil)
+		add("closed form", report.Nines, cost.Availability(n, p), nil)
+		add("without, a year", report.Time, (1-cost.Availability(n, p))*microsecondsAYear, nil)
 		add("every set down", report.Nines, weigh(down, n, p), nil)
 		add("every set hung", report.Nines, weigh(hung, n, p), nil)
 		add("at random", report.Nines, random, nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // Bounds counts commands where there is no exact formula.
@@ -138,7 +139,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	for _, s := range stats {
 		commands = append(commands, float64(s.Locking()))
 	}
-	e.addBound(params, commands, float64(PairBill(1).Times(locks).Total()), 0, locks)
+	e.addBound(params, commands, float64(locks*cost.Pair(1)), 0, locks)
 	return nil
 }
 

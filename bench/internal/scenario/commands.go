@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // NodeCounts lists the node counts that are compared.
@@ -33,12 +34,7 @@ var Commands = Scenario{
 	},
 }
 
-// Durations of the example job, in seconds.
-const (
-	jobHolds   = 60
-	jobExtends = 10
-	jobTTL     = 30
-)
+var exampleJob = cost.Workload{Jobs: 1, Duration: time.Minute, TTL: 30 * time.Second}
 
 // countTimeout is how long counts may take to settle, and how long a node may take to
 // answer while commands are counted: a timeout would add a rollback to the count.
@@ -53,28 +49,32 @@ func (e *Env) commandsOf(ctx context.Context, n int) error {
 	defer f.Close()
 	const locks = 20 // the counts are exact, so more locks would only take longer
 	for _, job := range []struct {
-		what       string
-		extensions int
+		what     string
+		duration time.Duration
 	}{
-		{"lock, no contention", 0},
-		{"job of 60 s", Extensions(jobHolds, jobExtends)},
+		{"lock, no contention", time.Millisecond},
+		{"job of 60 s", exampleJob.Duration},
 	} {
-		t, err := countJobs(ctx, f, locks, job.extensions)
+		w := exampleJob
+		w.Duration = job.duration
+		t, err := countJobs(ctx, f, locks, w.Extensions())
 		if err != nil {
 			return err
 		}
-		e.addBill(n, job.what, locks, JobBill(n, job.extensions), t)
+		e.addBill(n, job.what, locks, w.Predict(n).Holders, t)
 	}
 	t, err := countFailures(ctx, f, locks)
 	if err != nil {
 		return err
 	}
-	e.addBill(n, "failed attempt", locks, FailedBill(n), t)
+	contended := exampleJob
+	contended.Contended = 1
+	e.addBill(n, "failed attempt", locks, contended.Predict(n).Contenders, t)
 	return nil
 }
 
 // addBill records the measured and predicted commands per lock.
-func (e *Env) addBill(n int, what string, locks int, bill Bill, t tally) {
+func (e *Env) addBill(n int, what string, locks int, bill cost.Bill, t tally) {
 	sample := func(quantity string, want int, values ...int64) {
 		s := report.Sample{
 			Case:     []report.Param{report.P("N", n), report.P("what", what)},
@@ -85,12 +85,12 @@ func (e *Env) addBill(n int, what string, locks int, bill Bill, t tally) {
 		}
 		e.Add(s)
 	}
-	sample("acquire", bill.Acquire, t.acquired)
-	sample("extend", bill.Extend, t.extended)
-	sample("release, undo", bill.Release, t.released)
-	sample("total", bill.Total(), t.acquired+t.extended+t.released)
-	sample("one node", bill.Total()/n, t.nodes...)
-	sample("sent", bill.Total(), t.sent)
+	sample("acquire", bill.Acquire.Received, t.acquired)
+	sample("extend", bill.Extend.Received, t.extended)
+	sample("release, undo", bill.Release.Received, t.released)
+	sample("total", bill.Locking().Received, t.acquired+t.extended+t.released)
+	sample("one node", bill.Locking().Received/n, t.nodes...)
+	sample("sent", bill.Locking().Received, t.sent)
 }
 
 // countJobs runs concurrent jobs, each of which extends its own lock the given number
@@ -104,7 +104,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	simulated := clock.NewSkewed(nil)
 	client, err := openEager(ctx, f, &redlock.Options{
 		Clock:       simulated,
-		NodeTimeout: 2 * jobHolds * time.Second, // so that advancing the clock never causes a timeout
+		NodeTimeout: 2 * exampleJob.Duration, // so that advancing the clock never causes a timeout
 	})
 	if err != nil {
 		return tally{}, err
@@ -113,7 +113,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 
 	locks := make([]*redlock.Lock, jobs)
 	for i := range locks {
-		if locks[i], err = client.TryAcquire(ctx, fmt.Sprint("job-", i), jobTTL*time.Second); err != nil {
+		if locks[i], err = client.TryAcquire(ctx, fmt.Sprint("job-", i), exampleJob.TTL); err != nil {
 			return tally{}, err
 		}
 	}
@@ -123,9 +123,9 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 		if err := m.expect(ctx, n*int64(1+i)); err != nil {
 			return tally{}, err
 		}
-		simulated.Step(jobExtends * time.Second)
+		simulated.Step(exampleJob.Every())
 		for _, l := range locks {
-			if err := l.Extend(ctx, jobTTL*time.Second); err != nil {
+			if err := l.Extend(ctx, exampleJob.TTL); err != nil {
 				return tally{}, err
 			}
 		}
@@ -134,7 +134,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 		return tally{}, err
 	}
 	extended := m.scripts
-	simulated.Step(jobExtends * time.Second)
+	simulated.Step(exampleJob.Every())
 	for _, l := range locks {
 		if err := l.Release(ctx); err != nil {
 			return tally{}, err
@@ -179,7 +179,7 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 	}
 	defer client.Close()
 	for range attempts {
-		if _, err := client.TryAcquire(ctx, name, jobTTL*time.Second); !errors.Is(err, redlock.ErrHeld) {
+		if _, err := client.TryAcquire(ctx, name, exampleJob.TTL); !errors.Is(err, redlock.ErrHeld) {
 			return tally{}, fmt.Errorf("acquiring a held lock did not return ErrHeld: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/crowd"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // waiters is a number of clients and the number of goroutines of each that wait for one lock.
@@ -32,8 +33,8 @@ func (w waiters) String() string {
 
 // formula returns the predicted commands per lock and node, averaged over n nodes.
 func (w waiters) formula(n int) float64 {
-	bill, locks := WaitedBill(n, w.goroutines)
-	return float64(bill.Total()) / float64(locks*n)
+	commands, locks := cost.Turn(n, w.goroutines)
+	return float64(commands) / float64(locks*n)
 }
 
 // most returns the limit on commands per lock for any node but the queue node. It allows
@@ -47,7 +48,7 @@ func (w waiters) most() float64 {
 
 // queued returns the additional commands per lock on the queue node.
 func (w waiters) queued() float64 {
-	_, locks := WaitedBill(1, w.goroutines)
+	_, locks := cost.Turn(1, w.goroutines)
 	return 1 / float64(locks)
 }
 

@@ -73,12 +73,11 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 	return nil
 }
 
-// settle waits until as much has been carried out as the bill says, or a moment
-// is over: not all clients keep to the formula.
-func (m *meter) settle(ctx context.Context, bill Bill) (stats []fleet.Stats, err error) {
+// settle waits briefly for the given number of commands. Other libraries may send fewer.
+func (m *meter) settle(ctx context.Context, commands int) (stats []fleet.Stats, err error) {
 	_, err = until(ctx, 300*time.Millisecond, func() (bool, error) {
 		stats, err = m.read()
-		return m.sets+m.scripts >= int64(bill.Total()), err
+		return m.sets+m.scripts >= int64(commands), err
 	})
 	return stats, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // Price returns the scenario that counts the commands per lock of any client.
@@ -53,7 +54,7 @@ func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *tabl
 	if err := runPairs(ctx, client, "warm", 1, 10); err != nil { // connections, scripts
 		return err
 	}
-	if _, err := (&meter{fleet: f}).settle(ctx, PairBill(n).Times(10)); err != nil {
+	if _, err := (&meter{fleet: f}).settle(ctx, 10*cost.Pair(n)); err != nil {
 		return err
 	}
 	m, err := startMeter(f)
@@ -64,7 +65,7 @@ func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *tabl
 	if err := runPairs(ctx, client, "price", 1, locks); err != nil {
 		return err
 	}
-	stats, err := m.settle(ctx, PairBill(n).Times(locks))
+	stats, err := m.settle(ctx, locks*cost.Pair(n))
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/cost"
 )
 
 // Wire returns the scenario that measures network traffic and connections.
@@ -56,14 +57,14 @@ func (e *Env) wireOf(ctx context.Context, c contender.Contender, n int) error {
 	if err := runPairs(ctx, client, "warm", goroutines, pairs); err != nil { // connections, scripts
 		return err
 	}
-	before, err := m.settle(ctx, PairBill(n).Times(pairs))
+	before, err := m.settle(ctx, pairs*cost.Pair(n))
 	if err != nil {
 		return err
 	}
 	if err := runPairs(ctx, client, "wire", goroutines, pairs); err != nil {
 		return err
 	}
-	after, err := m.settle(ctx, PairBill(n).Times(2*pairs))
+	after, err := m.settle(ctx, 2*pairs*cost.Pair(n))
 	if err != nil {
 		return err
 	}
