@@ -3,6 +3,8 @@
 // against predictions and writes a report with charts to bench/out.
 //
 //	go run ./bench -only commands   commands per node count, in a few seconds
+//	go run ./bench -only workload -masters 3,5 -ttl 30s -job 90s -rate 200/m -contended 10%
+//	                                commands, bytes and availability for your workload
 //	go run ./bench -quick           check every prediction, in about 90 seconds
 //	go run ./bench                  measure everything, in about 40 minutes
 //	go run ./bench -render FOLDER   rebuild the report from recorded data

@@ -47,11 +47,18 @@ func (b *Bench) Main(ctx context.Context, args []string, out, progress io.Writer
 	case errors.Is(err, errHelp):
 		return AsPredicted
 	case err != nil:
-		fmt.Fprintf(progress, "bench: %v\nRun `%s -h` for help.\n", err, b.Use)
+		fmt.Fprintf(progress, "bench: %v\nRun `%s -h` for help.\n", redact(err.Error()), b.Use)
 		return NotMeasured
 	}
 	if settings.render != "" {
 		return render(settings.render, out, progress)
+	}
+	if c := settings.workload; c.Servers != nil {
+		c.Announce(out, c.Sample(settings.quick))
+		if !c.Consent {
+			fmt.Fprintln(progress, "ERROR: nothing was sent. Add -yes to run this workload on these servers.")
+			return NotMeasured
+		}
 	}
 	// go-redis logs every failed dial, and the scenarios make dials fail on purpose.
 	logging.Disable()
@@ -71,6 +78,7 @@ func render(folder string, out, progress io.Writer) int {
 // interrupt loses nothing. It continues after a scenario fails.
 func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer) outcome {
 	env := scenario.NewEnv(s.nodes, s.quick, s.rounds, progress)
+	env.Workload = s.workload
 	if s.before != "" {
 		env.Before = []contender.Contender{contender.Before(s.before)}
 	}
@@ -78,6 +86,9 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 		Command: s.command, Date: time.Now().UTC().Truncate(time.Second),
 		Machine: report.ThisMachine(), Versions: report.Versions(b.Modules...),
 		Nodes: string(s.nodes), Quick: s.quick, Unfinished: names(s.scenarios),
+	}
+	if s.nodes == report.UserServers { // the local redis-server is not used
+		run.Versions = slices.DeleteFunc(run.Versions, func(p report.Param) bool { return p.Name == "redis-server" })
 	}
 	for _, c := range b.Peers {
 		run.Clients = append(run.Clients, report.P(c.Name, c.About))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/bench/internal/workload"
 )
 
 // errHelp is returned after the help text was printed.
@@ -25,11 +26,12 @@ type settings struct {
 	nodes     fleet.Kind
 	before    string // an earlier build of the command
 	scenarios []scenario.Scenario
+	workload  *workload.Config
 }
 
 // parse reads the flags.
 func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
-	s := settings{command: strings.Join(append([]string{b.Use}, args...), " ")}
+	s := settings{command: commandLine(b.Use, args), workload: new(workload.Config)}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.BoolVar(&s.quick, "quick", false, "check the predictions in a short run; timings are not reliable")
@@ -39,6 +41,10 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	nodes := flags.String("nodes", string(fleet.Best()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
 	flags.StringVar(&s.before, "before", "", "in the contention scenario, also measure this earlier build of the `program`")
 	only := flags.String("only", "", "run only these scenarios, a comma-separated `list`")
+	workloadFlags := s.workload.Flags()
+	if hasWorkload(b.Scenarios) {
+		workloadFlags.VisitAll(func(f *flag.Flag) { flags.Var(f.Value, f.Name, "workload: "+f.Usage) })
+	}
 	err := flags.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -63,7 +69,10 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	if s.nodes != fleet.Process && s.nodes != fleet.Embedded {
 		return s, fmt.Errorf("-nodes %q, want %s or %s", *nodes, fleet.Process, fleet.Embedded)
 	}
-	s.scenarios, err = b.choose(*only)
+	if s.scenarios, err = b.choose(*only); err != nil {
+		return s, err
+	}
+	err = s.completeWorkload(flags, workloadFlags)
 	return s, err
 }
 

@@ -20,6 +20,11 @@ var charts = []chart{
 		about: "Commands executed, summed over all nodes.",
 	},
 	{
+		section: "workload-total", columns: "commands", rows: "N", to: "measured/s",
+		title: "Commands per second for the workload, by node count",
+		about: "Summed over all nodes. Executed commands include the calls inside scripts.",
+	},
+	{
 		section: "price", columns: "N", to: "sent for a lock",
 		title: "Commands to acquire and release a lock, by node count",
 		about: "Commands sent, summed over all nodes. Lower is better.",

@@ -32,6 +32,8 @@ var labels = map[string]string{
 	"one refused":         "one node down",
 	"one slow (10 ms)":    "one node slow (10 ms)",
 
+	"workload:total": "measured total",
+
 	"16 in one client waiting": "16 waiters in one client",
 
 	"sent for a lock":    "commands sent",

@@ -47,7 +47,7 @@ func (r *Run) page(b *bytes.Buffer, name string, images []image) {
 				fmt.Fprintf(b, "![%s](%s/%s)\n\n", im.title, folderName, im.file)
 			}
 		}
-		fmt.Fprintf(b, "%s\n\n%s\n", s.About, s.table(true).markdown())
+		fmt.Fprintf(b, "%s\n\n%s\n", strings.Join(append([]string{s.About}, s.Notes...), " "), s.table(true).markdown())
 	}
 	if wins := r.wins(); len(wins.rows) > 0 {
 		fmt.Fprintf(b, "### Where other libraries win\n\n%s\n\n%s\n", aboutWins, wins.markdown())

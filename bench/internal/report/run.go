@@ -6,13 +6,16 @@ import (
 	"time"
 )
 
+// UserServers is the kind of nodes of a run on the user's own servers.
+const UserServers = "urls"
+
 // A Run is one execution of a benchmark command.
 type Run struct {
 	Command  string    `json:"command"` // reproduces the run
 	Date     time.Time `json:"date"`
 	Took     string    `json:"took"`
 	Machine  Machine   `json:"machine"`
-	Nodes    string    `json:"nodes"`    // "process" or "embedded"
+	Nodes    string    `json:"nodes"`    // "process", "embedded" or UserServers
 	Versions []Param   `json:"versions"` // of Go, the libraries and the server
 	Quick    bool      `json:"quick"`    // too short for reliable timings
 	Sections []Section `json:"sections"`
@@ -30,6 +33,9 @@ type Section struct {
 	Title   string   `json:"title"`
 	About   string   `json:"about"` // describes the method
 	Samples []Sample `json:"samples"`
+
+	// Notes are needed to read the figures, so the terminal shows them too.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // Section returns a section by name, or nil.
@@ -77,7 +83,7 @@ func (r *Run) Caveats() []string {
 	if len(r.Unfinished) > 0 {
 		caveats = append(caveats, "The run is incomplete. Unfinished scenarios: "+strings.Join(r.Unfinished, ", ")+".")
 	}
-	if r.Nodes != "process" {
+	if r.Nodes != "process" && r.Nodes != UserServers {
 		caveats = append(caveats, "The nodes were embedded in the benchmark process, so only counts are meaningful.")
 	} else if r.Quick {
 		caveats = append(caveats, "This was a quick run: counts are valid, but timings are not reliable.")

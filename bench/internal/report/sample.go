@@ -4,6 +4,7 @@ package report
 
 import (
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -43,6 +44,7 @@ const (
 	Exactly Relation = "="
 	AtMost  Relation = "<="
 	AtLeast Relation = ">="
+	Near    Relation = "~" // within 10%
 )
 
 // Equals predicts a value.
@@ -59,6 +61,8 @@ func (w *Want) met(v float64) bool {
 	switch w.Relation {
 	case Exactly:
 		return v == w.Value
+	case Near:
+		return math.Abs(v-w.Value) <= w.Value/10
 	case AtMost:
 		return v <= w.Value
 	default:

@@ -44,7 +44,8 @@ func (s *Section) Text(w io.Writer) error {
 	if len(short.Samples) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(terminal.Writer(w), "%s\n%s\n", s.Title, short.table(false).text())
+	head := strings.Join(append([]string{s.Title}, s.Notes...), "\n")
+	_, err := fmt.Fprintf(terminal.Writer(w), "%s\n%s\n", head, short.table(false).text())
 	return err
 }
 

@@ -22,6 +22,7 @@ func init() { crowd.Serve(PatientOurs) }
 // All are the scenarios of this module's client, in the order of the report.
 var All = []Scenario{
 	Commands,
+	Workload,
 	Bounds,
 	Wire(PatientOurs),
 	Throughput([]contender.Contender{Limit, Ours}, []Comparison{

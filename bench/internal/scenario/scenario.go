@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/bench/internal/workload"
 )
 
 // patient is how long a client may take to recover from a fault.
@@ -32,6 +33,9 @@ type Env struct {
 
 	// Before lists earlier builds of our client, for scenarios that run clients in child processes.
 	Before []contender.Contender
+
+	// Workload configures the workload scenario.
+	Workload *workload.Config
 
 	progress io.Writer
 	began    time.Time
@@ -81,6 +85,12 @@ func (e *Env) warn(format string, args ...any) {
 func (e *Env) Add(samples ...report.Sample) {
 	now := &e.sections[len(e.sections)-1]
 	now.Samples = append(now.Samples, samples...)
+}
+
+// note adds a note to the section.
+func (e *Env) note(format string, args ...any) {
+	now := &e.sections[len(e.sections)-1]
+	now.Notes = append(now.Notes, fmt.Sprintf(format, args...))
 }
 
 // onProcesses returns a Run function that calls run with five redis-server processes.

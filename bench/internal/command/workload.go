@@ -1,0 +1,67 @@
+package command
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/bench/internal/scenario"
+)
+
+func hasWorkload(scenarios []scenario.Scenario) bool {
+	return slices.Contains(names(scenarios), scenario.Workload.Name)
+}
+
+// completeWorkload checks the workload's own flags against all flags that were given.
+func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
+	alone, nodesGiven := len(s.scenarios) == 1 && hasWorkload(s.scenarios), false
+	all.Visit(func(f *flag.Flag) {
+		nodesGiven = nodesGiven || f.Name == "nodes"
+		if own.Lookup(f.Name) != nil && !alone {
+			err = fmt.Errorf("-%s applies only to the workload scenario; use it with -only workload", f.Name)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.workload.Complete(); err != nil {
+		return err
+	}
+	switch c := s.workload; {
+	case !alone:
+	case c.Servers != nil && nodesGiven:
+		return errors.New("-nodes starts local nodes, but -urls selects your servers; remove one of them")
+	case c.Servers != nil:
+		s.nodes = report.UserServers
+	case c.RealTime && s.nodes != fleet.Process:
+		return errors.New("-realtime cannot use embedded nodes; install redis-server and omit -nodes, or remove -realtime")
+	case !c.RealTime && nodesGiven && s.nodes == fleet.Process:
+		return errors.New("-nodes process cannot run in simulated time; add -realtime, or remove -nodes")
+	case !c.RealTime:
+		s.nodes = fleet.Embedded
+	}
+	return nil
+}
+
+// credentials matches from the first URL's scheme to the last @, because a mistyped password may
+// contain any character.
+var credentials = regexp.MustCompile(`(?s)://.*@`)
+
+// redact hides the credentials of URLs in an error message.
+func redact(message string) string { return credentials.ReplaceAllString(message, "://...@") }
+
+// commandLine returns the command for the report, with a placeholder for each list of URLs.
+func commandLine(use string, args []string) string {
+	words := append([]string{use}, args...)
+	for i, word := range words {
+		if before, _, isURL := strings.Cut(word, "://"); isURL {
+			words[i] = before[:strings.Index(before, "=")+1] + "URLS"
+		}
+	}
+	return strings.Join(words, " ")
+}

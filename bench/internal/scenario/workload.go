@@ -1,0 +1,192 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/bench/internal/workload"
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+// Workload measures the workload in [Env].Workload.
+var Workload = Scenario{
+	Name:  "workload",
+	Title: "Commands of your own workload",
+	About: "Each job keeps its own lock alive. Received commands are counted on the clients' connections, " +
+		"and executed commands by the servers. The counts must equal the predictions without contention, " +
+		"and be within 10% of them with contention.",
+	Run: func(ctx context.Context, e *Env) error {
+		r := workloadRun{Env: e, sample: e.Workload.Sample(e.Quick), rows: make([]workloadRow, len(e.Workload.Masters))}
+		if err := r.measureAll(ctx); err != nil {
+			return err
+		}
+		e.note("%v", e.Workload)
+		e.note("%s", e.Workload.Method(r.sample))
+		for i := range r.rows {
+			r.check(&r.rows[i])
+		}
+		r.reportCommands()
+		r.reportNetwork()
+		return nil
+	},
+}
+
+type workloadRun struct {
+	*Env
+	sample cost.Workload
+	rows   []workloadRow
+}
+
+// A workloadRow holds the results for one node count.
+type workloadRow struct {
+	workload.Result
+	nodes               int
+	predicted, measured workload.PerJob
+}
+
+func (r *workloadRun) measureAll(ctx context.Context) error {
+	c, length := r.Workload, workload.Length(r.sample)
+	group, running := errgroup.WithContext(ctx)
+	if c.Servers != nil { // the node counts share the servers' counters
+		group.SetLimit(1)
+		length *= time.Duration(len(c.Masters))
+	}
+	var progress sync.WaitGroup
+	progress.Go(func() { r.showProgress(running, length) })
+	for i, nodes := range c.Masters {
+		group.Go(func() (err error) {
+			r.rows[i].nodes = nodes
+			r.rows[i].Result, err = r.measure(running, nodes)
+			return err
+		})
+	}
+	err := group.Wait()
+	progress.Wait()
+	if ctx.Err() != nil && errors.Is(err, workload.ErrCleanup) {
+		r.warn("%v", err) // the command does not print the error of an interrupted scenario
+	}
+	return err
+}
+
+func (r *workloadRun) showProgress(ctx context.Context, length time.Duration) {
+	if !r.Workload.RealTime {
+		r.Say("simulating %s", workload.Describe(r.sample))
+		return
+	}
+	for end := time.Now().Add(length); ctx.Err() == nil; _ = pause(ctx, progressInterval) {
+		r.warn("running %s, about %v left", workload.Describe(r.sample), max(time.Until(end), time.Second).Round(time.Second))
+	}
+}
+
+func (r *workloadRun) measure(ctx context.Context, nodes int) (workload.Result, error) {
+	c := r.Workload
+	switch {
+	case c.Servers != nil:
+		return workload.Run(ctx, r.sample, c.Servers[:nodes], c.Prefix)
+	case !c.RealTime:
+		return workload.Simulate(ctx, r.sample, nodes)
+	}
+	f, err := fleet.Start(ctx, fleet.Process, nodes)
+	if err != nil {
+		return workload.Result{}, err
+	}
+	defer f.Close()
+	return workload.Run(ctx, r.sample, fleet.Options(f.Addrs()), c.Prefix)
+}
+
+// check compares the sample's counts with their predictions, and completes the row. It clears an
+// executed count that may include other clients.
+func (r *workloadRun) check(row *workloadRow) {
+	row.predicted, row.measured = r.Workload.SteadyState(r.sample, row.nodes, row.Result)
+	total := func(kind string, measured, predicted int) report.Sample {
+		s := row.sample(kind, "total", report.Number, float64(measured))
+		if s.Want = report.Equals(float64(predicted + row.Logins())); r.sample.Contenders() > 0 {
+			s.Want.Relation = report.Near
+		}
+		return s
+	}
+	want := r.sample.Predict(row.nodes).Total()
+	received, executed := total("received", row.Received, want.Received), total("executed", row.Executed, want.Executed)
+	r.Add(received)
+	switch {
+	case row.Executed == 0:
+		r.note("Executed commands were not measured for -masters %d, because INFO stats failed on a server.", row.nodes)
+	case r.Workload.Servers != nil && !executed.Met():
+		r.note("Executed commands are omitted for -masters %d. The servers counted %d instead of the predicted %.0f, "+
+			"but their counters include other clients.", row.nodes, row.Executed, executed.Want.Value)
+		row.Executed = 0
+	default:
+		r.Add(executed)
+	}
+	if !received.Met() && r.Workload.RealTime {
+		r.note("For -masters %d, jobs started or ended up to %v late. The prediction assumes no latency, "+
+			"and a delay can add or remove an extension or a PING.", row.nodes, row.Lag.Round(100*time.Microsecond))
+	}
+}
+
+func (r *workloadRun) reportCommands() {
+	r.section("workload-total", "Commands on all nodes", "Figures per second are the figures per job times the rate.")
+	r.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
+	if !r.sample.ShortLived {
+		r.note("These steady-state figures omit each client's first handshake.")
+	}
+	for _, row := range r.rows {
+		r.addCommands(row, 1)
+	}
+	r.section("workload-node", "Commands per node", "The mean of the nodes. A waiter polls one node, which depends on the lock's name.")
+	for _, row := range r.rows {
+		r.addCommands(row, float64(row.nodes))
+	}
+}
+
+func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
+	for _, per := range []struct {
+		suffix  string
+		unit    report.Unit
+		divisor float64
+	}{{" per job", report.Number, divisor}, {"/s", report.Rate, divisor * r.sample.Interval.Seconds()}} {
+		add := func(kind, source string, v float64) {
+			rounded := math.Round(v/per.divisor*1e9) / 1e9 // so that equal counts are formatted alike
+			r.Add(row.sample(kind, source+per.suffix, per.unit, rounded))
+		}
+		add("received", "measured", row.measured.Received)
+		add("received", "predicted", row.predicted.Received)
+		if row.Executed > 0 {
+			add("executed", "measured", row.measured.Executed)
+		}
+		add("executed", "predicted", row.predicted.Executed)
+	}
+}
+
+func (r *workloadRun) reportNetwork() {
+	r.section("workload-network", "Network traffic and availability", "Bytes vary with the lengths of lock names and of the owner.")
+	r.note("Bytes go into and out of all nodes, and exclude TCP and TLS overhead.")
+	r.note("Availability is computed for nodes that are independently down %.4g%% of the time.", 100*r.Workload.Down)
+	for _, row := range r.rows {
+		m, seconds, available := row.measured, r.sample.Interval.Seconds(), cost.Availability(row.nodes, r.Workload.Down)
+		r.Add(
+			row.sample("", "in per job", report.Bytes, m.BytesIn),
+			row.sample("", "out per job", report.Bytes, m.BytesOut),
+			row.sample("", "in per second", report.Bytes, m.BytesIn/seconds),
+			row.sample("", "out per second", report.Bytes, m.BytesOut/seconds),
+			row.sample("", "availability", report.Nines, available),
+			row.sample("", "downtime per year", report.Time, (1-available)*microsecondsAYear),
+		)
+	}
+}
+
+// sample returns a sample for the row's node count and, unless it is empty, a kind of commands.
+func (row *workloadRow) sample(kind, quantity string, unit report.Unit, v float64) report.Sample {
+	s := report.Sample{Case: []report.Param{report.P("N", row.nodes)}, Quantity: quantity, Unit: unit, Rounds: []float64{v}}
+	if kind != "" {
+		s.Case = append(s.Case, report.P("commands", kind))
+	}
+	return s
+}

@@ -1,0 +1,159 @@
+package workload
+
+import (
+	"crypto/rand"
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+const (
+	day     = 24 * time.Hour
+	maxTTLs = 10_000 // per job; limits the running time of a prediction
+)
+
+// A Config describes a workload benchmark. Parse its [Config.Flags], and then call [Config.Complete].
+type Config struct {
+	Workload cost.Workload // without Jobs; see [Config.Sample]
+	Masters  []int         // the node counts to measure
+	Down     float64       // the fraction of time for which each node is down
+	RealTime bool
+	Servers  []*redis.Options // the user's servers, or nil
+	Consent  bool             // to use Servers
+	Prefix   string           // of this run's keys
+
+	rate string
+	urls *string // nil without -urls
+}
+
+// Flags sets the defaults, and returns flags that modify c.
+func (c *Config) Flags() *flag.FlagSet {
+	w, flags := &c.Workload, flag.NewFlagSet("workload", flag.ContinueOnError)
+	define := func(name, value, usage string, set func(string) error) {
+		_ = set(value) // the defaults are valid
+		flags.Func(name, usage+" (default "+value+")", set)
+	}
+	flags.Func("masters", "node counts to compare, a comma-separated `list` (default 1,3,5,7, or all of -urls)", c.setMasters)
+	define("ttl", "30s", "TTL of each lock, a `duration`", setDuration(&w.TTL, 10*time.Millisecond, 7*day))
+	define("job", "90s", "`duration` of each job", setDuration(&w.Duration, time.Millisecond, day))
+	define("rate", "200/m", "job starts as `count/unit`, where the unit is s, m, h or d", c.setRate)
+	define("contended", "0%", "`percent` of the jobs that a second client also tries to run", setPercent(&w.Contended, 0.01))
+	define("contenders", "wait", "`action` of that client: wait for the lock, or skip the job", c.setContenders)
+	define("down", "0.1%", "downtime of each node in `percent`, for the availability", setPercent(&c.Down, 0.0001))
+	flags.BoolVar(&w.Fencing, "fencing", false, "issue fencing tokens")
+	flags.BoolVar(&w.ShortLived, "short-lived", false, "use a new client for each job and contender, as cron does")
+	flags.BoolVar(&c.RealTime, "realtime", false, "run in real time on local redis-server processes, instead of simulating")
+	flags.BoolVar(&c.Consent, "yes", false, "allow the traffic that -urls describes")
+	flags.Func("urls", "run in real time on your servers, a comma-separated `list` of Redis URLs;\n\"env\" reads the list from "+urlsEnv,
+		func(list string) error {
+			c.urls = &list // parsed later, because package flag quotes an invalid value
+			return nil
+		})
+	return flags
+}
+
+// Complete checks the combination of flags, and sets the remaining fields. It connects to nothing.
+func (c *Config) Complete() (err error) {
+	c.Prefix = keyPrefix + strings.ToLower(rand.Text()[:8]) + ":"
+	masters := []int{1, 3, 5, 7}
+	if c.urls != nil {
+		if c.Servers, err = parseURLs(*c.urls); err != nil {
+			return fmt.Errorf("-urls: %w", err)
+		}
+		c.RealTime, masters = true, []int{len(c.Servers)}
+	}
+	if c.Masters == nil {
+		c.Masters = masters
+	}
+	switch w, most := c.Workload, slices.Max(c.Masters); {
+	case c.Servers == nil && c.Consent:
+		return errors.New("-yes applies only to your own servers; add -urls, or remove -yes")
+	case c.Servers != nil && most > len(c.Servers):
+		return fmt.Errorf("-masters %d needs more servers than -urls lists; add URLs, or use -masters %d", most, len(c.Servers))
+	case w.Duration/maxTTLs > w.TTL:
+		return fmt.Errorf("-job %v is more than %d times -ttl %v; use -ttl %v or more",
+			w.Duration, maxTTLs, w.TTL, (w.Duration/maxTTLs).Truncate(time.Millisecond)+time.Millisecond)
+	}
+	return nil
+}
+
+// String describes the workload in full sentences.
+func (c *Config) String() string {
+	w := c.Workload
+	fencing, lifetime, contention := "no fencing", "Clients stay connected.", "No job is contended."
+	if w.Fencing {
+		fencing = "fencing"
+	}
+	if w.ShortLived {
+		lifetime = "Each job and contender connects anew."
+	}
+	if w.Contended > 0 {
+		action := "skips the job"
+		if w.Wait {
+			action = "waits for the lock"
+		}
+		contention = fmt.Sprintf("%.4g%% of the jobs have a contender that %s.", 100*w.Contended, action)
+	}
+	return fmt.Sprintf("Jobs of %v start at %s, with a TTL of %v and %s. %s %s", w.Duration, c.rate, w.TTL, fencing, contention, lifetime)
+}
+
+func (c *Config) setMasters(list string) error {
+	c.Masters = nil
+	sum := 0
+	for field := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(strings.TrimSpace(field))
+		if err != nil || n < 1 || n > redlock.MaxNodes-sum || slices.Contains(c.Masters, n) {
+			return fmt.Errorf("want different positive node counts that total at most %d, such as 3,5", redlock.MaxNodes)
+		}
+		c.Masters, sum = append(c.Masters, n), sum+n
+	}
+	return nil
+}
+
+func (c *Config) setRate(text string) error {
+	number, name, _ := strings.Cut(text, "/")
+	count, err := strconv.ParseFloat(number, 64)
+	unit := map[string]time.Duration{"s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}[name]
+	if interval := float64(unit) / count; err == nil && interval >= float64(time.Second/10_000) && interval <= float64(day) {
+		c.rate, c.Workload.Interval = text, time.Duration(interval)
+		return nil
+	}
+	return errors.New("want jobs per s, m, h or d, from 1/d to 10000/s, such as 200/m")
+}
+
+func (c *Config) setContenders(action string) error {
+	if action != "wait" && action != "skip" {
+		return errors.New("want wait or skip")
+	}
+	c.Workload.Wait = action == "wait"
+	return nil
+}
+
+func setDuration(d *time.Duration, least, most time.Duration) func(string) error {
+	return func(text string) (err error) {
+		if *d, err = time.ParseDuration(text); err != nil || *d < least || *d > most {
+			return fmt.Errorf("want a duration from %v to %gh, such as 30s or 5m", least, most.Hours())
+		}
+		return nil
+	}
+}
+
+func setPercent(fraction *float64, least float64) func(string) error {
+	return func(text string) error {
+		number, ok := strings.CutSuffix(text, "%")
+		if percent, err := strconv.ParseFloat(number, 64); err == nil && (percent == 0 || ok && percent >= least && percent <= 100) {
+			*fraction = percent / 100
+			return nil
+		}
+		return fmt.Errorf("want 0%% or a percentage from %g%% to 100%%, such as 10%%", least)
+	}
+}

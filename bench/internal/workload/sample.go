@@ -1,0 +1,132 @@
+package workload
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+const (
+	steadyJobs   = 200         // enough that the first and last jobs hardly affect the mean
+	fewJobs      = 10          // a simulation shortens its jobs instead of running fewer
+	maxSimulated = 50_000      // commands, over all node counts; about 10 s of CPU time
+	startWindow  = time.Minute // in which a real-time run starts its jobs
+)
+
+// steady returns about steadyJobs jobs of the workload, or as many as one contender needs.
+func (c *Config) steady() cost.Workload {
+	w := c.Workload
+	w.Jobs = steadyJobs
+	if w.Contended > 0 {
+		w.Jobs = int(math.Round(float64(max(w.Contenders(), 1)) / w.Contended))
+	}
+	return w
+}
+
+// Sample returns the part of the workload that is measured. It has at least one contender if the
+// workload has any. Only a simulation may have shorter jobs than the workload.
+func (c *Config) Sample(quick bool) cost.Workload {
+	w := c.steady()
+	limit := func(jobs int) {
+		w.Jobs = min(w.Jobs, jobs)
+		if w.Contended > 0 {
+			w.Contended = max(w.Contended, 1/float64(w.Jobs))
+		}
+	}
+	limit(2 * steadyJobs)
+	if quick {
+		limit(fewJobs)
+	}
+	if c.RealTime {
+		limit(max(int(startWindow/w.Interval), 1))
+		return w
+	}
+	for commands := c.commands(w); commands > maxSimulated; commands = c.commands(w) {
+		if w.Jobs > fewJobs {
+			limit(max(w.Jobs*maxSimulated/commands/fewJobs, 1) * fewJobs)
+		} else {
+			w.Duration = (w.Duration / 2).Round(time.Millisecond)
+		}
+	}
+	return w
+}
+
+func (c *Config) commands(w cost.Workload) (sum int) {
+	for _, nodes := range c.Masters {
+		sum += w.Predict(nodes).Total().Received
+	}
+	return sum
+}
+
+// Length returns how long w runs.
+func Length(w cost.Workload) time.Duration { return w.Job(w.Jobs - 1).End }
+
+// PerJob is the mean cost of a job and its contenders, summed over all nodes.
+type PerJob struct{ Received, Executed, BytesIn, BytesOut float64 }
+
+// SteadyState returns the cost per job, without the one-time setup of long-lived clients. It
+// scales the sample's result by the ratio of the predictions for the workload and for the sample,
+// which is 1 unless the sample was reduced. Bytes are not predicted.
+func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predicted, measured PerJob) {
+	w := c.steady()
+	setup, rest := split(w, nodes)
+	sampleSetup, sampleRest := split(sample, nodes)
+	if !w.ShortLived {
+		setup = 0
+	}
+	scale := func(total, inSetup int, factor float64) float64 {
+		return (float64(total-inSetup)*factor + float64(inSetup)*ratio(setup, sampleSetup)) / float64(w.Jobs)
+	}
+	received, executed := ratio(rest.Received, sampleRest.Received), ratio(rest.Executed, sampleRest.Executed)
+	predicted = PerJob{Received: ratio(setup+rest.Received, w.Jobs), Executed: ratio(setup+rest.Executed, w.Jobs)}
+	return predicted, PerJob{
+		Received: scale(r.Received, r.Setup.Received, received),
+		Executed: scale(r.Executed, r.Setup.Received, executed),
+		BytesIn:  scale(r.BytesIn, r.Setup.BytesIn, received),
+		BytesOut: scale(r.BytesOut, r.Setup.BytesOut, received),
+	}
+}
+
+func ratio(a, b int) float64 { return float64(a) / float64(b) }
+
+// split divides the prediction for w into the commands of [Result].Setup and all others.
+func split(w cost.Workload, nodes int) (setup int, rest cost.Count) {
+	one := cost.Workload{Jobs: 1, Duration: w.Duration, TTL: w.TTL, Fencing: w.Fencing}
+	handshakes := one.Predict(nodes).Holders.Handshake.Times(clients(w))
+	return handshakes.Received, w.Predict(nodes).Total().Minus(handshakes)
+}
+
+// clients returns the number of clients that connect.
+func clients(w cost.Workload) int {
+	if w.ShortLived {
+		return w.Jobs + w.Contenders()
+	}
+	return 1 + min(w.Contenders(), 1)
+}
+
+// Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".
+func Describe(sample cost.Workload) string {
+	noun := "jobs"
+	if sample.Jobs == 1 {
+		noun = "job"
+	}
+	return fmt.Sprintf("%d %s of %v (%d contended)", sample.Jobs, noun, sample.Duration, sample.Contenders())
+}
+
+// Method describes how the sample is run and scaled.
+func (c *Config) Method(sample cost.Workload) string {
+	how := "simulated time on embedded nodes without latency"
+	switch {
+	case c.Servers != nil:
+		how = "real time on your servers"
+	case c.RealTime:
+		how = "real time on local Redis servers"
+	}
+	text := fmt.Sprintf("The real client ran %s in %v of %s.", Describe(sample), Length(sample).Round(100*time.Millisecond), how)
+	if w := c.steady(); sample != w {
+		text += fmt.Sprintf(" Measured figures below are scaled to %s by the ratio of the two predictions.", Describe(w))
+	}
+	return text
+}

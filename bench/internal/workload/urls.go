@@ -1,0 +1,83 @@
+package workload
+
+import (
+	"crypto/x509"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/redisnode"
+)
+
+// urlsEnv keeps passwords off the command line, which other users of the machine can see.
+const urlsEnv = "REDLOCK_BENCH_URLS"
+
+// parseURLs parses the value of -urls. Its errors do not contain the URLs.
+func parseURLs(list string) (servers []*redis.Options, err error) {
+	if list == "env" {
+		list = os.Getenv(urlsEnv)
+	}
+	if list == "" {
+		return nil, fmt.Errorf("the list is empty; use -urls redis://host:6379,... or set %s and use -urls env", urlsEnv)
+	}
+	for i, url := range strings.Split(list, ",") {
+		server, err := redisnode.ParseURL(strings.TrimSpace(url))
+		if err != nil {
+			return nil, fmt.Errorf("URL %d %w; want redis://user:password@host:6379/0 or rediss://..., with a percent-encoded password", i+1, err)
+		}
+		if path := os.Getenv("REDLOCK_CA"); path != "" && server.TLSConfig != nil {
+			server.TLSConfig.RootCAs = x509.NewCertPool()
+			if pem, err := os.ReadFile(path); err != nil || !server.TLSConfig.RootCAs.AppendCertsFromPEM(pem) {
+				return nil, fmt.Errorf("cannot read a certificate from %s; set REDLOCK_CA to a PEM file", path)
+			}
+		}
+		servers = append(servers, server)
+	}
+	client, err := redlock.New(servers, nil) // rejects repeated servers
+	if err != nil {
+		return nil, err
+	}
+	return servers, client.Close()
+}
+
+// Announce describes what running the sample sends to the user's servers.
+func (c *Config) Announce(out io.Writer, sample cost.Workload) {
+	fmt.Fprintf(out, "%v\n\nThis run takes about %v, and uses these Redis servers:\n",
+		c, max(Length(sample)*time.Duration(len(c.Masters)), time.Second).Round(time.Second))
+	for i, s := range c.Servers[:slices.Max(c.Masters)] {
+		fmt.Fprintf(out, "  node %d  %s, database %d\n", i+1, s.Addr, s.DB)
+	}
+	fmt.Fprintf(out, "\nFor each row, it runs %s on that many nodes, starting with node 1, and sends:\n", Describe(sample))
+	const row = "  %5v %8v %10v %6v %8v %8v %8v %8v %8v %9v\n"
+	fmt.Fprintf(out, row, "nodes", "clients", "handshake", "PING", "acquire", "extend", "release", "wait", "total", "executed")
+	for _, nodes := range c.Masters {
+		p := sample.Predict(nodes)
+		a, b := p.Holders, p.Contenders
+		fmt.Fprintf(out, row, nodes, clients(sample), a.Handshake.Plus(b.Handshake).Received, a.Ping.Plus(b.Ping).Received,
+			a.Acquire.Plus(b.Acquire).Received, a.Extend.Received, a.Release.Plus(b.Release).Received, b.Wait.Received,
+			p.Total().Received, p.Total().Executed)
+	}
+	fmt.Fprintf(out, `With contenders, these counts are estimates. Each client opens one connection per node, and a second
+to wait. One more connection per node sends INFO stats and a DEL of the run's keys, before and after
+each row. The keys are also deleted after an error or Ctrl-C.
+  keys      only keys with the prefix %s (the last part differs in each run)
+  channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
+  commands  HELLO, SCRIPT LOAD, PING, SET, EVALSHA, EVAL, SUBSCRIBE, INFO and DEL,
+            plus AUTH, SELECT and CLIENT SETNAME if a URL needs them
+  scripts   call GET, SET, DEL, PTTL, PEXPIRE, HGET, HSET, ZADD, ZRANGE, ZRANK, ZREM, PUBLISH and
+            PUBSUB NUMSUB, and stay in the script cache
+The Redis user needs only these permissions, of which +info is optional:
+  ACL SETUSER bench on >PASSWORD ~%s* resetchannels &redlock:wake:* -@all
+  ACL SETUSER bench +hello +select +client|setname +ping +info +script|load +evalsha +eval
+  ACL SETUSER bench +set +get +del +pttl +pexpire +hget +hset
+  ACL SETUSER bench +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
+
+`, c.Prefix, keyPrefix)
+}
