@@ -13,21 +13,37 @@ import (
 )
 
 const (
-	firstPoll    = 375 * time.Millisecond // the mean of the jittered interval
+	firstPoll    = 250 * time.Millisecond // jitter adds up to as much again
 	retryMin     = 10 * time.Millisecond  // the default of Options.RetryMin
 	listenerBeat = time.Second            // how often a client considers a PING on its subscription
 	listenerIdle = 30 * time.Second       // how long a client keeps an unused subscription
 )
 
-func (w Workload) contenders(nodes int) Bill {
-	ops, count, polls := w.operations(), w.Contenders(), w.polls()
-	if count == 0 {
-		return Bill{}
+// contenders returns the contenders' mean cost over evenly spaced values of the jitter.
+func (w Workload) contenders(nodes int) (b Bill) {
+	if w.Contenders() == 0 {
+		return b
 	}
-	b := Bill{Acquire: ops.refused.Times(nodes * count), Release: rollback.Times(nodes * count)}
+	const samples = 8
+	for jitter := firstPoll / samples / 2; jitter < firstPoll; jitter += firstPoll / samples {
+		w.addContenders(&b, nodes, w.polls(jitter))
+	}
+	for _, sum := range []*Count{&b.Handshake, &b.Ping, &b.Acquire, &b.Release, &b.Wait} {
+		*sum = Count{(sum.Received + samples/2) / samples, (sum.Executed + samples/2) / samples}
+	}
+	return b
+}
+
+// addContenders adds the cost of all contenders to b, if each waiter polls at the given times.
+func (w Workload) addContenders(b *Bill, nodes int, polls []time.Duration) {
+	ops, count := w.operations(), w.Contenders()
+	b.Acquire = b.Acquire.Plus(ops.refused.Times(nodes * count))
+	b.Release = b.Release.Plus(rollback.Times(nodes * count))
 	if w.Wait {
-		looks := (bits.Len(uint(len(polls)-1)) - 1) * (quorum.Majority(nodes) - 1)
-		b.Wait = enqueue.Plus(poll.Times(len(polls)), look.Times(max(looks, 0)), grant).Times(count)
+		b.Wait = b.Wait.Plus(enqueue.Plus(grant).Times(count))
+		for done := range polls {
+			b.Wait = b.Wait.Plus(poll.Plus(look.Times(looksAfter(done, nodes))).Times(count))
+		}
 		b.Acquire = b.Acquire.Plus(ops.swap.Times(count), ops.acquire.Times((nodes-1)*count))
 		b.Release = b.Release.Plus(release.Plus(dequeue).Times(nodes * count))
 	}
@@ -40,29 +56,32 @@ func (w Workload) contenders(nodes int) Bill {
 		b.Handshake = b.Handshake.Plus(ops.handshake.Plus(subscribe.Times(subscriptions)).Times(clients))
 		b.Ping = b.Ping.Plus(ping.Times((pings + t.idleGaps()) * clients))
 	}
-	return b
 }
 
 // polls returns the times of a waiter's polls, counted from its arrival.
-func (w Workload) polls() (times []time.Duration) {
+func (w Workload) polls(jitter time.Duration) (times []time.Duration) {
 	job, every := w.Job(0), w.Every()
 	for now := job.Arrival; w.Wait && now < job.End; {
 		times = append(times, now-job.Arrival)
-		command := node.Command{Wait: pollInterval(times, len(times)-1)}
-		if len(times) == 2 { // the second poll only confirms the holder
-			command.Wait = 0
+		var command node.Command
+		switch len(times) {
+		case 1:
+			command.Wait = firstPoll + jitter
+		case 2: // confirms the holder, and returns at once
+		default:
+			command.Wait = retry.LongPoll(now - job.Arrival)
 		}
 		now += max(command.Patience("", w.TTL-now%every, 0), retryMin)
 	}
 	return times
 }
 
-// pollInterval returns the longest time for which poll i is parked.
-func pollInterval(polls []time.Duration, i int) time.Duration {
-	if i == 0 {
-		return firstPoll
+// looksAfter returns the number of other nodes on which a waiter reads the key after that many polls.
+func looksAfter(polls, nodes int) int {
+	if polls > 1 && bits.OnesCount(uint(polls)) == 1 {
+		return quorum.Majority(nodes) - 1
 	}
-	return retry.LongPoll(polls[i])
+	return 0
 }
 
 // traffic describes how a client's contenders use one node.
@@ -93,10 +112,7 @@ func (w Workload) traffic(nodes int, polls []time.Duration) []traffic {
 		queue := hash.IntN(nodes)
 		all[queue].waiters = append(all[queue].waiters, job)
 		for done, at := range polls {
-			send(job.Arrival+at, queue, 1)
-			if done > 1 && bits.OnesCount(uint(done)) == 1 {
-				send(job.Arrival+at, queue+1, quorum.Majority(nodes)-1)
-			}
+			send(job.Arrival+at, queue, 1+looksAfter(done, nodes))
 		}
 		send(job.End, 0, nodes)
 	}
@@ -121,14 +137,15 @@ func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
 	for i, job := range t.waiters {
 		if i == 0 || job.Arrival-t.waiters[i-1].End >= listenerIdle {
 			subscriptions++
-			beat, checked = job.Arrival, 0 // a new subscription is checked at its first beat
+			// The handshake delays the beats slightly. The first beat always sends a PING.
+			beat, checked = job.Arrival+listenerBeat+time.Millisecond, 0
 		}
 		if i+1 < len(t.waiters) {
 			job.End = min(job.End, t.waiters[i+1].Arrival)
 		}
 		for ; beat < job.End; beat += listenerBeat {
 			sent, _ := slices.BinarySearch(polls, beat-job.Arrival)
-			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*pollInterval(polls, sent-1)) {
+			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*retry.LongPoll(polls[sent-1])) {
 				pings++
 				checked = beat
 			}

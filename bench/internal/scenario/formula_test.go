@@ -5,14 +5,37 @@ import (
 	"math/bits"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/bench/internal/workload"
 	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/quorum"
 )
+
+func TestTheCostModelPredictsTheClient(t *testing.T) {
+	const s = time.Second
+	for name, w := range map[string]cost.Workload{
+		"starts tie with the idle limit": {Jobs: 4, Interval: 5 * s, Duration: 25 * s, TTL: 30 * s},
+		"starts tie with extensions":     {Jobs: 6, Interval: 10 * s, Duration: 30 * s, TTL: 30 * s, Contended: 0.5},
+		"hour-long jobs":                 {Jobs: 2, Interval: 7 * s, Duration: time.Hour, TTL: 600 * s},
+		"cron with a stop margin":        {Jobs: 2, Interval: s, Duration: 20 * s, TTL: 9 * s, StopMargin: 5 * s, Contended: 1, ShortLived: true, Fencing: true},
+		"waits with one poll":            {Jobs: 3, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Wait: true, Fencing: true},
+		"waits with a short TTL":         {Jobs: 3, Interval: s, Duration: 5 * s, TTL: s / 2, Contended: 1, Wait: true},
+	} {
+		got, err := workload.Simulate(t.Context(), w, 3)
+		require.NoError(t, err, name)
+		want, tolerance := w.Predict(3).Total(), 0.0
+		if w.Wait {
+			tolerance = 0.1
+		}
+		assert.InEpsilon(t, want.Received, got.Received, tolerance, name)
+		assert.InEpsilon(t, want.Executed, got.Executed, tolerance, name)
+	}
+}
 
 func TestEveryNinthLockOfAClientIsHandedOver(t *testing.T) {
 	assert.InDelta(t, 2.2, waiters{16, 1}.formula(5), 1e-15)
