@@ -1,15 +1,18 @@
 package fleet
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/testbed/embedded"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/internal/resp"
 )
 
 // A member is a node inside this process, behind a proxy that gives it a real
@@ -17,6 +20,7 @@ import (
 type member struct {
 	node  *embedded.Node
 	front *proxy.Proxy
+	infos atomic.Int64 // INFO commands that Executed has sent
 
 	mu    sync.Mutex
 	calls map[string]int64 // guarded by mu
@@ -63,6 +67,20 @@ func (m *member) Stats() (Stats, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return Stats{Calls: maps.Clone(m.calls)}, nil
+}
+
+func (m *member) Executed() (int64, error) {
+	conn, err := m.node.Dial(context.Background())
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	if _, err := conn.Write(resp.AppendCommand(nil, "info", "stats")); err != nil {
+		return 0, err
+	}
+	var size, total int64
+	_, err = fmt.Fscanf(conn, "$%d\n# Stats\ntotal_commands_processed:%d", &size, &total)
+	return total - m.infos.Add(1), err
 }
 
 func (m *member) Keys() (int, error) { return m.node.Len(), nil }

@@ -43,6 +43,10 @@ type Node interface {
 	Stats() (Stats, error) // since Reset
 	Keys() (int, error)    // how many keys there are
 
+	// Executed returns a counter of executed commands, including the calls inside scripts and
+	// excluding this package's own commands. Only differences without a Reset in between are meaningful.
+	Executed() (int64, error)
+
 	// Record records every command that clients send from now on.
 	Record() (Recording, error)
 

@@ -46,6 +46,11 @@ func (s *server) Stats() (Stats, error) {
 	return stats, err
 }
 
+func (s *server) Executed() (int64, error) {
+	stats, err := s.Stats()
+	return stats.Total(), err
+}
+
 func (s *server) Keys() (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,6 +28,19 @@ func (s Stats) Locking() int64 { return s.Calls["set"] + s.Scripts() }
 // Scripts returns how often scripts were called for.
 func (s Stats) Scripts() int64 { return s.Calls["evalsha"] + s.Calls["eval"] }
 
+// ownCommands are sent by the measurement itself.
+var ownCommands = map[string]bool{"info": true, "config": true, "config|resetstat": true, "monitor": true, "echo": true}
+
+// Total returns the sum of Calls, without the commands of the measurement itself.
+func (s Stats) Total() (total int64) {
+	for name, calls := range s.Calls {
+		if !ownCommands[name] {
+			total += calls
+		}
+	}
+	return total
+}
+
 // parseInfo reads the reply to INFO.
 func parseInfo(info string) (Stats, error) {
 	s := Stats{Calls: map[string]int64{}}

@@ -23,6 +23,7 @@ var labels = map[string]string{
 	"release, undo":       "release or rollback",
 	"one node":            "per node",
 	"commands:total":      "measured total",
+	"commands-lone:total": "measured total",
 	"commands:sent":       "seen by MONITOR",
 	"bounds:commands":     "measured total",
 	"bound":               "predicted limit",

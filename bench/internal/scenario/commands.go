@@ -17,7 +17,7 @@ import (
 var NodeCounts = []int{1, 3, 5, 7}
 
 // Commands counts what a lock costs on the servers and compares it with the
-// formula.
+// cost model.
 var Commands = Scenario{
 	Name:  "commands",
 	Title: "Commands per lock, by node count",
@@ -25,12 +25,14 @@ var Commands = Scenario{
 		"The prediction is one command per node for each acquisition, extension and release. A failed attempt costs one command per node, and its rollback another. " +
 		"The job runs for 60 s on a simulated clock and extends its 30 s TTL every 10 s.",
 	Run: func(ctx context.Context, e *Env) error {
+		e.note("Totals are the commands received from a busy client, which needs no handshake or PING.")
+		e.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
 		for _, n := range NodeCounts {
 			if err := e.commandsOf(ctx, n); err != nil {
 				return err
 			}
 		}
-		return nil
+		return e.loneJobs(ctx)
 	},
 }
 
@@ -91,16 +93,12 @@ func (e *Env) addBill(n int, what string, locks int, bill cost.Bill, t tally) {
 	sample("total", bill.Locking().Received, t.acquired+t.extended+t.released)
 	sample("one node", bill.Locking().Received/n, t.nodes...)
 	sample("sent", bill.Locking().Received, t.sent)
+	sample("executed", bill.Locking().Executed, t.executed)
 }
 
 // countJobs runs concurrent jobs, each of which extends its own lock the given number
 // of times.
 func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally, error) {
-	m, err := startMeter(f)
-	if err != nil {
-		return tally{}, err
-	}
-	defer m.close()
 	simulated := clock.NewSkewed(nil)
 	client, err := openEager(ctx, f, &redlock.Options{
 		Clock:       simulated,
@@ -110,6 +108,11 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 		return tally{}, err
 	}
 	defer client.Close()
+	m, err := startMeter(f)
+	if err != nil {
+		return tally{}, err
+	}
+	defer m.close()
 
 	locks := make([]*redlock.Lock, jobs)
 	for i := range locks {
@@ -168,16 +171,16 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 		return tally{}, fmt.Errorf("a lock did not reach all nodes within %v", countTimeout)
 	}
 
-	m, err := startMeter(f)
-	if err != nil {
-		return tally{}, err
-	}
-	defer m.close()
 	client, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
 	if err != nil {
 		return tally{}, err
 	}
 	defer client.Close()
+	m, err := startMeter(f)
+	if err != nil {
+		return tally{}, err
+	}
+	defer m.close()
 	for range attempts {
 		if _, err := client.TryAcquire(ctx, name, exampleJob.TTL); !errors.Is(err, redlock.ErrHeld) {
 			return tally{}, fmt.Errorf("acquiring a held lock did not return ErrHeld: %w", err)

@@ -11,9 +11,10 @@ import (
 
 // A meter reads what the servers count.
 type meter struct {
-	fleet         *fleet.Fleet
-	records       []fleet.Recording
-	sets, scripts int64 // at the last reading, on all nodes
+	fleet          *fleet.Fleet
+	records        []fleet.Recording
+	sets, scripts  int64 // at the last reading, on all nodes
+	executedBefore int64 // when the meter started
 }
 
 // A tally is what the servers counted.
@@ -21,12 +22,17 @@ type tally struct {
 	acquired, extended, released int64   // on all nodes
 	nodes                        []int64 // all, on each node
 	sent                         int64   // by clients, whatever it was, as MONITOR saw it
+	executed                     int64   // includes the calls inside scripts
 }
 
 // startMeter sets the counts to zero. close ends it.
 func startMeter(f *fleet.Fleet) (*meter, error) {
 	m := &meter{fleet: f}
 	if err := f.Reset(); err != nil {
+		return nil, err
+	}
+	var err error
+	if m.executedBefore, err = m.executed(); err != nil {
 		return nil, err
 	}
 	for _, n := range f.Nodes {
@@ -98,8 +104,23 @@ func (m *meter) end(ctx context.Context, client *redlock.Client) (t tally, err e
 	for _, s := range stats {
 		t.nodes = append(t.nodes, s.Locking())
 	}
+	if t.executed, err = m.executed(); err != nil {
+		return t, err
+	}
 	t.sent, err = m.sent()
 	return t, err
+}
+
+// executed returns how many commands the nodes have executed since the meter started.
+func (m *meter) executed() (total int64, err error) {
+	for _, n := range m.fleet.Nodes {
+		count, err := n.Executed()
+		if err != nil {
+			return 0, err
+		}
+		total += count
+	}
+	return total - m.executedBefore, nil
 }
 
 // sent returns how many commands clients have sent.

@@ -75,17 +75,10 @@ func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *tabl
 	}
 	var all int64
 	for _, s := range stats {
-		for name, calls := range s.Calls {
-			if !meterCommands[name] {
-				all += calls
-			}
-		}
+		all += s.Total()
 	}
 	params := []report.Param{report.P("N", n)}
 	t.add(c.Name, params, "sent for a lock", report.Number, float64(sent)/locks, nil)
 	t.add(c.Name, params, "carried out", report.Number, float64(all)/locks, nil)
 	return nil
 }
-
-// meterCommands are sent by the measurement itself.
-var meterCommands = map[string]bool{"info": true, "config|resetstat": true, "monitor": true, "echo": true}

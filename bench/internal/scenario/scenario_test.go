@@ -34,7 +34,7 @@ func TestCommandsAreThoseOfTheFormula(t *testing.T) {
 			if kind == fleet.Process {
 				process.Need(t)
 			}
-			assert.Equal(t, len(scenario.NodeCounts)*3*6, quick(t, kind, scenario.Commands).Checked())
+			assert.Equal(t, len(scenario.NodeCounts)*(3*7+3*2), quick(t, kind, scenario.Commands).Checked())
 		})
 	}
 }
