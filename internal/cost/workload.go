@@ -76,5 +76,6 @@ func (w Workload) Every() time.Duration {
 	return every
 }
 
-// Extensions returns the number of extensions per job.
+// Extensions returns the number of extensions per job. On real servers, each round trip delays
+// all later extensions, so a job with many extensions can send slightly fewer.
 func (w Workload) Extensions() int { return int((w.Job(0).End - 1) / w.Every()) }
