@@ -83,3 +83,10 @@ func TestUnitsAreWrittenWithTheDigitsTheyDeserve(t *testing.T) {
 		assert.Equal(t, c.want, c.unit.Format(c.v), "%v %v", c.unit, c.v)
 	}
 }
+
+func TestNearAllowsTenPercentInEitherDirection(t *testing.T) {
+	for v, met := range map[float64]bool{89: false, 90: true, 110: true, 111: false} {
+		s := report.Sample{Rounds: []float64{v}, Want: &report.Want{Relation: report.Near, Value: 100}}
+		assert.Equal(t, met, s.Met(), v)
+	}
+}

@@ -118,7 +118,7 @@ func (r *workloadRun) check(row *workloadRow) {
 	switch {
 	case row.Executed == 0:
 		r.note("Executed commands were not measured for -masters %d, because INFO stats failed on a server.", row.nodes)
-	case r.Workload.Servers != nil && !executed.Met():
+	case r.Workload.Servers != nil && !executed.Met() && executed.Median() > executed.Want.Value:
 		r.note("Executed commands are omitted for -masters %d. The servers counted %d instead of the predicted %.0f, "+
 			"but their counters include other clients.", row.nodes, row.Executed, executed.Want.Value)
 		row.Executed = 0
@@ -126,8 +126,9 @@ func (r *workloadRun) check(row *workloadRow) {
 		r.Add(executed)
 	}
 	if !received.Met() && r.Workload.RealTime {
-		r.note("For -masters %d, jobs started or ended up to %v late. The prediction assumes no latency, "+
-			"and a delay can add or remove an extension or a PING.", row.nodes, row.Lag.Round(100*time.Microsecond))
+		r.note("For -masters %d, jobs started or ended up to %v late. The prediction assumes no latency. A delay can "+
+			"add or remove an extension or a PING, and a very short job can end before its client reaches every node.",
+			row.nodes, row.Lag.Round(100*time.Microsecond))
 	}
 }
 

@@ -50,6 +50,9 @@ func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix 
 	r := runner{Workload: w, servers: servers, prefix: prefix, meter: newMeter(), lags: make([]time.Duration, w.Jobs)}
 	before, counted := o.executed(ctx)
 	err := r.run(ctx)
+	if errors.Is(err, redlock.ErrLost) {
+		err = fmt.Errorf("%w; a server failed, or delays need a longer -ttl", err)
+	}
 	result := r.meter.read()
 	result.Lag = slices.Max(r.lags)
 	if after, ok := o.executed(ctx); ok && counted {

@@ -11,17 +11,24 @@ import (
 const (
 	steadyJobs   = 200         // enough that the first and last jobs hardly affect the mean
 	fewJobs      = 10          // a simulation shortens its jobs instead of running fewer
+	maxLongWaits = 20          // waiters that poll hundreds of times or more
 	maxSimulated = 50_000      // commands, over all node counts; about 10 s of CPU time
 	startWindow  = time.Minute // in which a real-time run starts its jobs
 )
 
-// steady returns about steadyJobs jobs of the workload, or as many as one contender needs.
+// steady returns the jobs that represent the steady state. Their number is adjusted to give a
+// whole number of contenders.
 func (c *Config) steady() cost.Workload {
 	w := c.Workload
 	w.Jobs = steadyJobs
-	if w.Contended > 0 {
-		w.Jobs = int(math.Round(float64(max(w.Contenders(), 1)) / w.Contended))
+	if w.Contended == 0 {
+		return w
 	}
+	contenders := max(w.Contenders(), 1)
+	if w.Wait && w.Duration > min(time.Hour, 500*w.TTL) { // a prediction visits every poll
+		contenders = min(contenders, maxLongWaits)
+	}
+	w.Jobs = int(math.Round(float64(contenders) / w.Contended))
 	return w
 }
 

@@ -1,0 +1,141 @@
+package command_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/bench/internal/command"
+	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
+)
+
+// runWorkload runs the workload scenario, and checks that the password "secret" is not disclosed.
+func runWorkload(t *testing.T, args string) (status int, output, folder string) {
+	t.Helper()
+	b := command.Bench{Name: "client", Out: t.TempDir(), Scenarios: scenario.All}
+	var out bytes.Buffer
+	status = b.Main(t.Context(), strings.Fields("-quick -only workload "+args), &out, &out)
+	data, _ := os.ReadFile(filepath.Join(b.Out, "benchmarks", "client.json")) // absent after an error
+	assert.NotContains(t, out.String()+string(data), "secret")
+	return status, out.String(), b.Out
+}
+
+func TestSimulatedWorkloadMatchesItsPredictions(t *testing.T) {
+	status, out, folder := runWorkload(t, "-masters 1,3 -job 30s -contended 10% -fencing")
+	assert.Equal(t, command.AsPredicted, status, out)
+	assert.Contains(t, out, "PASS: 4 of 4")
+	assert.FileExists(t, filepath.Join(folder, "benchmarks", "client-workload-total.png"))
+}
+
+func TestInvalidWorkloadSaysWhatToType(t *testing.T) {
+	url := "unix://:secret@" + filepath.Join(t.TempDir(), "absent")
+	for args, want := range map[string]string{
+		"-rate 200":                            "such as 200/m",
+		"-rate NaN/s":                          "such as 200/m",
+		"-rate 0/s":                            "such as 200/m",
+		"-contended 0.1":                       "such as 10%",
+		"-contenders queue":                    "want wait or skip",
+		"-masters 3,3":                         "such as 3,5",
+		"-masters 0":                           "such as 3,5",
+		"-job 90":                              "such as 30s",
+		"-job 24h -ttl 1s":                     "use -ttl 8.641s",
+		"-yes":                                 "add -urls",
+		"-urls=":                               "use -urls redis://",
+		"-nodes process":                       "add -realtime",
+		"-nodes embedded -realtime":            "remove -realtime",
+		"-only commands -ttl 5s":               "with -only workload",
+		"-only workload,commands -urls " + url: "with -only workload",
+		"-masters 3 -urls " + url:              "use -masters 1",
+		"-urls " + url + "#":                   "percent-encoded",
+		"-urls " + url + "," + url:             "want different servers",
+		"-urls " + url + " " + url:             "unexpected arguments",
+		"-yes -urls " + url:                    "check their URLs",
+	} {
+		status, out, _ := runWorkload(t, args)
+		assert.Equal(t, command.NotMeasured, status, args)
+		assert.Contains(t, strings.Join(strings.Fields(out), " "), want, args)
+	}
+}
+
+func TestCommandWithoutTheWorkloadLacksItsFlags(t *testing.T) {
+	_, _, progress := run(t, measures(3), "-ttl", "5s")
+	assert.Contains(t, progress, "not defined: -ttl")
+}
+
+func do(t *testing.T, server *process.Server, line string) any {
+	t.Helper()
+	reply, err := server.Do(strings.Fields(line)...)
+	require.NoError(t, err)
+	return reply
+}
+
+func TestNothingIsSentWithoutConsent(t *testing.T) {
+	server := process.Nodes(t, 1, process.Config{})[0]
+	t.Setenv("REDLOCK_BENCH_URLS", "redis://:secret@"+server.Addr())
+	monitor, err := server.Monitor()
+	require.NoError(t, err)
+	defer monitor.Close()
+	status, out, _ := runWorkload(t, "-urls env")
+	assert.Equal(t, command.NotMeasured, status)
+	assert.Contains(t, out, server.Addr())
+	assert.Contains(t, out, "Add -yes")
+	commands, err := monitor.Commands()
+	require.NoError(t, err)
+	assert.Empty(t, commands)
+}
+
+func TestSoakServersSeeOnlyTheAnnouncedTraffic(t *testing.T) {
+	soak.Only(t)
+	server, timing := process.Nodes(t, 1, process.Config{})[0], soak.Begin(t)
+	args := "-job 2s -ttl 3s -rate 50/s -contended 20% -fencing -urls=redis://bench:secret@" + server.Addr() + "/2"
+	_, consent, _ := runWorkload(t, args)
+	for _, line := range regexp.MustCompile("ACL SETUSER.*").FindAllString(consent, -1) {
+		do(t, server, strings.Replace(line, "PASSWORD", "secret", 1))
+	}
+	monitor, err := server.Monitor()
+	require.NoError(t, err)
+	defer monitor.Close()
+
+	_, out, _ := runWorkload(t, args+" -yes")
+	require.Contains(timing, out, "PASS: 2 of 2")
+	commands, err := monitor.Commands()
+	require.NoError(t, err)
+	received := 0
+	for _, c := range commands {
+		assert.Regexp(t, `\b`+strings.ToUpper(c.Args[0])+`\b`, consent)
+		if c.Client != "lua" && c.Client != commands[0].Client { // the observer connects first
+			received++
+		}
+	}
+	assert.Regexp(timing, `received +`+strconv.Itoa(received)+` `, out)
+	assert.Empty(t, do(t, server, "ACL LOG"))
+	assert.NotContains(t, do(t, server, "INFO keyspace"), "keys=")
+}
+
+func TestSoakOtherClientsAndDeniedInfoDoNotFailTheRun(t *testing.T) {
+	soak.Only(t)
+	server, timing := process.Nodes(t, 1, process.Config{})[0], soak.Begin(t)
+	do(t, server, "ACL SETUSER limited on >secret ~* +@all -info")
+	var other sync.WaitGroup
+	t.Cleanup(other.Wait)
+	other.Go(func() {
+		for t.Context().Err() == nil {
+			_, _ = server.Do("PING")
+		}
+	})
+	for login, note := range map[string]string{"": "are omitted", "limited:secret@": "were not measured"} {
+		_, out, _ := runWorkload(t, "-job 300ms -rate 100/s -yes -urls redis://"+login+server.Addr())
+		assert.Contains(timing, out, "Executed commands "+note)
+		assert.Contains(timing, out, "PASS: 1 of 1")
+	}
+}

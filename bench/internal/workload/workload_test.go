@@ -1,0 +1,80 @@
+package workload_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/bench/internal/workload"
+	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+)
+
+func configure(t *testing.T, args string) *workload.Config {
+	t.Helper()
+	c := new(workload.Config)
+	require.NoError(t, c.Flags().Parse(strings.Fields(args)))
+	require.NoError(t, c.Complete())
+	return c
+}
+
+func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
+	for args, perNode := range map[string]float64{
+		"":                               2,
+		"-short-lived":                   2 + 6,
+		"-contended 1% -contenders skip": 2 + 0.01*2, // the sample has 10%
+	} {
+		c := configure(t, "-masters 3 -job 1s -rate 10000/s "+args)
+		sample := c.Sample(true)
+		result, err := workload.Simulate(t.Context(), sample, 3)
+		require.NoError(t, err)
+		predicted, measured := c.SteadyState(sample, 3, result)
+		assert.InDelta(t, 3*perNode, predicted.Received, 1e-9, args)
+		assert.InDelta(t, 3*perNode, measured.Received, 1e-9, args)
+		assert.InDelta(t, predicted.Executed, measured.Executed, 1e-9, args)
+
+		result.Received++
+		_, more := c.SteadyState(sample, 3, result)
+		assert.Greater(t, more.Received, measured.Received, "scaling must not hide a difference")
+	}
+}
+
+func TestLargeWorkloadsAreSampledWithAContender(t *testing.T) {
+	c := configure(t, "-masters 7 -job 24h -rate 1/h -contended 0.1%")
+	sample := c.Sample(false)
+	assert.LessOrEqual(t, sample.Predict(7).Total().Received, 50_000)
+	assert.Equal(t, 1, sample.Contenders())
+	assert.Contains(t, c.Method(sample), "scaled to 1000 jobs of 24h0m0s (1 contended)")
+
+	c.RealTime = true
+	assert.Equal(t, "1 job of 24h0m0s (1 contended)", workload.Describe(c.Sample(false)))
+}
+
+func TestInterruptedRunDeletesOnlyItsKeysAndNamesUnreachableServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, stop := embedded.Start(3)
+		defer stop()
+		other := redis.NewClient(nodes[0].Options())
+		defer other.Close()
+		require.NoError(t, other.Set(t.Context(), "job-0000", "theirs", 0).Err())
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(5*time.Second, func() {
+			assert.Greater(t, nodes[1].Len(), 11, "ten locks, the fencing counters and some queues")
+			nodes[2].Hang()
+			cancel()
+		})
+
+		servers := []*redis.Options{nodes[0].Options(), nodes[1].Options(), nodes[2].Options()}
+		_, err := workload.Run(ctx, configure(t, "-fencing -contended 100%").Sample(true), servers, "test:")
+		require.ErrorIs(t, err, context.Canceled)
+		require.ErrorIs(t, err, workload.ErrCleanup)
+		assert.ErrorContains(t, err, "delete test:* from these servers:\n"+nodes[2].Addr())
+		assert.Equal(t, []string{"job-0000"}, nodes[0].Keys())
+		assert.Empty(t, nodes[1].Keys())
+	})
+}
