@@ -77,6 +77,25 @@ func TestAWaiterLeavesANodeThatTheOthersGoOnWithout(t *testing.T) {
 	}
 }
 
+func TestAWaiterDoesNotQueueBehindEachAbandonedKeyOfAFreeLock(t *testing.T) {
+	for other := 1; other < 5; other++ {
+		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+			occupy("holder", time.Hour, c.nodes...)
+			var all sync.WaitGroup
+			c.queue(t.Context(), t, &all, 1, c.client(t, &redlock.Options{RetryMax: 4 * time.Second}), 0)
+			lead := c.lead()
+			for i, n := range c.nodes {
+				if i != lead && i != (lead+other)%5 {
+					n.Delete(caseKey)
+				}
+			}
+			all.Wait()
+			assert.Zero(t, c.nodes[(lead+other)%5].Count(node.OpQueue))
+			assert.Less(t, c.longest, 2*time.Second+50*way, "one poll")
+		})
+	}
+}
+
 // A plain node knows no queue.
 type plain struct{ node.Node }
 
