@@ -64,7 +64,7 @@ var queueMutants = []Mutant{
 		Edits: []Edit{{
 			"redlocktest/queue.go", "return m.command.Value == c.Value && m.command.TTL == c.TTL", "return m.command.Value == c.Value && m.command.TTL == c.TTL && hit(false)",
 		}},
-		Trials: queued("crowd-mixed", "crowd-trouble"), Killers: []string{check.CheckHygiene, check.CheckIdle, check.CheckLiveness, check.CheckOrder},
+		Trials: byTest("TestAWaiterLeavesAQueueThatNobodyElseUses"), Killers: []string{killTest},
 	},
 	{
 		Name: "asks-once", Breaks: "a waiter does not ask again whether it has missed its turn",

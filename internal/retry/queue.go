@@ -15,47 +15,34 @@ import (
 // there, the node grants it to the first waiter and notifies that waiter, which then makes
 // an ordinary attempt. Waiters also poll, in case a notification is lost or the holder dies.
 
-// A queueResult says why a waiter leaves a node's queue.
-type queueResult uint8
-
-const (
-	granted  queueResult = iota
-	stuck                // the node has an abandoned key, so the lock may be free
-	unusable             // the queue does not work, or the context has ended
-)
-
 // awaitGrant waits in a node's queue until l.key is granted. It returns false if the loop
-// is interrupted, the step's time is up, the queue is stuck, or no node can queue.
+// is interrupted, the step's time is up, or the queue is of no use. The lock may have become
+// free meanwhile, so the caller makes an attempt before it joins another queue.
 func (l *Loop) awaitGrant() bool {
 	ctx, route := l.ctx, &waitlist.Route{}
 	if l.place.entry != nil {
 		route = l.place.entry.Route()
 	}
-	limited := l.step.queueFor > 0
-	if limited {
+	if l.step.queueFor > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, l.step.queueFor)
 		defer cancel()
 	}
-	for {
-		i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key, route.Skip)
-		if !ok {
-			return false
-		}
-		l.key = lockkey.New(&l.waiter.spec)
-		result := l.waitOn(ctx, i, route)
-		if result == granted {
-			return true
-		}
-		l.key.Discard()
-		if l.checkInterrupted(); l.interrupted || limited || result == stuck {
-			return false
-		}
+	i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key, route.Skip)
+	if !ok {
+		return false
 	}
+	l.key = lockkey.New(&l.waiter.spec)
+	if l.waitOn(ctx, i, route) {
+		return true
+	}
+	l.key.Discard()
+	l.checkInterrupted()
+	return false
 }
 
-// waitOn polls the queue of node i until the waiter must leave it.
-func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) queueResult {
+// waitOn polls the queue of node i. It returns false if ctx ends or that queue is of no use.
+func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	nodes, member := l.scheduler.nodes, l.scheduler.nodes.Members[i]
 	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
 	joined := nodes.Now()
@@ -65,22 +52,20 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) queueRe
 		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
-		switch {
-		case err != nil:
-			return unusable
-		case reply.Vote == node.VoteYes:
-			return granted
-		case reply.Vote != node.VoteQueued || !member.Responsive():
+		if err != nil || reply.Vote == node.VoteYes {
+			return err == nil
+		}
+		if reply.Vote != node.VoteQueued || !member.Responsive() {
 			member.AvoidQueueing(reply.Vote)
-			return unusable
+			return false
 		}
 		switch l.watch.observe(reply, asked, route) {
 		case bypassed:
-			return unusable
+			return false
 		case unchanged:
 			if l.step.queueFor == 0 && l.isStuck(ctx, i, reply.Found) {
 				member.AvoidQueueing(reply.Vote)
-				return stuck
+				return false
 			}
 		}
 		if l.step.queueFor == 0 { // after a split vote, one node's value says nothing about a holder
@@ -90,7 +75,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) queueRe
 		if early := asked + l.planner.RetryMin - nodes.Now(); early > 0 { // the node did not wait
 			l.reportWait(early, "")
 			if !l.sleep(ctx, early, nil) {
-				return unusable
+				return false
 			}
 		}
 	}
