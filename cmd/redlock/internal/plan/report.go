@@ -81,6 +81,7 @@ func (p *plan) printFleets(t io.Writer) {
 			row("redlock run", f.Nodes, f.Run)
 		}
 	}
+	fmt.Fprintln(t, "these counts include the restart guard and exclude fencing")
 }
 
 // rounded returns d with three significant digits.
