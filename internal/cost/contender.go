@@ -26,7 +26,9 @@ func (w Workload) contenders(nodes int) (b Bill) {
 	}
 	const samples = 8
 	for jitter := firstPoll / samples / 2; jitter < firstPoll; jitter += firstPoll / samples {
-		w.addContenders(&b, nodes, w.polls(jitter))
+		for ahead := range w.OtherHosts() {
+			w.addContenders(&b, nodes, w.polls(jitter, ahead))
+		}
 	}
 	for _, sum := range []*Count{&b.Handshake, &b.Ping, &b.Acquire, &b.Release, &b.Wait} {
 		*sum = Count{(sum.Received + samples/2) / samples, (sum.Executed + samples/2) / samples}
@@ -34,7 +36,7 @@ func (w Workload) contenders(nodes int) (b Bill) {
 	return b
 }
 
-// addContenders adds the cost of all contenders to b, if each waiter polls at the given times.
+// addContenders adds the cost of one host's contenders to b, if each waiter polls at the given times.
 func (w Workload) addContenders(b *Bill, nodes int, polls []time.Duration) {
 	ops, count := w.operations(), w.Contenders()
 	b.Acquire = b.Acquire.Plus(ops.refused.Times(nodes * count))
@@ -58,8 +60,8 @@ func (w Workload) addContenders(b *Bill, nodes int, polls []time.Duration) {
 	}
 }
 
-// polls returns the times of a waiter's polls, counted from its arrival.
-func (w Workload) polls(jitter time.Duration) (times []time.Duration) {
+// polls returns the times of a waiter's polls, counted from its arrival behind ahead other waiters.
+func (w Workload) polls(jitter time.Duration, ahead int) (times []time.Duration) {
 	job, every := w.Job(0), w.Every()
 	for now := job.Arrival; w.Wait && now < job.End; {
 		times = append(times, now-job.Arrival)
@@ -69,9 +71,9 @@ func (w Workload) polls(jitter time.Duration) (times []time.Duration) {
 			command.Wait = firstPoll + jitter
 		case 2: // confirms the holder, and returns at once
 		default:
-			command.Wait = retry.LongPoll(now - job.Arrival)
+			command.Wait = max(firstPoll+jitter, retry.LongPoll(now-job.Arrival)*8/time.Duration(8+ahead))
 		}
-		now += max(command.Patience("", w.TTL-now%every, 0), retryMin)
+		now += max(command.Patience("", w.TTL-now%every, ahead), retryMin)
 	}
 	return times
 }

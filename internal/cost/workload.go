@@ -17,13 +17,14 @@ type Workload struct {
 	Duration time.Duration // of each job
 	TTL      time.Duration // must be long enough for the client to keep a lock alive
 
-	// Contended is the fraction of jobs that have a contender on another client. If Wait is set,
+	// Contended is the fraction of jobs that have contenders on other hosts. If Wait is set,
 	// a contender calls Acquire and releases the lock at once. Otherwise, it calls TryAcquire.
 	Contended float64
 	Wait      bool
+	Hosts     int // that try to run a contended job, including its holder; 0 means 2
 
 	// ShortLived gives each holder and each contender a new client, as cron does. Otherwise,
-	// the holders share one client and the contenders share another.
+	// each host has one client, and the first host holds every lock.
 	ShortLived bool
 
 	Fencing      bool
@@ -35,7 +36,7 @@ type Workload struct {
 type Job struct {
 	Start, End time.Duration // when the holder acquires and releases the lock
 	Contended  bool
-	Arrival    time.Duration // of the contender, if the job has one
+	Arrival    time.Duration // of the contenders, if the job has any
 }
 
 // tieBreak separates events that round durations would make simultaneous, so that no count
@@ -60,6 +61,9 @@ func (w Workload) Job(i int) Job {
 
 // Contenders returns the number of contended jobs.
 func (w Workload) Contenders() int { return w.contendersAmong(w.Jobs) }
+
+// OtherHosts returns the number of contenders for each contended job.
+func (w Workload) OtherHosts() int { return max(w.Hosts-1, 1) }
 
 func (w Workload) contendersAmong(jobs int) int { return int(math.Round(float64(jobs) * w.Contended)) }
 

@@ -67,7 +67,11 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	}
 	s.nodes = fleet.Kind(*nodes)
 	if s.nodes != fleet.Process && s.nodes != fleet.Embedded {
-		return s, fmt.Errorf("-nodes %q, want %s or %s", *nodes, fleet.Process, fleet.Embedded)
+		hint := ""
+		if hasWorkload(b.Scenarios) {
+			hint = "; with -only workload, use -masters for node counts and -urls for your own servers"
+		}
+		return s, fmt.Errorf("-nodes %q, want %s or %s%s", *nodes, fleet.Process, fleet.Embedded, hint)
 	}
 	if s.scenarios, err = b.choose(*only); err != nil {
 		return s, err

@@ -24,6 +24,8 @@ func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 		nodesGiven = nodesGiven || f.Name == "nodes"
 		if own.Lookup(f.Name) != nil && !alone {
 			err = fmt.Errorf("-%s applies only to the workload scenario; use it with -only workload", f.Name)
+		} else if (f.Name == "hosts" || f.Name == "contenders") && s.workload.Workload.Contended == 0 {
+			err = fmt.Errorf("-%s applies only to contended jobs; add a share such as -contended 100%%", f.Name)
 		}
 	})
 	if err != nil {

@@ -45,6 +45,12 @@ func TestInvalidWorkloadSaysWhatToType(t *testing.T) {
 		"-rate 0/s":                            "such as 200/m",
 		"-contended 0.1":                       "such as 10%",
 		"-contenders queue":                    "want wait or skip",
+		"-rate 1/week":                         "such as 200/m",
+		"-hosts 6":                             "want 2 to 5",
+		"-hosts 3":                             "-contended 100%",
+		"-contenders skip":                     "-contended 100%",
+		"-nodes 3,5":                           "use -masters",
+		"-nodes " + url:                        "-urls for your own",
 		"-masters 3,3":                         "such as 3,5",
 		"-masters 0":                           "such as 3,5",
 		"-job 90":                              "such as 30s",
@@ -92,6 +98,13 @@ func TestNothingIsSentWithoutConsent(t *testing.T) {
 	commands, err := monitor.Commands()
 	require.NoError(t, err)
 	assert.Empty(t, commands)
+}
+
+func TestMissingPasswordIsNamed(t *testing.T) {
+	server := process.Nodes(t, 1, process.Config{})[0]
+	do(t, server, "CONFIG SET requirepass secret")
+	_, out, _ := runWorkload(t, "-yes -urls redis://"+server.Addr())
+	assert.Contains(t, out, "needs a password")
 }
 
 func TestSoakServersSeeOnlyTheAnnouncedTraffic(t *testing.T) {

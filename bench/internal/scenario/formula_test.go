@@ -23,6 +23,8 @@ func TestTheCostModelPredictsTheClient(t *testing.T) {
 		"starts tie with extensions":     {Jobs: 6, Interval: 10 * s, Duration: 30 * s, TTL: 30 * s, Contended: 0.5},
 		"hour-long jobs":                 {Jobs: 2, Interval: 7 * s, Duration: time.Hour, TTL: 600 * s},
 		"cron with a stop margin":        {Jobs: 2, Interval: s, Duration: 20 * s, TTL: 9 * s, StopMargin: 5 * s, Contended: 1, ShortLived: true, Fencing: true},
+		"five hosts skip":                {Jobs: 2, Interval: 60 * s, Duration: s, TTL: 30 * s, Contended: 1, Hosts: 5},
+		"five hosts wait":                {Jobs: 9, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Hosts: 5, Wait: true, Fencing: true},
 		"waits with one poll":            {Jobs: 3, Interval: 60 * s, Duration: s / 10, TTL: 30 * s, Contended: 1, Wait: true, Fencing: true},
 		"waits with a short TTL":         {Jobs: 3, Interval: s, Duration: 5 * s, TTL: s / 2, Contended: 1, Wait: true},
 	} {
@@ -30,7 +32,7 @@ func TestTheCostModelPredictsTheClient(t *testing.T) {
 		require.NoError(t, err, name)
 		want, tolerance := w.Predict(3).Total(), 0.0
 		if w.Wait {
-			tolerance = 0.1
+			tolerance = 0.1 // jitter adds or removes at most one poll per waiter, which is far less
 		}
 		assert.InEpsilon(t, want.Received, got.Received, tolerance, name)
 		assert.InEpsilon(t, want.Executed, got.Executed, tolerance, name)

@@ -132,8 +132,16 @@ func (r *workloadRun) check(row *workloadRow) {
 	}
 }
 
+// scaledSection starts a section whose figures describe the workload instead of the sample.
+func (r *workloadRun) scaledSection(name, title, about string) {
+	r.section(name, title, about)
+	if r.Workload.Reduced(r.sample) {
+		r.note("The measurements in this table are estimates, scaled from a sample of %s.", workload.Describe(r.sample))
+	}
+}
+
 func (r *workloadRun) reportCommands() {
-	r.section("workload-total", "Commands on all nodes", "Figures per second are the figures per job times the rate.")
+	r.scaledSection("workload-total", "Commands on all nodes", "Figures per second are the figures per job times the rate.")
 	r.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
 	if !r.sample.ShortLived {
 		r.note("These steady-state figures omit each client's first handshake.")
@@ -141,18 +149,26 @@ func (r *workloadRun) reportCommands() {
 	for _, row := range r.rows {
 		r.addCommands(row, 1)
 	}
-	r.section("workload-node", "Commands per node", "The mean of the nodes. A waiter polls one node, which depends on the lock's name.")
+	r.scaledSection("workload-node", "Commands per node", "The mean of the nodes. A waiter polls one node, which depends on the lock's name.")
 	for _, row := range r.rows {
 		r.addCommands(row, float64(row.nodes))
 	}
 }
 
 func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
-	for _, per := range []struct {
+	columns := []struct {
 		suffix  string
 		unit    report.Unit
 		divisor float64
-	}{{" per job", report.Number, divisor}, {"/s", report.Rate, divisor * r.sample.Interval.Seconds()}} {
+	}{
+		{" per job", report.Number, divisor},
+		{"/s", report.Rate, divisor * r.sample.Interval.Seconds()},
+		{" per day", report.Number, divisor * r.sample.Interval.Hours() / 24},
+	}
+	if r.sample.Interval < time.Minute {
+		columns = columns[:2]
+	}
+	for _, per := range columns {
 		add := func(kind, source string, v float64) {
 			rounded := math.Round(v/per.divisor*1e9) / 1e9 // so that equal counts are formatted alike
 			r.Add(row.sample(kind, source+per.suffix, per.unit, rounded))
@@ -167,7 +183,7 @@ func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
 }
 
 func (r *workloadRun) reportNetwork() {
-	r.section("workload-network", "Network traffic and availability", "Bytes vary with the lengths of lock names and of the owner.")
+	r.scaledSection("workload-network", "Network traffic and availability", "Bytes vary with the lengths of lock names and of the owner.")
 	r.note("Bytes go into and out of all nodes, and exclude TCP and TLS overhead.")
 	r.note("Availability is computed for nodes that are independently down %.4g%% of the time.", 100*r.Workload.Down)
 	for _, row := range r.rows {

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	day     = 24 * time.Hour
-	maxTTLs = 10_000 // per job; limits the running time of a prediction
+	day      = 24 * time.Hour
+	maxHosts = 5      // the predictions are tested up to this number
+	maxTTLs  = 10_000 // per job; limits the running time of a prediction
 )
 
 // A Config describes a workload benchmark. Parse its [Config.Flags], and then call [Config.Complete].
@@ -45,9 +46,10 @@ func (c *Config) Flags() *flag.FlagSet {
 	flags.Func("masters", "node counts to compare, a comma-separated `list` (default 1,3,5,7, or all of -urls)", c.setMasters)
 	define("ttl", "30s", "TTL of each lock, a `duration`", setDuration(&w.TTL, 10*time.Millisecond, 7*day))
 	define("job", "90s", "`duration` of each job", setDuration(&w.Duration, time.Millisecond, day))
-	define("rate", "200/m", "job starts as `count/unit`, where the unit is s, m, h or d", c.setRate)
-	define("contended", "0%", "`percent` of the jobs that a second client also tries to run", setPercent(&w.Contended, 0.01))
-	define("contenders", "wait", "`action` of that client: wait for the lock, or skip the job", c.setContenders)
+	define("rate", "200/m", "job starts as `count/period`, such as 50/s, 1/5m or 1/day", c.setRate)
+	define("contended", "0%", "`percent` of the jobs that several hosts try to run", setPercent(&w.Contended, 0.01))
+	define("hosts", "2", "`number` of hosts that try to run a contended job, including its holder", c.setHosts)
+	define("contenders", "wait", "`action` of the other hosts: wait for the lock, or skip the job", c.setContenders)
 	define("down", "0.1%", "downtime of each node in `percent`, for the availability", setPercent(&c.Down, 0.0001))
 	flags.BoolVar(&w.Fencing, "fencing", false, "issue fencing tokens")
 	flags.BoolVar(&w.ShortLived, "short-lived", false, "use a new client for each job and contender, as cron does")
@@ -97,11 +99,11 @@ func (c *Config) String() string {
 		lifetime = "Each job and contender connects anew."
 	}
 	if w.Contended > 0 {
-		action := "skips the job"
+		action := "skip it"
 		if w.Wait {
-			action = "waits for the lock"
+			action = "wait for the lock"
 		}
-		contention = fmt.Sprintf("%.4g%% of the jobs have a contender that %s.", 100*w.Contended, action)
+		contention = fmt.Sprintf("%.4g%% of the jobs start on %d hosts; one runs the job, and the rest %s.", 100*w.Contended, w.Hosts, action)
 	}
 	return fmt.Sprintf("Jobs of %v start at %s, with a TTL of %v and %s. %s %s", w.Duration, c.rate, w.TTL, fencing, contention, lifetime)
 }
@@ -122,12 +124,25 @@ func (c *Config) setMasters(list string) error {
 func (c *Config) setRate(text string) error {
 	number, name, _ := strings.Cut(text, "/")
 	count, err := strconv.ParseFloat(number, 64)
-	unit := map[string]time.Duration{"s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}[name]
-	if interval := float64(unit) / count; err == nil && interval >= float64(time.Second/10_000) && interval <= float64(day) {
+	period, ok := map[string]time.Duration{
+		"s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute, "min": time.Minute, "minute": time.Minute,
+		"h": time.Hour, "hour": time.Hour, "d": day, "day": day,
+	}[name]
+	if !ok {
+		period, _ = time.ParseDuration(name) // 0 if invalid
+	}
+	if interval := float64(period) / count; err == nil && count > 0 && interval >= float64(time.Second/10_000) && interval <= float64(day) {
 		c.rate, c.Workload.Interval = text, time.Duration(interval)
 		return nil
 	}
-	return errors.New("want jobs per s, m, h or d, from 1/d to 10000/s, such as 200/m")
+	return errors.New("want jobs per period, from 1/day to 10000/s, such as 200/m, 1/hour or 1/5m")
+}
+
+func (c *Config) setHosts(text string) (err error) {
+	if c.Workload.Hosts, err = strconv.Atoi(text); err != nil || c.Workload.Hosts < 2 || c.Workload.Hosts > maxHosts {
+		return fmt.Errorf("want 2 to %d", maxHosts)
+	}
+	return nil
 }
 
 func (c *Config) setContenders(action string) error {

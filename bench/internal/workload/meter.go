@@ -46,7 +46,7 @@ func (m *meter) read() Result {
 }
 
 // wrap returns options for one client, whose connections to the server are metered.
-func (m *meter) wrap(server *redis.Options) *redis.Options {
+func (m *meter) wrap(server *redis.Options, contender bool) *redis.Options {
 	metered, dial := *server, server.Dialer
 	switch {
 	case server.TLSConfig != nil:
@@ -60,16 +60,17 @@ func (m *meter) wrap(server *redis.Options) *redis.Options {
 		if err != nil {
 			return nil, err
 		}
-		return &meteredConn{Conn: conn, meter: m, inSetup: !connected.Swap(true)}, nil
+		return &meteredConn{Conn: conn, meter: m, contender: contender, inSetup: !connected.Swap(true)}, nil
 	}
 	return &metered
 }
 
 type meteredConn struct {
 	net.Conn
-	meter   *meter
-	inSetup bool   // guarded by meter.mu
-	partial []byte // an incompletely written command; guarded by meter.mu
+	meter     *meter
+	contender bool
+	inSetup   bool   // guarded by meter.mu
+	partial   []byte // an incompletely written command; guarded by meter.mu
 }
 
 // NetConn returns the socket, which the client inspects for unread replies.
@@ -116,5 +117,7 @@ func (c *meteredConn) addLocked(t Traffic) {
 	c.meter.result.add(t)
 	if c.inSetup {
 		c.meter.result.Setup.add(t)
+	} else if c.contender {
+		c.meter.result.Contenders.add(t)
 	}
 }

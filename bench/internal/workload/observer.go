@@ -31,16 +31,15 @@ func keys(w cost.Workload, prefix string) []string {
 // An observer reads the servers' counters and deletes a run's keys, on its own connections.
 type observer struct {
 	clients []*redis.Client
-	keys    []string
 	meter   *meter
 }
 
-func newObserver(servers []*redis.Options, keys []string) *observer {
-	o := &observer{keys: keys, meter: newMeter()}
+func newObserver(servers []*redis.Options) *observer {
+	o := &observer{meter: newMeter()}
 	for _, s := range servers {
 		o.clients = append(o.clients, redis.NewClient(&redis.Options{
 			Network: s.Network, Addr: s.Addr, Username: s.Username, Password: s.Password, DB: s.DB,
-			Dialer: o.meter.wrap(s).Dialer, DialerRetries: 1, Protocol: 2, DisableIdentity: true,
+			Dialer: o.meter.wrap(s, false).Dialer, DialerRetries: 1, Protocol: 2, DisableIdentity: true,
 			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 		}))
 	}
@@ -60,14 +59,14 @@ func (o *observer) executed(ctx context.Context) (sum int, ok bool) {
 	return sum - o.meter.read().Received, true
 }
 
-func (o *observer) deleteKeys(ctx context.Context) error {
+func (o *observer) deleteKeys(ctx context.Context, keys ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
 	errs := make([]error, len(o.clients))
 	var wg sync.WaitGroup
 	for i, client := range o.clients {
 		wg.Go(func() {
-			if err := client.Del(ctx, o.keys...).Err(); err != nil {
+			if err := client.Del(ctx, keys...).Err(); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", client.Options().Addr, redisnode.WithoutArguments(err))
 			}
 		})

@@ -7,7 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -25,10 +28,11 @@ const (
 // A Result is the traffic of a run, summed over all nodes.
 type Result struct {
 	Traffic
-	Setup    Traffic        // the part of Traffic that opened each client's first connections
-	Commands map[string]int // received, by upper-case name
-	Executed int            // includes the servers' other clients; 0 if a server did not report it
-	Lag      time.Duration  // the longest delay of a job's start or end
+	Setup      Traffic        // the part of Traffic that opened each client's first connections
+	Contenders Traffic        // the contenders' part of Traffic, without Setup
+	Commands   map[string]int // received, by upper-case name
+	Executed   int            // includes the servers' other clients; 0 if a server did not report it
+	Lag        time.Duration  // the longest delay of a job's start or end
 }
 
 // Logins returns the number of login commands other than HELLO.
@@ -42,9 +46,14 @@ func (r Result) Logins() (n int) {
 // Run runs w on the servers, with keys that start with prefix. It deletes those keys even if it
 // fails or ctx ends; the error wraps [ErrCleanup] if keys may remain.
 func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix string) (Result, error) {
-	o := newObserver(servers, keys(w, prefix))
+	o := newObserver(servers)
 	defer o.close()
-	if err := o.deleteKeys(ctx); err != nil { // write nothing that cannot be deleted
+	// Write nothing that cannot be deleted. Test only one key, because a server that needs a
+	// password answers a long command with a protocol error.
+	if err := o.deleteKeys(ctx, prefix+lockName(0)); err != nil {
+		if strings.Contains(err.Error(), "NOAUTH") {
+			return Result{}, fmt.Errorf("a server needs a password; use redis://:PASSWORD@host:6379 in -urls:\n%w", err)
+		}
 		return Result{}, fmt.Errorf("testing the servers; check their URLs and permissions:\n%w", err)
 	}
 	r := runner{Workload: w, servers: servers, prefix: prefix, meter: newMeter(), lags: make([]time.Duration, w.Jobs)}
@@ -58,7 +67,10 @@ func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix 
 	if after, ok := o.executed(ctx); ok && counted {
 		result.Executed = max(after-before, 0) // the counters may have been reset
 	}
-	if failed := o.deleteKeys(context.WithoutCancel(ctx)); failed != nil {
+	if failed := o.deleteKeys(context.WithoutCancel(ctx), keys(w, prefix)...); failed != nil {
+		if errors.As(failed, new(net.Error)) || errors.Is(failed, io.EOF) {
+			err = errors.Join(errors.New("a server became unreachable during the run, so the counts are not reported"), err)
+		}
 		err = errors.Join(err, fmt.Errorf("%w; delete %s* from these servers:\n%w", ErrCleanup, prefix, failed))
 	}
 	return result, err
@@ -72,31 +84,30 @@ type runner struct {
 	prefix  string
 	meter   *meter
 	began   time.Time
-	lags    []time.Duration // by job
-
-	holders, contenders *redlock.Client // nil if clients are short-lived
+	lags    []time.Duration   // by job
+	clients []*redlock.Client // by host; empty if clients are short-lived
 }
 
+// run opens the remaining long-lived clients, and then runs the jobs.
 func (r *runner) run(ctx context.Context) error {
-	if r.ShortLived {
+	if r.ShortLived || len(r.clients) > r.OtherHosts() {
 		return r.runJobs(ctx)
 	}
-	return r.withClient(nil, func(holders *redlock.Client) error {
-		return r.withClient(nil, func(contenders *redlock.Client) error {
-			r.holders, r.contenders = holders, contenders
-			return r.runJobs(ctx)
-		})
+	return r.withClient(len(r.clients), func(client *redlock.Client) error {
+		r.clients = append(r.clients, client)
+		return r.run(ctx)
 	})
 }
 
-// withClient calls use with the shared client, or with a temporary client if shared is nil.
-func (r *runner) withClient(shared *redlock.Client, use func(*redlock.Client) error) error {
-	if shared != nil {
-		return use(shared)
+// withClient calls use with the host's client, or with a temporary client if the host has none.
+// Host 0 holds the locks.
+func (r *runner) withClient(host int, use func(*redlock.Client) error) error {
+	if host < len(r.clients) {
+		return use(r.clients[host])
 	}
 	var nodes []*redis.Options
 	for _, server := range r.servers {
-		nodes = append(nodes, r.meter.wrap(server))
+		nodes = append(nodes, r.meter.wrap(server, host > 0))
 	}
 	client, err := redlock.New(nodes, &redlock.Options{
 		NodeTimeout: nodeTimeout, KeyPrefix: r.prefix, Fencing: r.Fencing, StopMargin: r.StopMargin,
@@ -116,8 +127,8 @@ func (r *runner) runJobs(ctx context.Context) error {
 	for i := 0; i < r.Jobs && r.sleepUntil(running, r.Job(i).Start) == nil; i++ {
 		held := make(chan struct{})
 		group.Go(func() error { return r.hold(running, i, held) })
-		if r.Job(i).Contended {
-			group.Go(func() error { return r.contend(running, i, held) })
+		for host := 1; r.Job(i).Contended && host <= r.OtherHosts(); host++ {
+			group.Go(func() error { return r.contend(running, host, i, held) })
 		}
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
@@ -126,7 +137,7 @@ func (r *runner) runJobs(ctx context.Context) error {
 // hold runs job i, and closes held when it has the lock.
 func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
 	job := r.Job(i)
-	return r.withClient(r.holders, func(client *redlock.Client) error {
+	return r.withClient(0, func(client *redlock.Client) error {
 		return client.TryDo(ctx, lockName(i), r.TTL, func(ctx context.Context, _ *redlock.Lock) error {
 			close(held)
 			startLag := time.Since(r.began) - job.Start
@@ -137,8 +148,8 @@ func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
 	})
 }
 
-// contend runs the contender of job i, which must not overtake a slow holder.
-func (r *runner) contend(ctx context.Context, i int, held <-chan struct{}) error {
+// contend runs a host's contender for job i, which must not overtake a slow holder.
+func (r *runner) contend(ctx context.Context, host, i int, held <-chan struct{}) error {
 	select {
 	case <-held:
 	case <-ctx.Done():
@@ -146,12 +157,15 @@ func (r *runner) contend(ctx context.Context, i int, held <-chan struct{}) error
 	if err := r.sleepUntil(ctx, r.Job(i).Arrival); err != nil {
 		return err
 	}
-	return r.withClient(r.contenders, func(client *redlock.Client) error {
+	return r.withClient(host, func(client *redlock.Client) error {
 		do := client.TryDo
 		if r.Wait {
 			do = client.Do
 		}
-		err := do(ctx, lockName(i), r.TTL, func(context.Context, *redlock.Lock) error { return nil })
+		err := do(ctx, lockName(i), r.TTL, func(context.Context, *redlock.Lock) error {
+			time.Sleep(time.Microsecond) // otherwise, simulated waiters propose the same time-based fencing token
+			return nil
+		})
 		if !r.Wait && errors.Is(err, redlock.ErrHeld) {
 			return nil
 		}

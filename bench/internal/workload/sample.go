@@ -83,17 +83,28 @@ func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predict
 	if !w.ShortLived {
 		setup = 0
 	}
-	scale := func(total, inSetup int, factor float64) float64 {
-		return (float64(total-inSetup)*factor + float64(inSetup)*ratio(setup, sampleSetup)) / float64(w.Jobs)
+	perJob := func(outsideSetup float64, inSetup int) float64 {
+		return (outsideSetup + float64(inSetup)*ratio(setup, sampleSetup)) / float64(w.Jobs)
 	}
-	received, executed := ratio(rest.Received, sampleRest.Received), ratio(rest.Executed, sampleRest.Executed)
+	from, to := sample.Predict(nodes), w.Predict(nodes)
+	bytes := func(total, inSetup, contenders int, ping string) float64 {
+		return perJob(scaleBytes(total-inSetup-contenders, len(ping), from.Holders, to.Holders)+
+			scaleBytes(contenders, len(ping), from.Contenders, to.Contenders), inSetup)
+	}
 	predicted = PerJob{Received: ratio(setup+rest.Received, w.Jobs), Executed: ratio(setup+rest.Executed, w.Jobs)}
 	return predicted, PerJob{
-		Received: scale(r.Received, r.Setup.Received, received),
-		Executed: scale(r.Executed, r.Setup.Received, executed),
-		BytesIn:  scale(r.BytesIn, r.Setup.BytesIn, received),
-		BytesOut: scale(r.BytesOut, r.Setup.BytesOut, received),
+		Received: perJob(float64(r.Received-r.Setup.Received)*ratio(rest.Received, sampleRest.Received), r.Setup.Received),
+		Executed: perJob(float64(r.Executed-r.Setup.Received)*ratio(rest.Executed, sampleRest.Executed), r.Setup.Received),
+		BytesIn:  bytes(r.BytesIn, r.Setup.BytesIn, r.Contenders.BytesIn, "*1\r\n$4\r\nPING\r\n"),
+		BytesOut: bytes(r.BytesOut, r.Setup.BytesOut, r.Contenders.BytesOut, "+PONG\r\n"),
 	}
+}
+
+// scaleBytes scales the bytes of the holders or of the contenders from one bill to another. It
+// treats PINGs separately, because they are short and a small sample may have none.
+func scaleBytes(bytes, perPing int, from, to cost.Bill) float64 {
+	factor := ratio(to.Locking().Received, max(from.Locking().Received, 1))
+	return float64(bytes-perPing*from.Ping.Received)*factor + float64(perPing*to.Ping.Received)
 }
 
 func ratio(a, b int) float64 { return float64(a) / float64(b) }
@@ -108,9 +119,9 @@ func split(w cost.Workload, nodes int) (setup int, rest cost.Count) {
 // clients returns the number of clients that connect.
 func clients(w cost.Workload) int {
 	if w.ShortLived {
-		return w.Jobs + w.Contenders()
+		return w.Jobs + w.Contenders()*w.OtherHosts()
 	}
-	return 1 + min(w.Contenders(), 1)
+	return 1 + min(w.Contenders(), 1)*w.OtherHosts()
 }
 
 // Describe returns a phrase such as "200 jobs of 1m30s (20 contended)".
@@ -122,7 +133,7 @@ func Describe(sample cost.Workload) string {
 	return fmt.Sprintf("%d %s of %v (%d contended)", sample.Jobs, noun, sample.Duration, sample.Contenders())
 }
 
-// Method describes how the sample is run and scaled.
+// Method describes how the sample is run.
 func (c *Config) Method(sample cost.Workload) string {
 	how := "simulated time on embedded nodes without latency"
 	switch {
@@ -131,9 +142,8 @@ func (c *Config) Method(sample cost.Workload) string {
 	case c.RealTime:
 		how = "real time on local Redis servers"
 	}
-	text := fmt.Sprintf("The real client ran %s in %v of %s.", Describe(sample), Length(sample).Round(100*time.Millisecond), how)
-	if w := c.steady(); sample != w {
-		text += fmt.Sprintf(" Measured figures below are scaled to %s by the ratio of the two predictions.", Describe(w))
-	}
-	return text
+	return fmt.Sprintf("The real client ran %s in %v of %s.", Describe(sample), Length(sample).Round(100*time.Millisecond), how)
 }
+
+// Reduced reports whether [Config.SteadyState] must scale the sample's result.
+func (c *Config) Reduced(sample cost.Workload) bool { return sample != c.steady() }

@@ -54,7 +54,7 @@ func (c *Config) Announce(out io.Writer, sample cost.Workload) {
 	for i, s := range c.Servers[:slices.Max(c.Masters)] {
 		fmt.Fprintf(out, "  node %d  %s, database %d\n", i+1, s.Addr, s.DB)
 	}
-	fmt.Fprintf(out, "\nFor each row, it runs %s on that many nodes, starting with node 1, and sends:\n", Describe(sample))
+	fmt.Fprintf(out, "\nIt runs %s once per node count, starting with node 1, and sends:\n", Describe(sample))
 	const row = "  %5v %8v %10v %6v %8v %8v %8v %8v %8v %9v\n"
 	fmt.Fprintf(out, row, "nodes", "clients", "handshake", "PING", "acquire", "extend", "release", "wait", "total", "executed")
 	for _, nodes := range c.Masters {
@@ -65,8 +65,8 @@ func (c *Config) Announce(out io.Writer, sample cost.Workload) {
 			p.Total().Received, p.Total().Executed)
 	}
 	fmt.Fprintf(out, `With contenders, these counts are estimates. Each client opens one connection per node, and a second
-to wait. One more connection per node sends INFO stats and a DEL of the run's keys, before and after
-each row. The keys are also deleted after an error or Ctrl-C.
+to wait. One more connection per node sends INFO stats and DEL, before and after each node count.
+The run's keys are deleted at the end, also after an error or Ctrl-C.
   keys      only keys with the prefix %s (the last part differs in each run)
   channels  only Pub/Sub channels with the prefix redlock:wake: and a random suffix
   commands  HELLO, SCRIPT LOAD, PING, SET, EVALSHA, EVAL, SUBSCRIBE, INFO and DEL,

@@ -44,12 +44,31 @@ func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
 	}
 }
 
+func TestBytesScaledFromOneContendedJobMatchAFullSample(t *testing.T) {
+	perJob := func(args string) workload.PerJob {
+		c := configure(t, "-masters 3 -job 200ms -rate 1/h -contended 1% -fencing "+args) // ends before any jittered poll
+		result, err := workload.Simulate(t.Context(), c.Sample(false), 3)
+		require.NoError(t, err)
+		_, measured := c.SteadyState(c.Sample(false), 3, result)
+		return measured
+	}
+	full, scaled := perJob(""), perJob("-realtime")
+	assert.InEpsilon(t, full.BytesIn, scaled.BytesIn, 0.02)
+	assert.InEpsilon(t, full.BytesOut, scaled.BytesOut, 0.02)
+}
+
+func TestRatesAcceptWordsAndDurations(t *testing.T) {
+	for rate, want := range map[string]string{"1/day": "24h0m0s", "50/sec": "20ms", "200/min": "300ms", "1/hour": "1h0m0s", "1/5m": "5m0s"} {
+		assert.Equal(t, want, configure(t, "-rate "+rate).Workload.Interval.String())
+	}
+}
+
 func TestLargeWorkloadsAreSampledWithAContender(t *testing.T) {
 	c := configure(t, "-masters 7 -job 24h -rate 1/h -contended 0.1%")
 	sample := c.Sample(false)
 	assert.LessOrEqual(t, sample.Predict(7).Total().Received, 50_000)
 	assert.Equal(t, 1, sample.Contenders())
-	assert.Contains(t, c.Method(sample), "scaled to 1000 jobs of 24h0m0s (1 contended)")
+	assert.True(t, c.Reduced(sample))
 
 	c.RealTime = true
 	assert.Equal(t, "1 job of 24h0m0s (1 contended)", workload.Describe(c.Sample(false)))
@@ -73,6 +92,7 @@ func TestInterruptedRunDeletesOnlyItsKeysAndNamesUnreachableServers(t *testing.T
 		_, err := workload.Run(ctx, configure(t, "-fencing -contended 100%").Sample(true), servers, "test:")
 		require.ErrorIs(t, err, context.Canceled)
 		require.ErrorIs(t, err, workload.ErrCleanup)
+		assert.ErrorContains(t, err, "became unreachable")
 		assert.ErrorContains(t, err, "delete test:* from these servers:\n"+nodes[2].Addr())
 		assert.Equal(t, []string{"job-0000"}, nodes[0].Keys())
 		assert.Empty(t, nodes[1].Keys())
