@@ -24,6 +24,8 @@ type tappedClient struct {
 	*redlock.Client
 	commands, pings atomic.Int64
 	subscription    atomic.Pointer[tappedConn] // the latest
+	noticeDelay     atomic.Int64               // delays the input of subscriptions, in nanoseconds
+	resetIdle       atomic.Bool                // a write resets a connection that has been idle for 10 s
 }
 
 func newTappedClient(t *testing.T, servers []*embedded.Node, opts *redlock.Options) *tappedClient {
@@ -36,7 +38,7 @@ func newTappedClient(t *testing.T, servers []*embedded.Node, opts *redlock.Optio
 			if err != nil {
 				return nil, err
 			}
-			return &tappedConn{Conn: conn, client: c}, nil
+			return &tappedConn{Conn: conn, client: c, written: time.Now()}, nil
 		}
 	}
 	var err error
@@ -62,20 +64,30 @@ func (c *tappedClient) wait(t *testing.T, name string) <-chan time.Time {
 
 type tappedConn struct {
 	net.Conn
-	client  *tappedClient
-	deaf    atomic.Bool // discard all input
-	partial []byte      // the written part of the next command
+	client     *tappedClient
+	deaf       atomic.Bool // discard all input
+	subscribed atomic.Bool
+	written    time.Time // of the last write
+	partial    []byte    // the written part of the next command
 }
 
 func (c *tappedConn) Read(b []byte) (int, error) {
 	for {
-		if n, err := c.Conn.Read(b); err != nil || !c.deaf.Load() {
+		n, err := c.Conn.Read(b)
+		if err == nil && c.subscribed.Load() {
+			time.Sleep(time.Duration(c.client.noticeDelay.Load()))
+		}
+		if err != nil || !c.deaf.Load() {
 			return n, err
 		}
 	}
 }
 
 func (c *tappedConn) Write(b []byte) (int, error) {
+	if c.client.resetIdle.Load() && time.Since(c.written) > 10*time.Second {
+		return len(b), c.Close()
+	}
+	c.written = time.Now()
 	c.partial = append(c.partial, b...)
 	for {
 		command, size, err := resp.Parse(c.partial)
@@ -88,6 +100,7 @@ func (c *tappedConn) Write(b []byte) (int, error) {
 		case "ping":
 			c.client.pings.Add(1)
 		case "subscribe":
+			c.subscribed.Store(true)
 			c.client.subscription.Store(c)
 		}
 	}

@@ -34,6 +34,17 @@ func withLongWait(t *testing.T, opts *redlock.Options, test func(t *testing.T, w
 	})
 }
 
+// release releases the lock, and returns the time at which the waiter is notified. Without a delay,
+// the waiter's attempt could reach another node before the release does, and would be retried.
+func (w longWait) release(t *testing.T) time.Time {
+	const delay = time.Nanosecond
+	synctest.Wait()
+	w.waiter.noticeDelay.Store(int64(delay))
+	notified := time.Now().Add(delay)
+	require.NoError(t, w.lock.Release(t.Context()))
+	return notified
+}
+
 // releaseSilently deletes the key as another library does, without notifying a waiter.
 func (w longWait) releaseSilently(t *testing.T) time.Time {
 	require.NoError(t, w.holder.Close()) // a concurrent extension could repair the key
@@ -57,9 +68,8 @@ func TestAMinuteOfWaitingSendsAtMost45Commands(t *testing.T) {
 		acquired := w.waiter.wait(t, caseKey)
 		time.Sleep(time.Minute)
 		assert.Zero(t, w.holder.pings.Load(), "before the holder's extensions")
-		released := time.Now()
-		require.NoError(t, w.lock.Release(t.Context()))
-		assert.Zero(t, (<-acquired).Sub(released))
+		notified := w.release(t)
+		assert.Zero(t, (<-acquired).Sub(notified))
 		synctest.Wait()
 		assert.LessOrEqual(t, w.waiter.commands.Load(), int64(45), "including the acquisition")
 	})
@@ -168,9 +178,8 @@ func TestASilentSubscriptionIsReplacedDuringALongWait(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.waiter.subscription.Load().deaf.Store(true)
 		time.Sleep(41 * time.Second)
-		released := time.Now()
-		require.NoError(t, w.lock.Release(t.Context()))
-		assert.Zero(t, (<-acquired).Sub(released))
+		notified := w.release(t)
+		assert.Zero(t, (<-acquired).Sub(notified))
 	})
 }
 
@@ -182,10 +191,22 @@ func TestALongWaitSurvivesTheFailureOfAnyNode(t *testing.T) {
 				time.Sleep(15 * time.Second)
 				fail(w.servers[i])
 				time.Sleep(time.Minute)
-				released := time.Now()
-				require.NoError(t, w.lock.Release(t.Context()))
-				assert.Zero(t, (<-acquired).Sub(released), "node %d", i)
+				notified := w.release(t)
+				assert.Zero(t, (<-acquired).Sub(notified), "node %d", i)
 			})
 		}
 	}
+}
+
+func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		first := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Second)
+		second := newTappedClient(t, w.servers, nil).wait(t, caseKey)
+		time.Sleep(time.Minute)
+		w.waiter.resetIdle.Store(true)
+		notified := w.release(t)
+		assert.Zero(t, (<-first).Sub(notified))
+		assert.True(t, (<-second).After(notified))
+	})
 }
