@@ -84,8 +84,9 @@ type Options struct {
 	// 2*RetryMin if that is more.
 	//
 	// A queued waiter is notified of a release. In case it is not, as when another library
-	// releases, it also polls every RetryMax/4 to RetryMax/2. Unless RetryMax is set, that
-	// interval grows to a quarter of the time waited, but stays below 5 s.
+	// releases, the first waiter also polls every RetryMax/4 to RetryMax/2, and later waiters
+	// less often. Unless RetryMax is set, an interval below 4.8 s grows up to that limit, as a
+	// quarter of the time waited.
 	RetryMin, RetryMax time.Duration
 
 	// Polling makes Acquire retry with backoff instead of waiting in a queue. Use it if
@@ -256,7 +257,7 @@ func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 	if err != nil {
 		return lease.Terms{}, fmt.Errorf("redlock: %w", err)
 	}
-	t := lease.Terms{TTL: sent, RenewTTL: sent, Drift: drift, Margin: cmp.Or(o.StopMargin, min(sent/10, time.Second))}
+	t := lease.Terms{TTL: sent, RenewTTL: sent, Drift: drift, Margin: cmp.Or(o.StopMargin, lease.DefaultMargin(sent))}
 	if t.Window() <= 0 {
 		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want more than drift %v plus StopMargin %v", ErrInvalid, ttl, t.Drift, t.Margin)
 	}

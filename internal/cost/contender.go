@@ -20,7 +20,7 @@ const (
 )
 
 // contenders returns the contenders' mean cost over evenly spaced values of the jitter.
-func (w Workload) contenders(nodes int) (b Bill) {
+func (w Workload) contenders(nodes int) (b Breakdown) {
 	if w.Contenders() == 0 {
 		return b
 	}
@@ -37,7 +37,7 @@ func (w Workload) contenders(nodes int) (b Bill) {
 }
 
 // addContenders adds the cost of one host's contenders to b, if each waiter polls at the given times.
-func (w Workload) addContenders(b *Bill, nodes int, polls []time.Duration) {
+func (w Workload) addContenders(b *Breakdown, nodes int, polls []time.Duration) {
 	ops, count := w.operations(), w.Contenders()
 	b.Acquire = b.Acquire.Plus(ops.refused.Times(nodes * count))
 	b.Release = b.Release.Plus(rollback.Times(nodes * count))
@@ -71,7 +71,7 @@ func (w Workload) polls(jitter time.Duration, ahead int) (times []time.Duration)
 			command.Wait = firstPoll + jitter
 		case 2: // confirms the holder, and returns at once
 		default:
-			command.Wait = max(firstPoll+jitter, retry.LongPoll(now-job.Arrival)*8/time.Duration(8+ahead))
+			command.Wait = max(firstPoll+jitter, retry.LongPoll(now-job.Arrival, ahead))
 		}
 		now += max(command.Patience("", w.TTL-now%every, ahead), retryMin)
 	}
@@ -147,7 +147,7 @@ func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
 		}
 		for ; beat < job.End; beat += listenerBeat {
 			sent, _ := slices.BinarySearch(polls, beat-job.Arrival)
-			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*retry.LongPoll(polls[sent-1])) {
+			if sent > 0 && (checked == 0 || beat-checked >= redisnode.ListenerPolls*retry.LongPoll(polls[sent-1], 0)) {
 				pings++
 				checked = beat
 			}

@@ -80,8 +80,8 @@ var (
 // idleAfter is the idle time after which a client checks a connection with a PING.
 const idleAfter = 5 * time.Second
 
-// A Bill itemizes commands, summed over all nodes.
-type Bill struct {
+// A Breakdown itemizes commands, summed over all nodes.
+type Breakdown struct {
 	Handshake Count // includes subscriptions
 	Ping      Count
 	Acquire   Count // includes failed attempts
@@ -91,13 +91,13 @@ type Bill struct {
 }
 
 // Total returns the sum of all items.
-func (b Bill) Total() Count { return b.Locking().Plus(b.Handshake, b.Ping) }
+func (b Breakdown) Total() Count { return b.Locking().Plus(b.Handshake, b.Ping) }
 
 // Locking returns the total without handshakes and PINGs, which a busy client does not need.
-func (b Bill) Locking() Count { return b.Acquire.Plus(b.Extend, b.Release, b.Wait) }
+func (b Breakdown) Locking() Count { return b.Acquire.Plus(b.Extend, b.Release, b.Wait) }
 
 // A Prediction is the cost of a whole workload.
-type Prediction struct{ Holders, Contenders Bill }
+type Prediction struct{ Holders, Contenders Breakdown }
 
 // Total returns the commands of all clients.
 func (p Prediction) Total() Count { return p.Holders.Total().Plus(p.Contenders.Total()) }
@@ -108,12 +108,12 @@ func (w Workload) Predict(nodes int) Prediction {
 	return Prediction{w.holders(nodes), w.contenders(nodes)}
 }
 
-func (w Workload) holders(nodes int) Bill {
+func (w Workload) holders(nodes int) Breakdown {
 	ops, clients, perClient := w.operations(), 1, w
 	if w.ShortLived {
 		clients, perClient.Jobs = w.Jobs, 1
 	}
-	return Bill{
+	return Breakdown{
 		Handshake: ops.handshake.Times(nodes * clients),
 		Ping:      ping.Times(nodes * clients * perClient.holderPings()),
 		Acquire:   ops.acquire.Times(nodes * w.Jobs),

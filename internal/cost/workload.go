@@ -71,14 +71,11 @@ func (w Workload) contendersAmong(jobs int) int { return int(math.Round(float64(
 func (w Workload) Terms() lease.Terms {
 	ttl := w.TTL.Truncate(time.Millisecond)
 	drift, _ := redlock.DefaultDrift().For(ttl) // fails only for a negative TTL
-	return lease.Terms{TTL: ttl, Drift: drift, Margin: cmp.Or(w.StopMargin, min(ttl/10, time.Second))}
+	return lease.Terms{TTL: ttl, Drift: drift, Margin: cmp.Or(w.StopMargin, lease.DefaultMargin(ttl))}
 }
 
 // Every returns the interval between the extensions of a lock.
-func (w Workload) Every() time.Duration {
-	every, _ := new(lease.Schedule).Succeeded(lease.Renewal{}, w.Terms())
-	return every
-}
+func (w Workload) Every() time.Duration { return w.Terms().Interval() }
 
 // Extensions returns the number of extensions per job. On real servers, each round trip delays
 // all later extensions, so a job with many extensions can send slightly fewer.

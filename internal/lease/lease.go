@@ -21,6 +21,12 @@ type TermsFunc func(ttl time.Duration) (Terms, error)
 // Window returns how long after a grant the lock counts as lost.
 func (t Terms) Window() time.Duration { return t.TTL - t.Drift - t.Margin }
 
+// Interval returns the default time between two renewals.
+func (t Terms) Interval() time.Duration { return min(t.TTL/3, t.Window()/2) }
+
+// DefaultMargin returns the default [Terms.Margin] for a TTL.
+func DefaultMargin(ttl time.Duration) time.Duration { return min(ttl/10, time.Second) }
+
 // KeyLife returns the longest time that a key with these terms can exist on a node, measured
 // by the client's clock.
 func (t Terms) KeyLife() time.Duration { return t.TTL + t.Drift }

@@ -85,5 +85,5 @@ func (s *Schedule) interval(t Terms) time.Duration {
 	if every := s.limits.Every; every > 0 && every < t.Window() {
 		return every
 	}
-	return min(t.TTL/3, t.Window()/2)
+	return t.Interval()
 }

@@ -137,7 +137,8 @@ func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 	})
 }
 
-// needsPing reports whether a waiting request needs a check of the listener after unchecked.
+// needsPing reports whether unchecked, the time since the last PING, spans ListenerPolls poll
+// intervals of any waiting request.
 func (t *turns) needsPing(unchecked time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -36,7 +36,7 @@ type turns struct {
 type turn struct {
 	r     *node.Request
 	timer clock.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
-	told  node.Vote   // what a message that arrived before the reply asks to answer, or 0
+	told  node.Vote   // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
 	found node.Answer // that reply
 }
 

@@ -89,17 +89,17 @@ func (l *Loop) pollInterval(route *waitlist.Route, waited time.Duration) time.Du
 	least := l.planner.RetryMax / 4
 	interval := least + l.key.Value().Jitter(least)
 	if l.planner.LongPolls && l.watch.isSteady() {
-		// The node adds an eighth for each earlier waiter. That must not exceed the limit,
-		// because the earlier waiters may leave.
-		return max(interval, LongPoll(waited)*8/time.Duration(8+l.watch.ahead))
+		return max(interval, LongPoll(waited, l.watch.ahead))
 	}
 	return interval
 }
 
-// LongPoll returns the default poll interval of a waiter whose queue is not moving. The longest
+// LongPoll returns the node.Command.Wait of a waiter whose queue is not moving. The longest
 // interval is just short of the 5 s after which an idle connection needs a PING.
-func LongPoll(waited time.Duration) time.Duration {
-	return min(max(waited/4, 500*time.Millisecond), 4800*time.Millisecond)
+func LongPoll(waited time.Duration, ahead int) time.Duration {
+	interval := min(max(waited/4, 500*time.Millisecond), 4800*time.Millisecond)
+	// Cancel the eighth that the node adds for each waiter ahead, because those waiters may leave.
+	return interval * 8 / time.Duration(8+ahead)
 }
 
 // isStuck reports whether node i still stores value although no quorum does, as when a

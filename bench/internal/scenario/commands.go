@@ -63,7 +63,7 @@ func (e *Env) commandsOf(ctx context.Context, n int) error {
 		if err != nil {
 			return err
 		}
-		e.addBill(n, job.what, locks, w.Predict(n).Holders, t)
+		e.addCounts(n, job.what, locks, w.Predict(n).Holders, t)
 	}
 	t, err := countFailures(ctx, f, locks)
 	if err != nil {
@@ -71,12 +71,12 @@ func (e *Env) commandsOf(ctx context.Context, n int) error {
 	}
 	contended := exampleJob
 	contended.Contended = 1
-	e.addBill(n, "failed attempt", locks, contended.Predict(n).Contenders, t)
+	e.addCounts(n, "failed attempt", locks, contended.Predict(n).Contenders, t)
 	return nil
 }
 
-// addBill records the measured and predicted commands per lock.
-func (e *Env) addBill(n int, what string, locks int, bill cost.Bill, t tally) {
+// addCounts records the measured and predicted commands per lock.
+func (e *Env) addCounts(n int, what string, locks int, predicted cost.Breakdown, t tally) {
 	sample := func(quantity string, want int, values ...int64) {
 		s := report.Sample{
 			Case:     []report.Param{report.P("N", n), report.P("what", what)},
@@ -87,13 +87,13 @@ func (e *Env) addBill(n int, what string, locks int, bill cost.Bill, t tally) {
 		}
 		e.Add(s)
 	}
-	sample("acquire", bill.Acquire.Received, t.acquired)
-	sample("extend", bill.Extend.Received, t.extended)
-	sample("release, undo", bill.Release.Received, t.released)
-	sample("total", bill.Locking().Received, t.acquired+t.extended+t.released)
-	sample("one node", bill.Locking().Received/n, t.nodes...)
-	sample("sent", bill.Locking().Received, t.sent)
-	sample("executed", bill.Locking().Executed, t.executed)
+	sample("acquire", predicted.Acquire.Received, t.acquired)
+	sample("extend", predicted.Extend.Received, t.extended)
+	sample("release, undo", predicted.Release.Received, t.released)
+	sample("total", predicted.Locking().Received, t.acquired+t.extended+t.released)
+	sample("one node", predicted.Locking().Received/n, t.nodes...)
+	sample("sent", predicted.Locking().Received, t.sent)
+	sample("executed", predicted.Locking().Executed, t.executed)
 }
 
 // countJobs runs concurrent jobs, each of which extends its own lock the given number
