@@ -102,8 +102,8 @@ type Prediction struct{ Holders, Contenders Breakdown }
 // Total returns the commands of all clients.
 func (p Prediction) Total() Count { return p.Holders.Total().Plus(p.Contenders.Total()) }
 
-// Predict returns the cost of w on the given number of nodes. Its running time is proportional
-// to the number of jobs and polls.
+// Predict returns the cost of w on the given number of nodes. Its running time grows with the
+// number of jobs and polls, and at worst with the square of the number of overlapping jobs.
 func (w Workload) Predict(nodes int) Prediction {
 	return Prediction{w.holders(nodes), w.contenders(nodes)}
 }

@@ -99,3 +99,11 @@ func TestTheLatencyIsRounded(t *testing.T) {
 	_, out, _ := apptest.Run("plan", "-rtt", "12.655171ms")
 	assert.Contains(t, out, "latency of 12.7ms ")
 }
+
+func TestOverlappingJobsNeedFewerPings(t *testing.T) {
+	// A job sends seven commands to each node, and up to two PINGs.
+	for period, want := range map[string]string{"1ms": "21/75", "4s": "21/75", "7s": "21/75", "1h": "27/81"} {
+		_, out, _ := apptest.Run(strings.Fields("plan -rtt 2ms -ttl 30s -job 58s -period " + period)...)
+		assert.Regexp(t, "Go library +3 +"+want, out, period)
+	}
+}

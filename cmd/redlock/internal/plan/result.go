@@ -109,19 +109,21 @@ func (s *settings) commands(t *timing, nodes int) *commands {
 	}
 	w := t.job
 	w.Interval, w.Contended = s.period, 1
-	job, skip := secondJob(w, nodes)
+	job, skip := steadyJob(w, nodes)
 	w.Interval, w.Duration, w.Wait = time.Hour, time.Minute, true // a waiter that shares nothing with others
-	_, wait := secondJob(w, nodes)
+	_, wait := steadyJob(w, nodes)
 	return &commands{Job: job, Day: cost.Count{Received: s.daily(job.Received), Executed: s.daily(job.Executed)}, Skip: skip, Wait: wait}
 }
 
-// secondJob returns the cost that a second job adds to w, which leaves out the handshake of a
-// long-lived client.
-func secondJob(w cost.Workload, nodes int) (holder, contender cost.Count) {
-	one := w.Predict(nodes)
+// steadyJob returns the cost that one more job adds to w after the first job has ended. That leaves
+// out the handshake of a long-lived client, and the PINGs that overlapping jobs make unnecessary.
+func steadyJob(w cost.Workload, nodes int) (holder, contender cost.Count) {
+	const maxJobs = 300 // limits the running time; with more overlap, the PINGs are an estimate
+	w.Jobs = int(min(w.Duration/w.Interval+1, maxJobs))
+	before := w.Predict(nodes)
 	w.Jobs++
-	two := w.Predict(nodes)
-	return two.Holders.Total().Minus(one.Holders.Total()), two.Contenders.Total().Minus(one.Contenders.Total())
+	after := w.Predict(nodes)
+	return after.Holders.Total().Minus(before.Holders.Total()), after.Contenders.Total().Minus(before.Contenders.Total())
 }
 
 func (s *settings) daily(perJob int) int {
