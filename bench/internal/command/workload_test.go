@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -88,16 +89,18 @@ func do(t *testing.T, server *process.Server, line string) any {
 func TestNothingIsSentWithoutConsent(t *testing.T) {
 	server := process.Nodes(t, 1, process.Config{})[0]
 	t.Setenv("REDLOCK_BENCH_URLS", "redis://:secret@"+server.Addr())
-	monitor, err := server.Monitor()
-	require.NoError(t, err)
-	defer monitor.Close()
+	observer := redis.NewClient(&redis.Options{Addr: server.Addr()})
+	defer observer.Close()
+	connections := func() string {
+		return observer.InfoMap(t.Context(), "stats").Item("Stats", "total_connections_received")
+	}
+	before := connections()
+	require.NotEmpty(t, before)
 	status, out, _ := runWorkload(t, "-urls env")
 	assert.Equal(t, command.NotMeasured, status)
 	assert.Contains(t, out, server.Addr())
 	assert.Contains(t, out, "Add -yes")
-	commands, err := monitor.Commands()
-	require.NoError(t, err)
-	assert.Empty(t, commands)
+	assert.Equal(t, before, connections())
 }
 
 func TestMissingPasswordIsNamed(t *testing.T) {

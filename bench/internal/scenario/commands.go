@@ -127,6 +127,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 			return tally{}, err
 		}
 		simulated.Step(exampleJob.Every())
+		time.Sleep(2 * time.Millisecond) // the script skips PEXPIRE unless the key's TTL has decreased
 		for _, l := range locks {
 			if err := l.Extend(ctx, exampleJob.TTL); err != nil {
 				return tally{}, err
