@@ -100,7 +100,7 @@ func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predict
 	}
 }
 
-// scaleBytes scales the bytes of the holders or of the contenders from one predicted to another. It
+// scaleBytes scales the bytes of the holders or of the contenders from one breakdown to another. It
 // treats PINGs separately, because they are short and a small sample may have none.
 func scaleBytes(bytes, perPing int, from, to cost.Breakdown) float64 {
 	factor := ratio(to.Locking().Received, max(from.Locking().Received, 1))
