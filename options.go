@@ -83,10 +83,10 @@ type Options struct {
 	// from 2*RetryMin to RetryMax. RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or
 	// 2*RetryMin if that is more.
 	//
-	// A queued waiter is notified of a release. In case it is not, as when another library
-	// releases, the first waiter also polls every RetryMax/4 to RetryMax/2, and later waiters
-	// less often. Unless RetryMax is set, an interval below 4.8 s grows up to that limit, as a
-	// quarter of the time waited.
+	// A queued waiter is notified of a release. It also polls, because other libraries send no
+	// notification. The first waiter polls every RetryMax/4 to RetryMax/2, and later waiters less
+	// often. If RetryMax is zero, the interval grows to a quarter of the time waited, and stops
+	// growing at 4.8 s.
 	RetryMin, RetryMax time.Duration
 
 	// Polling makes Acquire retry with backoff instead of waiting in a queue. Use it if

@@ -34,8 +34,8 @@ func withLongWait(t *testing.T, opts *redlock.Options, test func(t *testing.T, w
 	})
 }
 
-// release releases the lock, and returns the time at which the waiter is notified. Without a delay,
-// the waiter's attempt could reach another node before the release does, and would be retried.
+// release releases the lock and returns the time at which the waiter is notified. It delays the
+// notification, so that the waiter's attempt cannot reach another node before the release does.
 func (w longWait) release(t *testing.T) time.Time {
 	const delay = time.Nanosecond
 	synctest.Wait()

@@ -98,7 +98,8 @@ func (l *Loop) pollInterval(route *waitlist.Route, waited time.Duration) time.Du
 // interval is just short of the 5 s after which an idle connection needs a PING.
 func LongPoll(waited time.Duration, ahead int) time.Duration {
 	interval := min(max(waited/4, 500*time.Millisecond), 4800*time.Millisecond)
-	// Cancel the eighth that the node adds for each waiter ahead, because those waiters may leave.
+	// node.Command.Patience adds an eighth for each waiter ahead. Compensate for that, because
+	// those waiters may leave.
 	return interval * 8 / time.Duration(8+ahead)
 }
 
