@@ -35,6 +35,7 @@ func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 		{"-rtt 2ms -ttl 4ms", "-ttl 4ms is too short"},
 		{"-rtt 2ms -ttl 9999w", "is too long"},
 		{"-rtt 2ms -ttl 30s -restart-guard 24s", "-restart-guard 24s"},
+		{"-rtt 2ms -job 24h -period 1ns", "raise -period"},
 		{"", "-rtt"},
 	} {
 		status, out, errs := apptest.Run(strings.Fields("plan " + c.args)...)

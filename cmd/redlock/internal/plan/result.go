@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -76,10 +77,16 @@ func (s *settings) plan() (p *plan, err error) {
 	p.Guard, p.GuardWait = millis(guard), millis(RestartWait(guard))
 	for _, n := range []int{1, 3, 5} {
 		locking := p.Library.job.Predict(n).Holders.Locking().Received
-		p.Fleets = append(p.Fleets, fleet{
+		f := fleet{
 			Nodes: n, Down: (1 - cost.Availability(n, float64(s.down))) * 365 * 24 * 60,
-			Commands: locking, Daily: s.daily(locking), Library: s.commands(p.Library, n), Run: s.commands(p.Run, n),
-		})
+			Commands: locking, Daily: int(s.daily(locking)), Library: s.commands(p.Library, n), Run: s.commands(p.Run, n),
+		}
+		for _, c := range []*commands{f.Library, f.Run} {
+			if c != nil && s.daily(c.Job.Executed) >= math.MaxInt {
+				return nil, exit.Errorf(exit.Usage, "-job %s with -period %v needs too many commands per day to count: raise -period", short(s.job.usual), s.period)
+			}
+		}
+		p.Fleets = append(p.Fleets, f)
 	}
 	if s.ttl > 0 {
 		p.Warnings = s.warnings(library, run)
@@ -112,7 +119,8 @@ func (s *settings) commands(t *timing, nodes int) *commands {
 	job, skip := steadyJob(w, nodes)
 	w.Interval, w.Duration, w.Wait = time.Hour, time.Minute, true // a waiter that shares nothing with others
 	_, wait := steadyJob(w, nodes)
-	return &commands{Job: job, Day: cost.Count{Received: s.daily(job.Received), Executed: s.daily(job.Executed)}, Skip: skip, Wait: wait}
+	day := cost.Count{Received: int(s.daily(job.Received)), Executed: int(s.daily(job.Executed))}
+	return &commands{Job: job, Day: day, Skip: skip, Wait: wait}
 }
 
 // steadyJob returns the cost that one more job adds to w after the first job has ended. That leaves
@@ -126,8 +134,8 @@ func steadyJob(w cost.Workload, nodes int) (holder, contender cost.Count) {
 	return after.Holders.Total().Minus(before.Holders.Total()), after.Contenders.Total().Minus(before.Contenders.Total())
 }
 
-func (s *settings) daily(perJob int) int {
-	return int(float64(perJob) * float64(24*time.Hour) / float64(s.period))
+func (s *settings) daily(perJob int) float64 {
+	return float64(perJob) * float64(24*time.Hour) / float64(s.period)
 }
 
 // warnings describes the requirements that -ttl misses.
