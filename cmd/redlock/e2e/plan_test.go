@@ -84,6 +84,7 @@ func plannedCommands(t *testing.T, job string) (commands [][]string) {
 		require.Zero(t, status, errs)
 		_, line, ok := strings.Cut(out, "\nredlock ")
 		require.True(t, ok)
+		require.NotContains(t, strings.TrimSpace(line), "\n", `only the last line may start with "redlock"`)
 		commands = append(commands, strings.Fields(strings.NewReplacer("NAME", "lock", "COMMAND", job).Replace(line)))
 	}
 	return commands

@@ -67,7 +67,7 @@ func (p *plan) printFleets(t io.Writer) {
 	}
 	fmt.Fprintf(t, "\ncommands received/executed\tnodes\tper %s job\tper day\tper skip\tper 1m wait\n", short(p.settings.job.usual))
 	row := func(user string, nodes int, c *commands) {
-		fmt.Fprintf(t, "%s\t%d", user, nodes)
+		fmt.Fprintf(t, "  %s\t%d", user, nodes) // indented, so that only the command line starts with "redlock"
 		for _, count := range []cost.Count{c.Job, c.Day, c.Skip, c.Wait} {
 			fmt.Fprintf(t, "\t%d/%d", count.Received, count.Executed)
 		}
