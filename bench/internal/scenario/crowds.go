@@ -69,16 +69,15 @@ type contest struct {
 }
 
 // price returns the commands per lock and node, and separately SUBSCRIBE and PING. If no
-// lock was acquired, it divides by one.
+// lock was acquired, it divides by one. Nodes have equal weight, although a node with fewer
+// commands may have been counted for longer.
 func (c *contest) price() (commands, listening float64) {
-	var all count
 	for _, n := range c.counts {
-		all.commands += n.commands
-		all.listening += n.listening
-		all.grants += n.grants
+		divisor := float64(max(n.grants, 1) * len(c.counts))
+		commands += float64(n.commands) / divisor
+		listening += float64(n.listening) / divisor
 	}
-	grants := float64(max(all.grants, 1))
-	return float64(all.commands) / grants, float64(all.listening) / grants
+	return commands, listening
 }
 
 // compete lets a crowd contend for a lock. It takes timings before it counts commands,
