@@ -38,7 +38,17 @@ linters:
             - github.com/quorumlock/redlock/internal/lease
             - github.com/quorumlock/redlock/internal/ledger
             - github.com/quorumlock/redlock/internal/nodeset
+            - github.com/quorumlock/redlock/internal/roundstate
             - github.com/quorumlock/redlock/internal/token
+        roundstate:
+          list-mode: strict # no clocks, locks or I/O
+          files: ["**/internal/roundstate/*.go", "!$test"]
+          allow:
+            - slices
+            - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/quorum
+            - github.com/quorumlock/redlock/internal/ledger
+            - github.com/quorumlock/redlock/internal/nodeset
         nodeset:
           list-mode: lax
           files: ["**/internal/nodeset/*.go", "!$test"]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
@@ -29,16 +30,11 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 	if t.queueTTL == 0 {
 		t.queueTTL = min(k.ttl, grantTTL)
 	}
-	r := newRound(t, t.command(node.OpQueue, t.queueTTL), 1)
+	r := newRound(t, roundstate.Vote, t.command(node.OpQueue, t.queueTTL))
 	r.command.First, r.command.Wait = q.Front, q.Wait
 	r.command.Old = string(q.Old)
-	r.add(q.Node)
-	for i := range r.requests {
-		if i != q.Node {
-			r.votes.Doubt(i)
-		}
-	}
-	r.launch(0)
+	r.state.Nodes, r.state.Need = nodeset.Bit(q.Node), 1
+	r.launch()
 	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
 	if result.Err != nil {
 		return nodeset.Reply{}, result.Err

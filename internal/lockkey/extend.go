@@ -2,21 +2,20 @@ package lockkey
 
 import (
 	"context"
-	"sync"
 
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
 )
 
 // An Extension is a round that extends a held key. It never creates the key.
 type Extension struct {
-	check
+	round
 	key *Key
 
-	mu        sync.Mutex
-	missing   nodeset.Mask // nodes without the key that await repair; guarded by mu
-	repairing bool         // Repair was called; guarded by mu
+	missing   nodeset.Mask // nodes without the key that await repair; guarded by tracker.mu
+	repairing bool         // Repair was called; guarded by tracker.mu
 }
 
 // Extend starts to extend the key on all nodes that hold it.
@@ -24,46 +23,41 @@ func (k *Key) Extend(terms lease.Terms) *Extension {
 	t := &k.tracker
 	t.raiseKeyLife(terms.KeyLife())
 	x := &Extension{key: k}
-	x.begin(t, x, t.fencedCommand(node.OpExtend, terms.TTL, k.fence))
+	x.init(t, x, roundstate.Check, t.fencedCommand(node.OpExtend, terms.TTL, k.fence))
 	x.broadcast(true)
 	return x
 }
 
 // Wait waits for the verdict, or until ctx ends or the client is closed.
 func (x *Extension) Wait(ctx context.Context) Finding {
-	return x.await(ctx, x.nodes().Activity.Closed)
+	return awaitVerdict(ctx, x.nodes().Activity.Closed, &x.round)
 }
 
 // Repair sets the key on the nodes that report it missing, now or later. Call it only
 // after a quorum has confirmed the extension in time.
 func (x *Extension) Repair() { x.repair(0, true) }
 
-func (x *Extension) answered(i int, a node.Answer, e effect) {
+func (x *Extension) answered(i int, a node.Answer, _ roundstate.Receipt) {
 	if a.Vote == node.VoteAbsent {
 		x.repair(nodeset.Bit(i), false)
 	}
-	x.check.answered(i, a, e)
 }
 
 func (x *Extension) repair(missing nodeset.Mask, confirmed bool) {
-	x.mu.Lock()
+	x.tracker.mu.Lock()
 	x.repairing = x.repairing || confirmed
 	missing, x.missing = missing|x.missing, 0
 	if !x.repairing {
 		missing, x.missing = 0, missing
 	}
-	x.mu.Unlock()
+	x.tracker.mu.Unlock()
 	if missing == 0 {
 		return
 	}
 	r := &repair{key: x.key}
-	r.init(x.tracker, r, x.tracker.fencedCommand(node.OpHeal, x.command.TTL, x.key.fence), 1)
-	for i := range r.requests {
-		if missing.Has(i) {
-			r.add(i)
-		}
-	}
-	r.launch(0)
+	r.init(x.tracker, r, roundstate.Collect, x.tracker.fencedCommand(node.OpHeal, x.command.TTL, x.key.fence))
+	r.state.Nodes = missing
+	r.launch()
 }
 
 // A repair sets a held key on nodes that are missing it. Nobody waits for it.
@@ -72,8 +66,8 @@ type repair struct {
 	key *Key
 }
 
-func (r *repair) answered(i int, a node.Answer, e effect) {
+func (r *repair) answered(i int, a node.Answer, receipt roundstate.Receipt) {
 	if hook := r.tracker.env.Hooks.Repaired; hook != nil && a.Vote == node.VoteYes {
-		hook(r.key.Context(), r.nodes().Members[i].Name, r.key.Name(), r.tracker.value.Token(), e.Again)
+		hook(r.key.Context(), r.nodes().Members[i].Name, r.key.Name(), r.tracker.value.Token(), receipt.Restored)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/quorum"
 )
 
 // Each node keeps a fixed number of fencing counters in one hash without an expiry. The
@@ -55,8 +55,7 @@ func (k *Key) agreeOnFence(ctx context.Context, result Result) Result {
 	if fence == 0 {
 		rounds++
 		higher := max(slices.Max(issued), wallMicros(nodes.Clock)) + fenceHeadroom
-		r := newRound(t, t.fencedCommand(node.OpNumber, 0, higher), nodes.Quorum)
-		r.addAll()
+		r := newRound(t, roundstate.Vote, t.fencedCommand(node.OpNumber, 0, higher))
 		r.broadcast(false)
 		if result = awaitVotes(ctx, nodes.Activity.Draining, r); result.Err != nil {
 			return result
@@ -92,14 +91,11 @@ func agreed(issued []int64, need int) int64 {
 	return 0
 }
 
-// fences returns the token that each node issued, or 0 if its vote was not counted.
+// fences returns the token that each node of a decided round issued, or 0 if its vote was not counted.
 func (r *round) fences() []int64 {
-	_, _, ballots := r.votes.Result()
-	fences := make([]int64, len(ballots))
-	for i, b := range ballots {
-		if b.Vote == quorum.Yes {
-			fences[i] = b.Answer.Fence
-		}
+	fences := make([]int64, len(r.requests))
+	for i := range r.state.Yes().Indexes {
+		fences[i] = r.requests[i].ballot.Fence
 	}
 	return fences
 }
@@ -113,8 +109,7 @@ func RaiseFence(ctx context.Context, env *Env, key string, fence int64) Result {
 func sendRaise(ctx context.Context, env *Env, key string, fence int64, timeout time.Duration, fallback bool) *round {
 	t := &tracker{}
 	t.init(ctx, env, key, "", timeout, 0)
-	r := newRound(t, t.fencedCommand(node.OpRaise, 0, fence), env.Nodes.Quorum)
-	r.addAll()
+	r := newRound(t, roundstate.Vote, t.fencedCommand(node.OpRaise, 0, fence))
 	r.broadcast(fallback)
 	return r
 }

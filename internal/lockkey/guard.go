@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/quorum"
 )
 
 // This file applies the restart guard to rounds. docs/guarantees.md has the safety argument.
@@ -34,12 +34,9 @@ func minUptime(op node.Op, window time.Duration) time.Duration {
 }
 
 // isTooYoung reports whether a is a yes that must not count.
-func (r *round) isTooYoung(a node.Answer) bool {
+func (r *round) isTooYoung(a *node.Answer) bool {
 	return a.Vote == node.VoteYes && r.minUptime > 0 && a.Uptime < r.minUptime
 }
-
-// isYes reports whether a is a yes that counts.
-func (r *round) isYes(a node.Answer) bool { return a.Vote == node.VoteYes && !r.isTooYoung(a) }
 
 // confirmIfSlow returns set, the result of an attempt that a quorum accepted. A slow attempt
 // fails unless the same nodes confirm that they still have the key.
@@ -48,18 +45,11 @@ func (k *Key) confirmIfSlow(ctx context.Context, set Result) Result {
 	if nodes.RestartWindow == 0 || nodes.Now()-set.round.start <= confirmAfter {
 		return set
 	}
-	r := newRound(t, t.checkCommand(), nodes.Quorum)
+	r := newRound(t, roundstate.Vote, t.checkCommand())
 	r.minUptime = nodes.RestartWindow
-	r.suspects.forced.Store(true)
-	_, _, ballots := set.round.votes.Result()
-	for i, b := range ballots {
-		if b.Vote == quorum.Yes {
-			r.add(i)
-		} else {
-			r.votes.Doubt(i)
-		}
-	}
-	r.launch(0)
+	voters := set.round.state.Yes()
+	r.state.Nodes, r.state.Required = voters, voters
+	r.launch()
 	confirmed := awaitVotes(ctx, nodes.Activity.Draining, r)
 	set.Won, set.Err, set.unconfirmed = confirmed.Won, confirmed.Err, !confirmed.Won
 	return set

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -13,15 +14,11 @@ import (
 func Inspect(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) (nodeset.Complete, error) {
 	t := &tracker{}
 	t.init(ctx, env, key, "", timeout, 0)
-	r := newRound(t, t.command(node.OpLook, 0), len(t.slots))
-	r.suspects.forced.Store(true)
-	for i := range r.requests {
-		if !skip.Has(i) {
-			r.add(i)
-		}
-	}
-	r.skip(skip)
-	r.launch(0)
+	r := newRound(t, roundstate.Collect, t.command(node.OpLook, 0))
+	r.ignore(skip)
+	r.state.Nodes &^= skip
+	r.state.Required = r.state.Nodes
+	r.launch()
 	if err := r.wait(ctx, env.Nodes.Activity.Draining); err != nil {
 		return nil, err
 	}

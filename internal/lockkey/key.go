@@ -9,7 +9,8 @@
 // latency. A [Result] says only whether a quorum said yes. A [Finding] also says whether the
 // nodes have proved that the key is lost. Only [Inspect] waits for every reply.
 //
-// No mutex in this package is held while a request is sent or answered, or a hook runs.
+// Package roundstate makes these decisions, and this package does the I/O. Each key has one mutex,
+// which is not held while a request is sent or answered, or a hook runs.
 package lockkey
 
 import (
@@ -19,7 +20,6 @@ import (
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
-	"github.com/quorumlock/redlock/quorum"
 )
 
 // Env is what all keys of a client share.
@@ -92,23 +92,3 @@ func (k *Key) Fence() int64 { return k.fence }
 func (k *Key) Context() context.Context { return context.WithoutCancel(k.tracker.ctx) }
 
 func (k *Key) nodes() *nodeset.Set { return k.tracker.env.Nodes }
-
-// A Result is the outcome of a vote. A lost vote does not say why it was lost, because it ends
-// at any mix of denials and failures.
-type Result struct {
-	Won bool  // a quorum agreed
-	Err error // why the operation was interrupted, if it was
-
-	fenceConflict bool // a quorum set the key, but with different fencing tokens
-	unconfirmed   bool // a quorum set the key, but did not confirm it
-	round         *round
-}
-
-// awaitVotes waits for the decision of r, or until ctx or stop ends.
-func awaitVotes(ctx, stop context.Context, r *round) Result {
-	err := r.wait(ctx, stop)
-	return Result{Won: err == nil && r.decision() == quorum.Won, Err: err, round: r}
-}
-
-// Replies returns each node's reply as of the decision.
-func (r Result) Replies() nodeset.Partial { return r.round.replies() }

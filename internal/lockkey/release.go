@@ -6,35 +6,26 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
-// A deletion is a round that removes a token from all nodes. Until every node has answered,
-// the token counts as an orphan and a shutdown waits.
-type deletion struct{ round }
-
-func (d *deletion) begin(t *tracker, op operation, command node.Command) {
-	d.init(t, op, command, len(t.slots))
-	d.addAll()
-	d.nodes().Orphans.Add(t.value)
-	d.nodes().Activity.Enter()
-}
-
-func (d *deletion) finished() {
-	d.nodes().Orphans.Remove(d.tracker.value)
-	d.nodes().Activity.Leave()
-}
-
 // Retire ends all extension and repair of a held key, in preparation for Release or HandOff.
 // A key that is missing after validTo has expired, and does not count as lost.
-func (k *Key) Retire(validTo time.Duration) { k.tracker.closeHeld(validTo) }
+func (k *Key) Retire(validTo time.Duration) {
+	t := &k.tracker
+	t.mu.Lock()
+	t.validTo = validTo
+	actions := t.state.Retire(make([]roundstate.Action, 0, 4), validTo != 0)
+	t.mu.Unlock()
+	roundstate.Run(actions)
+}
 
 // A Release is a round that deletes a held key.
 type Release struct {
-	deletion
-	handoff   *handoff     // or nil
-	confirmed atomic.Int32 // nodes that held the key and have deleted it
+	round
+	handoff *handoff // or nil
 
 	answers  atomic.Uint64          // a nodeset.Mask of the nodes that have answered or timed out
 	onAnswer atomic.Pointer[func()] // see QueueReply; or nil
@@ -49,7 +40,7 @@ func (k *Key) Release(markerTTL time.Duration) *Release {
 		k.tracker.markFor(markerTTL)
 	}
 	r := &Release{}
-	r.begin(&k.tracker, r, command)
+	r.init(&k.tracker, r, roundstate.Release, command)
 	r.broadcast(true)
 	return r
 }
@@ -60,16 +51,7 @@ func (k *Key) Release(markerTTL time.Duration) *Release {
 // The verdict Held means that the key was held until this release and is now gone from a
 // quorum. Err is set if the client was closed first.
 func (r *Release) Wait() Finding {
-	nodes := r.nodes()
-	f := Finding{Err: r.wait(context.Background(), nodes.Activity.Closed), round: &r.round}
-	switch confirmed, possible := r.tracker.census(); {
-	case f.Err != nil:
-	case possible < nodes.Quorum:
-		f.Verdict = Lost
-	case confirmed >= nodes.Quorum:
-		f.Verdict = Held
-	}
-	return f
+	return awaitVerdict(context.Background(), r.nodes().Activity.Closed, &r.round)
 }
 
 // QueueReply returns a context that ends when the key's queue node has reported whether the
@@ -98,30 +80,9 @@ func (r *Release) QueueReply(limit time.Duration) context.Context {
 	return reply
 }
 
-func (r *Release) support() int {
-	confirmed, _ := r.tracker.census()
-	return confirmed
-}
-
-// send also asks a suspect that may have the key, because its confirmation may be needed.
-func (r *Release) send(req *node.Request, touched bool) error {
-	if !touched && !r.admits(req) {
-		return r.nodes().Errors.Suspect
-	}
-	if r.handoff == nil || !r.handoff.replace(req) {
-		r.nodes().Members[req.Index].Send(req)
-	}
-	return nil
-}
-
-// answered ends the round early only on confirmations from nodes that held the key. Any
-// other answer leaves open whether the lock was lost.
-func (r *Release) answered(i int, a node.Answer, e effect) {
+func (r *Release) answered(i int, a node.Answer, _ roundstate.Receipt) {
 	if a.Vote == node.VoteForeign {
 		r.tracker.env.Hooks.Occupied(r.tracker.key, i, token.Value(a.Value))
-	}
-	if e.deleted && int(r.confirmed.Add(1)) == r.nodes().Quorum {
-		r.votes.Close()
 	}
 	if r.handoff != nil && a.Vote == node.VoteYes {
 		r.handoff.deleted(i)

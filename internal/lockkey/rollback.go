@@ -2,10 +2,11 @@ package lockkey
 
 import (
 	"context"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
@@ -36,7 +37,7 @@ func (k *Key) Rollback(ctx context.Context, set Result) Report {
 		return Report{Err: set.Err}
 	}
 	left := set.round.start + timeout - nodes.Now()
-	r := k.sendRollback(true)
+	r := k.sendRollback(roundstate.Collect)
 	report := Report{Set: set.Replies(), Late: set.Won, FenceConflict: set.fenceConflict, Unconfirmed: set.unconfirmed}
 	var failed nodeset.Mask
 	for i, reply := range report.Set {
@@ -47,13 +48,14 @@ func (k *Key) Rollback(ctx context.Context, set Result) Report {
 			failed |= nodeset.Bit(i)
 		}
 	}
-	if set.round.denied.Load() && left < report.RoundTrip*3/2 {
+	denied := slices.ContainsFunc(report.Set, func(r nodeset.Reply) bool { return r.Vote == node.VoteForeign })
+	if denied && left < report.RoundTrip*3/2 {
 		left = timeout // distant nodes need another round trip to name the holder
 	}
 	if left <= 0 {
 		return report
 	}
-	defer r.closeAfter(left, failed).Stop()
+	defer nodes.Clock.AfterFunc(left, func() { r.expire(failed) }).Stop()
 	if err := r.wait(ctx, nodes.Activity.Draining); err != nil {
 		return Report{Err: err}
 	}
@@ -63,47 +65,36 @@ func (k *Key) Rollback(ctx context.Context, set Result) Report {
 
 // Discard starts to delete the key wherever it may be, and returns at once. It does nothing
 // if the key was already rolled back or released.
-func (k *Key) Discard() { k.sendRollback(false) }
+func (k *Key) Discard() { k.sendRollback(roundstate.Discard) }
 
 // A rollback deletes a key that nobody holds. It is decided when all nodes but the suspects
 // have answered, or when a quorum has named the same holder.
 type rollback struct {
-	deletion
-	findHolder bool // also ask the nodes that never received the key
-
-	mu      sync.Mutex
-	holders token.Tally // guarded by mu
+	round
+	holders token.Tally // guarded by tracker.mu
 }
 
-func (k *Key) sendRollback(findHolder bool) *rollback {
+func (k *Key) sendRollback(goal roundstate.Goal) *rollback {
 	if !k.tracker.close() {
 		return nil
 	}
-	r := &rollback{findHolder: findHolder}
-	r.begin(&k.tracker, r, k.tracker.deleteCommand())
+	r := &rollback{}
+	r.init(&k.tracker, r, goal, k.tracker.deleteCommand())
 	suspects, _ := k.nodes().Suspects()
-	r.skip(suspects)
-	r.launch(0)
+	r.ignore(suspects)
+	r.launch()
 	return r
 }
 
-func (r *rollback) send(req *node.Request, touched bool) error {
-	if !touched && !r.findHolder {
-		return r.nodes().Errors.NotAsked
-	}
-	return r.round.send(req, touched)
-}
-
-func (r *rollback) answered(_ int, a node.Answer, _ effect) {
+func (r *rollback) answered(_ int, a node.Answer, _ roundstate.Receipt) {
 	found := r.found(a)
 	if !found.Known || r.nodes().Orphans.Has(found.Value) {
 		return
 	}
-	r.mu.Lock()
-	r.holders.Add(found)
-	held := r.holders.Count >= r.nodes().Quorum
-	r.mu.Unlock()
-	if held {
-		r.votes.Close()
-	}
+	r.tracker.step(func(out []roundstate.Action) []roundstate.Action {
+		if r.holders.Add(found); r.holders.Count < r.nodes().Quorum {
+			return out
+		}
+		return r.state.Cancel(out)
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -46,8 +47,7 @@ func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 }
 
 func (k *Key) sendSet() *round {
-	r := newRound(&k.tracker, k.setCommand(), k.nodes().Quorum)
-	r.addAll()
+	r := newRound(&k.tracker, roundstate.Vote, k.setCommand())
 	if k.granted {
 		// A queue grant is not a vote: it has a short TTL and an unknown age. The queue
 		// node sets the key again, replacing the grant.

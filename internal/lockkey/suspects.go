@@ -1,137 +1,62 @@
 package lockkey
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/quorum"
 )
 
-// An undecided round asks its deferred suspects after 1/fallbackDivisor of the node timeout,
-// because another node may just have started to hang.
-const fallbackDivisor = 4
-
-// suspects is the state that lets a round avoid nodes that timed out before. The round
-// decides without them if the other nodes suffice, and sends them only probes.
-type suspects struct {
-	mask     nodeset.Mask // the suspects at the start of the round
-	fallback bool         // ask them and wait for them if their votes matter
-
-	others   atomic.Int32  // unanswered requests to the other nodes
-	deferred atomic.Uint64 // a nodeset.Mask of the suspects that have not been asked
-	forced   atomic.Bool   // suspects are asked like any other node
-}
-
-// wasLastOther counts node i's answer, and reports whether only suspects are left.
-func (s *suspects) wasLastOther(i int) bool {
-	return s.mask != 0 && !s.mask.Has(i) && s.others.Add(-1) == 0
-}
-
-func (s *suspects) takeDeferred() nodeset.Mask { return nodeset.Mask(s.deferred.Swap(0)) }
-
-// broadcast launches a round that has a request for every node. With fallback, the round
-// turns to the suspects if it cannot reach a quorum without them.
+// broadcast launches a round that avoids suspects.
 func (r *round) broadcast(fallback bool) {
-	s := &r.suspects
-	mask, quorumLeft := r.nodes().Suspects()
+	r.avoidSuspects(fallback)
+	r.launch()
+}
+
+// avoidSuspects plans to decide the round without the nodes that timed out before, and to send
+// them only probes. With fallback, the round turns to them if it needs their votes.
+func (r *round) avoidSuspects(fallback bool) {
+	plan := &r.state.Plan
+	suspects, quorumLeft := r.nodes().Suspects()
 	if !quorumLeft {
-		s.forced.Store(true)
-		r.launch(0)
+		plan.Required = plan.Nodes
 		return
 	}
-	s.mask, s.fallback = mask, fallback
-	s.others.Store(int32(len(r.requests) - mask.Len()))
-	var deferred nodeset.Mask
-	if fallback && !r.command.Op.Deletes() { // a delete must keep its place in the node's order
-		for i, m := range r.nodes().Members {
-			if mask.Has(i) && !m.Admit(&r.requests[i].Request) {
-				deferred |= nodeset.Bit(i)
-			}
-		}
-	}
-	s.deferred.Store(uint64(deferred))
-	r.launch(deferred)
-	if deferred != 0 {
-		r.nodes().Clock.AfterFunc(r.tracker.timeout/fallbackDivisor, func() {
-			if r.decision() == quorum.Open && !r.denied.Load() {
-				r.askSuspects()
-			}
-		})
-	}
-}
-
-// admits reports whether req may be sent, which may make it the probe of a suspect.
-func (r *round) admits(req *node.Request) bool {
-	s := &r.suspects
-	reliedOn := s.fallback && !s.mask.Has(req.Index) // even if it has become suspect since
-	return reliedOn || s.forced.Load() || r.nodes().Members[req.Index].Admit(req)
-}
-
-// decideSuspects runs when all other nodes have answered. It asks the suspects if their
-// votes can complete a quorum, and otherwise decides the round without them.
-func (r *round) decideSuspects() {
-	s, have, need := &r.suspects, r.op.support(), r.nodes().Quorum
-	if s.fallback && have < need && have+s.mask.Len() >= need && r.mayWaitForSuspects() {
-		r.askSuspects()
+	plan.Suspects, plan.Fallback = suspects, fallback
+	if !fallback {
 		return
 	}
-	deferred := s.takeDeferred()
-	r.ignoreSuspects()
-	for i := range r.requests {
-		if deferred.Has(i) {
-			r.requests[i].Withdraw(r.nodes().Errors.Suspect)
+	plan.Required = plan.Nodes &^ suspects
+	for i := range suspects.Indexes {
+		// A delete must keep its place in the node's order.
+		if !r.command.Op.Deletes() && !r.nodes().Members[i].Admit(&r.requests[i].Request) {
+			plan.Deferred |= nodeset.Bit(i)
 		}
 	}
 }
 
-func (r *round) askSuspects() {
-	r.suspects.forced.Store(true)
-	deferred := r.suspects.takeDeferred()
-	for i := range r.requests {
-		if deferred.Has(i) {
-			r.tracker.submit(&r.requests[i])
-		}
+// ignore plans not to wait for the given suspects.
+func (r *round) ignore(suspects nodeset.Mask) {
+	r.state.Ignored = suspects & r.state.Nodes
+	for i := range r.state.Ignored.Indexes {
+		r.requests[i].ballot.Answer = node.Answer{Vote: node.VoteNotSent, Err: r.nodes().Errors.Suspect}
 	}
 }
 
-func (r *round) ignoreSuspects() {
-	for i := range r.requests {
-		if r.suspects.mask.Has(i) {
-			r.votes.Doubt(i)
+// contend limits the wait for suspects of an acquisition that has met a contender, which it
+// blocks meanwhile. It waits only about two round trips, and not every time.
+func (r *round) contend() {
+	t, members := r.tracker, r.nodes().Members
+	maxWait := 2*time.Since(r.began) + nodeset.MinBackoff
+	for i := range r.state.Suspects.Indexes {
+		maxWait = max(maxWait, 2*members[i].Latency())
+	}
+	for i := range r.state.Suspects.Indexes {
+		if !members[i].MayWait(maxWait) {
+			t.step(r.state.Cancel)
+			return
 		}
 	}
-}
-
-// skip counts the given suspects as answered, so that a round that collects all answers
-// does not wait for them.
-func (r *round) skip(suspects nodeset.Mask) {
-	for i := range r.requests {
-		if suspects.Has(i) {
-			r.count(i, ballot{Answer: node.Answer{Vote: node.VoteNotSent, Err: r.nodes().Errors.Suspect}})
-		}
-	}
-}
-
-// mayWaitForSuspects reports whether the round may wait, and limits the wait if necessary.
-// An acquisition that met a contender blocks that contender while it waits. It therefore
-// waits only about two round trips, and not every time.
-func (r *round) mayWaitForSuspects() bool {
-	if r.command.Op != node.OpAcquire || !r.denied.Load() {
-		return true
-	}
-	members, maxWait := r.nodes().Members, 2*time.Since(r.began)+nodeset.MinBackoff
-	for i, m := range members {
-		if r.suspects.mask.Has(i) {
-			maxWait = max(maxWait, 2*m.Latency())
-		}
-	}
-	for i, m := range members {
-		if r.suspects.mask.Has(i) && !m.MayWait(maxWait) {
-			return false
-		}
-	}
-	r.nodes().Clock.AfterFunc(maxWait, r.ignoreSuspects)
-	return true
+	r.after(maxWait, func() { t.step(r.state.Cancel) })
+	t.step(r.state.AskSuspects)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -27,13 +28,12 @@ func TestAWithdrawnRequestDoesNotBecomeTheProbe(t *testing.T) {
 	command, suspect := key.tracker.command(node.OpExtend, time.Minute), set.Members[2]
 	suspect.Observe(&node.Request{Command: &command}, nodeset.Observation{Answer: timedOut})
 
-	r := newRound(&key.tracker, command, set.Quorum)
-	r.suspects.mask, r.suspects.fallback = nodeset.Bit(2), true
-	req := r.add(2)
-	key.tracker.slots[2].current = req // the first half of submit
+	r := newRound(&key.tracker, roundstate.Check, command)
+	r.state.Nodes = nodeset.Bit(2)
+	actions := r.begin(nil)
 	key.Retire(time.Minute)
-	require.True(t, req.IsAnswered())
-	r.dispatch(req, false, true) // the second half
+	require.True(t, r.requests[2].IsAnswered())
+	r.runFirst(actions)
 
 	assert.True(t, suspect.Admit(&node.Request{Command: &command}), "the probe slot is free")
 	assert.False(t, suspect.Admit(&node.Request{Command: &command}), "a suspect gets one probe at a time")

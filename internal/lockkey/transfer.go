@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorumlock/redlock/internal/ledger"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
@@ -29,9 +30,7 @@ func (k *Key) Detach() (life time.Duration) {
 func Adopt(spec *Spec, value token.Value, life time.Duration) *Key {
 	k := &Key{nameLength: uint16(len(spec.Name))}
 	k.tracker.init(spec.Context, spec.Env, spec.Key, value, spec.NodeTimeout, life)
-	for i := range k.tracker.slots {
-		k.tracker.slots[i].Entry = ledger.Adopted()
-	}
+	k.tracker.state = roundstate.NewToken(len(k.nodes().Members), ledger.Adopted())
 	return k
 }
 
@@ -39,20 +38,18 @@ func Adopt(spec *Spec, value token.Value, life time.Duration) *Key {
 // nodes whose votes Replace would count.
 func (k *Key) Verify(ctx context.Context) Finding {
 	t, nodes := &k.tracker, k.nodes()
-	c := &check{}
-	c.begin(t, c, t.checkCommand())
-	c.minUptime = nodes.RestartWindow
-	c.suspects.forced.Store(true)
-	c.launch(0)
-	return c.await(ctx, nodes.Activity.Draining)
+	r := newRound(t, roundstate.Check, t.checkCommand())
+	r.minUptime = nodes.RestartWindow
+	r.state.Required = r.state.Nodes
+	r.launch()
+	return awaitVerdict(ctx, nodes.Activity.Draining, r)
 }
 
 // Replace is like Set, but sets the key only on the nodes that hold old. A node replaces old
 // once, so at most one of several keys gets a quorum.
 func (k *Key) Replace(ctx context.Context, old *Key) Result {
-	r := newRound(&k.tracker, k.setCommand(), k.nodes().Quorum)
+	r := newRound(&k.tracker, roundstate.Vote, k.setCommand())
 	r.command.Op, r.command.Old, r.command.MustExist = node.OpSwap, string(old.Value()), true
-	r.addAll()
 	r.broadcast(true)
 	return k.awaitSet(ctx, r)
 }

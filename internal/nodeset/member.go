@@ -29,6 +29,7 @@ type Member struct {
 	// These fields let requests to a healthy node avoid the mutex.
 	cachedReach  atomic.Uint32 // health.reach; written with mu held
 	troubled     atomic.Bool   // the state is not Up; written with mu held
+	untimed      atomic.Bool   // see Set.Untimed
 	noQueueUntil atomic.Int64
 	identity     atomic.Pointer[identity] // nil until a reply names a process
 
@@ -93,6 +94,9 @@ func (m *Member) statusLocked() Status {
 func (m *Member) Send(r *node.Request) {
 	if id := m.identity.Load(); id == nil || id.err == nil || !r.Op.Sets() {
 		m.node.Send(r)
+		if untimed := !r.IsTimedByNode(); untimed != m.untimed.Load() && !r.IsAnswered() {
+			m.untimed.Store(untimed)
+		}
 	} else if r.Begin() {
 		r.Answer(node.Answer{Vote: node.VoteError, Err: id.err})
 	}

@@ -91,6 +91,16 @@ func (s *Set) Suspects() (suspects Mask, quorumLeft bool) {
 	return suspects, responsive >= s.Quorum
 }
 
+// Untimed returns the members that did not call node.Request.TimeByNode for their latest request.
+func (s *Set) Untimed() (untimed Mask) {
+	for i, m := range s.Members {
+		if m.untimed.Load() {
+			untimed |= Bit(i)
+		}
+	}
+	return untimed
+}
+
 // Close abandons all cleanup and closes the nodes. It returns the first error.
 func (s *Set) Close() error {
 	var g errgroup.Group
@@ -106,6 +116,16 @@ type Mask uint64
 
 // Bit returns the mask of member i alone.
 func Bit(i int) Mask { return 1 << i }
+
+// All returns the mask of the first n members.
+func All(n int) Mask { return 1<<n - 1 }
+
+// Indexes iterates over the members in m, in ascending order.
+func (m Mask) Indexes(yield func(int) bool) {
+	for m != 0 && yield(bits.TrailingZeros64(uint64(m))) {
+		m &= m - 1
+	}
+}
 
 // Has reports whether m contains member i.
 func (m Mask) Has(i int) bool { return m&Bit(i) != 0 }

@@ -1,0 +1,84 @@
+package lockkey
+
+import (
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// A ballot is a node's answer, as it counts, and its latency.
+type ballot struct {
+	node.Answer
+	elapsed time.Duration
+}
+
+// Answered implements node.Receiver. It is called twice if a node answers after timeOut has.
+func (r *round) Answered(answered *node.Request, a node.Answer) {
+	t, req := r.tracker, &r.requests[answered.Index]
+	a = nodeset.Sanitize(a)
+	b := r.observe(req, a) // first, because the deciding vote wakes the caller
+	event := roundstate.Answer{Node: req.Index, Vote: a.Vote, Ballot: r.voteOf(&b.Answer), TimedOut: errors.Is(a.Err, node.ErrTimeout)}
+
+	t.mu.Lock()
+	event.KeyExpired = a.Vote.Denies() && t.validTo != 0 && r.nodes().Now() >= t.validTo
+	actions, receipt := r.state.Answer(make([]roundstate.Action, 0, 2), event)
+	if receipt.Counted {
+		req.ballot = b
+	}
+	t.signalIdleLocked()
+	t.mu.Unlock()
+
+	r.op.answered(req.Index, b.Answer, receipt)
+	roundstate.Run(actions)
+	if receipt.Ended && r.unfinished.Add(-1) == 0 {
+		r.finish()
+	}
+}
+
+// AnsweredLate implements node.LateReceiver. The reply proves that a SET is no longer in flight.
+func (r *round) AnsweredLate(req *node.Request, a node.Answer) {
+	r.tracker.step(func(out []roundstate.Action) []roundstate.Action {
+		if req.Op.Sets() && !r.state.Pending().Has(req.Index) {
+			out, _ = r.state.Answer(out, roundstate.Answer{Node: req.Index, Vote: a.Vote})
+		}
+		return out
+	})
+}
+
+// observe updates what the client knows about the node, and returns the ballot for its answer.
+func (r *round) observe(req *request, a node.Answer) ballot {
+	member := r.nodes().Members[req.Index]
+	o := nodeset.Observation{
+		Answer: member.Identify(req.Op, requireFence(req.Command, requireReplaced(req.Command, a))),
+		Repeat: a.Vote == node.VoteUnknown && req.unknown.Swap(true),
+	}
+	if a.Vote.Replied() { // otherwise another goroutine may still write these fields
+		o.Elapsed, o.Delayed = req.Elapsed, req.Sent.IsZero()
+	}
+	if o.Elapsed == 0 {
+		o.Elapsed = time.Since(r.began)
+	}
+	member.Observe(&req.Request, o)
+	if o.Passed {
+		r.tracker.env.Hooks.Passed(r.tracker.key)
+	}
+	if req.Op == node.OpSwap && o.Vote == node.VoteError {
+		member.AvoidQueueing(o.Vote)
+	}
+	return ballot{o.Answer, o.Elapsed}
+}
+
+func (r *round) voteOf(a *node.Answer) quorum.Vote {
+	switch {
+	case a.Vote == node.VoteYes && !r.isTooYoung(a):
+		return quorum.Yes
+	case a.Vote.Denies():
+		return quorum.No
+	default:
+		return quorum.Fault
+	}
+}

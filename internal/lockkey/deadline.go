@@ -1,0 +1,83 @@
+package lockkey
+
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
+	"github.com/quorumlock/redlock/node"
+)
+
+// hedgeDivisor is the ratio of the node timeout to the delay before roundstate.Round.Hedge.
+const hedgeDivisor = 4
+
+// limit returns how long a node may take.
+func (r *round) limit() time.Duration {
+	if r.command.Op == node.OpQueue {
+		return r.tracker.timeout + node.MaxWait
+	}
+	return r.tracker.timeout
+}
+
+// after calls f after d, unless the round finishes first.
+func (r *round) after(d time.Duration, f func()) {
+	r.tracker.mu.Lock()
+	defer r.tracker.mu.Unlock()
+	r.afterLocked(d, f)
+}
+
+func (r *round) afterLocked(d time.Duration, f func()) {
+	if r.state.Pending() != 0 {
+		r.timers = append(r.timers, r.nodes().Clock.AfterFunc(d, f))
+	}
+}
+
+func (r *round) startTimers() {
+	t := r.tracker
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r.afterLocked(r.limit(), r.onDeadline)
+	if r.state.Deferred != 0 {
+		r.afterLocked(t.timeout/hedgeDivisor, func() { t.step(r.state.Hedge) })
+	}
+}
+
+func (r *round) onDeadline() {
+	r.timeOut(r.untimed)
+	r.expire(0)
+	r.after(r.localAllowance(), r.failOverloaded)
+}
+
+// expire ends the wait for the failed nodes, and for nodes that cannot recognize a local delay.
+func (r *round) expire(failed nodeset.Mask) {
+	overdue := failed | r.nodes().Untimed()
+	r.tracker.step(func(out []roundstate.Action) []roundstate.Action { return r.state.Expire(out, overdue) })
+}
+
+// localAllowance returns how long the round waits beyond its deadline for delays in this
+// process: until the key, if there is one, would have expired, and at most MaxLocalDelay.
+func (r *round) localAllowance() time.Duration {
+	allowance := r.nodes().MaxLocalDelay
+	if life := r.tracker.keyLife(); life > 0 {
+		allowance = min(allowance, r.start+life-r.nodes().Now())
+	}
+	// A node may need two more round trips, for a PING or an earlier command and for
+	// a NOSCRIPT retry. That is not overload, however short the TTL.
+	return max(allowance, 2*r.tracker.timeout)
+}
+
+// failOverloaded ends the round without blaming the nodes. Deletes stay queued.
+func (r *round) failOverloaded() {
+	err := r.nodes().Errors.Overloaded
+	if !r.command.Op.Deletes() {
+		for i := range r.state.Nodes.Indexes {
+			r.requests[i].Withdraw(err)
+		}
+	}
+	r.tracker.step(func(out []roundstate.Action) []roundstate.Action {
+		for i := range r.state.Awaited().Indexes {
+			r.requests[i].ballot = ballot{node.Answer{Vote: node.VoteUnknown, Err: err}, time.Since(r.began)}
+		}
+		return r.state.Cancel(out)
+	})
+}

@@ -1,0 +1,129 @@
+package roundstate
+
+import (
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// A Goal is the question that a round must settle.
+type Goal uint8
+
+// The goals.
+const (
+	Vote    Goal = iota // does a quorum say yes?
+	Check               // is the key held or lost?
+	Release             // did a quorum hold the key until this delete?
+	Collect             // what does each node say?
+	Discard             // like Collect, but only for the nodes that may have the key
+)
+
+func (r *Round) count(a Answer) {
+	bit := nodeset.Bit(a.Node)
+	r.awaited &^= bit
+	r.tally.Add(a.Node, a.Ballot)
+	switch a.Ballot {
+	case quorum.Yes:
+		r.yes |= bit
+	case quorum.No:
+		r.no |= bit
+		r.contended = r.contended || a.Vote == node.VoteForeign
+	}
+	if r.token.slots[a.Node].Deleted() {
+		r.deleted |= bit
+	}
+}
+
+// advance decides the round if there is no reason to wait any longer.
+func (r *Round) advance(out []Action) []Action {
+	switch {
+	case r.decided:
+		return out
+	case r.awaited == 0, r.isSettled(), r.expired && r.awaited&^r.overdue == 0:
+		return r.decide(out)
+	case r.awaited&^r.Suspects == 0 && !r.onlySuspects:
+		return r.turnToSuspects(out)
+	default:
+		return out
+	}
+}
+
+// isSettled reports whether the result is the same whatever the awaited nodes answer.
+func (r *Round) isSettled() bool {
+	switch r.Goal {
+	case Vote:
+		return r.tally.Decision() != quorum.Open
+	case Check:
+		// This can take longer than a vote. After one failure and one denial among three nodes,
+		// the third reply still tells a lost key from an outage.
+		mayWin, mayLose := (r.yes|r.awaited).Len() >= r.Need, (r.no|r.awaited).Len() > r.spare()
+		return r.Won() || r.Lost() || !mayWin && !mayLose
+	case Release:
+		return r.deleted.Len() >= r.Need // any other answer leaves open whether the lock was lost
+	default:
+		return false
+	}
+}
+
+// turnToSuspects runs once, when only suspects have yet to answer.
+func (r *Round) turnToSuspects(out []Action) []Action {
+	matter := !r.Won() && r.support()+r.Suspects.Len() >= r.Need
+	r.onlySuspects = true
+	switch {
+	case !r.Fallback || !matter:
+		return r.decide(out)
+	case r.contended && r.Op == node.OpAcquire:
+		return append(out, r.action(Contend, 0))
+	default:
+		return r.AskSuspects(out)
+	}
+}
+
+func (r *Round) decide(out []Action) []Action {
+	for i := range r.Deferred.Indexes {
+		out = append(out, r.action(WithdrawSuspect, i))
+	}
+	r.decided, r.Deferred = true, 0
+	return append(out, r.action(Decide, 0))
+}
+
+func (r *Round) spare() int { return len(r.token.slots) - r.Need }
+
+// support returns how many nodes count toward the quorum.
+func (r *Round) support() int {
+	if r.Goal == Release {
+		confirmed, _ := r.token.census()
+		return confirmed
+	}
+	return r.tally.Yes()
+}
+
+// Won reports whether a quorum has said yes, or has confirmed a release.
+func (r *Round) Won() bool { return r.support() >= r.Need }
+
+// Lost reports whether so many nodes lacked the key that no quorum can have held it. A release
+// can be both lost and won: the key is gone, but it was gone too early.
+func (r *Round) Lost() bool {
+	if r.Goal == Release {
+		_, possible := r.token.census()
+		return possible < r.Need
+	}
+	return r.no.Len() > r.spare()
+}
+
+// Yes returns the nodes whose yes was counted.
+func (r *Round) Yes() nodeset.Mask { return r.yes }
+
+// Pending returns the nodes whose requests have not ended.
+func (r *Round) Pending() nodeset.Mask { return r.pending }
+
+// Overdue returns the nodes that the round does not await beyond its deadline.
+func (r *Round) Overdue() nodeset.Mask { return r.overdue }
+
+// Awaited returns the nodes whose answers the decision still waits for.
+func (r *Round) Awaited() nodeset.Mask {
+	if r.decided {
+		return 0
+	}
+	return r.awaited
+}

@@ -1,0 +1,144 @@
+package roundstate
+
+import (
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// A Plan says which nodes a round asks, and what it waits for.
+type Plan struct {
+	Op   node.Op
+	Goal Goal
+	Need int // the size of a quorum
+
+	Nodes    nodeset.Mask // have a request
+	Required nodeset.Mask // get their request even if they are suspect
+	Ignored  nodeset.Mask // are neither awaited nor counted
+
+	// The round is decided without Suspects once the other nodes have answered. With Fallback,
+	// it waits for them if they can complete a quorum. Deferred suspects are not asked until then.
+	Suspects, Deferred nodeset.Mask
+	Fallback           bool
+}
+
+// A Round is the state of one command on all nodes. Set Plan and Driver, and then call Start.
+type Round struct {
+	Plan
+	Driver Driver
+
+	token        *Token
+	pending      nodeset.Mask // requests that have not ended
+	overdue      nodeset.Mask // see Expire
+	expired      bool
+	onlySuspects bool // the other nodes have answered
+	decided      bool
+
+	// These fields do not change after the decision.
+	tally     quorum.Tally
+	awaited   nodeset.Mask
+	yes, no   nodeset.Mask
+	deleted   nodeset.Mask // held the key until this round's delete
+	contended bool         // a node has another token
+}
+
+// An Answer is the end of a request, or a reply that arrives after the request's timeout.
+type Answer struct {
+	Node       int
+	Vote       node.Vote   // what the node did
+	Ballot     quorum.Vote // how that counts, which differs for a node that may not vote
+	TimedOut   bool
+	KeyExpired bool // the lock's validity has ended, so a missing key is no loss
+}
+
+// A Receipt says what an answer changed.
+type Receipt struct {
+	Ended    bool // it was the request's first answer
+	Counted  bool // it is part of the decision
+	Restored bool // the node had lost the key, and has it again
+}
+
+// Start submits the round's requests to t.
+func (r *Round) Start(out []Action, t *Token) []Action {
+	r.token, r.pending, r.awaited = t, r.Nodes, r.Nodes&^r.Ignored
+	r.tally = quorum.NewTally(len(t.slots), r.Need)
+	for i := range (nodeset.All(len(t.slots)) &^ r.awaited).Indexes {
+		r.tally.Doubt(i)
+	}
+	for i := range (r.Nodes &^ r.Deferred).Indexes {
+		out = t.submit(out, r, i, false)
+	}
+	return r.advance(out)
+}
+
+// Answer records a node's answer.
+func (r *Round) Answer(out []Action, a Answer) ([]Action, Receipt) {
+	receipt := Receipt{Ended: r.pending.Has(a.Node), Counted: r.Awaited().Has(a.Node)}
+	if !receipt.Ended && !a.Vote.Replied() {
+		return out, receipt
+	}
+	r.pending &^= nodeset.Bit(a.Node)
+	r.Deferred &= r.pending
+	out, effect := r.token.record(out, r, a)
+	receipt.Restored = effect.Again
+	if receipt.Counted {
+		r.count(a)
+	}
+	return r.advance(out), receipt
+}
+
+// resume dispatches a request that has waited for the previous request to node i.
+func (r *Round) resume(out []Action, i int, previousTimedOut bool) []Action {
+	if previousTimedOut {
+		r.overdue |= nodeset.Bit(i)
+	}
+	return r.advance(append(out, r.token.dispatch(r, i, true)))
+}
+
+// Hedge asks the deferred suspects of a slow round, because another node may just have started
+// to hang. It does nothing if the round has met a contender.
+func (r *Round) Hedge(out []Action) []Action {
+	if r.contended {
+		return out
+	}
+	return r.AskSuspects(out)
+}
+
+// AskSuspects makes an undecided round send its requests to all nodes.
+func (r *Round) AskSuspects(out []Action) []Action {
+	if r.decided {
+		return out
+	}
+	r.Required = r.Nodes
+	for i := range r.Deferred.Indexes {
+		out = r.token.submit(out, r, i, true)
+	}
+	r.Deferred = 0
+	return out
+}
+
+// Expire reports that the round's deadline has passed. From now on, the round ends when only
+// overdue nodes are left: the given nodes, and those on which it waited for a request that timed
+// out. It still awaits the other nodes, because the delay may be in this process.
+//
+// A decided round withdraws its deletes from nodes that never received the key. Callers do not
+// wait for a slow minority, so nothing else limits that backlog.
+func (r *Round) Expire(out []Action, overdue nodeset.Mask) []Action {
+	r.expired, r.overdue = true, r.overdue|overdue
+	if r.decided && r.Op.Deletes() {
+		for i := range r.pending.Indexes {
+			if s := &r.token.slots[i]; s.current == r && !s.Touched() {
+				out = append(out, r.action(WithdrawUnneeded, i))
+			}
+		}
+	}
+	return r.advance(out)
+}
+
+// Cancel decides the round with the answers that it has. Submitted requests continue.
+func (r *Round) Cancel(out []Action) []Action {
+	if r.decided {
+		return out
+	}
+	return r.decide(out)
+}

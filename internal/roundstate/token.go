@@ -1,0 +1,147 @@
+package roundstate
+
+import (
+	"slices"
+
+	"github.com/quorumlock/redlock/internal/ledger"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A Token orders one token's requests on each node, and records what they may have left there.
+// A node gets a request only after the previous request has ended. Otherwise a delete could
+// overtake the SET and leave a key that nobody holds.
+type Token struct {
+	slots   []slot // by node
+	closed  bool   // only deletes are sent from now on
+	wasHeld bool   // see Retire
+}
+
+// A slot is a token's state on one node.
+type slot struct {
+	ledger.Entry
+	current *Round // its request was passed to the node, and has not ended
+	next    *Round // its request waits for current
+}
+
+// NewToken returns a token that starts with the given entry on every node.
+func NewToken(nodes int, entry ledger.Entry) Token {
+	return Token{slots: slices.Repeat([]slot{{Entry: entry}}, nodes)}
+}
+
+// Close stops all setting and extending. It returns false if the token was already closed.
+func (t *Token) Close() bool {
+	was := t.closed
+	t.closed = true
+	return !was
+}
+
+// Retire closes the token before its release, and withdraws unsent writes, which could otherwise
+// leave before the deletes do. wasHeld means that this client has seen a quorum hold the key.
+func (t *Token) Retire(out []Action, wasHeld bool) []Action {
+	t.closed, t.wasHeld = true, wasHeld
+	for i := range t.slots {
+		if r := t.slots[i].current; r != nil && !r.Op.Deletes() {
+			out = append(out, r.action(Withdraw, i))
+		}
+	}
+	return out
+}
+
+// Idle reports whether no node has a request.
+func (t *Token) Idle() bool {
+	return !slices.ContainsFunc(t.slots, func(s slot) bool { return s.current != nil })
+}
+
+// priority decides which of two requests waits for a busy node. A repair outranks an
+// extension, because the extension fails until the node has the key. Without that rule,
+// frequent extensions would keep replacing the repair of a slow node.
+func priority(op node.Op) int {
+	switch {
+	case op.Deletes():
+		return 2
+	case op == node.OpHeal:
+		return 1
+	default:
+		return 0
+	}
+}
+
+// submit dispatches r's request to node i, or holds it until the current request has ended. Only
+// one request can wait: the one with the higher priority or, among equals, the newer one.
+func (t *Token) submit(out []Action, r *Round, i int, delayed bool) []Action {
+	s := &t.slots[i]
+	if s.current == nil {
+		return append(out, t.dispatch(r, i, delayed))
+	}
+	if s.next != nil {
+		if priority(s.next.Op) > priority(r.Op) {
+			return append(out, r.action(Withdraw, i))
+		}
+		out = append(out, s.next.action(Withdraw, i))
+	}
+	s.next = r
+	if r.Op.Deletes() { // if the current request is unsent, r need not wait for it
+		out = append(out, s.current.action(Withdraw, i))
+	}
+	return out
+}
+
+// dispatch makes r's request current on node i.
+func (t *Token) dispatch(r *Round, i int, delayed bool) Action {
+	s := &t.slots[i]
+	s.current = r
+	switch {
+	case t.closed && !r.Op.Deletes():
+		return r.action(Withdraw, i)
+	case r.Goal == Discard && !s.Touched():
+		return r.action(WithdrawUnneeded, i)
+	}
+	// A release may need the confirmation of any node that can have the key.
+	required := r.Required.Has(i) || r.Goal == Release && s.Touched()
+	return Action{Round: r, Kind: Send, Node: i, Optional: !required, Delayed: delayed}
+}
+
+// record enters an answer in the ledger, and dispatches the request that has waited for it.
+func (t *Token) record(out []Action, r *Round, a Answer) ([]Action, ledger.Effect) {
+	i, s := a.Node, &t.slots[a.Node]
+	if a.KeyExpired {
+		s.Expired()
+	}
+	e := s.Record(r.Op, a.Vote, s.current == r)
+	if e.Settled {
+		out = append(out, r.action(Settle, i))
+	}
+	if e.Reap {
+		s.Reaped()
+		out = append(out, Action{Round: r, Kind: CleanUp, Node: i, SetInFlight: e.Open, Copies: int32(e.Keys)})
+	}
+	switch next := s.next; r {
+	case next:
+		s.next = nil
+	case s.current:
+		s.current, s.next = nil, nil
+		if next != nil {
+			out = next.resume(out, i, a.TimedOut)
+		}
+	}
+	return out, e
+}
+
+// census counts the nodes that confirm the release of a closed token, and the nodes that may
+// have held the token until its delete.
+//
+// If the lock is known to have been held, every node on which nothing is left confirms. For an
+// adopted token, a node confirms only if it still had the key.
+func (t *Token) census() (confirmed, possible int) {
+	for i := range t.slots {
+		s := &t.slots[i]
+		clean := s.Clean() || s.current == nil && !s.Touched()
+		if s.Deleted() || clean && t.wasHeld {
+			confirmed++
+		}
+		if !s.Missed() && s.MayHold(s.current != nil && s.current.Op.Sets()) {
+			possible++
+		}
+	}
+	return confirmed, possible
+}
