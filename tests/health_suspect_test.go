@@ -153,14 +153,19 @@ func TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone(t *testing.T
 }
 
 func TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each(func(n *redlocktest.Node) { n.DropReplies(1000) })
-		_, err := c.client.TryAcquire(t.Context(), "another", time.Minute)
-		requireClass(t, redlock.ErrNoQuorum, err)
-		time.Sleep(3 * time.Second) // the probes back off
-		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
-		assert.Zero(t, caseTakes(func() { c.held(time.Minute) }))
-	})
+	for _, suspects := range []int{2, 3} {
+		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			for _, n := range c.nodes[:suspects] {
+				n.DropReplies(1000)
+			}
+			_, err := c.client.TryAcquire(t.Context(), "another", time.Minute)
+			requireClass(t, redlock.ErrNoQuorum, err)
+			time.Sleep(3 * time.Second) // the probes back off
+			c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
+			c.nodes[2].Slow(time.Millisecond)
+			assert.Zero(t, caseTakes(func() { c.held(time.Minute) }), "%d suspects", suspects)
+		})
+	}
 }
 
 // Node 1 has the key of a contender that crashed, node 3 hung and answers again, but its
