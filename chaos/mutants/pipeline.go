@@ -33,14 +33,14 @@ var pipelineMutants = []Mutant{
 	{
 		Name: "no-hold-behind-evalsha", Breaks: "a later command for the same key overtakes a NOSCRIPT retry",
 		Edits: []Edit{
-			{"internal/redisnode/keyorder.go", "blocked: true", "blocked: hit(false)"},
+			{"internal/redisnode/keyorder.go", "o[c.r.Key] = nil", "reached()"},
 		},
 		Trials: byTransportTest("TestEachKeyFollowsASequentialModelDespiteScriptFlushes"), Killers: []string{killTest},
 	},
 	{
 		Name: "held-calls-dropped", Breaks: "calls held behind an EVALSHA are never answered if the connection fails",
 		Edits: []Edit{
-			{"internal/redisnode/conn.go", "s.queue.pushFront(state.held...)", "_ = hit(state)"},
+			{"internal/redisnode/conn.go", "s.queue.pushFront(held...)", "_ = hit(held)"},
 		},
 		Trials: byTransportTest("TestHeldCallsMoveToTheNextConnection"), Killers: []string{killTest},
 	},

@@ -88,8 +88,8 @@ func (c *conn) retireLocked(cause error) []result {
 	s.warmUntil.Store(0)
 	s.redial.lost(cause, !c.proven, time.Now())
 	s.changeLocked()
-	for _, state := range c.order {
-		s.queue.pushFront(state.held...)
+	for _, held := range c.order {
+		s.queue.pushFront(held...)
 	}
 	clear(c.order)
 	c.wakeWriter()

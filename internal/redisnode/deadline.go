@@ -124,11 +124,8 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		return
 	}
 	timedOut := len(scan.results) > 0
-	for key, state := range c.order {
-		if len(state.held) > 0 {
-			state.held = slices.DeleteFunc(state.held, scan.expireUnsent)
-			c.order[key] = state
-		}
+	for key, held := range c.order {
+		c.order[key] = slices.DeleteFunc(held, scan.expireUnsent)
 	}
 	s.queue.deleteFunc(scan.expireUnsent)
 	if dead == nil && timedOut && s.losses.expectsLoss(scan.now) {

@@ -32,13 +32,39 @@ func TestLaterBatchDoesNotOvertakeAScriptRetry(t *testing.T) {
 		third := s.release("job", "new")
 		p.expect(t)
 		p.reply(replyNoScript)
-		assert.Contains(t, p.expect(t, "eval", "set", "eval")[0], "old")
+		assert.Contains(t, p.expect(t, "eval", "set", "evalsha")[0], "old")
 		p.reply(replyOne + replyOK + replyOne)
 		for _, answer := range []<-chan node.Answer{first, second, third} {
 			requireVote(t, node.VoteYes, answer)
 		}
 		s.release("job", "new")
 		p.expect(t, "evalsha")
+	})
+}
+
+func TestHeldScriptIsSentWithoutItsSource(t *testing.T) {
+	withStub(t, stubConfig{}, func(t *testing.T, s *stub, p *peer) {
+		s.release("job", "old")
+		s.send(node.Command{Op: node.OpAcquire, Key: "job", Value: "new", TTL: ttl, Fences: "fences"})
+		p.expect(t, "evalsha")
+		p.reply(replyOne)
+		p.expect(t, "evalsha")
+	})
+}
+
+func TestBurstOfScriptsForOneKeyWaitsForOneReply(t *testing.T) {
+	withStub(t, stubConfig{}, func(t *testing.T, s *stub, p *peer) {
+		for i := range 4 {
+			s.release("job", fmt.Sprint(i))
+		}
+		p.expect(t, "evalsha")
+		p.reply(replyOne)
+		p.expect(t, "eval", "eval", "evalsha")
+		s.acquire("job", "new")
+		p.reply(replyOne + replyOne)
+		p.expect(t) // the EVALSHA is still unanswered
+		p.reply(replyOne)
+		p.expect(t, "set")
 	})
 }
 
@@ -73,7 +99,7 @@ func TestHeldCallsMoveToTheNextConnection(t *testing.T) {
 		synctest.Wait()
 		require.Len(t, s.peers, 1)
 		p = <-s.peers
-		p.expect(t, "set", "eval") // a held script is sent with its source
+		p.expect(t, "set", "evalsha")
 		p.reply(replyOK + replyOne)
 		requireVote(t, node.VoteYes, first)
 		requireVote(t, node.VoteYes, second)

@@ -111,7 +111,7 @@ func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) 
 	if !answered.expired {
 		answered.seen.replied(reply)
 		s.queue.pushFront(c.order.done(answered)...)
-		if a.Err != nil && !answered.withSource && !c.isRetiredLocked() && redis.HasErrorPrefix(a.Err, "NOSCRIPT") {
+		if a.Err != nil && answered.isEvalSHA() && !c.isRetiredLocked() && redis.HasErrorPrefix(a.Err, "NOSCRIPT") {
 			answered.withSource = true
 			s.queue.pushFront(*answered)
 			return results, nil
