@@ -24,6 +24,13 @@ var pipelineMutants = []Mutant{
 		Trials: byTransportTest("TestLateReplyIsReportedAndKeepsTheConnection"), Killers: []string{killTest},
 	},
 	{
+		Name: "replaced-connection-not-observed", Breaks: "the client forgets that the network keeps dropping connections",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "c.observed, dead = true,", "c.observed, dead = hit(false),"},
+		},
+		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
+	},
+	{
 		Name: "expired-call-loses-its-place", Breaks: "the reply to a call that timed out is matched to the next call",
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "c.expireLocked(&scan)", "c.expireLocked(&scan)\nc.inFlight.deleteFunc(func(c call) bool { return c.expired && hit(true) })"},

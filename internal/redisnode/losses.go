@@ -10,6 +10,9 @@ const lossMemory = 10 * time.Second
 //
 // A late reply does not cancel a loss: on a network that does both, waiting for one dead
 // connection costs more votes than replacing many slow connections.
+//
+// A connection that is replaced early stays open until it replies or counts as lost. Otherwise
+// the history would expire while the losses continue, and cost maxSilence every lossMemory.
 type lossHistory struct {
 	lastAt time.Time
 }

@@ -26,6 +26,15 @@ func (s *stub) timeOut(t *testing.T) {
 	requireTimeout(t, node.VoteUnknown, nodeTimeout, s.acquire("job", "ours"))
 }
 
+// serveFor answers one request per second, so that the connection needs no PING.
+func (s *stub) serveFor(d time.Duration, p *peer) {
+	for range d / time.Second {
+		time.Sleep(time.Second)
+		s.acquire("job", "ours")
+		p.reply(replyOK)
+	}
+}
+
 func TestTimeoutReplacesTheConnectionAfterARecentLoss(t *testing.T) {
 	afterLostConnection(t, func(t *testing.T, s *stub, p *peer) {
 		s.timeOut(t)
@@ -48,14 +57,25 @@ func TestLateReplyDoesNotEndEarlyReplacement(t *testing.T) {
 
 func TestLossIsForgottenAfterTenSeconds(t *testing.T) {
 	afterLostConnection(t, func(t *testing.T, s *stub, p *peer) {
-		for range 10 {
-			time.Sleep(time.Second)
-			s.acquire("job", "ours")
-			p.reply(replyOK)
-		}
+		s.serveFor(10*time.Second, p)
 		s.timeOut(t)
 		assert.True(t, s.Ready())
 	})
+}
+
+func TestReplacedConnectionRenewsTheLossUnlessItReplies(t *testing.T) {
+	for _, replies := range []bool{false, true} {
+		afterLostConnection(t, func(t *testing.T, s *stub, p *peer) {
+			s.serveFor(6*time.Second, p)
+			s.timeOut(t)
+			if replies {
+				p.reply(replyOK)
+			}
+			s.serveFor(6*time.Second, s.requireReconnect(t))
+			s.timeOut(t)
+			assert.Equal(t, replies, s.Ready())
+		})
+	}
 }
 
 func TestCommandIsNotWrittenBehindAStalledCommandAfterARecentLoss(t *testing.T) {
