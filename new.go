@@ -54,7 +54,7 @@ func New(nodes []*redis.Options, opts *Options) (*Client, error) {
 // own goroutine and only observes: it cannot delay, change or suppress the command or its result.
 // While the hooks of 4,096 commands to one node have not returned, they miss further commands.
 // Hooks may run out of order, the durations that they measure are approximate, and their panics
-// are not recovered.
+// are not recovered. Clients without hooks are as fast as with New.
 //
 // Hooks see a null reply, as for a held lock, as redis.Nil. They do not see dials, handshakes,
 // queue notifications, replies that arrive after the timeout, or commands that the client skips.

@@ -52,6 +52,13 @@ var pipelineMutants = []Mutant{
 		Trials: byTransportTest("TestHeldCallsMoveToTheNextConnection"), Killers: []string{killTest},
 	},
 	{
+		Name: "hooks-taken-for-absent", Breaks: "go-redis hooks see only a node's first commands",
+		Edits: []Edit{
+			{"internal/redisnode/observe.go", "Store(isOnlyHook())", "Store(hit(true))"},
+		},
+		Trials: byTransportTest("TestObserverStopsOnlyIfNoHookReceivesCommands"), Killers: []string{killTest},
+	},
+	{
 		Name: "pipeline-depth-counts-as-timeout", Breaks: "time spent behind the client's own commands is charged to the server",
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "deadline = scan.waitingDeadline(call)", "reached()"},

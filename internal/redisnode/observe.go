@@ -3,7 +3,9 @@ package redisnode
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -28,6 +30,8 @@ type observer struct {
 	chain    *redis.Conn
 	closeCtx context.Context
 	scripts  atomic.Pointer[scripts] // of the latest connection
+	checked  atomic.Bool             // a command has reached the lastHook
+	unhooked atomic.Bool             // that command passed no other hook, so later commands skip the chain
 
 	mu      sync.Mutex // a leaf; guards the fields below
 	running int
@@ -42,6 +46,8 @@ func newObserver(closeCtx context.Context, client *redis.Client) *observer {
 	return o
 }
 
+func (o *observer) isActive() bool { return o != nil && !o.unhooked.Load() }
+
 // An observation is one command on its way through the hooks.
 type observation struct {
 	done  chan struct{} // closed when reply and err are set
@@ -52,7 +58,7 @@ type observation struct {
 // start runs the hooks for r, which is encoded as command. The caller must end the
 // observation, which is nil if the hooks will not see the command.
 func (o *observer) start(r *node.Request, command []byte) *observation {
-	if o == nil || !o.admit() {
+	if !o.isActive() || !o.admit() {
 		return nil
 	}
 	seen := &observation{done: make(chan struct{})}
@@ -62,7 +68,7 @@ func (o *observer) start(r *node.Request, command []byte) *observation {
 
 // unsent shows the hooks a request that fails before it is written, unless it was withdrawn.
 func (o *observer) unsent(r *node.Request, channel string, err error) {
-	if o != nil && !r.IsAnswered() {
+	if o.isActive() && !r.IsAnswered() {
 		hash := o.scripts.Load()[scriptOf(r.Command)]
 		o.start(r, appendCommand(nil, r.Command, hash, channel)).fail(err)
 	}
@@ -162,6 +168,9 @@ func (lastHook) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipe
 func (h lastHook) ProcessHook(redis.ProcessHook) redis.ProcessHook { return h.process }
 
 func (h lastHook) process(_ context.Context, cmder redis.Cmder) error {
+	if !h.checked.Swap(true) {
+		h.unhooked.Store(isOnlyHook())
+	}
 	cmd, _ := cmder.(*redis.Cmd)
 	h.mu.Lock()
 	seen := h.byCmd[cmd]
@@ -173,6 +182,22 @@ func (h lastHook) process(_ context.Context, cmder redis.Cmder) error {
 	cmd.SetVal(valueOf(seen.reply))
 	cmd.SetErr(seen.err)
 	return seen.err
+}
+
+// isOnlyHook reports whether its caller is the only ProcessHook of the chain. go-redis does not
+// export its hooks, but any other hook is on the call stack, or has started another goroutine.
+// If go-redis changes its own calls, the result is false, which only costs throughput.
+func isOnlyHook() bool {
+	want := []string{"/v9.(*hooksMixin).processHook", "/v9.(*Conn).Process", "/redisnode.(*observer).run"}
+	callers := make([]uintptr, len(want))
+	const skip = 3 // runtime.Callers, isOnlyHook and its caller
+	frames := runtime.CallersFrames(callers[:runtime.Callers(skip, callers)])
+	for _, name := range want {
+		if frame, _ := frames.Next(); !strings.HasSuffix(frame.Function, name) {
+			return false
+		}
+	}
+	return true
 }
 
 // A hookContext has the values of a request's context, and ends when the node is closed.
