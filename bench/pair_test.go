@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/bench/internal/load"
 	"github.com/quorumlock/redlock/bench/internal/raw"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
@@ -48,7 +49,11 @@ func BenchmarkPair(b *testing.B) {
 		b.Run(fmt.Sprintf("goroutines=%d/raw", goroutines), func(b *testing.B) { measure(b, goroutines, limit(b)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock", goroutines), func(b *testing.B) { measure(b, goroutines, ours(b, nodes)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-clients", goroutines), func(b *testing.B) { measure(b, goroutines, fromClients(b, nodes)) })
-		b.Run(fmt.Sprintf("goroutines=%d/redlock-fencing", goroutines), func(b *testing.B) { measureFencing(b, goroutines, nodes) })
+		b.Run(fmt.Sprintf("goroutines=%d/redlock-hooks", goroutines), func(b *testing.B) { measure(b, goroutines, fromClients(b, nodes, emptyHook{})) })
+		b.Run(fmt.Sprintf("goroutines=%d/redlock-fencing", goroutines), func(b *testing.B) {
+			measure(b, goroutines, with(b, nodes, redlock.Options{Fencing: true}))
+		})
+		b.Run(fmt.Sprintf("goroutines=%d/redlock-fencing-traced", goroutines), func(b *testing.B) { measureSecondRounds(b, goroutines, nodes) })
 	}
 	require.NoError(b, servers[4].Pause())
 	for _, goroutines := range []int{1, 16, 128, 1024} {
@@ -85,8 +90,9 @@ func distantNodes(b *testing.B, distance time.Duration) []*redis.Options {
 	return nodes
 }
 
-// measureFencing also reports for how many locks the nodes had to be asked twice for one number.
-func measureFencing(b *testing.B, goroutines int, nodes []*redis.Options) {
+// measureSecondRounds also reports the share of locks whose fencing token needed a second round.
+// It counts them with a Trace hook, so its rate is not comparable with the other cases.
+func measureSecondRounds(b *testing.B, goroutines int, nodes []*redis.Options) {
 	var numbers atomic.Int64
 	trace := &redlock.Trace{Answered: func(i redlock.AnsweredInfo) {
 		if i.Op == node.OpNumber {
@@ -108,11 +114,26 @@ func with(b *testing.B, nodes []*redis.Options, opts redlock.Options) func(name 
 	return pairsOf(b, client)
 }
 
-// fromClients uses go-redis clients without hooks, which shows the cost of running the hook chain.
-func fromClients(b *testing.B, nodes []*redis.Options) func(name string) error {
+// An emptyHook only passes commands on, which shows the cost of running the hook chain.
+type emptyHook struct{}
+
+func (emptyHook) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (emptyHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func (emptyHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error { return next(ctx, cmd) }
+}
+
+func fromClients(b *testing.B, nodes []*redis.Options, hooks ...redis.Hook) func(name string) error {
 	clients := make([]*redis.Client, len(nodes))
 	for i, opt := range nodes {
 		clients[i] = redis.NewClient(opt)
+		for _, hook := range hooks {
+			clients[i].AddHook(hook)
+		}
 		b.Cleanup(func() { assert.NoError(b, clients[i].Close()) })
 	}
 	client, err := redlock.NewFromClients(clients, &redlock.Options{NodeTimeout: time.Second})
@@ -134,13 +155,15 @@ func pair(client *redlock.Client, name string) error {
 	return lock.Release(context.Background())
 }
 
-// measure runs b.N pairs on so many goroutines and reports pairs/s, p50 and p99.
+// measure runs b.N pairs on so many goroutines and reports pairs/s, p50, p99 and the CPU time of
+// this process per pair.
 func measure(b *testing.B, goroutines int, pair func(name string) error) {
 	for i := range 5 * min(goroutines, 64) { // connections, scripts, suspicion
 		require.NoError(b, pair(fmt.Sprint("warm-", i)))
 	}
 	b.ReportAllocs()
 	b.ResetTimer()
+	cpuBefore := load.ProcessTime()
 	var next atomic.Int64
 	times := make([][]time.Duration, goroutines)
 	var all sync.WaitGroup
@@ -159,6 +182,7 @@ func measure(b *testing.B, goroutines int, pair func(name string) error) {
 	}
 	all.Wait()
 	b.StopTimer()
+	b.ReportMetric(float64((load.ProcessTime()-cpuBefore).Microseconds())/float64(b.N), "cpu-us/pair")
 	sorted := slices.Sorted(slices.Values(slices.Concat(times...)))
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "pairs/s")
 	b.ReportMetric(float64(sorted[len(sorted)/2].Microseconds()), "p50-us")

@@ -4,5 +4,5 @@ package load
 
 import "time"
 
-// processTime is not known here.
-func processTime() time.Duration { return 0 }
+// ProcessTime returns 0, because the CPU time is not known on this system.
+func ProcessTime() time.Duration { return 0 }

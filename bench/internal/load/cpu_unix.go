@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// processTime returns how much processor time this process has used.
-func processTime() time.Duration {
+// ProcessTime returns how much processor time this process has used.
+func ProcessTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0

@@ -206,5 +206,5 @@ type moment struct {
 func now() moment {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return moment{time.Now(), processTime(), m.Mallocs}
+	return moment{time.Now(), ProcessTime(), m.Mallocs}
 }
