@@ -20,7 +20,7 @@ var (
 
 // ready reports whether a request would be written without a dial or a PING first.
 func (s *sender) ready() bool {
-	now := s.clock.Now()
+	now := time.Since(s.created) // cheaper than s.clock; the writer notices a suspend
 	if now < time.Duration(s.warmUntil.Load()) {
 		return s.closeCtx.Err() == nil
 	}

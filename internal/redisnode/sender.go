@@ -25,13 +25,14 @@ const maxQueue = 65_536
 type sender struct {
 	options  *redis.Options
 	settings Settings
+	created  time.Time
 	clock    clock.Clock     // measures idle time, including system suspend
 	closeCtx context.Context // ends when the node is closed
 	turns    *turns
 	provider *provider // nil unless the options have a credentials provider
 	observer *observer // nil without Settings.Hooks
 
-	warmUntil     atomic.Int64 // on clock; see warmFor
+	warmUntil     atomic.Int64 // since created; see warmFor
 	reportsUptime atomic.Bool  // new connections read INFO server
 
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
@@ -46,7 +47,7 @@ type sender struct {
 }
 
 func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) *sender {
-	s := &sender{options: opt, settings: settings, clock: clock.System(), closeCtx: closeCtx, changed: make(chan struct{})}
+	s := &sender{options: opt, settings: settings, created: time.Now(), clock: clock.System(), closeCtx: closeCtx, changed: make(chan struct{})}
 	s.turns, s.provider = newTurns(s), newProvider(s)
 	if settings.Hooks != nil {
 		s.observer = newObserver(closeCtx, settings.Hooks)
