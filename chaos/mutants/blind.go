@@ -32,7 +32,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "own-delete-is-a-loss", Breaks: "a key that was deleted by its own client counts as lost by the node",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "if e.granted && !e.deleting {", "if e.granted && (!e.deleting || hit(true)) {"}},
+			"internal/ledger/ledger.go", "if e.excused {", "if e.excused && hit(false) {"}},
 		Trials: simulated("late-sets", "random"), Killers: []string{check.CheckResult},
 	},
 	{
@@ -159,7 +159,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "unsent-set-counts", Breaks: "a SET that was never sent counts as one that may still arrive",
 		Edits: []Edit{{
-			"internal/ledger/ledger.go", "	case node.VoteNotSent:\n		return false\n	case node.VoteUnknown:", "	case node.VoteNotSent, node.VoteUnknown:\n		reached()"}},
+			"internal/ledger/ledger.go", "if v == node.VoteNotSent {\n		return false", "if v == node.VoteNotSent {\n		v = hit(node.VoteUnknown)"}},
 		Trials: byTest("TestReleaseWaitsForTheNodeThatHasTheLock"), Killers: []string{killTest},
 	},
 	{

@@ -21,10 +21,10 @@ var undoMutants = []Mutant{
 		Name: "undo-only-where-yes", Breaks: "nodes that did not answer the SET are left alone",
 		Edits: []Edit{
 			{"rollback.send", "!touched && !r.findHolder", "!r.tracker.slots[req.Index].Granted() && hit(true)"},
-			{"internal/ledger/ledger.go", "mine := e.granted || e.open > 0", "mine := e.granted"},
+			{"internal/ledger/ledger.go", "mine := e.key.isHeld() || e.open > 0", "mine := e.key.isHeld()"},
 			{
 				"internal/ledger/ledger.go", "func (e *Entry) Touched()",
-				"func (e *Entry) Granted() bool { return e.granted }\n\nfunc (e *Entry) Touched()",
+				"func (e *Entry) Granted() bool { return e.key.isHeld() }\n\nfunc (e *Entry) Touched()",
 			},
 		},
 		Trials: simulated("orphans", "cancel"), Killers: []string{check.CheckHygiene, check.CheckSkip},

@@ -7,28 +7,82 @@
 // reply may still arrive. An answer is therefore either current, if it belongs to the command
 // that the client is waiting for, or late. A command that waits in a node's queue never
 // becomes open, because the client can withdraw it.
+//
+// # The key
+//
+// The first state machine follows what the node has reported about our key:
+//
+//	untouched
+//	    | a SET may have been sent
+//	    v
+//	requested
+//	    | yes to a SET or an extension
+//	    v
+//	+----------+ -- deleted, or an excused denial --> gone
+//	| granted  |
+//	| inferred | -- any other denial ---------------> lost
+//	+----------+
+//
+// A yes to a SET or an extension also leads back from gone and lost, and a delete that finds
+// the key also leads from requested to gone. The key is inferred if an extension found it and
+// only an open SET can have created it. It becomes granted when that SET is answered.
+//
+// # The release
+//
+// The second state machine follows our deletes:
+//
+//	+-------------+
+//	| unconfirmed | -- confirmed --> clean
+//	|      |      |
+//	|      v      |
+//	|  abandoned  | -- denied without excuse --> missed -- confirmed --> missedClean
+//	+-------------+
+//
+// A node confirms the release when it deletes the key, or denies a delete while no SET is open.
+// One denial can therefore take both steps to missedClean.
 package ledger
 
 import "github.com/quorumlock/redlock/node"
 
+type keyState uint8
+
+const (
+	untouched keyState = iota // no SET was sent
+	requested                 // the node has never reported our value
+	granted                   // the node holds our value, according to its latest reply
+	inferred                  // like granted, but the SET that created the key is still open
+	gone                      // the node held the key until we deleted it or it expired
+	lost                      // the node held the key and lost it
+)
+
+func (k keyState) isHeld() bool { return k == granted || k == inferred }
+
+// wasKept reports whether the node has had the key, and has not lost it.
+func (k keyState) wasKept() bool { return k.isHeld() || k == gone }
+
+type releaseState uint8
+
+const (
+	unconfirmed releaseState = iota // no delete has had a conclusive reply
+	abandoned                       // the delete was withdrawn while it waited for the previous command
+	clean                           // the node has confirmed the release
+	missed                          // the first delete found no key, and a SET was open
+	missedClean                     // the first delete found no key, and the node has confirmed the release
+)
+
 // An Entry is the state of one token on one node. The zero Entry means that nothing was sent.
 type Entry struct {
-	open int32 // SETs that may still arrive: they timed out or were interrupted
+	open    int32 // SETs that may still arrive: they timed out or were interrupted
+	key     keyState
+	release releaseState
 
-	touched   bool // a SET may have been sent
-	applied   bool // a reply shows that one of the open SETs has run
-	granted   bool // the node holds our value, according to its latest reply
-	queued    bool // our value joined the node's queue, which may grant it the key at any time
-	held      bool // the node has reported our value at least once
-	lost      bool // the node held the key and lost it, although we did not delete it
-	missed    bool // the first delete found no key
-	deleting  bool // a missing key is no loss: an unanswered delete may have run, or the key expired
-	clean     bool // the node has confirmed that nothing is left after the release
-	abandoned bool // the delete was withdrawn while it waited for the previous command
+	// The key can appear or vanish without a reply in two ways, whatever the states are.
+	queued  bool // our value joined the node's queue, which may grant it the key at any time
+	excused bool // a denial is no loss: an unanswered delete may have run, or the key expired
 }
 
 // Adopted returns the Entry of a token that another process set, and that the node may hold.
-func Adopted() Entry { return Entry{touched: true, granted: true, held: true} }
+func Adopted() Entry { return Entry{key: granted} }
 
 // An Effect is what an answer changed.
 type Effect struct {
@@ -44,17 +98,17 @@ type Effect struct {
 // Record records the answer to a command. current is true if the client was still waiting
 // for that command. A timeout is recorded as a current VoteUnknown.
 func (e *Entry) Record(op node.Op, v node.Vote, current bool) (effect Effect) {
-	lost := e.lost
+	before := e.key
 	switch {
 	case op.Sets():
 		effect.Settled = e.recordSet(v, current)
-		effect.Reap = e.abandoned && e.keys() > 0
+		effect.Reap = e.release == abandoned && e.keys() > 0
 	case op == node.OpExtend, op == node.OpNumber: // both need our key and never create it
 		e.recordExtend(v, current)
 	case op.Deletes():
 		effect.Reap = e.recordRelease(v)
 	}
-	effect.Again = lost && !e.lost
+	effect.Again = before == lost && e.key != lost
 	effect.Open, effect.Keys = e.open > 0, e.keys()
 	return effect
 }
@@ -63,7 +117,7 @@ func (e *Entry) Record(op node.Op, v node.Vote, current bool) (effect Effect) {
 // queue may grant, and one for each open SET.
 func (e *Entry) keys() int {
 	keys := int(e.open)
-	if e.granted && !e.applied || e.queued {
+	if e.key == granted || e.queued {
 		keys++
 	}
 	return keys
@@ -71,26 +125,30 @@ func (e *Entry) keys() int {
 
 // recordSet reports whether the answer settles the last open SET.
 func (e *Entry) recordSet(v node.Vote, current bool) (settled bool) {
-	switch v {
-	case node.VoteNotSent:
+	if v == node.VoteNotSent {
 		return false
-	case node.VoteUnknown:
-		e.touched = true
+	}
+	if e.key == untouched {
+		e.key = requested
+	}
+	switch {
+	case v == node.VoteUnknown:
 		if current {
 			e.open++
 		}
 		return false
-	case node.VoteYes:
-		e.granted, e.held, e.lost = true, true, false
-	case node.VoteQueued:
+	case v == node.VoteYes && !e.key.isHeld():
+		e.key = granted
+	case v == node.VoteQueued:
 		e.queued = true
 	}
-	e.touched = true
 	if current || e.open == 0 {
 		return false
 	}
 	e.open--
-	e.applied = e.applied && v != node.VoteYes && e.open > 0
+	if e.key == inferred && (v == node.VoteYes || e.open == 0) {
+		e.key = granted
+	}
 	return e.open == 0
 }
 
@@ -98,9 +156,11 @@ func (e *Entry) recordSet(v node.Vote, current bool) (settled bool) {
 // node may have been repaired since.
 func (e *Entry) recordExtend(v node.Vote, current bool) {
 	switch {
-	case v == node.VoteYes:
-		e.applied = e.applied || !e.granted && !e.queued && e.open > 0
-		e.granted, e.held, e.lost = true, true, false
+	case v == node.VoteYes && !e.key.isHeld():
+		e.key = granted
+		if e.open > 0 && !e.queued {
+			e.key = inferred
+		}
 	case v.Denies() && current:
 		e.absent()
 	}
@@ -108,60 +168,84 @@ func (e *Entry) recordExtend(v node.Vote, current bool) {
 
 // recordRelease reports whether background cleanup is needed.
 func (e *Entry) recordRelease(v node.Vote) (reap bool) {
-	mine := e.granted || e.open > 0 || e.queued
+	mine := e.key.isHeld() || e.open > 0 || e.queued
 	switch {
 	case v == node.VoteYes:
 		// One SET is undone. If the node was repaired, another may still arrive.
 		e.open = int32(max(e.keys()-1, 0))
-		e.granted, e.queued, e.held, e.applied, e.deleting, e.clean = false, false, true, false, false, true
+		e.queued, e.excused = false, false
+		if e.key != lost {
+			e.key = gone
+		}
+		e.confirm()
 		return e.open > 0
 	case v.Denies():
 		e.absent()
-		e.missed = e.missed || !e.deleting && !e.clean
-		e.queued = e.queued && e.deleting // it may have had the key until a delete of ours
-		e.clean = e.clean || e.open == 0
+		e.queued = e.queued && e.excused // it may have had the key until a delete of ours
+		if !e.excused && !e.Clean() {
+			e.release = missed
+		}
+		if e.open == 0 {
+			e.confirm()
+		}
+	case v == node.VoteUnknown:
+		e.excused = true
 	}
-	e.deleting = e.deleting || v == node.VoteUnknown
-	return mine && !e.clean
+	return mine && !e.Clean()
+}
+
+func (e *Entry) confirm() {
+	if e.Missed() {
+		e.release = missedClean
+	} else {
+		e.release = clean
+	}
 }
 
 // absent records that the node does not hold our value. If it did before, that is a loss,
 // unless we may have deleted the key or it may have expired.
 func (e *Entry) absent() {
-	if e.granted && !e.deleting {
-		e.lost = true
+	if !e.key.isHeld() {
+		return
 	}
-	if e.applied { // the key of the open SET that ran is gone
-		e.open, e.applied = e.open-1, false
+	if e.key == inferred { // the open SET has run, and cannot create another key
+		e.open--
 	}
-	e.granted = false
+	e.key = lost
+	if e.excused {
+		e.key = gone
+	}
 }
 
 // Abandon records that the delete was withdrawn while it waited for the previous command.
 // Any key that the previous command creates then needs background cleanup.
-func (e *Entry) Abandon() { e.abandoned = true }
+func (e *Entry) Abandon() {
+	if e.release == unconfirmed {
+		e.release = abandoned
+	}
+}
 
 // Reaped records that background cleanup may delete the key from now on.
-func (e *Entry) Reaped() { e.deleting = true }
+func (e *Entry) Reaped() { e.excused = true }
 
 // Expired records that the key may have expired.
-func (e *Entry) Expired() { e.deleting = true }
+func (e *Entry) Expired() { e.excused = true }
 
 // Touched reports whether a SET may have reached the node.
-func (e *Entry) Touched() bool { return e.touched }
+func (e *Entry) Touched() bool { return e.key != untouched }
 
 // Deleted reports whether the node held our value until our delete, and nothing is left.
-func (e *Entry) Deleted() bool { return e.held && !e.lost && e.clean }
+func (e *Entry) Deleted() bool { return e.key.wasKept() && e.Clean() }
 
 // Missed reports whether a delete found no key, although no earlier delete had been sent and the
 // key had not expired. An open SET may still arrive, but too late to count as a vote.
-func (e *Entry) Missed() bool { return e.missed }
+func (e *Entry) Missed() bool { return e.release == missed || e.release == missedClean }
 
 // Clean reports whether the node has confirmed that nothing is left after the release.
-func (e *Entry) Clean() bool { return e.clean }
+func (e *Entry) Clean() bool { return e.release == clean || e.release == missedClean }
 
 // MayHold reports whether the node may have held our value without interruption until our
 // delete. setting means that a SET is in flight.
 func (e *Entry) MayHold(setting bool) bool {
-	return (e.held || e.queued || e.open > 0 || setting) && !e.lost
+	return e.key.wasKept() || e.key != lost && (e.queued || e.open > 0 || setting)
 }
