@@ -135,10 +135,7 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "orphan-forgotten-with-one-node", Breaks: "a key that is looked for on several nodes counts as a holder when it is gone from one",
-		Edits: []Edit{
-			{"Orphans.Add", "o.values[value].count + 1", "hit(1)"},
-			{"Orphans.Remove", "o.values[value].count - 1", "max(o.values[value].count-1, 0)"},
-		},
+		Edits:  []Edit{{"Orphans.Add", "o.values[value]++", "o.values[value] = hit(1)"}},
 		Trials: byTest("TestAnOrphanIsKnownUntilItIsGoneFromAllNodes"), Killers: []string{killTest},
 	},
 	{

@@ -63,7 +63,7 @@ var undoMutants = []Mutant{
 	},
 	{
 		Name: "own-orphan-forgotten-at-once", Breaks: "an own orphan is forgotten as soon as its undo is answered, while attempts may just have met it",
-		Edits:  []Edit{{"Orphans.Remove", "if left.count == 0 {", "if left.count == 0 {\nreached()\ndelete(o.values, value)\nreturn"}},
+		Edits:  []Edit{{"Orphans.Remove", "now.Add(o.linger)", "now.Add(hit(-o.linger))"}},
 		Trials: byTest("TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt"), Killers: []string{killTest},
 	},
 }

@@ -7,26 +7,21 @@ import (
 	"github.com/quorumlock/redlock/internal/token"
 )
 
-// maxLingering limits the removed values that are retained, because expired entries are
+// maxLingering limits the removed references that are retained, because expired entries are
 // pruned only by the next call to Remove.
 const maxLingering = 10_000
 
 // Orphans are the values of this client that nobody holds but that may still be on a node.
 // An attempt that finds one must not mistake it for another client's lock.
 //
-// Values are reference counted. After its last removal a value lingers for a while, because
-// an earlier attempt may have met it and not have heard so yet.
+// Values are reference counted. A removed reference lingers for a while, because an earlier
+// attempt may have met its value and not have heard so yet.
 type Orphans struct {
 	linger time.Duration
 
 	mu      sync.Mutex
-	values  map[token.Value]orphan // guarded by mu
-	removed []removal              // oldest first; guarded by mu
-}
-
-type orphan struct {
-	count int
-	until time.Time // set when count is 0
+	values  map[token.Value]int // guarded by mu
+	removed []removal           // oldest first; guarded by mu
 }
 
 type removal struct {
@@ -39,9 +34,9 @@ func (o *Orphans) Add(value token.Value) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.values == nil {
-		o.values = make(map[token.Value]orphan)
+		o.values = make(map[token.Value]int)
 	}
-	o.values[value] = orphan{count: o.values[value].count + 1}
+	o.values[value]++
 }
 
 // Remove removes a reference to value.
@@ -49,18 +44,15 @@ func (o *Orphans) Remove(value token.Value) {
 	now := time.Now()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	left := orphan{count: o.values[value].count - 1}
-	if left.count == 0 {
-		left.until = now.Add(o.linger)
-		o.removed = append(o.removed, removal{value, left.until})
-	}
-	o.values[value] = left
+	o.removed = append(o.removed, removal{value, now.Add(o.linger)})
 	for len(o.removed) > maxLingering || len(o.removed) > 0 && o.removed[0].until.Before(now) {
-		oldest := o.removed[0]
+		oldest := o.removed[0].value
 		o.removed[0] = removal{} // the backing array outlives the entry
 		o.removed = o.removed[1:]
-		if o.values[oldest.value] == (orphan{until: oldest.until}) { // otherwise it was added again
-			delete(o.values, oldest.value)
+		if count := o.values[oldest]; count > 1 {
+			o.values[oldest] = count - 1
+		} else {
+			delete(o.values, oldest)
 		}
 	}
 }
@@ -69,6 +61,5 @@ func (o *Orphans) Remove(value token.Value) {
 func (o *Orphans) Has(value token.Value) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	_, ok := o.values[value]
-	return ok
+	return o.values[value] > 0
 }
