@@ -16,14 +16,14 @@ type Entry[W, F any] struct {
 	table     *Table[W, F]
 	list      *keyList[W, F]
 	joinedAt  time.Duration
-	contended bool
 	ready     chan struct{} // nil if the entry was first when it joined
+	contended bool
 
 	// The table's mutex guards the rest.
+	handoffs int32         // consecutive handoffs that led to this entry
+	since    time.Duration // when the first holder in that sequence acquired the lock
 	waiter   *W
 	element  *list.Element // nil once the entry is first
-	handoffs int           // consecutive handoffs that led to this entry
-	since    time.Duration // when the first holder in that sequence acquired the lock
 }
 
 // A Route is what successive callers have learned about where to queue for a key.
@@ -39,7 +39,11 @@ func (e *Entry[W, F]) Ready() <-chan struct{} { return e.ready }
 func (e *Entry[W, F]) Contended() bool { return e.contended }
 
 // Joined returns a channel that signals the first entry when another entry joins.
-func (e *Entry[W, F]) Joined() <-chan struct{} { return e.list.joined }
+func (e *Entry[W, F]) Joined() <-chan struct{} {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.list.followers().joined
+}
 
 // Route returns the list's route. Only the first entry may use it, while it acquires.
 func (e *Entry[W, F]) Route() *Route { return &e.list.route }
@@ -52,7 +56,7 @@ func (e *Entry[W, F]) Cancel() bool {
 	if e.element == nil {
 		return false
 	}
-	e.list.waiting.Remove(e.element)
+	e.list.rest.Remove(e.element)
 	return true
 }
 
@@ -101,7 +105,7 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	if e.list.first != e || e.list.waiting.Len() == 0 {
+	if e.list.first != e || !e.list.hasFollowers() {
 		return nil, nil
 	}
 	if e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime {
@@ -127,18 +131,18 @@ func (e *Entry[W, F]) advanceLocked(now time.Duration) *Entry[W, F] {
 		return nil
 	}
 	l.held, l.handingOff = false, false
-	select {
-	case <-l.joined: // it was meant for e
-	default:
-	}
-	if l.waiting.Len() == 0 {
-		l.first, l.failure, l.emptiedAt = nil, nil, now
+	if !l.hasFollowers() {
+		l.first, l.rest, l.failure, l.emptiedAt = nil, nil, nil, now
 		if l.isUnused(now) {
 			delete(e.table.lists, l.key)
 		}
 		return nil
 	}
-	l.first = l.waiting.Remove(l.waiting.Front()).(*Entry[W, F])
+	select {
+	case <-l.rest.joined: // it was meant for e
+	default:
+	}
+	l.first = l.rest.Remove(l.rest.Front()).(*Entry[W, F])
 	l.first.element = nil
 	return l.first
 }

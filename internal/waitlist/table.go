@@ -26,11 +26,10 @@ type Table[W, F any] struct {
 
 // A keyList is the wait list of one key. The table's mutex guards it.
 type keyList[W, F any] struct {
-	key     string
-	first   *Entry[W, F]  // nil if the list is empty
-	waiting list.List     // the other entries
-	joined  chan struct{} // signals first that another entry has joined
-	route   Route
+	key   string
+	first *Entry[W, F] // nil if the list is empty
+	rest  *followers   // created on demand, because most held locks have none
+	route Route
 
 	held       bool // first holds the lock
 	handingOff bool // first received the lock from its predecessor, or is about to
@@ -42,6 +41,21 @@ type keyList[W, F any] struct {
 	lastWait  time.Duration // how long the last holder waited
 	emptiedAt time.Duration // when the last entry left, or Occupied was called
 }
+
+// followers are the entries behind the first.
+type followers struct {
+	list.List
+	joined chan struct{} // signals the first entry that another entry has joined
+}
+
+func (l *keyList[W, F]) followers() *followers {
+	if l.rest == nil {
+		l.rest = &followers{joined: make(chan struct{}, 1)}
+	}
+	return l.rest
+}
+
+func (l *keyList[W, F]) hasFollowers() bool { return l.rest != nil && l.rest.Len() > 0 }
 
 // NewTable returns an empty table. now must return positive times.
 func NewTable[W, F any](now func() time.Duration) *Table[W, F] {
@@ -59,9 +73,9 @@ func (t *Table[W, F]) Join(key string, waiter *W) *Entry[W, F] {
 		l.first, e.contended = e, l.isContended(now)
 		return e
 	}
-	e.ready, e.element, e.contended = make(chan struct{}), l.waiting.PushBack(e), true
+	e.ready, e.element, e.contended = make(chan struct{}), l.followers().PushBack(e), true
 	select {
-	case l.joined <- struct{}{}:
+	case l.rest.joined <- struct{}{}:
 	default:
 	}
 	return e
@@ -126,7 +140,7 @@ func (t *Table[W, F]) listLocked(key string, now time.Duration) *keyList[W, F] {
 	}
 	if l == nil {
 		t.sweepLocked(now)
-		l = &keyList[W, F]{key: key, joined: make(chan struct{}, 1)}
+		l = &keyList[W, F]{key: key}
 		t.lists[key] = l
 	}
 	return l
