@@ -31,7 +31,8 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	if ctx.Err() != nil {
 		return l.extendInterrupted(ctx, nil)
 	}
-	semaphore := l.extendSemaphore()
+	semaphore := l.joinExtenders()
+	defer l.leaveExtenders()
 	select {
 	case semaphore <- struct{}{}:
 	case <-ctx.Done():
@@ -41,13 +42,24 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	return l.tracedExtend(ctx, terms, false)
 }
 
-func (l *Lock) extendSemaphore() chan struct{} {
+// joinExtenders returns the semaphore for extensions, which is valid until leaveExtenders.
+func (l *Lock) joinExtenders() chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.extending == nil {
 		l.extending = make(chan struct{}, 1)
 	}
+	l.extenders++
 	return l.extending
+}
+
+// leaveExtenders frees an unused semaphore, which would be a tenth of a held lock's memory.
+func (l *Lock) leaveExtenders() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.extenders--; l.extenders == 0 {
+		l.extending = nil
+	}
 }
 
 // extend runs one extension. The caller holds the semaphore.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/lease"
 )
 
@@ -56,7 +55,7 @@ func (k KeepAliveOptions) fits(t lease.Terms) error {
 // an extension. The lock's mutex guards it.
 type keepAlive struct {
 	lease.Schedule
-	timer clock.Timer
+	due time.Duration // of the next renewal, or 0 if none is scheduled
 }
 
 // KeepAlive extends the lock automatically until it is released or lost. Each extension uses
@@ -94,23 +93,20 @@ func (l *Lock) KeepAlive(k KeepAliveOptions) error {
 	if l.keepAlive == nil {
 		l.keepAlive = &keepAlive{}
 	}
-	delay := l.keepAlive.Start(lease.Limits(k), &l.lease, terms, now)
-	if l.keepAlive.timer == nil {
-		l.keepAlive.timer = l.client.nodes.Clock.AfterFunc(delay, l.onRenewalDue)
-	} else {
-		l.keepAlive.timer.Reset(delay)
-	}
+	l.scheduleRenewalLocked(now, l.keepAlive.Start(lease.Limits(k), &l.lease, terms, now))
 	return nil
+}
+
+func (l *Lock) scheduleRenewalLocked(now, delay time.Duration) {
+	l.keepAlive.due = now + delay
+	l.setTimerLocked(now)
 }
 
 // stopKeepAlive undoes KeepAlive. An extension that is in progress continues.
 func (l *Lock) stopKeepAlive() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.keepAlive != nil {
-		l.keepAlive.timer.Stop()
-		l.keepAlive = nil
-	}
+	l.keepAlive = nil
 }
 
 // onRenewalDue renews l, and then the locks that queued up meanwhile. If too many renewals
@@ -124,7 +120,8 @@ func (l *Lock) onRenewalDue() {
 
 // renew makes one automatic extension and schedules the next.
 func (l *Lock) renew() {
-	semaphore := l.extendSemaphore()
+	semaphore := l.joinExtenders()
+	defer l.leaveExtenders()
 	semaphore <- struct{}{}
 	defer func() { <-semaphore }()
 	if l.Err() != nil {
@@ -144,9 +141,9 @@ func (l *Lock) renew() {
 	}
 	terms, _ := l.opts.terms(l.lease.TTL) // checked when that TTL was requested
 	if err != nil {
-		k.timer.Reset(k.Failed(&l.lease, terms, now))
+		l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))
 	} else if delay, ok := k.Succeeded(renewal, terms); ok {
-		k.timer.Reset(delay)
+		l.scheduleRenewalLocked(now, delay)
 	}
 }
 
@@ -154,7 +151,7 @@ func (l *Lock) nextRenewal() (k *keepAlive, renewal lease.Renewal, ok bool) {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if k = l.keepAlive; k != nil { // it may have been stopped since its timer fired
+	if k = l.keepAlive; k != nil { // it may have been stopped since the timer fired
 		renewal, ok = k.Next(&l.lease, now, l.opts.terms)
 	}
 	return k, renewal, ok

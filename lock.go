@@ -31,14 +31,15 @@ type Lock struct {
 
 	mu     sync.Mutex // guards the following fields
 	lease  lease.State
-	timer  clock.Timer // fires at or before lease.LostAt
+	timer  clock.Timer // fires at or before lease.LostAt and the next renewal
 	reason error       // why the lock is no longer held, or nil
 
 	done    chan struct{}              // created on demand
 	cancels []*context.CancelCauseFunc // of the contexts that end with the lock
 
-	extending chan struct{} // a semaphore that serializes extensions; created on demand
-	extendErr error         // of the last extension
+	extending chan struct{} // a semaphore that serializes extensions, or nil
+	extenders int           // the calls that hold or await that semaphore
+	extendErr *QuorumError  // of the last extension
 	keepAlive *keepAlive    // or nil
 	release   *releaseCall  // in progress or final, or nil
 
@@ -179,17 +180,33 @@ func (l *Lock) Context(ctx context.Context) (_ context.Context, cancel context.C
 	}
 }
 
-// onTimer ends the lock or, if it has been extended, sets the timer again.
+// onTimer ends the lock if its time is up, and otherwise renews it if that is due.
 func (l *Lock) onTimer() {
 	now := l.now()
 	if l.check(now) != nil {
 		return
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.reason == nil {
-		l.timer.Reset(l.lease.LostAt - now)
+	k := l.keepAlive
+	renew := k != nil && k.due != 0 && k.due <= now
+	if renew {
+		k.due = 0
 	}
+	if l.reason == nil {
+		l.setTimerLocked(now) // the lock must end on time even if the renewal hangs
+	}
+	l.mu.Unlock()
+	if renew {
+		l.onRenewalDue()
+	}
+}
+
+func (l *Lock) setTimerLocked(now time.Duration) {
+	at := l.lease.LostAt
+	if k := l.keepAlive; k != nil && k.due != 0 {
+		at = min(at, k.due)
+	}
+	l.timer.Reset(at - now)
 }
 
 // check ends the lock if its time is up, and returns why it is not held.
@@ -228,9 +245,6 @@ func (l *Lock) endAndUnlock(class error, causes ...error) error {
 		l.scheduleCleanupLocked()
 	}
 	l.timer.Stop()
-	if l.keepAlive != nil {
-		l.keepAlive.timer.Stop()
-	}
 	if l.done != nil {
 		close(l.done)
 	}

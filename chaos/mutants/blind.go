@@ -140,7 +140,10 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "turn-kept", Breaks: "an extension whose context ends does not let the next one begin",
-		Edits:  []Edit{{"redlock.Lock.Extend", "<-semaphore }", "if ctx.Err() == nil || hit(false) { <-semaphore } }"}},
+		Edits: []Edit{
+			{"redlock.Lock.Extend", "defer l.leaveExtenders()", ""},
+			{"redlock.Lock.Extend", "<-semaphore }", "if ctx.Err() == nil || hit(false) { <-semaphore } }"},
+		},
 		Trials: simulated("calls"), Killers: []string{killLeak, check.CheckLoss, check.CheckUpkeep},
 	},
 	{

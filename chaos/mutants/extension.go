@@ -24,13 +24,14 @@ var extensionMutants = []Mutant{
 	},
 	{
 		Name: "extensions-block-each-other", Breaks: "an automatic extension does not give its turn back",
-		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}},
+		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}, {"Lock.renew", "defer l.leaveExtenders()", ""}},
 		Trials: simulated("long-work"), Killers: []string{killLeak, check.CheckLoss},
 	},
 	{
 		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
 		Edits: []Edit{
-			{"Lock.endAndUnlock", "l.keepAlive.timer.Stop()", ""},
+			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
+			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
 			{
 				"lock.go", "func invalidLock(",
 				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc invalidLock(",

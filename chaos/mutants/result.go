@@ -70,12 +70,12 @@ var upkeepMutants = []Mutant{
 	},
 	{
 		Name: "keepalive-never", Breaks: "a lock that is to be kept alive is not extended",
-		Edits:  []Edit{{"Lock.KeepAlive", "AfterFunc(delay,", "AfterFunc(hit(1000*time.Hour),"}},
+		Edits:  []Edit{{"Lock.KeepAlive", "l.scheduleRenewalLocked(now,", "l.scheduleRenewalLocked(now, hit(1000*time.Hour)+"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
 		Name: "keepalive-gives-up", Breaks: "an automatic extension that failed is the last one",
-		Edits:  []Edit{{"Lock.renew", "k.timer.Reset(k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
+		Edits:  []Edit{{"Lock.renew", "l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
