@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"runtime"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -193,5 +195,29 @@ func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
 			assert.ErrorIs(t, err, context.DeadlineExceeded)
 		}))
 		assert.Zero(t, c.commands())
+	})
+}
+
+func TestCallersThatWaitForConnectionsShareOneAttempt(t *testing.T) {
+	slowDial := func(_ int, opt *redis.Options) {
+		dial := opt.Dialer
+		opt.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			time.Sleep(100 * time.Millisecond)
+			return dial(ctx, network, addr)
+		}
+	}
+	inDialCase(t, slowDial, func(t *testing.T, c *dialCase) {
+		const callers = 200
+		before := runtime.NumGoroutine()
+		var wg sync.WaitGroup
+		for i := range callers {
+			wg.Go(func() {
+				_, err := c.client.TryAcquire(t.Context(), strconv.Itoa(i), time.Minute)
+				assert.NoError(t, err)
+			})
+		}
+		synctest.Wait()
+		assert.Less(t, runtime.NumGoroutine()-before, 2*callers)
+		wg.Wait()
 	})
 }

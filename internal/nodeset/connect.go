@@ -24,7 +24,8 @@ type OutageError struct {
 	Replies []Reply
 }
 
-// A connector lets concurrent callers share one attempt to connect.
+// A connector lets concurrent callers share one attempt to connect, because each attempt needs a
+// goroutine per node.
 type connector struct {
 	mu       sync.Mutex
 	current  *connectAttempt // guarded by mu
