@@ -26,6 +26,7 @@ type tappedClient struct {
 	subscription    atomic.Pointer[tappedConn] // the latest
 	noticeDelay     atomic.Int64               // delays the input of subscriptions, in nanoseconds
 	resetIdle       atomic.Bool                // a write resets a connection that has been idle for 10 s
+	dropIdle        atomic.Bool                // such a connection silently discards all writes
 }
 
 func newTappedClient(t *testing.T, servers []*embedded.Node, opts *redlock.Options) *tappedClient {
@@ -86,6 +87,9 @@ func (c *tappedConn) Read(b []byte) (int, error) {
 func (c *tappedConn) Write(b []byte) (int, error) {
 	if c.client.resetIdle.Load() && time.Since(c.written) > 10*time.Second {
 		return len(b), c.Close()
+	}
+	if c.client.dropIdle.Load() && time.Since(c.written) > 10*time.Second {
+		return len(b), nil
 	}
 	c.written = time.Now()
 	c.partial = append(c.partial, b...)

@@ -210,3 +210,17 @@ func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
 		assert.True(t, (<-second).After(notified))
 	})
 }
+
+func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereDropped(t *testing.T) {
+	withLongWait(t, nil, func(t *testing.T, w longWait) {
+		first := w.waiter.wait(t, caseKey)
+		time.Sleep(time.Second)
+		second := newTappedClient(t, w.servers, nil).wait(t, caseKey)
+		time.Sleep(time.Minute)
+		w.waiter.dropIdle.Store(true)
+		notified := w.release(t)
+		acquired := <-first
+		assert.Less(t, acquired.Sub(notified), time.Second)
+		assert.True(t, (<-second).After(acquired))
+	})
+}

@@ -33,7 +33,7 @@ func (l *Loop) awaitGrant() bool {
 		return false
 	}
 	l.key = lockkey.New(&l.waiter.spec)
-	if l.waitOn(ctx, i, route) {
+	if l.waitOn(ctx, i, route) && l.connect() { // the other connections may have died while idle
 		return true
 	}
 	l.key.Discard()
