@@ -60,7 +60,7 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "lost-with-a-quorum", Breaks: "a lock is lost although just a quorum of nodes has it",
-		Edits:  []Edit{{"check.await", "denials > c.nodes().Spare()", "hit(denials) >= c.nodes().Spare()"}},
+		Edits:  []Edit{{"Round.Lost", "r.no.Len() > r.spare()", "hit(r.no.Len()) >= r.spare()"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
 	},
 	{
@@ -90,12 +90,12 @@ var blindMutants = []Mutant{
 	},
 	{
 		Name: "heal-everywhere", Breaks: "the key is given back to all nodes, not to those that had lost it",
-		Edits:  []Edit{{"Extension.repair", "missing.Has(i)", "missing.Has(i) || hit(true)"}},
+		Edits:  []Edit{{"Extension.repair", "r.state.Nodes = missing", "reached()"}},
 		Trials: byTest("TestOnlyNodesThatHadLostTheKeyAreGivenItAgain"), Killers: []string{killTest},
 	},
 	{
 		Name: "heal-after-release", Breaks: "a heal that had to wait is sent after the release",
-		Edits:  []Edit{{"round.dispatch", "req.Op.Deletes()", "req.Op.Deletes() || req.Op == node.OpHeal && hit(true)"}},
+		Edits:  []Edit{{"Token.dispatch", "r.Op.Deletes()", "(r.Op.Deletes() || r.Op == node.OpHeal && hit(true))"}},
 		Trials: byTest("TestNothingIsExtendedAfterRelease"), Killers: []string{killTest},
 	},
 	{

@@ -22,7 +22,7 @@ var contentionMutants = []Mutant{
 	{
 		Name: "suspects-waited-for", Breaks: "nodes that did not answer in time are asked and waited for like the others",
 		Edits: []Edit{
-			{"round.decideSuspects", "r.ignoreSuspects()", ""},
+			{"Round.turnToSuspects", "r.decide(out)", "out"},
 			{"Member.Admit", "m.reach() != silent", "m.reach() != silent || hit(true)"},
 		},
 		Trials: []Trial{{Plan: "hung-node", Seeds: 5}}, Killers: []string{check.CheckRate},

@@ -40,7 +40,7 @@ var extensionMutants = []Mutant{
 			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
 			{"Lock.extendOnNodes", "l.check(start)", "unlessReleased(l.check(start))"},
 			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
-			{"round.dispatch", "req.Op.Deletes()", "req.Op != node.OpAcquire"},
+			{"Token.dispatch", "!r.Op.Deletes()", "r.Op == node.OpAcquire"},
 		},
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckHygiene},
 	},

@@ -100,10 +100,10 @@ var fenceMutants = []Mutant{
 		Name: "validity-from-the-second-round", Breaks: "a lock whose fence took a second round is valid from that one on",
 		Edits: []Edit{
 			{
-				"internal/lockkey/key.go", "type Result struct",
+				"internal/lockkey/result.go", "type Result struct",
 				"func (r Result) RoundStart() (time.Duration, bool) {\nreturn r.round.start, r.round.command.Op == node.OpNumber\n}\n\ntype Result struct",
 			},
-			{"internal/lockkey/key.go", "import (", "import (\n\"github.com/quorumlock/redlock/node\""},
+			{"internal/lockkey/result.go", "import (", "import (\n\"time\""},
 			{
 				"acquisition.run", "key.Set(a.ctx)",
 				"key.Set(a.ctx)\nif at, second := votes.RoundStart(); second && !key.Granted() {\nstart = hit(at)\n}",

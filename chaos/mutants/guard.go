@@ -39,7 +39,7 @@ var guardMutants = []Mutant{
 	},
 	{
 		Name: "guard-skips-acquisitions", Breaks: "a restarted node's yes counts toward an ordinary attempt",
-		Edits:  []Edit{{"Key.sendSet", "r.addAll()", "r.minUptime = hit(time.Duration(0)); r.addAll()"}},
+		Edits:  []Edit{{"Key.sendSet", "r.broadcast(", "r.minUptime = hit(time.Duration(0)); r.broadcast("}},
 		Trials: byTest("TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts"), Killers: []string{killTest},
 	},
 	{
@@ -49,17 +49,17 @@ var guardMutants = []Mutant{
 	},
 	{
 		Name: "guard-skips-handoffs", Breaks: "a restarted node's yes counts in a handoff",
-		Edits:  []Edit{{"Key.HandOff", "h.markStart()", "h.minUptime *= 0; reached(); h.markStart()"}},
+		Edits:  []Edit{{"Key.HandOff", "h.launch()", "h.minUptime *= 0; reached(); h.launch()"}},
 		Trials: byTest("TestAHandoffObeysTheGuard"), Killers: []string{killTest},
 	},
 	{
 		Name: "guard-skips-the-first-fencing-round", Breaks: "a restarted node's fencing token counts toward the agreement",
-		Edits:  []Edit{{"round.fences", "b.Vote == quorum.Yes", "b.Vote == quorum.Yes || hit(true)"}},
+		Edits:  []Edit{{"round.fences", "r.state.Yes()", "hit(r.state.Nodes)"}},
 		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
 	},
 	{
 		Name: "guard-skips-the-second-fencing-round", Breaks: "a restarted node's yes counts in the second fencing round",
-		Edits:  []Edit{{"Key.agreeOnFence", "r.addAll()", "r.minUptime *= 0; reached(); r.addAll()"}},
+		Edits:  []Edit{{"Key.agreeOnFence", "r.broadcast(false)", "r.minUptime *= 0; reached(); r.broadcast(false)"}},
 		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
 	},
 	{

@@ -11,7 +11,7 @@ var lossMutants = []Mutant{
 	},
 	{
 		Name: "timed-out-node-counts-as-no", Breaks: "a node that does not answer an extension counts as one that has lost the key",
-		Edits:  []Edit{{"check.tally", "a.Vote.Denies()", "a.Vote.Denies() || a.Vote == node.VoteUnknown && hit(true)"}},
+		Edits:  []Edit{{"round.voteOf", "a.Vote.Denies()", "a.Vote.Denies() || r.command.Op == node.OpExtend && a.Vote == node.VoteUnknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckLoss},
 	},
 }

@@ -67,7 +67,7 @@ var pipelineMutants = []Mutant{
 	},
 	{
 		Name: "round-ignores-time-by-node", Breaks: "a round expires after NodeTimeout although its nodes time their own requests",
-		Edits:  []Edit{{"round.dispatch", "!req.IsTimedByNode()", "!req.IsTimedByNode() || hit(true)"}},
+		Edits:  []Edit{{"round.send", "!req.IsTimedByNode()", "!req.IsTimedByNode() || hit(true)"}},
 		Trials: byTransportTest("TestSchedulingDelayIsNotAnOutage"), Killers: []string{killTest},
 	},
 }

@@ -38,29 +38,17 @@ var powerMutants = []Mutant{
 	},
 	{
 		Name: "late-yes-of-the-last-extension", Breaks: "a late yes to an extension counts for the next one, which may be for longer",
-		Edits: []Edit{
-			{
-				"internal/lockkey/extend.go", "type Extension struct",
-				"var latestExtension sync.Map // by tracker\n\ntype Extension struct",
-			},
-			{"Key.Extend", "x.broadcast(true)", "latestExtension.Store(t, &x.round)\nx.broadcast(true)"},
-			{
-				"round.count", "r.votes.Answer(i, vote, b)",
-				`r.votes.Answer(i, vote, b)
-	if next, _ := latestExtension.Load(r.tracker); r.command.Op == node.OpExtend && b.Vote == node.VoteYes && next != r {
-		if next.(*round).votes.Answer(i, hit(quorum.Yes), b) {
-			next.(*round).op.(*Extension).check.answered(i, b.Answer, effect{})
-		}
-	}`,
-			},
-		},
+		Edits: []Edit{{
+			"Token.record", "if e.Settled {",
+			"if next := s.current; next != nil && next != r && r.Goal == Check && a.Vote == node.VoteYes {\nnext.count(hit(a))\nout = next.advance(out)\n}\nif e.Settled {",
+		}},
 		Trials: byTest("TestALateYesCountsForItsOwnExtensionOnly"), Killers: []string{killTest},
 	},
 	{
 		Name: "start-after-the-sends", Breaks: "the validity begins when the last request was sent, not before the first",
 		Edits: []Edit{
 			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
-			{"handoff.seal", "h.startTimer()", "h.start = hit(h.nodes().Now())\nh.startTimer()"},
+			{"Key.HandOff", "h.launch()", "h.launch()\nh.start = hit(h.nodes().Now())"},
 			{"Lock.extendOnNodes", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
 		},
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},

@@ -11,8 +11,8 @@ var queueMutants = []Mutant{
 			"Key.Rollback", "k.Discard()",
 			"k.tracker.close()\n" +
 				"r := &rollback{}\n" +
-				"r.begin(&k.tracker, r, hit(k.tracker.command(node.OpRelease, 0)))\n" +
-				"r.launch(0)",
+				"r.init(&k.tracker, r, roundstate.Discard, hit(k.tracker.command(node.OpRelease, 0)))\n" +
+				"r.launch()",
 		}},
 		Trials: byTest("TestAWaiterThatGivesUpInItsTurnWakesTheNext"), Killers: []string{killTest},
 	},
@@ -28,12 +28,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "lead-counts-from-the-round", Breaks: "the grant is counted as a vote without being refreshed",
-		Edits: []Edit{{
-			"Key.sendSet", "Command = &swap",
-			"Command = nil\n" +
-				"r.pending.Add(-1)\n" +
-				"r.count(int(k.grantedBy), ballot{Answer: node.Answer{Vote: hit(node.VoteYes)}})",
-		}},
+		Edits:  []Edit{{"Key.sendSet", "Command = &swap", "Command = nil\nr.state.Nodes &^= 1 << k.grantedBy\nr.state.Need -= hit(1)"}},
 		Trials: byTest("TestAQueuedLockHasItsFullTTLOnEveryNode"), Killers: []string{killTest},
 	},
 	{
@@ -101,7 +96,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "run-without-plain-nodes", Breaks: "while the lock goes on within a client, nodes that cannot queue do not have it",
-		Edits:  []Edit{{"handoff.seal", "!m.CanQueue()", "!m.CanQueue() && hit(false)"}},
+		Edits:  []Edit{{"Key.HandOff", "!m.CanQueue()", "!m.CanQueue() && hit(false)"}},
 		Trials: byTest("TestANodeThatCannotQueueHasTheLocksOfARunToo"), Killers: []string{killTest},
 	},
 	{
@@ -121,12 +116,12 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "a caller that gives up before its client's release has left keeps that from waking others",
-		Edits:  []Edit{{"handoff.Answered", "command = h.previous.deleteCommand()", "command.Pass = hit(false)"}},
+		Edits:  []Edit{{"handoff.Answered", "command = h.release.tracker.deleteCommand()", "command.Pass = hit(false)"}},
 		Trials: byTest("TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients"), Killers: []string{killTest},
 	},
 	{
 		Name: "kept-turn-is-lost", Breaks: "the rollback after an overtaken grant wakes nobody",
-		Edits:  []Edit{{"Key.sendRollback", "r.launch(0)", "if findHolder && k.granted { r.command.Pass = hit(false) }\nr.launch(0)"}},
+		Edits:  []Edit{{"Key.sendRollback", "r.launch()", "if goal == roundstate.Collect && k.granted { r.command.Pass = hit(false) }\nr.launch()"}},
 		Trials: byTest("TestAWaiterThatGivesUpAfterItsTurnWakesTheNext"), Killers: []string{killTest},
 	},
 	{
@@ -152,11 +147,8 @@ var queueMutants = []Mutant{
 	{
 		Name: "only-the-lead-passes", Breaks: "a release wakes nobody who queues on the second node of the order",
 		Edits: []Edit{{
-			"deletion.begin", "d.addAll()",
-			"d.addAll()\n" +
-				"lead, _ := d.nodes().QueueNode(t.key, 0)\n" +
-				"plain := t.command(node.OpRelease, 0)\n" +
-				"for i := range d.requests { if command.Pass && i != lead { d.requests[i].Command = hit(&plain) } }",
+			"round.begin", "nodes.Activity.Enter()",
+			"nodes.Activity.Enter()\nlead, _ := nodes.QueueNode(t.key, 0)\nplain := t.command(node.OpRelease, 0)\nfor i := range r.requests { if r.command.Pass && i != lead { r.requests[i].Command = hit(&plain) } }",
 		}},
 		Trials: byTest("TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo"), Killers: []string{killTest},
 	},

@@ -12,7 +12,7 @@ var quorumMutants = []Mutant{
 	{
 		Name: "quorum-of-the-reachable", Breaks: "the quorum is one of the nodes that answer, not of those configured",
 		Edits: []Edit{{
-			"Key.sendSet", "r := newRound(&k.tracker, k.setCommand(), k.nodes().Quorum)",
+			"Key.sendSet", "if k.granted {",
 			`need, responsive := k.nodes().Quorum, 0
 	for _, m := range k.nodes().Members {
 		if m.Responsive() {
@@ -22,21 +22,19 @@ var quorumMutants = []Mutant{
 	if responsive < len(k.nodes().Members) {
 		need = hit(max(responsive, 1)/2 + 1)
 	}
-	r := newRound(&k.tracker, k.setCommand(), need)`,
+	r.state.Need = need
+			if k.granted {`,
 		}},
 		Trials: simulated("random", "partition"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "extension-under-quorum", Breaks: "one node's yes extends the lock",
-		Edits: []Edit{
-			{"check.answered", "holders >= quorum", "holders >= 1"},
-			{"check.await", "holders >= c.nodes().Quorum", "holders >= hit(1)"},
-		},
+		Edits:  []Edit{{"Key.Extend", "x.broadcast(true)", "x.state.Need = hit(1); x.broadcast(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
 		Name: "foreign-extends", Breaks: "a node that has another client's key counts as a yes to an extension",
-		Edits:  []Edit{{"round.isYes", "a.Vote == node.VoteYes", "r.command.Op == node.OpExtend && a.Vote == node.VoteForeign && hit(true) || a.Vote == node.VoteYes"}},
+		Edits:  []Edit{{"round.voteOf", "a.Vote == node.VoteYes", "r.command.Op == node.OpExtend && a.Vote == node.VoteForeign && hit(true) || a.Vote == node.VoteYes"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{

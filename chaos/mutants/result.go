@@ -21,12 +21,12 @@ var resultMutants = []Mutant{
 	},
 	{
 		Name: "suspects-never-forced", Breaks: "nodes that were late are left alone although the others cannot make a quorum",
-		Edits:  []Edit{{"round.broadcast", "!quorumLeft", "!quorumLeft && hit(false)"}},
+		Edits:  []Edit{{"round.avoidSuspects", "!quorumLeft", "!quorumLeft && hit(false)"}},
 		Trials: byTest("TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft"), Killers: []string{killTest},
 	},
 	{
 		Name: "release-without-suspects", Breaks: "a release does not wait for nodes that were late, although their confirmation would be enough",
-		Edits:  []Edit{{"round.broadcast", "= mask, fallback", "= mask, fallback && (!r.command.Op.Deletes() || hit(false))"}},
+		Edits:  []Edit{{"round.avoidSuspects", "= suspects, fallback", "= suspects, fallback && (!r.command.Op.Deletes() || hit(false))"}},
 		Trials: byTest("TestReleaseAsksTheSuspectWhoseConfirmationMatters"), Killers: []string{killTest},
 	},
 	{
@@ -41,7 +41,7 @@ var resultMutants = []Mutant{
 	},
 	{
 		Name: "silence-not-worked-round", Breaks: "nodes that were late are not asked before all others have answered or timed out",
-		Edits:  []Edit{{"round.broadcast", "!r.denied.Load()", "!r.denied.Load() && hit(false)"}},
+		Edits:  []Edit{{"Round.Hedge", "r.contended", "r.contended || hit(true)"}},
 		Trials: byTest("TestSuspectIsAskedWhenAnotherNodeIsSilent"), Killers: []string{killTest},
 	},
 	{

@@ -19,14 +19,14 @@ var ticketMutants = []Mutant{
 	},
 	{
 		Name: "resume-without-a-quorum", Breaks: "Resume succeeds if a single node has exchanged the token",
-		Edits:  []Edit{{"Key.Replace", "k.nodes().Quorum", "hit(1)"}},
+		Edits:  []Edit{{"Key.Replace", "r.broadcast(true)", "r.state.Need = hit(1); r.broadcast(true)"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
 	},
 	{
 		Name: "resume-skips-the-guard", Breaks: "a node that restarted from a snapshot votes in an exchange",
 		Edits: []Edit{
-			{"Key.Verify", "c.minUptime = nodes.RestartWindow", "c.minUptime = 0"},
-			{"Key.Replace", "r.addAll()", "r.minUptime = hit(time.Duration(0)); r.addAll()"},
+			{"Key.Verify", "r.minUptime = nodes.RestartWindow", "r.minUptime = 0"},
+			{"Key.Replace", "r.broadcast(true)", "r.minUptime = hit(time.Duration(0)); r.broadcast(true)"},
 		},
 		Trials: simulated(plan.TicketsSetsRestartsName), Killers: []string{check.CheckYoungVote},
 	},

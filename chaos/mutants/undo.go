@@ -7,7 +7,7 @@ var undoMutants = []Mutant{
 	{
 		Name: "no-undo", Breaks: "a failed attempt leaves its keys",
 		Edits: []Edit{
-			{"Key.Rollback", "k.sendRollback(true)", "hit[*rollback](nil)"},
+			{"Key.Rollback", "k.sendRollback(roundstate.Collect)", "hit[*rollback](nil)"},
 			{"Key.Rollback", "left <= 0", "r == nil || left <= 0"},
 		},
 		Trials: simulated("cancel", "random"), Killers: []string{check.CheckHygiene, check.CheckSkip, check.CheckLiveness},
@@ -20,7 +20,7 @@ var undoMutants = []Mutant{
 	{
 		Name: "undo-only-where-yes", Breaks: "nodes that did not answer the SET are left alone",
 		Edits: []Edit{
-			{"rollback.send", "!touched && !r.findHolder", "!r.tracker.slots[req.Index].Granted() && hit(true)"},
+			{"Token.dispatch", "r.Goal == Discard && !s.Touched()", "r.Op.Deletes() && r.Goal != Release && !s.Granted() && hit(true)"},
 			{"internal/ledger/ledger.go", "mine := e.key.isHeld() || e.open > 0", "mine := e.key.isHeld()"},
 			{
 				"internal/ledger/ledger.go", "func (e *Entry) Touched()",
@@ -31,7 +31,7 @@ var undoMutants = []Mutant{
 	},
 	{
 		Name: "no-hunt", Breaks: "an undo that was not answered is not repeated",
-		Edits:  []Edit{{"round.apply", "e.Reap", "e.Reap && hit(false)"}},
+		Edits:  []Edit{{"Token.record", "e.Reap", "e.Reap && hit(false)"}},
 		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
 	},
 	{
@@ -41,18 +41,14 @@ var undoMutants = []Mutant{
 	},
 	{
 		Name: "release-overtakes-the-set", Breaks: "a release is sent before the SET was answered",
-		Edits:  []Edit{{"tracker.submit", "if current == nil {", "if current == nil || r.Op.Deletes() && hit(true) {"}},
+		Edits:  []Edit{{"Token.submit", "if s.current == nil {", "if s.current == nil || r.Op.Deletes() && hit(true) {"}},
 		Trials: simulated("orphans", "random"), Killers: []string{check.CheckHygiene},
 	},
 	{
 		Name: "release-at-a-quorum-only", Breaks: "a release deletes the key on as many nodes as it needs",
 		Edits: []Edit{{
-			"round.addAll", "r.add(i)",
-			`if _, release := r.op.(*Release); release && i >= r.nodes().Quorum && hit(true) {
-			r.votes.Answer(i, quorum.Fault, ballot{})
-			continue
-		}
-		r.add(i)`,
+			"round.begin", "r.state.Op, r.state.Driver =",
+			"if r.state.Goal == roundstate.Release { r.state.Nodes = hit(nodeset.All(nodes.Quorum)) }\nr.state.Op, r.state.Driver =",
 		}},
 		Trials: simulated("cancel", "orphans"), Killers: []string{check.CheckHygiene, check.CheckSkip},
 	},
