@@ -31,12 +31,10 @@
 //
 // The second state machine follows our deletes:
 //
-//	+-------------+
-//	| unconfirmed | -- confirmed --> clean
-//	|      |      |
-//	|      v      |
-//	|  abandoned  | -- denied without excuse --> missed -- confirmed --> missedClean
-//	+-------------+
+//	unconfirmed -- confirmed --> clean
+//	    | denied without excuse
+//	    v
+//	missed ------- confirmed --> missedClean
 //
 // A node confirms the release when it deletes the key, or denies a delete while no SET is open.
 // One denial can therefore take both steps to missedClean.
@@ -64,7 +62,6 @@ type releaseState uint8
 
 const (
 	unconfirmed releaseState = iota // no delete has had a conclusive reply
-	abandoned                       // the delete was withdrawn while it waited for the previous command
 	clean                           // the node has confirmed the release
 	missed                          // the first delete found no key, and a SET was open
 	missedClean                     // the first delete found no key, and the node has confirmed the release
@@ -102,7 +99,6 @@ func (e *Entry) Record(op node.Op, v node.Vote, current bool) (effect Effect) {
 	switch {
 	case op.Sets():
 		effect.Settled = e.recordSet(v, current)
-		effect.Reap = e.release == abandoned && e.keys() > 0
 	case op == node.OpExtend, op == node.OpNumber: // both need our key and never create it
 		e.recordExtend(v, current)
 	case op.Deletes():
@@ -214,14 +210,6 @@ func (e *Entry) absent() {
 	e.key = lost
 	if e.excused {
 		e.key = gone
-	}
-}
-
-// Abandon records that the delete was withdrawn while it waited for the previous command.
-// Any key that the previous command creates then needs background cleanup.
-func (e *Entry) Abandon() {
-	if e.release == unconfirmed {
-		e.release = abandoned
 	}
 }
 
