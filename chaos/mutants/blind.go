@@ -12,7 +12,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "released-locks-stay", Breaks: "a client does not forget its locks when they are released",
 		Edits: []Edit{{
-			"lock.go", "	l.client.unregister(l)\n", "	if class != ErrReleased || hit(false) {\n		l.client.unregister(l)\n	}\n"}},
+			"Lock.endAndUnlock", "	l.client.unregister(l)\n", "	if class != ErrReleased || hit(false) {\n		l.client.unregister(l)\n	}\n"}},
 		Trials: simulated("calm"), Killers: []string{killPanic},
 	},
 	{

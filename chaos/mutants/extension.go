@@ -33,8 +33,8 @@ var extensionMutants = []Mutant{
 			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
 			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
 			{
-				"lock.go", "func invalidLock(",
-				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc invalidLock(",
+				"lockend.go", "func (l *Lock) onTimer(",
+				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc (l *Lock) onTimer(",
 			},
 			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
 			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
