@@ -107,7 +107,7 @@ func longWork(seed uint64, nodes int) Plan {
 	p := base("long-work", nodes)
 	p.About = "holders work for several TTLs under faults and depend on extensions"
 	p.Expect = "one holder at a time; a lock that is not extended is lost in time"
-	p.TTLs, p.StopMargin, p.Length = []time.Duration{250 * time.Millisecond, 400 * time.Millisecond}, 1, 10*time.Second
+	p.TTLs, p.StopMargin, p.Length = []time.Duration{250 * time.Millisecond, 400 * time.Millisecond}, 1, 20*time.Second
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{100 * time.Millisecond, 1500 * time.Millisecond}, 0.4, 0.9
 	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think = 0.4, 0.8, Span{0, 20 * time.Millisecond} // another client asks soon after an end
 	p.Network.Delay.Max, p.Floors.Extensions, p.Floors.Renewals = 10*time.Millisecond, 1, 1
