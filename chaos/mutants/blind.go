@@ -50,7 +50,7 @@ var blindMutants = []Mutant{
 	{
 		Name: "timeout-wakes-nobody", Breaks: "the end of the node timeout does not wake the caller",
 		Edits: []Edit{{
-			"quorum/round.go", "	r.announceLocked(r.tally.Close())", "	_ = hit(r.tally.Close())"}},
+			"roundstate.Round.Answer", "return r.advance(out)", "if a.TimedOut { hit(r.advance(nil)) }\nreturn r.advance(out)"}},
 		Trials: simulated("partition"), Killers: []string{killLeak},
 	},
 	{
