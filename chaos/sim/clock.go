@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/plan"
@@ -25,28 +25,34 @@ type milliseconds struct{ clock.Clock }
 
 func (c milliseconds) Now() time.Duration { return c.Clock.Now().Truncate(time.Millisecond) }
 
-// A clientClock is a client's clock. Its timers are some microseconds late,
-// depending on when and for how long they were set: two timers of a client that
-// expire at the same instant would run in any order. (The delay cannot depend on
-// how many timers were set before, since that order is not fixed either.)
+// A clientClock is a client's clock. It delays each timer by some microseconds, because timers
+// that expire at the same instant would run in any order. The delay depends on when and for how
+// long the timer was set. Only equal timers are numbered, because the order in which goroutines
+// set their timers can vary too.
 type clientClock struct {
 	clock.Clock
 	dice chance.Dice
 
-	// timers is nil unless the plan has lock sets. The locks of a set start equal timers at
-	// the same instant, and only a count can separate those.
-	timers *atomic.Uint64
+	mu     sync.Mutex
+	at     time.Duration            // when the latest timer was set; guarded by mu
+	timers map[time.Duration]uint64 // how many were set then, by duration; guarded by mu
 }
 
-func (c clientClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+func (c *clientClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return clientTimer{c.Clock.AfterFunc(c.later(d), f), c}
 }
 
-func (c clientClock) later(d time.Duration) time.Duration {
-	dice := c.dice.For(uint64(c.Now()), uint64(d))
-	if c.timers != nil {
-		dice = dice.For(c.timers.Add(1))
+func (c *clientClock) later(d time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := c.Now(); now != c.at || c.timers == nil {
+		c.at, c.timers = now, map[time.Duration]uint64{}
 	}
+	dice := c.dice.For(uint64(c.at), uint64(d))
+	if equal := c.timers[d]; equal > 0 {
+		dice = dice.For(equal)
+	}
+	c.timers[d]++
 	return d + dice.In(jitter.Ends())
 }
 
@@ -55,10 +61,10 @@ var jitter = plan.Span{Min: 1, Max: 10 * time.Microsecond}
 
 type clientTimer struct {
 	clock.Timer
-	clock clientClock
+	clock *clientClock
 }
 
 // Wall implements [clock.Wall].
-func (c clientClock) Wall() time.Time { return clock.WallOf(c.Clock) }
+func (c *clientClock) Wall() time.Time { return clock.WallOf(c.Clock) }
 
 func (t clientTimer) Reset(d time.Duration) bool { return t.Timer.Reset(t.clock.later(d)) }

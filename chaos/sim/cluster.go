@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
@@ -57,11 +56,7 @@ func (c *Cluster) Client(client int) ([]node.Node, clock.Clock) {
 		c.links = append(c.links, l)
 		nodes = append(nodes, l)
 	}
-	own := clientClock{Clock: c.clocks.Of(client), dice: c.dice.For(uint64(client)).ForText("timers")}
-	if c.Plan.Traffic.Sets > 0 {
-		own.timers = new(atomic.Uint64)
-	}
-	return nodes, own
+	return nodes, &clientClock{Clock: c.clocks.Of(client), dice: c.dice.For(uint64(client)).ForText("timers")}
 }
 
 // ClientRate implements [cluster.Cluster].
