@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/quorumlock/redlock/internal/retry"
 )
 
 // AcquireAll acquires all of the named locks or none of them, and waits as [Client.Acquire]
@@ -76,10 +74,10 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 		inParallel(parts, (*part).drop)
 		return nil, err
 	}
-	set := &LockSet{}
+	set := &LockSet{minHold: a.opts.MinHold}
 	for _, p := range parts {
 		p.lock.stopKeepAlive()
-		set.locks = append(set.locks, p.lock)
+		set.locks, set.minHold = append(set.locks, p.lock), min(set.minHold, p.lock.opts.MinHold)
 	}
 	set.since = c.nodes.Now()
 	if !mode.do && !c.deliver(set.locks...) {
@@ -116,9 +114,16 @@ func gather(parts []*part, wait bool) error {
 		}
 		inParallel(parts[:end], (*part).refresh)
 
-		i := slices.IndexFunc(parts, func(p *part) bool { return p.lock.Err() != nil })
-		if i < 0 {
+		i := slices.IndexFunc(parts, (*part).isMissing)
+		if i < 0 && !slices.ContainsFunc(parts, (*part).isDelayed) {
 			return nil
+		}
+		if i < 0 {
+			err := cmp.Or(inParallel(parts, (*part).awaitDelay)...)
+			if err != nil && (!wait || parts[0].ctx.Err() != nil || errors.Is(err, ErrClosed)) {
+				return err
+			}
+			continue
 		}
 		missing, policy := parts[i], parts[i].opts.retryPolicy(true)
 		if !wait {
@@ -133,49 +138,4 @@ func gather(parts []*part, wait bool) error {
 			return err
 		}
 	}
-}
-
-// A part is the acquisition of one name of a set.
-type part struct {
-	acquisition
-	lock *Lock // or nil
-	err  error // of the last call of acquire
-}
-
-// isContended reports whether the name is missing and other callers are known to want it.
-func (p *part) isContended() bool {
-	return p.lock == nil && p.client.scheduler.IsContended(p.opts.key(p.name))
-}
-
-// cause returns why the name is not held.
-func (p *part) cause() error { return cmp.Or(p.err, p.lock.Err()) }
-
-// refresh tries to acquire the name. If the name has been held for a while, refresh extends it,
-// so that the set begins with most of a TTL however long the wait was.
-func (p *part) refresh() error {
-	switch {
-	case p.lock == nil:
-		return p.acquire(p.opts.retryPolicy(false))
-	case p.lock.Remaining() < p.terms.Window()/10*9:
-		return p.lock.Extend(p.ctx, p.terms.TTL)
-	default:
-		return nil
-	}
-}
-
-// acquire acquires the name and keeps it alive without limits.
-func (p *part) acquire(policy retry.Policy) error {
-	if p.lock, p.err = p.runWith(policy); p.err == nil {
-		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
-	}
-	return p.err
-}
-
-// drop releases the name if it is held.
-func (p *part) drop() error {
-	lock := p.lock
-	if p.lock = nil; lock == nil {
-		return nil
-	}
-	return lock.abandon(p.ctx)
 }

@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,8 @@ type acquisition struct {
 	opts   *Options
 	terms  lease.Terms
 
+	id      uint64 // see AcquireStartInfo.Call
+	onDelay func() // called when the loss guard delays an attempt, or nil
 	retry   *retry.Loop
 	earlier *retry.Failure // of the previous loop for this name, or nil
 }
@@ -105,6 +108,9 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	if err != nil {
 		return acquisition{}, err
 	}
+	if err := opts.checkLossGuard(len(c.nodes.Members)); err != nil {
+		return acquisition{}, err
+	}
 	terms, err := opts.terms(ttl)
 	if err != nil {
 		return acquisition{}, err
@@ -125,15 +131,15 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 	if a.retry != nil {
 		a.earlier, _ = a.retry.Result()
 	}
-	id := calls.Add(1)
-	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, id, a.keySpec(), policy)
-	return a.traced(id, a.run)
+	a.id = calls.Add(1)
+	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, a.id, a.keySpec(), policy)
+	return a.traced(a.run)
 }
 
 func (a *acquisition) keySpec() lockkey.Spec {
 	return lockkey.Spec{
 		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.opts.key(a.name),
-		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.opts.NodeTimeout,
+		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.opts.NodeTimeout, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
 	}
 }
 
@@ -143,6 +149,9 @@ func (a *acquisition) newError() *QuorumError {
 
 // failure returns the error of a loop that has ended without a lock.
 func (a *acquisition) failure() error {
+	if errors.Is(context.Cause(a.caller), errDropped) { // the trace must not report an outage
+		return a.newError().withContext(a.caller)
+	}
 	f, interrupted := a.retry.Result()
 	if f.Class == retry.Undecided && a.earlier != nil {
 		f = a.earlier

@@ -68,6 +68,9 @@ func (o *Options) checkShared(c *Options) error {
 // over from an earlier run. The call then waits until a quorum shows it, it is extended, or it
 // expires. If the wait ends first, the error wraps [ErrNoQuorum]. A minimum-hold marker needs no
 // quorum.
+//
+// While Options.LossGuard delays the call, the other callers skip the job. WaitLimit therefore does
+// not end that delay, and the delay counts toward MinHold.
 func SkipHeld() CallOption { return func(o *Options) { o.SkipHeld = true } }
 
 // HoldAtLeast sets Options.MinHold for one call.

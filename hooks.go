@@ -68,10 +68,10 @@ func (t *Trace) retryHooks(quorum int) (hooks retry.Hooks) {
 }
 
 // traced calls run between the AcquireStart and AcquireDone hooks.
-func (a *acquisition) traced(id uint64, run func() (*Lock, error)) (*Lock, error) {
+func (a *acquisition) traced(run func() (*Lock, error)) (*Lock, error) {
 	t := a.opts.Trace
 	if t.AcquireStart != nil {
-		t.AcquireStart(a.caller, AcquireStartInfo{Name: a.name, Call: id})
+		t.AcquireStart(a.caller, AcquireStartInfo{Name: a.name, Call: a.id})
 	}
 	var began time.Time
 	if t.AcquireDone != nil {
@@ -83,7 +83,7 @@ func (a *acquisition) traced(id uint64, run func() (*Lock, error)) (*Lock, error
 		if l != nil {
 			info = l.info()
 		}
-		t.AcquireDone(a.caller, AcquireDoneInfo{LockInfo: info, Call: id, Elapsed: time.Since(began), Err: err})
+		t.AcquireDone(a.caller, AcquireDoneInfo{LockInfo: info, Call: a.id, Elapsed: time.Since(began), Err: err})
 	}
 	if l != nil {
 		l.announce()

@@ -15,8 +15,9 @@ import (
 //
 // Options.MinHold and KeepAliveOptions.MaxHold count from the time when the set was complete.
 type LockSet struct {
-	locks []*Lock       // sorted by name
-	since time.Duration // when the set was complete
+	locks   []*Lock       // sorted by name
+	since   time.Duration // when the set was complete
+	minHold time.Duration // what the loss guard has left of Options.MinHold; see SkipHeld
 }
 
 // members returns the locks, or a nil Lock if s was never acquired.
@@ -111,7 +112,7 @@ func (s *LockSet) Release(ctx context.Context) error {
 	if s == nil || len(s.locks) == 0 {
 		return invalidLock("Release")
 	}
-	errs := inParallel(s.locks, func(l *Lock) error { return l.releaseWith(ctx, s.fromCompletion(l, l.opts.MinHold)) })
+	errs := inParallel(s.locks, func(l *Lock) error { return l.releaseWith(ctx, s.fromCompletion(l, s.minHold)) })
 	first := errs[0]
 	if errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrReleased) }); len(errs) == 0 {
 		return first

@@ -14,7 +14,7 @@ import (
 //
 //   - error: an acquisition without a quorum, or a lost lock
 //   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, an
-//     abandoned cleanup, or a lock lost to Close or a keep-alive limit
+//     abandoned cleanup, a lock delayed by the loss guard, or a lock lost to Close or a keep-alive limit
 //   - info: a lock acquired, released or held by another owner, or a recovered node
 //   - debug: everything else, including each attempt and each reply, a repeated release, and an
 //     extension that a release, Close or a cancellation has interrupted
@@ -28,6 +28,7 @@ func LogTrace(logger *slog.Logger) *Trace {
 		Attempt:      l.attempt,
 		Numbered:     l.numbered,
 		Wait:         l.wait,
+		Delayed:      l.delayed,
 		AcquireDone:  l.acquireDone,
 		Extended:     l.extended,
 		Ended:        l.ended,
@@ -62,6 +63,15 @@ func (l traceLogger) wait(ctx context.Context, i WaitInfo) {
 		return
 	}
 	l.log.LogAttrs(ctx, slog.LevelDebug, "waiting", nameAttr(i.Name), slog.Duration("for", i.Duration))
+}
+
+func (l traceLogger) delayed(ctx context.Context, i DelayedInfo) {
+	missing := make([]string, len(i.Missing))
+	for j, r := range i.Missing {
+		missing[j] = r.String()
+	}
+	l.log.LogAttrs(ctx, slog.LevelWarn, "lock delayed by the loss guard", nameAttr(i.Name),
+		slog.Duration("for", i.Duration), slog.String("missing", strings.Join(missing, "; ")))
 }
 
 func (l traceLogger) acquireDone(ctx context.Context, i AcquireDoneInfo) {

@@ -175,7 +175,7 @@ func newClient(nodes []node.Node, o Options) (*Client, error) {
 	if err := checkNodes(nodes); err != nil {
 		return nil, err
 	}
-	window, err := o.restartWindow()
+	window, err := o.guardWindow(o.RestartGuard), o.checkLossGuard(len(nodes))
 	if err == nil && window > 0 {
 		err = reportUptimes(nodes)
 	}
@@ -213,18 +213,6 @@ func checkNodes(nodes []node.Node) error {
 			return fmt.Errorf("redlock: %w: nodes %d and %d are both %s, want different servers", ErrInvalid, before+1, i+1, name)
 		}
 		seen[name] = i
-	}
-	return nil
-}
-
-// reportUptimes prepares the nodes for the restart guard.
-func reportUptimes(nodes []node.Node) error {
-	for _, n := range nodes {
-		reporter, ok := n.(node.UptimeReporter)
-		if !ok {
-			return fmt.Errorf("redlock: %w: node %s does not implement node.UptimeReporter, which Options.RestartGuard needs", ErrInvalid, n)
-		}
-		reporter.ReportUptime()
 	}
 	return nil
 }

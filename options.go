@@ -5,15 +5,11 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/lease"
-	"github.com/quorumlock/redlock/internal/lockkey"
-	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/retry"
-	"github.com/quorumlock/redlock/node"
 )
 
 // Limits on arguments and options.
@@ -76,8 +72,19 @@ type Options struct {
 	//
 	// Redis nodes must allow INFO server, which is sent once per connection. Other nodes must
 	// implement [node.UptimeReporter]. Two addresses of one server count once. The guard does
-	// not detect a flush, an eviction or a failover. Zero, the default, disables it.
+	// not detect a flush, an eviction or a failover; see LossGuard. Zero, the default, disables it.
 	RestartGuard time.Duration
+
+	// LossGuard keeps locks exclusive when one node at a time loses keys, through a flush, an
+	// eviction, a restart, a failover or a clock step. Set it to the longest TTL that any client
+	// uses, on every client. A TTL above LossGuard is invalid, and so is a client with one node.
+	//
+	// An acquisition then returns at once only with 3 of 3, 3 of 4 or 4 of 5 votes. With a bare
+	// quorum, even TryAcquire is delayed until another node votes, or for LossGuard plus drift.
+	// Other callers see the lock as held meanwhile. If the context or WaitLimit ends the delay,
+	// the error wraps [ErrNoQuorum]. See also [SkipHeld] and [Trace].Delayed. Zero, the default,
+	// disables the guard.
+	LossGuard time.Duration
 
 	// RetryMin and RetryMax bound the random backoff between attempts, whose window doubles
 	// from 2*RetryMin to RetryMax. RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or
@@ -138,12 +145,6 @@ type Options struct {
 	Trace *Trace
 }
 
-// Validate reports the first invalid field, with an error that wraps [ErrInvalid].
-func (o *Options) Validate() error {
-	_, err := o.complete()
-	return err
-}
-
 // complete returns o with its defaults filled in, or why it cannot be used.
 func (o *Options) complete() (Options, error) {
 	var c Options
@@ -190,55 +191,6 @@ func defaultOwner() string {
 	return host[:min(len(host), MaxOwner-len(pid))] + pid
 }
 
-func (o *Options) check() error {
-	for _, d := range []struct {
-		field string
-		value time.Duration
-	}{
-		{"NodeTimeout", o.NodeTimeout}, {"ConnectTimeout", o.ConnectTimeout}, {"TCPKeepAlive", o.TCPKeepAlive},
-		{"StopMargin", o.StopMargin}, {"MinHold", o.MinHold}, {"RetryMin", o.RetryMin}, {"RetryMax", o.RetryMax},
-		{"RestartGuard", o.RestartGuard},
-	} {
-		if d.value > MaxTTL { // sums of durations must not overflow
-			return invalidOption(d.field, d.value, fmt.Sprintf("at most %v", MaxTTL))
-		}
-	}
-	switch {
-	case o.NodeTimeout < time.Millisecond:
-		return invalidOption("NodeTimeout", o.NodeTimeout, "at least 1ms")
-	case o.ConnectTimeout < o.NodeTimeout:
-		return invalidOption("ConnectTimeout", o.ConnectTimeout, fmt.Sprintf("at least NodeTimeout, which is %v", o.NodeTimeout))
-	case o.StopMargin < 0:
-		return invalidOption("StopMargin", o.StopMargin, "at least 0")
-	case o.MinHold < 0:
-		return invalidOption("MinHold", o.MinHold, "at least 0")
-	case o.RestartGuard != 0 && o.RestartGuard < time.Millisecond:
-		return invalidOption("RestartGuard", o.RestartGuard, "at least 1ms, or 0")
-	case o.RetryMin < time.Millisecond:
-		return invalidOption("RetryMin", o.RetryMin, "at least 1ms")
-	case o.retryMax() < o.RetryMin:
-		return invalidOption("RetryMax", o.RetryMax, fmt.Sprintf("at least RetryMin, which is %v", o.RetryMin))
-	case o.WaitLimit < 0:
-		return invalidOption("WaitLimit", o.WaitLimit, "at least 0")
-	case o.Attempts < 0:
-		return invalidOption("Attempts", o.Attempts, "at least 0")
-	case len(o.KeyPrefix) > MaxName:
-		return invalidOption("KeyPrefix", quote.Name(o.KeyPrefix), fmt.Sprintf("at most %d bytes", MaxName))
-	case len(o.Owner) > MaxOwner:
-		return invalidOption("Owner", quote.Name(o.Owner), fmt.Sprintf("at most %d bytes", MaxOwner))
-	case !quote.Printable(o.Owner):
-		return invalidOption("Owner", quote.Name(o.Owner), "printable UTF-8 text")
-	}
-	if err := o.Drift.Validate(); err != nil {
-		return fmt.Errorf("redlock: %w", err)
-	}
-	return o.KeepAlive.check()
-}
-
-func invalidOption(field string, value any, rule string) error {
-	return fmt.Errorf("redlock: %w: Options.%s is %v, want %s", ErrInvalid, field, value, rule)
-}
-
 // terms checks a TTL and rounds it down to milliseconds, the resolution of the nodes.
 // Rounding up would promise time that the nodes were not asked for.
 func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
@@ -253,6 +205,9 @@ func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 	if o.RestartGuard > 0 && sent > o.RestartGuard {
 		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want at most Options.RestartGuard, which is %v", ErrInvalid, ttl, o.RestartGuard)
 	}
+	if o.LossGuard > 0 && sent > o.LossGuard {
+		return lease.Terms{}, fmt.Errorf("redlock: %w: TTL %v, want at most Options.LossGuard, which is %v", ErrInvalid, ttl, o.LossGuard)
+	}
 	drift, err := o.Drift.For(sent)
 	if err != nil {
 		return lease.Terms{}, fmt.Errorf("redlock: %w", err)
@@ -264,18 +219,6 @@ func (o *Options) terms(ttl time.Duration) (lease.Terms, error) {
 	return t, nil
 }
 
-// restartWindow returns how long a node must be up before it votes, or 0 without the guard.
-func (o *Options) restartWindow() (time.Duration, error) {
-	if o.RestartGuard == 0 {
-		return 0, nil
-	}
-	drift, err := o.Drift.For(o.RestartGuard)
-	if err != nil {
-		return 0, fmt.Errorf("redlock: Options.RestartGuard: %w", err)
-	}
-	return o.RestartGuard + min(drift, MaxTTL), nil
-}
-
 func (o *Options) retryPolicy(wait bool) retry.Policy {
 	return retry.Policy{
 		Wait: wait, Polling: o.Polling, SkipHeld: o.SkipHeld, Confirm: wait && o.SkipHeld, Attempts: o.Attempts,
@@ -285,16 +228,3 @@ func (o *Options) retryPolicy(wait bool) retry.Policy {
 
 // key returns the key of a lock on the nodes.
 func (o *Options) key(name string) string { return o.KeyPrefix + name }
-
-func (o *Options) checkName(name string) error {
-	if o.Fencing && name == lockkey.CountersName {
-		return fmt.Errorf("redlock: %w: name %q is reserved when Options.Fencing is set", ErrInvalid, name)
-	}
-	if strings.HasSuffix(name, node.QueueSuffix) {
-		return fmt.Errorf("redlock: %w: name %s ends in %q, which is reserved for queues", ErrInvalid, quote.Name(name), node.QueueSuffix)
-	}
-	if name == "" || len(name) > MaxName {
-		return fmt.Errorf("redlock: %w: name of %d bytes, want 1 to %d", ErrInvalid, len(name), MaxName)
-	}
-	return nil
-}

@@ -69,7 +69,7 @@ func nodeResults(replies []nodeset.Reply) []NodeResult {
 type QuorumError struct {
 	Op    string // "acquire", "resume", "extend", "release", "connect", "ping", "look" or "raise"
 	Name  string // of the lock; empty for "connect" and "ping"
-	Need  int    // the quorum
+	Need  int    // the quorum, or one more if Options.LossGuard was delaying the lock
 	Nodes []NodeResult
 
 	// Late reports that a quorum agreed, but too slowly to leave any validity.
@@ -96,6 +96,7 @@ type QuorumError struct {
 
 	cause   []error
 	delayed bool // the client spent the available time outside the rounds
+	guarded bool // the loss guard was delaying the lock
 }
 
 // isOverloaded reports whether the client is to blame for a missing quorum.
@@ -225,6 +226,8 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 		fmt.Fprintf(b, "held by %v", e.Holder())
 	case e.isOverloaded():
 		fmt.Fprintf(b, "%v: %v in time", ErrOverloaded, e.Class)
+	case e.guarded:
+		fmt.Fprintf(b, "%v to end the loss guard's delay", e.Class)
 	case e.Late:
 		fmt.Fprintf(b, "%v in time: the answers used up the validity", e.Class)
 	case e.Numbers:
@@ -300,8 +303,11 @@ func (c *Client) interruptedError(ctx context.Context, op node.Op, name string, 
 
 // acquireError converts a failed attempt to its public form.
 func acquireError(name string, need int, f *retry.Failure) *QuorumError {
+	if f.Guarded {
+		need++
+	}
 	return &QuorumError{
-		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodeResults(f.Replies),
+		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodeResults(f.Replies), guarded: f.Guarded,
 		Class: [...]error{retry.Held: ErrHeld, retry.Split: ErrSplit, retry.NoQuorum: ErrNoQuorum}[f.Class],
 		Late:  f.Late, Numbers: f.FenceConflict, Unconfirmed: f.Unconfirmed, Connecting: f.ConnectWait, delayed: f.Overloaded,
 	}

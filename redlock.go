@@ -16,6 +16,7 @@ import (
 //
 // ttl is rounded down to milliseconds, and must exceed the drift plus [Options].StopMargin.
 // If no quorum is connected, TryAcquire first waits for one, for at most ConnectTimeout.
+// Options.LossGuard can also delay it.
 //
 // ErrHeld can be caused by another caller's attempt that is about to fail, or by a leftover key
 // while nodes are down; see [QuorumError].Unconfirmed. If one of several callers must get the
@@ -54,13 +55,16 @@ func (a *acquisition) run() (*Lock, error) {
 		// 2. Set the key on all nodes in parallel, with a short timeout for each.
 		votes := key.Set(a.ctx)
 
+		// With Options.LossGuard, wait here if the quorum is bare.
+		votes, start, opts := a.guard(key, votes, start)
+
 		// 3. Require a quorum, and time to spare: validity = TTL - elapsed - drift.
 		now := a.client.nodes.Now()
 		validity, err := Validity(a.terms.TTL, now-start, *a.opts.Drift)
 		if votes.Won && err == nil && validity > a.terms.Margin {
 			// 4. Hold the lock for the remaining validity.
 			state := lease.New(a.terms, now, validity)
-			if lock, ok := a.client.newLock(key, state, a.opts, a.retry.Place()); ok {
+			if lock, ok := a.client.newLock(key, state, opts, a.retry.Place()); ok {
 				a.retry.Acquired(now - start)
 				return lock, nil
 			}

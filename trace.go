@@ -31,6 +31,10 @@ type Trace struct {
 	// Wait is called before an acquisition sleeps, and each time it polls a node's queue.
 	Wait func(ctx context.Context, i WaitInfo)
 
+	// Delayed is called when Options.LossGuard delays an attempt that has a quorum. It is not
+	// called for contention that ends within about NodeTimeout.
+	Delayed func(ctx context.Context, i DelayedInfo)
+
 	// AcquireDone is called when an acquisition ends, with or without a lock. If a shutdown
 	// begins before the call returns, the call releases that lock and fails.
 	AcquireDone func(ctx context.Context, i AcquireDoneInfo)
@@ -86,6 +90,7 @@ func Traces(traces ...*Trace) *Trace {
 		all.Attempt = both(all.Attempt, t.Attempt)
 		all.Numbered = both(all.Numbered, t.Numbered)
 		all.Wait = both(all.Wait, t.Wait)
+		all.Delayed = both(all.Delayed, t.Delayed)
 		all.AcquireDone = both(all.AcquireDone, t.AcquireDone)
 		all.Extended = both(all.Extended, t.Extended)
 		all.Ended = both(all.Ended, t.Ended)
@@ -148,7 +153,7 @@ type AttemptInfo struct {
 	Call    uint64        // see AcquireStartInfo
 	Token   string        // of this attempt, also if it failed
 	Try     int           // from 1; restarts after each wait for a holder or for nodes
-	Elapsed time.Duration // from just before the first command to the decision
+	Elapsed time.Duration // from just before the first command, or the last extension of a delay, to the decision
 
 	// Err is nil if the attempt succeeded. Otherwise it is a *QuorumError, which has no
 	// class if the attempt will be retried.
@@ -169,6 +174,14 @@ type WaitInfo struct {
 	Call     uint64        // see AcquireStartInfo
 	Duration time.Duration // the planned sleep; 0 if Node is set
 	Node     string        // the node in whose queue the caller waits, or ""
+}
+
+// DelayedInfo is the argument of [Trace.Delayed].
+type DelayedInfo struct {
+	Name     string
+	Call     uint64        // see AcquireStartInfo
+	Duration time.Duration // the rest of the delay, unless a missing node votes earlier
+	Missing  []NodeResult  // the nodes that have not voted for the attempt, and why
 }
 
 // AcquireDoneInfo is the argument of [Trace.AcquireDone].

@@ -63,7 +63,8 @@ func (l *Lock) Detach() (string, error) {
 //
 // Resume takes two round trips, and does not retry. It first checks that a quorum has the
 // ticket's token, and then exchanges that token for the new one. If the exchange fails, Resume
-// deletes the new token, which may leave the lock free. ctx can interrupt only the check.
+// deletes the new token, which may leave the lock free. ctx can interrupt only the check, and
+// not the exchange or a delay by [Options].LossGuard.
 //
 // The error wraps:
 //   - [ErrLost] if the ticket has expired or was used, even by this call. Another holder may
@@ -82,8 +83,9 @@ func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, c
 		return nil, err
 	}
 	defer a.end()
-	spec, id := a.keySpec(), calls.Add(1)
-	return a.deliver(a.traced(id, func() (*Lock, error) {
+	a.id = calls.Add(1)
+	spec := a.keySpec()
+	return a.deliver(a.traced(func() (*Lock, error) {
 		old := lockkey.Adopt(&spec, t.Value, t.Life)
 		if err := a.verify(old); err != nil {
 			return nil, err
@@ -92,7 +94,7 @@ func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, c
 		start := key.Start()
 		lock, err := a.exchange(old, key, start)
 		if hook := a.opts.Trace.Attempt; hook != nil {
-			hook(ctx, AttemptInfo{Name: a.name, Call: id, Token: key.Value().Token(), Try: 1, Elapsed: c.nodes.Now() - start, Err: err})
+			hook(ctx, AttemptInfo{Name: a.name, Call: a.id, Token: key.Value().Token(), Try: 1, Elapsed: c.nodes.Now() - start, Err: err})
 		}
 		return lock, err
 	}))
@@ -124,11 +126,16 @@ func (a *acquisition) verify(old *lockkey.Key) error {
 func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Lock, error) {
 	ctx := context.WithoutCancel(a.ctx) // an interruption would use up the ticket
 	votes := key.Replace(ctx, old)
+	if votes.Won {
+		old.Discard() // from the nodes that missed the exchange
+	}
+	if votes.IsBare() {
+		votes, start = a.delay(ctx, key, votes, start)
+	}
 	now := a.client.nodes.Now()
 	validity, err := Validity(a.terms.TTL, now-start, *a.opts.Drift)
 	if votes.Won && err == nil && validity > a.terms.Margin {
 		if lock, ok := a.client.newLock(key, lease.New(a.terms, now, validity), a.opts, retry.Place{}); ok {
-			old.Discard() // from the nodes that missed the exchange
 			return lock, nil
 		}
 	}

@@ -16,12 +16,12 @@ var guardMutants = []Mutant{
 	},
 	{
 		Name: "guard-without-drift", Breaks: "the restart window has no allowance for drift",
-		Edits:  []Edit{{"Options.restartWindow", "min(drift, MaxTTL)", "min(drift, hit(time.Duration(0)))"}},
+		Edits:  []Edit{{"Options.guardWindow", "min(drift, MaxTTL)", "min(drift, hit(time.Duration(0)))"}},
 		Trials: byTest("TestARestartedNodeVotesAfterTheGuardPlusDrift"), Killers: []string{killTest},
 	},
 	{
 		Name: "guard-lasts-too-long", Breaks: "a restarted node stays excluded for 2 s after the restart window",
-		Edits:  []Edit{{"Options.restartWindow", "min(drift, MaxTTL)", "min(drift, MaxTTL) + hit(2*time.Second)"}},
+		Edits:  []Edit{{"Options.guardWindow", "min(drift, MaxTTL)", "min(drift, MaxTTL) + hit(2*time.Second)"}},
 		Trials: simulated("restarts"), Killers: []string{check.CheckResume},
 	},
 	{

@@ -23,8 +23,9 @@ type handoff struct {
 // the lock is still moving between the callers of this client.
 func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 	r := &Release{}
-	h := &handoff{set: next.setCommand(), release: r, stillLocal: stillLocal}
-	h.init(&next.tracker, h, roundstate.Vote, h.set)
+	h := &handoff{release: r, stillLocal: stillLocal}
+	next.initSet(&h.round, h)
+	h.set = h.command
 	h.command.Op, h.command.Old = node.OpSwap, string(k.tracker.value)
 	next.handoff, r.handoff = &h.round, h
 

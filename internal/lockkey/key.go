@@ -52,6 +52,7 @@ type Spec struct {
 	Owner       string
 	Terms       lease.Terms
 	NodeTimeout time.Duration
+	LossWindow  time.Duration // how long a [Delay] lasts, or 0 without the loss guard
 }
 
 // A Key is one attempt's key and, if the attempt succeeds, the lock's. One goroutine calls
@@ -65,13 +66,14 @@ type Key struct {
 	grantedBy    uint8  // the node whose queue has granted the key, if granted is set
 	granted      bool
 	skipSuspects bool
+	lossGuard    bool
 
 	nameLength uint16 // the name is the end of tracker.key; a second string would enlarge every lock
 }
 
 // New returns a key with a new token. It sends nothing.
 func New(spec *Spec) *Key {
-	k := &Key{nameLength: uint16(len(spec.Name)), ttl: spec.Terms.TTL}
+	k := &Key{nameLength: uint16(len(spec.Name)), ttl: spec.Terms.TTL, lossGuard: spec.LossWindow > 0}
 	k.tracker.init(spec.Context, spec.Env, spec.Key, token.New(spec.Owner), spec.NodeTimeout, spec.Terms.KeyLife())
 	return k
 }

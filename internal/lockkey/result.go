@@ -18,7 +18,11 @@ type Result struct {
 	fenceConflict bool // a quorum set the key, but with different fencing tokens
 	unconfirmed   bool // a quorum set the key, but did not confirm it
 	round         *round
+	bare          *round // the round that set the key, if the loss guard needs more votes than it got
 }
+
+// IsBare reports whether the attempt has won, but needs a [Delay].
+func (r Result) IsBare() bool { return r.Won && r.bare != nil }
 
 // awaitVotes waits for the decision of r, or until ctx or stop ends.
 func awaitVotes(ctx, stop context.Context, r *round) Result {

@@ -21,7 +21,7 @@ type Report struct {
 
 	Late          bool // a quorum set the key, but too slowly
 	FenceConflict bool // a quorum set the key, but with different fencing tokens
-	Unconfirmed   bool // a quorum set the key, but did not confirm it; see guard.go
+	Unconfirmed   bool // a quorum set the key, but did not confirm it; see guard.go and delay.go
 }
 
 // Rollback deletes the key from all nodes after a failed attempt, even if ctx has ended.

@@ -41,13 +41,26 @@ func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 		result = k.confirmIfSlow(ctx, result)
 	}
 	if result.Won && k.tracker.env.Counters != "" {
-		return k.agreeOnFence(ctx, result)
+		result = k.agreeOnFence(ctx, result)
+	}
+	if result.Won && r.state.Yes().Len() < r.state.Want {
+		result.bare = r
 	}
 	return result
 }
 
+// initSet plans the first round of an attempt. With the loss guard, the round waits for enough
+// votes to share two nodes with any other quorum.
+func (k *Key) initSet(r *round, op operation) {
+	r.init(&k.tracker, op, roundstate.Vote, k.setCommand())
+	if k.lossGuard {
+		r.state.Want = k.nodes().Spare() + 2
+	}
+}
+
 func (k *Key) sendSet() *round {
-	r := newRound(&k.tracker, roundstate.Vote, k.setCommand())
+	r := &round{}
+	k.initSet(r, r)
 	if k.granted {
 		// A queue grant is not a vote: it has a short TTL and an unknown age. The queue
 		// node sets the key again, replacing the grant.

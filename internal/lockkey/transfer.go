@@ -48,7 +48,8 @@ func (k *Key) Verify(ctx context.Context) Finding {
 // Replace is like Set, but sets the key only on the nodes that hold old. A node replaces old
 // once, so at most one of several keys gets a quorum.
 func (k *Key) Replace(ctx context.Context, old *Key) Result {
-	r := newRound(&k.tracker, roundstate.Vote, k.setCommand())
+	r := &round{}
+	k.initSet(r, r)
 	r.command.Op, r.command.Old, r.command.MustExist = node.OpSwap, string(old.Value()), true
 	r.broadcast(true)
 	return k.awaitSet(ctx, r)

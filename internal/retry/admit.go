@@ -76,7 +76,8 @@ func (l *Loop) takeSlot() bool {
 	return false
 }
 
-func (l *Loop) freeSlot() {
+// FreeSlot lets another attempt of the client start, even if the current one has not ended.
+func (l *Loop) FreeSlot() {
 	if l.slot != nil {
 		<-l.slot
 		l.slot = nil

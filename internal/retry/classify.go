@@ -30,6 +30,7 @@ type Failure struct {
 	Unconfirmed   bool // the holder has a quorum only if nodes that did not answer have its value
 	Late          bool
 	FenceConflict bool
+	Guarded       bool          // the loss guard was delaying a bare quorum
 	Overloaded    bool          // the client spent the available time outside the rounds
 	ConnectWait   time.Duration // spent waiting for connections without success
 

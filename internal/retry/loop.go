@@ -59,16 +59,25 @@ func (l *Loop) Place() Place { return l.place }
 
 // Acquired records that the current attempt succeeded.
 func (l *Loop) Acquired(elapsed time.Duration) {
-	l.freeSlot()
+	l.FreeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
 	if l.place.entry != nil {
 		l.place.entry.Hold()
 	}
 }
 
+// Delayed records that the loss guard delays the current attempt. That is the failure to report
+// if this caller, or a local waiter behind it, gives up.
+func (l *Loop) Delayed(replies nodeset.Partial) {
+	l.record(&Failure{Class: NoQuorum, Replies: replies, Guarded: true}, l.scheduler.nodes.Now())
+}
+
+// StopRetrying makes the current attempt the last.
+func (l *Loop) StopRetrying() { l.planner.final = true }
+
 // Failed records that the current attempt, which began at start, failed after elapsed.
 func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
-	l.freeSlot()
+	l.FreeSlot()
 	if report.Err != nil {
 		l.interrupted = true
 		return

@@ -55,6 +55,7 @@ type attempt struct {
 // it needs, and queues or backs off between them.
 type planner struct {
 	Policy
+	final bool // no attempt may follow the current one
 
 	tries         int  // failed attempts in the current series
 	retrySuspects bool // an attempt in this series failed only because it skipped suspects
@@ -77,7 +78,7 @@ func (p *planner) waitsForSuspects() bool { return p.tries == 0 || p.retrySuspec
 func (p *planner) next(f *Failure, a attempt) step {
 	p.tries++
 	canQueue := a.queueNode && p.queues()
-	last := p.tries == maxTries || canQueue
+	last := p.tries == maxTries || canQueue || p.final
 
 	seenBefore := f.holder.Known && p.holder.observe(f.holder, !f.Unconfirmed, a.now)
 	if f.holder.Known && !seenBefore {
@@ -108,7 +109,7 @@ func (p *planner) next(f *Failure, a attempt) step {
 	p.tries, p.retrySuspects = 0, false
 	p.series++
 	switch {
-	case !p.Wait || f.permanent || p.series == p.Attempts || p.SkipHeld && f.Class == Held && stayed:
+	case !p.Wait || p.final || f.permanent || p.series == p.Attempts || p.SkipHeld && f.Class == Held && stayed:
 		return step{stop: true}
 	case canQueue && f.Class != NoQuorum:
 		return p.requeue(a)

@@ -52,7 +52,8 @@ func (r *Round) advance(out []Action) []Action {
 func (r *Round) isSettled() bool {
 	switch r.Goal {
 	case Vote:
-		return r.tally.Decision() != quorum.Open
+		wantsMore := r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
+		return r.tally.Decision() != quorum.Open && !wantsMore
 	case Check:
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
@@ -113,6 +114,9 @@ func (r *Round) Lost() bool {
 
 // Yes returns the nodes whose yes was counted.
 func (r *Round) Yes() nodeset.Mask { return r.yes }
+
+// No returns the nodes whose denial was counted.
+func (r *Round) No() nodeset.Mask { return r.no }
 
 // Pending returns the nodes whose requests have not ended.
 func (r *Round) Pending() nodeset.Mask { return r.pending }

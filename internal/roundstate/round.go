@@ -11,6 +11,7 @@ type Plan struct {
 	Op   node.Op
 	Goal Goal
 	Need int // the size of a quorum
+	Want int // a won Vote goes on while it can still reach this many votes; may be 0
 
 	Nodes    nodeset.Mask // have a request
 	Required nodeset.Mask // get their request even if they are suspect

@@ -1,0 +1,163 @@
+package lockkey
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/roundstate"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// minPause is the first backoff of a delay.
+const minPause = 10 * time.Millisecond
+
+// A Delay applies the loss guard to an attempt that has won with a bare quorum. Such a quorum may
+// share only one node with a holder's, and that node may have lost the holder's key. The attempt
+// therefore needs one more vote, or must keep its quorum until any holder's lock has expired.
+// docs/guarantees.md has the safety argument.
+type Delay struct {
+	Spec    *Spec
+	Key     *Key
+	Polling bool // do not use queues
+
+	// Stalled is called at most once, when brief contention no longer explains the missing vote.
+	Stalled func(left time.Duration, replies nodeset.Partial)
+
+	voters  nodeset.Mask
+	replies nodeset.Partial // the votes, and the latest replies of the other nodes
+	end     time.Duration   // when every earlier lock has expired
+	tries   int
+}
+
+// Run waits until the lock may be returned. set must be a bare quorum whose validity counts from
+// start. Run returns the final result of the attempt, and the new start of its validity.
+func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Result, time.Duration) {
+	nodes, validity := d.Key.nodes(), d.Spec.Terms.Window()
+	if nodes.Now() >= start+validity {
+		return set, start // the caller reports a late attempt
+	}
+	d.voters, d.replies, d.end = set.bare.state.Yes(), set.bare.replies(), nodes.Now()+d.Spec.LossWindow
+	for pause := minPause; ; pause = min(2*pause, validity) {
+		limit := max((start+validity-nodes.Now())/3, time.Millisecond)
+		if left := d.end - nodes.Now(); left > 0 {
+			limit = min(limit, left)
+		}
+		voted := d.seekVote(ctx, pause, limit)
+		if err := cmp.Or(context.Cause(ctx), context.Cause(nodes.Activity.Draining)); err != nil {
+			return Result{Err: err}, start
+		}
+
+		// Extend early, so that the caller gets most of the validity that it asked for.
+		deadline, verdict := start+validity, Unknown
+		if now := nodes.Now(); now >= d.end || now-start > validity/10 {
+			if verdict = d.extend(ctx); verdict == Held {
+				start = now
+			}
+		}
+		switch {
+		case verdict == Lost || nodes.Now() >= deadline:
+			set.Won, set.unconfirmed = false, true
+			return set, start
+		case voted || start >= d.end:
+			return set, start
+		}
+	}
+}
+
+// extend extends the key on the voters. It must never set the key there, because the result has
+// to prove that each voter has kept the key since its vote.
+func (d *Delay) extend(ctx context.Context) Verdict {
+	k := d.Key
+	r := newRound(&k.tracker, roundstate.Vote, k.tracker.fencedCommand(node.OpExtend, k.ttl, k.fence))
+	r.state.Nodes, r.state.Required = d.voters, d.voters
+	r.launch()
+	switch result := awaitVotes(ctx, k.nodes().Activity.Draining, r); {
+	case result.Won:
+		return Held
+	case result.Err == nil && r.state.No() != 0:
+		return Lost
+	default:
+		return Unknown
+	}
+}
+
+// seekVote reports whether another node has accepted the key. It pauses before it returns false,
+// and takes at most limit in all.
+func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
+	nodes := d.Key.nodes()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer nodes.Clock.AfterFunc(limit, cancel).Stop()
+
+	d.tries++
+	if d.askOthers(ctx, d.Key.Value()) {
+		return true
+	}
+	failed, queues := true, []int(nil)
+	for i, reply := range d.replies {
+		failed = failed && (d.voters.Has(i) || reply.Vote.Failed())
+		if reply.Vote == node.VoteForeign && nodes.Members[i].CanQueue() {
+			queues = append(queues, i)
+		}
+	}
+	if left := d.end - nodes.Now(); d.Stalled != nil && (failed || d.Spec.LossWindow-left >= d.Spec.NodeTimeout) {
+		d.Stalled(max(left, 0), slices.Clone(d.replies))
+		d.Stalled = nil
+	}
+
+	resume := nodes.Now() + pause
+	if len(queues) > 0 && !d.Polling && d.queueAt(ctx, queues[d.tries%len(queues)], pause) {
+		return true
+	}
+	defer nodes.Clock.AfterFunc(resume-nodes.Now(), cancel).Stop()
+	select {
+	case <-ctx.Done():
+	case <-nodes.Activity.Draining.Done():
+	}
+	return false
+}
+
+// queueAt waits at the front of node i's queue, and reports whether that has gained a vote.
+// Polling would not, because the node keeps passing the key among waiters that cannot win.
+//
+// A separate token waits, because a token can leave a queue only by deleting its key.
+func (d *Delay) queueAt(ctx context.Context, i int, wait time.Duration) bool {
+	waiter := New(d.Spec)
+	defer waiter.Discard()
+	_, err := waiter.Enqueue(ctx, QueueRequest{Node: i, Front: true, Wait: wait})
+	return err == nil && waiter.granted && d.askOthers(ctx, waiter.Value())
+}
+
+// askOthers sets the key on the nodes that have not voted, where it may replace old. It reports
+// whether any of them said yes.
+func (d *Delay) askOthers(ctx context.Context, old token.Value) bool {
+	k, nodes := d.Key, d.Key.nodes()
+	r := newRound(&k.tracker, roundstate.Vote, k.tracker.fencedCommand(node.OpSwap, k.ttl, k.fence))
+	others := r.state.Nodes &^ d.voters
+	r.state.Nodes, r.state.Required, r.state.Need = others, others, 1
+	if suspects, _ := nodes.Suspects(); others&^suspects != 0 {
+		r.state.Suspects, r.state.Required = others&suspects, others&^suspects
+	}
+
+	// A node that cannot swap alternately gets a SET, in case it lacks the key, and an extension,
+	// in case an earlier SET has arrived late.
+	plain := r.command
+	plain.Op, r.command.Old = [...]node.Op{node.OpExtend, node.OpHeal}[d.tries%2], string(old)
+	for i := range others.Indexes {
+		if m := nodes.Members[i]; m.Responsive() && !m.CanQueue() && old == k.Value() {
+			r.requests[i].Command = &plain
+		}
+	}
+	r.launch()
+	result := awaitVotes(ctx, nodes.Activity.Draining, r)
+	for i, reply := range result.Replies() {
+		if others.Has(i) && reply.Vote != 0 {
+			d.replies[i] = reply
+		}
+	}
+	return result.Won
+}

@@ -1,0 +1,113 @@
+package redlock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/quorumlock/redlock/internal/retry"
+)
+
+var errDropped = errors.New("the set lacks another name")
+
+// A part is the acquisition of one name of a set.
+type part struct {
+	acquisition
+	lock *Lock // or nil
+	err  error // of the last call of acquire
+
+	// While the loss guard delays the name, a goroutine owns retry, lock and err.
+	delayed <-chan struct{} // closed when that goroutine has ended, or nil
+	abort   func()          // ends the delay
+}
+
+// isContended reports whether the name is missing and other callers are known to want it.
+func (p *part) isContended() bool {
+	return !p.isDelayed() && p.lock == nil && p.client.scheduler.IsContended(p.opts.key(p.name))
+}
+
+func (p *part) isDelayed() bool { return p.delayed != nil }
+
+// isMissing reports whether the name is neither held nor delayed.
+func (p *part) isMissing() bool { return !p.isDelayed() && p.lock.Err() != nil }
+
+// cause returns why the name is not held.
+func (p *part) cause() error { return cmp.Or(p.err, p.lock.Err()) }
+
+// refresh tries to acquire the name. If the name has been held for a while, refresh extends it,
+// so that the set begins with most of a TTL however long the wait was.
+func (p *part) refresh() error {
+	switch {
+	case p.isDelayed():
+		return nil
+	case p.lock == nil:
+		return p.acquire(p.opts.retryPolicy(false))
+	case p.lock.Remaining() < p.terms.Window()/10*9:
+		return p.lock.Extend(p.ctx, p.terms.TTL)
+	default:
+		return nil
+	}
+}
+
+// acquire returns when the name is held, or won and delayed by the loss guard. The delay continues
+// in the background, so that a set takes one delay, and gives way to a contender at once.
+func (p *part) acquire(policy retry.Policy) error {
+	if p.opts.LossGuard == 0 {
+		return p.hold(&p.acquisition, policy)
+	}
+	caller, cancelCaller := context.WithCancelCause(p.caller)
+	ctx, cancel := context.WithCancel(p.ctx)
+	p.abort = func() {
+		cancelCaller(errDropped)
+		cancel()
+	}
+	a, won, done := p.acquisition, make(chan struct{}), make(chan struct{})
+	a.caller, a.ctx = caller, ctx
+	a.onDelay = func() {
+		a.retry.StopRetrying() // waiting for this name while the set has later names could deadlock
+		won <- struct{}{}
+	}
+	go func() {
+		defer close(done)
+		defer p.abort()
+		_ = p.hold(&a, policy) // it sets p.err
+		p.retry = a.retry
+	}()
+	select {
+	case <-won:
+		p.delayed = done
+		return nil
+	case <-done:
+		return p.err
+	}
+}
+
+// hold acquires the name with a, and keeps it alive without limits.
+func (p *part) hold(a *acquisition, policy retry.Policy) error {
+	if p.lock, p.err = a.runWith(policy); p.err == nil {
+		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
+	}
+	return p.err
+}
+
+// awaitDelay waits for the end of the name's delay, if there is one.
+func (p *part) awaitDelay() error {
+	if p.isDelayed() {
+		<-p.delayed
+		p.delayed = nil
+	}
+	return p.err
+}
+
+// drop gives up the name if it is held or delayed.
+func (p *part) drop() error {
+	if p.isDelayed() {
+		p.abort()
+		_ = p.awaitDelay()
+	}
+	lock := p.lock
+	if p.lock = nil; lock == nil {
+		return nil
+	}
+	return lock.abandon(p.ctx)
+}
