@@ -60,6 +60,9 @@ level=ERROR msg="lock not acquired" outcome=no_quorum elapsed=12ms err="redlock:
 level=INFO msg="node up again" node=node-1
 level=INFO msg="lock acquired" elapsed=6ms
 level=INFO msg="lock released" held=0s least_remaining=29.692s
+level=WARN msg="lock delayed by the loss guard" for=1.012s missing="node-2: not sent: connection refused"
+level=INFO msg="lock acquired" elapsed=1.024s
+level=INFO msg="lock released" held=0s least_remaining=982ms
 `, "\n"), logged(t, slog.LevelInfo, ""))
 }
 

@@ -95,7 +95,7 @@ func onWire(plans ...string) (trials []Trial) {
 
 // Catalog returns all mutants.
 func Catalog() []Mutant {
-	return slices.Concat(quorumMutants, validityMutants, undoMutants, extensionMutants, lossMutants, contentionMutants, queueMutants, scriptMutants, silenceMutants, powerMutants, wireMutants, connMutants, pipelineMutants, resultMutants, upkeepMutants, blindMutants, suiteMutants, fenceMutants, shutdownMutants, guardMutants, ticketMutants, setMutants)
+	return slices.Concat(quorumMutants, validityMutants, undoMutants, extensionMutants, lossMutants, contentionMutants, queueMutants, scriptMutants, silenceMutants, powerMutants, wireMutants, connMutants, pipelineMutants, resultMutants, upkeepMutants, blindMutants, suiteMutants, fenceMutants, shutdownMutants, guardMutants, lossGuardMutants, ticketMutants, setMutants)
 }
 
 // may reports whether a check may kill the mutant.

@@ -23,7 +23,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "told-is-trusted", Breaks: "who has got the key on the node on which it queued takes the lock for its own",
-		Edits:  []Edit{{"Key.awaitSet", "if result.Won &&", "result.Won = result.Won || result.Err == nil && k.granted && hit(true)\nif result.Won &&"}},
+		Edits:  []Edit{{"Key.awaitSet", "if result.Won && k.", "result.Won = result.Won || result.Err == nil && k.granted && hit(true)\nif result.Won && k."}},
 		Trials: queued("crowd-mixed", "crowd-trouble"), Killers: []string{check.CheckOverlap, check.CheckPorcupine, check.CheckStore, check.CheckResult, check.CheckFence},
 	},
 	{

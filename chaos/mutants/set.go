@@ -24,12 +24,12 @@ var setMutants = []Mutant{
 	},
 	{
 		Name: "set-without-keep-alive", Breaks: "the names that a caller holds expire while it waits",
-		Edits:  []Edit{{"part.acquire", "_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1})", "reached()"}},
+		Edits:  []Edit{{"part.hold", "_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1})", "reached()"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckSet},
 	},
 	{
 		Name: "set-without-recheck", Breaks: "a name that was lost during the wait counts as held",
-		Edits:  []Edit{{"gather", "p.lock.Err() != nil", "p.lock == nil || p.lock.Err() != nil && hit(false)"}},
+		Edits:  []Edit{{"part.isMissing", "p.lock.Err() != nil", "(p.lock == nil || p.lock.Err() != nil && hit(false))"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -97,23 +97,18 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 	if d.askOthers(ctx, d.Key.Value()) {
 		return true
 	}
-	failed, queues := true, []int(nil)
-	for i, reply := range d.replies {
-		failed = failed && (d.voters.Has(i) || reply.Vote.Failed())
-		if reply.Vote == node.VoteForeign && nodes.Members[i].CanQueue() {
-			queues = append(queues, i)
+	d.reportStall()
+
+	paused := nodes.Now()
+	if i, ok := d.refusingNode(); ok && !d.Polling {
+		switch d.queueAt(ctx, i, pause) {
+		case node.VoteYes:
+			return true
+		case node.VoteQueued: // the node has waited, but not beyond the expiry of the other key
+			pause = minPause
 		}
 	}
-	if left := d.end - nodes.Now(); d.Stalled != nil && (failed || d.Spec.LossWindow-left >= d.Spec.NodeTimeout) {
-		d.Stalled(max(left, 0), slices.Clone(d.replies))
-		d.Stalled = nil
-	}
-
-	resume := nodes.Now() + pause
-	if len(queues) > 0 && !d.Polling && d.queueAt(ctx, queues[d.tries%len(queues)], pause) {
-		return true
-	}
-	defer nodes.Clock.AfterFunc(resume-nodes.Now(), cancel).Stop()
+	defer nodes.Clock.AfterFunc(paused+pause-nodes.Now(), cancel).Stop()
 	select {
 	case <-ctx.Done():
 	case <-nodes.Activity.Draining.Done():
@@ -121,15 +116,44 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 	return false
 }
 
-// queueAt waits at the front of node i's queue, and reports whether that has gained a vote.
+// reportStall calls Stalled, unless a contender may be about to delete its key.
+func (d *Delay) reportStall() {
+	left := d.end - d.Key.nodes().Now()
+	contended := slices.ContainsFunc(d.replies, func(r nodeset.Reply) bool { return r.Vote.Denies() })
+	if d.Stalled != nil && (!contended || d.Spec.LossWindow-left >= d.Spec.NodeTimeout) {
+		d.Stalled(max(left, 0), slices.Clone(d.replies))
+		d.Stalled = nil
+	}
+}
+
+// refusingNode returns a node that has another key and can queue. Such nodes take turns.
+func (d *Delay) refusingNode() (int, bool) {
+	var refusing []int
+	for i, m := range d.Key.nodes().Members {
+		if d.replies[i].Vote == node.VoteForeign && m.CanQueue() {
+			refusing = append(refusing, i)
+		}
+	}
+	if len(refusing) == 0 {
+		return 0, false
+	}
+	return refusing[d.tries%len(refusing)], true
+}
+
+// queueAt waits at the front of node i's queue, and returns VoteYes if that has gained a vote.
 // Polling would not, because the node keeps passing the key among waiters that cannot win.
 //
 // A separate token waits, because a token can leave a queue only by deleting its key.
-func (d *Delay) queueAt(ctx context.Context, i int, wait time.Duration) bool {
+func (d *Delay) queueAt(ctx context.Context, i int, wait time.Duration) node.Vote {
 	waiter := New(d.Spec)
-	defer waiter.Discard()
-	_, err := waiter.Enqueue(ctx, QueueRequest{Node: i, Front: true, Wait: wait})
-	return err == nil && waiter.granted && d.askOthers(ctx, waiter.Value())
+	reply, _ := waiter.Enqueue(ctx, QueueRequest{Node: i, Front: true, Wait: wait}) // no vote if interrupted
+	if waiter.granted && !d.askOthers(ctx, waiter.Value()) {
+		reply = d.replies[i]
+	}
+	if d.replies[i].Vote != node.VoteYes { // otherwise the attempt's key has replaced the grant
+		waiter.Discard()
+	}
+	return reply.Vote
 }
 
 // askOthers sets the key on the nodes that have not voted, where it may replace old. It reports
@@ -153,11 +177,11 @@ func (d *Delay) askOthers(ctx context.Context, old token.Value) bool {
 		}
 	}
 	r.launch()
-	result := awaitVotes(ctx, nodes.Activity.Draining, r)
-	for i, reply := range result.Replies() {
+	voted := false
+	for i, reply := range awaitVotes(ctx, nodes.Activity.Draining, r).Replies() {
 		if others.Has(i) && reply.Vote != 0 {
-			d.replies[i] = reply
+			d.replies[i], voted = reply, voted || reply.Vote == node.VoteYes
 		}
 	}
-	return result.Won
+	return voted
 }

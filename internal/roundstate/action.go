@@ -25,7 +25,8 @@ type Action struct {
 // A Kind says what an [Action] does.
 type Kind uint8
 
-// The kinds of actions. A withdrawal has no effect on a request that the node has begun to send.
+// The kinds of actions. A withdrawal has no effect on a request that the node has begun to send,
+// unless the request is parked in a queue.
 const (
 	Send             Kind = iota + 1
 	Withdraw              // the request is obsolete

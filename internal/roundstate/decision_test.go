@@ -79,6 +79,13 @@ func TestARoundIsDecidedExactlyWhenItsResultIsCertain(t *testing.T) {
 	})
 }
 
+func TestAVoteWaitsForTheWantedVotesOnlyWhileTheyArePossible(t *testing.T) {
+	exploreVotes(t, Plan{Want: nodes}, func(w *world, c *call, settled bool, _ func(func())) {
+		possible := c.Goal == Vote && c.Pending() != 0 && c.Yes()|c.Pending() == all
+		w.check(c.woken == (settled && !possible), "the caller waits for a unanimous vote until a node fails or denies")
+	})
+}
+
 func TestAnOverdueNodeIsNotAwaitedAloneAfterTheDeadline(t *testing.T) {
 	exploreVotes(t, Plan{}, func(w *world, c *call, settled bool, try func(func())) {
 		w.check(c.woken == (settled || c.expired && c.Pending()&^nodeset.Bit(2) == 0), "only node 2 is cut off")

@@ -52,6 +52,7 @@ func Tell(t *testing.T, trace *redlock.Trace) {
 		s.aLockRunsOut()
 		s.answersAreLost()
 		s.anOutage()
+		s.aDelay()
 	})
 }
 
@@ -182,5 +183,13 @@ func (s *teller) anOutage() {
 	s.nodes[0].Up()
 	s.settle()
 	s.release(s.acquire(s.client, 30*time.Second))
+	s.settle()
+}
+
+// aDelay acquires the lock with the loss guard, while the node from anOutage is still down.
+func (s *teller) aDelay() {
+	lock, err := s.client.TryAcquire(context.Background(), Name, time.Second, func(o *redlock.Options) { o.LossGuard = time.Second })
+	s.expect(err, nil)
+	s.release(lock)
 	s.settle()
 }

@@ -1,0 +1,240 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func TestOneOfThreeSimultaneousCallersIsDelayedAndTheOthersAreRefused(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		began := time.Now()
+		var attempts []<-chan acquired
+		for i := range 3 {
+			attempts = append(attempts, startAttempt(t, farClient(t, c.nodes, i), func(o *redlock.Options) { o.LossGuard = guard }))
+		}
+		var outcomes []string
+		for _, attempt := range attempts {
+			got := <-attempt
+			outcomes = append(outcomes, fmt.Sprint(redlock.Outcome(got.err), " after ", got.at.Sub(began).Truncate(time.Second)))
+		}
+		assert.ElementsMatch(t, []string{"ok after 30s", "held after 0s", "held after 0s"}, outcomes)
+	})
+}
+
+func TestADelayEndsWhenTheMissingNodeVotes(t *testing.T) {
+	for name, fault := range map[string]func(*redlocktest.Node) (end func()){
+		"down":      func(n *redlocktest.Node) func() { n.Down(); return n.Up },
+		"hung":      func(n *redlocktest.Node) func() { n.Hang(); return n.Resume },
+		"restarted": func(n *redlocktest.Node) func() { n.Restart(); return func() {} },
+		"occupied":  func(n *redlocktest.Node) func() { occupy("leftover", 0, n); return n.Forget },
+	} {
+		for _, canSwap := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, " swap ", canSwap), func(t *testing.T) {
+				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+					client := c.interceptedClient(&redlock.Options{LossGuard: guard, RestartGuard: guard}, func(_ int, conn node.Node, r *node.Request) {
+						if !canSwap && r.Op >= node.OpQueue {
+							r.Answer(node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported})
+							return
+						}
+						conn.Send(r)
+					})
+					time.AfterFunc(500*time.Millisecond, fault(c.nodes[2]))
+					took := caseTakes(func() { assert.Equal(t, 3, c.holding(caseLock(t, client, guard))) })
+					assert.Less(t, took, 3*time.Second)
+				})
+			})
+		}
+	}
+}
+
+func TestADelayTakesTheMissingNodeFromItsQueue(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		defer all.Wait()
+		defer cancel()
+		caseLock(t, c.client(t, nil), time.Second)
+		for i := range 32 {
+			c.queue(ctx, t, &all, i, c.client(t, &redlock.Options{LossGuard: time.Minute}), 0)
+		}
+		// The newcomer overtakes the waiters everywhere but on their queue node.
+		queueNode := c.nodes[c.lead()]
+		for _, n := range c.nodes {
+			if n != queueNode {
+				n.Delete(caseKey)
+			}
+		}
+		_, left, _ := queueNode.Get(caseKey)
+		assert.Less(t, caseTakes(func() { caseLock(t, c.client(t, lossGuarded()), guard) }), left+caseTimeout)
+	})
+}
+
+func TestAnInterruptedDelayLeavesNothingBehind(t *testing.T) {
+	for _, how := range []string{"cancel", "limit", "shutdown"} {
+		for _, names := range [][]string{nil, {"a", caseKey}} {
+			inFieldCase(t, 3, &redlock.Options{LossGuard: guard, WaitLimit: 2 * time.Second}, func(t *testing.T, c *fieldCase) {
+				occupy("forever", 0, c.nodes[2])
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				attempt := inBackground(func() (*redlock.Lock, error) {
+					if names == nil {
+						return c.client.Acquire(ctx, caseKey, guard)
+					}
+					_, err := c.client.AcquireAll(ctx, names, guard)
+					return nil, err
+				})
+				time.Sleep(time.Second)
+				require.Len(t, c.nodes[2].Waiting(caseKey), 1)
+
+				want := redlock.ErrNoQuorum
+				switch how {
+				case "cancel":
+					cancel()
+				case "shutdown":
+					want = redlock.ErrClosed
+					require.NoError(t, c.client.Shutdown(t.Context()))
+				}
+				assert.LessOrEqual(t, caseTakes(func() { requireClass(t, want, (<-attempt).err) }), time.Second)
+				synctest.Wait()
+				assert.Empty(t, c.nodes[2].Waiting(caseKey), how)
+				assert.Equal(t, 1, keys(c.nodes), how)
+			})
+		}
+	}
+}
+
+func TestTheErrorOfADelayNamesTheMissingNode(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		require.EqualError(t, (<-startAttempt(t, c.client, redlock.WaitAtMost(time.Second))).err,
+			`redlock: acquire "settle:2026-06-30": no quorum of nodes to end the loss guard's delay: `+
+				`gave up after the wait limit of 1s (2 of 3 nodes said yes, need 3); node-3: connection refused`)
+	})
+}
+
+func TestADelayedJobRunsInEveryPeriod(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		call := []redlock.CallOption{redlock.SkipHeld(), redlock.WaitAtMost(time.Second), redlock.HoldAtLeast(45 * time.Second)}
+		job := func() error { return c.client.Do(t.Context(), "a", guard, nothing, call...) }
+		setJob := func() error {
+			return c.client.DoAll(t.Context(), []string{"a", "b"}, guard, func(context.Context, *redlock.LockSet) error { return nil }, call...)
+		}
+		for _, run := range []func() error{job, setJob, job} {
+			period := time.Now()
+			require.NoError(t, run())
+			time.Sleep(time.Until(period.Add(44 * time.Second)))
+			requireClass(t, redlock.ErrHeld, run())
+			time.Sleep(time.Until(period.Add(time.Minute)))
+		}
+	})
+}
+
+func TestWithoutSkipHeldMinHoldCountsFromTheEndOfADelay(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		require.NoError(t, c.client.Do(t.Context(), caseKey, guard, nothing, redlock.HoldAtLeast(time.Minute)))
+		_, left, _ := c.nodes[0].Get(caseKey)
+		assert.Equal(t, time.Minute, left)
+	})
+}
+
+func TestDelayedAttemptsDoNotBlockOtherAttempts(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		var all sync.WaitGroup
+		for _, name := range numberedNames(600) {
+			all.Go(func() { assert.NoError(t, c.client.TryDo(t.Context(), name, guard, nothing)) })
+		}
+		assert.Equal(t, guardWindow, caseTakes(all.Wait))
+	})
+}
+
+func TestASetThatLacksANameGivesUpItsDelayedNamesAtOnce(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		outcomes := make(chan string, 2)
+		client := redlocktest.NewClient(t, c.nodes, &redlock.Options{LossGuard: guard, Trace: &redlock.Trace{
+			AcquireDone: func(_ context.Context, i redlock.AcquireDoneInfo) { outcomes <- redlock.Outcome(i.Err) },
+		}})
+		c.block("a")
+		assert.Zero(t, caseTakes(func() {
+			_, err := client.TryAcquireAll(t.Context(), []string{"a", "b"}, guard)
+			requireClass(t, redlock.ErrHeld, err)
+		}))
+		assert.Equal(t, []string{"a"}, c.present())
+		assert.Equal(t, []string{"held", "cancelled"}, []string{<-outcomes, <-outcomes})
+	})
+}
+
+func TestASetWhoseDelayFailsWaitsWithoutItsLaterNames(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		first := c.block("a")
+		result := c.awaitABC(t.Context())
+		require.NoError(t, first.Release(t.Context()))
+		time.Sleep(time.Second)
+		require.Equal(t, []string{"a", "b", "c"}, c.present())
+
+		c.each(func(n *redlocktest.Node) { n.Delete("a") })
+		second := c.block("a")
+		time.Sleep(2 * guard)
+		require.Equal(t, []string{"a"}, c.present())
+		require.NoError(t, second.Release(t.Context()))
+		_, err := result()
+		require.NoError(t, err)
+	})
+}
+
+func TestTheLossGuardAddsNoCommandsOnHealthyNodes(t *testing.T) {
+	for _, count := range []int{3, 5} {
+		inFieldCase(t, count, lossGuarded(), func(t *testing.T, c *fieldCase) {
+			for i, n := range c.nodes {
+				n.Slow(time.Duration(i+1) * time.Millisecond)
+			}
+			require.NoError(t, c.held(guard).Release(t.Context()))
+			time.Sleep(time.Second)
+			assert.Equal(t, []int{count, count, 2 * count}, []int{c.sent(node.OpAcquire), c.sent(node.OpRelease), c.commands()})
+		})
+	}
+}
+
+func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
+	measure := func(lossGuard time.Duration) (commands float64, longest time.Duration) {
+		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+			random := rand.New(rand.NewPCG(1, 1))
+			var all sync.WaitGroup
+			for i := range 32 {
+				var conns []node.Node
+				for _, n := range c.nodes { // so unequal that a waiter often outruns a delete
+					conns = append(conns, far{n.Conn(), time.Duration(random.Int64N(int64(8 * way)))})
+				}
+				client, err := redlock.NewFrom(conns, &redlock.Options{LossGuard: lossGuard})
+				require.NoError(t, err)
+				t.Cleanup(func() { _ = client.Close() })
+				all.Go(func() {
+					for range 20 {
+						c.take(t.Context(), t, i, client, way)
+					}
+				})
+			}
+			all.Wait()
+			c.nothingLeft(t)
+			commands, longest = c.commands()/float64(c.grants()), c.longest
+		})
+		t.Logf("guard %v: %.2f commands per grant and node, longest wait %v", lossGuard, commands, longest)
+		return commands, longest
+	}
+	plain, _ := measure(0)
+	commands, longest := measure(time.Minute)
+	assert.Less(t, commands, 1.15*plain)
+	assert.Less(t, longest, 2*time.Second)
+}

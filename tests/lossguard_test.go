@@ -1,0 +1,180 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+func lossGuarded() *redlock.Options { return &redlock.Options{LossGuard: guard} }
+
+func withoutLossGuard(o *redlock.Options) { o.LossGuard = 0 }
+
+// withBareQuorum runs test with a guarded client of three nodes, of which the last is down.
+func withBareQuorum(t *testing.T, test func(t *testing.T, c *fieldCase)) {
+	t.Helper()
+	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
+		c.nodes[2].Down()
+		test(t, c)
+	})
+}
+
+func startAttempt(t *testing.T, client *redlock.Client, call ...redlock.CallOption) <-chan acquired {
+	return inBackground(func() (*redlock.Lock, error) { return client.TryAcquire(t.Context(), caseKey, guard, call...) })
+}
+
+func TestOnlyTheLossGuardSurvivesAFlushOfTheSharedNode(t *testing.T) {
+	for _, count := range []int{3, 5, 7} {
+		inFieldCase(t, count, lossGuarded(), func(t *testing.T, c *fieldCase) {
+			occupy("leftover", time.Millisecond, c.nodes[count/2+1:]...)
+			holder := caseLock(t, c.contender("holder"), guard)
+			time.Sleep(2 * time.Millisecond)
+			c.nodes[count/2].Forget()
+
+			unguarded := caseLock(t, c.contender("unguarded"), guard)
+			require.NoError(t, holder.Err(), "both clients hold the lock")
+			require.NoError(t, unguarded.Release(t.Context()))
+
+			lock := c.held(guard)
+			assert.Zero(t, holder.Remaining())
+			assert.Greater(t, lock.Remaining(), guard*8/10)
+			c.coversValidity(lock)
+		})
+	}
+}
+
+func TestTheLossGuardDelaysOnlyABareQuorum(t *testing.T) {
+	for _, tc := range []struct {
+		nodes, faulty int
+		delay         time.Duration
+	}{{2, 0, 0}, {3, 0, 0}, {3, 1, guardWindow}, {4, 1, 0}, {5, 1, 0}, {5, 2, guardWindow}, {6, 2, 0}} {
+		for name, fault := range map[string]func(*redlocktest.Node){
+			"down":        (*redlocktest.Node).Down,
+			"hung":        (*redlocktest.Node).Hang,
+			"foreign key": func(n *redlocktest.Node) { occupy("forever", 0, n) },
+		} {
+			t.Run(fmt.Sprintf("%d of %d %s", tc.faulty, tc.nodes, name), func(t *testing.T) {
+				inFieldCase(t, tc.nodes, lossGuarded(), func(t *testing.T, c *fieldCase) {
+					for _, n := range c.nodes[:tc.faulty] {
+						fault(n)
+					}
+					took := caseTakes(func() { c.coversValidity(c.held(guard / 10)) })
+					assert.GreaterOrEqual(t, took, tc.delay)
+					assert.LessOrEqual(t, took, tc.delay+min(tc.delay, caseTimeout))
+				})
+			})
+		}
+	}
+}
+
+func TestEveryPathToALockObeysTheLossGuard(t *testing.T) {
+	afterRelease := func(t *testing.T, holder, waiter *redlock.Client) error {
+		lock, err := holder.Acquire(t.Context(), caseKey, guard, withoutLossGuard)
+		require.NoError(t, err)
+		got := startWaiter(t, waiter)
+		require.NoError(t, lock.Release(t.Context()))
+		return (<-got).err
+	}
+	for name, acquire := range map[string]func(*testing.T, *fieldCase) error{
+		"queue":   func(t *testing.T, c *fieldCase) error { return afterRelease(t, c.contender("holder"), c.client) },
+		"handoff": func(t *testing.T, c *fieldCase) error { return afterRelease(t, c.client, c.client) },
+		"lead":    func(t *testing.T, c *fieldCase) error { return c.client.Lead(t.Context(), caseKey, guard, nothing) },
+		"set": func(t *testing.T, c *fieldCase) error {
+			_, err := c.client.AcquireAll(t.Context(), numberedNames(10), guard)
+			return err
+		},
+		"resume": func(t *testing.T, c *fieldCase) error {
+			ticket := detach(t, caseLock(t, c.contender("holder"), guard))
+			_, err := c.client.Resume(t.Context(), ticket, guard, redlock.WaitAtMost(time.Second))
+			return err
+		},
+	} {
+		for _, fencing := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " fencing ", fencing), func(t *testing.T) {
+				inFieldCase(t, 3, &redlock.Options{LossGuard: guard, Fencing: fencing}, func(t *testing.T, c *fieldCase) {
+					c.nodes[2].Down()
+					c.orderHandoffs()
+					began := time.Now()
+					require.NoError(t, acquire(t, c))
+					assert.WithinRange(t, time.Now(), began.Add(guardWindow), began.Add(guardWindow+caseTimeout))
+				})
+			})
+		}
+	}
+}
+
+func TestADelayStartsOverIfAVoterLosesTheKey(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		attempt := startAttempt(t, c.client)
+		time.Sleep(guard / 2)
+		c.nodes[0].Forget()
+		took := caseTakes(func() { require.NoError(t, (<-attempt).err) })
+		assert.GreaterOrEqual(t, took, guardWindow)
+		assert.Less(t, took, guardWindow+guard/3)
+	})
+}
+
+func TestADelayEndsWithAConfirmationByEveryVoter(t *testing.T) {
+	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
+		occupy("leftover", guard*2, c.nodes[2])
+		attempt := startAttempt(t, c.client, func(o *redlock.Options) { o.Polling = true })
+		time.Sleep(guardWindow - 10*time.Millisecond)
+
+		c.nodes[2].Delete(caseKey)
+		c.nodes[1].DeliverLate(1, 5*time.Millisecond)
+		rival := startAttempt(t, c.contender("rival"))
+		c.nodes[1].Forget()
+		require.NoError(t, (<-rival).err)
+		requireHeldBy(t, "rival", (<-attempt).err)
+	})
+}
+
+func TestADelaySurvivesAnOutageOnlyWithinItsValidity(t *testing.T) {
+	for outage, want := range map[time.Duration]error{guard * 8 / 10: nil, guard * 95 / 100: redlock.ErrNoQuorum} {
+		withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+			attempt := startAttempt(t, c.client, func(o *redlock.Options) { o.StopMargin = guard / 10 })
+			c.nodes[0].Down()
+			time.Sleep(outage)
+			c.nodes[0].Up()
+			assert.ErrorIs(t, (<-attempt).err, want)
+		})
+	}
+}
+
+func TestAFailedDelayUsesUpATicket(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		ticket := detach(t, caseLock(t, c.contender("holder"), guard))
+		time.AfterFunc(time.Second, c.nodes[0].Forget)
+		_, err := c.client.Resume(t.Context(), ticket, guard)
+		require.ErrorIs(t, err, redlock.ErrLost)
+		c.clean(time.Second)
+	})
+}
+
+func TestTheLossGuardRejectsWhatItCannotProtect(t *testing.T) {
+	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
+		_, tooLong := c.client.TryAcquire(t.Context(), caseKey, guard+time.Millisecond)
+		_, oneNode := redlock.NewFrom([]node.Node{c.nodes[0].Conn()}, lossGuarded())
+		oneNodeCall := <-startAttempt(t, redlocktest.New(t, 1), func(o *redlock.Options) { o.LossGuard = guard })
+		for _, err := range []error{
+			tooLong, c.held(guard).Extend(t.Context(), 2*guard), oneNode, oneNodeCall.err,
+			(&redlock.Options{LossGuard: 30}).Validate(),
+			(&redlock.Options{LossGuard: -guard}).Validate(),
+			(&redlock.Options{LossGuard: redlock.MaxTTL + 1}).Validate(),
+			(&redlock.Options{LossGuard: guard, Drift: &redlock.Drift{Fixed: math.MaxInt64}}).Validate(),
+		} {
+			require.ErrorIs(t, err, redlock.ErrInvalid)
+			require.ErrorContains(t, err, "Options.LossGuard")
+		}
+	})
+}
