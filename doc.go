@@ -35,7 +35,8 @@
 //   - A3, network: nothing is assumed. Messages may be lost, delayed, duplicated or reordered.
 //   - A4, holders: a holder's actions take effect while its lock is valid.
 //
-// If an assumption fails, two holders are possible, as with any lease. Where correctness is
+// [Options].LossGuard tolerates one node at a time that breaks A1 or A2. Otherwise, if an
+// assumption fails, two holders are possible, as with any lease. Where correctness is
 // at stake, the store must also reject stale writers.
 //
 // # Fencing

@@ -80,6 +80,9 @@ func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.D
 	// delay push the end of MinHold into the job's next period.
 	opts, won := *a.opts, a.client.nodes.Now()
 	votes, start = a.delay(a.caller, key, votes, start)
+	if a.ctx.Err() != nil {
+		a.retry.StopRetrying()
+	}
 	opts.MinHold = max(won+opts.MinHold-a.client.nodes.Now(), 0)
 	return votes, start, &opts
 }

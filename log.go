@@ -14,7 +14,8 @@ import (
 //
 //   - error: an acquisition without a quorum, or a lost lock
 //   - warn: a failed extension or release, a failing or restarted node, a node that lost a key, an
-//     abandoned cleanup, a lock delayed by the loss guard, or a lock lost to Close or a keep-alive limit
+//     abandoned cleanup, a lock delayed by the loss guard, or a lock lost to Close or a
+//     keep-alive limit
 //   - info: a lock acquired, released or held by another owner, or a recovered node
 //   - debug: everything else, including each attempt and each reply, a repeated release, and an
 //     extension that a release, Close or a cancellation has interrupted

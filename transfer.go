@@ -126,7 +126,8 @@ func (a *acquisition) verify(old *lockkey.Key) error {
 func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Lock, error) {
 	ctx := context.WithoutCancel(a.ctx) // an interruption would use up the ticket
 	votes := key.Replace(ctx, old)
-	if votes.Won {
+	spent := votes.Won
+	if spent {
 		old.Discard() // from the nodes that missed the exchange
 	}
 	if votes.IsBare() {
@@ -146,7 +147,7 @@ func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Loc
 	}
 	failure := a.resumeError(lockkey.Unknown, report.Set, 0)
 	failure.Late, failure.Numbers = report.Late, report.FenceConflict
-	if !report.Spent(old) {
+	if !spent && !report.Spent(old) {
 		return nil, failure
 	}
 	old.Discard()

@@ -163,10 +163,11 @@ func (c *stepCase) keepAlive(held stepHandle) error {
 	return nil
 }
 
-// A stepObstacle makes a call wait for stepWait.
+// A stepObstacle makes a call wait for up to stepWait.
 type stepObstacle struct {
 	make    func(*stepCase)
 	holder  bool
+	delays  bool
 	outcome string // of a call that is cancelled after it has met the obstacle
 }
 
@@ -174,6 +175,10 @@ var stepObstacles = map[string]stepObstacle{
 	"free":                   {make: func(*stepCase) {}},
 	"held by another client": {holder: true, outcome: "held", make: func(c *stepCase) { holdBriefly(c, c.contender("other")) }},
 	"held by this client":    {holder: true, outcome: "held", make: func(c *stepCase) { holdBriefly(c, c.client) }},
+	"delayed by the loss guard": {delays: true, make: func(c *stepCase) {
+		c.lossGuard = stepTTL
+		occupy("leftover", 15*time.Millisecond, c.nodes[2])
+	}},
 	"reconnecting": {outcome: "no_quorum", make: func(c *stepCase) {
 		c.each((*redlocktest.Node).Down)
 		c.each((*redlocktest.Node).Hang)

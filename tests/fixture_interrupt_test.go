@@ -168,10 +168,11 @@ type stepCase struct {
 	warnings warningLog
 	open     atomic.Int32 // acquisitions and locks whose end has not been traced
 
-	ctx    context.Context // of the call
-	lock   *redlock.Lock
-	set    *redlock.LockSet
-	ticket string
+	ctx       context.Context // of the call
+	lock      *redlock.Lock
+	set       *redlock.LockSet
+	ticket    string
+	lossGuard time.Duration
 
 	handle   atomic.Pointer[stepHandle] // what the caller holds
 	worked   atomic.Bool                // the caller has received a lock
@@ -219,7 +220,10 @@ func (c *stepCase) expect(ok bool, problem string, detail error) {
 }
 
 // option is a call option that is a step.
-func (c *stepCase) option(*redlock.Options) { c.step() }
+func (c *stepCase) option(o *redlock.Options) {
+	o.LossGuard = c.lossGuard
+	c.step()
+}
 
 // got records the result of an acquisition.
 func (c *stepCase) got(held stepHandle, err error) error {

@@ -104,7 +104,7 @@ func TestEveryCallCanBeInterruptedAtEveryStep(t *testing.T) {
 	for callName, call := range stepCalls {
 		for obstacleName, obstacle := range stepObstacles {
 			for name, how := range interruptions {
-				if obstacle.holder && !call.acquires || how.pauses && obstacleName != "free" {
+				if (obstacle.holder || obstacle.delays) && !call.acquires || how.pauses && obstacleName != "free" {
 					continue
 				}
 				t.Run(callName+"/"+obstacleName+"/"+name, func(t *testing.T) { interruptEveryStep(t, call, obstacle, how) })

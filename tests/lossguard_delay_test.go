@@ -142,6 +142,21 @@ func TestADelayedJobRunsInEveryPeriod(t *testing.T) {
 	})
 }
 
+func TestAJobWhoseDelayFailsAfterTheWaitLimitReportsWhy(t *testing.T) {
+	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		time.AfterFunc(2*time.Second, c.nodes[1].Forget)
+		err := c.client.Do(t.Context(), caseKey, guard, mustNotRun, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
+		assert.Equal(t, node.VoteAbsent, requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[1].Vote)
+	})
+}
+
+func TestWaitingForAHungNodeDoesNotUseUpAShortTTL(t *testing.T) {
+	inFieldCase(t, 3, &redlock.Options{LossGuard: caseTimeout}, func(_ *testing.T, c *fieldCase) {
+		c.nodes[2].Hang()
+		c.coversValidity(c.held(caseTimeout))
+	})
+}
+
 func TestWithoutSkipHeldMinHoldCountsFromTheEndOfADelay(t *testing.T) {
 	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
 		require.NoError(t, c.client.Do(t.Context(), caseKey, guard, nothing, redlock.HoldAtLeast(time.Minute)))
@@ -222,7 +237,7 @@ func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
 				t.Cleanup(func() { _ = client.Close() })
 				all.Go(func() {
 					for range 20 {
-						c.take(t.Context(), t, i, client, way)
+						c.take(t.Context(), t, i, client, 8*way) // an earlier release would withdraw commands in transit
 					}
 				})
 			}

@@ -154,10 +154,10 @@ func TestADelaySurvivesAnOutageOnlyWithinItsValidity(t *testing.T) {
 func TestAFailedDelayUsesUpATicket(t *testing.T) {
 	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
 		ticket := detach(t, caseLock(t, c.contender("holder"), guard))
-		time.AfterFunc(time.Second, c.nodes[0].Forget)
+		time.AfterFunc(time.Second, c.nodes[0].Down)
 		_, err := c.client.Resume(t.Context(), ticket, guard)
 		require.ErrorIs(t, err, redlock.ErrLost)
-		c.clean(time.Second)
+		assert.Zero(t, c.nodes[1].Len())
 	})
 }
 

@@ -19,7 +19,7 @@ var lossGuardMutants = []Mutant{
 	},
 	{
 		Name: "loss-guard-skips-the-last-round", Breaks: "a delay ends without asking whether the voters still have the key",
-		Edits:  []Edit{{"Delay.Run", "deadline, verdict :=", "if nodes.Now() >= d.end { return hit(set), start }; deadline, verdict :="}},
+		Edits:  []Edit{{"Delay.Run", "deadline, denied :=", "if nodes.Now() >= d.end { return hit(set), start }; deadline, denied :="}},
 		Trials: byTest("TestADelayEndsWithAConfirmationByEveryVoter"), Killers: []string{killTest},
 	},
 	{

@@ -12,8 +12,11 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// minPause is the first backoff of a delay.
-const minPause = 10 * time.Millisecond
+// The backoff of a delay doubles from minPause to maxPause.
+const (
+	minPause = 10 * time.Millisecond
+	maxPause = time.Second
+)
 
 // A Delay applies the loss guard to an attempt that has won with a bare quorum. Such a quorum may
 // share only one node with a holder's, and that node may have lost the holder's key. The attempt
@@ -41,7 +44,7 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 		return set, start // the caller reports a late attempt
 	}
 	d.voters, d.replies, d.end = set.bare.state.Yes(), set.bare.replies(), nodes.Now()+d.Spec.LossWindow
-	for pause := minPause; ; pause = min(2*pause, validity) {
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		limit := max((start+validity-nodes.Now())/3, time.Millisecond)
 		if left := d.end - nodes.Now(); left > 0 {
 			limit = min(limit, left)
@@ -52,16 +55,20 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 		}
 
 		// Extend early, so that the caller gets most of the validity that it asked for.
-		deadline, verdict := start+validity, Unknown
+		deadline, denied := start+validity, false
 		if now := nodes.Now(); now >= d.end || now-start > validity/10 {
-			if verdict = d.extend(ctx); verdict == Held {
+			extended := d.extend(ctx)
+			if extended.Err != nil {
+				return extended, start
+			}
+			if extended.Won {
 				start = now
 			}
+			set.round, denied = extended.round, extended.round.state.No() != 0
 		}
 		switch {
-		case verdict == Lost || nodes.Now() >= deadline:
-			set.Won, set.unconfirmed = false, true
-			return set, start
+		case denied || nodes.Now() >= deadline:
+			return Result{unconfirmed: true, round: set.round}, start
 		case voted || start >= d.end:
 			return set, start
 		}
@@ -70,19 +77,12 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 
 // extend extends the key on the voters. It must never set the key there, because the result has
 // to prove that each voter has kept the key since its vote.
-func (d *Delay) extend(ctx context.Context) Verdict {
+func (d *Delay) extend(ctx context.Context) Result {
 	k := d.Key
 	r := newRound(&k.tracker, roundstate.Vote, k.tracker.fencedCommand(node.OpExtend, k.ttl, k.fence))
 	r.state.Nodes, r.state.Required = d.voters, d.voters
 	r.launch()
-	switch result := awaitVotes(ctx, k.nodes().Activity.Draining, r); {
-	case result.Won:
-		return Held
-	case result.Err == nil && r.state.No() != 0:
-		return Lost
-	default:
-		return Unknown
-	}
+	return awaitVotes(ctx, k.nodes().Activity.Draining, r)
 }
 
 // seekVote reports whether another node has accepted the key. It pauses before it returns false,
@@ -96,6 +96,9 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 	d.tries++
 	if d.askOthers(ctx, d.Key.Value()) {
 		return true
+	}
+	if nodes.Activity.IsDraining() { // the requests may have failed because the client is closed
+		return false
 	}
 	d.reportStall()
 

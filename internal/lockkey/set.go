@@ -36,6 +36,9 @@ func (k *Key) Set(ctx context.Context) Result {
 
 // awaitSet completes an attempt whose first round is r.
 func (k *Key) awaitSet(ctx context.Context, r *round) Result {
+	if limit := k.ttl / 3; k.lossGuard && limit < k.tracker.timeout { // a hung node must not use up the validity
+		r.after(limit, func() { k.tracker.step(r.state.AcceptQuorum) })
+	}
 	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
 	if result.Won {
 		result = k.confirmIfSlow(ctx, result)

@@ -52,7 +52,7 @@ func (r *Round) advance(out []Action) []Action {
 func (r *Round) isSettled() bool {
 	switch r.Goal {
 	case Vote:
-		wantsMore := r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
+		wantsMore := !r.quorumSuffices && r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
 		return r.tally.Decision() != quorum.Open && !wantsMore
 	case Check:
 		// This can take longer than a vote. After one failure and one denial among three nodes,

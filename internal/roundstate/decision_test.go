@@ -80,8 +80,9 @@ func TestARoundIsDecidedExactlyWhenItsResultIsCertain(t *testing.T) {
 }
 
 func TestAVoteWaitsForTheWantedVotesOnlyWhileTheyArePossible(t *testing.T) {
-	exploreVotes(t, Plan{Want: nodes}, func(w *world, c *call, settled bool, _ func(func())) {
-		possible := c.Goal == Vote && c.Pending() != 0 && c.Yes()|c.Pending() == all
+	exploreVotes(t, Plan{Want: nodes}, func(w *world, c *call, settled bool, try func(func())) {
+		try(func() { w.run(c.AcceptQuorum(nil)) })
+		possible := c.Goal == Vote && !c.quorumSuffices && c.Pending() != 0 && c.Yes()|c.Pending() == all
 		w.check(c.woken == (settled && !possible), "the caller waits for a unanimous vote until a node fails or denies")
 	})
 }

@@ -28,12 +28,13 @@ type Round struct {
 	Plan
 	Driver Driver
 
-	token        *Token
-	pending      nodeset.Mask // requests that have not ended
-	overdue      nodeset.Mask // see Expire
-	expired      bool
-	onlySuspects bool // the other nodes have answered
-	decided      bool
+	token          *Token
+	pending        nodeset.Mask // requests that have not ended
+	overdue        nodeset.Mask // see Expire
+	expired        bool
+	onlySuspects   bool // the other nodes have answered
+	quorumSuffices bool // see AcceptQuorum
+	decided        bool
 
 	// These fields do not change after the decision.
 	tally     quorum.Tally
@@ -133,6 +134,12 @@ func (r *Round) Expire(out []Action, overdue nodeset.Mask) []Action {
 			}
 		}
 	}
+	return r.advance(out)
+}
+
+// AcceptQuorum ends the wait for votes beyond Need.
+func (r *Round) AcceptQuorum(out []Action) []Action {
+	r.quorumSuffices = true
 	return r.advance(out)
 }
 
