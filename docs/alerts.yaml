@@ -57,6 +57,19 @@ groups:
           description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
 
+      - alert: RedlockLocksDelayed
+        expr: |
+          increase(redlock_node_delays_total[9m]) > 0
+          unless on (job, instance)
+          ALERTS{alertname=~"RedlockOutage|RedlockNoSpareNode"}
+        for: 10m # longer than the range, so that a single delay does not fire
+        labels:
+          severity: warning
+        annotations:
+          summary: Locks on {{ $labels.instance }} are delayed because node {{ $labels.node }} does not vote
+          description: The loss guard keeps delaying locks, although enough nodes are up. The node may have a foreign key.
+          runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocklocksdelayed
+
       - alert: RedlockNodeForgets
         expr: increase(redlock_node_forgotten_total[10m]) > 0
         labels:

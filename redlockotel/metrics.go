@@ -21,8 +21,9 @@ var (
 type instruments struct {
 	acquire, attempt, hold, leastRemaining, extend, release, node metric.Float64Histogram
 	waiting, held                                                 metric.Int64UpDownCounter
-	changes, heals, orphans, staleWrites                          metric.Int64Counter
+	changes, delays, heals, orphans, staleWrites                  metric.Int64Counter
 	votesAt                                                       metric.Float64Gauge
+	delayTime                                                     metric.Float64Counter
 }
 
 func newInstruments(m metric.Meter) instruments {
@@ -46,6 +47,8 @@ func newInstruments(m metric.Meter) instruments {
 	ratio, err := m.Float64Histogram("redlock.hold.least_remaining", metric.WithUnit("1"),
 		metric.WithDescription("The least that was left of a lock's TTL while it was held."),
 		metric.WithExplicitBucketBoundaries(ratios...))
+	delayTime, delayErr := m.Float64Counter("redlock.node.delay_time", metric.WithUnit("s"),
+		metric.WithDescription("Duration of the ended delays in redlock.node.delays."))
 	return instruments{
 		acquire:        duration("redlock.acquire.duration", "Time from the call to the result of an acquisition."),
 		attempt:        duration("redlock.attempt.duration", "Time that the nodes took to decide an attempt."),
@@ -58,6 +61,8 @@ func newInstruments(m metric.Meter) instruments {
 		held:           active("redlock.hold.active", "{lock}", "Locks held now."),
 		changes:        counter("redlock.node.changes", "{change}", "Changes of a node's state."),
 		votesAt:        timestamp("redlock.node.votes_at", "Unix time from which the node votes after its latest restart."),
+		delays:         counter("redlock.node.delays", "{delay}", "Attempts that the loss guard delayed while the node's vote was missing."),
+		delayTime:      made(delayTime, delayErr),
 		heals:          counter("redlock.node.healed", "{key}", "Keys of held locks that the node was given later than others, or again."),
 		orphans:        counter("redlock.node.orphans", "{key}", "Keys that a failed attempt or release may have left, by how far the search for them is."),
 		staleWrites:    counter("redlock.stale_writes", "{write}", "Writes that a store refused because a newer holder had been there."),

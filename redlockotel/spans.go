@@ -42,6 +42,7 @@ func (t *Telemetry) event(call uint64, what string, attributes ...attribute.KeyV
 }
 
 func (t *Telemetry) attempted(ctx context.Context, i redlock.AttemptInfo) {
+	t.endDelay(ctx, i.Call)
 	t.attempt.Record(ctx, i.Elapsed.Seconds(), t.of(i.Name, result(i.Err)...))
 	t.event(i.Call, "attempt", outcome(i.Err), attribute.Float64("redlock.elapsed", i.Elapsed.Seconds()))
 }
@@ -55,6 +56,7 @@ func (t *Telemetry) wait(_ context.Context, i redlock.WaitInfo) {
 }
 
 func (t *Telemetry) acquireDone(ctx context.Context, i redlock.AcquireDoneInfo) {
+	t.endDelay(ctx, i.Call) // an interrupted attempt is not traced
 	t.waiting.Add(ctx, -1, t.of(i.Name))
 	t.acquire.Record(ctx, i.Elapsed.Seconds(), t.of(i.Name, result(i.Err)...))
 	if span, ok := t.acquiring.LoadAndDelete(i.Call); ok {

@@ -77,6 +77,8 @@ func points(data metricdata.Aggregation) (lines []string) {
 		for _, p := range d.DataPoints {
 			lines = append(lines, fmt.Sprintf("%d %s", p.Value, words(p.Attributes.ToSlice())))
 		}
+	case metricdata.Sum[float64]:
+		return points(metricdata.Gauge[float64]{DataPoints: d.DataPoints})
 	case metricdata.Gauge[float64]:
 		for _, p := range d.DataPoints {
 			lines = append(lines, fmt.Sprintf("%.3f %s", p.Value, words(p.Attributes.ToSlice())))

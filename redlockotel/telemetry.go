@@ -18,6 +18,10 @@
 // acquire span that failed with a [redlock.QuorumError] has redlock.quorum, and redlock.holder
 // if the holder is known.
 //
+// When [redlock.Options.LossGuard] delays an attempt, the acquire span gets the event
+// redlock.delay. Its attributes are redlock.missing, the nodes that have not voted, and
+// redlock.duration, the seconds that remain unless one of those nodes votes.
+//
 // # Metrics
 //
 //	redlock.acquire.duration      s         acquisition latency, including waits
@@ -31,6 +35,8 @@
 //	redlock.node.duration         s         node response time, by redlock.op and redlock.vote
 //	redlock.node.changes          {change}  node state changes, by redlock.state
 //	redlock.node.votes_at         s         Unix time from which a restarted node votes again
+//	redlock.node.delays           {delay}   delays by the loss guard that lacked the node's vote
+//	redlock.node.delay_time       s         total duration of those delays, added as each ends
 //	redlock.node.healed           {key}     keys of held locks repaired, by redlock.forgot
 //	redlock.node.orphans          {key}     cleanups of orphaned keys, by redlock.state
 //	redlock.stale_writes          {write}   writes with a stale token; see [Telemetry.StaleWrite]
@@ -103,6 +109,7 @@ type Telemetry struct {
 	instruments
 
 	acquiring sync.Map // acquire spans by call number
+	delaying  sync.Map // delays by call number
 	holding   sync.Map // hold spans by lock token
 }
 
@@ -133,6 +140,7 @@ func (t *Telemetry) Trace() *redlock.Trace {
 		AcquireStart: t.acquireStart,
 		Attempt:      t.attempted,
 		Wait:         t.wait,
+		Delayed:      t.delayed,
 		AcquireDone:  t.acquireDone,
 		Extended:     t.extended,
 		Ended:        t.ended,

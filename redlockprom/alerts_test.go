@@ -44,6 +44,7 @@ var failures = []struct {
 	name    string
 	alert   string // "": none
 	within  time.Duration
+	guard   time.Duration // Options.LossGuard
 	begin   func(f *fleet)
 	restore func(f *fleet)
 }{
@@ -64,6 +65,15 @@ var failures = []struct {
 		name: "a broken minority", alert: "RedlockNoSpareNode", within: 6 * time.Minute,
 		begin:   func(f *fleet) { f.each(2, (*redlocktest.Node).Hang) },
 		restore: func(f *fleet) { f.each(2, (*redlocktest.Node).Up) },
+	},
+	{
+		name: "delays by a broken minority", alert: "RedlockNoSpareNode", within: 6 * time.Minute, guard: 30 * time.Second,
+		begin:   func(f *fleet) { f.each(2, (*redlocktest.Node).Down) },
+		restore: func(f *fleet) { f.each(2, (*redlocktest.Node).Up) },
+	},
+	{
+		name: "delays by foreign keys", alert: "RedlockLocksDelayed", within: 15 * time.Minute, guard: 30 * time.Second,
+		begin: func(f *fleet) { f.each(2, func(n *redlocktest.Node) { n.Set("shared", "foreign", repaired-began) }) },
 	},
 	{
 		name: "a broken node", alert: "RedlockNodeDown", within: 11 * time.Minute,
@@ -168,8 +178,9 @@ func simulate(t *testing.T, failure int, rules string) []string {
 	for range 3 {
 		reg := prometheus.NewRegistry()
 		client := redlocktest.NewClient(t, f.nodes, &redlock.Options{
-			Trace:    redlockprom.New(reg, nil).Trace(),
-			RetryMax: 10 * time.Second, // those that wait ask less often: an hour is long
+			Trace:     redlockprom.New(reg, nil).Trace(),
+			LossGuard: failures[failure].guard,
+			RetryMax:  10 * time.Second, // those that wait ask less often: an hour is long
 		})
 		registries, f.clients = append(registries, reg), append(f.clients, client)
 		go f.work(ctx, client)
@@ -233,7 +244,7 @@ func TestEachAlertHasItsPlaceInTheRunbook(t *testing.T) {
 	require.NoError(t, err)
 	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllSubmatch(rules, -1)
 	links := regexp.MustCompile(`runbook_url: \S+/docs/runbook.md#(\w+)\n`).FindAllSubmatch(rules, -1)
-	require.Len(t, alerts, 8)
+	require.Len(t, alerts, 9)
 	require.Len(t, links, len(alerts))
 	for i, alert := range alerts {
 		assert.Equal(t, strings.ToLower(string(alert[1])), string(links[i][1]))

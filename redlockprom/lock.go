@@ -94,6 +94,7 @@ func (m *Metrics) Trace() *redlock.Trace {
 		Attempt:      m.attempt,
 		Numbered:     m.numbered,
 		Wait:         m.wait,
+		Delayed:      m.delayed,
 		AcquireDone:  m.acquireDone,
 		Extended:     m.extended,
 		Ended:        m.ended,
@@ -110,6 +111,7 @@ func (m *Metrics) acquireStart(_ context.Context, i redlock.AcquireStartInfo) {
 }
 
 func (m *Metrics) attempt(_ context.Context, i redlock.AttemptInfo) {
+	m.endDelay(i.Call)
 	l := m.of(i.Name)
 	l.try.Observe(i.Elapsed.Seconds())
 	count(l.tries, l.won, i.Err)
@@ -132,6 +134,7 @@ func (m *Metrics) wait(_ context.Context, i redlock.WaitInfo) {
 }
 
 func (m *Metrics) acquireDone(_ context.Context, i redlock.AcquireDoneInfo) {
+	m.endDelay(i.Call) // an interrupted attempt is not traced
 	l := m.of(i.Name)
 	l.waiting.Dec()
 	l.acquire.Observe(i.Elapsed.Seconds())

@@ -29,6 +29,10 @@
 // With [redlock.Options.RestartGuard], redlock_node_votes_at_timestamp_seconds{node} is the Unix
 // time from which a node votes after its latest restart. The node counts as up in the meantime.
 //
+// With [redlock.Options.LossGuard], redlock_node_delays_total{node} counts each delay as it
+// begins, for every node whose vote is missing. redlock_node_delay_seconds_total{node} adds the
+// delay's duration when it ends. These series are absent until the node's first delay.
+//
 // Lock names often contain dates or IDs, so by default they are not used as labels. Set
 // [Options.Lock] to derive a label from the name. Invalid UTF-8 in a label value is replaced
 // with U+FFFD.
@@ -37,6 +41,7 @@ package redlockprom
 import (
 	"cmp"
 	"errors"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -72,6 +77,9 @@ type Metrics struct {
 	byNode      cache[*nodeMetrics]
 	orphans     *prometheus.CounterVec
 	staleWrites *prometheus.CounterVec
+
+	delays, delaySeconds *prometheus.CounterVec
+	delaying             sync.Map // delays by call number
 }
 
 // New creates the metrics and registers them with reg. If reg is nil, they are not registered.
@@ -89,6 +97,9 @@ func New(reg prometheus.Registerer, opts *Options) *Metrics {
 		lock:        opts.Lock,
 		orphans:     r.counter("orphans_total", "Keys that a failed attempt or release may have left, by how far the search for them is.", "node", "state"),
 		staleWrites: r.counter("stale_writes_total", "Writes that a store refused because a newer holder had been there.", "store"),
+
+		delays:       r.counter("node_delays_total", "Attempts that the loss guard delayed while the node's vote was missing.", "node"),
+		delaySeconds: r.counter("node_delay_seconds_total", "Duration of the ended delays in redlock_node_delays_total.", "node"),
 	}
 	nodes := newNodeVectors(r)
 	m.byNode.make = nodes.of

@@ -148,3 +148,20 @@ func TestARestartedNodeIsUpAndHasTheTimeOfItsNextVote(t *testing.T) {
 		}
 	})
 }
+
+func TestADelayIsCountedAtOnceAndTimedWhenItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reg := prometheus.NewPedanticRegistry()
+		nodes := redlocktest.Nodes(3)
+		nodes[2].Down()
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{LossGuard: time.Minute, Trace: redlockprom.New(reg, nil).Trace()})
+		go func() { _, _ = client.Acquire(t.Context(), "settle", time.Minute, redlock.WaitAtMost(50*time.Second)) }()
+		time.Sleep(time.Second)
+		assert.Contains(t, text(t, reg), `redlock_node_delays_total{node="node-3"} 1`)
+
+		nodes[0].Forget() // fails the first attempt; the wait limit interrupts the second
+		time.Sleep(time.Minute)
+		assert.Contains(t, text(t, reg), `redlock_node_delays_total{node="node-3"} 2`)
+		assert.Regexp(t, `redlock_node_delay_seconds_total{node="node-3"} (49\.|50)`, text(t, reg))
+	})
+}

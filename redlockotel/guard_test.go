@@ -32,3 +32,20 @@ func TestARestartedNodeHasAStateAndTheTimeOfItsNextVote(t *testing.T) {
 		}
 	})
 }
+
+func TestADelayIsCountedAtOnceAndTimedWhenItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, telemetry := newSDK(&redlockotel.Options{})
+		nodes := redlocktest.Nodes(3)
+		nodes[2].Down()
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{LossGuard: time.Minute, Trace: telemetry.Trace()})
+		go func() { _, _ = client.Acquire(t.Context(), "settle", time.Minute, redlock.WaitAtMost(50*time.Second)) }()
+		time.Sleep(time.Second)
+		assert.Contains(t, s.text(t), "redlock.node.delays ({delay}) 1 redlock.node=node-3")
+
+		nodes[0].Forget() // fails the first attempt; the wait limit interrupts the second
+		time.Sleep(time.Minute)
+		assert.Contains(t, s.text(t), "redlock.node.delays ({delay}) 2 redlock.node=node-3")
+		assert.Regexp(t, `redlock.node.delay_time \(s\) (49|50)\.\d+ redlock.node=node-3`, s.text(t))
+	})
+}
