@@ -21,6 +21,9 @@ var ErrNotLeader = errors.New("redlockgocron: not the leader")
 // A change of leader can miss or repeat a period, because gocron does not record which runs
 // took place. A period is missed if no scheduler leads when its own timer fires. A period is
 // repeated if leadership passes to a scheduler whose timer for that period has yet to fire.
+//
+// No scheduler leads while [redlock.Options.LossGuard] delays an election, including the first.
+// [redlock.Trace.Delayed] reports the delay.
 type Elector struct {
 	client *redlock.Client
 	name   string
