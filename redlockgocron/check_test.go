@@ -28,7 +28,6 @@ func TestNewLockerRejectsInvalidArguments(t *testing.T) {
 		{"TTL -1s", client, -s, s, nil},
 		{"TTL 30ns", client, 30, s, nil},
 		{"RestartGuard", guarded, 2 * s, s, nil},
-		{"want at least LossGuard 2s", client, s, s, func(o *redlock.Options) { o.LossGuard = 2 * s }},
 		{"minHold 0s", client, s, 0, nil},
 		{"minHold 30ns", client, s, 30, nil},
 		{"sets MinHold to 0s", client, s, s, redlock.HoldAtLeast(0)},
@@ -45,12 +44,6 @@ func TestNewLockerRejectsInvalidArguments(t *testing.T) {
 			assert.ErrorContains(t, err, test.want)
 		})
 	}
-}
-
-func TestMinHoldMayBeBelowTheLossGuardWithAnEvenNumberOfNodes(t *testing.T) {
-	client := redlocktest.NewClient(t, redlocktest.Nodes(4), &redlock.Options{LossGuard: time.Minute})
-	_, err := redlockgocron.NewLocker(client, time.Second, time.Second)
-	assert.NoError(t, err)
 }
 
 func TestNewElectorRejectsInvalidArguments(t *testing.T) {

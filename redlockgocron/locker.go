@@ -41,8 +41,7 @@ var _ gocron.Locker = (*Locker)(nil)
 //
 // [redlock.Options.LossGuard] can delay a run. The wait limit does not end the delay, and the
 // delay counts toward minHold. The other schedulers skip the job meanwhile, so the period must
-// exceed the delay plus the job's duration. Because a Locker does not know the period, minHold
-// must be at least LossGuard, except with an even number of nodes, which causes no delays.
+// exceed the delay plus the job's duration.
 //
 // The error wraps [redlock.ErrInvalid] or [redlock.ErrClosed].
 func NewLocker(client *redlock.Client, ttl, minHold time.Duration, call ...redlock.CallOption) (*Locker, error) {
@@ -65,8 +64,6 @@ func NewLocker(client *redlock.Client, ttl, minHold time.Duration, call ...redlo
 		return nil, invalid("an option turns off SkipHeld, so schedulers would wait to repeat a run")
 	case opts.WaitLimit == 0 || opts.WaitLimit >= protected:
 		return nil, invalid(fmt.Sprintf("WaitLimit %v, want more than 0 and less than both ttl %v and minHold %v", opts.WaitLimit, ttl, minHold))
-	case opts.LossGuard > minHold && len(client.Nodes())%2 == 1:
-		return nil, invalid(fmt.Sprintf("minHold %v, want at least LossGuard %v and less than the job's period, because a delay longer than the period skips runs", minHold, opts.LossGuard))
 	}
 	return &Locker{client: client, ttl: ttl, call: call}, nil
 }
