@@ -35,9 +35,9 @@
 //   - A3, network: nothing is assumed. Messages may be lost, delayed, duplicated or reordered.
 //   - A4, holders: a holder's actions take effect while its lock is valid.
 //
-// [Options].LossGuard tolerates one node at a time that breaks A1 or A2. Otherwise, if an
-// assumption fails, two holders are possible, as with any lease. Where correctness is
-// at stake, the store must also reject stale writers.
+// If an assumption fails, two holders are possible, as with any lease. Where correctness is
+// at stake, the store must also reject stale writers. [Options].LossGuard relaxes A1 and A2
+// for a single node.
 //
 // # Fencing
 //

@@ -153,7 +153,7 @@ type AttemptInfo struct {
 	Call    uint64        // see AcquireStartInfo
 	Token   string        // of this attempt, also if it failed
 	Try     int           // from 1; restarts after each wait for a holder or for nodes
-	Elapsed time.Duration // from just before the first command, or the last extension of a delay, to the decision
+	Elapsed time.Duration // from just before the first command to the decision; may omit part of a delay by LossGuard
 
 	// Err is nil if the attempt succeeded. Otherwise it is a *QuorumError, which has no
 	// class if the attempt will be retried.

@@ -144,9 +144,10 @@ func TestADelayedJobRunsInEveryPeriod(t *testing.T) {
 
 func TestAJobWhoseDelayFailsAfterTheWaitLimitReportsWhy(t *testing.T) {
 	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
-		time.AfterFunc(2*time.Second, c.nodes[1].Forget)
+		time.AfterFunc(2*time.Second, c.nodes[0].Forget)
 		err := c.client.Do(t.Context(), caseKey, guard, mustNotRun, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
-		assert.Equal(t, node.VoteAbsent, requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[1].Vote)
+		assert.Equal(t, node.VoteAbsent, requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[0].Vote)
+		assert.ErrorContains(t, err, "1 of 3 nodes said yes")
 	})
 }
 

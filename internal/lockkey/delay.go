@@ -79,7 +79,7 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 // to prove that each voter has kept the key since its vote.
 func (d *Delay) extend(ctx context.Context) Result {
 	k := d.Key
-	r := newRound(&k.tracker, roundstate.Vote, k.tracker.fencedCommand(node.OpExtend, k.ttl, k.fence))
+	r := newRound(&k.tracker, roundstate.Collect, k.tracker.fencedCommand(node.OpExtend, k.ttl, k.fence))
 	r.state.Nodes, r.state.Required = d.voters, d.voters
 	r.launch()
 	return awaitVotes(ctx, k.nodes().Activity.Draining, r)
