@@ -22,8 +22,8 @@ import (
 )
 
 // BenchmarkPair measures acquire + release of names of their own over five
-// redis-server processes: ours, with and without fencing, through NewFromClients, and raw
-// sockets as the limit.
+// redis-server processes: ours, with and without fencing or the loss guard, through
+// NewFromClients, and raw sockets as the limit.
 //
 //	go test -run - -bench Pair ./bench
 func BenchmarkPair(b *testing.B) {
@@ -48,6 +48,9 @@ func BenchmarkPair(b *testing.B) {
 	for _, goroutines := range []int{1, 16, 128, 1024} {
 		b.Run(fmt.Sprintf("goroutines=%d/raw", goroutines), func(b *testing.B) { measure(b, goroutines, limit(b)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock", goroutines), func(b *testing.B) { measure(b, goroutines, ours(b, nodes)) })
+		b.Run(fmt.Sprintf("goroutines=%d/redlock-loss-guard", goroutines), func(b *testing.B) {
+			measure(b, goroutines, with(b, nodes, redlock.Options{LossGuard: 30 * time.Second}))
+		})
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-clients", goroutines), func(b *testing.B) { measure(b, goroutines, fromClients(b, nodes)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-hooks", goroutines), func(b *testing.B) { measure(b, goroutines, fromClients(b, nodes, emptyHook{})) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-fencing", goroutines), func(b *testing.B) {

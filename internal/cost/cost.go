@@ -180,10 +180,15 @@ func Turn(nodes, waitersPerClient int) (received, locks int) {
 // Availability returns the probability that a quorum of the nodes is up, if each node is
 // independently down with the given probability.
 func Availability(nodes int, down float64) float64 {
-	unavailable, subsets := 0.0, 1.0
-	for up := range quorum.Majority(nodes) {
-		unavailable += subsets * math.Pow(1-down, float64(up)) * math.Pow(down, float64(nodes-up))
+	return 1 - fewerUp(quorum.Majority(nodes), nodes, down)
+}
+
+// fewerUp returns the probability that fewer than need of the nodes are up.
+func fewerUp(need, nodes int, down float64) float64 {
+	sum, subsets := 0.0, 1.0
+	for up := range need {
+		sum += subsets * math.Pow(1-down, float64(up)) * math.Pow(down, float64(nodes-up))
 		subsets *= float64(nodes-up) / float64(up+1)
 	}
-	return 1 - unavailable
+	return sum
 }

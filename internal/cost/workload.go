@@ -29,6 +29,7 @@ type Workload struct {
 
 	Fencing      bool
 	RestartGuard bool
+	LossGuard    time.Duration // does not change the prediction
 	StopMargin   time.Duration
 }
 

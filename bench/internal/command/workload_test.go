@@ -38,6 +38,12 @@ func TestSimulatedWorkloadMatchesItsPredictions(t *testing.T) {
 	assert.FileExists(t, filepath.Join(folder, "benchmarks", "client-workload-total.png"))
 }
 
+func TestTheLossGuardAddsNoCommandsAndReportsItsDelay(t *testing.T) {
+	status, out, _ := runWorkload(t, "-masters 3 -job 30s -rate 1/m -loss-guard 30s")
+	assert.Equal(t, command.AsPredicted, status, out)
+	assert.Regexp(t, `(?s)30\.302s.*Warning.*PASS: 2 of 2`, out)
+}
+
 func TestInvalidWorkloadSaysWhatToType(t *testing.T) {
 	url := "unix://:secret@" + filepath.Join(t.TempDir(), "absent")
 	for args, want := range map[string]string{
@@ -47,6 +53,8 @@ func TestInvalidWorkloadSaysWhatToType(t *testing.T) {
 		"-contended 0.1":                       "such as 10%",
 		"-contenders queue":                    "want wait or skip",
 		"-rate 1/week":                         "such as 200/m",
+		"-loss-guard 29s":                      "use -loss-guard 30s",
+		"-loss-guard 30s -masters 1":           "more than one node",
 		"-hosts 6":                             "want 2 to 5",
 		"-hosts 3":                             "-contended 100%",
 		"-contenders skip":                     "-contended 100%",

@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/workload"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // Workload measures the workload in [Env].Workload.
@@ -34,6 +35,9 @@ var Workload = Scenario{
 		}
 		r.reportCommands()
 		r.reportNetwork()
+		if r.sample.LossGuard > 0 {
+			r.reportLossGuard()
+		}
 		return nil
 	},
 }
@@ -196,6 +200,25 @@ func (r *workloadRun) reportNetwork() {
 			row.sample("", "availability", report.Nines, available),
 			row.sample("", "downtime per year", report.Time, (1-available)*microsecondsAYear),
 		)
+	}
+}
+
+func (r *workloadRun) reportLossGuard() {
+	w := r.Workload.Workload
+	delay, delays := cost.GuardWindow(w.LossGuard), false
+	r.section("workload-loss-guard", "Cost of the loss guard", "These figures are computed. Commands were measured on healthy nodes.")
+	r.note("The predicted commands are the same as without the guard. A delay lasts %v per acquisition.", delay)
+	for _, row := range r.rows {
+		withoutDelay, atMost := cost.DownWithoutDelay(row.nodes), row.nodes-quorum.Majority(row.nodes)
+		delays = delays || atMost > withoutDelay
+		r.Add(
+			row.sample("", "down without delay", report.Number, float64(withoutDelay)),
+			row.sample("", "down at most", report.Number, float64(atMost)),
+			row.sample("", "delayed per year", report.Time, cost.DelayedShare(row.nodes, r.Workload.Down)*microsecondsAYear),
+		)
+	}
+	if delays && w.Duration <= w.Interval && w.Duration+delay > w.Interval { // jobs that already overlap cannot share a lock
+		r.note("Warning: the delay plus the job exceeds the %v between jobs, so jobs that share a lock would be late or missed.", w.Interval)
 	}
 }
 

@@ -51,6 +51,7 @@ func (c *Config) Flags() *flag.FlagSet {
 	define("hosts", "2", "`number` of hosts that try to run a contended job, including its holder", c.setHosts)
 	define("contenders", "wait", "`action` of the other hosts: wait for the lock, or skip the job", c.setContenders)
 	define("down", "0.1%", "downtime of each node in `percent`, for the availability", setPercent(&c.Down, 0.0001))
+	flags.Func("loss-guard", "use a loss guard of this `duration`, at least -ttl; -masters then defaults to 3,4,5,7", setDuration(&w.LossGuard, 0, 7*day))
 	flags.BoolVar(&w.Fencing, "fencing", false, "issue fencing tokens")
 	flags.BoolVar(&w.ShortLived, "short-lived", false, "use a new client for each job and contender, as cron does")
 	flags.BoolVar(&c.RealTime, "realtime", false, "run in real time on local redis-server processes, instead of simulating")
@@ -67,6 +68,9 @@ func (c *Config) Flags() *flag.FlagSet {
 func (c *Config) Complete() (err error) {
 	c.Prefix = keyPrefix + strings.ToLower(rand.Text()[:8]) + ":"
 	masters := []int{1, 3, 5, 7}
+	if c.Workload.LossGuard > 0 {
+		masters = []int{3, 4, 5, 7}
+	}
 	if c.urls != nil {
 		if c.Servers, err = parseURLs(*c.urls); err != nil {
 			return fmt.Errorf("-urls: %w", err)
@@ -81,6 +85,10 @@ func (c *Config) Complete() (err error) {
 		return errors.New("-yes applies only to your own servers; add -urls, or remove -yes")
 	case c.Servers != nil && most > len(c.Servers):
 		return fmt.Errorf("-masters %d needs more servers than -urls lists; add URLs, or use -masters %d", most, len(c.Servers))
+	case w.LossGuard > 0 && w.LossGuard < w.TTL:
+		return fmt.Errorf("-ttl %v is longer than -loss-guard %v; use -loss-guard %[1]v or more", w.TTL, w.LossGuard)
+	case w.LossGuard > 0 && slices.Contains(c.Masters, 1):
+		return errors.New("-loss-guard needs more than one node; use more nodes, or remove -loss-guard")
 	case w.Duration/maxTTLs > w.TTL:
 		return fmt.Errorf("-job %v is more than %d times -ttl %v; use -ttl %v or more",
 			w.Duration, maxTTLs, w.TTL, (w.Duration/maxTTLs).Truncate(time.Millisecond)+time.Millisecond)
@@ -90,10 +98,13 @@ func (c *Config) Complete() (err error) {
 
 // String describes the workload in full sentences.
 func (c *Config) String() string {
-	w := c.Workload
+	w, guard := c.Workload, ""
 	fencing, lifetime, contention := "no fencing", "Clients stay connected.", "No job is contended."
 	if w.Fencing {
 		fencing = "fencing"
+	}
+	if w.LossGuard > 0 {
+		guard = fmt.Sprintf(", a loss guard of %v", w.LossGuard)
 	}
 	if w.ShortLived {
 		lifetime = "Each job and contender connects anew."
@@ -105,7 +116,7 @@ func (c *Config) String() string {
 		}
 		contention = fmt.Sprintf("%.4g%% of the jobs start on %d hosts; one runs the job, and the rest %s.", 100*w.Contended, w.Hosts, action)
 	}
-	return fmt.Sprintf("Jobs of %v start at %s, with a TTL of %v and %s. %s %s", w.Duration, c.rate, w.TTL, fencing, contention, lifetime)
+	return fmt.Sprintf("Jobs of %v start at %s, with a TTL of %v%s and %s. %s %s", w.Duration, c.rate, w.TTL, guard, fencing, contention, lifetime)
 }
 
 func (c *Config) setMasters(list string) error {

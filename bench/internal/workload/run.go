@@ -110,7 +110,7 @@ func (r *runner) withClient(host int, use func(*redlock.Client) error) error {
 		nodes = append(nodes, r.meter.wrap(server, host > 0))
 	}
 	client, err := redlock.New(nodes, &redlock.Options{
-		NodeTimeout: nodeTimeout, KeyPrefix: r.prefix, Fencing: r.Fencing, StopMargin: r.StopMargin,
+		NodeTimeout: nodeTimeout, KeyPrefix: r.prefix, Fencing: r.Fencing, StopMargin: r.StopMargin, LossGuard: r.LossGuard,
 	})
 	if err != nil {
 		return err
