@@ -39,7 +39,7 @@ func TestSettingsBehindADisabledCONFIGAreAWarning(t *testing.T) {
 func TestAnEvictionPolicyFailsWithoutCONFIG(t *testing.T) {
 	t.Parallel()
 	f := startWithout(t, "CONFIG", "--maxmemory-policy", "allkeys-lru")
-	f.yields(t, 78, "fail eviction allkeys-lru", "warn hidden appendfsync")
+	f.yields(t, 78, "fail eviction allkeys-lru", "warn hidden appendfsync", "note loss holder")
 }
 
 func TestADisabledCommandIsNamed(t *testing.T) {

@@ -50,7 +50,7 @@ func TestReadOnlyWorksWithAUserThatCanOnlyRead(t *testing.T) {
 	f.yields(t, 0)
 
 	f.all("CONFIG SET maxmemory-policy allkeys-lru")
-	f.yields(t, 78, "fail eviction allkeys-lru")
+	f.yields(t, 78, "fail eviction allkeys-lru", "note loss holder")
 }
 
 func TestReadOnlyListsTheChecksThatItSkips(t *testing.T) {

@@ -40,6 +40,7 @@ func TestUsageErrorsSayWhatToType(t *testing.T) {
 		"run j_ true":                          "ends with a space",
 		"inspect -nodes a:1 -cert c.pem j":     "add -key FILE",
 		"run -restart-guard 29s j true":        "-ttl 30s is longer than -restart-guard 29s",
+		"run -loss-guard 29s j true":           "-ttl 30s is longer than -loss-guard 29s",
 		"run -restart-guard 30 j true":         "write 30s",
 		"run -restart-guard 600w j true":       "is too long",
 		"doctor -ttl 2m -restart-guard 1m":     "-ttl 2m0s is longer than -restart-guard 1m0s",

@@ -32,6 +32,8 @@ var checks = []check{
 		fix: "Set maxmemory-policy to noeviction, in the server's configuration or the provider's console."},
 	{id: "evicted", assumption: "A2", see: "Settings of a node", needs: []string{"evicted_keys"}, each: evicted,
 		fix: "Set maxmemory-policy to noeviction. CONFIG RESETSTAT, where available, resets the counter."},
+	{id: "loss", assumption: "A2", see: "Settings of a node", all: loss, fix: "Make sure that the nodes do not fill up or fail over together."},
+	{id: "delay", see: "Errors and alerts", all: delayed, fix: "Restore an unreachable node."},
 	{id: "memory", see: "Settings of a node", needs: []string{"used_memory", "maxmemory"}, each: memory,
 		fix: "Raise maxmemory, or move other data off the node."},
 	{id: "restart", assumption: "A2", see: "A node that restarts", needs: []string{"uptime_in_seconds", "aof_enabled"}, each: restart, only: isUnguarded,
@@ -159,10 +161,13 @@ func count(f *fleet, _ []*master) []finding {
 	switch {
 	case n == 1:
 		text = "a single node tolerates no failure"
-	case n%2 == 0:
-		text = fmt.Sprintf("%d nodes tolerate no more failures than %d", n, n-1)
+	case n == 2:
+		text = "2 nodes grant no lock while either is down"
 	case n > 7:
 		text = fmt.Sprintf("%d nodes cost %d commands per lock, and more than 7 nodes add little availability", n, 2*n)
+	case n%2 == 0:
+		text = fmt.Sprintf("%d nodes tolerate no more unreachable nodes than %d, but mask one node that loses keys", n, n-1)
+		return []finding{{Level: note, Text: text, Fix: "No action is needed."}}
 	default:
 		return nil
 	}

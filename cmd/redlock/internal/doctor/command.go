@@ -35,7 +35,8 @@ func Command() *cli.Command {
 		UsageText:   "redlock doctor [options]",
 		Description: help,
 		Flags: append(s.masters.Flags(),
-			s.masters.GuardFlag(),
+			s.masters.RestartGuardFlag(),
+			s.masters.LossGuardFlag(),
 			input.Duration(&s.ttl, input.Spec{Name: "ttl", Env: "REDLOCK_TTL", Usage: "longest TTL that any client uses, as a `duration`"}),
 			input.Duration(&s.watch, input.Spec{Name: "watch", Usage: "`duration` to sample the clocks"}),
 			input.String(&s.user, input.Spec{Name: "doctor-user", Env: "REDLOCK_DOCTOR_USER", Usage: "`USER:PASSWORD` for reading server settings; :PASSWORD selects the default user"}),
@@ -48,8 +49,8 @@ func Command() *cli.Command {
 }
 
 func (s *settings) run(ctx context.Context, c *cli.Command) error {
-	if s.masters.RestartGuard > 0 && !c.IsSet("ttl") {
-		s.ttl = s.masters.RestartGuard
+	if _, guard := s.masters.ShortestGuard(); guard > 0 && !c.IsSet("ttl") {
+		s.ttl = guard
 	}
 	if err := s.validate(c.Args().Slice()); err != nil {
 		return err

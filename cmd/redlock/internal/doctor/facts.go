@@ -15,6 +15,7 @@ type fleet struct {
 	prefix      string
 	ttl         time.Duration // the longest in use
 	guard       time.Duration // the restart guard, or 0
+	lossGuard   time.Duration // or 0
 	nodeTimeout time.Duration
 	exposed     string // how others can learn the passwords
 	readOnly    bool   // checks that write are skipped

@@ -64,9 +64,9 @@ func TestEveryHiddenFactIsNamedAndFailsNothing(t *testing.T) {
 
 func TestAHiddenFactDoesNotMaskAVisibleProblem(t *testing.T) {
 	for _, c := range []struct{ hidden, fact, value, want string }{
-		{"maxmemory", "maxmemory_policy", "allkeys-lru", "fail eviction, warn hidden"},
+		{"maxmemory", "maxmemory_policy", "allkeys-lru", "fail eviction, warn hidden, note loss"},
 		{"connected_slaves", "role", "slave", "fail role, warn hidden"},
-		{"role", "connected_slaves", "1", "warn role, warn hidden"},
+		{"role", "connected_slaves", "1", "warn role, warn hidden, note loss"},
 		{"latencystats", "latest_fork_usec", "90000", "warn slow, warn hidden"},
 		{"config no-appendfsync-on-rewrite", "config appendfsync", "everysec", "warn fsync, warn hidden"},
 		{"uptime_in_seconds", "aof_enabled", "0", "warn hidden, note persistence"},

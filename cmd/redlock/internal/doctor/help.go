@@ -34,6 +34,8 @@ FINDINGS:
    version      a node is older than Redis 6.0
    eviction     a node can evict locks
    evicted      a node has evicted keys
+   loss         advice on -loss-guard for nodes that evict or have a replica
+   delay        with -loss-guard, unreachable nodes delay every lock
    memory       a node is nearly full
    restart, persistence, fsync
                 a restart or a power failure can lose locks, and

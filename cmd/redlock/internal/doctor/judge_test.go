@@ -81,7 +81,8 @@ func TestFactsAreJudged(t *testing.T) {
 		want  string
 	}{
 		{"one", 1, func(*fleet) {}, "warn count"},
-		{"an even number", 4, func(*fleet) {}, "warn count"},
+		{"two", 2, func(*fleet) {}, "warn count"},
+		{"an even number", 4, func(*fleet) {}, "note count"},
 		{"many", 9, func(*fleet) {}, "warn count"},
 		{"a minority is slow", 5, func(f *fleet) { slow(f, 2) }, "warn latency"},
 		{"a majority is slow", 5, func(f *fleet) { slow(f, 3) }, "fail latency"},

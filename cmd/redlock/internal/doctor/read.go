@@ -50,7 +50,10 @@ type reader struct {
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
 func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
-	f := &fleet{prefix: s.masters.Prefix, ttl: s.ttl, guard: s.masters.RestartGuard, nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly}
+	f := &fleet{
+		prefix: s.masters.Prefix, ttl: s.ttl, guard: s.masters.RestartGuard, lossGuard: s.masters.LossGuard,
+		nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly,
+	}
 	readers := newReaders(s, nodes)
 	for _, r := range readers {
 		f.masters = append(f.masters, r.master)

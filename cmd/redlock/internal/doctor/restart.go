@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
@@ -89,7 +89,7 @@ func (r *reader) readUptime(ctx context.Context) {
 		if up != 0 {
 			up -= time.Second // the field can be one second too high
 		}
-		if wait := masters.GuardWindow(r.guard) - up; wait > 0 {
+		if wait := cost.GuardWindow(r.guard) - up; wait > 0 {
 			r.votesAt = time.Now().Add(wait)
 		}
 	}

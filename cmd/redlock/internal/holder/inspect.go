@@ -38,7 +38,7 @@ func Inspect() *cli.Command {
 		Description:     inspectHelp,
 		HideHelpCommand: true,
 		Flags: append(i.Flags(),
-			i.GuardFlag(),
+			i.RestartGuardFlag(),
 			input.Bool(&i.all, input.Spec{Name: "all", Usage: "show all locks under -prefix instead of named locks"}),
 			input.Verbatim(&i.match, nil, input.Spec{Name: "match", Usage: "with -all, show only names that match this glob `pattern`"}),
 			input.Duration(&i.watch, input.Spec{Name: "watch", Usage: "`duration` to watch for an extension by each holder"}),

@@ -47,9 +47,9 @@ type Client struct {
 }
 
 // Client returns a client for the nodes. The flags override the key prefix, the timeouts and
-// the restart guard in opts, and supply the default owner.
+// the guards in opts, and supply the default owner.
 func (s *Settings) Client(opts redlock.Options) (*Client, error) {
-	opts.RestartGuard = s.RestartGuard
+	opts.RestartGuard, opts.LossGuard = s.RestartGuard, s.LossGuard
 	client, nodes, err := s.newClient(opts)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 	return c, nil
 }
 
-// Unguarded returns a second client, without the restart guard, for keys that outlive the guard.
+// Unguarded returns a second client, without guards, for keys that outlive the restart guard.
 // It leaves the warnings about unusable nodes to the first client.
 func (s *Settings) Unguarded() (*Client, error) {
 	client, _, err := s.newClient(redlock.Options{})

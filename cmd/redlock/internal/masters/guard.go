@@ -11,12 +11,20 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
 
-// GuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because unlock
+// RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because unlock
 // acquires no lock and must work on restarted nodes.
-func (s *Settings) GuardFlag() cli.Flag {
+func (s *Settings) RestartGuardFlag() cli.Flag {
 	return input.Var(&s.RestartGuard, parseGuard, input.Spec{
 		Name: "restart-guard", Env: "REDLOCK_RESTART_GUARD", Default: "off", Category: Category,
 		Usage: "`duration` for which a restarted node does not vote; the longest TTL of any client",
+	})
+}
+
+// LossGuardFlag returns the -loss-guard flag.
+func (s *Settings) LossGuardFlag() cli.Flag {
+	return input.Var(&s.LossGuard, parseGuard, input.Spec{
+		Name: "loss-guard", Env: "REDLOCK_LOSS_GUARD", Default: "off", Category: Category,
+		Usage: "`duration` by which a lock with a bare majority is delayed; the longest TTL of any client",
 	})
 }
 
@@ -31,16 +39,19 @@ func parseGuard(text string) (time.Duration, error) {
 	return d, err
 }
 
-// CheckTTL returns a usage error if the restart guard is on and does not cover ttl.
-func (s *Settings) CheckTTL(ttl time.Duration) error {
-	if s.RestartGuard == 0 || ttl <= s.RestartGuard {
-		return nil
+// ShortestGuard returns the flag and value of the guard that limits the TTL, or 0 if both are off.
+func (s *Settings) ShortestGuard() (flag string, guard time.Duration) {
+	if s.LossGuard > 0 && (s.RestartGuard == 0 || s.LossGuard < s.RestartGuard) {
+		return "-loss-guard", s.LossGuard
 	}
-	return exit.Errorf(exit.Usage, "-ttl %v is longer than -restart-guard %v: lower -ttl, or raise -restart-guard on every client", ttl, s.RestartGuard)
+	return "-restart-guard", s.RestartGuard
 }
 
-// GuardWindow returns the uptime that a node needs before it votes: the guard plus its drift.
-func GuardWindow(guard time.Duration) time.Duration {
-	drift, _ := redlock.DefaultDrift().For(guard) // fails only for a negative duration
-	return guard + drift
+// CheckTTL returns a usage error if a guard is on and does not cover ttl.
+func (s *Settings) CheckTTL(ttl time.Duration) error {
+	flag, guard := s.ShortestGuard()
+	if guard == 0 || ttl <= guard {
+		return nil
+	}
+	return exit.Errorf(exit.Usage, "-ttl %v is longer than %s %v: lower -ttl, or raise %[2]s on every client", ttl, flag, guard)
 }

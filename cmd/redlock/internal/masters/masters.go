@@ -23,6 +23,7 @@ type Settings struct {
 	Owner          string
 	NodeTimeout    time.Duration
 	RestartGuard   time.Duration // 0 means off
+	LossGuard      time.Duration // 0 means off
 	Log            string
 	Verbose, Quiet bool
 

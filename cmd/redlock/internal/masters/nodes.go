@@ -34,6 +34,9 @@ func (s *Settings) Nodes() ([]*redis.Options, error) {
 	if s.loadErr != nil {
 		return nil, s.loadErr
 	}
+	if s.LossGuard > 0 && len(s.addresses) == 1 {
+		return nil, exit.Errorf(exit.Usage, "-loss-guard (REDLOCK_LOSS_GUARD) needs more than one node: add nodes, or use -loss-guard off")
+	}
 	nodes := make([]*redis.Options, len(s.addresses))
 	for i, a := range s.addresses {
 		options := *a.Options

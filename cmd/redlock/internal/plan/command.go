@@ -15,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/lease"
 )
 
@@ -56,6 +57,9 @@ nodes. If other clients use a longer TTL, pass it as -restart-guard.
 With -ttl, plan evaluates that TTL instead of choosing one, and prints a
 warning for each requirement that the TTL misses.
 
+With -loss-guard, plan compares 3, 4 and 5 nodes, shows when locks are
+delayed, and warns if the delay does not fit -period or -crash-wait.
+
 Command counts are summed over all nodes. "Executed" adds the commands inside
 scripts, as total_commands_processed does. A skip is a failed attempt on a
 held lock. A wait includes acquiring and releasing the lock afterwards. The
@@ -74,7 +78,8 @@ EXIT STATUS:
    64   invalid flags, or no TTL meets the requirements
    69   fewer than a quorum of nodes could be measured`,
 		Flags: append(s.masters.Flags(),
-			s.masters.GuardFlag(),
+			s.masters.RestartGuardFlag(),
+			s.masters.LossGuardFlag(),
 			input.Var(&s.rtt, parseSpan, input.Spec{Name: "rtt", Usage: "write latency as `P50/P99.9`", Default: "measured"}),
 			input.Var(&s.job, parseSpan, input.Spec{Name: "job", Usage: "job duration as `P50/P99`", Default: s.job.String()}),
 			input.Duration(&s.ttl, input.Spec{Name: "ttl", Usage: "evaluate a TTL of this `duration`", Default: "calculated"}),
@@ -152,6 +157,9 @@ func (s *settings) measure(ctx context.Context) error {
 	quorum := len(nodes)/2 + 1
 	if len(usual) < quorum {
 		return exit.Errorf(exit.NoQuorum, "only %d of %d nodes could be measured, and a quorum is %d: run redlock doctor to find the cause, or pass -rtt", len(usual), len(nodes), quorum)
+	}
+	if s.masters.LossGuard > 0 { // a lock is delayed unless the extra vote also arrives in time
+		quorum = min(len(nodes)-cost.DownWithoutDelay(len(nodes)), len(usual))
 	}
 	slices.Sort(usual)
 	slices.Sort(slowest)

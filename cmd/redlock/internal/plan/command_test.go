@@ -31,6 +31,8 @@ func TestInvalidRequirementsAreUsageErrors(t *testing.T) {
 		{"-rtt 2ms redis://locks:hunter2@a", `"redis://***@a"`},
 		{"-rtt 2ms -crash-wait 4s", "-crash-wait 4s is too short"},
 		{"-rtt 2ms -restart-guard 24s", "-ttl 25s, which is longer than -restart-guard 24s"},
+		{"-rtt 2ms -restart-guard 1m -loss-guard 24s", "longer than -loss-guard 24s: raise -loss-guard"},
+		{"-rtt 2ms -restart-guard 24s -loss-guard 1m", "longer than -restart-guard 24s"},
 		{"-rtt 2ms -ttl 0", "-ttl 0s is too short"},
 		{"-rtt 2ms -ttl 4ms", "-ttl 4ms is too short"},
 		{"-rtt 2ms -ttl 9999w", "is too long"},

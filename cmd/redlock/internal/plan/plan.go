@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
@@ -83,7 +82,7 @@ func Fixed(usual, longest time.Duration) time.Duration {
 // RestartWait returns the longest time for which a restarted node does not vote. It includes
 // the two seconds by which a client can underestimate the node's uptime.
 func RestartWait(guard time.Duration) time.Duration {
-	return roundUp(masters.GuardWindow(guard)+2*time.Second, 100*time.Millisecond)
+	return roundUp(cost.GuardWindow(guard)+2*time.Second, 100*time.Millisecond)
 }
 
 func roundUp(d, step time.Duration) time.Duration { return (d + step - 1) / step * step }

@@ -20,12 +20,17 @@ func (p *plan) print(w io.Writer) error {
 	fmt.Fprintf(t, "\nrestart guard %v: after a majority of nodes restarts, no lock is granted for up to %v", p.Guard, p.GuardWait)
 	p.printTimings(t)
 	p.printFleets(t)
+	var lossOption, lossFlag string
+	if p.LossGuard > 0 {
+		p.printLossGuard(t)
+		lossOption, lossFlag = ", LossGuard: "+inGo(p.LossGuard), " -loss-guard "+p.LossGuard.String()
+	}
 	fmt.Fprintf(t, `
-options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s}
+options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s%s}
 err = client.Do(ctx, "NAME", %s, work)
-`, inGo(p.NodeTimeout), inGo(p.Guard), inGo(p.Library.TTL))
+`, inGo(p.NodeTimeout), inGo(p.Guard), lossOption, inGo(p.Library.TTL))
 	if p.Run != nil {
-		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v NAME COMMAND\n", p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard)
+		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v%s NAME COMMAND\n", p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard, lossFlag)
 	}
 	if len(p.Warnings) > 0 {
 		fmt.Fprintf(t, "\nwarning: %s\n", strings.Join(p.Warnings, "\nwarning: "))
@@ -53,7 +58,9 @@ func (p *plan) printTimings(t io.Writer) {
 	}
 	if p.Fixed > 0 {
 		fmt.Fprintf(t, "TTL without extensions\t%v", p.Fixed)
-		if p.Fixed > p.Guard {
+		if p.LossGuard > 0 && p.Fixed > p.LossGuard {
+			fmt.Fprint(t, " (needs both guards as long)")
+		} else if p.Fixed > p.Guard {
 			fmt.Fprint(t, " (needs a restart guard as long)")
 		}
 		fmt.Fprintln(t)

@@ -11,6 +11,8 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
+const minutesAYear = 365 * 24 * 60
+
 // A plan is what -json prints.
 type plan struct {
 	Version     int      `json:"v"`
@@ -20,8 +22,10 @@ type plan struct {
 	Fixed       millis   `json:"ttl_without_extension_ms"` // 0: extend
 	Guard       millis   `json:"restart_guard_ms"`
 	GuardWait   millis   `json:"restart_wait_ms"` // the longest time for which a restarted node does not vote
+	LossGuard   millis   `json:"loss_guard_ms,omitempty"`
+	LossDelay   millis   `json:"loss_delay_ms,omitempty"`
 	Fleets      []fleet  `json:"fleets"`
-	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl misses
+	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard misses
 
 	settings *settings
 }
@@ -45,6 +49,8 @@ type fleet struct {
 	Daily    int       `json:"commands_a_day"`
 	Library  *commands `json:"library"`
 	Run      *commands `json:"run,omitempty"`
+
+	LossGuard *tolerance `json:"loss_guard,omitempty"`
 }
 
 // commands holds one user's command counts, summed over all nodes.
@@ -69,16 +75,20 @@ func (s *settings) plan() (p *plan, err error) {
 		}
 		longest = max(longest, time.Duration(p.Run.TTL))
 	}
-	guard := cmp.Or(s.masters.RestartGuard, longest)
-	if guard < longest {
-		return nil, exit.Errorf(exit.Usage, "-outage %s needs -ttl %s, which is longer than -restart-guard %s: raise -restart-guard on every client",
-			short(s.outage), short(longest), short(guard))
+	if flag, guard := s.masters.ShortestGuard(); guard > 0 && guard < longest {
+		return nil, exit.Errorf(exit.Usage, "-outage %s needs -ttl %s, which is longer than %s %s: raise %[3]s on every client",
+			short(s.outage), short(longest), flag, short(guard))
 	}
+	guard := cmp.Or(s.masters.RestartGuard, longest)
 	p.Guard, p.GuardWait = millis(guard), millis(RestartWait(guard))
-	for _, n := range []int{1, 3, 5} {
+	counts := []int{1, 3, 5}
+	if s.masters.LossGuard > 0 {
+		counts = []int{3, 4, 5} // one node cannot use the guard
+	}
+	for _, n := range counts {
 		locking := p.Library.job.Predict(n).Holders.Locking().Received
 		f := fleet{
-			Nodes: n, Down: (1 - cost.Availability(n, float64(s.down))) * 365 * 24 * 60,
+			Nodes: n, Down: (1 - cost.Availability(n, float64(s.down))) * minutesAYear,
 			Commands: locking, Daily: int(s.daily(locking)), Library: s.commands(p.Library, n), Run: s.commands(p.Run, n),
 		}
 		for _, c := range []*commands{f.Library, f.Run} {
@@ -90,6 +100,9 @@ func (s *settings) plan() (p *plan, err error) {
 	}
 	if s.ttl > 0 {
 		p.Warnings = s.warnings(library, run)
+	}
+	if s.masters.LossGuard > 0 {
+		p.addLossGuard(longest)
 	}
 	return p, nil
 }

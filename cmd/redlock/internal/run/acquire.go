@@ -18,7 +18,7 @@ import (
 // acquire sets v.lock, or reports that it skipped the job because of a record.
 func (v *invocation) acquire(ctx context.Context) (skipped bool, err error) {
 	began := time.Now()
-	err = v.acquireWithin(ctx, v.wait, v.skipHeld)
+	r, err := v.acquireWithin(ctx, v.wait, v.skipHeld)
 	if v.isHeldForOtherWork(err) {
 		// The holder will not run this period, so giving up would lose it.
 		if skipped, err := v.skipIfRecorded(ctx); skipped || err != nil {
@@ -26,25 +26,40 @@ func (v *invocation) acquire(ctx context.Context) (skipped bool, err error) {
 		}
 		if wait := v.waitForOtherWork(time.Since(began)); wait != 0 {
 			v.notice("waiting for a holder that is not running this period", "lock", v.name, "holder", holderOf(err), "period", v.period.ID)
-			err = v.acquireWithin(ctx, wait, false)
+			r, err = v.acquireWithin(ctx, wait, false)
 		}
+	}
+	v.outcome.Delay = v.delays.latest.Load()
+	if r != "" {
+		return true, v.skip(r)
 	}
 	if err == nil {
 		v.outcome.Token, v.outcome.Fence = v.lock.Token(), v.lock.Fence()
 		return false, nil
 	}
 	v.outcome.refused(err)
+	if isHeld(err) && v.outcome.Delay != nil { // other hosts may have left the job to this host
+		return false, exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
+	}
 	if isHeld(err) {
 		return false, v.held(err)
 	}
 	return false, v.explainRestarts(err)
 }
 
-func (v *invocation) acquireWithin(ctx context.Context, wait time.Duration, skipHeld bool) (err error) {
-	options := func(o *redlock.Options) {
-		o.Owner, o.SkipHeld, o.WaitLimit = v.owner(redlock.MaxOwner), skipHeld, max(wait, 0)
+// acquireWithin sets v.lock, or returns a record that it found during a delay.
+func (v *invocation) acquireWithin(ctx context.Context, wait time.Duration, skipHeld bool) (record, error) {
+	if v.masters.LossGuard > 0 {
+		return v.acquireGuarded(ctx, wait, skipHeld)
 	}
-	if wait == 0 {
+	return "", v.callClient(ctx, wait != 0, max(wait, 0), skipHeld)
+}
+
+func (v *invocation) callClient(ctx context.Context, waits bool, limit time.Duration, skipHeld bool) (err error) {
+	options := func(o *redlock.Options) {
+		o.Owner, o.SkipHeld, o.WaitLimit = v.owner(redlock.MaxOwner), skipHeld, limit
+	}
+	if !waits {
 		v.lock, err = v.client.TryAcquire(ctx, v.name, v.ttl, options)
 	} else {
 		v.lock, err = v.client.Acquire(ctx, v.name, v.ttl, options)
@@ -72,11 +87,11 @@ func holderOf(err error) string {
 }
 
 // waitForOtherWork returns the time remaining from -wait. Without that flag it returns the length of the
-// period, which keeps waiters from piling up behind a job that hangs.
+// period, which keeps waiters from piling up behind a job that hangs, plus the holder's possible delay.
 func (v *invocation) waitForOtherWork(waited time.Duration) time.Duration {
 	switch {
 	case !v.waitIsSet:
-		return v.period.End.Sub(v.period.Start)
+		return v.period.End.Sub(v.period.Start) + v.masters.LossGuard
 	case v.wait == forever:
 		return forever
 	default:

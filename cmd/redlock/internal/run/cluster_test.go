@@ -83,7 +83,9 @@ func (c *cluster) once(flags string, f fate) (r result) {
 		if err != nil {
 			return err
 		}
-		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{RestartGuard: s.masters.RestartGuard})
+		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{
+			RestartGuard: s.masters.RestartGuard, LossGuard: s.masters.LossGuard, Trace: v.delays.trace(redlock.Trace{}),
+		})
 		defer v.client.Close()
 		v.records = redlocktest.NewClient(c.t, c.nodes, nil)
 		defer v.records.Close()

@@ -81,7 +81,8 @@ func (s *settings) flags() []cli.Flag {
 		input.Bool(&s.fencing, input.Spec{Name: "fencing", Env: "REDLOCK_FENCING", Usage: "pass a fencing token to the job in REDLOCK_FENCE"}),
 		input.String(&s.result, input.Spec{Name: "result", Env: "REDLOCK_RESULT", Usage: "write the outcome to this `file` as JSON"}),
 		input.String(&s.metrics, input.Spec{Name: "metrics-file", Env: "REDLOCK_METRICS_FILE", Usage: "update this `file` (at most 32 MiB) for node_exporter's textfile collector"}),
-		s.masters.GuardFlag(),
+		s.masters.RestartGuardFlag(),
+		s.masters.LossGuardFlag(),
 	}, s.masters.Flags()...)
 }
 

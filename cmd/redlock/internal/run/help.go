@@ -18,6 +18,11 @@ If a node can restart without its data, set -restart-guard to the longest TTL
 on every client. A node then does not vote for that long after it starts. If
 that leaves no quorum, redlock waits for up to -wait and then exits with 69.
 
+If a node can evict keys or fail over, set -loss-guard to the longest TTL on
+every client. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning
+and delays the job by that long, or until another node votes. Neither -wait
+nor -timeout ends the delay. If it fails, the status is 69.
+
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
 
@@ -68,8 +73,10 @@ RESULT FILE:
    v, name, outcome, exit, began, ended and extensions are always present.
    These appear when they apply: error, holder, token, fence, period,
    recorded_failure, child_exit, child_signal, interrupted, leftovers,
-   least_remaining_ms and nodes. nodes[].votes_at is the time from which a
-   restarted node votes. docs/command.md lists the values of outcome.
+   least_remaining_ms, nodes and delay. nodes[].votes_at is the time from
+   which a restarted node votes. delay describes the last delay of
+   -loss-guard with began, max_ms and the missing nodes.
+   docs/command.md lists the values of outcome.
 
 METRICS FILE:
    redlock_run_ended_timestamp_seconds        the last end of each outcome
@@ -114,7 +121,8 @@ if the job fails or its host crashes. Without -wait, they exit with 75.
 
 If the holder is running another period, or is a redlock run, once waits for
 it even with -skip-held. It waits for -wait, or else for the length of the
-period, and then exits with 75 and an error that names the missed period.
+period plus -loss-guard, and then exits with 75 and an error that names the
+missed period.
 
 JOB ENVIRONMENT:
    REDLOCK_PERIOD        the period's ID: 2026-06-30, 2026-W27 or 2026-06;
@@ -178,4 +186,5 @@ LIMITS:
    validity, or for -connect-timeout if that is longer, and then exits with
    73.
 
-   -restart-guard protects the lock, but not the records.`
+   -restart-guard and -loss-guard protect the lock, but not the records. A
+   delay of -loss-guard counts toward -keep.`

@@ -28,6 +28,7 @@ type invocation struct {
 	client  *redlock.Client
 	records *redlock.Client // has no restart guard, which would reject the TTL of a record
 	lock    *redlock.Lock   // nil until it is acquired
+	delays  delays
 	outcome outcome
 }
 
@@ -59,6 +60,9 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 		v.log.Warn("the period is older than records are kept, so the job may already have run for it", "lock", v.name, "period", v.period.ID)
 	}
 	began := time.Now()
+	if d := v.delays.current.Load(); d != nil {
+		began = d.Began // a -keep record that ended later could suppress the next run
+	}
 	started, failure := job()
 	// After the lock is lost, another host may be running the job, and its result counts.
 	if failure != nil && (!v.keepFailed || !started || exit.CodeOf(failure) == exit.Lost) {

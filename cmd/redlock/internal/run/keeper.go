@@ -49,7 +49,7 @@ func (k *keeper) hold(ctx context.Context) error {
 	client, err := k.masters.Client(redlock.Options{
 		StopMargin: k.grace + k.user().Slack(),
 		Fencing:    k.fencing,
-		Trace:      &redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd, NodeChanged: k.noteNode},
+		Trace:      k.delays.trace(redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd, NodeChanged: k.noteNode}),
 	})
 	if err != nil {
 		return err

@@ -35,11 +35,12 @@ type outcome struct {
 	LeastRemaining  int64         `json:"least_remaining_ms,omitempty"`
 	Leftovers       []job.Process `json:"leftovers,omitempty"`
 	Nodes           []nodeOutcome `json:"nodes,omitempty"`
+	Delay           *delay        `json:"delay,omitempty"`
 
 	extensions, least atomic.Int64
 }
 
-// A nodeOutcome is one master's part in a failure.
+// A nodeOutcome is one node's part in a failure or a delay.
 type nodeOutcome struct {
 	Node  string  `json:"node"`
 	Vote  string  `json:"vote"`
@@ -55,8 +56,11 @@ func (o *outcome) refused(err error) {
 	if !errors.As(err, &failed) {
 		return
 	}
-	o.Holder = failed.Holder()
-	for _, n := range failed.Nodes {
+	o.Holder, o.Nodes = failed.Holder(), nodeOutcomes(failed.Nodes)
+}
+
+func nodeOutcomes(results []redlock.NodeResult) (all []nodeOutcome) {
+	for _, n := range results {
 		one := nodeOutcome{Node: n.Node, Vote: n.Vote.String(), Took: float64(n.Elapsed.Microseconds()) / 1000}
 		if n.Err != nil {
 			one.Error = n.Err.Error()
@@ -64,8 +68,9 @@ func (o *outcome) refused(err error) {
 		if !n.VotesAt.IsZero() {
 			one.VotesAt = &n.VotesAt
 		}
-		o.Nodes = append(o.Nodes, one)
+		all = append(all, one)
 	}
+	return all
 }
 
 // conclude notes how it ended.

@@ -57,18 +57,23 @@ func (v *invocation) skipIfRecorded(ctx context.Context) (skipped bool, err erro
 	if r == "" || err != nil {
 		return false, err
 	}
+	return true, v.skip(r)
+}
+
+// skip reports that r rules out running the job, and returns the error for the exit status.
+func (v *invocation) skip(r record) error {
 	v.outcome.Outcome, v.outcome.Holder = "skipped", string(r)
 	if !r.failed() {
 		v.notice("the job is already done", "lock", v.name, "by", r)
-		return true, nil
+		return nil
 	}
 	v.outcome.RecordedFailure = true
 	const text = "the job has failed before, and is skipped until its record is removed with redlock unlock"
 	if v.keepFailed && v.period == nil { // -keep with -keep-failed is documented to exit 0
 		v.log.Warn(text, "lock", v.name, "by", r, "record", v.recordName())
-		return true, nil
+		return nil
 	}
-	return true, exit.Errorf(exit.RecordedFailure, "%s %q: %s", text, v.recordName(), r)
+	return exit.Errorf(exit.RecordedFailure, "%s %q: %s", text, v.recordName(), r)
 }
 
 func (v *invocation) findRecord(ctx context.Context) (record, error) {
@@ -147,7 +152,7 @@ func (v *invocation) writeRecord(name string, r record, ttl time.Duration) error
 	now := time.Now()
 	_, err := v.records.Acquire(context.Background(), name, ttl, func(o *redlock.Options) {
 		o.Owner = stored.RecordPrefix + string(r)
-		o.StopMargin, o.SkipHeld = time.Millisecond, true
+		o.StopMargin, o.SkipHeld, o.LossGuard = time.Millisecond, true, 0
 		o.WaitLimit = min(ttl, max(v.lock.Remaining(), v.masters.ConnectTimeout()))
 	})
 	if time.Since(now) >= ttl {

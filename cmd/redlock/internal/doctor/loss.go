@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorumlock/redlock/internal/cost"
+)
+
+const useLossGuard = "set -loss-guard (Options.LossGuard) to the longest TTL on every client"
+
+// losesKeys reports whether m is known to evict keys, or to have a replica to fail over to.
+func losesKeys(m *master) bool {
+	evicts := m.has("maxmemory_policy") && m.facts["maxmemory_policy"] != "noeviction" && m.facts["maxmemory"] != "0"
+	return evicts || m.number("connected_slaves") > 0
+}
+
+// loss gives advice for nodes that can lose keys. The role and eviction checks keep their levels,
+// because the loss guard masks only one node at a time.
+func loss(f *fleet, known []*master) []finding {
+	x := finding{
+		Level: note, Nodes: names(slices.DeleteFunc(known, func(m *master) bool { return !losesKeys(m) })),
+		Text: "one eviction or failover can admit a second holder",
+	}
+	const masks = " masks an eviction or failover on one node, but not on two within a TTL"
+	switch n := len(f.masters); {
+	case len(x.Nodes) == 0:
+		return nil
+	case n == 1:
+		x.Fix = "If you cannot prevent that, use three or five nodes and " + useLossGuard + "."
+	case n%2 == 0:
+		x.Text = "the even node count" + masks
+	case f.lossGuard > 0:
+		x.Text = "the loss guard" + masks
+	default:
+		x.Fix = fmt.Sprintf("If you cannot prevent that, %s. With %d of %d nodes down, each lock is then delayed by that long.", useLossGuard, n-f.quorum(), n)
+	}
+	return []finding{x}
+}
+
+// delayed reports that the reachable nodes are a quorum, but too few for the loss guard to grant at once.
+func delayed(f *fleet, known []*master) []finding {
+	n := len(f.masters)
+	if f.lossGuard == 0 || len(known) < f.quorum() || n-len(known) <= cost.DownWithoutDelay(n) {
+		return nil
+	}
+	return []finding{{Level: warn, Text: fmt.Sprintf("with %d of %d nodes reachable, the loss guard delays each lock by %v", len(known), n, cost.GuardWindow(f.lossGuard))}}
+}
