@@ -184,7 +184,7 @@ LIMITS:
 
    During an outage, once retries writing the record for the lock's remaining
    validity, or for -connect-timeout if that is longer, and then exits with
-   73.
+   73. The holder retries reading the record for -connect-timeout.
 
    -restart-guard and -loss-guard protect the lock, but not the records. A
    delay of -loss-guard counts toward -keep.`

@@ -158,3 +158,22 @@ func TestALeftoverKeyBesideAFailedNodeIsNeverASuccessfulSkip(t *testing.T) {
 		})
 	}
 }
+
+func TestTheWinnerRetriesReadingItsRecord(t *testing.T) {
+	for outage, want := range map[time.Duration]exit.Code{time.Second: exit.OK, time.Minute: exit.NoQuorum} {
+		simulate(t, func(c *cluster) {
+			c.nodes[2].Down()
+			c.nodes[1].Slow(10 * time.Millisecond)
+			go func() {
+				for c.nodes[0].Len() == 0 { // until it has voted
+					time.Sleep(time.Millisecond)
+				}
+				c.nodes[0].Slow(time.Second)
+			}()
+			time.AfterFunc(outage, func() { c.nodes[0].Slow(0) })
+			r := c.once("-period day", fate{})
+			assert.Equal(t, want, r.status, r.said)
+			assert.Equal(t, want == exit.OK, r.ran)
+		})
+	}
+}

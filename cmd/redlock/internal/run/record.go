@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/stored"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/wait"
 )
 
 // A record is a lock that nobody releases. Only the holder of the job's lock writes one, and
@@ -53,7 +54,14 @@ func (v *invocation) newRecord(failed bool) record {
 // skipIfRecorded reports whether a record rules out running the job. If so, the error carries
 // the exit status.
 func (v *invocation) skipIfRecorded(ctx context.Context) (skipped bool, err error) {
+	deadline := time.Now().Add(v.masters.ConnectTimeout())
 	r, err := v.findRecord(ctx)
+	// The holder retries, because the other hosts have left the job to it.
+	for v.lock != nil && exit.CodeOf(err) == exit.NoQuorum && time.Now().Before(deadline) {
+		if err = wait.For(ctx, v.masters.NodeTimeout); err == nil {
+			r, err = v.findRecord(ctx)
+		}
+	}
 	if r == "" || err != nil {
 		return false, err
 	}
