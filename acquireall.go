@@ -1,12 +1,13 @@
 package redlock
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/retry"
 )
 
 // AcquireAll acquires all of the named locks or none of them, and waits as [Client.Acquire]
@@ -119,8 +120,7 @@ func gather(parts []*part, wait bool) error {
 			return nil
 		}
 		if i < 0 {
-			err := cmp.Or(inParallel(parts, (*part).awaitDelay)...)
-			if err != nil && (!wait || parts[0].ctx.Err() != nil || errors.Is(err, ErrClosed)) {
+			if err := awaitDelays(parts, wait); err != nil {
 				return err
 			}
 			continue
@@ -138,4 +138,26 @@ func gather(parts []*part, wait bool) error {
 			return err
 		}
 	}
+}
+
+// awaitDelays waits until the loss guard delays no part, or a delay has failed. It returns an error
+// only if that part must not be tried again.
+func awaitDelays(parts []*part, wait bool) error {
+	for _, p := range parts {
+		if p.awaitDelay(); p.err == nil {
+			continue
+		}
+		p.failedDelays++
+		switch failure := new(QuorumError); {
+		case !errors.As(p.err, &failure):
+			return p.err
+		case p.ctx.Err() != nil:
+			last := *failure // the trace may have kept the original
+			return p.interrupted(&last)
+		case !wait && p.failedDelays == retry.MaxTries:
+			return p.err
+		}
+		break
+	}
+	return nil
 }

@@ -19,6 +19,8 @@ type part struct {
 	// While the loss guard delays the name, a goroutine owns retry, lock and err.
 	delayed <-chan struct{} // closed when that goroutine has ended, or nil
 	abort   func()          // ends the delay
+
+	failedDelays int
 }
 
 // isContended reports whether the name is missing and other callers are known to want it.
@@ -91,19 +93,18 @@ func (p *part) hold(a *acquisition, policy retry.Policy) error {
 }
 
 // awaitDelay waits for the end of the name's delay, if there is one.
-func (p *part) awaitDelay() error {
+func (p *part) awaitDelay() {
 	if p.isDelayed() {
 		<-p.delayed
 		p.delayed = nil
 	}
-	return p.err
 }
 
 // drop gives up the name if it is held or delayed.
 func (p *part) drop() error {
 	if p.isDelayed() {
 		p.abort()
-		_ = p.awaitDelay()
+		p.awaitDelay()
 	}
 	lock := p.lock
 	if p.lock = nil; lock == nil {

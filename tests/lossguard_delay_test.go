@@ -210,6 +210,20 @@ func TestASetWhoseDelayFailsWaitsWithoutItsLaterNames(t *testing.T) {
 	})
 }
 
+func TestTryAcquireAllRetriesAFailedDelayAsOftenAsTryAcquire(t *testing.T) {
+	for flushes, want := range map[int]error{7: nil, 8: redlock.ErrNoQuorum} {
+		withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+			for i := range flushes {
+				time.AfterFunc(time.Duration(i+1)*10*time.Second, c.nodes[0].Forget)
+			}
+			single := startAttempt(t, c.client)
+			_, err := c.client.TryAcquireAll(t.Context(), []string{"a", "b"}, guard)
+			require.ErrorIs(t, err, want)
+			require.ErrorIs(t, (<-single).err, want)
+		})
+	}
+}
+
 func TestTheLossGuardAddsNoCommandsOnHealthyNodes(t *testing.T) {
 	for _, count := range []int{3, 5} {
 		inFieldCase(t, count, lossGuarded(), func(t *testing.T, c *fieldCase) {

@@ -11,7 +11,7 @@ var contentionMutants = []Mutant{
 	},
 	{
 		Name: "split-not-settled", Breaks: "contenders that split the nodes fail at once",
-		Edits:  []Edit{{"planner.next", "p.tries == maxTries", "p.tries >= hit(1)"}},
+		Edits:  []Edit{{"planner.next", "p.tries == MaxTries", "p.tries >= hit(1)"}},
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
 	{

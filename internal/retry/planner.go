@@ -3,9 +3,9 @@ package retry
 import "time"
 
 // A split vote is retried after a random delay, in a window that doubles from minSplitWindow
-// or two round trips. A series has at most maxTries attempts.
+// or two round trips. A series has at most MaxTries attempts.
 const (
-	maxTries       = 8
+	MaxTries       = 8
 	minSplitWindow = 2 * time.Millisecond
 )
 
@@ -78,7 +78,7 @@ func (p *planner) waitsForSuspects() bool { return p.tries == 0 || p.retrySuspec
 func (p *planner) next(f *Failure, a attempt) step {
 	p.tries++
 	canQueue := a.queueNode && p.queues()
-	last := p.tries == maxTries || canQueue || p.final
+	last := p.tries == MaxTries || canQueue || p.final
 
 	seenBefore := f.holder.Known && p.holder.observe(f.holder, !f.Unconfirmed, a.now)
 	if f.holder.Known && !seenBefore {
