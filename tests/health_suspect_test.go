@@ -292,3 +292,24 @@ func TestWaitersBesideAHungNodeDoNotWaitForItsProbes(t *testing.T) {
 		})
 	}
 }
+
+func TestARecoveredSuspectConfirmsAHolder(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		mute(t, c)
+		occupy("holder", time.Minute, c.nodes[1:]...)
+		c.nodes[0].Set(caseKey, "leftover", time.Minute)
+		_, err := c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld(), func(o *redlock.Options) { o.Attempts = 1 })
+		requireHeldBy(t, "holder", err)
+	})
+}
+
+func TestASuspectThatIsAskedAtTheDeadlineHasNotTimedOut(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		c.client = farClient(t, c.nodes, 0) // its nodes do not time their requests
+		mute(t, c)
+		occupy("holder", time.Minute, c.nodes...)
+		c.nodes[1].Hang()
+		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		requireHeldBy(t, "holder", err)
+	})
+}

@@ -12,6 +12,21 @@ import (
 // Inspect reads key on all nodes except those in skip, and waits until they have answered or
 // timed out. It returns an error if ctx ends or the client starts draining.
 func Inspect(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) (nodeset.Complete, error) {
+	r := sendLook(ctx, env, key, skip, timeout)
+	if err := r.wait(ctx, env.Nodes.Activity.Draining); err != nil {
+		return nil, err
+	}
+	return nodeset.Complete(r.replies()), nil
+}
+
+// ProbeSuspects reads spec's key on the suspects, even if their probes are not due, so that later
+// rounds include the nodes that have recovered. It does not wait.
+func ProbeSuspects(spec *Spec) {
+	suspects, _ := spec.Env.Nodes.Suspects()
+	sendLook(spec.Context, spec.Env, spec.Key, ^suspects, spec.NodeTimeout)
+}
+
+func sendLook(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) *round {
 	t := &tracker{}
 	t.init(ctx, env, key, "", timeout, 0)
 	r := newRound(t, roundstate.Collect, t.command(node.OpLook, 0))
@@ -19,8 +34,5 @@ func Inspect(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeo
 	r.state.Nodes &^= skip
 	r.state.Required = r.state.Nodes
 	r.launch()
-	if err := r.wait(ctx, env.Nodes.Activity.Draining); err != nil {
-		return nil, err
-	}
-	return nodeset.Complete(r.replies()), nil
+	return r
 }

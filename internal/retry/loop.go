@@ -86,6 +86,9 @@ func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 	f.Overloaded = report.Late && elapsed > 2*l.planner.NodeTimeout // longer than the nodes may take for two rounds
 	f.ConnectWait = l.connectWait
 	l.plan(f, report.RoundTrip, start, elapsed)
+	if l.step.probe {
+		lockkey.ProbeSuspects(&l.waiter.spec)
+	}
 	if l.step.inspect {
 		if replies, ok := l.inspect(l.ctx, 0); ok {
 			l.planner.holder.observeTTLs(replies, l.scheduler.nodes.Now())

@@ -29,6 +29,7 @@ func (p *Policy) queues() bool { return p.Wait && !p.Polling && !p.SkipHeld && p
 type step struct {
 	stop bool // there is no next attempt
 
+	probe   bool          // ask the suspects, because only they can confirm the holder
 	inspect bool          // read the holder's TTL, to see later whether it is extended
 	delay   time.Duration // sleep first
 	backoff bool          // a new local waiter cuts the delay short
@@ -59,6 +60,7 @@ type planner struct {
 
 	tries         int  // failed attempts in the current series
 	retrySuspects bool // an attempt in this series failed only because it skipped suspects
+	probed        bool // a step in this series has probed them
 
 	series   int           // completed series
 	splits   int           // in all series: the more splits, the larger the crowd to spread
@@ -103,10 +105,12 @@ func (p *planner) next(f *Failure, a attempt) step {
 		f.Class = Split
 	}
 	if f.Class == Undecided {
-		return p.retrySplit(f, a)
+		next := p.retrySplit(f, a)
+		next.probe, p.probed = mustConfirm && !p.probed, mustConfirm || p.probed
+		return next
 	}
 
-	p.tries, p.retrySuspects = 0, false
+	p.tries, p.retrySuspects, p.probed = 0, false, false
 	p.series++
 	switch {
 	case !p.Wait || p.final || f.permanent || p.series == p.Attempts || p.SkipHeld && f.Class == Held && stayed:
