@@ -45,6 +45,7 @@ func (c *proxied) setClock(s *plan.Step, node int) (end func(), err error) {
 	}
 	return func() {
 		for tries := 0; !see() && s.Fault == plan.ClockStrobe && tries < 20; tries++ {
+			time.Sleep(time.Millisecond) // the clock is ahead only half of the time
 		}
 		setBack()
 		c.measure(node)
