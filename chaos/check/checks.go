@@ -97,6 +97,7 @@ func (x *index) checkAll(s *Stats) {
 	x.record("commands per grant", assumed, x.costs())
 	x.record("validity", assumed, x.deadlines(), grants)
 	x.record("restart guard", assumed, x.youngVotes(), grants)
+	x.record("loss guard", assumed, x.bareGrants(s), grants)
 	s.Resumption = x.resumption()
 	x.record("resumption after restarts", assumed, s.Resumption.Late)
 	x.record("tickets", assumed, x.tickets(), tickets)

@@ -17,7 +17,8 @@ import (
 // The check runs on every grant and extension, and whenever a node shortens, replaces or
 // deletes the key of a held lock. A node that loses its data still counts with the expiry
 // that it had confirmed, because assumption A2 covers that loss and the client cannot
-// detect it. The check needs simulated time and watched nodes.
+// detect it. With the loss guard, so does a node whose clock is stepped. The check needs
+// simulated time and watched nodes.
 func Deadlines(h *history.History) Findings { return newIndex(h).deadlines() }
 
 // deadlineRounding allows for the rounding in conversions between clock rates.
@@ -36,7 +37,7 @@ func (x *index) deadlines() (wrong Findings) {
 		case history.Holds:
 			latest[token] = e
 		case history.Kept, history.Deleted:
-			token = keys.apply(e)
+			token = keys.apply(e, x.isStepping(e.Node, e.At))
 		default:
 			continue
 		}
@@ -100,10 +101,11 @@ func newExpiries(nodes int) *expiries {
 }
 
 // apply records a Kept or Deleted event and returns the token that the node stored before.
-func (x *expiries) apply(e *history.Event) (previous string) {
+// stepped means that the node's clock is being stepped, which shortens its keys.
+func (x *expiries) apply(e *history.Event, stepped bool) (previous string) {
 	slot, key := keySlot{e.Node, e.Name}, tokenOnNode{e.Node, e.Token}
 	previous = x.stored[slot]
-	if e.Kind == history.Kept && e.Until != 0 && e.Until <= e.At { // the node lost the key
+	if e.Kind == history.Kept && (e.Until != 0 && e.Until <= e.At || stepped && previous == e.Token) { // the node lost the key
 		x.lost[key] = max(x.lost[key], x.expires[key])
 	}
 	delete(x.expires, tokenOnNode{e.Node, previous})

@@ -14,6 +14,8 @@
 //
 //   - Mutual exclusion: [Overlaps], [Revivals], [Store], [Deadlines] and [YoungVotes].
 //     [Porcupine] checks linearizability independently, and must agree with Overlaps.
+//   - The loss guard: a grant needs N - Q + 2 nodes, or a quorum that kept the key for
+//     Header.MinDelay. Only Judge runs this check.
 //   - Fencing tokens: [Fences].
 //   - Results of calls: [Looks], [Lies], [FalseLosses], [Outages] and [Skip].
 //   - Progress: [Liveness], [Resume], [Durations] and [GrantRate].
@@ -34,7 +36,7 @@
 //   - Clean, the time to delete the keys of a failed attempt, is NodeTimeout plus 1 s. It is
 //     doubled in real time, and 2.5 s longer on the wire backend to allow for reconnects.
 //   - MaxWait, the deadlock limit, is the longest TTL and hold time for each worker, plus the
-//     restart guard and its drift, plus 4 s, multiplied in schedules that are slowed down.
+//     guards and their drift, plus 4 s, multiplied in schedules that are slowed down.
 //   - MaxCost is 2.2 commands per node and grant in the plan "crowd", plus 1/N for the queue node.
 //   - Quick, the condition for reporting a false outage, means that only faults lose, duplicate
 //     or hold back messages, that a round trip takes at most 0.9 of the shortest NodeTimeout,

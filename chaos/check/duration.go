@@ -19,6 +19,7 @@ const (
 //   - TryAcquire makes at most 8 rounds of NodeTimeout, with waits of at most RetryMax between them;
 //   - Resume and calls for a set may need four NodeTimeouts after the end of their context, and
 //     TryAcquireAll may try each name twice;
+//   - the loss guard may delay each of those rounds, and Resume even after the end of its context;
 //   - an extension takes a NodeTimeout, and may wait for two others of its lock;
 //   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in flight.
 //     It may also wait for one script of its client's other acquisitions of the same name.
@@ -61,11 +62,15 @@ func (x *index) durations() (wrong Findings) {
 		if c.Set != 0 {
 			tries = 2 * time.Duration(len(x.Locks))
 		}
+		finish := rounds * x.Timeout
+		if c.Ticket != "" {
+			finish += x.maxDelay(c)
+		}
 		if c.Ends > 0 {
-			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, rounds*x.Timeout, "ignored its cancelled context and kept acquiring")
+			judge(e, history.Span{From: min(c.Ends, c.To), To: c.To}, finish, "ignored its cancelled context and kept acquiring")
 		}
 		if c.Try {
-			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*x.Timeout+(settleTries-1)*x.RetryMax), "was acquiring")
+			judge(e, c.Span, connecting(c.Client, c.Span)+tries*(settleTries*(x.Timeout+x.maxDelay(c))+(settleTries-1)*x.RetryMax), "was acquiring")
 		}
 	}
 	for i := range x.Events {

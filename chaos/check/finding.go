@@ -26,6 +26,7 @@ const (
 	CheckDeadline  = "deadline"
 	CheckCost      = "cost"
 	CheckYoungVote = "young vote"
+	CheckBareGrant = "bare grant"
 	CheckResume    = "resumption"
 	CheckTicket    = "ticket"
 	CheckSet       = "lock set"

@@ -34,6 +34,10 @@ func (x *index) heals() (wrong Findings) {
 			kept[e.Token] = append(kept[e.Token], e)
 		case e.Kind == history.Prolongs && e.Text == history.AHeal:
 			healed[place{e.Node, e.Token}] = append(healed[place{e.Node, e.Token}], e.At)
+			// A delayed attempt asks for votes with the same command, which may still be queued at the grant.
+			if b := x.BeliefOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
+				continue
+			}
 			if n := agreed(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
 				wrong.add(func() Finding {
 					return keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n))

@@ -51,6 +51,7 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	need(floors.Grants, s.Grants, "grants")
 	need(floors.Contended, s.Contended, "contended acquire calls")
 	need(floors.Faults, seen, "verified faults")
+	need(floors.DuringFaults, s.DuringFaults, "grants during faults")
 	need(floors.Healed, s.GrantsHealed, "grants after the faults ended")
 	for _, fault := range x.faultKinds() {
 		need(floors.EachFault, s.Faults[fault].Seen, fmt.Sprintf("verified %s faults", fault))
@@ -75,7 +76,7 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 // rates returns how measured clocks broke assumption A1, that a client's clock runs at no
 // less than 1-drift of a node's rate, or "". It compares the fastest node with the slowest
 // client of the whole run, after allowing for noise in the measurements. A clock that was
-// never measured counts as true.
+// never measured counts as true. Steps that the loss guard must mask are not drift.
 func (x *index) rates() string {
 	type clock struct{ node, client int }
 	noise := time.Microsecond // of the rounding of simulated clocks
@@ -92,7 +93,7 @@ func (x *index) rates() string {
 		c := clock{e.Node, e.Client}
 		b := before[c]
 		before[c] = e
-		if b == nil {
+		if b == nil || x.maskedSteps[e.Node].Meet(history.Span{From: b.At, To: e.At}) {
 			continue
 		}
 		passed, strayed := float64(max(e.At-b.At, 1)), e.Offset-b.Offset
@@ -147,7 +148,7 @@ func (x *index) count(s *Stats) {
 		}
 		s.Faults[e.Fault] = f
 	}
-	s.Contended = x.Contended()
+	s.Contended, s.DuringFaults = x.Contended(), x.GrantsDuringFaults()
 	for i := range x.Events {
 		s.Work.Follow(&x.Events[i])
 		s.Mix.Follow(&x.Events[i])
@@ -156,12 +157,13 @@ func (x *index) count(s *Stats) {
 	s.LossesWhileHeld = x.lossesWhileHeld()
 }
 
-// lossesWhileHeld counts the faults that made a node lose its data while a client held a lock.
+// lossesWhileHeld counts the faults that erased a node's keys or stepped its clock while a client
+// held a lock.
 func (x *index) lossesWhileHeld() (count int) {
 	for i := range x.Faults {
 		e := &x.Faults[i]
 		held := func(b history.Belief) bool { return b.From <= e.From && e.From < b.To }
-		if slices.Contains(x.Forget, e.Fault) && slices.ContainsFunc(x.Beliefs, held) {
+		if (slices.Contains(x.Forget, e.Fault) || e.Fault == evict || isClockStep(e)) && slices.ContainsFunc(x.Beliefs, held) {
 			count++
 		}
 	}

@@ -12,13 +12,15 @@ type index struct {
 	starts    []*history.Event // the Started events, by time
 	disrupted disruptions
 
+	maskedSteps map[int]history.Spans // by node: its clock steps, if the clients use the loss guard
+
 	results []checked // of the checks that have run
 	skipped string    // why the running check does not apply; see lacks
 }
 
 func newIndex(h *history.History) *index {
 	x := &index{Intervals: h.Intervals()}
-	x.disrupted = newDisruptions(x.Intervals)
+	x.disrupted, x.maskedSteps = newDisruptions(x.Intervals), maskedSteps(x.Intervals)
 	for i := range x.Events {
 		if e := &x.Events[i]; e.Kind == history.Started {
 			x.starts = append(x.starts, e)

@@ -35,6 +35,8 @@ type Stats struct {
 	Contended     int            // calls during which another client held the lock or asked for it
 	Grants        int            // locks acquired
 	GrantsHealed  int            // of these after Healed
+	DuringFaults  int            // of these while a fault was active
+	Delayed       int            // of these with a bare quorum, after the full delay of the loss guard
 	Failed        map[string]int // calls, by class
 	Faults        map[string]FaultCount
 

@@ -37,6 +37,7 @@ var descriptions = map[string]string{
 	CheckDeadline:  "a lock's validity outlasted its keys",
 	CheckCost:      "a node received too many commands per grant",
 	CheckYoungVote: "a recently restarted node's vote was counted",
+	CheckBareGrant: "a lock with a bare quorum was granted too early",
 	CheckResume:    "grants did not resume in time after a restart",
 	CheckTicket:    "a lock transfer was handled incorrectly",
 	CheckSet:       "a lock set was only partly held",

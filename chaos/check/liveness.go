@@ -30,8 +30,10 @@ type Progress struct {
 //     applies only if no other fault is active between the crash and the grant or that limit.
 //
 // With the restart guard, neither limit ends earlier than Bound after a quorum of nodes is old
-// enough to vote. A call for a lock set may hold a name, or leave it free, while it waits for
-// another name. [Deadlocks] checks those times instead.
+// enough to vote. The loss guard adds nothing, because healthy nodes supply the extra vote.
+//
+// A call for a lock set may hold a name, or leave it free, while it waits for another name.
+// [Deadlocks] checks those times instead.
 func Liveness(h *history.History) Progress { return newIndex(h).liveness() }
 
 func (x *index) liveness() Progress {

@@ -66,7 +66,8 @@ func newClient(ctx context.Context, nodes []driver.Node, o redlock.Options) (*re
 	}
 	conn.isRedlock = true
 	s := &conn.scenario.Redlock
-	o.NodeTimeout, o.RestartGuard, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), cmp.Or(s.RestartGuard, o.RestartGuard), s.Fencing || o.Fencing
+	o.NodeTimeout, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), s.Fencing || o.Fencing
+	o.RestartGuard, o.LossGuard = cmp.Or(s.RestartGuard, o.RestartGuard), cmp.Or(s.LossGuard, o.LossGuard)
 	o.Owner, o.KeyPrefix = history.Owner(conn.client), conn.setup.Plan.KeyPrefix
 	if o.Fencing && o.KeyPrefix != "" { // only the backend urls has a prefix
 		return nil, errFencingOnURLs
@@ -146,6 +147,7 @@ func (c *connection) environment() (env []string) {
 	add(prefix != "", "REDLOCK_PREFIX="+prefix)
 	add(s.NodeTimeout != 0, "REDLOCK_NODE_TIMEOUT="+s.NodeTimeout.String())
 	add(s.RestartGuard != 0, "REDLOCK_RESTART_GUARD="+s.RestartGuard.String())
+	add(s.LossGuard != 0, "REDLOCK_LOSS_GUARD="+s.LossGuard.String())
 	add(s.Fencing, "REDLOCK_FENCING=true")
 	return env
 }

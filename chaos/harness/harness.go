@@ -112,7 +112,7 @@ func (c *Cluster) header(config *Config, longestStall time.Duration) history.Hea
 		Format: history.Format, Plan: p.Name, Class: p.Class, Expect: c.scenario.Expect, Lock: cmp.Or(config.Name, "custom driver"),
 		Backend: cmp.Or(config.Backend, "embedded"), Seed: config.Seed, Nodes: p.Nodes, Quorum: p.Quorum(), Clients: p.Clients,
 		Length: p.Length, MaxTTL: p.MaxTTL(), Drift: p.ClientDrift().Factor, Faults: p.Faults(), Forget: p.Forgetful(),
-		Timeout: minStall, Noise: longestStall,
+		Timeout: minStall, Noise: longestStall, LossWindow: p.LossWindow(), MinDelay: p.MinDelay(),
 	}
 }
 

@@ -31,17 +31,17 @@ type Scenario struct {
 	Hold    plan.Span     `json:"hold"`    // how long a client keeps the lock; by default 1% to 10% of the TTL
 
 	// Duration is the time within which all faults end. The default is 10 s, or longer if the
-	// faults need it or if a TTL and four holds would not fit after the first fault. The run then
-	// waits for a grant and lets one lock expire.
+	// faults need it or if a TTL and four holds, each delayed by any loss guard, would not fit after
+	// the first fault. The run then waits for a grant and lets one lock expire.
 	Duration time.Duration `json:"duration"`
 
 	// Recovery is the time within which a grant must follow the end of Duration. The default is
-	// two TTLs, plus the longest hold and the restart guard, plus 3 s.
+	// two TTLs, plus the longest hold and both guards, plus 3 s.
 	Recovery time.Duration `json:"recovery"`
 
 	// MinGrants is the number of grants, and of contended calls, that a conclusive run needs
 	// between the first fault and the end of Duration. The default is 10, or as few as 2 if that
-	// time is short compared with the holds.
+	// time is short compared with the holds and the loss guard.
 	MinGrants int `json:"min_grants"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
@@ -58,6 +58,7 @@ type RedlockOptions struct {
 	NodeTimeout  time.Duration `json:"node_timeout"`
 	Fencing      bool          `json:"fencing"`
 	RestartGuard time.Duration `json:"restart_guard"`
+	LossGuard    time.Duration `json:"loss_guard"`
 }
 
 const (
@@ -133,10 +134,10 @@ func (s Scenario) withDefaults() *Scenario {
 		}
 		needed = max(needed, f.At+f.For+time.Second)
 	}
-	needed = max(needed, first+s.TTL+4*s.Hold.Max) // a fault can block the lock for one TTL
+	needed = max(needed, first+s.TTL+4*(s.Hold.Max+s.Redlock.LossGuard)) // a fault can block the lock for one TTL
 	s.Duration = cmp.Or(s.Duration, min(needed, time.Hour))
-	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+3*time.Second)
-	s.MinGrants = cmp.Or(s.MinGrants, min(max(int((s.Duration-first)/max(4*s.Hold.Max, 1)), 2), 10))
+	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+s.Redlock.LossGuard+3*time.Second)
+	s.MinGrants = cmp.Or(s.MinGrants, min(max(int((s.Duration-first)/max(4*s.Hold.Max+s.Redlock.LossGuard, 1)), 2), 10))
 	return &s
 }
 
@@ -151,11 +152,15 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
 		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL),
 		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour),
+		within("redlock.loss_guard", cmp.Or(s.Redlock.LossGuard, s.TTL), s.TTL, time.Hour),
 		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour),
 		within("min_grants", s.MinGrants, 2, 1_000_000),
 	)
 	if err != nil {
 		return nil, err
+	}
+	if s.Redlock.LossGuard != 0 && s.Nodes == 1 {
+		return nil, strict.At("redlock.loss_guard", errors.New("needs at least two nodes"))
 	}
 	if s.Expect != expectSafe && s.Expect != expectViolation {
 		return nil, strict.At("expect", fmt.Errorf("got %q, want %s or %s", s.Expect, expectSafe, expectViolation))
@@ -165,7 +170,7 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 		Name: s.Name, About: s.Description, Class: history.InModel,
 		Nodes: s.Nodes, Clients: s.Clients, Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
 		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: think},
-		RestartGuard: s.Redlock.RestartGuard, Fencing: s.Redlock.Fencing,
+		RestartGuard: s.Redlock.RestartGuard, LossGuard: s.Redlock.LossGuard, Fencing: s.Redlock.Fencing,
 		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
 	if p.Steps, err = schedule(s.Faults, p, seed); err != nil {

@@ -32,6 +32,7 @@ redlock:
   node_timeout: 20ms
   fencing: true
   restart_guard: 2s
+  loss_guard: 3s
 faults:
   - {fault: kill, at: 1s, for: 700ms, nodes: rolling, every: 2s}
   - fault: partition
@@ -139,11 +140,13 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		"faults: []\n---\nnodes: 3":          "the file continues after its first document",
 		"nodes: 3\nfaults:\n#- fault: flush": "s.yaml:2: faults: the value is missing",
 
-		"faults: []\nhold: {min: 2s, max: 1s}":         "s.yaml:2: hold.min: got 2s, want 0s to 1s",
-		"faults: []\nredlock: {restart_guard: 1s}":     "s.yaml:2: redlock.restart_guard: got 1s, want 2s to",
-		"nodes: 1\nfaults: [{fault: kill, nodes: 2}]":  `s.yaml:2: faults[0].nodes: got "2", want distinct numbers from 1 to 1`,
-		"duration: 5s\nfaults: [{fault: cut, at: 5s}]": "s.yaml:2: faults[0].at: got 5s, want 0s to 4.999s, because the duration is 5s",
-		"#" + strings.Repeat(" ", 1<<20):               "larger than the limit of 1 MiB",
+		"faults: []\nhold: {min: 2s, max: 1s}":               "s.yaml:2: hold.min: got 2s, want 0s to 1s",
+		"faults: []\nredlock: {loss_guard: 1s}":              "s.yaml:2: redlock.loss_guard: got 1s, want 2s to",
+		"{faults: [], nodes: 1,\nredlock: {loss_guard: 2s}}": "s.yaml:2: redlock.loss_guard: needs at least two nodes",
+		"faults: []\nredlock: {restart_guard: 1s}":           "s.yaml:2: redlock.restart_guard: got 1s, want 2s to",
+		"nodes: 1\nfaults: [{fault: kill, nodes: 2}]":        `s.yaml:2: faults[0].nodes: got "2", want distinct numbers from 1 to 1`,
+		"duration: 5s\nfaults: [{fault: cut, at: 5s}]":       "s.yaml:2: faults[0].at: got 5s, want 0s to 4.999s, because the duration is 5s",
+		"#" + strings.Repeat(" ", 1<<20):                     "larger than the limit of 1 MiB",
 	} {
 		_, err := load(t, text)
 		assert.ErrorContains(t, err, want)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -163,9 +164,20 @@ func TestOurClientFailsOnlyTheShippedScenariosThatBreakAnAssumption(t *testing.T
 			require.NoError(t, err)
 			s.Hold = plan.Span{Min: 400 * ms, Max: 600 * ms} // fewer commands, to save CPU
 			r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
-			assert.Equal(t, cmp.Or(violations[name], "no violation"), r.Reason)
+			assert.Equal(t, cmp.Or(violations[strings.TrimSuffix(name, "-spaced")], "no violation"), r.Reason)
 			assert.Equal(t, check.Passed, r.Checks[4].Status, r.Checks[4].Detail)
 		})
+	}
+}
+
+func TestTheLossGuardMasksTheSharedNodeAndStillGrantsLocks(t *testing.T) {
+	for _, name := range []string{"clock-step-spaced", "flush-spaced"} {
+		s, err := harness.Load(name)
+		require.NoError(t, err)
+		s.Redlock.LossGuard = 2 * time.Second
+		r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
+		assert.Equal(t, "no violation", r.Reason, name)
+		assert.GreaterOrEqual(t, r.History.Intervals().GrantsDuringFaults(), 3, name)
 	}
 }
 

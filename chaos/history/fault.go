@@ -1,6 +1,9 @@
 package history
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // An Episode is one fault on one target, from its Fault event to its Heal event, to
 // Healed or to the end of the history.
@@ -68,6 +71,17 @@ func (v *Intervals) see(e *Event) {
 		v.Faults[i].Seen = true
 		v.Faults[i].Looks = append(v.Faults[i].Looks, e.Text)
 	}
+}
+
+// GrantsDuringFaults returns the number of locks that were granted while a fault was active.
+func (v *Intervals) GrantsDuringFaults() (count int) {
+	for i := range v.Beliefs {
+		b := &v.Beliefs[i]
+		if b.Grant && slices.ContainsFunc(v.Faults, func(e Episode) bool { return e.From <= b.From && b.From < e.To }) {
+			count++
+		}
+	}
+	return count
 }
 
 // LastFault returns the end of the last fault of nodes or the network.

@@ -15,6 +15,9 @@ type Floors struct {
 
 	// LossesWhileHeld is how often a node must lose its data while a client holds a lock.
 	LossesWhileHeld int `json:"losses_while_held,omitempty"`
+
+	// DuringFaults is how many locks must be granted while a fault is active.
+	DuringFaults int `json:"during_faults,omitempty"`
 }
 
 // Work is what clients did for the locks that they held.

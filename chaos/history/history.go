@@ -99,6 +99,11 @@ type Header struct {
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`
 	MinUptime    time.Duration `json:"min_uptime,omitempty"`
 
+	// LossWindow is the clients' LossGuard plus its drift allowance, and MinDelay is the shortest
+	// true time that a client can measure as LossWindow. Both are zero if the guard is off.
+	LossWindow time.Duration `json:"loss_window,omitempty"`
+	MinDelay   time.Duration `json:"min_delay,omitempty"`
+
 	// LateBy is how long after the end of a fault a request that it delayed may arrive.
 	LateBy time.Duration `json:"late_by,omitempty"`
 

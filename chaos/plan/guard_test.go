@@ -28,6 +28,14 @@ func TestAGuardBelowTheLongestTTLIsInvalid(t *testing.T) {
 	p := makePlan(t, "restart-guard", 1, 5)
 	p.RestartGuard--
 	require.ErrorContains(t, p.Validate(), "restart guard")
+	p.RestartGuard, p.LossGuard = 0, p.RestartGuard
+	require.ErrorContains(t, p.Validate(), "loss guard")
+}
+
+func TestTheLossGuardIsInvalidForAClientWithOneNode(t *testing.T) {
+	p := makePlan(t, "losses", 1, 3)
+	p.Members = [][]int{{2}}
+	require.ErrorContains(t, p.Validate(), "at least two nodes")
 }
 
 func TestRandomRestartsOfANodeNeverOverlap(t *testing.T) {

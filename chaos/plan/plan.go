@@ -37,8 +37,9 @@ type Plan struct {
 	// hides smaller mistakes about the end of a lock.
 	StopMargin time.Duration `json:"stop_margin,omitempty"`
 
-	// RestartGuard is the clients' option; 0 turns the guard off.
+	// RestartGuard and LossGuard are the clients' options; 0 turns a guard off.
 	RestartGuard time.Duration `json:"restart_guard,omitempty"`
+	LossGuard    time.Duration `json:"loss_guard,omitempty"`
 
 	// Slowdown multiplies the clients' NodeTimeout, RetryMin and RetryMax; 0 means 1.
 	Slowdown int `json:"slowdown,omitempty"`
@@ -222,11 +223,16 @@ func (p *Plan) Margin() time.Duration {
 	if p.Traffic.Options > 0 {
 		least = min(least, slices.Min(p.TTLs).Truncate(time.Millisecond)/20)
 	}
+	return p.onFastestClient(least)
+}
+
+// onFastestClient returns how long d lasts, in true time, on the fastest client's clock.
+func (p *Plan) onFastestClient(d time.Duration) time.Duration {
 	fastest := 1.0
 	for client := range p.Clients {
 		fastest = max(fastest, p.ClientRate(client+1))
 	}
-	return time.Duration(float64(least) / fastest)
+	return time.Duration(float64(d) / fastest)
 }
 
 // MaxTTL returns the longest TTL in use.
@@ -239,16 +245,6 @@ func (p *Plan) ClientDrift() redlock.Drift {
 		drift.Factor = p.Drift
 	}
 	return drift
-}
-
-// MinUptime returns the uptime from which a node may vote for an acquisition: RestartGuard plus
-// its drift allowance, or 0 if the guard is off.
-func (p *Plan) MinUptime() time.Duration {
-	if p.RestartGuard == 0 {
-		return 0
-	}
-	drift := p.ClientDrift()
-	return p.RestartGuard + time.Duration(float64(p.RestartGuard)*drift.Factor) + drift.Fixed
 }
 
 // WorkersOf returns how many workers a client has.

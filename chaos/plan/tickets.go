@@ -42,6 +42,17 @@ func ticketsSetsRestarts(seed uint64, nodes int) Plan {
 	return p
 }
 
+// ticketsSetsLosses adds transfers and lock sets to the plan "losses".
+func ticketsSetsLosses(seed uint64, nodes int) Plan {
+	const name = "tickets-sets-losses"
+	d := chance.Dice(seed).ForText(name)
+	p := losses(uint64(d), nodes)
+	p.Name, p.About = name, "transfers and lock sets while one node at a time loses keys, with Options.LossGuard"
+	p.Network.Delay.Max = min(p.Network.Delay.Max, p.MaxTTL()/12) // a transfer must fit within a TTL
+	p.addTicketsAndSets(d)
+	return p
+}
+
 func (p *Plan) addTicketsAndSets(d chance.Dice) {
 	p.Expect = "no overlap, one holder per ticket, no deadlock, no leaked key"
 	p.Names = 3 + d.ForText("names").Int(2)
@@ -57,8 +68,8 @@ func (p *Plan) addTicketsAndSets(d chance.Dice) {
 			At: at, For: pause.ForText("for").In(gap, p.Length-gap-at),
 		})
 	}
-	// Each worker may hold a name first and leave it to expire. The rest is for the guard and backoff.
+	// Each worker may hold a name first and leave it to expire. The rest is for the guards and backoff.
 	turn := t.Hold.Max + p.MaxTTL()
-	p.MaxWait = time.Duration(p.Clients*t.Workers)*turn + p.MinUptime() + time.Duration(max(p.Slowdown, 1))*4*time.Second
+	p.MaxWait = time.Duration(p.Clients*t.Workers)*turn + p.MinUptime() + p.LossWindow() + time.Duration(max(p.Slowdown, 1))*4*time.Second
 	p.Floors.Mix = history.Mix{Transfers: 2, Doubles: 1, Sets: 2, SetWaits: 1}
 }

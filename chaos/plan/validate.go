@@ -17,6 +17,10 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan %q: %d TTLs and length %v, want at least one TTL and a positive length", p.Name, len(p.TTLs), p.Length)
 	case p.RestartGuard != 0 && p.RestartGuard < p.MaxTTL():
 		return fmt.Errorf("plan %q: restart guard %v, want 0 or at least the longest TTL, %v", p.Name, p.RestartGuard, p.MaxTTL())
+	case p.LossGuard != 0 && p.LossGuard < p.MaxTTL():
+		return fmt.Errorf("plan %q: loss guard %v, want 0 or at least the longest TTL, %v", p.Name, p.LossGuard, p.MaxTTL())
+	case p.LossGuard != 0 && p.Quorum() == 1:
+		return fmt.Errorf("plan %q: the loss guard needs at least two nodes for every client", p.Name)
 	case p.Traffic.Sets > 0 && (p.Names < 2 || p.MaxWait <= 0):
 		return fmt.Errorf("plan %q: lock sets with %d names and a MaxWait of %v, want at least 2 names and a limit", p.Name, p.Names, p.MaxWait)
 	case p.Class == history.OutOfModel == (p.Breaks == ""):

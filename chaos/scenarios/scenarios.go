@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"embed"
+	"slices"
 	"strings"
 )
 
@@ -18,5 +19,6 @@ func Names() (names []string) {
 	for _, file := range files {
 		names = append(names, strings.TrimSuffix(file.Name(), ".yaml"))
 	}
+	slices.Sort(names)
 	return names
 }

@@ -98,7 +98,7 @@ func (s *server) forget(fault string) {
 	if s.store.Len() < had {
 		s.sim.change(func() { s.showLocked(fault) })
 	}
-	s.announce()
+	s.announce(fault)
 }
 
 // lose removes those keys of the server that the fault is about.
@@ -109,7 +109,7 @@ func (s *server) lose(fault string) {
 		}
 	}
 	s.sim.change(s.snapshotLocked)
-	s.announce()
+	s.announce(fault)
 }
 
 // resume executes what arrived while the server was paused.
@@ -130,7 +130,7 @@ func (s *server) setClock(fault string, set func()) {
 	before := s.measure()
 	set()
 	moved := s.measure() != before
-	s.announce()
+	s.announce(fault)
 	if moved && fault != "" {
 		s.sim.change(func() { s.showLocked(fault) })
 	}

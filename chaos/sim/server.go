@@ -142,8 +142,8 @@ func (s *server) until(ttl time.Duration) time.Duration {
 }
 
 // announce records when the server's keys expire now, after a change of its clock
-// or its data.
-func (s *server) announce() {
+// or its data. Keys expire lazily, so the step back of a strobe can revive an expired key.
+func (s *server) announce(fault string) {
 	s.sim.mu.Lock()
 	defer s.sim.mu.Unlock()
 	now := s.sim.Log.Now()
@@ -153,7 +153,7 @@ func (s *server) announce() {
 			until = s.until(left)
 		}
 		s.sim.Log.Add(history.OfKey(history.Kept, s.number, s.nameOf(key), s.kept[key], until))
-		if until == now {
+		if until == now && fault != plan.ClockStrobe {
 			delete(s.kept, key)
 		}
 	}

@@ -68,6 +68,10 @@ type Stats struct {
 	Resumptions     int           `json:"resumptions,omitempty"`
 	SlowestResume   time.Duration `json:"slowest_resume,omitempty"` // a maximum, not a sum
 
+	// Grants during faults, and after the full delay of the loss guard; see check.Stats.
+	DuringFaults int `json:"during_faults,omitempty"`
+	Delayed      int `json:"delayed,omitempty"`
+
 	// Of plans with tickets and lock sets; see check.Stats.
 	history.Mix
 	LongestWait time.Duration `json:"longest_wait,omitempty"` // a maximum, not a sum
@@ -90,6 +94,8 @@ func (s *Stats) Add(other Stats) {
 	s.LossesWhileHeld += other.LossesWhileHeld
 	s.Resumptions += other.Resumptions
 	s.SlowestResume = max(s.SlowestResume, other.SlowestResume)
+	s.DuringFaults += other.DuringFaults
+	s.Delayed += other.Delayed
 	s.Mix.Add(other.Mix)
 	s.LongestWait = max(s.LongestWait, other.LongestWait)
 }
@@ -190,7 +196,7 @@ func resultOf(h *history.History, p *plan.Plan) Result {
 			LostUpdates: s.Damage.Lost, StaleWrites: s.Damage.Stale,
 			Fenced: numbers.Locks, Small: numbers.Small.Count, Misnumbered: numbers.Wrong.Count, Refused: numbers.Refused, FencedLost: numbers.Lost,
 			LossesWhileHeld: s.LossesWhileHeld, Resumptions: s.Resumption.Judged, SlowestResume: s.Resumption.Slowest,
-			Mix: s.Mix, LongestWait: s.Waits.Longest,
+			DuringFaults: s.DuringFaults, Delayed: s.Delayed, Mix: s.Mix, LongestWait: s.Waits.Longest,
 		},
 	}
 	for _, f := range judged.Findings {

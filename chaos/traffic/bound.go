@@ -33,7 +33,7 @@ func (r *run) keyLife() time.Duration {
 // fault left may have to expire. With the restart guard, a node that has just restarted must
 // also reach the minimum uptime, which it may report a second too low.
 func (r *run) recovery() time.Duration {
-	d := r.keyLife() + time.Second + r.bound()
+	d := r.keyLife() + time.Second + r.bound() + r.Plan.LossWindow()
 	if r.Plan.RestartGuard > 0 {
 		d += r.Plan.MinUptime() + time.Second
 	}

@@ -211,6 +211,7 @@ func (r *run) header() history.Header {
 		Margin: r.Plan.Margin(), Connect: r.Options.ConnectTimeout, RetryMax: r.Options.RetryMax, Noise: r.stalls.Take(),
 		Faults: r.Plan.Faults(), Forget: r.Plan.Forgetful(), PlanData: data,
 		RestartGuard: r.Plan.RestartGuard, MinUptime: r.Plan.MinUptime(), LateBy: r.Plan.LateBy(),
+		LossWindow: r.Plan.LossWindow(), MinDelay: r.Plan.MinDelay(),
 		Lossy: r.Plan.Network.DropRequest+r.Plan.Network.Delayed > 0.25,
 	}
 }

@@ -22,7 +22,11 @@ func Broken(p *plan.Plan) (broken []string) {
 	if slices.Min(clientRates) < slices.Max(nodeRates)*(1-p.ClientDrift().Factor)*(1-1e-9) { // allows for rounding
 		broken = append(broken, "A1")
 	}
+	masked := lossGuardHolds(p)
 	for i := range p.Steps {
+		if _, loses := lossSpan(p, &p.Steps[i]); loses && masked {
+			continue
+		}
 		if a := brokenBy(p, &p.Steps[i]); a != "" {
 			broken = append(broken, a)
 		}

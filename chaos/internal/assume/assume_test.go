@@ -41,6 +41,29 @@ func TestAssumptionsDependOnThePlanAsAWhole(t *testing.T) {
 	}
 }
 
+func TestTheLossGuardMasksOneNodePerWindow(t *testing.T) {
+	const ms = time.Millisecond
+	one, two := []int{1}, []int{2}
+	for name, test := range map[string]struct {
+		step plan.Step // in addition to a flush of node 1 at 2 s
+		want string
+	}{
+		"the same node":          {plan.Step{Fault: plan.ClockJump, At: 2001 * ms, By: ms, Nodes: one}, ""},
+		"after the window":       {plan.Step{Fault: plan.Evict, At: 3013 * ms, Nodes: two}, ""},
+		"within the window":      {plan.Step{Fault: plan.Evict, At: 3011 * ms, Nodes: two}, "A2"},
+		"two nodes at once":      {plan.Step{Fault: plan.Flush, Nodes: []int{2, 3}}, "A2"},
+		"an earlier large step":  {plan.Step{Fault: plan.ClockJump, At: 900 * ms, By: 1000 * ms, Nodes: two}, ""},
+		"a step that acts later": {plan.Step{Fault: plan.ClockJump, At: 900 * ms, By: 500 * ms, Nodes: two}, "A1 A2"},
+		"a stale snapshot":       {plan.Step{Fault: plan.RestartStale, Nodes: one}, "A2"},
+		"replayed requests":      {plan.Step{Fault: plan.Duplicate, Nodes: one}, "A2"},
+		"a fast client":          {plan.Step{Fault: plan.ClientClockRate, Rate: 2}, "A2"},
+	} {
+		p := plan.Plan{Nodes: 3, Clients: 2, TTLs: []time.Duration{time.Second}, LossGuard: time.Second}
+		p.Steps = []plan.Step{{Fault: plan.Flush, At: 2 * time.Second, Nodes: one}, test.step}
+		assert.Equal(t, test.want, strings.Join(assume.Broken(&p), " "), name)
+	}
+}
+
 func TestAssumptionsAreDescribedWithTheirTopics(t *testing.T) {
 	assert.Equal(t, "assumption A1 (clocks)", assume.Describe([]string{"A1"}))
 	assert.Equal(t, "assumptions A0 (membership) and A2 (memory)", assume.Describe([]string{"A0", "A2"}))

@@ -86,6 +86,10 @@ func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) er
 		m.say("data losses while a lock was held %d, recoveries from restarts %d", t.sum.LossesWhileHeld, t.sum.Resumptions)
 		m.say("slowest recovery %v after the restart guard and its drift allowance", t.sum.SlowestResume.Round(time.Millisecond))
 	}
+	if p.LossGuard > 0 {
+		m.say("data losses and clock steps while a lock was held %d", t.sum.LossesWhileHeld)
+		m.say("grants during faults %d, after the loss guard's full delay %d", t.sum.DuringFaults, t.sum.Delayed)
+	}
 	if p.MaxWait > 0 {
 		for i, count := range t.sum.Counts() {
 			m.say("%s %d", history.MixLabels[i], count)

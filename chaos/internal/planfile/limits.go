@@ -32,7 +32,8 @@ func checkLimits(p *plan.Plan) error {
 		matches("owner", p.Owner, `^([\pL\pP\pS ][\pL\pM\pN\pP\pS ]*)?$`, "printable text that does not start with a digit"),
 		between(1, 15)("nodes", p.Nodes), between(1, 100)("clients", p.Clients), between(1, 100)("names", p.Names),
 		workers("traffic.workers", t.Workers), each("traffic.callers", t.Callers, workers), between(0, 100)("slowdown", p.Slowdown),
-		long("length", p.Length), long("restart_guard", p.RestartGuard), long("max_wait", p.MaxWait), long("traffic.beat", t.Beat),
+		long("length", p.Length), long("max_wait", p.MaxWait), long("traffic.beat", t.Beat),
+		long("restart_guard", p.RestartGuard), long("loss_guard", p.LossGuard),
 		each("ttls", p.TTLs, long), each("ttls", p.TTLs, between(10*time.Millisecond, maxDuration)),
 		each("ttls", p.TTLs, func(_ string, ttl time.Duration) error { return between(0, ttl/2)("stop_margin", p.StopMargin) }),
 		between(0, 0.25)("drift", p.Drift), each("node_rates", p.NodeRates, rate), each("client_rates", p.ClientRates, rate),
@@ -83,7 +84,7 @@ func requests(p *plan.Plan) float64 {
 	turn := (mean(t.Hold) + 4*mean(p.Network.Delay)) * float64(max(workers/p.Names, 1))
 	cycle := mean(t.Think) + t.Beat.Seconds() + (1-t.Try)*(1-t.Options)*min(turn, mean(t.Patience))
 	cycle = min(cycle, max(mean(t.Think), 0.25*float64(max(p.Slowdown, 1))))
-	length := p.Length + max(p.MaxTTL()+p.RestartGuard+t.Hold.Max, 8*p.MaxWait)
+	length := p.Length + max(p.MaxTTL()+p.RestartGuard+p.LossGuard+t.Hold.Max, 8*p.MaxWait)
 	return float64(workers*p.Nodes) * length.Seconds() / cycle
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/clock"
 )
 
 // An ask is one call for a lock: its arguments.
@@ -61,6 +62,9 @@ func (c *Client) draw(dice chance.Dice, try bool) *ask {
 		a.options = append(a.options, func(o *redlock.Options) { o.Polling = true })
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
+	if p.LossGuard > 0 {
+		ctx = context.WithValue(ctx, calledKey{}, clock.WallOf(c.clock))
+	}
 	a.ctx, a.end = ctx, cancel
 	if !a.try {
 		timed, stop := context.WithTimeout(ctx, patience)

@@ -175,14 +175,23 @@ func (c *Client) recordLocked(e history.Event) {
 }
 
 // attempted implements Trace.Attempt.
-func (c *Client) attempted(_ context.Context, i redlock.AttemptInfo) {
+func (c *Client) attempted(ctx context.Context, i redlock.AttemptInfo) {
 	c.run.Attempts.Add(1)
-	if i.Err == nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.began[i.Token] = clock.WallOf(c.clock).Add(-i.Elapsed).UnixMicro()
+	if i.Err != nil {
+		return
 	}
+	began := clock.WallOf(c.clock).Add(-i.Elapsed)
+	if called, ok := ctx.Value(calledKey{}).(time.Time); ok {
+		began = called
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.began[i.Token] = began.UnixMicro()
 }
+
+// calledKey is the context key for the wall-clock time of a call with the loss guard. That time
+// replaces the start of the attempt, because AttemptInfo.Elapsed omits the guard's delay.
+type calledKey struct{}
 
 // dice returns the dice of this incarnation.
 func (c *Client) dice() chance.Dice {

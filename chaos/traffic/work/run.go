@@ -75,7 +75,7 @@ func Options() redlock.Options {
 func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	r.Plan, r.Seed, r.Options.StopMargin = p, seed, p.StopMargin
 	drift := p.ClientDrift()
-	r.Options.Drift, r.Options.RestartGuard = &drift, p.RestartGuard
+	r.Options.Drift, r.Options.RestartGuard, r.Options.LossGuard = &drift, p.RestartGuard, p.LossGuard
 	usual, slowdown := Options(), time.Duration(max(p.Slowdown, 1))
 	r.Options.NodeTimeout = slowdown * usual.NodeTimeout
 	r.Options.RetryMin, r.Options.RetryMax = slowdown*usual.RetryMin, slowdown*usual.RetryMax

@@ -1,0 +1,50 @@
+package sim_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/chaos/testbed"
+)
+
+var unguarded = flag.Int("sim.unguarded", 20, "how many seeds TestGuardedPlansOverlapWithoutTheGuard runs for each random plan and cluster size")
+
+func TestGuardedPlansOverlapWithoutTheGuard(t *testing.T) {
+	if testbed.Race {
+		t.Skip("a long simulation, which .ci/run runs without the race detector")
+	}
+	for _, test := range []struct {
+		plan  string
+		nodes []int
+		seeds int
+	}{
+		{plan.RestartsName, []int{1, 3, 5}, *unguarded},
+		{"losses", []int{3, 5}, *unguarded},
+		{"tickets-sets-losses", []int{3}, *unguarded},
+		{"guarded-jump", []int{3, 5}, 1},
+		{"guarded-strobe", []int{3, 5}, 1},
+		{"guarded-forget", []int{3, 5}, 1},
+	} {
+		maker, _ := plan.Named(test.plan)
+		for _, nodes := range test.nodes {
+			schedules, overlaps := 0, 0
+			for seed := uint64(1); seed <= uint64(test.seeds); seed++ {
+				p := maker.Make(seed, nodes)
+				p.RestartGuard, p.LossGuard = 0, 0
+				var h *history.History
+				t.Run(fmt.Sprintf("%s/nodes=%d/seed=%d", p.Name, nodes, seed), func(t *testing.T) { h = sim.Run(t, &p, seed) })
+				found := check.Overlaps(h).Count
+				schedules, overlaps = schedules+min(found, 1), overlaps+found
+			}
+			t.Logf("%s, %d nodes: %d overlaps in %d of %d schedules", test.plan, nodes, overlaps, schedules, test.seeds)
+			require.Greater(t, schedules, test.seeds/4)
+		}
+	}
+}
