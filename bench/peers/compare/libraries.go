@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -17,9 +18,11 @@ import (
 
 // libraries returns the drivers to compare in a scenario.
 func libraries(s harness.Scenario) map[string]driver.Driver {
+	const defaultTTL = 2 * time.Second // of a scenario
 	drivers := map[string]driver.Driver{
-		"redlock": harness.Redlock(nil),
-		"redsync": peer.Redsync(withDeadlines),
+		"redlock":             harness.Redlock(nil),
+		"redlock, loss guard": harness.Redlock(&redlock.Options{LossGuard: cmp.Or(s.TTL, defaultTTL)}),
+		"redsync":             peer.Redsync(withDeadlines),
 		// With the defaults, a release or an extension waits 5 s for a node that does not answer.
 		"redsync, tuned": peer.Redsync(withShortTimeouts, redsync.WithFailFast(true)),
 		// redislock does not retry by default. This is the shortest interval in its examples.

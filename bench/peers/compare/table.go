@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/harness"
-	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
@@ -24,15 +23,11 @@ type run struct {
 }
 
 func newRun(library string, result *harness.Result) run {
-	s, intervals := &result.Summary, result.History.Intervals()
-	r := run{Scenario: s.Plan, Library: library, Seed: s.Seed, Checks: result.Checks, Counts: s.Counts, Faults: s.Attacks}
-	for _, hold := range intervals.Beliefs {
-		active := func(f history.Episode) bool { return f.From <= hold.From && hold.From < f.To }
-		if hold.Grant && slices.ContainsFunc(intervals.Faults, active) {
-			r.DuringFaults++
-		}
+	s := &result.Summary
+	return run{
+		Scenario: s.Plan, Library: library, Seed: s.Seed, Checks: result.Checks, Counts: s.Counts, Faults: s.Attacks,
+		DuringFaults: result.History.Intervals().GrantsDuringFaults(),
 	}
-	return r
 }
 
 func (r *run) result() string {
