@@ -56,3 +56,12 @@ func TestGrantsAfterTheFaultsDoNotCountAsGrantsDuringThem(t *testing.T) {
 	s := tell().fault(0, plan.Kill, 1, 0).holds(10, 1, "a", 20).healed(30).holds(40, 1, "b", 50)
 	assert.Equal(t, []string{"too few grants during faults (1, need 2)"}, check.Honesty(&s.History, history.Floors{DuringFaults: 2}))
 }
+
+func TestAReleaseMustReportAMaskedLossUnlessTheLockExpiresMeanwhile(t *testing.T) {
+	for returned, wrong := range map[int]int{899: 1, 910: 0} {
+		s := lossGuarded().asks(0, 1).votes(1, 1, 2, 3).holds(10, 1, "a", 900)
+		s.fault(500, plan.Flush, 3, 0).keeps(500, 3, 1, "a", 500).heals(500, plan.Flush, 3, 0)
+		s.releases(895, 1, "a").released(returned, history.OK, 895).Reliable = true
+		assert.Equal(t, wrong, check.Lies(&s.History).Count, returned)
+	}
+}

@@ -29,7 +29,9 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 		if end, passed := ends.passed(e, called, 0); passed {
 			why = fmt.Sprintf("it had expired at %v", end)
 		} else if b := x.BeliefOf(e); keys != nil && b != nil {
-			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}); had < x.Quorum {
+			_, expired := ends.passed(e, e.At, 0)
+			masked := expired && x.LossWindow > 0 && x.Class != history.OutOfModel
+			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}, masked); had < x.Quorum {
 				why = fmt.Sprintf("at most %d of %d nodes could still have had its key", had, x.Nodes)
 			}
 		}
@@ -43,8 +45,9 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 }
 
 // mayHave returns the number of nodes that had the lock's key during its release, or may have had
-// it as far as the client knows.
-func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span) int {
+// it as far as the client knows. If masked is set, instant faults count too: the lock expired during
+// the release, so a lost key looks like an expired key, and the loss guard excludes another holder.
+func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span, masked bool) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}
 	for _, k := range keys {
@@ -53,7 +56,7 @@ func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.
 		}
 	}
 	for i := range x.Faults {
-		if f := &x.Faults[i]; f.Node != 0 && f.To > f.From && f.Meets(since) {
+		if f := &x.Faults[i]; f.Node != 0 && (f.To > f.From || masked) && f.Meets(since) {
 			nodes[f.Node] = true
 		}
 	}
