@@ -303,13 +303,12 @@ func TestARecoveredSuspectConfirmsAHolder(t *testing.T) {
 	})
 }
 
-func TestASuspectThatIsAskedAtTheDeadlineHasNotTimedOut(t *testing.T) {
+func TestAContendedAttemptTurnsToARecoveredSuspectWhenAnotherNodeHangs(t *testing.T) {
 	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
 		c.client = farClient(t, c.nodes, 0) // its nodes do not time their requests
 		mute(t, c)
-		occupy("holder", time.Minute, c.nodes...)
+		occupy("contender", 10*time.Millisecond, c.nodes[0])
 		c.nodes[1].Hang()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
-		requireHeldBy(t, "holder", err)
+		c.coversValidity(c.held(time.Minute))
 	})
 }

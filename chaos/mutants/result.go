@@ -41,7 +41,7 @@ var resultMutants = []Mutant{
 	},
 	{
 		Name: "silence-not-worked-round", Breaks: "nodes that were late are not asked before all others have answered or timed out",
-		Edits:  []Edit{{"Round.Hedge", "r.contended", "r.contended || hit(true)"}},
+		Edits:  []Edit{{"round.startTimers", "t.step(r.state.AskSuspects)", "reached()"}},
 		Trials: byTest("TestSuspectIsAskedWhenAnotherNodeIsSilent"), Killers: []string{killTest},
 	},
 	{

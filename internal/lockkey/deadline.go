@@ -8,7 +8,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// hedgeDivisor is the ratio of the node timeout to the delay before roundstate.Round.Hedge.
+// After 1/hedgeDivisor of the node timeout, a round asks the suspects that it has skipped, because
+// another node may just have started to hang.
 const hedgeDivisor = 4
 
 // limit returns how long a node may take.
@@ -38,7 +39,7 @@ func (r *round) startTimers() {
 	defer t.mu.Unlock()
 	r.afterLocked(r.limit(), r.onDeadline)
 	if r.state.Deferred != 0 {
-		r.afterLocked(t.timeout/hedgeDivisor, func() { t.step(r.state.Hedge) })
+		r.afterLocked(t.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
 	}
 }
 

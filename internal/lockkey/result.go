@@ -98,7 +98,7 @@ func (r *round) overdueLocked() nodeset.Mask {
 	case anyTimeout && failed > nodes.Spare(): // an outage, even if the others are only delayed locally
 		return nodeset.All(len(r.requests))
 	case nodes.Now()-r.start >= r.tracker.timeout:
-		return (r.state.Overdue() | nodes.Untimed()) &^ r.state.Unhedged()
+		return r.state.Overdue() | nodes.Untimed()
 	default:
 		return 0
 	}

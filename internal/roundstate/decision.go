@@ -124,15 +124,6 @@ func (r *Round) Pending() nodeset.Mask { return r.pending }
 // Overdue returns the nodes that the round does not await beyond its deadline.
 func (r *Round) Overdue() nodeset.Mask { return r.overdue }
 
-// Unhedged returns the suspects of a round that has met a contender. It may have asked them only
-// just before its deadline, or not at all.
-func (r *Round) Unhedged() nodeset.Mask {
-	if r.contended {
-		return r.Suspects
-	}
-	return 0
-}
-
 // Awaited returns the nodes whose answers the decision still waits for.
 func (r *Round) Awaited() nodeset.Mask {
 	if r.decided {

@@ -102,10 +102,7 @@ func TestASuspectIsAwaitedOnlyAsAFallbackThatCanCompleteTheQuorum(t *testing.T) 
 			needed := plan.Fallback && verdicts(c.Goal, w.votes)&won != 0
 			w.check(c.woken == (settled || c.Pending()&^suspect == 0 && !needed), "the caller waits only for a needed suspect")
 			w.check(c.Pending() != suspect || c.phases[2] != unsent || c.contending, "the last node is asked or withdrawn")
-			try(func() { w.run(c.Hedge(nil)) })
-			if c.contending {
-				try(func() { w.run(c.AskSuspects(nil)) })
-			}
+			try(func() { w.run(c.AskSuspects(nil)) })
 		})
 	}
 }
@@ -113,7 +110,7 @@ func TestASuspectIsAwaitedOnlyAsAFallbackThatCanCompleteTheQuorum(t *testing.T) 
 func TestCancellationWakesTheCallerInEveryState(t *testing.T) {
 	plan := Plan{Fallback: true, Suspects: nodeset.Bit(2), Deferred: nodeset.Bit(2)}
 	exploreVotes(t, plan, func(w *world, c *call, _ bool, try func(func())) {
-		try(func() { w.run(c.Hedge(nil)) })
+		try(func() { w.run(c.AskSuspects(nil)) })
 		try(func() {
 			w.run(c.Cancel(nil))
 			w.check(c.woken, "cancellation decides the round")

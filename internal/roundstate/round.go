@@ -97,15 +97,6 @@ func (r *Round) resume(out []Action, i int, previousTimedOut bool) []Action {
 	return r.advance(append(out, r.token.dispatch(r, i, true)))
 }
 
-// Hedge asks the deferred suspects of a slow round, because another node may just have started
-// to hang. It does nothing if the round has met a contender.
-func (r *Round) Hedge(out []Action) []Action {
-	if r.contended {
-		return out
-	}
-	return r.AskSuspects(out)
-}
-
 // AskSuspects makes an undecided round send its requests to all nodes.
 func (r *Round) AskSuspects(out []Action) []Action {
 	if r.decided {
