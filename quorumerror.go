@@ -95,8 +95,9 @@ type QuorumError struct {
 	Class error
 
 	cause   []error
-	delayed bool // the client spent the available time outside the rounds
-	guarded bool // the loss guard was delaying the lock
+	holder  token.Found // if known; Nodes may also show this client's own leftover keys
+	delayed bool        // the client spent the available time outside the rounds
+	guarded bool        // the loss guard was delaying the lock
 }
 
 // isOverloaded reports whether the client is to blame for a missing quorum.
@@ -138,8 +139,12 @@ func (e *QuorumError) isRefused() bool {
 }
 
 // Holder returns the owner that the most nodes reported, such as "worker-1:4711", or "".
-// An owner that is not printable is quoted.
+// A key that this client has left behind does not outrank a possible holder. An owner that is
+// not printable is quoted.
 func (e *QuorumError) Holder() string {
+	if e.holder.Known {
+		return e.holder.Label()
+	}
 	count, best := map[string]int{}, ""
 	for _, n := range e.Nodes {
 		if n.Holder == "" {
@@ -212,6 +217,9 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 		if n.Vote == node.VoteYes {
 			yes++
 		}
+	}
+	if e.holder.Known {
+		holders.Top = e.holder
 	}
 	switch {
 	case e.Class == nil:
@@ -307,7 +315,7 @@ func acquireError(name string, need int, f *retry.Failure) *QuorumError {
 		need++
 	}
 	return &QuorumError{
-		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodeResults(f.Replies), guarded: f.Guarded,
+		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodeResults(f.Replies), holder: f.Holder, guarded: f.Guarded,
 		Class: [...]error{retry.Held: ErrHeld, retry.Split: ErrSplit, retry.NoQuorum: ErrNoQuorum}[f.Class],
 		Late:  f.Late, Numbers: f.FenceConflict, Unconfirmed: f.Unconfirmed, Connecting: f.ConnectWait, delayed: f.Overloaded,
 	}

@@ -293,3 +293,25 @@ func TestOurOwnOrphanIsNoHolder(t *testing.T) {
 		})
 	}
 }
+
+func TestTheHolderIsNeverTheCallersOwnLeftover(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		var undeletable string
+		client := c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
+			if i == 0 && r.Op.Deletes() && r.Value == undeletable {
+				r.Answer(node.Answer{Vote: node.VoteNotSent, Err: node.ErrBusy})
+				return
+			}
+			conn.Send(r)
+		})
+		lock := caseLock(t, client, time.Minute)
+		undeletable, _, _ = c.nodes[0].Get(caseKey)
+		require.NoError(t, lock.Release(t.Context()))
+		occupy("holder", time.Minute, c.nodes[1:]...)
+		c.nodes[2].Down()
+
+		_, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+		assert.Equal(t, "holder", requireQuorumError(t, redlock.ErrHeld, err).Holder())
+		assert.ErrorContains(t, err, "held by holder")
+	})
+}

@@ -27,19 +27,19 @@ const (
 type Failure struct {
 	Class         Class
 	Replies       nodeset.Partial
-	Unconfirmed   bool // the holder has a quorum only if nodes that did not answer have its value
+	Holder        token.Found // the token that has, or could have, a quorum
+	Unconfirmed   bool        // the holder has a quorum only if nodes that did not answer have its value
 	Late          bool
 	FenceConflict bool
 	Guarded       bool          // the loss guard was delaying a bare quorum
 	Overloaded    bool          // the client spent the available time outside the rounds
 	ConnectWait   time.Duration // spent waiting for connections without success
 
-	holder          token.Found // the token that has, or could have, a quorum
-	permanent       bool        // configuration errors rule out a quorum
-	timedOut        bool        // timeouts left no quorum
-	skippedSuspects bool        // suspects whose votes mattered were not asked
-	holderUnknown   bool        // a holder could be hiding on the nodes that did not answer
-	votesAt         time.Time   // when the next restarted node votes again, or zero
+	permanent       bool      // configuration errors rule out a quorum
+	timedOut        bool      // timeouts left no quorum
+	skippedSuspects bool      // suspects whose votes mattered were not asked
+	holderUnknown   bool      // a holder could be hiding on the nodes that did not answer
+	votesAt         time.Time // when the next restarted node votes again, or zero
 }
 
 // A classifier explains failed attempts.
@@ -96,10 +96,10 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 	case misconfigured > spare: // even if the lock is held: waiting cannot help
 		f.Class, f.permanent = NoQuorum, true
 	case holders.Count >= c.quorum:
-		f.Class, f.holder = Held, holders.Top
+		f.Class, f.Holder = Held, holders.Top
 	case holders.Count > 0 && holders.Count+unknown >= c.quorum:
 		// One copy of a marker proves that the job has run.
-		f.holder, f.Unconfirmed = cmp.Or(marker, holders.Top), !marker.Known
+		f.Holder, f.Unconfirmed = cmp.Or(marker, holders.Top), !marker.Known
 	case failed > spare:
 		f.Class = NoQuorum
 		f.timedOut = failed-timeouts-skipped <= spare

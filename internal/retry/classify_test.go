@@ -43,12 +43,12 @@ func TestFailedAttemptsAreClassified(t *testing.T) {
 		name, set, rollback string
 		want                Failure
 	}{
-		{"a quorum names the holder", "ffy", "AAy", Failure{Class: Held, holder: found("A")}},
+		{"a quorum names the holder", "ffy", "AAy", Failure{Class: Held, Holder: found("A")}},
 		{"a split", "ffy", "ABy", Failure{}},
 		{"the holder has left", "AAy", "aay", Failure{}},
 		{"an orphan is not a holder", "ffy", "OOy", Failure{}},
-		{"a possible holder", "fty", "Aty", Failure{holder: found("A"), Unconfirmed: true}},
-		{"a possible holder during an outage", "ftt", "Att", Failure{holder: found("A"), Unconfirmed: true, holderUnknown: true}},
+		{"a possible holder", "fty", "Aty", Failure{Holder: found("A"), Unconfirmed: true}},
+		{"a possible holder during an outage", "ftt", "Att", Failure{Holder: found("A"), Unconfirmed: true, holderUnknown: true}},
 		{"no rollback replies", "ffy", "", Failure{holderUnknown: true}},
 		{"timeouts", "ytt", "", Failure{Class: NoQuorum, timedOut: true, holderUnknown: true}},
 		{"a skipped suspect", "yts", "", Failure{Class: NoQuorum, timedOut: true, skippedSuspects: true, holderUnknown: true}},

@@ -82,13 +82,13 @@ func (p *planner) next(f *Failure, a attempt) step {
 	canQueue := a.queueNode && p.queues()
 	last := p.tries == MaxTries || canQueue || p.final
 
-	seenBefore := f.holder.Known && p.holder.observe(f.holder, !f.Unconfirmed, a.now)
-	if f.holder.Known && !seenBefore {
+	seenBefore := f.Holder.Known && p.holder.observe(f.Holder, !f.Unconfirmed, a.now)
+	if f.Holder.Known && !seenBefore {
 		p.overtaken = 0 // waiting longer for each new holder would starve this caller
 	}
 	// A failed attempt would have been rolled back within the node timeout.
 	stayed := seenBefore && a.now-p.holder.since >= p.NodeTimeout
-	f.Unconfirmed = p.holder.doubts(f.holder)
+	f.Unconfirmed = p.holder.doubts(f.Holder)
 	mustConfirm := f.Unconfirmed && p.Confirm
 
 	switch {
@@ -131,7 +131,7 @@ func (p *planner) retrySplit(f *Failure, a attempt) step {
 	limit := min(splitWindow(a)+delay, p.RetryMax)
 	p.splits++
 	switch {
-	case !a.queueNode || f.holder.Known || p.Polling:
+	case !a.queueNode || f.Holder.Known || p.Polling:
 		return step{delay: delay}
 	case a.granted:
 		return step{delay: delay, queue: true, front: true, queueFor: limit - delay}

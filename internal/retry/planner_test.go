@@ -10,9 +10,9 @@ import (
 const ms = time.Millisecond
 
 var (
-	held      = Failure{Class: Held, holder: found("A")}
-	heldByB   = Failure{Class: Held, holder: found("B")}
-	maybeHeld = Failure{holder: found("A"), Unconfirmed: true}
+	held      = Failure{Class: Held, Holder: found("A")}
+	heldByB   = Failure{Class: Held, Holder: found("B")}
+	maybeHeld = Failure{Holder: found("A"), Unconfirmed: true}
 	timeouts  = Failure{Class: NoQuorum, timedOut: true}
 	stop      = step{stop: true}
 )
