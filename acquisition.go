@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -31,9 +30,12 @@ type acquisition struct {
 	terms  lease.Terms
 
 	id      uint64 // see AcquireStartInfo.Call
-	onDelay func() // called when the loss guard delays an attempt, or nil
 	retry   *retry.Loop
 	earlier *retry.Failure // of the previous loop for this name, or nil
+
+	// These fields are for the names of a set; see part.acquire.
+	onDelay func(abort context.CancelCauseFunc) // called when the loss guard delays an attempt
+	dropped bool                                // the set has aborted that delay
 }
 
 // A callMode tells the variants of Acquire apart.
@@ -131,7 +133,7 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 	if a.retry != nil {
 		a.earlier, _ = a.retry.Result()
 	}
-	a.id = calls.Add(1)
+	a.id, a.dropped = calls.Add(1), false
 	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, a.id, a.keySpec(), policy)
 	return a.traced(a.run)
 }
@@ -149,8 +151,10 @@ func (a *acquisition) newError() *QuorumError {
 
 // failure returns the error of a loop that has ended without a lock.
 func (a *acquisition) failure() error {
-	if errors.Is(context.Cause(a.caller), errDropped) { // the trace must not report an outage
-		return a.newError().withContext(a.caller)
+	if a.dropped { // the trace must not report an outage
+		err := a.newError()
+		err.cause = []error{context.Canceled, errDropped}
+		return err
 	}
 	f, interrupted := a.retry.Result()
 	if f.Class == retry.Undecided && a.earlier != nil {

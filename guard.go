@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -47,10 +48,10 @@ func (o *Options) checkLossGuard(nodes int) error {
 // delay holds back an attempt that has won with a bare quorum, until it is safe or ctx ends. Its
 // results replace votes and start.
 func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey.Result, start time.Duration) (lockkey.Result, time.Duration) {
-	spec, loop, id, hook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed
+	spec, loop, id, hook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed // capturing a would move it to the heap
 	delay := lockkey.Delay{Spec: &spec, Key: key, Polling: a.opts.Polling}
 	delay.Stalled = func(left time.Duration, replies nodeset.Partial) {
-		if loop != nil {
+		if loop != nil { // Resume has no loop
 			loop.Delayed(replies)
 		}
 		if hook != nil {
@@ -58,7 +59,14 @@ func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey
 			hook(spec.Context, DelayedInfo{Name: spec.Name, Call: id, Duration: left, Missing: missing})
 		}
 	}
-	return delay.Run(ctx, votes, start)
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if a.onDelay != nil {
+		a.onDelay(abort)
+	}
+	votes, start = delay.Run(ctx, votes, start)
+	a.dropped = errors.Is(votes.Err, errDropped)
+	return votes, start
 }
 
 // guard applies the loss guard to an attempt of run. It returns the attempt's final votes and
@@ -68,9 +76,6 @@ func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.D
 		return votes, start, a.opts
 	}
 	a.retry.FreeSlot()
-	if a.onDelay != nil {
-		a.onDelay()
-	}
 	if !a.opts.SkipHeld {
 		votes, start = a.delay(a.ctx, key, votes, start)
 		return votes, start, a.opts

@@ -16,9 +16,9 @@ type part struct {
 	lock *Lock // or nil
 	err  error // of the last call of acquire
 
-	// While the loss guard delays the name, a goroutine owns retry, lock and err.
-	delayed <-chan struct{} // closed when that goroutine has ended, or nil
-	abort   func()          // ends the delay
+	// While the loss guard delays the name, a goroutine owns the fields above.
+	delayed <-chan struct{}         // closed when that goroutine has ended, or nil
+	abort   context.CancelCauseFunc // ends the delay
 
 	failedDelays int
 }
@@ -55,28 +55,19 @@ func (p *part) refresh() error {
 // in the background, so that a set takes one delay, and gives way to a contender at once.
 func (p *part) acquire(policy retry.Policy) error {
 	if p.opts.LossGuard == 0 {
-		return p.hold(&p.acquisition, policy)
+		return p.hold(policy)
 	}
-	caller, cancelCaller := context.WithCancelCause(p.caller)
-	ctx, cancel := context.WithCancel(p.ctx)
-	p.abort = func() {
-		cancelCaller(errDropped)
-		cancel()
-	}
-	a, won, done := p.acquisition, make(chan struct{}), make(chan struct{})
-	a.caller, a.ctx = caller, ctx
-	a.onDelay = func() {
-		a.retry.StopRetrying() // waiting for this name while the set has later names could deadlock
-		won <- struct{}{}
+	won, done := make(chan context.CancelCauseFunc), make(chan struct{})
+	p.onDelay = func(abort context.CancelCauseFunc) {
+		p.retry.StopRetrying() // waiting for this name while the set has later names could deadlock
+		won <- abort
 	}
 	go func() {
 		defer close(done)
-		defer p.abort()
-		_ = p.hold(&a, policy) // it sets p.err
-		p.retry = a.retry
+		_ = p.hold(policy) // it sets p.err
 	}()
 	select {
-	case <-won:
+	case p.abort = <-won:
 		p.delayed = done
 		return nil
 	case <-done:
@@ -84,9 +75,9 @@ func (p *part) acquire(policy retry.Policy) error {
 	}
 }
 
-// hold acquires the name with a, and keeps it alive without limits.
-func (p *part) hold(a *acquisition, policy retry.Policy) error {
-	if p.lock, p.err = a.runWith(policy); p.err == nil {
+// hold acquires the name and keeps it alive without limits.
+func (p *part) hold(policy retry.Policy) error {
+	if p.lock, p.err = p.runWith(policy); p.err == nil {
 		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
 	}
 	return p.err
@@ -103,7 +94,7 @@ func (p *part) awaitDelay() {
 // drop gives up the name if it is held or delayed.
 func (p *part) drop() error {
 	if p.isDelayed() {
-		p.abort()
+		p.abort(errDropped)
 		p.awaitDelay()
 	}
 	lock := p.lock
