@@ -99,6 +99,8 @@ func TestWhichFencesAreWrong(t *testing.T) {
 			keeps(1, 4, 1, "a", 100).fence(4).holds(5, 1, "a", 100).fence(5).releases(10, 1, "a").forgets(15, 3).held(20, 2, "b", 4)},
 		{"a node that forgot was given the key again", 1, 0, taught(history.AHeal)},
 		{"a node that forgot has the key of another attempt", 0, 1, taught("")},
+		{"a third client restored the counter before the token was issued", 1, 0, delayedAfterLoss(true)},
+		{"a third client restored the counter during the delay", 0, 1, delayedAfterLoss(false)},
 
 		{"more than RaiseFence named", 0, 0, tell().raised().held(10, 2, "b", 8)},
 		{"as much as RaiseFence named", 1, 0, tell().raised().held(10, 2, "b", 7)},
@@ -123,6 +125,26 @@ func taught(how string) *story {
 	s.holds(5, 1, "a", 100).fence(5).forgets(6, 3).keeps(8, 3, 1, "a", 100)
 	s.Events[len(s.Events)-1].Text = how
 	return s.releases(10, 1, "a").held(20, 2, "b", 4)
+}
+
+// delayedAfterLoss has nodes 1 to 3 issue the token 5. Node 3 loses its counter, and nodes 3 to 5
+// issue the token 4 to a lock that is delayed. Node 3 also issues the token 6, earlier or later.
+func delayedAfterLoss(earlier bool) *story {
+	s := tell().with(losesCounters).asks(0, 1).asks(0, 2)
+	for node := 1; node <= 3; node++ {
+		s.keeps(1, node, 1, "a", 100).fence(5)
+	}
+	s.holds(5, 1, "a", 100).fence(5).forgets(6, 3).releases(10, 1, "a")
+	if earlier {
+		s.keeps(15, 3, 3, "c", 100).fence(6)
+	}
+	for node := 3; node <= 5; node++ {
+		s.keeps(20, node, 2, "b", 100).fence(4)
+	}
+	if !earlier {
+		s.keeps(25, 3, 3, "c", 100).fence(6)
+	}
+	return s.holds(30, 2, "b", 100).fence(4)
 }
 
 func TestAStoreThatComparesFences(t *testing.T) {

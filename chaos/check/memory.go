@@ -82,12 +82,30 @@ func (m *memory) lasted(a, b *numbered, rule string) bool {
 		by = b.To // a node that had the key of a had none of b yet
 	}
 	var nodes []int
+	issued := m.issuedAt(b)
 	for _, l := range m.learned()[a.name] {
+		if l.fence != a.fence && l.at > issued {
+			continue // a third client raised the counter while b, already numbered, was delayed
+		}
 		if l.fence >= a.fence && l.at < by && !slices.Contains(nodes, l.node) && !m.lost(l.node, history.Span{From: l.at, To: b.To}) {
 			nodes = append(nodes, l.node)
 		}
 	}
 	return len(nodes) > m.nodes-m.quorum
+}
+
+// issuedAt returns when a quorum had issued b's fencing token, or else when b's call returned.
+func (m *memory) issuedAt(b *numbered) time.Duration {
+	nodes := map[int]bool{}
+	for _, l := range m.learned()[b.name] {
+		if l.fence != b.fence || l.at < b.From {
+			continue
+		}
+		if nodes[l.node] = true; len(nodes) == m.quorum {
+			return l.at
+		}
+	}
+	return b.To
 }
 
 // lost reports whether the node lost its counters during s.
