@@ -3,6 +3,7 @@
 package tests
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -111,6 +112,27 @@ func TestRetryMaxLimitsThePollsOfALongWait(t *testing.T) {
 		assert.LessOrEqual(t, (<-acquired).Sub(released), 500*time.Millisecond)
 		assert.GreaterOrEqual(t, w.waiter.commands.Load(), int64(120))
 	})
+}
+
+// The last extension reached only one node, or the release missed that node.
+func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
+	for _, waited := range waitTimes() {
+		limits := map[time.Duration]time.Duration{
+			time.Second: 500 * time.Millisecond,
+			0:           30*time.Second + 20*time.Millisecond, // the key's expiry
+		}
+		for retryMax, limit := range limits {
+			for kept := range 3 {
+				withLongWait(t, &redlock.Options{RetryMax: retryMax}, func(t *testing.T, w longWait) {
+					acquired := w.waiter.wait(t, caseKey)
+					time.Sleep(waited)
+					w.servers = slices.Concat(w.servers[:kept], w.servers[kept+1:])
+					released := w.releaseSilently(t)
+					assert.LessOrEqual(t, (<-acquired).Sub(released), limit, "RetryMax %v, node %d, after %v", retryMax, kept, waited)
+				})
+			}
+		}
+	}
 }
 
 func TestASilentReleaseIsNoticedAfterEarlierWaitersHaveLeft(t *testing.T) {

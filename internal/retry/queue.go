@@ -59,16 +59,14 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			member.AvoidQueueing(reply.Vote)
 			return false
 		}
-		switch l.watch.observe(reply, asked, route) {
-		case bypassed:
+		if bypassed := l.watch.observe(reply, asked, route); bypassed {
 			return false
-		case unchanged:
-			if l.step.queueFor == 0 && l.isStuck(ctx, i, reply.Found) {
+		}
+		if l.step.queueFor == 0 { // after a split vote, one node's value says nothing about a holder
+			if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, reply.Found) {
 				member.AvoidQueueing(reply.Vote)
 				return false
 			}
-		}
-		if l.step.queueFor == 0 { // after a split vote, one node's value says nothing about a holder
 			l.record(&Failure{Class: Held, Replies: nodeset.Partial{reply}, Unconfirmed: l.planner.holder.doubts(reply.Found)}, asked)
 		}
 		request.Front = false

@@ -10,20 +10,11 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// progress is what a poll says about a queue.
-type progress uint8
-
-const (
-	normal    progress = iota
-	unchanged          // the key has not changed for a while, and may belong to no lock
-	bypassed           // releases do not wake this queue
-)
-
 // A queueWatch follows the polls of one waiter. It does no I/O.
 type queueWatch struct {
 	holder token.Found // at the last poll
 	polls  int         // consecutive polls that found holder since join
-	ahead  int         // earlier waiters at the last poll
+	ahead  int         // earlier waiters at the last poll, or 0 if the node does not say
 	front  frontWatch
 }
 
@@ -48,8 +39,16 @@ func (w *queueWatch) toConfirm() token.Value {
 	return w.holder.Value
 }
 
-// observe records a poll that was sent at asked. If the queue is bypassed, it advances route.
-func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *waitlist.Route) progress {
+// shouldCheck reports whether the waiter should check that a quorum still has the queue node's
+// value. Checks become rarer during a long hold, except that without long polls the first waiter
+// must notice a free lock within one poll.
+func (w *queueWatch) shouldCheck(longPolls bool) bool {
+	return w.isSteady() && (bits.OnesCount(uint(w.polls)) == 1 || w.ahead == 0 && !longPolls)
+}
+
+// observe records a poll that was sent at asked, and reports whether releases bypass this queue.
+// If so, it advances route.
+func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *waitlist.Route) (bypassed bool) {
 	joined, changed := w.polls == 0, !sameLock(reply.Found, w.holder)
 	if changed {
 		w.polls = 0
@@ -59,13 +58,10 @@ func (w *queueWatch) observe(reply nodeset.Reply, asked time.Duration, route *wa
 
 	if w.front.observe(reply.Position == 1, changed, asked) {
 		*w, *route = queueWatch{}, waitlist.Route{Skip: route.Skip + 1, Doubted: true}
-		return bypassed
+		return true
 	}
 	route.Doubted = w.front.first && (w.front.changes > 0 || joined && route.Doubted)
-	if w.isSteady() && bits.OnesCount(uint(w.polls)) == 1 { // ever more rarely during a long hold
-		return unchanged
-	}
-	return normal
+	return false
 }
 
 // sameLock reports whether a is b, or the minimum-hold marker that b has left.

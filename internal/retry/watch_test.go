@@ -37,10 +37,31 @@ func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
 		route, got := waitlist.Route{Skip: 1}, ""
 		w.join(0)
 		for i, holder := range c.holders {
-			got += string("nub"[w.observe(poll(holder, c.position), time.Duration(i)*c.every, &route)])
+			switch {
+			case w.observe(poll(holder, c.position), time.Duration(i)*c.every, &route):
+				got += "b"
+			case w.shouldCheck(true):
+				got += "u"
+			default:
+				got += "n"
+			}
 		}
 		assert.Equal(t, c.want, got, c.name)
 		assert.Equal(t, 1+strings.Count(c.want, "b"), route.Skip, c.name)
+	}
+}
+
+func TestWithoutLongPollsOnlyTheFirstWaiterChecksAfterEveryPoll(t *testing.T) {
+	const unknown = 0
+	for position, want := range map[int][]int{unknown: {2, 3, 4, 5, 6}, 1: {2, 3, 4, 5, 6}, 2: {2, 4}} {
+		var w queueWatch
+		var checked []int
+		for polls := 1; polls <= 6; polls++ {
+			if w.observe(poll('A', position), 0, &waitlist.Route{}); w.shouldCheck(false) {
+				checked = append(checked, polls)
+			}
+		}
+		assert.Equal(t, want, checked, "position %d", position)
 	}
 }
 
@@ -50,7 +71,7 @@ func TestTimeBeforeRejoiningDoesNotCount(t *testing.T) {
 	w.observe(poll('A', 1), 0, &route)
 	w.observe(poll('A', 1), time.Minute, &route)
 	w.join(2 * time.Minute)
-	assert.Equal(t, normal, w.observe(poll('B', 1), 2*time.Minute, &route))
+	assert.False(t, w.observe(poll('B', 1), 2*time.Minute, &route))
 	assert.True(t, route.Doubted)
 }
 
