@@ -14,53 +14,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A NodeResult is one node's reply in a [QuorumError] or a [LookResult].
-type NodeResult struct {
-	Node    string        // the node's address, without a password
-	Vote    node.Vote     // zero if the other nodes decided first
-	Holder  string        // the owner of the value found there, safe to print, or ""
-	Err     error         // the cause of a failed vote
-	Elapsed time.Duration // from the start of the round to the reply
-	Fence   int64         // the fencing token that the node issued, or 0
-
-	// VotesAt is when a restarted node votes again, or zero; see Options.RestartGuard. A yes
-	// that did not count is shown as VoteError with [ErrRestarted].
-	VotesAt time.Time
-
-	found token.Found
-}
-
-func (r NodeResult) String() string {
-	s := r.Node + ": " + r.Vote.String()
-	if r.found.Known {
-		s += " (" + r.found.String() + ")"
-	}
-	if r.Fence > 0 {
-		s += fmt.Sprintf(" with fencing token %d", r.Fence)
-	}
-	if r.Err != nil {
-		s += ": " + quote.IfNeeded(r.Err.Error(), quote.MaxError)
-	}
-	if r.Elapsed > 0 {
-		s += " after " + r.Elapsed.Round(time.Microsecond).String()
-	}
-	return s
-}
-
-func nodeResults(replies []nodeset.Reply) []NodeResult {
-	if replies == nil {
-		return nil
-	}
-	results := make([]NodeResult, len(replies))
-	for i, r := range replies {
-		results[i] = NodeResult{Node: r.Node, Vote: r.Vote, Holder: r.Found.Label(), Err: r.Err, Elapsed: r.Elapsed, Fence: r.Fence, found: r.Found}
-		if r.Restart != nil {
-			results[i].VotesAt = r.Restart.VotesAt
-		}
-	}
-	return results
-}
-
 // A QuorumError describes a failed operation, with the reply of each node.
 //
 // It wraps Class and, if the caller's context ended, that context's error and cause. It does
@@ -94,15 +47,14 @@ type QuorumError struct {
 	// before a decision, or if the attempt will be retried.
 	Class error
 
-	cause   []error
-	holder  token.Found // if known; Nodes may also show this client's own leftover keys
-	delayed bool        // the client spent the available time outside the rounds
-	guarded bool        // the loss guard was delaying the lock
+	cause      []error
+	overloaded bool // the client spent the available time outside the rounds
+	guarded    bool // the loss guard was delaying the lock
 }
 
 // isOverloaded reports whether the client is to blame for a missing quorum.
 func (e *QuorumError) isOverloaded() bool {
-	local, failed := e.delayed, 0
+	local, failed := e.overloaded, 0
 	for _, n := range e.Nodes {
 		if errors.Is(n.Err, ErrOverloaded) || errors.Is(n.Err, node.ErrBusy) {
 			local = true
@@ -138,12 +90,12 @@ func (e *QuorumError) isRefused() bool {
 	return left < min(e.Need, len(e.Nodes))
 }
 
-// Holder returns the owner that the most nodes reported, such as "worker-1:4711", or "".
-// A key that this client has left behind does not outrank a possible holder. An owner that is
-// not printable is quoted.
+// Holder returns the owner that holds or may hold the lock, such as "worker-1:4711". If the
+// client has identified no holder, it returns the owner that the most nodes reported, or "".
+// An owner that is not printable is quoted.
 func (e *QuorumError) Holder() string {
-	if e.holder.Known {
-		return e.holder.Label()
+	if holder := holderValue(e.Nodes); holder.Known {
+		return holder.Label()
 	}
 	count, best := map[string]int{}, ""
 	for _, n := range e.Nodes {
@@ -218,8 +170,8 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 			yes++
 		}
 	}
-	if e.holder.Known {
-		holders.Top = e.holder
+	if holder := holderValue(e.Nodes); holder.Known {
+		holders.Top = holder
 	}
 	switch {
 	case e.Class == nil:
@@ -314,9 +266,13 @@ func acquireError(name string, need int, f *retry.Failure) *QuorumError {
 	if f.Guarded {
 		need++
 	}
+	nodes := nodeResults(f.Replies)
+	for i := range nodes {
+		nodes[i].hasHolder = f.Holder.Known && nodes[i].found == f.Holder
+	}
 	return &QuorumError{
-		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodeResults(f.Replies), holder: f.Holder, guarded: f.Guarded,
+		Op: node.OpAcquire.String(), Name: name, Need: need, Nodes: nodes, guarded: f.Guarded,
 		Class: [...]error{retry.Held: ErrHeld, retry.Split: ErrSplit, retry.NoQuorum: ErrNoQuorum}[f.Class],
-		Late:  f.Late, Numbers: f.FenceConflict, Unconfirmed: f.Unconfirmed, Connecting: f.ConnectWait, delayed: f.Overloaded,
+		Late:  f.Late, Numbers: f.FenceConflict, Unconfirmed: f.Unconfirmed, Connecting: f.ConnectWait, overloaded: f.Overloaded,
 	}
 }

@@ -311,7 +311,11 @@ func TestTheHolderIsNeverTheCallersOwnLeftover(t *testing.T) {
 		c.nodes[2].Down()
 
 		_, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
-		assert.Equal(t, "holder", requireQuorumError(t, redlock.ErrHeld, err).Holder())
-		assert.ErrorContains(t, err, "held by holder")
+		failure := requireQuorumError(t, redlock.ErrHeld, err)
+		rebuilt := &redlock.QuorumError{Class: failure.Class, Nodes: failure.Nodes} // as the CLI does after -wait
+		for _, e := range []*redlock.QuorumError{failure, rebuilt} {
+			assert.Equal(t, "holder", e.Holder())
+			assert.ErrorContains(t, e, "held by holder")
+		}
 	})
 }
