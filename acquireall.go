@@ -156,8 +156,9 @@ func awaitDelays(parts []*part, wait bool) error {
 			return p.interrupted(&last)
 		case !wait && p.failedDelays == retry.MaxTries:
 			return p.err
+		default:
+			return nil
 		}
-		break
 	}
 	return nil
 }

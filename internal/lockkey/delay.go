@@ -27,7 +27,9 @@ type Delay struct {
 	Key     *Key
 	Polling bool // do not use queues
 
-	// Stalled is called at most once, when brief contention no longer explains the missing vote.
+	// Stalled is called at most once, after a request for the missing vote has failed. If a node
+	// has refused the key, Stalled is not called during the first NodeTimeout, in which a contender
+	// may still roll back.
 	Stalled func(left time.Duration, replies nodeset.Partial)
 
 	voters  nodeset.Mask
@@ -143,10 +145,12 @@ func (d *Delay) refusingNode() (int, bool) {
 	return refusing[d.tries%len(refusing)], true
 }
 
-// queueAt waits at the front of node i's queue, and returns VoteYes if that has gained a vote.
-// Polling would not, because the node keeps passing the key among waiters that cannot win.
+// queueAt waits at the front of node i's queue, and returns VoteYes if the attempt has gained a
+// vote. Polling is not enough: a node with waiters passes the key from one waiter to the next, so
+// the key is never free.
 //
-// A separate token waits, because a token can leave a queue only by deleting its key.
+// queueAt waits with a new token. Leaving a queue releases the token's key, and the attempt must
+// keep its own key.
 func (d *Delay) queueAt(ctx context.Context, i int, wait time.Duration) node.Vote {
 	waiter := New(d.Spec)
 	reply, _ := waiter.Enqueue(ctx, QueueRequest{Node: i, Front: true, Wait: wait}) // no vote if interrupted

@@ -22,7 +22,7 @@ type Result struct {
 }
 
 // IsBare reports whether the attempt has won, but needs a [Delay].
-func (r Result) IsBare() bool { return r.Won && r.bare != nil }
+func (r Result) IsBare() bool { return r.bare != nil }
 
 // awaitVotes waits for the decision of r, or until ctx or stop ends.
 func awaitVotes(ctx, stop context.Context, r *round) Result {

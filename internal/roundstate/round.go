@@ -11,7 +11,7 @@ type Plan struct {
 	Op   node.Op
 	Goal Goal
 	Need int // the size of a quorum
-	Want int // a won Vote goes on while it can still reach this many votes; may be 0
+	Want int // if more than Need, a Vote waits for this many yes votes while they are still possible
 
 	Nodes    nodeset.Mask // have a request
 	Required nodeset.Mask // get their request even if they are suspect

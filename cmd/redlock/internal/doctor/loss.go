@@ -22,7 +22,7 @@ func loss(f *fleet, known []*master) []finding {
 		Level: note, Nodes: names(slices.DeleteFunc(known, func(m *master) bool { return !losesKeys(m) })),
 		Text: "one eviction or failover can admit a second holder",
 	}
-	const masks = " masks an eviction or failover on one node, but not on two within a TTL"
+	const masks = " masks an eviction or failover on one node, but not on two within a TTL plus drift"
 	switch n := len(f.masters); {
 	case len(x.Nodes) == 0:
 		return nil
