@@ -24,9 +24,12 @@ func TestTheSameSeedMakesTheSameHistory(t *testing.T) {
 	}
 	calls, _ := plan.Named("calls")
 	restarts, _ := plan.Named(plan.RestartsName)
-	for seed := range uint64(25) {
+	losses, _ := plan.Named("losses")
+	for seed := range uint64(30) {
 		p := plan.Random(seed, 5)
 		switch {
+		case seed >= 25:
+			p = losses.Make(seed, 5)
 		case seed >= 20:
 			p = restarts.Make(seed, 5)
 		case seed%5 == 0:
