@@ -44,7 +44,8 @@ func (s *server) enqueue(m *message) (answer node.Answer) {
 	}
 	if waits {
 		value, left, _ := s.store.Get(c.Key)
-		answer.Value, answer.Left = value, c.Patience(value, left, max(slices.Index(s.store.Waiting(c.Key), c.Value), 0))
+		ahead := max(slices.Index(s.store.Waiting(c.Key), c.Value), 0)
+		answer.Value, answer.Position, answer.Left = value, ahead+1, c.Patience(value, left, ahead)
 	}
 	s.asked[c.Value] = m
 	return answer
