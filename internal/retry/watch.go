@@ -40,8 +40,8 @@ func (w *queueWatch) toConfirm() token.Value {
 }
 
 // shouldCheck reports whether the waiter should check that a quorum still has the queue node's
-// value. Checks become rarer during a long hold, except that without long polls the first waiter
-// must notice a free lock within one poll.
+// value. Checks become rarer during a long hold. Without long polls, the first waiter keeps
+// checking, because it must notice a free lock within one poll.
 func (w *queueWatch) shouldCheck(longPolls bool) bool {
 	return w.isSteady() && (bits.OnesCount(uint(w.polls)) == 1 || w.ahead == 0 && !longPolls)
 }
