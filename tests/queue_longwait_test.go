@@ -114,6 +114,18 @@ func TestRetryMaxLimitsThePollsOfALongWait(t *testing.T) {
 	})
 }
 
+func TestRetryMinDoesNotDelayAWaiterThatHasConfirmedTheHolder(t *testing.T) {
+	opts := &redlock.Options{RetryMin: time.Second, RetryMax: 4 * time.Second}
+	for waited := 500 * time.Millisecond; waited < opts.RetryMax; waited += 500 * time.Millisecond {
+		withLongWait(t, opts, func(t *testing.T, w longWait) {
+			acquired := w.waiter.wait(t, caseKey)
+			time.Sleep(waited)
+			notified := w.release(t)
+			assert.Zero(t, (<-acquired).Sub(notified), "after %v", waited)
+		})
+	}
+}
+
 // The last extension reached only one node, or the release missed that node.
 func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
 	for _, waited := range waitTimes() {

@@ -70,6 +70,7 @@ func (w Workload) polls(jitter time.Duration, ahead int) (times []time.Duration)
 		case 1:
 			command.Wait = firstPoll + jitter
 		case 2: // confirms the holder, and returns at once
+			continue
 		default:
 			command.Wait = max(firstPoll+jitter, retry.LongPoll(now-job.Arrival, ahead))
 		}

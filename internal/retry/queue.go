@@ -45,7 +45,7 @@ func (l *Loop) awaitGrant() bool {
 func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	nodes, member := l.scheduler.nodes, l.scheduler.nodes.Members[i]
 	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
-	joined := nodes.Now()
+	joined, lastWaited := nodes.Now(), false
 	l.watch.join(joined)
 	for {
 		asked := nodes.Now()
@@ -70,12 +70,16 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			l.record(&Failure{Class: Held, Replies: nodeset.Partial{reply}, Unconfirmed: l.planner.holder.doubts(reply.Found)}, asked)
 		}
 		request.Front = false
-		if early := asked + l.planner.RetryMin - nodes.Now(); early > 0 { // the node did not wait
+		// Slow down if the node does not wait. A sleeping waiter misses notifications, so allow
+		// one quick poll after one that waited: confirming the holder returns at once.
+		early := asked + l.planner.RetryMin - nodes.Now()
+		if early > 0 && !lastWaited {
 			l.reportWait(early, "")
 			if !l.sleep(ctx, early, nil) {
 				return false
 			}
 		}
+		lastWaited = early <= 0
 	}
 }
 
