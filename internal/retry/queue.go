@@ -70,8 +70,8 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			l.record(&Failure{Class: Held, Replies: nodeset.Partial{reply}, Unconfirmed: l.planner.holder.doubts(reply.Found)}, asked)
 		}
 		request.Front = false
-		// Slow down if the node does not wait. A sleeping waiter misses notifications, so allow
-		// one quick poll after one that waited: confirming the holder returns at once.
+		// Sleep if the node answers early, unless it waited during the previous poll. The poll that
+		// confirms a holder always returns early, and sleeping after it would delay a grant.
 		early := asked + l.planner.RetryMin - nodes.Now()
 		if early > 0 && !lastWaited {
 			l.reportWait(early, "")
