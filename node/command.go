@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"hash/crc32"
 	"time"
 )
 
@@ -149,8 +150,8 @@ type Command struct {
 // waiters.
 //
 // The result is Wait plus an eighth of Wait for each earlier waiter, at most [MaxWait]. If the
-// key expires sooner, the wait ends just after the expiry, staggered so that waiters retry in
-// queue order. The result is zero if Old is set and equals found.
+// key expires sooner, the wait ends just after the expiry, plus up to 50 ms for each earlier
+// waiter, depending on Value. The result is zero if Old is set and equals found.
 func (c *Command) Patience(found string, left time.Duration, ahead int) time.Duration {
 	if c.Old != "" && found == c.Old {
 		return 0
@@ -162,7 +163,10 @@ func (c *Command) Patience(found string, left time.Duration, ahead int) time.Dur
 	if left < 0 {
 		return wait
 	}
-	return min(wait, left+5*time.Millisecond+time.Duration(min(ahead, 10_000))*time.Millisecond)
+	// One poll from any waiter passes an expired key to the first waiter. With a random delay in
+	// proportion to the queue, some waiter polls soon, and most need not poll at all.
+	stagger := time.Duration(1+crc32.ChecksumIEEE([]byte(c.Value))%50) * time.Millisecond
+	return min(wait, left+5*time.Millisecond+time.Duration(min(ahead, 10_000))*stagger)
 }
 
 // MaxWait is the longest time that a node keeps an [OpQueue] parked.

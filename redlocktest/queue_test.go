@@ -59,7 +59,7 @@ func TestHowLongARequestWaits(t *testing.T) {
 		}{
 			{0, wait, wait, wait + wait/8},
 			{time.Minute, 9 * time.Second, 9 * time.Second, node.MaxWait},
-			{wait, 2 * wait, wait + 5*time.Millisecond, wait + 6*time.Millisecond},
+			{wait, 2 * wait, wait + 5*time.Millisecond, wait + 42*time.Millisecond}, // the stagger of "d" is 37 ms
 			{0, 0, 1, 1}, // at once
 		} {
 			n.Forget()

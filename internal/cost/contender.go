@@ -65,7 +65,7 @@ func (w Workload) polls(jitter time.Duration, ahead int) (times []time.Duration)
 	job, every := w.Job(0), w.Every()
 	for now := job.Arrival; w.Wait && now < job.End; {
 		times = append(times, now-job.Arrival)
-		var command node.Command
+		command := node.Command{Value: jitter.String()} // Patience derives its own jitter from the value
 		switch len(times) {
 		case 1:
 			command.Wait = firstPoll + jitter
