@@ -153,3 +153,12 @@ func TestInspectWarnsIfItMayNotSearchForRecords(t *testing.T) {
 	assert.Regexp(t, `lock#done +done`, c.output())
 	assert.Contains(t, c.errors(), "needs SCAN")
 }
+
+func TestInspectWarnsIfItMayNotReadARecord(t *testing.T) {
+	masters := start(t)
+	require.Zero(t, masters.command(t, "once", "-keep", "1h", "lock", "true").run())
+	masters.do(t, "ACL SETUSER default resetkeys ~lock")
+	c := masters.command(t, "inspect", "lock")
+	assert.Zero(t, c.run())
+	assert.Regexp(t, `cannot read.*lock#done.*NOPERM`, c.errors())
+}

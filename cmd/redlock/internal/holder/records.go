@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -25,11 +26,14 @@ func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, ser
 			}
 		}
 	}
+	var failure error // the first, because the others usually have the same cause
 	for n, r := range lookAll(ctx, client, names) {
+		failure = cmp.Or(failure, r.err)
 		if isRecord(r.Value) {
 			jobs[n].Records = append(jobs[n].Records, r)
 		}
 	}
+	i.warnIf(failure, "cannot read all records of once")
 }
 
 // periodRecords returns the name of each job's latest period record. Only SCAN can find them, and
@@ -42,12 +46,16 @@ func (i *inspection) periodRecords(ctx context.Context, servers servers, locks [
 	ctx, cancel := context.WithTimeout(ctx, max(i.NodeTimeout, patience))
 	defer cancel()
 	names, err := servers.names(ctx, i.Prefix, record.Name(job, "*"))
-	if log, _ := i.Logger(); err != nil && log != nil {
-		log.Warn("cannot search for the period records of once; inspect 'NAME#done:ID' shows one", "err", err)
-	}
+	i.warnIf(err, "cannot search for the period records of once; inspect 'NAME#done:ID' shows one")
 	latest := map[string]string{}
 	for _, name := range names { // IDs sort by time
 		latest[name[:strings.LastIndex(name, record.Name("", ""))]] = name
 	}
 	return latest
+}
+
+func (i *inspection) warnIf(err error, message string) {
+	if log, _ := i.Logger(); err != nil && log != nil {
+		log.Warn(message, "err", err)
+	}
 }
