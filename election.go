@@ -56,8 +56,9 @@ func campaign(o *Options) { o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = 0, 
 
 // Leader returns the [Options].Owner of the named election's leader, or "" if there is none.
 // A leader that has crashed is reported until its lock expires, and a winner is already reported
-// while Options.LossGuard delays it. The result may be outdated by the time Leader returns,
-// so a leader must rely on its own context instead.
+// while Options.LossGuard delays it. If data loss leaves the key on fewer than a quorum of nodes,
+// there is no leader, although the holder learns that only at its next extension. The result may
+// be outdated by the time Leader returns, so a leader must rely on its own context instead.
 //
 // The errors are those of [Client.Look]. The error also wraps [ErrNoQuorum] if the nodes that
 // failed could complete a quorum for some owner.
