@@ -82,6 +82,43 @@ func TestNobodyIsToldWhileTheLockGoesOnWithinAClient(t *testing.T) {
 	})
 }
 
+// A slowSwap node has not yet sent a swap when a quick holder releases the lock.
+type slowSwap struct{ node.Node }
+
+func (n slowSwap) Send(r *node.Request) {
+	if r.Op == node.OpSwap {
+		far{n.Node, 5 * way}.Send(r)
+		return
+	}
+	n.Node.Send(r)
+}
+
+func TestUnsentHandoffsWakeAnotherClientOnlyAfterTheLastLocalHolder(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		queueNode := c.queueNode(t)
+		client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
+			if i == queueNode {
+				return slowSwap{conn}
+			}
+			return conn
+		})
+		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		for caller := range 8 {
+			c.queue(t.Context(), t, &all, caller, client, 0)
+		}
+		c.queue(t.Context(), t, &all, 8, c.client(t, nil), 0)
+		other := c.nodes[(queueNode+1)%3]
+		attempts, released := other.Count(node.OpAcquire), time.Now()
+		require.NoError(t, lock.Release(t.Context()))
+		all.Wait()
+		assert.Equal(t, attempts+1, other.Count(node.OpAcquire), "the other client needs one attempt")
+		assert.Less(t, time.Since(released), 100*way, "the other client does not wait for its next poll")
+		c.nothingLeft(t)
+	})
+}
+
 // Each token replaces the one before, where that is: what a node in trouble has missed, or
 // kept, is cleaned up all the same.
 func TestHandoversLeaveNothingOnANodeInTrouble(t *testing.T) {

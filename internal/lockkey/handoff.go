@@ -68,7 +68,7 @@ func (h *handoff) Answered(swap *node.Request, a node.Answer) {
 		del.Answer(node.Answer{Vote: node.VoteAbsent})
 	case a.Vote == node.VoteError, a.Vote == node.VoteNotSent:
 		command := *del.Command
-		if errors.Is(a.Err, node.ErrWithdrawn) { // the next waiter has given up
+		if errors.Is(a.Err, node.ErrWithdrawn) && !h.isReleased() { // the next waiter has given up
 			command = h.release.tracker.deleteCommand()
 		}
 		retry := node.NewRequest(&command, del.Timeout, func(a node.Answer) { del.Answer(a) })
@@ -78,6 +78,14 @@ func (h *handoff) Answered(swap *node.Request, a node.Answer) {
 	default:
 		del.Answer(a)
 	}
+}
+
+// isReleased reports whether the next waiter has held the lock and begun to release it. That
+// also withdraws unsent swaps, but the release itself decides whether to wake another client.
+func (h *handoff) isReleased() bool {
+	h.tracker.mu.Lock()
+	defer h.tracker.mu.Unlock()
+	return h.tracker.validTo != 0
 }
 
 // deleted is called when node i has deleted the previous key. A lagging node may do that
