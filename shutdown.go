@@ -39,7 +39,7 @@ func listNames(names []string) string {
 // Shutdown closes the client gracefully. It interrupts acquisitions, cancels the functions
 // of [Client.Do], and releases locks that have [Options].ReleaseOnShutdown. It then waits for
 // those functions and for all pending deletes, reconnecting if necessary, until ctx ends.
-// With [NewFromClients], it also waits up to a second for running hooks.
+// With [NewFromClients], it also waits up to a second for running go-redis hooks.
 //
 // A nil result means that no key of this client blocks a lock, unless the lock was detached.
 // Only a minority of failed nodes, which get one more second, may still have keys. Otherwise

@@ -9,7 +9,8 @@ import (
 
 // A Trace is a set of hooks for logs and metrics, in the style of net/http/httptrace. Any hook
 // may be nil. Hooks run synchronously and possibly concurrently. They must not block, and must
-// not call the client or the lock.
+// not call the client or the lock. Hooks for nodes and background work can run after the call
+// that caused them has returned, and shortly after [Client.Close] or [Client.Shutdown].
 //
 // A hook's context carries the values of the call, or of the acquisition for background work
 // such as keep-alive. Its cancellation is irrelevant.

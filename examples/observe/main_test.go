@@ -4,13 +4,17 @@ import (
 	"io"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
+	"go.opentelemetry.io/otel/trace/noop"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
@@ -24,6 +28,20 @@ func TestTheLogTheSpansAndTheMetricsTellTheSameStory(t *testing.T) {
 	defer server.Close()
 	require.NoError(t, checkMetrics(t.Context(), &out, server.URL))
 	requireStory(t, out.String())
+}
+
+func TestScenarioWaitsForASlowHook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reported atomic.Bool
+		hooks := &redlock.Trace{NodeChanged: func(h redlock.NodeHealth) {
+			if h.State == redlock.NodeSuspect {
+				time.Sleep(time.Second)
+				reported.Store(true)
+			}
+		}}
+		require.NoError(t, runScenario(t.Context(), hooks, noop.Tracer{}))
+		require.True(t, reported.Load())
+	})
 }
 
 func TestSoakTheStoryInRealTime(t *testing.T) {

@@ -46,6 +46,15 @@ func connect(nodes []*redlocktest.Node, opts *redlock.Options) (*redlock.Client,
 // unexpected result.
 func runScenario(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error {
 	nodes := redlocktest.Nodes(3)
+	// A hook can still be running after the call that caused it has returned. The timeout of
+	// node-2 is the last event, so the log and the metrics are complete once it is reported.
+	reporting, reported := context.WithCancel(ctx)
+	defer reported()
+	hooks = redlock.Traces(hooks, &redlock.Trace{NodeChanged: func(h redlock.NodeHealth) {
+		if h.Node == "node-2" && h.State == redlock.NodeSuspect {
+			reported()
+		}
+	}})
 	server, err := connect(nodes, &redlock.Options{
 		Owner: "server-1", Trace: hooks, KeepAlive: redlock.KeepAliveOptions{Every: rest / 2},
 	})
@@ -91,7 +100,8 @@ func runScenario(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer)
 	if !errors.Is(failed, redlock.ErrNoQuorum) {
 		return unexpected(3, failed, redlock.ErrNoQuorum)
 	}
-	return nil
+	<-reporting.Done()
+	return context.Cause(ctx)
 }
 
 func unexpected(run int, got, want error) error {
