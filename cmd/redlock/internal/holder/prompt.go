@@ -57,7 +57,7 @@ func expiry(left time.Duration) string {
 	if left == forever {
 		return "it never expires"
 	}
-	return "it expires in " + short(left).String()
+	return "it expires in " + short(left)
 }
 
 // confirm asks the user to type the name as displayed, since a raw name may be impossible to type.

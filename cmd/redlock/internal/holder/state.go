@@ -141,18 +141,23 @@ func (l *lock) free(now time.Time) string {
 	}
 	left := time.Duration(*l.FreeInMS) * time.Millisecond
 	at, layout := now.Add(left), time.TimeOnly
-	if at.YearDay() != now.YearDay() {
+	if at.Format(time.DateOnly) != now.Format(time.DateOnly) {
 		layout = time.DateTime
 	}
 	return fmt.Sprintf("%v (%s)", short(left), at.Format(layout))
 }
 
-// short rounds d to what people read.
-func short(d time.Duration) time.Duration {
-	if d < time.Minute {
-		return d.Round(100 * time.Millisecond)
+// short formats d with less precision the longer it is.
+func short(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	case d < 2*day:
+		return d.Round(time.Second).String()
+	default:
+		return fmt.Sprintf("%dd%dh", d/day, d%day/time.Hour)
 	}
-	return d.Round(time.Second)
 }
 
 func (l *lock) queue() string {

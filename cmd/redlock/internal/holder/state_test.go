@@ -50,8 +50,10 @@ func TestStates(t *testing.T) {
 func TestWhenALockIsFree(t *testing.T) {
 	now := time.Date(2026, 6, 30, 23, 0, 0, 0, time.UTC)
 	for ms, want := range map[int64]string{
-		18640:   "18.6s (23:00:18)",
-		7200000: "2h0m0s (2026-07-01 01:00:00)",
+		18640:       "18.6s (23:00:18)",
+		7200000:     "2h0m0s (2026-07-01 01:00:00)",
+		8639995000:  "99d23h (2026-10-08 22:59:55)",
+		31536000000: "365d0h (2027-06-30 23:00:00)",
 	} {
 		assert.Equal(t, want, (&lock{State: held, FreeInMS: &ms}).free(now))
 	}

@@ -129,7 +129,7 @@ func TestTheDefaultUnlockOfAnHourLongLockTakesAsLongAsAnnounced(t *testing.T) {
 		code, said := unlockDead(t, &unlocking{}, g)
 		assert.Equal(t, exit.OK, code)
 		assert.Regexp(t, `^Watching for 20m1s .* about 20m6s follows`, said)
-		assert.Equal(t, 40*time.Minute+7*time.Second, short(time.Since(began)))
+		assert.Equal(t, 40*time.Minute+7*time.Second, time.Since(began).Round(time.Second))
 	})
 }
 
