@@ -163,12 +163,8 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 		fmt.Fprintf(b, "%v: ", err)
 	}
 	var holders token.Tally
-	yes, isRead := 0, e.Op == node.OpLook.String()
 	for _, n := range e.Nodes {
 		holders.Add(n.found)
-		if n.Vote == node.VoteYes || isRead && n.Vote.Denies() {
-			yes++
-		}
 	}
 	if holder := holderValue(e.Nodes); holder.Known {
 		holders.Top = holder
@@ -201,13 +197,32 @@ func (e *QuorumError) summarize(b *strings.Builder) {
 	if e.WaitLimit > 0 {
 		fmt.Fprintf(b, ": gave up after the wait limit of %v", e.WaitLimit)
 	}
-	switch {
-	case len(e.Nodes) == 0, errors.Is(e.Class, ErrHeld):
-	case isRead:
-		fmt.Fprintf(b, " (%d of %d nodes answered, need %d that agree)", yes, len(e.Nodes), e.Need)
-	default:
-		fmt.Fprintf(b, " (%d of %d nodes said yes, need %d)", yes, len(e.Nodes), e.Need)
+	if len(e.Nodes) > 0 && !errors.Is(e.Class, ErrHeld) {
+		fmt.Fprintf(b, " (%s)", e.voteCount())
 	}
+}
+
+// voteCount describes the votes. A round ends at its deciding vote, so a node that has not
+// voted may be healthy.
+func (e *QuorumError) voteCount() string {
+	yes, pending, isRead := 0, 0, e.Op == node.OpLook.String()
+	for _, n := range e.Nodes {
+		switch {
+		case n.Vote == 0:
+			pending++
+		case n.Vote == node.VoteYes, isRead && n.Vote.Denies():
+			yes++
+		}
+	}
+	format := "%d of %d nodes said yes, need %d"
+	if isRead {
+		format = "%d of %d nodes answered, need %d that agree"
+	}
+	count := fmt.Sprintf(format, yes, len(e.Nodes), e.Need)
+	if pending > 0 {
+		count += fmt.Sprintf("; did not wait for %d", pending)
+	}
+	return count
 }
 
 // Unwrap returns the class, ErrOverloaded and ErrRestarted if they apply, and the errors of the

@@ -338,6 +338,16 @@ func TestAWaitForAHeldLockEndsWithoutAVoteCount(t *testing.T) {
 	})
 }
 
+func TestAVoteCountSaysHowManyNodesWereNotAwaited(t *testing.T) {
+	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		require.NoError(t, c.client.Ping(t.Context()))
+		c.nodes[0].Down()
+		c.nodes[1].Down()
+		c.nodes[2].Slow(time.Millisecond)
+		assert.ErrorContains(t, c.client.Ping(t.Context()), "(0 of 3 nodes said yes, need 2; did not wait for 1)")
+	})
+}
+
 // A test of code that handles an error can make one.
 func TestAQuorumErrorCanBeMade(t *testing.T) {
 	err := error(&redlock.QuorumError{

@@ -94,7 +94,7 @@ func TestAQuorumThatAgreesOnNoNumberGivesNoLock(t *testing.T) {
 		require.NotErrorIs(t, err, redlock.ErrSplit)
 		q := quorumError(t, err)
 		require.True(t, q.Numbers)
-		require.ErrorContains(t, err, "no quorum of nodes on a fencing token: the nodes issued different tokens (2 of 3 nodes said yes, need 2)")
+		require.ErrorContains(t, err, "no quorum of nodes on a fencing token: the nodes issued different tokens (2 of 3 nodes said yes, need 2; did not wait for 1)")
 		require.Contains(t, q.Detail(), fmt.Sprintf("node-1: yes with fencing token %d", q.Nodes[0].Fence))
 		require.Equal(t, q.Nodes[0].Fence+1, q.Nodes[1].Fence)
 
