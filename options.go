@@ -80,8 +80,9 @@ type Options struct {
 
 	// LossGuard keeps locks exclusive when a node loses keys through a flush, an eviction, a
 	// restart, a failover or a clock step, if no other node does so within LossGuard plus drift.
-	// Set it to the longest TTL that any client uses, on every client. A TTL above LossGuard is
-	// invalid, and so is a client with one node. docs/guarantees.md lists further limits.
+	// Set it to the longest TTL that any client uses, on every client. For a failover, add the
+	// time for which an old master can accept writes. A TTL above LossGuard is invalid, and so is
+	// a client with one node. docs/guarantees.md lists further limits.
 	//
 	// An acquisition then returns at once only with 3 of 3, 3 of 4 or 4 of 5 votes. With a bare
 	// quorum, even TryAcquire is delayed until another node votes, or for LossGuard plus drift.

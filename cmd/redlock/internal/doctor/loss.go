@@ -7,7 +7,8 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
-const useLossGuard = "set -loss-guard (Options.LossGuard) to the longest TTL on every client"
+const useLossGuard = "set -loss-guard (Options.LossGuard) on every client to the longest TTL, " +
+	"plus the time for which an old master can accept writes after a failover"
 
 // losesKeys reports whether m is known to evict keys, or to have a replica to fail over to.
 func losesKeys(m *master) bool {

@@ -33,6 +33,14 @@ func TestTheAdviceOnLostKeysDependsOnTheGuardAndTheNodeCount(t *testing.T) {
 	}
 }
 
+func TestTheAdvisedLossGuardAllowsForAnOldMaster(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		f := healthy(nodes)
+		f.masters[0].facts["connected_slaves"] = "1"
+		assert.Contains(t, loss(f, f.masters)[0].Fix, "the time for which an old master can accept writes")
+	}
+}
+
 func TestABareQuorumIsReportedAsADelay(t *testing.T) {
 	for _, c := range []struct{ nodes, up, want int }{{3, 3, 0}, {3, 2, 1}, {3, 1, 0}, {4, 3, 0}, {5, 4, 0}, {5, 3, 1}} {
 		f := healthy(c.nodes)

@@ -19,9 +19,10 @@ on every client. A node then does not vote for that long after it starts. If
 that leaves no quorum, redlock waits for up to -wait and then exits with 69.
 
 If a node can evict keys or fail over, set -loss-guard to the longest TTL on
-every client. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning
-and delays the job by that long, or until another node votes. Neither -wait
-nor -timeout ends the delay. If it fails, the status is 69.
+every client. For a failover, add the time for which an old master can accept
+writes. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning and
+delays the job by the guard's duration, or until another node votes. Neither
+-wait nor -timeout ends the delay. If it fails, the status is 69.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
