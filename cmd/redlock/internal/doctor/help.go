@@ -2,7 +2,7 @@ package doctor
 
 const help = `Checks the configuration, clock, permissions and latency of each node. Each
 finding states the problem, the fix, and the relevant section of
-docs/runbook.md.
+docs/runbook.md. Codes such as A2 name the assumptions in docs/guarantees.md.
 
    export REDLOCK_NODES=redis://a:6379,redis://b:6379,redis://c:6379
    redlock doctor -ttl 1m

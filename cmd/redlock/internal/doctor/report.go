@@ -20,7 +20,7 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 			b.WriteString(separator + display.Text(name))
 			separator = ", "
 		}
-		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", x.Text, x.Fix, x.See)
+		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", strings.TrimSuffix(x.Text, "."), x.Fix, x.See)
 	}
 	if f.readOnly {
 		fmt.Fprintf(&b, "checks skipped by -read-only: %s\n", strings.Join(f.skipped(), ", "))

@@ -18,7 +18,8 @@ that: 11s for a TTL of 30s.
 
 Further rows show the lock's records of "once": the -keep record, and the
 record of the latest period. The search for that period needs SCAN, and gives
-up with a warning after 1s, or -node-timeout if that is longer.
+up with a warning after 1s, or -node-timeout if that is longer. Records do
+not affect the lock's own state. To test for one, use -q 'NAME#done:PERIOD'.
 
 -all needs the SCAN permission. With -q, inspect prints nothing and reports
 through its exit status. It warns about failing nodes and, with

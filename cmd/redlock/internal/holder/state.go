@@ -160,6 +160,14 @@ func short(d time.Duration) string {
 	}
 }
 
+// copies returns how many of the nodes have the value.
+func (l *lock) copies() string {
+	if l.State == unknown {
+		return "-"
+	}
+	return fmt.Sprintf("%d/%d", len(l.Nodes), l.Of)
+}
+
 func (l *lock) queue() string {
 	if l.Waiting == 0 {
 		return "-"
@@ -204,7 +212,7 @@ func table(w io.Writer, locks []*lock, watched bool) error {
 		if holder == "" {
 			holder = "-"
 		}
-		row(l.alive(), display.Text(l.Name), status, holder, fmt.Sprintf("%d/%d", len(l.Nodes), l.Of), l.free(now), l.queue())
+		row(l.alive(), display.Text(l.Name), status, holder, l.copies(), l.free(now), l.queue())
 	}
 	return t.Flush()
 }

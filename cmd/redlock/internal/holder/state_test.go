@@ -60,3 +60,8 @@ func TestWhenALockIsFree(t *testing.T) {
 	assert.Equal(t, "never: it has no expiry", (&lock{State: stuck}).free(now))
 	assert.Equal(t, "-", (&lock{State: free}).free(now))
 }
+
+func TestALockThatCouldNotBeReadHasNoNodeCount(t *testing.T) {
+	assert.Equal(t, "-", newLock("settle", nil, redlock.ErrNoQuorum).copies())
+	assert.Equal(t, "0/3", newLock("settle", &redlock.LookResult{Need: 2, Nodes: make([]redlock.NodeResult, 3)}, nil).copies())
+}
