@@ -22,6 +22,9 @@ const pingPrefix = "redlock:ping:"
 // [Client.Health], but [Trace] reports no acquisition. Ping succeeds with a bare quorum, although
 // Options.LossGuard then delays every acquisition.
 //
+// If too many nodes hang, Ping waits up to Options.ConnectTimeout for connections. Give ctx a
+// deadline to get an answer sooner.
+//
 // The error wraps [ErrNoQuorum], [ErrClosed], or the error and cause of ctx.
 func (c *Client) Ping(ctx context.Context) error {
 	if !c.valid() {
