@@ -33,6 +33,8 @@ type acquisition struct {
 	retry   *retry.Loop
 	earlier *retry.Failure // of the previous loop for this name, or nil
 
+	onJobDelay func(token string, info DelayedInfo) // see callMode
+
 	// These fields are for the names of a set; see part.acquire.
 	onDelay func(abort context.CancelCauseFunc) // called when the loss guard delays an attempt
 	dropped bool                                // the set has aborted that delay
@@ -42,6 +44,10 @@ type acquisition struct {
 type callMode struct {
 	wait bool // the call waits if the lock is held
 	do   bool // the call runs a function and releases the lock itself
+
+	// onJobDelay is set for a scheduled job, whose delay WaitLimit does not end. It is called with
+	// the attempt's token whenever Trace.Delayed would be.
+	onJobDelay func(token string, info DelayedInfo)
 }
 
 // calls numbers the acquisitions of all clients, because clients may share a Trace.
@@ -53,6 +59,7 @@ func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, ca
 		return nil, err
 	}
 	defer a.end()
+	a.onJobDelay = mode.onJobDelay
 	lock, err := a.runWith(a.opts.retryPolicy(mode.wait))
 	if mode.do {
 		return lock, err

@@ -48,15 +48,19 @@ func (o *Options) checkLossGuard(nodes int) error {
 // delay holds back an attempt that has won with a bare quorum, until it is safe or ctx ends. Its
 // results replace votes and start.
 func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey.Result, start time.Duration) (lockkey.Result, time.Duration) {
-	spec, loop, id, hook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed // capturing a would move it to the heap
+	spec, loop, id, hook, jobHook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed, a.onJobDelay // capturing a would move it to the heap
 	delay := lockkey.Delay{Spec: &spec, Key: key, Polling: a.opts.Polling}
 	delay.Stalled = func(left time.Duration, replies nodeset.Partial) {
 		if loop != nil { // Resume has no loop
 			loop.Delayed(replies)
 		}
+		missing := slices.DeleteFunc(nodeResults(replies), func(r NodeResult) bool { return r.Vote == node.VoteYes })
+		info := DelayedInfo{Name: spec.Name, Call: id, Duration: left, Missing: missing}
 		if hook != nil {
-			missing := slices.DeleteFunc(nodeResults(replies), func(r NodeResult) bool { return r.Vote == node.VoteYes })
-			hook(spec.Context, DelayedInfo{Name: spec.Name, Call: id, Duration: left, Missing: missing})
+			hook(spec.Context, info)
+		}
+		if jobHook != nil {
+			jobHook(key.Value().Token(), info)
 		}
 	}
 	ctx, abort := context.WithCancelCause(ctx)
@@ -76,12 +80,12 @@ func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.D
 		return votes, start, a.opts
 	}
 	a.retry.FreeSlot()
-	if !a.opts.SkipHeld {
+	if !a.opts.SkipHeld && a.onJobDelay == nil {
 		votes, start = a.delay(a.ctx, key, votes, start)
 		return votes, start, a.opts
 	}
 
-	// The other callers are skipping the job, so WaitLimit must not stop this one. Nor may the
+	// Other callers may be skipping the job, so WaitLimit must not stop this one. Nor may the
 	// delay push the end of MinHold into the job's next period.
 	opts, won := *a.opts, a.client.nodes.Now()
 	votes, start = a.delay(a.caller, key, votes, start)

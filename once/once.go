@@ -9,9 +9,9 @@
 // entries can share a job.
 //
 // A period can run twice if a host dies between the end of the function and writing the record,
-// or if every node that has the record loses it or is unreachable. The client's guards do not
-// protect records, so the nodes need persistence. If a second run does harm, also store
-// [Period].ID under a unique constraint in the job's own transaction.
+// or if every node that has the record loses it or is unreachable. Each call restores the missing
+// copies of the records that it reads, and "redlock repair" restores all of them. If a second run
+// does harm, also store [Period].ID under a unique constraint in the job's own transaction.
 package once
 
 import (
@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/jobrun"
 	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/record"
 )
@@ -82,8 +83,6 @@ type Job struct {
 	name         string
 	calendar     period.Calendar
 	catchUp, ttl time.Duration
-
-	connectTimeout time.Duration // the client's Options.ConnectTimeout
 }
 
 // New returns the job that runs under the named lock. It does no I/O. The error wraps
@@ -97,14 +96,8 @@ func New(client *redlock.Client, name string, length Length, opts *Options) (*Jo
 	if err := j.checkCalendar(); err != nil {
 		return nil, invalid(err)
 	}
-
-	// TryDo validates its arguments before it notices the cancelled context.
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
 	for _, name := range []string{name, record.Name(name, j.PeriodAt(time.Now()).ID)} {
-		err := client.TryDo(ctx, name, j.ttl, func(context.Context, *redlock.Lock) error { return nil },
-			func(o *redlock.Options) { j.connectTimeout = o.ConnectTimeout })
-		if !errors.Is(err, context.Canceled) {
+		if _, err := jobrun.NewCall(client, name, j.ttl); err != nil {
 			return nil, fmt.Errorf("once: %w", err)
 		}
 	}
@@ -138,38 +131,22 @@ func (j *Job) PeriodAt(t time.Time) Period { return Period(j.calendar.At(t)) }
 // Done returns an error if it cannot tell, because too few nodes answer or because the record may
 // have expired. A record lasts 100 periods, at least an hour and at most ten years.
 func (j *Job) Done(ctx context.Context, id string) (bool, error) {
-	p, err := j.lookup(id, time.Now())
+	p, err := j.calendar.Lookup(id, time.Now())
 	if err != nil {
-		return false, err
+		return false, invalidID(id, err)
 	}
-	r, _, err := j.slot(p).Find(ctx, nil)
-	if r == "" && err == nil {
-		err = j.checkAge(p)
+	c, err := jobrun.NewCall(j.client, j.name, j.ttl)
+	if err != nil {
+		return false, j.periodError(p, err)
 	}
+	r, err := c.Find(ctx, j.task(p))
 	return r != "" && !r.Failed(), j.periodError(p, err)
 }
 
-// checkAge returns an error if the record of p may have expired.
-func (j *Job) checkAge(p period.Period) error {
-	if time.Since(p.Start) > record.Retention(j.calendar.Length) {
-		return errors.New("the period is older than records are kept")
-	}
-	return nil
-}
+func invalidID(id string, err error) error { return invalid(fmt.Errorf("%.40q %w", id, err)) }
 
-func (j *Job) lookup(id string, now time.Time) (period.Period, error) {
-	p, err := j.calendar.Lookup(id, now)
-	if err != nil {
-		return p, invalid(fmt.Errorf("%.40q %w", id, err))
-	}
-	return p, nil
-}
-
-func (j *Job) slot(p period.Period) record.Slot {
-	return record.Slot{
-		Client: j.client, Job: j.name, Period: p,
-		TTL: record.Retention(j.calendar.Length), ConnectTimeout: j.connectTimeout,
-	}
+func (j *Job) task(p period.Period) jobrun.Task {
+	return jobrun.Task{Period: p, Length: j.calendar.Length, Retention: record.Retention(j.calendar.Length), Due: p.Start}
 }
 
 // periodError adds the job and the period to err, unless it is nil.

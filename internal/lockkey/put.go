@@ -10,13 +10,26 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Put sets a key that is not a lock on the nodes that lack it, and waits until they have answered
-// or timed out. The nodes that have value afterwards vote yes. It returns an error if ctx ends or
-// the client is closed.
-func Put(ctx context.Context, env *Env, key string, value token.Value, ttl, timeout time.Duration) (nodeset.Complete, error) {
+// An Entry is the content of a key that is not a lock.
+type Entry struct {
+	Value token.Value
+	TTL   time.Duration // at least a millisecond
+	Old   token.Value   // a value that may be replaced, or ""
+	Skip  nodeset.Mask  // the nodes that are not asked
+}
+
+// Put stores e on the nodes that lack key, and waits until they have answered or timed out. The
+// nodes that have the value afterwards vote yes. It returns an error if ctx ends or the client is
+// closed.
+func Put(ctx context.Context, env *Env, key string, e Entry, timeout time.Duration) (nodeset.Complete, error) {
 	t := &tracker{}
-	t.init(ctx, env, key, value, timeout, ttl)
-	set := newRound(t, roundstate.Collect, t.command(node.OpAcquire, ttl))
+	t.init(ctx, env, key, e.Value, timeout, e.TTL)
+	set := newRound(t, roundstate.Collect, t.command(node.OpAcquire, e.TTL.Truncate(time.Millisecond)))
+	if e.Old != "" {
+		set.command.Op, set.command.Old = node.OpSwap, string(e.Old)
+	}
+	set.ignore(e.Skip)
+	set.state.Nodes &^= e.Skip
 	set.minUptime, set.state.Required = 0, set.state.Nodes
 	set.launch()
 	if err := set.wait(ctx, env.Nodes.Activity.Closed); err != nil {
@@ -40,7 +53,7 @@ func Put(ctx context.Context, env *Env, key string, value token.Value, ttl, time
 	}
 	found := look.replies()
 	for i := range taken.Indexes {
-		if replies[i] = found[i]; found[i].Found.Value == value {
+		if replies[i] = found[i]; found[i].Found.Value == e.Value {
 			replies[i].Vote, replies[i].Found = node.VoteYes, token.Found{}
 		}
 	}

@@ -3,6 +3,7 @@ package period
 import (
 	"errors"
 	"fmt"
+	"sort"
 	"strings"
 	"time"
 )
@@ -26,6 +27,24 @@ func (c Calendar) Lookup(text string, now time.Time) (Period, error) {
 		return p, fmt.Errorf("%w: use an ID such as %s, a time with a UTC offset, or previous", err, c.At(now).ID)
 	}
 	return p, nil
+}
+
+// Select is Lookup for a timer that may fire up to skew early. It also returns when the period may
+// run: once it has started, and text names it without the skew. That is after now plus skew only if
+// the period starts later.
+func (c Calendar) Select(text string, now time.Time, skew time.Duration) (p Period, due time.Time, err error) {
+	if p, err = c.Lookup(text, now.Add(skew)); err != nil {
+		return p, due, err
+	}
+	due = now.Truncate(time.Second) // the meaning of text changes on whole seconds
+	seconds := sort.Search(int(now.Add(skew).Sub(due)/time.Second), func(i int) bool {
+		named, _ := c.Lookup(text, due.Add(time.Duration(i)*time.Second))
+		return named.ID == p.ID
+	})
+	if due = due.Add(time.Duration(seconds) * time.Second); due.Before(p.Start) {
+		due = p.Start
+	}
+	return p, due, nil
 }
 
 // Named returns the period with the given ID, or the one that contains a time with a UTC offset.

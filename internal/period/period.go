@@ -34,6 +34,14 @@ func (l Length) Valid() bool {
 	return l == Month || l > 0 && l <= 366*Day && time.Duration(l)%time.Second == 0
 }
 
+// String returns "month" or a duration, such as "24h0m0s". Stored records contain it.
+func (l Length) String() string {
+	if l == Month {
+		return "month"
+	}
+	return time.Duration(l).String()
+}
+
 // Skew returns the default for how long before its period a timer may fire. Schedulers fire on
 // whole minutes, so half a minute is the cutoff furthest from them.
 func (l Length) Skew() time.Duration { return min(30*time.Second, l.Shortest()/10) }

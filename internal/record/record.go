@@ -1,10 +1,10 @@
-// Package record reads and writes the records with which package once and "redlock once" remember
-// that a job has run. Released clients share them, so the format must not change; see
-// docs/storage.md.
+// Package record reads, writes and repairs the records with which package once and "redlock once"
+// remember that a job has run. Released clients share them, so the format must stay compatible;
+// see docs/storage.md.
 //
-// A record looks like a lock that nobody releases. Only the holder of the job's lock writes one,
-// and only after the job has ended. Throughout the package, an empty period ID stands for a run
-// with only the command's -keep flag.
+// A record looks like a lock that nobody releases. Only the holder of the job's lock creates one,
+// and only after the job has ended. Any client may copy it. Throughout the package, an empty period
+// ID stands for a run with only the command's -keep flag.
 package record
 
 import (
@@ -13,26 +13,20 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/token"
 )
 
 const (
 	ownerPrefix  = "done "
 	failedSuffix = " failed"
+	termsPrefix  = " [expires "
 	tagPrefix    = " [period "
 )
 
-// A Record is "OWNER TIME", followed by " failed" if the job failed. The empty Record means that
-// there is none.
+// A Record is "OWNER [expires TIME LENGTH] [period ID] TIME", followed by " failed" if the job
+// failed. A run without a period has no LENGTH and no ID, and older clients write neither the expiry
+// nor LENGTH. The empty Record means that there is none.
 type Record string
-
-// New returns the record of a run that has just ended.
-func New(owner, periodID string, failed bool) Record {
-	suffix := Tag(periodID) + " " + time.Now().UTC().Format(time.RFC3339)
-	if failed {
-		suffix += failedSuffix
-	}
-	return Record(shorten(owner, len(ownerPrefix+suffix)) + suffix)
-}
 
 // Parse returns the record in the owner of a stored value, if there is one.
 func Parse(owner string) Record {
@@ -42,14 +36,45 @@ func Parse(owner string) Record {
 	return ""
 }
 
+// in returns the record in a stored value, if there is one.
+func in(value token.Value) Record { return Parse(token.Found{Value: value}.Label()) }
+
 // Failed reports whether the job failed.
 func (r Record) Failed() bool { return strings.HasSuffix(string(r), failedSuffix) }
 
+// String returns the record without its expiry and length.
+func (r Record) String() string {
+	text, _ := r.cutExpiry()
+	return text
+}
+
+// cutExpiry returns the result of String, and the expiry or the zero time.
+func (r Record) cutExpiry() (text string, expiry time.Time) {
+	i := strings.LastIndex(string(r), termsPrefix)
+	if i < 0 {
+		return string(r), time.Time{}
+	}
+	terms, rest, _ := strings.Cut(string(r[i+len(termsPrefix):]), "]")
+	stamp, _, _ := strings.Cut(terms, " ")
+	expiry, err := time.Parse(time.RFC3339, stamp)
+	if err != nil { // the text is part of an older client's owner
+		return string(r), time.Time{}
+	}
+	return string(r[:i]) + rest, expiry
+}
+
+// cutEnd returns the owner with its period tag, and when the job ended or the zero time.
+func (r Record) cutEnd() (owner string, ended time.Time) {
+	text := strings.TrimSuffix(r.String(), failedSuffix)
+	i := strings.LastIndexByte(text, ' ')
+	ended, _ = time.Parse(time.RFC3339, text[i+1:])
+	return text[:max(i, 0)], ended
+}
+
 // countsFor reports whether r is the record of a run without a period that ended during p.
 func (r Record) countsFor(p period.Period) bool {
-	text := strings.TrimSuffix(string(r), failedSuffix)
-	ended, err := time.Parse(time.RFC3339, text[strings.LastIndexByte(text, ' ')+1:])
-	return err == nil && !strings.Contains(text, tagPrefix) && !ended.Before(p.Start) && ended.Before(p.End)
+	owner, ended := r.cutEnd()
+	return PeriodOf(owner) == "" && !ended.Before(p.Start) && ended.Before(p.End)
 }
 
 // Name returns the name under which a job's record is stored.
@@ -60,8 +85,8 @@ func Name(job, periodID string) string {
 	return job + "#done:" + periodID
 }
 
-// Tag returns the suffix of an owner that tells other hosts which period the holder is running.
-func Tag(periodID string) string {
+// tag returns the suffix of an owner that tells other hosts which period the holder is running.
+func tag(periodID string) string {
 	if periodID == "" {
 		return ""
 	}
@@ -70,7 +95,16 @@ func Tag(periodID string) string {
 
 // LockOwner returns the owner for the job's lock.
 func LockOwner(owner, periodID string) string {
-	return shorten(owner, len(Tag(periodID))) + Tag(periodID)
+	return shorten(owner, len(tag(periodID))) + tag(periodID)
+}
+
+// PeriodOf returns the period ID in a result of LockOwner, or "".
+func PeriodOf(owner string) string {
+	i := strings.LastIndex(owner, tagPrefix)
+	if i < 0 || !strings.HasSuffix(owner, "]") {
+		return ""
+	}
+	return owner[i+len(tagPrefix) : len(owner)-1]
 }
 
 // shorten leaves room for n more bytes in owner.

@@ -3,113 +3,85 @@ package record
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
-	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/bridge"
+	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/token"
-	"github.com/quorumlock/redlock/internal/wait"
-	"github.com/quorumlock/redlock/node"
 )
+
+// ErrRanTwice means that a job has ended, and that the nodes have the record of another run.
+var ErrRanTwice = errors.New("the job ran twice")
 
 // A Slot is where the nodes store the record of one job and period.
 type Slot struct {
-	Client         *redlock.Client
-	Job            string
-	Period         period.Period // zero for the -keep record
-	TTL            time.Duration // of a new record
-	ConnectTimeout time.Duration // the client's; the holder of the lock retries for at least this long
+	Store  Store
+	Name   string        // of the record
+	Job    string        // the name of the job's lock
+	Period period.Period // zero for a run with only -keep
+	Length period.Length // of Period
+	TTL    time.Duration // of a new record
 }
-
-// Name returns the name of the record.
-func (s Slot) Name() string { return Name(s.Job, s.Period.ID) }
 
 // Keep returns the slot of the job's -keep record.
 func (s Slot) Keep(ttl time.Duration) Slot {
-	s.Period, s.TTL = period.Period{}, ttl
+	s.Name, s.TTL = Name(s.Job, ""), ttl
 	return s
 }
 
-// Read returns the record. It accepts a copy on any one node, so that a record survives the loss
-// of the others.
-func (s Slot) Read(ctx context.Context) (Record, error) {
-	found, err := s.Client.Look(ctx, s.Name())
-	if err != nil {
-		return "", err
+// Find returns the record, and restores its missing copies. It also adopts the -keep record of a
+// run that ended in the period, so that switching to periods does not repeat that run.
+func (s Slot) Find(ctx context.Context) (r Record, adopted bool, err error) {
+	own, err := Read(ctx, s.Store, s.Name)
+	own.Repair(ctx, s.Store)
+	if own.Record != "" || err != nil || s.Period.ID == "" {
+		return own.Record, false, err
 	}
-	for _, h := range found.Holdings {
-		if r := Parse(h.Owner); r != "" {
-			return r, nil
-		}
+	kept, err := Read(ctx, s.Store, Name(s.Job, ""))
+	if !kept.Record.countsFor(s.Period) {
+		return "", false, err
 	}
-	return "", nil
+	// The -keep record may expire before the period ends. All hosts derive the same value from it.
+	owner, ended := kept.Record.cutEnd()
+	_ = s.Write(ctx, token.Value(kept.value.Token()+"/"+s.text(owner, ended, kept.Record.Failed()))) // the next reader tries again
+	return kept.Record, true, nil
 }
 
-// Find is like Read, but also adopts the -keep record of a run that ended in the period, so that
-// switching to periods does not repeat that run.
-//
-// lock is the job's lock, or nil if the caller does not hold it. The holder retries during an
-// outage, because other hosts may have left the job to it. It also copies an adopted record, which
-// may expire before the period ends.
-func (s Slot) Find(ctx context.Context, lock *redlock.Lock) (r Record, adopted bool, err error) {
-	var limit time.Duration
-	if lock != nil {
-		limit = s.ConnectTimeout
-	}
-	err = retry(ctx, limit, func() (err error) {
-		if r, err = s.Read(ctx); r != "" || err != nil || s.Period.ID == "" {
-			return err
-		}
-		kept, err := s.Keep(0).Read(ctx)
-		if kept.countsFor(s.Period) {
-			r, adopted = kept, true
-		}
-		return err
-	})
-	if adopted && lock != nil {
-		err = s.Write(ctx, lock, r)
-	}
-	return r, adopted, err
+// NewValue returns the stored form of the record of a run that has just ended.
+func (s Slot) NewValue(owner string, failed bool) token.Value {
+	return token.New(s.text(owner, time.Now(), failed))
 }
 
-// Write stores r on a quorum. A missing record repeats the job, so Write retries for the remaining
-// validity of the job's lock, even if ctx ends or the client is shutting down.
-func (s Slot) Write(ctx context.Context, lock *redlock.Lock, r Record) error {
-	value, expiry := token.New(ownerPrefix+string(r)), time.Now().Add(s.TTL)
-	return retry(context.WithoutCancel(ctx), max(lock.Remaining(), s.ConnectTimeout), func() error {
-		ttl := time.Until(expiry)
-		if ttl < time.Millisecond {
-			return nil // the record would have expired by now
-		}
-		return bridge.Put(ctx, s.Client, s.Name(), value, ttl)
-	})
+func (s Slot) text(owner string, ended time.Time, failed bool) string {
+	suffix := termsPrefix + ended.Add(s.TTL).UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+	if s.Period.ID != "" {
+		suffix += " " + s.Length.String()
+	}
+	suffix += "]" + tag(s.Period.ID) + " " + ended.UTC().Format(time.RFC3339)
+	if failed {
+		suffix += failedSuffix
+	}
+	return ownerPrefix + shorten(owner, len(ownerPrefix+suffix)) + suffix
 }
 
-// retry calls try until its result is not an outage, or until limit has passed. Only the holder
-// of a lock retries, so the backoff needs no jitter.
-func retry(ctx context.Context, limit time.Duration, try func() error) error {
-	deadline := time.Now().Add(limit)
-	for backoff := 10 * time.Millisecond; ; backoff = min(2*backoff, 500*time.Millisecond) {
-		err := try()
-		if !isOutage(err) || ctx.Err() != nil || !time.Now().Before(deadline) {
-			return err
-		}
-		_ = wait.For(ctx, min(backoff, time.Until(deadline))) // the next try reports a cancellation
+// Write stores a result of NewValue on a quorum, and can be retried. The error is that of
+// [Store.Put], or wraps [ErrRanTwice].
+func (s Slot) Write(ctx context.Context, value token.Value) error {
+	_, expiry := in(value).cutExpiry()
+	entry := lockkey.Entry{Value: value, TTL: time.Until(expiry)}
+	if entry.TTL < time.Millisecond {
+		return nil // the record would have expired by now
 	}
-}
-
-// isOutage reports whether err is a missing quorum that can return without a change of configuration.
-func isOutage(err error) bool {
-	var failure *redlock.QuorumError
-	if !errors.Is(err, redlock.ErrNoQuorum) || !errors.As(err, &failure) {
-		return false
+	replies, err := s.Store.Put(ctx, s.Name, entry)
+	others := judge(s.Name, replies, time.Now())
+	if others.Record != "" {
+		return fmt.Errorf("%w: another run is recorded in %q: %s", ErrRanTwice, s.Name, others.Record)
 	}
-	usable := 0
-	for _, n := range failure.Nodes {
-		if !errors.Is(n.Err, node.ErrConfig) {
-			usable++
+	if entry.Old = others.expired; entry.Old != "" {
+		if _, swapErr := s.Store.Put(ctx, s.Name, entry); swapErr == nil {
+			return nil
 		}
 	}
-	return usable >= failure.Need
+	return err
 }

@@ -85,19 +85,18 @@ func (c *cluster) once(flags string, f fate) (r result) {
 			return err
 		}
 		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{
-			RestartGuard: s.masters.RestartGuard, LossGuard: s.masters.LossGuard, Trace: v.delays.trace(redlock.Trace{}),
+			RestartGuard: s.masters.RestartGuard, LossGuard: s.masters.LossGuard,
 		})
 		defer v.client.Close()
-		err = v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v.client, v.periodID(), f) })
-		if v.lock != nil && exit.CodeOf(err) != killed {
-			_ = v.lock.Release(ctx) // it fails during an outage
-		}
-		return err
+		return v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v.client, v.periodID(), f) })
 	}
 	err := command.Run(context.Background(), strings.Fields("once -ttl 5m "+flags+" settle job"))
 	r.status, r.said = exit.CodeOf(err), log.String()
 	if err != nil {
 		r.said += err.Error()
+	}
+	if r.ran && f.crashes { // a process that is killed reports nothing
+		r.status, r.said = killed, ""
 	}
 	return r
 }

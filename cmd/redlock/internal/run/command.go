@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/plan"
+	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
 // settings are the flags and arguments of both commands.
@@ -23,7 +24,7 @@ type settings struct {
 
 	masters         masters.Settings
 	ttl             time.Duration
-	wait            time.Duration // or forever
+	wait            time.Duration // or jobrun.Forever
 	waitIsSet       bool
 	skipHeld        bool
 	grace           time.Duration
@@ -37,9 +38,6 @@ type settings struct {
 
 	schedule // zero for run
 }
-
-// forever is the value of "-wait forever".
-const forever = time.Duration(-1)
 
 // Command returns the run command.
 func Command() *cli.Command {
@@ -91,7 +89,7 @@ func parseWait(text string) (time.Duration, error) {
 	case "":
 		return 0, nil
 	case "forever":
-		return forever, nil
+		return jobrun.Forever, nil
 	}
 	d, err := input.ParseDuration(text)
 	if err != nil {

@@ -3,7 +3,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,83 +12,123 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
-	"github.com/quorumlock/redlock/internal/wait"
+	"github.com/quorumlock/redlock/internal/jobrun"
+	"github.com/quorumlock/redlock/internal/record"
 )
 
-// An invocation decides whether the job runs and records its result. A keeper manages the
-// job's processes.
+// An invocation passes the flags to package jobrun, and turns its outcome into an exit status. A
+// keeper manages the job's processes.
 //
 // Its error is nil, or has exit status 0, in only three cases: the job succeeded here, the job
-// is recorded as done, or the user asked for 0 (see held and skipIfRecorded).
+// is recorded as done, or the user asked for 0 (see held and skip).
 type invocation struct {
 	*settings
 	log     *slog.Logger
 	client  *redlock.Client
-	lock    *redlock.Lock // nil until it is acquired
-	delays  delays
+	lock    *redlock.Lock // nil until the job starts
 	outcome outcome
+
+	// overdue means that this process was paused until after the job's deadline. The guard process
+	// knows whether the job ended in time, so an expired lock is no error.
+	overdue bool
 }
 
 // errSilent is the cause of an error that only the exit status reports.
 var errSilent = errors.New("")
 
-// run acquires the lock and calls job, unless a record shows that the job has already run.
-// If v.lock is set afterwards, the caller releases it.
+// run calls job under the lock, unless a record shows that the job has already run.
 func (v *invocation) run(ctx context.Context, job func() (started bool, err error)) error {
 	if err := v.checkNesting(ctx); err != nil {
 		return err
 	}
+	call, err := jobrun.NewCall(v.client, v.name, v.ttl)
+	if err != nil {
+		return err
+	}
 	if v.inherited {
-		v.log.Warn("using the period of the enclosing job, not the current one", "lock", v.name, "period", v.period.ID)
+		v.log.Warn("using the period of the enclosing job, not the current one", "lock", v.name, "period", v.periodID())
 	}
-	if err := v.awaitPeriod(ctx); err != nil {
-		return err
+	if early := time.Until(v.task.Due); early > 0 {
+		v.notice("waiting until the period is due", "period", v.periodID(), "in", early.Round(time.Millisecond))
 	}
-	if skipped, err := v.acquire(ctx); skipped || err != nil {
-		return err
-	}
-	if err := v.lock.KeepAlive(redlock.KeepAliveOptions{}); err != nil {
-		return err
-	}
-	if skipped, err := v.skipIfRecorded(ctx); skipped || err != nil {
-		return err
-	}
-	if v.period != nil && time.Since(v.period.Start) > v.retention() {
-		v.log.Warn("the period is older than records are kept, so the job may already have run for it", "lock", v.name, "period", v.period.ID)
-	}
-	began := time.Now()
-	if d := v.delays.current.Load(); d != nil {
-		began = d.Began // a -keep record that ended later could suppress the next run
-	}
-	started, failure := job()
+	started := false
+	call.Policy = v.policy()
 	// After the lock is lost, another host may be running the job, and its result counts.
-	if failure != nil && (!v.keepFailed || !started || exit.CodeOf(failure) == exit.Lost) {
-		return failure
-	}
-	err := v.record(ctx, began, failure != nil)
+	call.KeepFailure = func(err error) bool { return v.keepFailed && started && exit.CodeOf(err) != exit.Lost }
+	o := call.Run(ctx, v.task, func(_ context.Context, lock *redlock.Lock) (err error) {
+		v.lock, v.outcome.Token, v.outcome.Fence = lock, lock.Token(), lock.Fence()
+		if v.task.Backfill && time.Since(v.task.Period.Start) > v.task.Retention {
+			v.log.Warn("the period is older than records are kept, so the job may already have run for it", "lock", v.name, "period", v.periodID())
+		}
+		started, err = job()
+		return err
+	})
+	v.outcome.delayed(o.Delay)
 	switch {
-	case err == nil:
-		return failure
-	case failure != nil:
-		v.log.Warn("cannot record the failure, so the job may run again", "lock", v.name, "err", err)
-		return failure
+	case o.Ran:
+		return v.ran(o)
+	case o.Record != "":
+		return v.skip(o)
 	default:
-		return exit.Errorf(exit.NotRecorded, "the job succeeded but could not be recorded as done, so it may run again: %w", err)
+		return v.refused(o.Refusal)
 	}
 }
 
-// awaitPeriod waits for the period to start if the timer fired early. Otherwise the job could
-// read the previous date from the clock.
-func (v *invocation) awaitPeriod(ctx context.Context) error {
-	if v.period == nil {
+// policy returns the policy that the flags describe.
+func (v *invocation) policy() jobrun.Policy {
+	p := jobrun.Policy{Wait: v.wait, SkipHeld: v.skipHeld, WaitForOther: v.wait, Keep: v.keep, Skew: v.skew}
+	if !v.waitIsSet {
+		p.WaitForOther = jobrun.DefaultWait(v.task.Period, v.masters.LossGuard)
+	}
+	p.OnOther = func(holder string) {
+		v.notice("waiting for a holder that is not running this period", "lock", v.name, "holder", holder, "period", v.periodID())
+	}
+	p.OnDelay = func(d jobrun.Delay) {
+		v.log.Warn("the loss guard delays the job, unless another node votes", "lock", v.name,
+			"delay", d.Duration.Round(time.Millisecond).String(), "missing", fmt.Sprint(d.Missing))
+	}
+	return p
+}
+
+// ran returns the error for the exit status of a job that was called.
+func (v *invocation) ran(o jobrun.Outcome) error {
+	err := o.JobErr
+	switch {
+	case o.OutlastedKeep:
+		v.log.Warn("the job ran longer than -keep, so the next host runs it again", "lock", v.name, "keep", v.keep)
+	case o.RecordErr == nil:
+	case errors.Is(o.RecordErr, record.ErrRanTwice):
+		v.outcome.Outcome = "ran_twice"
+		err = &exit.Error{Code: exit.Lost, Err: o.RecordErr}
+	case err != nil:
+		v.log.Warn("cannot record the failure, so the job may run again", "lock", v.name, "err", o.RecordErr)
+	default:
+		err = exit.Errorf(exit.NotRecorded, "the job succeeded but could not be recorded as done, so it may run again: %w", o.RecordErr)
+	}
+	if o.Lost != nil && !v.overdue && exit.CodeOf(err) != exit.Lost {
+		return exit.Errorf(exit.Lost, "the lock was lost while the job ran, so another host may have run it too: %w", o.Lost)
+	}
+	return err
+}
+
+// skip reports that a record rules out running the job, and returns the error for the exit status.
+func (v *invocation) skip(o jobrun.Outcome) error {
+	by, name := o.Record.String(), record.Name(v.name, v.periodID())
+	if o.Adopted {
+		v.log.Warn("counting a run with -keep for this period, because it ended in it", "lock", v.name, "period", v.periodID(), "by", by)
+	}
+	v.outcome.Outcome, v.outcome.Holder = "skipped", by
+	if !o.Record.Failed() {
+		v.notice("the job is already done", "lock", v.name, "by", by)
 		return nil
 	}
-	early := time.Until(v.period.Start)
-	if early <= 0 {
+	v.outcome.RecordedFailure = true
+	const text = "the job has failed before, and is skipped until its record is removed with redlock unlock"
+	if v.keepFailed && v.periodID() == "" { // -keep with -keep-failed is documented to exit 0
+		v.log.Warn(text, "lock", v.name, "by", by, "record", name)
 		return nil
 	}
-	v.notice("waiting for the period to start", "period", v.period.ID, "in", early.Round(time.Millisecond))
-	return wait.For(ctx, early)
+	return exit.Errorf(exit.RecordedFailure, "%s %q: %s", text, name, by)
 }
 
 // notice logs a routine event. It is a warning only at a terminal, because cron would mail it
@@ -100,10 +139,4 @@ func (v *invocation) notice(text string, args ...any) {
 		level = slog.LevelWarn
 	}
 	v.log.Log(context.Background(), level, text, args...)
-}
-
-// owner returns -owner or its default.
-func (v *invocation) owner() string {
-	host, _ := os.Hostname()
-	return cmp.Or(v.masters.Owner, fmt.Sprintf("%s:%d", host, os.Getpid()))
 }

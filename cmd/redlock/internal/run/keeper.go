@@ -26,6 +26,8 @@ type keeper struct {
 	extended  chan struct{} // the lock may have a new end
 	troubles  chan error    // of extensions: the first that failed, nil when one succeeded after that
 	inTrouble atomic.Bool
+
+	releaseErr error
 }
 
 func newKeeper(v *invocation, s *signals) *keeper {
@@ -49,7 +51,7 @@ func (k *keeper) hold(ctx context.Context) error {
 	client, err := k.masters.Client(redlock.Options{
 		StopMargin: k.grace + k.user().Slack(),
 		Fencing:    k.fencing,
-		Trace:      k.delays.trace(redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd, NodeChanged: k.noteNode}),
+		Trace:      &redlock.Trace{Extended: k.noteExtension, Ended: k.noteEnd, Released: k.noteRelease, NodeChanged: k.noteNode},
 	})
 	if err != nil {
 		return err
@@ -57,8 +59,8 @@ func (k *keeper) hold(ctx context.Context) error {
 	defer client.Close()
 	k.client = client.Client
 	err = k.run(ctx, func() (bool, error) { return k.execute(path) })
-	if k.lock != nil {
-		err = k.release(err)
+	if k.releaseErr != nil && exit.CodeOf(err) != exit.Lost {
+		k.log.Warn("cannot release the lock; it will expire", "lock", k.name, "err", k.releaseErr)
 	}
 	if sig := k.signals.last(); sig != 0 && errors.Is(err, context.Canceled) {
 		return signalled(sig)
@@ -84,6 +86,7 @@ func (k *keeper) execute(path string) (started bool, err error) {
 		defer time.AfterFunc(k.timeout, func() { timedOut.Store(true); k.guard.Stop() }).Stop()
 	}
 	result, err := k.guard.Wait()
+	k.overdue = job.Now() >= time.Duration(k.until.Load())
 	return true, k.judge(result, err, timedOut.Load())
 }
 
@@ -148,6 +151,8 @@ func (k *keeper) noteEnd(_ context.Context, i redlock.EndedInfo) {
 	k.outcome.least.Store(int64(i.LeastRemaining))
 }
 
+func (k *keeper) noteRelease(_ context.Context, i redlock.ReleasedInfo) { k.releaseErr = i.Err }
+
 // setEnvironment describes the lock to the job, replacing the values of an enclosing invocation.
 // An enclosing period is kept unless this invocation has its own.
 func (k *keeper) setEnvironment() {
@@ -161,10 +166,10 @@ func (k *keeper) setEnvironment() {
 	if k.lock.Fence() > 0 {
 		variables["REDLOCK_FENCE"] = strconv.FormatInt(k.lock.Fence(), 10)
 	}
-	if k.period != nil {
-		variables[periodVariable] = k.period.ID
-		variables[startVariable] = k.period.Start.Format(time.RFC3339)
-		variables[endVariable] = k.period.End.Format(time.RFC3339)
+	if p := k.task.Period; p.ID != "" {
+		variables[periodVariable] = p.ID
+		variables[startVariable] = p.Start.Format(time.RFC3339)
+		variables[endVariable] = p.End.Format(time.RFC3339)
 	}
 	for name, value := range variables {
 		_ = os.Unsetenv(name)
@@ -172,19 +177,4 @@ func (k *keeper) setEnvironment() {
 			_ = os.Setenv(name, value)
 		}
 	}
-}
-
-// release releases the lock after a job with the result err, and returns that, or that the
-// lock was lost before.
-func (k *keeper) release(err error) error {
-	inTime := job.Now() < time.Duration(k.until.Load())
-	failed := k.lock.Release(context.Background())
-	switch {
-	case failed == nil || exit.CodeOf(err) == exit.Lost:
-		return err
-	case inTime && errors.Is(failed, redlock.ErrLost):
-		return exit.Errorf(exit.Lost, "the lock was lost while the job ran, so another host may have run it too: %w", failed)
-	}
-	k.log.Warn("cannot release the lock; it will expire", "lock", k.name, "err", failed)
-	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
+	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
 // An outcome is what became of a call, as -result shows it.
@@ -48,6 +49,20 @@ type nodeOutcome struct {
 	Took  float64 `json:"ms"`
 
 	VotesAt *time.Time `json:"votes_at,omitempty"` // set if the restart guard discarded the vote
+}
+
+// A delay is the loss guard's postponement of one attempt.
+type delay struct {
+	Began   time.Time     `json:"began"`
+	Millis  int64         `json:"max_ms"`
+	Missing []nodeOutcome `json:"missing"`
+}
+
+// delayed notes the latest delay, which may be nil.
+func (o *outcome) delayed(d *jobrun.Delay) {
+	if d != nil {
+		o.Delay = &delay{Began: d.Began, Millis: d.Duration.Milliseconds(), Missing: nodeOutcomes(d.Missing)}
+	}
 }
 
 // refused notes why there is no lock.

@@ -67,7 +67,8 @@ func TestARestartedMinorityDelaysNothing(t *testing.T) {
 func TestAJobIsRecordedOnNodesThatRestartedWhileItRan(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		sleepUntil(january(1, "02:00:00"))
-		assert.Equal(t, result{ran: true}, c.once(guarded, fate{before: func() { restart(c.nodes[:2]...) }}))
+		r := c.once(guarded, fate{before: func() { restart(c.nodes[:2]...) }})
+		assert.Equal(t, exit.Lost, r.status, "the release finds that a quorum has lost the lock")
 		assert.WithinDuration(t, january(1, "02:00:00"), time.Now(), time.Second)
 		assert.Equal(t, result{}, c.at(january(1, "03:00:00"), guarded, fate{}))
 	})
@@ -79,7 +80,9 @@ func TestTheGuardDoesNotProtectRecords(t *testing.T) {
 		restart(c.nodes[:2]...)
 		assert.Equal(t, result{}, c.at(january(1, "03:00:00"), guarded, fate{}), "one copy is left")
 		restart(c.nodes[2])
-		assert.True(t, c.at(january(1, "04:00:00"), guarded, fate{}).ran)
+		assert.Equal(t, result{}, c.at(january(1, "04:00:00"), guarded, fate{}), "the last call has restored the other copies")
+		restart(c.nodes...)
+		assert.True(t, c.at(january(1, "05:00:00"), guarded, fate{}).ran)
 	})
 }
 

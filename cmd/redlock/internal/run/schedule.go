@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/jobrun"
 	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/record"
 )
@@ -22,11 +23,11 @@ type schedule struct {
 	keep       time.Duration
 	keepFailed bool
 
-	// period is nil without -period. It is selected at startup, so neither a wait nor a long
+	// task is zero without -period. Its period is selected at startup, so neither a wait nor a long
 	// job moves the run into the next period.
-	period *period.Period
+	task jobrun.Task
 
-	inherited bool // period comes from an enclosing job and is already over
+	inherited bool // the period comes from an enclosing job and is already over
 }
 
 func (s *schedule) flags() []cli.Flag {
@@ -76,23 +77,24 @@ func (s *schedule) selectPeriod(c *cli.Command) error {
 	case s.skew > length/2:
 		return exit.Errorf(exit.Usage, "-skew %v must be at most half of the period, which is %v", s.skew, length)
 	}
-	now := time.Now().Add(s.skew)
-	current := s.calendar.At(now)
-	s.period = &current
+	now := time.Now()
+	current := s.calendar.At(now.Add(s.skew))
+	retention := min(max(record.Retention(s.calendar.Length), s.keep), redlock.MaxTTL)
+	s.task = jobrun.Task{Period: current, Length: s.calendar.Length, Retention: retention, Due: current.Start}
 	if !c.IsSet("for") {
 		if outer, ok := s.enclosingPeriod(); ok && outer.Start.Before(current.Start) {
-			s.period, s.inherited = &outer, true
+			s.task.Period, s.task.Due, s.task.Backfill, s.inherited = outer, outer.Start, true, true
 		}
 		return nil
 	}
-	named, err := s.calendar.Lookup(s.backfill, now)
+	named, due, err := s.calendar.Select(s.backfill, now, s.skew)
 	if err != nil {
 		return exit.Errorf(exit.Usage, "-for: %s %w", display.Value(s.backfill), err)
 	}
 	if named.Start.After(current.Start) {
 		return exit.Errorf(exit.Usage, "-for: period %s has not started: the current period is %s", named.ID, current.ID)
 	}
-	s.period = &named
+	s.task.Period, s.task.Due, s.task.Backfill = named, due, true
 	return nil
 }
 
@@ -107,18 +109,10 @@ const (
 // a period of this calendar. The steps of a backfill or of a long job belong to that period.
 func (s *schedule) enclosingPeriod() (period.Period, bool) {
 	p, err := s.calendar.Named(os.Getenv(periodVariable))
-	return p, err == nil && p.End.Format(time.RFC3339) == os.Getenv(endVariable)
+	same := p.ID == os.Getenv(periodVariable) &&
+		p.Start.Format(time.RFC3339) == os.Getenv(startVariable) && p.End.Format(time.RFC3339) == os.Getenv(endVariable)
+	return p, err == nil && same
 }
 
 // periodID returns "" without -period.
-func (s *schedule) periodID() string {
-	if s.period == nil {
-		return ""
-	}
-	return s.period.ID
-}
-
-// retention returns how long the record of a period lasts.
-func (s *schedule) retention() time.Duration {
-	return min(max(record.Retention(s.calendar.Length), s.keep), redlock.MaxTTL)
-}
+func (s *schedule) periodID() string { return s.task.Period.ID }

@@ -1,0 +1,84 @@
+//go:build unix
+
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/jobrun"
+)
+
+// refused returns the error for the exit status of a job that neither ran nor has a record.
+func (v *invocation) refused(err error) error {
+	v.outcome.refused(err)
+	switch {
+	case errors.Is(err, jobrun.ErrTooOld):
+		return exit.Errorf(exit.NoQuorum, "the job did not run, because %w after this wait; if it has not run elsewhere, retry with -for %s", err, v.periodID())
+	case !jobrun.IsHeld(err):
+		return v.explainRestarts(err)
+	case v.outcome.Delay != nil: // other hosts may have left the job to this host
+		return exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
+	default:
+		return v.held(err)
+	}
+}
+
+// held returns the error for a lock that was not acquired because of other clients. The error
+// is silent, and may have status 0, only if the holder can be expected to run the job.
+func (v *invocation) held(err error) error {
+	v.outcome.Outcome = "held"
+	var failed *redlock.QuorumError
+	switch {
+	case v.policy().IsOtherWork(v.task.Period, err):
+		return exit.Errorf(v.notRunStatus(), "the job did not run for period %s; retry with -for %[1]s: %w", v.periodID(), err)
+	case !errors.Is(err, redlock.ErrHeld):
+		return exit.Errorf(v.notRunStatus(), "the job did not run, and no other host got the lock; add -wait: %w", err)
+	case errors.As(err, &failed) && failed.Unconfirmed:
+		return exit.Errorf(v.notRunStatus(), "the job did not run, and too few nodes answered to tell whether another host runs it: %w", err)
+	}
+	v.notice("the lock is held", "lock", v.name, "holder", v.outcome.Holder)
+	return &exit.Error{Code: exit.Code(v.heldExit), Err: errSilent}
+}
+
+// notRunStatus is -held-exit, except that it is never 0.
+func (v *invocation) notRunStatus() exit.Code { return cmp.Or(exit.Code(v.heldExit), exit.Held) }
+
+// The variables that identify the locks of enclosing invocations.
+const (
+	tokenVariable       = "REDLOCK_TOKEN"        // the innermost
+	outerTokensVariable = "REDLOCK_OUTER_TOKENS" // the others, separated by spaces
+)
+
+func enclosingTokens() []string {
+	return strings.Fields(os.Getenv(outerTokensVariable) + " " + os.Getenv(tokenVariable))
+}
+
+// checkNesting fails if this process is part of a job that holds the same lock. It compares
+// tokens, because the same name with other nodes or another prefix is a different lock.
+func (v *invocation) checkNesting(ctx context.Context) error {
+	tokens := enclosingTokens()
+	if len(tokens) == 0 {
+		return nil
+	}
+	result, err := v.client.Look(ctx, v.name)
+	if err != nil {
+		return nil // the acquisition reports an outage, or waits for it to end
+	}
+	found := result.Holdings
+	i := slices.IndexFunc(found, func(h redlock.Holding) bool { return slices.Contains(tokens, h.Token) })
+	if i < 0 {
+		return nil
+	}
+	code := exit.Usage // waiting would deadlock
+	if v.wait == 0 {
+		code, v.outcome.Outcome, v.outcome.Holder = v.notRunStatus(), "held", found[i].Owner
+	}
+	return exit.Errorf(code, "lock %q is held by an enclosing redlock (%s), and locks are not reentrant: use another name, or run the inner job directly", v.name, found[i].Owner)
+}

@@ -1,0 +1,145 @@
+// Package jobrun runs a job under its lock, unless a record shows that it has already run. Package
+// once and the commands "redlock once" and "redlock run" differ only in their [Policy], and in how
+// they report the [Outcome].
+package jobrun
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/bridge"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/record"
+)
+
+// Forever is a wait without a limit.
+const Forever = time.Duration(math.MaxInt64)
+
+// ErrTooOld means that a period has no record, but that its record may have expired.
+var ErrTooOld = errors.New("the period is older than records are kept")
+
+// A Policy says how long a call waits and what it records.
+type Policy struct {
+	// Wait limits the wait for a holder or for the end of an outage, for all tasks together. Zero
+	// means one attempt. Only waiting counts: neither the time until a task is due, nor a delay of
+	// the loss guard that ends in a run, nor the run itself.
+	Wait time.Duration
+
+	// SkipHeld ends the wait as soon as another host certainly holds the lock.
+	SkipHeld bool
+
+	// WaitForOther replaces Wait and SkipHeld if the holder is not running the task's period,
+	// because giving up would lose that period. With SkipUnnamed, a holder that names no period is
+	// assumed to run the task's period.
+	WaitForOther time.Duration
+	SkipUnnamed  bool
+
+	// Keep is the command's -keep, or zero. The -keep record of a period ends Skew before the period.
+	Keep, Skew time.Duration
+
+	// KeepFailure reports whether an error of the job is recorded too. It may be nil.
+	KeepFailure func(error) bool
+
+	// OnOther is called when WaitForOther begins, and OnDelay when the loss guard delays a job that
+	// has no record. They may be nil.
+	OnOther func(holder string)
+	OnDelay func(Delay)
+}
+
+// DefaultWait returns the usual limit on the wait for p, which keeps waiters from piling up behind a
+// job that hangs. It includes the holder's possible delay.
+func DefaultWait(p period.Period, lossGuard time.Duration) time.Duration {
+	return p.End.Sub(p.Start) + lossGuard
+}
+
+// A Task is one run of a job. With the zero Task and without Keep, the job has no record.
+type Task struct {
+	Period    period.Period
+	Length    period.Length
+	Retention time.Duration // of the period's record
+	Due       time.Time     // the task does not begin earlier
+	Backfill  bool          // the user named the period, so it runs even if it is already too old
+}
+
+// A Func is the job. Its arguments are those of [redlock.Client.Do].
+type Func func(ctx context.Context, lock *redlock.Lock) error
+
+// A Delay is the loss guard's postponement of one attempt.
+type Delay struct {
+	redlock.DelayedInfo
+	Began time.Time
+	token string // of the attempt
+}
+
+// An Outcome is the result of a task. Exactly one of Record, Refusal and Ran is set.
+type Outcome struct {
+	Record  record.Record // rules out running the job
+	Adopted bool          // Record is a -keep record that counts for the period
+
+	Refusal error // why the job did not run: ErrTooOld, or an error of the client
+
+	Ran           bool
+	JobErr        error // the result of the job
+	Lost          error // wraps ErrLost if the lock may have ended before the job
+	RecordErr     error // why the run is not recorded; see [record.Slot.Write]
+	OutlastedKeep bool  // the job took longer than Keep
+
+	Delay *Delay // the latest, or nil
+}
+
+// client is a *redlock.Client with the operations of package bridge.
+type client interface {
+	record.Store
+
+	// Check validates the arguments of Do without any I/O, and returns the options of that call.
+	Check(name string, ttl time.Duration, call []redlock.CallOption) (redlock.Options, error)
+
+	// UntilShutdown returns a copy of ctx that Shutdown and Close cancel.
+	UntilShutdown(ctx context.Context) (context.Context, context.CancelFunc)
+
+	// DoJob is Do, or TryDo without wait. WaitLimit does not end a delay of the loss guard, because
+	// other hosts may have left the job to this host. onDelay must not block.
+	DoJob(
+		ctx context.Context, name string, ttl time.Duration, wait bool, call []redlock.CallOption,
+		onDelay func(token string, info redlock.DelayedInfo), fn func(context.Context, *redlock.Lock) error,
+	) error
+}
+
+// A Call runs the tasks of one call of Do or one invocation of the command, one after another. Set
+// its Policy before the first task.
+type Call struct {
+	Policy
+	Options redlock.Options // the client's, after the call options; read-only
+
+	client client
+	name   string
+	ttl    time.Duration
+	call   []redlock.CallOption
+
+	start  time.Time // of the call, moved forward by the time that does not count as waiting
+	outage error     // of a task that began after the wait limit, and could not read its record
+}
+
+// NewCall returns a call for the named lock. It does no I/O. The error wraps [redlock.ErrInvalid] or
+// [redlock.ErrClosed].
+func NewCall(c *redlock.Client, name string, ttl time.Duration, call ...redlock.CallOption) (*Call, error) {
+	extended := bridge.Extend(c).(client)
+	opts, err := extended.Check(name, ttl, call)
+	if err != nil {
+		return nil, err
+	}
+	return &Call{Options: opts, client: extended, name: name, ttl: ttl, call: call, start: time.Now()}, nil
+}
+
+// left returns how much remains of a wait limit.
+func (c *Call) left(limit time.Duration) time.Duration { return limit - time.Since(c.start) }
+
+// exclude keeps the time since began from counting toward the wait limits.
+func (c *Call) exclude(began time.Time) { c.start = c.start.Add(time.Since(began)) }
+
+// grace is the time for one read or one attempt after the wait limit. A task that needs no waiting
+// therefore succeeds even if earlier tasks have used up the limit.
+func (c *Call) grace() time.Duration { return 4 * c.Options.NodeTimeout }

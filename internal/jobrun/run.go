@@ -1,0 +1,179 @@
+package jobrun
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/wait"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A run is the state of one task.
+type run struct {
+	*Call
+	Outcome
+	job  Func
+	slot record.Slot // has no name if the job has no record
+
+	// unrecordedAt is the latest time at which the period is known to have had no record. Once that
+	// is longer ago than records are kept, a missing record proves nothing.
+	unrecordedAt time.Time
+	readErr      error // of the latest read
+	expiredLater bool  // the lock has expired, but only after the job
+}
+
+// Run runs job for t, unless a record rules that out.
+func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
+	r := &run{Call: c, job: job, slot: c.slot(t), unrecordedAt: t.Period.Start}
+	if t.Backfill && time.Since(t.Period.Start) > t.Retention {
+		r.unrecordedAt = time.Now()
+	}
+	if err := r.run(ctx, t.Due); r.Record == "" && !r.Ran {
+		r.Refusal = err
+	}
+	return r.Outcome
+}
+
+// Find returns the record of t, or "" if there is certainly none.
+func (c *Call) Find(ctx context.Context, t Task) (record.Record, error) {
+	r := &run{Call: c, slot: c.slot(t), unrecordedAt: t.Period.Start}
+	err := r.read(ctx)
+	return r.Record, err
+}
+
+func (c *Call) slot(t Task) record.Slot {
+	slot := record.Slot{Store: c.client, Job: c.name, Period: t.Period, Length: t.Length, TTL: t.Retention}
+	if t.Period.ID != "" || c.Keep > 0 {
+		slot.Name = record.Name(c.name, t.Period.ID)
+	}
+	return slot
+}
+
+// run returns why the job did not run, if there is no record either.
+func (r *run) run(ctx context.Context, due time.Time) error {
+	// 1. Wait until the task is due, because its timer may have fired early.
+	if r.awaitDue(ctx, due); r.outage != nil {
+		return r.outage
+	}
+	late := r.left(r.Wait) <= 0
+
+	// 2. Read the record without the lock. The next step waits for the end of an outage.
+	if r.peek(ctx, r.Wait); r.Record != "" || errors.Is(r.readErr, ErrTooOld) {
+		return r.readErr
+	}
+
+	// 3. Acquire the lock. The steps under the lock are in decide.
+	err := r.acquire(ctx, r.Wait, r.SkipHeld)
+	if r.Record == "" && r.IsOtherWork(r.slot.Period, err) && r.left(r.WaitForOther) > 0 {
+		if r.OnOther != nil {
+			r.OnOther(holderOf(err))
+		}
+		err = r.acquire(ctx, r.WaitForOther, false)
+	}
+	if late && r.readErr != nil && errors.Is(err, redlock.ErrNoQuorum) {
+		r.outage = err // the timeouts of the remaining tasks would add up
+	}
+	return err
+}
+
+// decide is called with the lock and its context, held. limit is the wait limit. decide returns an
+// error if the job neither ran nor has a record.
+func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.Duration) error {
+	// 4. Read the record again, because the previous holder may have written it. Other hosts may have
+	// left the job to this host, so even a call that does not wait retries during an outage.
+	err := retry(held, max(r.left(limit), r.Options.ConnectTimeout), func() error { return r.read(ctx) })
+	if r.Record != "" || err != nil {
+		return err
+	}
+	if err := cmp.Or(lock.Err(), ctx.Err(), context.Cause(held)); err != nil {
+		return err
+	}
+
+	// 5. Run the job, and record its result.
+	began := time.Now()
+	if r.Delay != nil && r.Delay.token == lock.Token() {
+		began = r.Delay.Began // a -keep record that ended later could suppress the next run
+	}
+	defer r.exclude(began)
+	r.Ran, r.JobErr = true, r.job(held, lock)
+	wasHeld, validUntil := lock.Err() == nil, time.Now().Add(lock.Remaining())
+	if r.JobErr == nil || r.KeepFailure != nil && r.KeepFailure(r.JobErr) {
+		r.RecordErr = r.write(ctx, lock, began)
+	}
+	denied := lock.Remaining() == 0 && time.Now().Before(validUntil)
+	r.expiredLater = wasHeld && lock.Err() != nil && !denied
+	return nil
+}
+
+// read looks for the record. It returns nil if it finds one, or if there is certainly none.
+func (r *run) read(ctx context.Context) error {
+	if r.slot.Name == "" {
+		return nil
+	}
+	asked := time.Now()
+	r.Record, r.Adopted, r.readErr = r.slot.Find(ctx)
+	switch {
+	case r.Record != "":
+	case r.slot.Period.ID != "" && time.Since(r.unrecordedAt) > r.slot.TTL && r.readErr == nil:
+		r.readErr = ErrTooOld
+	case r.readErr == nil:
+		r.unrecordedAt = asked
+	}
+	return r.readErr
+}
+
+// write records a run that began at the given time. A missing record repeats the job, so write
+// retries for the remaining validity of the lock, even if ctx ends or the client is shutting down.
+func (r *run) write(ctx context.Context, lock *redlock.Lock, began time.Time) error {
+	write := func(slot record.Slot) error {
+		ctx, value := context.WithoutCancel(ctx), slot.NewValue(r.Options.Owner, r.JobErr != nil)
+		return retry(ctx, max(lock.Remaining(), r.Options.ConnectTimeout), func() error { return slot.Write(ctx, value) })
+	}
+	if r.slot.Period.ID == "" {
+		keepFor := r.Keep - time.Since(began)
+		r.OutlastedKeep = r.Keep > 0 && keepFor <= 0
+		return write(r.slot.Keep(keepFor))
+	}
+	if err := write(r.slot); err != nil {
+		return err
+	}
+	// Hosts that use only -keep read this record. It must not suppress their next period.
+	err := write(r.slot.Keep(min(r.Keep-time.Since(began), time.Until(r.slot.Period.End)-r.Skew)))
+	if errors.Is(err, record.ErrRanTwice) || errors.Is(err, redlock.ErrHeld) {
+		return nil // the record of an earlier period's run is still there
+	}
+	return err
+}
+
+// retry calls try until its result is not an outage, or until ctx ends or limit has passed. Only
+// the holder of a lock retries, so the backoff needs no jitter.
+func retry(ctx context.Context, limit time.Duration, try func() error) error {
+	began := time.Now()
+	for backoff := 10 * time.Millisecond; ; backoff = min(2*backoff, 500*time.Millisecond) {
+		err := try()
+		left := limit - time.Since(began)
+		if !isOutage(err) || ctx.Err() != nil || left <= 0 {
+			return err
+		}
+		_ = wait.For(ctx, min(backoff, left)) // the next try reports a cancellation
+	}
+}
+
+// isOutage reports whether err is a missing quorum that can return without a change of configuration.
+func isOutage(err error) bool {
+	var failure *redlock.QuorumError
+	if !errors.Is(err, redlock.ErrNoQuorum) || !errors.As(err, &failure) {
+		return false
+	}
+	usable := 0
+	for _, n := range failure.Nodes {
+		if !errors.Is(n.Err, node.ErrConfig) {
+			usable++
+		}
+	}
+	return usable >= failure.Need
+}

@@ -1,0 +1,111 @@
+package record
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/bridge"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A Store is a client's access to the keys of records.
+type Store interface {
+	// Read is [redlock.Client.Look] with each node's reply.
+	Read(ctx context.Context, name string) (nodeset.Complete, error)
+
+	// Put stores e on every node that has no such key. The key is not a lock: no guard limits it,
+	// the trace does not report it, and a failure does not roll it back. Put ignores the
+	// cancellation of ctx, and works during Shutdown.
+	//
+	// The error is nil if a quorum has the value, so Put can be retried. Otherwise it wraps ErrHeld
+	// if other values are the cause or ErrNoQuorum, or ErrInvalid or ErrClosed without any replies.
+	Put(ctx context.Context, name string, e lockkey.Entry) (nodeset.Complete, error)
+}
+
+// StoreOf returns the store on the nodes of client.
+func StoreOf(client *redlock.Client) Store { return bridge.Extend(client).(Store) }
+
+// Copies describes what the nodes store under the name of one record.
+type Copies struct {
+	Name    string
+	Replies nodeset.Complete // in the order of the nodes
+	Record  Record           // the record that counts, or ""
+	Missing nodeset.Mask     // the nodes that need a copy of Record
+
+	value   token.Value // that contains Record
+	until   time.Time   // when a new copy must expire
+	expired token.Value // a record that does not count because of its expiry, or ""
+}
+
+// Read returns the copies of the named record. It fails unless a quorum answers.
+func Read(ctx context.Context, store Store, name string) (Copies, error) {
+	replies, err := store.Read(ctx, name)
+	return judge(name, replies, time.Now()), err
+}
+
+// Repair writes the missing copies, and returns the replies of the nodes in c.Missing at their
+// indexes. It returns nil if no copy is missing any more, or if the client is closed.
+func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
+	ttl := time.Until(c.until)
+	if c.Missing == 0 || ttl < time.Millisecond {
+		return nil
+	}
+	replies, _ := store.Put(ctx, c.Name, lockkey.Entry{Value: c.value, TTL: ttl, Skip: ^c.Missing}) // a copy needs no quorum
+	return replies
+}
+
+// judge decides which record counts, and which nodes need a copy.
+//
+// One copy is enough, so that a record survives the loss of the others. But a node that was paused
+// applies a write late, with a fresh TTL, so copies on a minority count only until the expiry that
+// they contain. Copies on a quorum count whatever this host's clock says.
+func judge(name string, replies nodeset.Complete, now time.Time) Copies {
+	c := Copies{Name: name, Replies: replies}
+	var most int
+	var latest time.Time
+	for _, reply := range replies {
+		r, count := in(reply.Found.Value), replies.Copies(reply.Found)
+		_, expiry := r.cutExpiry()
+		_, ended := r.cutEnd()
+		switch {
+		case r == "":
+		case count <= len(replies)/2 && !expiry.IsZero() && !now.Before(expiry):
+			c.expired = reply.Found.Value
+		case count > most, count == most && ended.After(latest):
+			c.Record, c.value, most, latest = r, reply.Found.Value, count, ended
+		}
+	}
+	c.until = c.copyUntil(now)
+	for i, reply := range replies {
+		if reply.Vote == node.VoteAbsent && c.until.After(now) {
+			c.Missing |= nodeset.Bit(i)
+		}
+	}
+	return c
+}
+
+// copyUntil returns when a new copy of c.Record must expire, or the zero time if it must not be
+// copied.
+func (c Copies) copyUntil(now time.Time) time.Time {
+	_, until := c.Record.cutExpiry()
+	if until.IsZero() {
+		// A late copy of an older -keep record would suppress the next run. A late copy of a
+		// period's record only lasts longer.
+		_, ended := c.Record.cutEnd()
+		if ended.IsZero() || strings.HasSuffix(c.Name, Name("", "")) {
+			return time.Time{}
+		}
+		until = now.Add(redlock.MaxTTL)
+	}
+	for _, reply := range c.Replies {
+		if end := now.Add(reply.Left); reply.Found.Value == c.value && reply.Left >= 0 && end.Before(until) {
+			until = end
+		}
+	}
+	return until
+}
