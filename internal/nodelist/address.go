@@ -23,9 +23,9 @@ type Address struct {
 var (
 	hasScheme   = regexp.MustCompile(`^` + anyScheme)
 	secondURL   = regexp.MustCompile(`:/.*` + redisScheme)
-	validHost   = regexp.MustCompile(`^(\[.+\]|([\pL\pN_][\pL\pM\pN_-]*\.?)+)$`)
+	validHost   = lazily(`^(\[.+\]|([\pL\pN_][\pL\pM\pN_-]*\.?)+)$`)
 	assignment  = regexp.MustCompile(`^(export$|\w+=)`)
-	hostAndPort = regexp.MustCompile(`^(\[[^\]]+\]|[\pL\pN._-]+):\d+(/\d*)?$`)
+	hostAndPort = lazily(`^(\[[^\]]+\]|[\pL\pN._-]+):\d+(/\d*)?$`)
 )
 
 // ErrEncode ends the errors that a special character in a password can cause.
@@ -44,7 +44,7 @@ func parseAddress(entry string) (Address, error) {
 		return Address{}, errors.New("not an address: the port is missing, or this is a YAML key, which is allowed only once, before the list")
 	case bare && strings.Contains(entry, "@"):
 		return Address{}, fmt.Errorf("an address with a password must start with redis:// or rediss://; if this is the end of a password, %w", ErrEncode)
-	case bare && !hostAndPort.MatchString(entry):
+	case bare && !hostAndPort().MatchString(entry):
 		return Address{}, errors.New("not an address: write redis://HOST:PORT, rediss://HOST:PORT, unix:///PATH or HOST:PORT; in a file, start comments with #")
 	case secondURL.MatchString(entry):
 		return Address{}, errors.New("two URLs run together: separate them with a comma")
@@ -102,7 +102,7 @@ func checkHost(u *url.URL) error {
 	switch {
 	case u.Hostname() == "":
 		return errors.New("has no host, perhaps because a variable is unset")
-	case !validHost.MatchString(host):
+	case !validHost().MatchString(host):
 		return errors.New("has an invalid host, such as an unexpanded variable or an IPv6 address without brackets")
 	case hasPort && (err != nil || port == 0):
 		return errors.New("has a port that is empty or not from 1 to 65535")

@@ -16,7 +16,7 @@ var errConnectionString = errors.New("this is a connection string with options s
 // foreignForms are the schemes and options of other Redis clients. The first group is quoted in
 // the error, so it must match only fixed words.
 var foreignForms = []struct {
-	form   *regexp.Regexp
+	form   string // compiled only for an error, to keep every program's start short
 	advice string
 }{
 	{schemeWith("sentinel"), sentinelAdvice},
@@ -32,18 +32,14 @@ var foreignForms = []struct {
 
 const sentinelAdvice = "list the masters as redis://HOST:PORT, or pass one redis.NewFailoverClient per Sentinel group to redlock.NewFromClients"
 
-func schemeWith(words string) *regexp.Regexp {
-	return regexp.MustCompile(`(?i)^[\w+-]*((?:` + words + `)://)`)
-}
+func schemeWith(words string) string { return `(?i)^[\w+-]*((?:` + words + `)://)` }
 
-func option(names string) *regexp.Regexp {
-	return regexp.MustCompile(`(?i)[?&]((?:` + names + `)=)`)
-}
+func option(names string) string { return `(?i)[?&]((?:` + names + `)=)` }
 
 // explain names the likely cause of an error from parseURL.
 func explain(entry string, err error) error {
 	for _, f := range foreignForms {
-		if match := f.form.FindStringSubmatch(entry); match != nil {
+		if match := regexp.MustCompile(f.form).FindStringSubmatch(entry); match != nil {
 			return fmt.Errorf("an address with %s is not supported: %s", match[1], f.advice)
 		}
 	}

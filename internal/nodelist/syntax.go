@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/quorumlock/redlock/quorum"
@@ -55,8 +56,8 @@ var (
 
 	// These match a comment that may have swallowed the rest of a list, because the lines of the
 	// list were joined, or because the list continues on the comment's line.
-	joinedLines   = regexp.MustCompile(`[\s,;]` + anyAddress)
-	continuedList = regexp.MustCompile(`[,;]\s*` + anyAddress)
+	joinedLines   = lazily(`[\s,;]` + anyAddress)
+	continuedList = lazily(`[,;]\s*` + anyAddress)
 )
 
 var errHiddenAddress = errors.New("the list contains a # that hides an address, so a node may be missing: remove the comment, or put it on a line of its own")
@@ -150,7 +151,7 @@ func (s *scanner) split(line string) (entries []string) {
 			} else if utf8.RuneCountInString(line[:length]) > 1 { // a pair of quotes
 				s.missing = ErrEmptyEntry
 			}
-		case s.oneLine && joinedLines.MatchString(comment), !mayDisable && continuedList.MatchString(comment):
+		case s.oneLine && joinedLines().MatchString(comment), !mayDisable && continuedList().MatchString(comment):
 			s.missing = errHiddenAddress
 		case s.inline: // the comment may replace an entry
 			s.filled = true
@@ -223,4 +224,9 @@ func parseEntry(entry string, following []string) (Address, error) {
 		}
 	}
 	return parseAddress(entry)
+}
+
+// lazily compiles a pattern on its first use. Classes such as \pL would slow every program's start.
+func lazily(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
