@@ -53,8 +53,9 @@ func (x *index) quorumVotesAt(now time.Duration) time.Duration {
 	return max(now, times[x.Quorum-1])
 }
 
-// isYoung reports whether the node's uptime on its own clock is below the minimum at the given time.
-// A step of that clock changes the uptime, and makes it the node whose fault the loss guard masks.
+// isYoung reports whether the restart guard must still reject the node's vote at the given time.
+// It returns false if the node's clock was stepped since its start, because the node then reports
+// a wrong uptime. Only the loss guard protects against that fault.
 func (x *index) isYoung(node int, at time.Duration) bool {
 	start := x.lastStart(node, at)
 	return start != nil && at < start.Until-deadlineRounding && !x.maskedSteps[node].Meet(history.Span{From: start.At, To: at})

@@ -43,8 +43,8 @@ func (p *Plan) addLossWithRestarts(d chance.Dice) {
 	}
 	p.Steps = append(p.Steps, stagger(d.ForText("stagger"), outages)...)
 
-	// Restarts of other nodes than the holder's leave the contender without a quorum, so most
-	// periods have none.
+	// In most periods, only the nodes that keep the holder's key restart. If another node restarted,
+	// the contender would have no quorum, and the period could not show an overlap.
 	holdersOnly := d.ForText("holder's nodes").Chance(0.6)
 	isSpared := func(s Step) bool {
 		return p.collides(s) || holdersOnly && (s.Nodes[0] == loss.Nodes[0] || slices.Contains(outages[0].Nodes, s.Nodes[0]))
