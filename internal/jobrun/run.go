@@ -19,17 +19,15 @@ type run struct {
 	job  Func
 	slot record.Slot // has no name if the job has no record
 
-	// unrecordedAt is the latest time at which the period is known to have had no record. Once that
-	// is longer ago than records are kept, a missing record proves nothing.
-	unrecordedAt time.Time
-	readErr      error // of the latest read
-	expiredLater bool  // the lock has expired, but only after the job
+	unrecordedAt time.Time // the latest time at which the period is known to have had no record
+	readErr      error     // of the latest read
+	expiredLater bool      // the lock has expired, but only after the job
 }
 
 // Run runs job for t, unless a record rules that out.
 func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
 	r := &run{Call: c, job: job, slot: c.slot(t), unrecordedAt: t.Period.Start}
-	if t.Backfill && time.Since(t.Period.Start) > t.Retention {
+	if t.Backfill && r.isTooOld() {
 		r.unrecordedAt = time.Now()
 	}
 	if err := r.run(ctx, t.Due); r.Record == "" && !r.Ran {
@@ -117,19 +115,28 @@ func (r *run) read(ctx context.Context) error {
 	asked := time.Now()
 	r.Record, r.Adopted, r.readErr = r.slot.Find(ctx)
 	switch {
-	case r.Record != "":
-	case r.slot.Period.ID != "" && time.Since(r.unrecordedAt) > r.slot.TTL && r.readErr == nil:
+	case r.Record != "" || r.readErr != nil:
+	case r.isTooOld():
 		r.readErr = ErrTooOld
-	case r.readErr == nil:
+	default:
 		r.unrecordedAt = asked
 	}
 	return r.readErr
+}
+
+// isTooOld reports whether the period's record may have been written and have expired. Another host
+// may have written it without this host's Keep.
+func (r *run) isTooOld() bool {
+	return r.slot.Period.ID != "" && time.Since(r.unrecordedAt) > record.Retention(r.slot.Length)
 }
 
 // write records a run that began at the given time. A missing record repeats the job, so write
 // retries for the remaining validity of the lock, even if ctx ends or the client is shutting down.
 func (r *run) write(ctx context.Context, lock *redlock.Lock, began time.Time) error {
 	write := func(slot record.Slot) error {
+		if slot.TTL <= 0 {
+			return nil
+		}
 		ctx, value := context.WithoutCancel(ctx), slot.NewValue(r.Options.Owner, r.JobErr != nil)
 		return retry(ctx, max(lock.Remaining(), r.Options.ConnectTimeout), func() error { return slot.Write(ctx, value) })
 	}

@@ -25,11 +25,11 @@ func (c *Call) awaitDue(ctx context.Context, due time.Time) {
 	}
 }
 
-// peek reads the record within the wait limit.
+// peek reads the record within the wait limit, and leaves time for an attempt.
 func (r *run) peek(ctx context.Context, limit time.Duration) {
 	if limit > 0 && limit != Forever {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(r.left(limit), r.grace()))
+		ctx, cancel = context.WithTimeout(ctx, max(r.left(limit)-r.grace(), r.grace()))
 		defer cancel()
 	}
 	_ = r.read(ctx) // the caller has r.readErr
@@ -49,13 +49,22 @@ func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) e
 		if IsHeld(err) { // the holder may have taken over from a host that has finished the job
 			r.peek(ctx, limit)
 		}
-		if failure, ok := err.(*redlock.QuorumError); ok && failure.WaitLimit > 0 {
-			reported := *failure // the trace may have kept failure
-			reported.WaitLimit = limit
-			return &reported
-		}
+		return r.forWholeCall(err, limit)
+	}
+}
+
+// forWholeCall restates the error of an acquisition that had only a part of the wait limit.
+func (r *run) forWholeCall(err error, limit time.Duration) error {
+	var failure, read *redlock.QuorumError
+	if !errors.As(err, &failure) || failure.WaitLimit == 0 {
 		return err
 	}
+	whole := *failure // the trace may have kept failure
+	whole.WaitLimit = limit
+	if whole.Connecting > 0 && errors.As(r.readErr, &read) {
+		whole.Connecting = max(whole.Connecting, read.Connecting)
+	}
+	return &whole
 }
 
 // acquireOnce makes one call of Do. lost means that it acquired the lock and lost it again.

@@ -162,3 +162,30 @@ func TestDaysStartWhenTheLocalClockFirstReachesTheOffset(t *testing.T) {
 		}
 	}
 }
+
+func TestASelectionThatReliesOnTheSkewIsDueWhenItBecomesTrue(t *testing.T) {
+	at := func(clock string) time.Time {
+		t, _ := time.Parse(time.DateTime, "2026-06-"+clock)
+		return t
+	}
+	for _, test := range []struct {
+		offset                time.Duration
+		text, now, id, wantAt string
+	}{
+		{0, "previous", "29 23:59:45.5", "2026-06-29", "30 00:00:00"},
+		{0, "yesterday", "29 23:59:30", "2026-06-29", "30 00:00:00"},
+		{0, "today", "29 23:59:59.9", "2026-06-30", "30 00:00:00"},
+		{0, "2026-06-30", "29 23:59:45", "2026-06-30", "30 00:00:00"},
+		{0, "2026-06-29", "29 23:59:45", "2026-06-29", "29 23:59:45"},
+		{0, "previous", "29 23:59:29", "2026-06-28", "29 23:59:29"},
+		{2 * time.Hour, "previous", "30 01:59:45", "2026-06-29", "30 02:00:00"},
+		{2 * time.Hour, "yesterday", "30 01:59:45", "2026-06-29", "30 01:59:45"},
+		{-2 * time.Hour, "yesterday", "29 23:59:45", "2026-06-29", "30 00:00:00"},
+	} {
+		calendar := period.Calendar{Length: period.Day, Zone: time.UTC, Offset: test.offset}
+		p, due, err := calendar.Select(test.text, at(test.now), 30*time.Second)
+		require.NoError(t, err, test)
+		assert.Equal(t, test.id, p.ID, test)
+		assert.WithinDuration(t, at(test.wantAt), due, 0, test)
+	}
+}

@@ -30,10 +30,10 @@ func TestOnceRunsAJobOnceInThePeriod(t *testing.T) {
 	assert.Empty(t, second.output()+second.errors())
 	masters.assertReleased(t)
 
-	_, err := masters[1].Do("DEL", "lock#done")
-	require.NoError(t, err)
-	_, err = masters[2].Do("DEL", "lock#done")
-	require.NoError(t, err)
+	for _, master := range masters {
+		_, err := master.Do("DEL", "lock#done")
+		require.NoError(t, err)
+	}
 	third := once("echo", "runs")
 	assert.Equal(t, 0, third.run())
 	assert.Equal(t, "runs\n", third.output(), "the record is gone")

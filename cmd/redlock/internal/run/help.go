@@ -156,8 +156,10 @@ RECORDS:
    A record lasts 100 periods, at least an hour and at most ten years; -keep
    can lengthen that. -for takes an ID, a time with a UTC offset, previous,
    or with -period day the dates today and yesterday. It skips a period that
-   is done, and rejects one that has not started. If the record would have
-   expired, once logs a warning and runs the job.
+   is done, and rejects one that has not started. Within -skew of the next
+   period, previous waits for the current period to end, and runs it. If the
+   record would have expired, once logs a warning and runs the job. If it may
+   have expired during the wait, once exits with 69.
 
    A failed job leaves no record, so the next invocation runs it again. With
    -keep-failed, a failure is recorded too, unless the job never started or
@@ -178,6 +180,7 @@ EXIT STATUS:
    65   the job is recorded as failed; see -keep-failed
    73   the job succeeded but could not be recorded, so it may run again
    75   the lock is held; see -held-exit
+   76   the lock was lost, or another run was recorded while the job ran
 
 The other statuses are those of redlock run.
 
@@ -189,7 +192,9 @@ LIMITS:
 
    During an outage, once retries writing the record for the lock's remaining
    validity, or for -connect-timeout if that is longer, and then exits with
-   73. The holder retries reading the record for -connect-timeout.
+   73. The holder retries reading the record until -wait ends, or for
+   -connect-timeout if that is longer.
 
-   -restart-guard and -loss-guard protect the lock, but not the records. A
-   delay of -loss-guard counts toward -keep.`
+   -restart-guard and -loss-guard protect the lock, but not the records. once
+   restores the missing copies of a record that it reads; see also redlock
+   repair. A delay of -loss-guard counts toward -keep.`

@@ -196,3 +196,65 @@ func TestPackageOnceAndTheCommandUnderstandEachOther(t *testing.T) {
 		assert.False(t, c.at(january(4, "02:00:00"), "-period @daily -for yesterday", fate{}).ran)
 	})
 }
+
+func TestALateCopyOfAKeepRecordDoesNotSuppressTheNextRun(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		const flags = "-keep 23h"
+		assert.True(t, c.at(january(1, "02:00:00"), flags, fate{before: c.nodes[2].Hang}).ran)
+		sleepUntil(january(1, "08:00:00"))
+		c.nodes[2].Resume()
+		_, left, _ := c.nodes[2].Get("settle#done")
+		assert.Equal(t, 23*time.Hour, left)
+
+		assert.False(t, c.at(january(2, "00:59:00"), flags, fate{}).ran)
+		c.nodes[0].Down()
+		assert.Equal(t, result{ran: true}, c.at(january(2, "02:00:00"), flags, fate{}), "the new record replaces the late copy")
+		c.nodes[0].Up()
+		c.nodes[1].Down()
+		assert.Equal(t, result{}, c.at(january(2, "03:00:00"), flags, fate{}))
+	})
+}
+
+func TestAKeepRecordSuppressesNoOtherPeriod(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.True(t, c.at(january(2, "02:00:00"), "-keep 1h", fate{}).ran)
+		assert.True(t, c.once("-period day -for yesterday", fate{}).ran)
+
+		assert.True(t, c.at(january(3, "23:00:00"), "-period day -keep 20h -skew 5m", fate{}).ran)
+		assert.False(t, c.at(january(3, "23:54:59"), "-keep 20h", fate{}).ran)
+		assert.True(t, c.at(january(3, "23:55:01"), "-keep 20h", fate{}).ran, "its timer may have fired early")
+	})
+}
+
+func TestOnlyADelayThatLeadsToTheRunCountsTowardKeep(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		down(1, 20*time.Minute)(c)
+		time.AfterFunc(time.Minute, c.nodes[1].Down)
+		time.AfterFunc(20*time.Minute, c.nodes[1].Up)
+		assert.True(t, c.once("-keep 10m -loss-guard 5m -wait forever", fate{}).ran)
+		assert.False(t, c.once("-keep 10m", fate{}).ran)
+	})
+}
+
+func TestAHostThatLosesTheLockBeforeItsJobWaitsAgain(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		outageAfterVote(10 * time.Minute)(c)
+		assert.Equal(t, result{ran: true}, c.at(january(1, "00:01:00"), "-period day -wait 2h", fate{}))
+	})
+}
+
+func TestAStepInheritsOnlyAPeriodOfItsOwnCalendar(t *testing.T) {
+	for _, test := range []struct{ id, start, want string }{
+		{"2026-01-01", "2026-01-01T00:00:00Z", "2026-01-01"},
+		{"2026-01-01T23:00:00Z", "2026-01-01T23:00:00Z", "2026-01-02"}, // hourly
+		{"2025-12-31", "2025-12-31T00:00:00Z", "2026-01-02"},           // two days
+	} {
+		t.Setenv(periodVariable, test.id)
+		t.Setenv(startVariable, test.start)
+		t.Setenv(endVariable, "2026-01-02T00:00:00Z")
+		simulate(t, func(c *cluster) {
+			c.at(january(2, "00:10:00"), "-period day", fate{})
+			assert.Equal(t, []string{test.want}, c.periods(), test.id)
+		})
+	}
+}

@@ -1,0 +1,150 @@
+//go:build go1.25
+
+package once_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/once"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+// minutely returns a job with one-minute periods on a new client.
+func (c *cluster) minutely(catchUp time.Duration) *once.Job {
+	job, err := once.New(redlocktest.NewClient(c, c.nodes, nil), "settle", once.Minute, &once.Options{CatchUp: catchUp})
+	require.NoError(c, err)
+	return job
+}
+
+// outage applies fault to all nodes, and ends it after d.
+func (c *cluster) outage(fault func(*redlocktest.Node), d time.Duration) {
+	for _, n := range c.nodes {
+		fault(n)
+		time.AfterFunc(d, func() { n.Resume(); n.Up() })
+	}
+}
+
+func TestOneWaitLimitCoversAllPeriods(t *testing.T) {
+	for name, block := range map[string]func(*cluster){
+		"down": func(c *cluster) { c.outage((*redlocktest.Node).Down, day) },
+		"hung": func(c *cluster) { c.outage((*redlocktest.Node).Hang, day) },
+		"held": func(c *cluster) {
+			_, err := redlocktest.NewClient(c, c.nodes, nil).TryAcquire(c.Context(), "settle", day)
+			require.NoError(c, err)
+		},
+	} {
+		simulate(t, func(c *cluster) {
+			block(c)
+			began := time.Now()
+			err := c.minutely(50*time.Minute).Do(c.Context(), c.succeed, redlock.WaitAtMost(time.Minute))
+			assert.WithinRange(c, time.Now(), began.Add(time.Minute), began.Add(61*time.Second), name)
+			assert.ErrorContains(c, err, "gave up after the wait limit of 1m0s", name)
+			assert.ErrorContains(c, err, "2000-01-01T00:00:00Z", "%s: the last period is named too", name)
+			assert.NotErrorIs(c, err, context.DeadlineExceeded, name)
+		})
+	}
+}
+
+func TestRunningJobsDoesNotUseUpTheWaitLimit(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, &once.Options{CatchUp: 2 * day})
+		_, other := c.host(nil, nil)
+		work := c.after(func() {
+			go func() { _, _ = other.Acquire(c.Context(), "settle", 10*time.Second) }() // the next period waits for its expiry
+			time.Sleep(time.Hour)
+		})
+		began := time.Now()
+		assert.NoError(c, job.Do(c.Context(), work, redlock.WaitAtMost(time.Minute)))
+		assert.Len(c, c.runs, 3)
+		assert.GreaterOrEqual(c, time.Since(began), 3*time.Hour+20*time.Second)
+	})
+}
+
+func TestAPeriodThatNeedsNoWaitRunsAfterTheLimit(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, other := c.host(nil, nil)
+		time.Sleep(day - 20*time.Second)
+		_, err := other.TryAcquire(c.Context(), "settle", 15*time.Second)
+		require.NoError(c, err)
+		assert.ErrorContains(c, job.Do(c.Context(), c.succeed, redlock.WaitAtMost(time.Second)), "2000-01-01")
+		assert.Equal(c, []string{"2000-01-02"}, c.runs)
+	})
+}
+
+func TestARecordThatExpiresDuringTheWaitIsAnError(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		const id = "2000-01-01T00:00:00Z"
+		job := c.minutely(50 * time.Minute)
+		require.NoError(c, job.DoFor(c.Context(), id, c.succeed))
+		time.Sleep(50 * time.Minute)
+		c.outage((*redlocktest.Node).Down, 55*time.Minute)
+		backfill := make(chan error)
+		go func() { backfill <- job.DoFor(c.Context(), id, fail, redlock.WaitAtMost(0)) }()
+		assert.ErrorContains(c, job.Do(c.Context(), c.succeed, redlock.WaitAtMost(0)), id+": the period is older than records are kept")
+		assert.ErrorContains(c, <-backfill, "older than records are kept")
+		assert.NotContains(c, c.runs[1:], id)
+		assert.Contains(c, c.runs, "2000-01-01T00:50:00Z")
+	})
+}
+
+func TestAWaiterThatKeepsReadingRunsItsPeriodHoweverLate(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		_, err := redlocktest.NewClient(c, c.nodes, nil).TryAcquire(c.Context(), "settle", 3*time.Hour)
+		require.NoError(c, err)
+		assert.NoError(c, c.minutely(0).Do(c.Context(), c.succeed, redlock.WaitAtMost(0)))
+		assert.Len(c, c.runs, 1)
+	})
+}
+
+func TestTheDefaultWaitOutlastsAnotherHostsDelay(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.nodes[2].Down()
+		results := make(chan error)
+		for range 2 {
+			job, err := once.New(redlocktest.NewClient(c, c.nodes, &redlock.Options{LossGuard: 5 * time.Minute}), "settle", once.Minute, nil)
+			require.NoError(c, err)
+			go func() { results <- job.Do(c.Context(), c.succeed) }()
+		}
+		assert.NoError(c, <-results)
+		assert.NoError(c, <-results)
+		assert.Len(c, c.runs, 1)
+	})
+}
+
+func TestCancellationAndShutdownEndTheWaitForAPeriod(t *testing.T) {
+	for _, want := range []error{context.Canceled, redlock.ErrClosed} {
+		simulate(t, func(c *cluster) {
+			job, client := c.host(nil, nil)
+			ctx, cancel := context.WithCancel(c.Context())
+			defer cancel()
+			time.Sleep(day - 20*time.Second)
+			stopAt := time.Now().Add(time.Second)
+			time.AfterFunc(time.Second, map[error]func(){context.Canceled: cancel, redlock.ErrClosed: func() { _ = client.Shutdown(c.Context()) }}[want])
+			assert.ErrorIs(c, job.DoFor(ctx, "previous", c.succeed), want)
+			assert.WithinDuration(c, stopAt, time.Now(), 0)
+			assert.Empty(c, c.runs)
+		})
+	}
+}
+
+func TestReplacingEachNodeInTurnRepeatsNoPeriod(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, &once.Options{CatchUp: 2 * day})
+		require.NoError(c, job.Do(c.Context(), c.succeed))
+		for _, n := range c.nodes {
+			time.Sleep(time.Hour)
+			n.Restart()
+			assert.NoError(c, job.Do(c.Context(), fail))
+		}
+		for _, n := range c.nodes {
+			_, left, _ := n.Get("settle#done:2000-01-01")
+			assert.Equal(c, 100*day-3*time.Hour, left, "a copy has the remaining TTL")
+		}
+	})
+}
