@@ -29,6 +29,7 @@ func commands() []*cli.Command {
 		run.Once(),
 		holder.Inspect(),
 		holder.Unlock(),
+		holder.Repair(),
 		doctor.Command(),
 		plan.Command(),
 		man(),

@@ -27,7 +27,7 @@ func TestAWrongFlagOfACommandIsAUsageError(t *testing.T) {
 
 func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 	t.Setenv("REDLOCK_NODE_TIMEOUT", "5")
-	for _, command := range []string{"run", "once", "inspect", "unlock", "doctor", "plan"} {
+	for _, command := range []string{"run", "once", "inspect", "unlock", "repair", "doctor", "plan"} {
 		status, out, errs := apptest.Run(command, "name", "true")
 		assert.Equal(t, 64, status, command)
 		assert.Contains(t, errs, "REDLOCK_NODE_TIMEOUT")
@@ -35,7 +35,7 @@ func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 	}
 }
 
-var commands = []string{"run", "once", "inspect", "unlock", "doctor", "plan"}
+var commands = []string{"run", "once", "inspect", "unlock", "repair", "doctor", "plan"}
 
 func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 	status, manual, _ := apptest.Run("man")

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
+	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/redisnode"
@@ -254,7 +255,7 @@ func (r *reader) readKeys(ctx context.Context) {
 		r.facts["keys"] = told
 		return
 	}
-	keys := r.reads.Scan(ctx, 0, globEscaper.Replace(r.prefix)+"*", 1000).Iterator()
+	keys := r.reads.Scan(ctx, 0, keyscan.Escape(r.prefix)+"*", 1000).Iterator()
 	for keys.Next(ctx) && len(r.endless) < maxEndless {
 		left, err := r.reads.Do(ctx, "PTTL", keys.Val()).Int64()
 		if err != nil {
@@ -271,5 +272,3 @@ func (r *reader) readKeys(ctx context.Context) {
 	}
 	r.facts["keys"] = told
 }
-
-var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)

@@ -38,6 +38,9 @@ func (g *group) close() {
 
 func (g *group) quorum() int { return len(g.nodes)/2 + 1 }
 
+// only returns a group that has only n.
+func (g *group) only(n node.Node) *group { return &group{nodes: []node.Node{n}, timeout: g.timeout} }
+
 // A reply is what one node answered, and when.
 type reply struct {
 	node.Answer
@@ -65,9 +68,8 @@ func (g *group) ask(c *node.Command) []reply {
 func (g *group) askWithRetries(c *node.Command) []reply {
 	replies := g.ask(c)
 	parallel.Each(g.nodes, func(i int, n node.Node) {
-		single := &group{nodes: []node.Node{n}, timeout: g.timeout}
 		for retries := 2; retries > 0 && replies[i].Vote.Failed(); retries-- {
-			replies[i] = single.ask(c)[0]
+			replies[i] = g.only(n).ask(c)[0]
 		}
 	})
 	return replies

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/internal/record"
 )
 
@@ -41,7 +42,7 @@ func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, ser
 func (i *inspection) periodRecords(ctx context.Context, servers servers, locks []*lock) map[string]string {
 	job := "*"
 	if len(locks) == 1 {
-		job = escape(locks[0].Name)
+		job = keyscan.Escape(locks[0].Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(i.NodeTimeout, patience))
 	defer cancel()

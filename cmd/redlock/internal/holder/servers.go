@@ -2,16 +2,16 @@ package holder
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
-	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -44,23 +44,14 @@ func (s servers) close() {
 // names returns the names of all locks that match, in order. It needs a quorum of servers:
 // each held lock is on one of them.
 func (s servers) names(ctx context.Context, prefix, match string) ([]string, error) {
-	found, errs := make([][]string, len(s)), make([]error, len(s))
-	parallel.Each(s, func(i int, c *redis.Client) {
-		keys := c.ScanType(ctx, 0, escape(prefix)+match, 1000, "string").Iterator()
-		for keys.Next(ctx) {
-			if name := strings.TrimPrefix(keys.Val(), prefix); isLock(name) {
-				found[i] = append(found[i], name)
-			}
-		}
-		errs[i] = keys.Err()
-	})
+	found, errs := keyscan.Names(ctx, s, prefix, match)
 	answered := 0
 	var last error
 	for _, err := range errs {
 		if err == nil {
 			answered++
 		} else {
-			last = redisnode.WithoutArguments(err)
+			last = err
 		}
 	}
 	if answered <= len(s)/2 {
@@ -70,14 +61,7 @@ func (s servers) names(ctx context.Context, prefix, match string) ([]string, err
 		}
 		return nil, nodeError(exit.Errorf(code, "listing keys needs SCAN on a quorum of nodes, but it succeeded on %d of %d: %w", answered, len(s), last))
 	}
-	names := slices.Concat(found...)
-	slices.Sort(names)
-	return slices.Compact(names), nil
-}
-
-// escape returns a pattern that matches s alone.
-func escape(s string) string {
-	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]`, `\]`).Replace(s)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(found)), func(name string) bool { return !isLock(name) }), nil
 }
 
 // addWaiting adds how many clients wait for the locks, and who is next. They queue on one

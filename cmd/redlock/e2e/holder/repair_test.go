@@ -1,0 +1,235 @@
+package holder_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/once"
+)
+
+// Records of a release that wrote no expiry.
+var (
+	oldPeriodRecord = strings.Repeat("a", 40) + "/done web [period 2025-06-28] 2025-06-28T01:00:00Z"
+	oldKeepRecord   = strings.Repeat("b", 40) + "/done web 2025-06-28T01:00:00Z"
+)
+
+// newRecord returns a -keep record with the given expiry.
+func newRecord(expiry time.Time) string {
+	return strings.Repeat("c", 40) + "/done web [expires " + expiry.UTC().Format(time.RFC3339) + "] 2025-06-28T01:00:00Z"
+}
+
+// do runs a command on server i.
+func (f *fleet) do(i int, command ...string) any {
+	f.Helper()
+	reply, err := f.servers[i].Do(command...)
+	require.NoError(f, err, command)
+	return reply
+}
+
+// set stores a key on server i for an hour.
+func (f *fleet) set(i int, key, value string) { f.Helper(); f.do(i, "SET", key, value, "EX", "3600") }
+
+// values returns the value of key on each server that runs.
+func (f *fleet) values(key string) (values []string) {
+	f.Helper()
+	for _, s := range f.servers {
+		if s.Alive() {
+			value, _, err := s.Get(key)
+			require.NoError(f, err)
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// fill stores n records on server i.
+func (f *fleet) fill(i, n int) {
+	f.Helper()
+	f.do(i, "EVAL", "for n = 1, ARGV[1] do redis.call('SET', 'p:job'..n..'#done:2025-06-28', ARGV[2], 'EX', 3600) end return 1", "0", strconv.Itoa(n), oldPeriodRecord)
+}
+
+// summary returns the line that repair prints for server i.
+func (f *fleet) summary(i, records, counters int) string {
+	return fmt.Sprintf("%s: records copied: %d, fencing counters raised: %d\n", f.servers[i].Addr(), records, counters)
+}
+
+// finish runs a period of a daily job through client, and reports whether the job ran.
+func (f *fleet) finish(client *redlock.Client, name, id string) (ran bool) {
+	f.Helper()
+	job, err := once.New(client, name, once.Day, &once.Options{TTL: time.Hour})
+	require.NoError(f, err)
+	require.NoError(f, job.DoFor(f.Context(), id, func(context.Context, once.Period, *redlock.Lock) error { ran = true; return nil }))
+	return ran
+}
+
+func TestRepairKeepsAJobDoneWhileEveryNodeIsReplaced(t *testing.T) {
+	f := newFleet(t, 3)
+	require.True(t, f.finish(f.client, "job", "2025-06-28"))
+	for i, s := range f.servers {
+		f.do(i, "FLUSHALL")
+		status, out, errs := f.run("repair", "-v")
+		assert.Zero(t, status)
+		assert.Contains(t, out, s.Addr()+": copied job#done:2025-06-28\n")
+		assert.Contains(t, out, f.summary(i, 1, 0))
+		assert.Empty(t, errs)
+	}
+	status, out, _ := f.run("repair", "-v")
+	assert.Zero(t, status)
+	assert.Equal(t, f.summary(0, 0, 0)+f.summary(1, 0, 0)+f.summary(2, 0, 0), out)
+	assert.False(t, f.finish(f.client, "job", "2025-06-28"))
+}
+
+func TestRepairCopiesOnlyRecordsThatCount(t *testing.T) {
+	f := newFleet(t, 3)
+	const prefix = `[p]*?\:`
+	current, lock := newRecord(time.Now().Add(24*time.Hour)), strings.Repeat("d", 40)+"/web"
+	copied := map[string]string{prefix + "old#done:2025-06-28": oldPeriodRecord, prefix + "new#done": current, prefix + "\x1b[2J\n#done": current}
+	left := map[string]string{
+		prefix + "old#done": oldKeepRecord, prefix + "late#done": newRecord(time.Now().Add(-time.Hour)),
+		prefix + "lock#done": lock, prefix + "lock#done:1": lock, prefix + "foreign#done": "done", prefix + "job#doneness": current,
+		prefix + strings.Repeat("x", redlock.MaxName) + "#done": current, "pxx:other#done": current,
+	}
+	for _, keys := range []map[string]string{copied, left} {
+		for key, value := range keys {
+			f.set(0, key, value)
+		}
+	}
+	f.set(1, prefix+"lock#done", lock)
+	f.do(0, "HSET", prefix+"hash#done", "a", "b")
+
+	cmd := f.command("repair", "-v", "-prefix", prefix)
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, string(out), `copied "\x1b[2J\n#done"`)
+	assert.NotRegexp(t, "[\x1b\r]", string(out))
+	assert.Contains(t, string(out), `-keep records of older releases" records=1`)
+	for key, value := range copied {
+		assert.Equal(t, []string{value, value, value}, f.values(key))
+		ttl, err := f.servers[2].PTTL(key)
+		require.NoError(t, err)
+		assert.InDelta(t, time.Hour, ttl, float64(10*limit), "a copy expires with the original")
+	}
+	assert.EqualValues(t, len(copied), f.do(2, "DBSIZE"))
+}
+
+func TestRepairLeavesAnotherValueAlone(t *testing.T) {
+	f := newFleet(t, 3)
+	f.fill(0, 1)
+	f.set(1, "p:job1#done:2025-06-28", "other")
+	status, out, errs := f.run("repair", "-q")
+	assert.Zero(t, status)
+	assert.Empty(t, out+errs)
+	assert.Equal(t, []string{oldPeriodRecord, "other", oldPeriodRecord}, f.values("p:job1#done:2025-06-28"))
+}
+
+func TestRepairContinuesWithoutANodeThatFails(t *testing.T) {
+	for cause, fault := range map[string]func(*fleet){
+		"cannot scan .*connection refused": func(f *fleet) { require.NoError(f, f.servers[0].Stop()) },
+		"cannot write to .*OOM":            func(f *fleet) { f.do(0, "CONFIG", "SET", "maxmemory", "1") },
+		"cannot write to .*NOREPLICAS":     func(f *fleet) { f.do(0, "CONFIG", "SET", "min-replicas-to-write", "1") },
+	} {
+		t.Run(cause, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t, 3)
+			f.fill(1, 600)
+			f.do(1, "HSET", "p:redlock:fences", "7", "5")
+			fault(f)
+			status, out, errs := f.run("repair")
+			assert.Equal(t, 69, status)
+			assert.Equal(t, f.summary(0, 0, 0)+f.summary(1, 0, 0)+f.summary(2, 600, 1), out)
+			assert.Regexp(t, "^redlock: "+cause+".*\n$", errs)
+			assert.Contains(t, errs, f.servers[0].Addr())
+		})
+	}
+}
+
+func TestRepairWithoutAQuorumNamesTheNodes(t *testing.T) {
+	f := newFleet(t, 3)
+	f.fill(0, 600)
+	require.NoError(t, f.servers[1].Stop())
+	require.NoError(t, f.servers[2].Stop())
+	status, _, errs := f.run("repair")
+	assert.Equal(t, 69, status)
+	assert.Contains(t, errs, "cannot scan "+f.servers[1].Addr())
+	assert.Contains(t, errs, "cannot scan "+f.servers[2].Addr())
+}
+
+func TestRepairRaisesEachFencingCounterToItsHighestValue(t *testing.T) {
+	f := newFleet(t, 3)
+	const key = "p:redlock:fences"
+	f.do(0, "HSET", key, "0", "9007199254740000", "4095", "9", "junk", "1", "5", "junk", "6", "99999999999999999")
+	f.do(1, "HSET", key, "0", "3", "4095", "10")
+	status, out, _ := f.run("repair")
+	assert.Zero(t, status)
+	assert.Equal(t, f.summary(0, 0, 1)+f.summary(1, 0, 1)+f.summary(2, 0, 2), out)
+	for i := range f.servers {
+		assert.Equal(t, []any{"9007199254740000", "10"}, f.do(i, "HMGET", key, "0", "4095"))
+	}
+	assert.EqualValues(t, 2, f.do(2, "HLEN", key))
+}
+
+func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
+	runbook, err := os.ReadFile("../../../../docs/runbook.md")
+	require.NoError(t, err)
+	rules := regexp.MustCompile(`(?m)^ACL SETUSER locks (.*)`).FindAllStringSubmatch(strings.ReplaceAll(string(runbook), "~locks:", "~p:"), 4)
+	require.Len(t, rules, 4)
+	f := newFleet(t, 3)
+	grant := func(rule string) {
+		for i := range f.servers {
+			f.do(i, append([]string{"ACL", "SETUSER", "locks"}, strings.Fields(rule)...)...)
+			f.do(i, "ACL", "LOG", "RESET")
+		}
+	}
+	repairs := func(records, counters int) {
+		status, out, _ := f.run("repair")
+		assert.Zero(t, status)
+		assert.Contains(t, out, f.summary(2, records, counters))
+		for i := range f.servers {
+			assert.Empty(t, f.do(i, "ACL", "LOG"))
+		}
+	}
+	lacks := func(command string) {
+		status, _, errs := f.run("repair")
+		assert.Equal(t, 77, status)
+		assert.Regexp(t, "NOPERM .*"+command, errs)
+	}
+	for i, s := range f.servers {
+		f.urls[i] = "redis://locks:PASSWORD@" + s.Addr()
+	}
+	f.fill(0, 3)
+
+	grant(rules[0][1]) // locking only
+	lacks("scan")
+	grant("+scan")
+	repairs(3, 0)
+
+	f.do(0, "HSET", "p:redlock:fences", "7", "5")
+	grant(rules[1][1] + " " + rules[2][1])
+	lacks("hgetall")
+	f.do(2, "FLUSHALL")
+	grant("+hgetall")
+	repairs(3, 1)
+
+	f.urls[0] = "redis://locks:wrong@" + f.servers[0].Addr()
+	status, _, errs := f.run("repair")
+	assert.Equal(t, 77, status)
+	assert.Contains(t, errs, "WRONGPASS")
+}
+
+func TestRepairRejectsArgumentsAndConflictingFlags(t *testing.T) {
+	f := &fleet{T: t, urls: []string{"127.0.0.1:1"}}
+	for _, args := range [][]string{{"repair", "job"}, {"repair", "-v", "-q"}} {
+		status, _, _ := f.run(args...)
+		assert.Equal(t, 64, status, args)
+	}
+}

@@ -1,0 +1,217 @@
+package holder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/node"
+)
+
+// repairBatch is how many requests a node gets at once. They can share one fsync.
+const repairBatch = 256
+
+type repair struct {
+	masters.Settings
+	*group
+	out, progress io.Writer
+
+	mu             sync.Mutex // guards out and the following fields
+	copied, raised []int      // by node
+	errs           []error    // the first of each node
+	uncopyable     int        // records that lack copies and must not be copied
+}
+
+// Repair returns the command that restores missing records and fencing counters.
+func Repair() *cli.Command {
+	r := &repair{progress: io.Discard}
+	return &cli.Command{
+		Name:            "repair",
+		Usage:           "restore missing records and fencing counters",
+		Description:     repairHelp,
+		HideHelpCommand: true,
+		Flags:           r.Flags(),
+		Action: func(ctx context.Context, c *cli.Command) error {
+			if c.Args().Present() {
+				return exit.Errorf(exit.Usage, "repair takes no arguments, got %s", display.Value(c.Args().First()))
+			}
+			r.out = c.Root().Writer
+			if f, ok := c.Root().ErrWriter.(*os.File); r.Quiet {
+				r.out = io.Discard
+			} else if ok && isTerminal(f) && !r.Verbose {
+				r.progress = f
+			}
+			return r.run(ctx)
+		},
+	}
+}
+
+func (r *repair) run(ctx context.Context) error {
+	log, err := r.Logger()
+	if err != nil {
+		return err
+	}
+	r.NodeTimeout = max(r.NodeTimeout, r.ConnectTimeout()) // no lock waits for these requests
+	if r.group, err = newGroup(ctx, &r.Settings); err != nil {
+		return err
+	}
+	defer r.close()
+	client, err := redlock.NewFrom(r.nodes, &redlock.Options{KeyPrefix: r.Prefix, NodeTimeout: r.timeout, ConnectTimeout: r.timeout})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	servers, err := newServers(&r.Settings)
+	if err != nil {
+		return err
+	}
+	defer servers.close()
+
+	r.copied, r.raised, r.errs = make([]int, len(servers)), make([]int, len(servers)), make([]error, len(servers))
+	err = r.copyRecords(ctx, servers, record.StoreOf(client))
+	r.raiseCounters(ctx, servers)
+	for i, n := range r.nodes {
+		fmt.Fprintf(r.out, "%s: records copied: %d, fencing counters raised: %d\n", display.Text(n.String()), r.copied[i], r.raised[i])
+		r.errs[i] = nodeError(r.errs[i])
+	}
+	if r.uncopyable > 0 {
+		log.Warn("some records lack copies but cannot be copied safely, such as -keep records of older releases", "records", r.uncopyable)
+	}
+	return errors.Join(append(r.errs, nodeError(err))...)
+}
+
+// copyRecords copies each record to the nodes that lack it. It stops if a read has no quorum.
+func (r *repair) copyRecords(ctx context.Context, servers servers, store record.Store) error {
+	names, errs := keyscan.IncompleteRecords(ctx, servers, r.Prefix)
+	for i, err := range errs {
+		r.fail(i, "scan", err)
+	}
+	defer fmt.Fprint(r.progress, "\r\x1b[K") // erases the line
+	for from := 0; from < len(names); from += repairBatch {
+		fmt.Fprintf(r.progress, "\rchecked %d of %d records", from, len(names))
+		errs := make([]error, repairBatch)
+		parallel.Each(names[from:min(from+repairBatch, len(names))], func(i int, name string) { errs[i] = r.copyRecord(ctx, store, name) })
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *repair) copyRecord(ctx context.Context, store record.Store, name string) error {
+	copies, err := record.Read(ctx, store, name)
+	if errors.Is(err, redlock.ErrInvalid) {
+		return nil // no client can have written a record under this name
+	}
+	written := copies.Repair(ctx, store)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, reply := range copies.Replies {
+		r.fail(i, "read", reply.Err)
+	}
+	for i, reply := range written {
+		if !copies.Missing.Has(i) {
+			continue
+		}
+		if r.fail(i, "write to", reply.Err); reply.Vote == node.VoteYes {
+			r.copied[i]++
+			if r.Verbose {
+				fmt.Fprintf(r.out, "%s: copied %s\n", display.Text(reply.Node), display.Text(name))
+			}
+		}
+	}
+	if copies.Record != "" && copies.Missing == 0 && slices.ContainsFunc(copies.Replies, func(a nodeset.Reply) bool { return a.Vote == node.VoteAbsent }) {
+		r.uncopyable++
+	}
+	return err
+}
+
+// raiseCounters raises each node's fencing counters to the highest value on any node.
+func (r *repair) raiseCounters(ctx context.Context, servers servers) {
+	key := r.Prefix + lockkey.CountersName
+	counters := make([]map[string]string, len(servers))
+	parallel.Each(servers, func(i int, c *redis.Client) {
+		if isGone(r.errs[i]) {
+			return
+		}
+		// Without fencing there is no such key, and the user may lack the hash commands.
+		left, err := c.PTTL(ctx, key).Result()
+		if err == nil && left != -2 {
+			counters[i], err = c.HGetAll(ctx, key).Result()
+		}
+		r.fail(i, "read the fencing counters of", err)
+	})
+	highest := map[string]int64{}
+	for _, own := range counters {
+		for field, value := range own {
+			highest[field] = max(highest[field], parseFence(value))
+		}
+	}
+	parallel.Each(r.nodes, func(i int, n node.Node) {
+		var raises []*node.Command
+		for field, fence := range highest {
+			if stripe, err := strconv.ParseUint(field, 10, 16); err == nil && parseFence(counters[i][field]) < fence {
+				raises = append(raises, &node.Command{Op: node.OpRaise, Fences: key, Stripe: uint16(stripe), Fence: fence})
+			}
+		}
+		for batch := range slices.Chunk(raises, repairBatch) {
+			parallel.Each(batch, func(_ int, raise *node.Command) {
+				reply := r.only(n).ask(raise)[0]
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				if r.fail(i, "raise the fencing counters of", reply.Err); reply.Vote == node.VoteYes {
+					r.raised[i]++
+				}
+			})
+		}
+	})
+}
+
+// parseFence returns the value of a fencing counter, or 0 if no client can have written it.
+func parseFence(value string) int64 {
+	if fence, err := strconv.ParseInt(value, 10, 64); err == nil && fence <= node.MaxFence {
+		return max(fence, 0)
+	}
+	return 0
+}
+
+// fail records the first error of node i. It closes a node that does not reply, so that the
+// remaining requests fail at once. Calls for one node must not be concurrent.
+func (r *repair) fail(i int, action string, err error) {
+	if err == nil {
+		return
+	}
+	if isGone(err) {
+		_ = r.nodes[i].Close()
+	}
+	code := exit.NoQuorum
+	if redisnode.IsDenied(err) || redisnode.IsRefusedLogin(err) {
+		code = exit.NoRights
+	}
+	r.errs[i] = cmp.Or(r.errs[i], exit.Errorf(code, "cannot %s %s: %w", action, r.nodes[i], redisnode.WithoutArguments(err)))
+}
+
+// isGone reports whether err is a timeout or a network error, rather than a server's reply.
+func isGone(err error) bool {
+	var reply redis.Error
+	return err != nil && !errors.As(err, &reply)
+}
