@@ -45,7 +45,7 @@ type Copies struct {
 // Read returns the copies of the named record. It fails unless a quorum answers.
 func Read(ctx context.Context, store Store, name string) (Copies, error) {
 	replies, err := store.Read(ctx, name)
-	return judge(name, replies, time.Now()), err
+	return Judge(name, replies, time.Now()), err
 }
 
 // Repair writes the missing copies, and returns the replies of the nodes in c.Missing at their
@@ -59,22 +59,21 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 	return replies
 }
 
-// judge decides which record counts, and which nodes need a copy.
+// Judge decides which record counts, and which nodes need a copy.
 //
 // One copy is enough, so that a record survives the loss of the others. But a node that was paused
 // applies a write late, with a fresh TTL, so copies on a minority count only until the expiry that
 // they contain. Copies on a quorum count whatever this host's clock says.
-func judge(name string, replies nodeset.Complete, now time.Time) Copies {
+func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
 	var most int
 	var latest time.Time
 	for _, reply := range replies {
 		r, count := in(reply.Found.Value), replies.Copies(reply.Found)
-		_, expiry := r.cutExpiry()
 		_, ended := r.cutEnd()
 		switch {
 		case r == "":
-		case count <= len(replies)/2 && !expiry.IsZero() && !now.Before(expiry):
+		case count <= len(replies)/2 && r.Expired(now):
 			c.expired = reply.Found.Value
 		case count > most, count == most && ended.After(latest):
 			c.Record, c.value, most, latest = r, reply.Found.Value, count, ended

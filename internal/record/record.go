@@ -42,6 +42,13 @@ func in(value token.Value) Record { return Parse(token.Found{Value: value}.Label
 // Failed reports whether the job failed.
 func (r Record) Failed() bool { return strings.HasSuffix(string(r), failedSuffix) }
 
+// Expired reports whether the record contains an expiry that has passed. Its copies then count only
+// if a quorum has them.
+func (r Record) Expired(now time.Time) bool {
+	_, expiry := r.cutExpiry()
+	return !expiry.IsZero() && !now.Before(expiry)
+}
+
 // String returns the record without its expiry and length.
 func (r Record) String() string {
 	text, _ := r.cutExpiry()

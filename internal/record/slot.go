@@ -74,7 +74,7 @@ func (s Slot) Write(ctx context.Context, value token.Value) error {
 		return nil // the record would have expired by now
 	}
 	replies, err := s.Store.Put(ctx, s.Name, entry)
-	others := judge(s.Name, replies, time.Now())
+	others := Judge(s.Name, replies, time.Now())
 	if others.Record != "" {
 		return fmt.Errorf("%w: another run is recorded in %q: %s", ErrRanTwice, s.Name, others.Record)
 	}
