@@ -47,7 +47,7 @@ type fleet struct {
 // The users of docs/runbook.md and docs/command.md.
 var (
 	locksUser  = strings.Fields("ACL SETUSER locks on >secret ~locks:* resetchannels -@all +hello +ping +info|server +set +get +del +pttl +pexpire +evalsha +eval +script|load +zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub &redlock:wake:* +hget +hset")
-	doctorUser = strings.Fields("ACL SETUSER doctor on >secret ~locks:* -@all +hello +info +time +config|get +hlen +acl|dryrun +scan +pttl")
+	doctorUser = strings.Fields("ACL SETUSER doctor on >secret ~locks:* -@all +hello +info +time +config|get +hlen +acl|dryrun +scan +pttl +get")
 )
 
 // start returns a fleet of three. Each has an address of its own on this machine.

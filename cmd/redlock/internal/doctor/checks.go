@@ -49,6 +49,7 @@ var checks = []check{
 		fix: "Wait until then before restarting another node."},
 	{id: "records", see: "A node that restarts", needs: []string{"aof_enabled"}, each: records, only: isGuarded,
 		fix: "Set appendonly yes if a job must not run twice in a period."},
+	{id: "copies", see: "Changing the set of nodes", all: copies, fix: "Run redlock repair."},
 	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
 		fix: "No action is needed after a restart or a flush: extensions and new locks restore the counters."},

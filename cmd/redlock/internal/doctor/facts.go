@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/record"
 )
 
 // A fleet is all that is known of the masters and of how they are used.
@@ -19,6 +21,8 @@ type fleet struct {
 	nodeTimeout time.Duration
 	exposed     string // how others can learn the passwords
 	readOnly    bool   // checks that write are skipped
+
+	incomplete record.Copies // a record that lacks copies, if one was found
 }
 
 func (f *fleet) quorum() int { return len(f.masters)/2 + 1 }

@@ -43,6 +43,9 @@ FINDINGS:
    guard        with -restart-guard, the lock user cannot read the uptime
    young        with -restart-guard, a node does not vote yet
    records      with -restart-guard, a restart loses the records of "once"
+   copies       records of "once" lack copies; see redlock repair. The search
+                stops after about 2s. Without SCAN and GET it is skipped,
+                which adds one entry to each node's ACL LOG
    endless      with -scan, keys under the prefix have no expiry
    fences       a node has lost fencing counters
    offset       the clocks differ

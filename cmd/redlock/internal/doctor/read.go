@@ -61,6 +61,7 @@ func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
 	}
 	readers.all(ctx, (*reader).connect)
 	readers.all(ctx, (*reader).read)
+	f.incomplete = readers.findIncomplete(ctx, f.prefix, max(f.nodeTimeout, time.Second))
 	readers.all(ctx, (*reader).end)
 	return f
 }
