@@ -63,18 +63,18 @@ func (f *fleet) summary(i, records, counters int) string {
 	return fmt.Sprintf("%s: records copied: %d, fencing counters raised: %d\n", f.servers[i].Addr(), records, counters)
 }
 
-// finish runs a period of a daily job through client, and reports whether the job ran.
-func (f *fleet) finish(client *redlock.Client, name, id string) (ran bool) {
+// finish runs period 2025-06-28 of the daily job "job", and reports whether the job ran.
+func (f *fleet) finish(client *redlock.Client) (ran bool) {
 	f.Helper()
-	job, err := once.New(client, name, once.Day, &once.Options{TTL: time.Hour})
+	job, err := once.New(client, "job", once.Day, &once.Options{TTL: time.Hour})
 	require.NoError(f, err)
-	require.NoError(f, job.DoFor(f.Context(), id, func(context.Context, once.Period, *redlock.Lock) error { ran = true; return nil }))
+	require.NoError(f, job.DoFor(f.Context(), "2025-06-28", func(context.Context, once.Period, *redlock.Lock) error { ran = true; return nil }))
 	return ran
 }
 
 func TestRepairKeepsAJobDoneWhileEveryNodeIsReplaced(t *testing.T) {
 	f := newFleet(t, 3)
-	require.True(t, f.finish(f.client, "job", "2025-06-28"))
+	require.True(t, f.finish(f.client))
 	for i, s := range f.servers {
 		f.do(i, "FLUSHALL")
 		status, out, errs := f.run("repair", "-v")
@@ -86,7 +86,7 @@ func TestRepairKeepsAJobDoneWhileEveryNodeIsReplaced(t *testing.T) {
 	status, out, _ := f.run("repair", "-v")
 	assert.Zero(t, status)
 	assert.Equal(t, f.summary(0, 0, 0)+f.summary(1, 0, 0)+f.summary(2, 0, 0), out)
-	assert.False(t, f.finish(f.client, "job", "2025-06-28"))
+	assert.False(t, f.finish(f.client))
 }
 
 func TestRepairCopiesOnlyRecordsThatCount(t *testing.T) {

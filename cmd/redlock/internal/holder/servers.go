@@ -28,7 +28,8 @@ func newServers(s *masters.Settings) (servers, error) {
 	}
 	var all servers
 	for _, o := range options {
-		o.DialTimeout, o.ReadTimeout = min(s.ConnectTimeout(), patience), max(s.NodeTimeout, patience)
+		o.ReadTimeout = max(s.NodeTimeout, patience)
+		o.DialTimeout = min(s.ConnectTimeout(), o.ReadTimeout)
 		o.MaxRetries, o.DisableIdentity = -1, true
 		all = append(all, redis.NewClient(o))
 	}
