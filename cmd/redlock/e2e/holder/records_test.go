@@ -40,3 +40,71 @@ func TestInspectShowsTheLatestRecordsOfAJob(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(out), &seen))
 	assert.Equal(t, []lock{{"ab", []lock{{Name: "ab#done:2025-06-30"}}}, {Name: "c"}}, seen.Locks)
 }
+
+// unlockRecord runs redlock unlock for a record.
+func (f *fleet) unlockRecord(name, value string) (status int, errs string) {
+	f.Helper()
+	status, _, errs = f.run("unlock", name, "-token", value, "-yes", "-reason", "a test")
+	return status, errs
+}
+
+func TestTheLongestRecordIsShownWithoutItsExpiryAndCanBeDeleted(t *testing.T) {
+	f := newFleet(t, 3)
+	const name = "job#done:2025-06-28"
+	require.True(t, f.finish(f.open(strings.Repeat("w", redlock.MaxOwner))))
+	value := f.values("p:" + name)[0]
+	require.Contains(t, value, " [expires ")
+	require.Len(t, value, 41+redlock.MaxOwner)
+
+	const shown = `done w+ \[period 2025-06-28\] \S+Z`
+	_, out, _ := f.run("inspect", "job")
+	assert.Regexp(t, name+" +done +"+shown+" +3/3", out)
+	var seen struct {
+		Locks []struct{ Holder, Value string }
+	}
+	_, out, _ = f.run("inspect", "-json", name)
+	require.NoError(t, json.Unmarshal([]byte(out), &seen))
+	assert.Regexp(t, "^"+shown+"$", seen.Locks[0].Holder)
+	assert.Equal(t, value, seen.Locks[0].Value)
+
+	status, errs := f.unlockRecord(name, value)
+	assert.Zero(t, status)
+	assert.Regexp(t, "^"+shown+" is recorded on 3 of 3", errs)
+	assert.True(t, f.finish(f.client))
+}
+
+func TestAnExpiredRecordIsDoneOnlyOnAQuorum(t *testing.T) {
+	f := newFleet(t, 3)
+	for i, want := range []string{"leftover", "done"} {
+		f.set(i, "p:job#done", newRecord(time.Now().Add(-time.Hour).Truncate(24*time.Hour)))
+		_, out, _ := f.run("inspect", "job#done")
+		assert.Regexp(t, "job#done +"+want, out)
+	}
+}
+
+func TestUnlockOfARecordNamesEveryNodeThatMayStillHaveARecord(t *testing.T) {
+	f := newFleet(t, 5)
+	other := newRecord(time.Now().Add(time.Hour))
+	f.putKey("p:job#done", oldKeepRecord, time.Hour)
+	f.set(2, "p:job#done", other)
+	require.NoError(t, f.servers[0].Stop())
+	require.NoError(t, f.servers[1].Stop())
+	status, errs := f.unlockRecord("job#done", oldKeepRecord)
+	assert.Zero(t, status)
+	assert.Contains(t, errs, "Node "+f.servers[0].Addr()+" failed")
+	assert.Contains(t, errs, "Node "+f.servers[1].Addr()+" failed")
+	assert.Contains(t, errs, "Node "+f.servers[2].Addr()+" has another record")
+	assert.Contains(t, errs, "-token '"+other+"'")
+	assert.Equal(t, []string{other, "", ""}, f.values("p:job#done"))
+}
+
+func TestUnlockFailsIfANodeRefusesToDeleteTheRecord(t *testing.T) {
+	f := newFleet(t, 3)
+	f.putKey("p:job#done", oldKeepRecord, time.Hour)
+	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "1")
+	for range 2 { // the second time, only that node has the record
+		status, errs := f.unlockRecord("job#done", oldKeepRecord)
+		assert.Equal(t, 75, status)
+		assert.Contains(t, errs, "node "+f.servers[1].Addr()+" still has the record")
+	}
+}

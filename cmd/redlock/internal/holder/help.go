@@ -75,8 +75,10 @@ the job uses -period:
 
    redlock unlock 'settle#done:2026-12-25'
 
-One remaining copy of a record makes "once" skip the job, so if a node fails,
-repeat the command when the node is back.
+One remaining copy of a record keeps the period done, and "once" and "repair"
+copy it back. Unlock therefore reads again and deletes restored copies, but a
+later copy still keeps the period done. If a node fails, repeat the command
+when the node is back.
 
 -metrics-file writes redlock_forced_unlocks_total. Do not share the file with
 "run" or "once".
@@ -86,7 +88,7 @@ EXIT STATUS:
    64   invalid flags or arguments, no -token, or not confirmed
    69   fewer than a quorum of nodes replied
    75   the lock was not freed: the holder is alive, the lock expires soon,
-        or a marker blocks it
+        a marker blocks it, or a node still has the record
    77   the nodes rejected the credentials or denied permission
 
 LIMITS:

@@ -38,7 +38,7 @@ func (u *unlocking) warn(c *claim, delay time.Duration) {
 	case c.hasHolder():
 		fmt.Fprintf(u.errs, "%s has the lock on %s.\n", c.owner(), where)
 	default:
-		fmt.Fprintf(u.errs, "%s is recorded on %s. Deleting it lets the job run again.\n", c.owner(), where)
+		fmt.Fprintf(u.errs, "%s is recorded on %s. The job can run again only if no record remains under this name.\n", c.owner(), where)
 		return
 	}
 	fmt.Fprintf(u.errs, "Other clients can acquire the lock in %v; without this unlock, %s.\n", short(delay), expiry(lefts[0]))

@@ -65,14 +65,16 @@ func stateOf(r *redlock.LookResult) state {
 		}
 	}
 	first := r.Holdings[0]
-	switch have := len(first.Nodes); {
+	switch have, rec := len(first.Nodes), record.Parse(first.Owner); {
 	case first.Left < 0:
 		return stuck
 	case first.Token == "":
 		return foreign
 	case isForcedMark(first.Value) && have+silent >= r.Need:
 		return forcedOut
-	case record.Parse(first.Owner) != "", have >= r.Need && first.Finished: // one copy of a record counts
+	case rec.Expired(time.Now()) && have < r.Need && len(r.Holdings) == 1: // a node applied the write late
+		return leftover
+	case rec != "", have >= r.Need && first.Finished: // one copy of a record counts
 		return done
 	case have >= r.Need:
 		return held
@@ -99,7 +101,7 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 		return l
 	}
 	first := r.Holdings[0]
-	l.Holder, l.Value, l.Nodes = first.Owner, first.Value, first.Nodes
+	l.Holder, l.Value, l.Nodes = withoutExpiry(first.Owner), first.Value, first.Nodes
 	switch {
 	case first.Token == "":
 		l.Holder = fmt.Sprintf("(%.40q)", first.Value)

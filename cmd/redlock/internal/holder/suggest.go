@@ -35,7 +35,7 @@ func (u *unlocking) suggest(ctx context.Context, name string) error {
 	case isMark(l.Value):
 		purpose = "To end the minimum hold time and let the job run again"
 	case isRecord(l.Value):
-		purpose = "To delete the record and let the job run again"
+		purpose = "To delete this record"
 	default:
 		purpose = "To free the lock, if this holder is dead"
 	}

@@ -37,7 +37,7 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 		return err
 	}
 	if delay == 0 {
-		u.warnIfRecordRemains(c, replies)
+		u.warnIfRecordRemains(c, r)
 		return nil
 	}
 	fmt.Fprintf(u.errs, "The lock will be free in %v.\n", short(delay))
@@ -106,8 +106,13 @@ func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.L
 	if err := needQuorum(c, r, replies); err != nil {
 		return nil, fmt.Errorf("%w. Some nodes may have been changed; rerun unlock when a quorum is available", err)
 	}
+	c.replies = replies
+	if isRecord(c.value) {
+		if err := verifyDeleted(c, r); err != nil {
+			return nil, err
+		}
+	}
 	if taken == 0 {
-		c.replies = replies
 		return nil, u.gone(c, r)
 	}
 	r.Outcome = outcomeUnlocked
@@ -126,16 +131,44 @@ func (u *unlocking) gone(c *claim, r *result) error {
 	if other, blocked := c.blocker(); blocked {
 		fmt.Fprintf(u.errs, "The lock is not free: its value is %s.\n", display.Text(other))
 	}
-	u.warnIfRecordRemains(c, c.replies)
+	u.warnIfRecordRemains(c, r)
 	return nil
 }
 
 // warnIfRecordRemains warns if a node may still have a record of redlock once. A single copy is
 // enough to make once skip the job.
-func (u *unlocking) warnIfRecordRemains(c *claim, replies []reply) {
-	if i := slices.IndexFunc(replies, func(a reply) bool { return a.Vote.Failed() }); i >= 0 && isRecord(c.value) {
-		fmt.Fprintf(u.errs, "Node %s failed and may still have the record, which makes redlock once skip the job; "+
-			"rerun unlock when all nodes are available.\n", display.Text(replies[i].node))
+func (u *unlocking) warnIfRecordRemains(c *claim, r *result) {
+	for _, a := range c.replies {
+		switch {
+		case a.Vote.Failed() && isRecord(c.value):
+			fmt.Fprintf(u.errs, "Node %s failed and may still have the record, which makes redlock once skip the job; "+
+				"rerun unlock when all nodes are available.\n", display.Text(a.node))
+		case isRecord(a.Value):
+			fmt.Fprintf(u.errs, "Node %s has another record, so redlock once may still skip the job. To delete it, run:\n%s\n",
+				display.Text(a.node), u.commandLine(r.Name, a.Value))
+		}
+	}
+}
+
+// verifyDeleted reads a deleted record again, and deletes the copies that a concurrent reader or
+// repair has restored. It leaves the last read in c.replies.
+func verifyDeleted(c *claim, r *result) error {
+	for retries := 3; ; retries-- {
+		time.Sleep(100 * time.Millisecond) // for a copy that is already on its way
+		c.replies = c.askWithRetries(&node.Command{Op: node.OpLook, Key: c.key})
+		if err := needQuorum(c, r, c.replies); err != nil {
+			return fmt.Errorf("cannot verify that the record is deleted: %w", err)
+		}
+		i := slices.IndexFunc(c.replies, func(a reply) bool { return a.Value == c.value })
+		if i < 0 {
+			return nil
+		}
+		if retries == 0 {
+			r.Outcome = outcomeAlive
+			return exit.Errorf(exit.Held, "node %s still has the record: it refuses the delete, or a client keeps restoring the record; "+
+				"check the node, and rerun unlock", display.Text(c.replies[i].node))
+		}
+		c.free(c.value)
 	}
 }
 

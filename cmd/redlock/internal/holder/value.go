@@ -70,5 +70,10 @@ func ownerOf(value string) string {
 	return strings.TrimSuffix(owner, node.MarkSuffix)
 }
 
-// shownOwner returns the owner in value, safe to print.
-func shownOwner(value string) string { return display.Text(ownerOf(value)) }
+// shownOwner returns the owner in value, safe to print and without a record's expiry.
+func shownOwner(value string) string { return withoutExpiry(display.Text(ownerOf(value))) }
+
+func withoutExpiry(owner string) string {
+	r := record.Parse(owner)
+	return strings.TrimSuffix(owner, string(r)) + r.String()
+}
