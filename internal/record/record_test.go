@@ -106,7 +106,7 @@ func TestWhichRecordCountsAndIsCopied(t *testing.T) {
 		"a lock":                      {periodic, nodeset.Complete{has("web", hour), has("web", hour), absent}, "", 0, 0},
 		"a lock with a similar owner": {periodic, nodeset.Complete{has("done deal", hour), has("done deal", hour), absent}, "done deal", 0, 0},
 	} {
-		c := judge(test.key, test.replies, now)
+		c := Judge(test.key, test.replies, now)
 		assert.Equal(t, Parse(test.counts), c.Record, name)
 		assert.Equal(t, test.missing, c.Missing, name)
 		if test.missing != 0 {

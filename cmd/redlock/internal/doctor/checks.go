@@ -52,7 +52,7 @@ var checks = []check{
 	{id: "copies", see: "Changing the set of nodes", all: copies, fix: "Run redlock repair."},
 	{id: "endless", see: "By symptom", needs: []string{"keys"}, each: endless, fix: "Inspect each key with GET, and delete it if no program needs it."},
 	{id: "fences", assumption: "A5", see: "Fences", needs: []string{"counters"}, all: counters,
-		fix: "No action is needed after a restart or a flush: extensions and new locks restore the counters."},
+		fix: "Extensions and new locks restore the counters. Run redlock repair before you restart or replace another node."},
 	{id: "offset", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, all: offset,
 		fix: "Synchronize the clocks with NTP by slewing: stepping a clock forward expires locks early."},
 	{id: "step", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, each: stepped,

@@ -1,5 +1,5 @@
-// Package holder has the commands that show who holds a lock, and that free a lock whose
-// holder is gone.
+// Package holder has the commands that work on the keys of other clients: inspect, unlock and
+// repair.
 package holder
 
 import (
