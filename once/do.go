@@ -32,11 +32,11 @@ type Func func(ctx context.Context, period Period, lock *redlock.Lock) error
 // write on any node that has lost the record.
 //
 // If another host holds the job's lock, Do waits for its result, and runs fn if that host fails
-// or crashes. It also waits through an outage. The whole call waits for at most one period plus the
-// client's LossGuard, unless [redlock.WaitAtMost] sets another limit. The limit does not count the
-// time that fn takes, and does not end a delay of the loss guard. [redlock.SkipHeld] ends the wait
-// for a holder, unless that holder is running another period. The client's own WaitLimit, Attempts,
-// SkipHeld and MinHold are ignored.
+// or crashes. It also waits through an outage. Do gives up once it has waited for one period plus the
+// client's LossGuard without any period being run. [redlock.WaitAtMost] instead limits the waiting of
+// the whole call. Neither limit counts the time that fn takes, or ends a delay of the loss guard.
+// [redlock.SkipHeld] ends the wait for a holder, unless that holder is running another period. The
+// client's own WaitLimit, Attempts, SkipHeld and MinHold are ignored.
 //
 // Do selects its periods by this host's clock when it is called, and runs them in order, even if
 // one of them fails. They include those of [Options].CatchUp. To allow for a timer that fires
@@ -93,14 +93,18 @@ func (j *Job) newCall(p period.Period, fn Func, call []redlock.CallOption) (*job
 	if fn == nil {
 		return nil, invalid(errors.New("nil function"))
 	}
+	const marker = time.Nanosecond // tells the default from an equal WaitAtMost
 	defaults := func(o *redlock.Options) {
-		o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = jobrun.DefaultWait(p, o.LossGuard), 0, false, 0
+		o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = jobrun.DefaultWait(p, o.LossGuard)+marker, 0, false, 0
 	}
 	c, err := jobrun.NewCall(j.client, j.name, j.ttl, append([]redlock.CallOption{defaults}, call...)...)
 	if err != nil {
 		return nil, j.periodError(p, err)
 	}
 	c.Wait = cmp.Or(c.Options.WaitLimit, jobrun.Forever)
+	if c.Wait-marker == jobrun.DefaultWait(p, c.Options.LossGuard) {
+		c.Wait, c.RenewWait = c.Wait-marker, true
+	}
 	if c.Options.SkipHeld {
 		c.SkipHeld, c.SkipUnnamed, c.WaitForOther = true, true, c.Wait
 	}

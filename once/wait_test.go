@@ -148,3 +148,44 @@ func TestReplacingEachNodeInTurnRepeatsNoPeriod(t *testing.T) {
 		}
 	})
 }
+
+func TestAHungNodeDoesNotStretchTheWaitLimit(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		client := redlocktest.NewClient(c, c.nodes, &redlock.Options{NodeTimeout: time.Second})
+		_, err := client.TryAcquire(c.Context(), "settle", day)
+		require.NoError(c, err)
+		c.nodes[2].Hang()
+		job, err := once.New(client, "settle", once.Minute, &once.Options{CatchUp: 50 * time.Minute})
+		require.NoError(c, err)
+		began := time.Now()
+		assert.ErrorIs(c, job.Do(c.Context(), c.succeed, redlock.WaitAtMost(10*time.Second)), redlock.ErrHeld)
+		assert.LessOrEqual(c, time.Since(began), 12*time.Second)
+	})
+}
+
+func TestOnlyTheDefaultLimitRestartsWhenAnotherHostMakesProgress(t *testing.T) {
+	for want, call := range map[error]redlock.CallOption{nil: nil, redlock.ErrHeld: redlock.WaitAtMost(time.Minute)} {
+		simulate(t, func(c *cluster) {
+			first := make(chan error)
+			go func() {
+				first <- c.minutely(10*time.Minute).Do(c.Context(), c.after(func() { time.Sleep(20 * time.Second) }))
+			}()
+			time.Sleep(time.Second)
+			polling := func(o *redlock.Options) { o.Polling = true } // the first host therefore keeps the lock
+			assert.ErrorIs(c, c.minutely(10*time.Minute).Do(c.Context(), c.succeed, polling, call), want)
+			assert.NoError(c, <-first)
+			assert.Len(c, c.runs, 11)
+		})
+	}
+}
+
+func TestACancellationAfterTheWaitLimitIsReported(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, &once.Options{CatchUp: 2 * day})
+		time.Sleep(day - 25*time.Second)
+		c.outage((*redlocktest.Node).Down, time.Hour)
+		ctx, cancel := context.WithCancel(c.Context())
+		time.AfterFunc(10*time.Second, cancel)
+		assert.ErrorIs(c, job.Do(ctx, c.succeed, redlock.WaitAtMost(time.Second)), context.Canceled)
+	})
+}

@@ -28,6 +28,9 @@ type Policy struct {
 	// the loss guard that ends in a run, nor the run itself.
 	Wait time.Duration
 
+	// RenewWait restarts the limits after each task that has run, here or on another host.
+	RenewWait bool
+
 	// SkipHeld ends the wait as soon as another host certainly holds the lock.
 	SkipHeld bool
 
@@ -79,7 +82,8 @@ type Outcome struct {
 	Record  record.Record // rules out running the job
 	Adopted bool          // Record is a -keep record that counts for the period
 
-	Refusal error // why the job did not run: ErrTooOld, or an error of the client
+	Refusal   error // why the job did not run: ErrTooOld, or an error of the client
+	OtherWork bool  // Refusal is due to a holder that is not running the period
 
 	Ran           bool
 	JobErr        error // the result of the job
@@ -120,7 +124,7 @@ type Call struct {
 	call   []redlock.CallOption
 
 	start  time.Time // of the call, moved forward by the time that does not count as waiting
-	outage error     // of a task that began after the wait limit, and could not read its record
+	gaveUp error     // of the task that has reached the wait limit, or nil
 }
 
 // NewCall returns a call for the named lock. It does no I/O. The error wraps [redlock.ErrInvalid] or
@@ -139,7 +143,3 @@ func (c *Call) left(limit time.Duration) time.Duration { return limit - time.Sin
 
 // exclude keeps the time since began from counting toward the wait limits.
 func (c *Call) exclude(began time.Time) { c.start = c.start.Add(time.Since(began)) }
-
-// grace is the time for one read or one attempt after the wait limit. A task that needs no waiting
-// therefore succeeds even if earlier tasks have used up the limit.
-func (c *Call) grace() time.Duration { return 4 * c.Options.NodeTimeout }

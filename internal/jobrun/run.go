@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -19,27 +20,29 @@ type run struct {
 	job  Func
 	slot record.Slot // has no name if the job has no record
 
-	unrecordedAt time.Time // the latest time at which the period is known to have had no record
-	readErr      error     // of the latest read
-	expiredLater bool      // the lock has expired, but only after the job
+	lastSeenAbsent     time.Time // the latest time at which the period is known to have had no record
+	readErr            error     // of the latest read
+	expiredDuringWrite bool      // the lock has covered the job, but not the write of its record
 }
 
 // Run runs job for t, unless a record rules that out.
 func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
-	r := &run{Call: c, job: job, slot: c.slot(t), unrecordedAt: t.Period.Start}
+	r := &run{Call: c, job: job, slot: c.slot(t), lastSeenAbsent: t.Period.Start}
 	if t.Backfill && r.isTooOld() {
-		r.unrecordedAt = time.Now()
+		r.lastSeenAbsent = time.Now()
 	}
 	if err := r.run(ctx, t.Due); r.Record == "" && !r.Ran {
-		r.Refusal = err
+		r.Refusal, r.OtherWork = err, r.isOtherWork(err)
+	} else if c.RenewWait {
+		c.start = time.Now()
 	}
 	return r.Outcome
 }
 
 // Find returns the record of t, or "" if there is certainly none.
 func (c *Call) Find(ctx context.Context, t Task) (record.Record, error) {
-	r := &run{Call: c, slot: c.slot(t), unrecordedAt: t.Period.Start}
-	err := r.read(ctx)
+	r := &run{Call: c, slot: c.slot(t), lastSeenAbsent: t.Period.Start}
+	err := r.find(ctx, false)
 	return r.Record, err
 }
 
@@ -54,26 +57,27 @@ func (c *Call) slot(t Task) record.Slot {
 // run returns why the job did not run, if there is no record either.
 func (r *run) run(ctx context.Context, due time.Time) error {
 	// 1. Wait until the task is due, because its timer may have fired early.
-	if r.awaitDue(ctx, due); r.outage != nil {
-		return r.outage
+	if r.awaitDue(ctx, due); r.gaveUp != nil {
+		return fmt.Errorf("not attempted after an earlier period: %w", r.gaveUp)
 	}
-	late := r.left(r.Wait) <= 0
 
 	// 2. Read the record without the lock. The next step waits for the end of an outage.
-	if r.peek(ctx, r.Wait); r.Record != "" || errors.Is(r.readErr, ErrTooOld) {
-		return r.readErr
+	reading, cancel := r.readContext(ctx)
+	err := r.read(reading)
+	if cancel(); r.Record != "" || errors.Is(err, ErrTooOld) {
+		return err
 	}
 
 	// 3. Acquire the lock. The steps under the lock are in decide.
-	err := r.acquire(ctx, r.Wait, r.SkipHeld)
-	if r.Record == "" && r.IsOtherWork(r.slot.Period, err) && r.left(r.WaitForOther) > 0 {
+	err = r.acquire(ctx, r.Wait, r.SkipHeld)
+	if r.Record == "" && r.isOtherWork(err) && r.left(r.WaitForOther) > 0 {
 		if r.OnOther != nil {
 			r.OnOther(holderOf(err))
 		}
 		err = r.acquire(ctx, r.WaitForOther, false)
 	}
-	if late && r.readErr != nil && errors.Is(err, redlock.ErrNoQuorum) {
-		r.outage = err // the timeouts of the remaining tasks would add up
+	if r.Record == "" && r.left(r.Wait) <= 0 && ctx.Err() == nil && (IsHeld(err) || errors.Is(err, redlock.ErrNoQuorum)) {
+		r.gaveUp = err // the remaining tasks would fail too, and their timeouts would add up
 	}
 	return err
 }
@@ -83,7 +87,7 @@ func (r *run) run(ctx context.Context, due time.Time) error {
 func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.Duration) error {
 	// 4. Read the record again, because the previous holder may have written it. Other hosts may have
 	// left the job to this host, so even a call that does not wait retries during an outage.
-	err := retry(held, max(r.left(limit), r.Options.ConnectTimeout), func() error { return r.read(ctx) })
+	err := retry(held, max(r.left(limit), r.Options.ConnectTimeout), func() error { return r.find(ctx, true) })
 	if r.Record != "" || err != nil {
 		return err
 	}
@@ -102,8 +106,11 @@ func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.D
 	if r.JobErr == nil || r.KeepFailure != nil && r.KeepFailure(r.JobErr) {
 		r.RecordErr = r.write(ctx, lock, began)
 	}
-	denied := lock.Remaining() == 0 && time.Now().Before(validUntil)
-	r.expiredLater = wasHeld && lock.Err() != nil && !denied
+
+	// A lock that expires after the job is no loss. But if the nodes have revoked it before its
+	// expiry, they may have done so while the job ran.
+	revoked := lock.Remaining() == 0 && time.Now().Before(validUntil)
+	r.expiredDuringWrite = wasHeld && lock.Err() != nil && !revoked
 	return nil
 }
 
@@ -113,21 +120,31 @@ func (r *run) read(ctx context.Context) error {
 		return nil
 	}
 	asked := time.Now()
-	r.Record, r.Adopted, r.readErr = r.slot.Find(ctx)
+	r.Record, r.readErr = r.slot.Read(ctx)
 	switch {
 	case r.Record != "" || r.readErr != nil:
 	case r.isTooOld():
 		r.readErr = ErrTooOld
 	default:
-		r.unrecordedAt = asked
+		r.lastSeenAbsent = asked
 	}
 	return r.readErr
+}
+
+// find is like read, but also accepts a -keep record for a period.
+func (r *run) find(ctx context.Context, holdsLock bool) error {
+	err := r.read(ctx)
+	if r.Record == "" && err == nil && r.slot.Period.ID != "" {
+		r.Record, err = r.slot.Adopt(ctx, holdsLock)
+		r.Adopted = r.Record != ""
+	}
+	return err
 }
 
 // isTooOld reports whether the period's record may have been written and have expired. Another host
 // may have written it without this host's Keep.
 func (r *run) isTooOld() bool {
-	return r.slot.Period.ID != "" && time.Since(r.unrecordedAt) > record.Retention(r.slot.Length)
+	return r.slot.Period.ID != "" && time.Since(r.lastSeenAbsent) > record.Retention(r.slot.Length)
 }
 
 // write records a run that began at the given time. A missing record repeats the job, so write

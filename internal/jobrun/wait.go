@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/wait"
 )
@@ -20,19 +19,19 @@ func (c *Call) awaitDue(ctx context.Context, due time.Time) {
 	ctx, cancel := c.client.UntilShutdown(ctx)
 	defer cancel()
 	defer c.exclude(time.Now())
-	for time.Now().Before(due) && wait.For(ctx, time.Until(due)) == nil {
-		c.outage = nil // it may be over
+	for time.Now().Before(due) && ctx.Err() == nil {
+		c.gaveUp = nil // the obstacle may be gone by then
+		_ = wait.For(ctx, time.Until(due))
 	}
 }
 
-// peek reads the record within the wait limit, and leaves time for an attempt.
-func (r *run) peek(ctx context.Context, limit time.Duration) {
-	if limit > 0 && limit != Forever {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(r.left(limit)-r.grace(), r.grace()))
-		defer cancel()
+// readContext limits a read without the lock, so that half of the wait limit remains for the lock.
+// The limit is always enough for a read from connected nodes.
+func (c *Call) readContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.Wait == 0 {
+		return context.WithCancel(ctx)
 	}
-	_ = r.read(ctx) // the caller has r.readErr
+	return context.WithTimeout(ctx, max(c.left(c.Wait)/2, 2*c.Options.NodeTimeout))
 }
 
 // acquire waits for the lock until the wait limit, and then calls decide. If the lock is lost before
@@ -46,8 +45,10 @@ func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) e
 		if lost && r.left(limit) > 0 {
 			continue
 		}
-		if IsHeld(err) { // the holder may have taken over from a host that has finished the job
-			r.peek(ctx, limit)
+		if r.isOtherWork(err) { // that holder may have followed a host that has finished the job
+			reading, cancel := r.readContext(ctx)
+			_ = r.find(reading, false)
+			cancel()
 		}
 		return r.forWholeCall(err, limit)
 	}
@@ -76,7 +77,6 @@ func (r *run) acquireOnce(ctx context.Context, limit time.Duration, skipHeld boo
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	onDelay, stopWatching := r.watch(ctx, cancel)
-	defer stopWatching()
 
 	var refusal error // is kept apart, because Do would report it as a failure of the job
 	err = r.client.DoJob(ctx, r.name, r.ttl, waits, append(slices.Clip(r.call), options), onDelay, func(held context.Context, lock *redlock.Lock) error {
@@ -86,33 +86,36 @@ func (r *run) acquireOnce(ctx context.Context, limit time.Duration, skipHeld boo
 		}
 		return nil
 	})
+	stopWatching()
 	var ended *redlock.RunError
 	switch {
 	case refusal != nil:
 		return lost, refusal
-	case errors.As(err, &ended) && r.Ran && !r.expiredLater:
+	case errors.As(err, &ended) && r.Ran && !r.expiredDuringWrite:
 		r.Lost = ended.Lost
 	}
 	return errors.Is(err, redlock.ErrLost), err
 }
 
-// nextWait returns whether the next acquisition waits, and its Options.WaitLimit.
+// nextWait returns whether the next acquisition waits, and its Options.WaitLimit. It always leaves
+// time for one attempt, so that a task that needs no waiting runs even after the limit.
 func (r *run) nextWait(limit time.Duration) (waits bool, within time.Duration) {
+	attempt := 4 * r.Options.NodeTimeout
 	switch left := r.left(limit); {
 	case limit == Forever:
 		return true, 0
-	case left > 0:
-		return true, max(left, min(limit, r.grace()))
-	case limit > 0, r.readErr != nil: // the read has already waited for connections
-		return false, r.grace()
+	case limit > 0:
+		return left > 0, max(left, min(limit, attempt))
+	case r.readErr != nil: // the read has already waited for connections
+		return false, attempt
 	default:
 		return false, 0
 	}
 }
 
 // watch reads the record periodically and at the start of each delay, and calls onRecord if it finds
-// one. A waiter then need not wait for the holders of other periods or for the loss guard. The watch
-// has the use of r until stop returns.
+// one. A waiter then need not wait for the holders of other periods or for the loss guard. The caller
+// must not use r.Outcome or read the record until stop returns.
 func (r *run) watch(ctx context.Context, onRecord func()) (onDelay func(string, redlock.DelayedInfo), stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var latest atomic.Pointer[Delay]
@@ -158,11 +161,11 @@ func IsHeld(err error) bool {
 	return !interrupted && (errors.Is(err, redlock.ErrHeld) || errors.Is(err, redlock.ErrSplit))
 }
 
-// IsOtherWork reports whether err means that the lock is taken, but not for p.
-func (policy Policy) IsOtherWork(p period.Period, err error) bool {
-	running := record.PeriodOf(holderOf(err))
-	same := errors.Is(err, redlock.ErrHeld) && (running == p.ID || running == "" && policy.SkipUnnamed)
-	return p.ID != "" && IsHeld(err) && !same
+// isOtherWork reports whether err means that the lock is taken, but not for the task's period.
+func (r *run) isOtherWork(err error) bool {
+	own, running := r.slot.Period.ID, record.PeriodOf(holderOf(err))
+	same := errors.Is(err, redlock.ErrHeld) && (running == own || running == "" && r.SkipUnnamed)
+	return own != "" && IsHeld(err) && !same
 }
 
 func holderOf(err error) string {

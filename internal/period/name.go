@@ -29,9 +29,8 @@ func (c Calendar) Lookup(text string, now time.Time) (Period, error) {
 	return p, nil
 }
 
-// Select is Lookup for a timer that may fire up to skew early. It also returns when the period may
-// run: once it has started, and text names it without the skew. That is after now plus skew only if
-// the period starts later.
+// Select is Lookup for a timer that may fire up to skew early. due is the earliest time from now on
+// at which p has started and Lookup returns p.
 func (c Calendar) Select(text string, now time.Time, skew time.Duration) (p Period, due time.Time, err error) {
 	if p, err = c.Lookup(text, now.Add(skew)); err != nil {
 		return p, due, err

@@ -49,7 +49,8 @@ func Read(ctx context.Context, store Store, name string) (Copies, error) {
 }
 
 // Repair writes the missing copies, and returns the replies of the nodes in c.Missing at their
-// indexes. It returns nil if no copy is missing any more, or if the client is closed.
+// indexes. It returns nil without writing if no copy is missing, the record has expired or the
+// client is closed.
 func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 	ttl := time.Until(c.until)
 	if c.Missing == 0 || ttl < time.Millisecond {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/token"
@@ -30,22 +31,25 @@ func (s Slot) Keep(ttl time.Duration) Slot {
 	return s
 }
 
-// Find returns the record, and restores its missing copies. It also adopts the -keep record of a
-// run that ended in the period, so that switching to periods does not repeat that run.
-func (s Slot) Find(ctx context.Context) (r Record, adopted bool, err error) {
-	own, err := Read(ctx, s.Store, s.Name)
-	own.Repair(ctx, s.Store)
-	if own.Record != "" || err != nil || s.Period.ID == "" {
-		return own.Record, false, err
-	}
+// Read returns the record, and restores its missing copies.
+func (s Slot) Read(ctx context.Context) (Record, error) {
+	copies, err := Read(ctx, s.Store, s.Name)
+	copies.Repair(ctx, s.Store)
+	return copies.Record, err
+}
+
+// Adopt returns the -keep record of a run that ended in the period, so that switching to periods
+// does not repeat that run. The -keep record may expire before the period ends, so the holder of the
+// job's lock also writes it as the period's record.
+func (s Slot) Adopt(ctx context.Context, holdsLock bool) (Record, error) {
 	kept, err := Read(ctx, s.Store, Name(s.Job, ""))
 	if !kept.Record.countsFor(s.Period) {
-		return "", false, err
+		return "", err
 	}
-	// The -keep record may expire before the period ends. All hosts derive the same value from it.
-	owner, ended := kept.Record.cutEnd()
-	_ = s.Write(ctx, token.Value(kept.value.Token()+"/"+s.text(owner, ended, kept.Record.Failed()))) // the next reader tries again
-	return kept.Record, true, nil
+	if owner, ended := kept.Record.cutEnd(); holdsLock {
+		_ = s.Write(ctx, token.New(s.text(owner, ended, kept.Record.Failed()))) // the next holder tries again
+	}
+	return kept.Record, nil
 }
 
 // NewValue returns the stored form of the record of a run that has just ended.
@@ -65,8 +69,8 @@ func (s Slot) text(owner string, ended time.Time, failed bool) string {
 	return ownerPrefix + shorten(owner, len(ownerPrefix+suffix)) + suffix
 }
 
-// Write stores a result of NewValue on a quorum, and can be retried. The error is that of
-// [Store.Put], or wraps [ErrRanTwice].
+// Write stores a result of NewValue on a quorum, and can be retried. The error wraps that of
+// [Store.Put], and [ErrRanTwice] if a node has the record of another run.
 func (s Slot) Write(ctx context.Context, value token.Value) error {
 	_, expiry := in(value).cutExpiry()
 	entry := lockkey.Entry{Value: value, TTL: time.Until(expiry)}
@@ -74,14 +78,19 @@ func (s Slot) Write(ctx context.Context, value token.Value) error {
 		return nil // the record would have expired by now
 	}
 	replies, err := s.Store.Put(ctx, s.Name, entry)
-	others := Judge(s.Name, replies, time.Now())
-	if others.Record != "" {
-		return fmt.Errorf("%w: another run is recorded in %q: %s", ErrRanTwice, s.Name, others.Record)
-	}
-	if entry.Old = others.expired; entry.Old != "" {
+	other := Judge(s.Name, replies, time.Now())
+	if entry.Old = other.expired; entry.Old != "" {
 		if _, swapErr := s.Store.Put(ctx, s.Name, entry); swapErr == nil {
-			return nil
+			err = nil
 		}
 	}
-	return err
+	// A failure that a quorum outvotes is left over from an unlock that missed a node.
+	if other.Record == "" || other.Record.Failed() && err == nil {
+		return err
+	}
+	twice := fmt.Errorf("%w: another run is recorded in %q: %s", ErrRanTwice, s.Name, other.Record)
+	if errors.Is(err, redlock.ErrNoQuorum) {
+		return errors.Join(twice, err)
+	}
+	return twice
 }

@@ -89,7 +89,7 @@ func outageAfterVote(d time.Duration) func(*cluster) {
 		for _, n := range c.nodes {
 			n.Slow(10 * time.Millisecond)
 		}
-		time.AfterFunc(time.Minute+25*time.Millisecond, func() { // after two reads and the SET
+		time.AfterFunc(time.Minute+15*time.Millisecond, func() { // after the first read and the SET
 			for _, n := range c.nodes {
 				n.Answer(errors.New("LOADING"))
 				time.AfterFunc(d, func() { n.Answer(nil) })

@@ -193,7 +193,8 @@ LIMITS:
    During an outage, once retries writing the record for the lock's remaining
    validity, or for -connect-timeout if that is longer, and then exits with
    73. The holder retries reading the record until -wait ends, or for
-   -connect-timeout if that is longer.
+   -connect-timeout if that is longer. After status 73, a quorum of paused
+   nodes can still store a -keep record late, which delays its expiry.
 
    -restart-guard and -loss-guard protect the lock, but not the records. once
    restores the missing copies of a record that it reads; see also redlock

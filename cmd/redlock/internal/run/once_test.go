@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/once"
+	"github.com/quorumlock/redlock/redlocktest"
 )
 
 func TestALateRunDoesNotSuppressTheNextPeriod(t *testing.T) {
@@ -257,4 +259,30 @@ func TestAStepInheritsOnlyAPeriodOfItsOwnCalendar(t *testing.T) {
 			assert.Equal(t, []string{test.want}, c.periods(), test.id)
 		})
 	}
+}
+
+func TestARerunOutvotesAFailureThatAnUnlockHasMissed(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.once("-period day -keep-failed", fate{fails: true})
+		c.nodes[2].Down()
+		c.nodes[0].Delete("settle#done:2026-01-01")
+		c.nodes[1].Delete("settle#done:2026-01-01")
+		assert.Equal(t, result{ran: true}, c.once("-period day", fate{before: func() {
+			c.nodes[2].Up()
+			down(2, time.Second)(c)
+		}}))
+		assert.Equal(t, result{}, c.once("-period day", fate{}))
+	})
+}
+
+func TestLookingUpAPeriodDoesNotRecordIt(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.once("-keep 1h -keep-failed", fate{fails: true})
+		job, err := once.New(redlocktest.NewClient(c.t, c.nodes, nil), "settle", once.Day, nil)
+		require.NoError(t, err)
+		done, err := job.Done(c.t.Context(), "today")
+		require.NoError(t, err)
+		assert.False(t, done)
+		assert.True(t, c.at(january(1, "05:00:00"), "-period day", fate{}).ran)
+	})
 }

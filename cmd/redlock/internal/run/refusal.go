@@ -16,7 +16,8 @@ import (
 )
 
 // refused returns the error for the exit status of a job that neither ran nor has a record.
-func (v *invocation) refused(err error) error {
+func (v *invocation) refused(o jobrun.Outcome) error {
+	err := o.Refusal
 	v.outcome.refused(err)
 	switch {
 	case errors.Is(err, jobrun.ErrTooOld):
@@ -26,17 +27,17 @@ func (v *invocation) refused(err error) error {
 	case v.outcome.Delay != nil: // other hosts may have left the job to this host
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
 	default:
-		return v.held(err)
+		return v.held(err, o.OtherWork)
 	}
 }
 
 // held returns the error for a lock that was not acquired because of other clients. The error
 // is silent, and may have status 0, only if the holder can be expected to run the job.
-func (v *invocation) held(err error) error {
+func (v *invocation) held(err error, otherWork bool) error {
 	v.outcome.Outcome = "held"
 	var failed *redlock.QuorumError
 	switch {
-	case v.policy().IsOtherWork(v.task.Period, err):
+	case otherWork:
 		return exit.Errorf(v.notRunStatus(), "the job did not run for period %s; retry with -for %[1]s: %w", v.periodID(), err)
 	case !errors.Is(err, redlock.ErrHeld):
 		return exit.Errorf(v.notRunStatus(), "the job did not run, and no other host got the lock; add -wait: %w", err)
