@@ -27,7 +27,7 @@ kind: PodDisruptionBudget
 metadata:
   name: locks
 spec:
-  minAvailable: 2 # a quorum
+  minAvailable: 2 # a quorum; 3 for four or five masters
   selector:
     matchLabels: {app.kubernetes.io/name: locks}
 ---
@@ -87,7 +87,7 @@ spec:
             # These servers store only locks, so clients may use any key prefix or none.
             - --user locks on ~* resetchannels &redlock:wake:* -@all
               +hello +ping +client|setname +info|server +evalsha +eval +script|load
-              +set +get +del +pttl +pexpire +scan +hget +hset
+              +set +get +del +pttl +pexpire +scan +hget +hgetall +hset
               +zadd +zrange +zrank +zrem +publish +subscribe +pubsub|numsub
             - ">$(LOCKS_PASSWORD)"
           env:
