@@ -23,7 +23,8 @@
 // No two clients hold the same lock at once, under these assumptions:
 //
 //   - A0, membership: all clients use the same nodes, key prefix and database numbers. The
-//     nodes share no data, and run each command and Lua script atomically.
+//     nodes share no data, and run each command and Lua script atomically. During a change of
+//     the nodes, two lists may differ by one node; see docs/runbook.md.
 //   - A1, clocks: a client's clock runs at least 1 - Drift.Factor times as fast as a node's.
 //     No node's clock is stepped during a lease. No client is paused together with its
 //     clock, as can happen to a virtual machine.
