@@ -60,6 +60,9 @@ func (c bridged) Put(ctx context.Context, name string, e lockkey.Entry) (nodeset
 	}
 	ctx = context.WithoutCancel(ctx)
 	connectWait, _ := c.nodes.AwaitQuorum(ctx, c.nodes.Activity.Closed, c.opts.ConnectTimeout) // Put reports a closed client
+	if !time.Now().Before(e.Expiry) {
+		return nil, nil
+	}
 	replies, err := lockkey.Put(ctx, &c.keys, c.opts.key(name), e, c.opts.NodeTimeout)
 	if err != nil {
 		return nil, closedError(opWrite, name)

@@ -62,14 +62,12 @@ func (r *run) run(ctx context.Context, due time.Time) error {
 	}
 
 	// 2. Read the record without the lock. The next step waits for the end of an outage.
-	reading, cancel := r.readContext(ctx)
-	err := r.read(reading)
-	if cancel(); r.Record != "" || errors.Is(err, ErrTooOld) {
+	if err := r.readFirst(ctx); r.Record != "" || errors.Is(err, ErrTooOld) {
 		return err
 	}
 
 	// 3. Acquire the lock. The steps under the lock are in decide.
-	err = r.acquire(ctx, r.Wait, r.SkipHeld)
+	err := r.acquire(ctx, r.Wait, r.SkipHeld)
 	if r.Record == "" && r.isOtherWork(err) && r.left(r.WaitForOther) > 0 {
 		if r.OnOther != nil {
 			r.OnOther(holderOf(err))

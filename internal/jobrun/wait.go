@@ -25,13 +25,15 @@ func (c *Call) awaitDue(ctx context.Context, due time.Time) {
 	}
 }
 
-// readContext limits a read without the lock, so that half of the wait limit remains for the lock.
-// The limit is always enough for a read from connected nodes.
-func (c *Call) readContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	if c.Wait == 0 {
-		return context.WithCancel(ctx)
+// readFirst reads the record, and leaves half of the wait limit for the lock. It always has the time
+// for a read from connected nodes.
+func (r *run) readFirst(ctx context.Context) error {
+	if r.Wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, max(r.left(r.Wait)/2, 2*r.Options.NodeTimeout))
+		defer cancel()
 	}
-	return context.WithTimeout(ctx, max(c.left(c.Wait)/2, 2*c.Options.NodeTimeout))
+	return r.read(ctx)
 }
 
 // acquire waits for the lock until the wait limit, and then calls decide. If the lock is lost before
@@ -46,7 +48,7 @@ func (r *run) acquire(ctx context.Context, limit time.Duration, skipHeld bool) e
 			continue
 		}
 		if r.isOtherWork(err) { // that holder may have followed a host that has finished the job
-			reading, cancel := r.readContext(ctx)
+			reading, cancel := context.WithTimeout(ctx, 3*r.Options.NodeTimeout)
 			_ = r.find(reading, false)
 			cancel()
 		}

@@ -12,19 +12,19 @@ import (
 
 // An Entry is the content of a key that is not a lock.
 type Entry struct {
-	Value token.Value
-	TTL   time.Duration // at least a millisecond
-	Old   token.Value   // a value that may be replaced, or ""
-	Skip  nodeset.Mask  // the nodes that are not asked
+	Value  token.Value
+	Expiry time.Time
+	Old    token.Value  // a value that may be replaced, or ""
+	Skip   nodeset.Mask // the nodes that are not asked
 }
 
 // Put stores e on the nodes that lack key, and waits until they have answered or timed out. The
 // nodes that have the value afterwards vote yes. It returns an error if ctx ends or the client is
 // closed.
 func Put(ctx context.Context, env *Env, key string, e Entry, timeout time.Duration) (nodeset.Complete, error) {
-	t := &tracker{}
-	t.init(ctx, env, key, e.Value, timeout, e.TTL)
-	set := newRound(t, roundstate.Collect, t.command(node.OpAcquire, e.TTL.Truncate(time.Millisecond)))
+	t, ttl := &tracker{}, max(time.Until(e.Expiry).Truncate(time.Millisecond), time.Millisecond)
+	t.init(ctx, env, key, e.Value, timeout, ttl)
+	set := newRound(t, roundstate.Collect, t.command(node.OpAcquire, ttl))
 	if e.Old != "" {
 		set.command.Op, set.command.Old = node.OpSwap, string(e.Old)
 	}

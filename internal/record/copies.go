@@ -22,8 +22,8 @@ type Store interface {
 	// the trace does not report it, and a failure does not roll it back. Put ignores the
 	// cancellation of ctx, and works during Shutdown.
 	//
-	// The error is nil if a quorum has the value, so Put can be retried. Otherwise it wraps ErrHeld
-	// if other values are the cause or ErrNoQuorum, or ErrInvalid or ErrClosed without any replies.
+	// The error is nil if a quorum has the value, so Put can be retried, or if e has expired.
+	// Otherwise it wraps ErrHeld if other values are the cause, ErrNoQuorum, ErrInvalid or ErrClosed.
 	Put(ctx context.Context, name string, e lockkey.Entry) (nodeset.Complete, error)
 }
 
@@ -52,11 +52,10 @@ func Read(ctx context.Context, store Store, name string) (Copies, error) {
 // indexes. It returns nil without writing if no copy is missing, the record has expired or the
 // client is closed.
 func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
-	ttl := time.Until(c.until)
-	if c.Missing == 0 || ttl < time.Millisecond {
+	if c.Missing == 0 {
 		return nil
 	}
-	replies, _ := store.Put(ctx, c.Name, lockkey.Entry{Value: c.value, TTL: ttl, Skip: ^c.Missing}) // a copy needs no quorum
+	replies, _ := store.Put(ctx, c.Name, lockkey.Entry{Value: c.value, Expiry: c.until, Skip: ^c.Missing}) // a copy needs no quorum
 	return replies
 }
 

@@ -73,10 +73,7 @@ func (s Slot) text(owner string, ended time.Time, failed bool) string {
 // [Store.Put], and [ErrRanTwice] if a node has the record of another run.
 func (s Slot) Write(ctx context.Context, value token.Value) error {
 	_, expiry := in(value).cutExpiry()
-	entry := lockkey.Entry{Value: value, TTL: time.Until(expiry)}
-	if entry.TTL < time.Millisecond {
-		return nil // the record would have expired by now
-	}
+	entry := lockkey.Entry{Value: value, Expiry: expiry}
 	replies, err := s.Store.Put(ctx, s.Name, entry)
 	other := Judge(s.Name, replies, time.Now())
 	if entry.Old = other.expired; entry.Old != "" {
