@@ -1,0 +1,317 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/once"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+const (
+	// modelMoment covers a few rounds in which a paused node times out.
+	modelMoment = 400 * time.Millisecond
+
+	modelConnectTimeout = 5 * time.Second // the default
+)
+
+// A modelTruth answers questions about a finished world, from its faults and the nodes' journals.
+// As in package record, the empty period ID stands for a run with only -keep.
+type modelTruth struct {
+	*modelWorld
+	quorum int
+	copies map[string][]modelCopy // by period ID
+	holds  []*modelHold
+}
+
+// A modelCopy is a record that a node has stored.
+type modelCopy struct {
+	node            int
+	stored, expires time.Time
+	late            bool // a paused node applied it with a fresh TTL
+	value           string
+}
+
+// A modelHold is an interval in which a node stored one value of the job's lock.
+type modelHold struct {
+	node     int
+	value    string
+	from, to time.Time
+	call, id string
+}
+
+func newModelTruth(t *testing.T, w *modelWorld) *modelTruth {
+	m := &modelTruth{modelWorld: w, quorum: w.nodes/2 + 1, copies: map[string][]modelCopy{}}
+	for n, server := range w.servers {
+		journal := server.Commands()
+		require.Less(t, len(journal), 100_000, "the journal has dropped commands")
+		journal = slices.DeleteFunc(journal, func(c redlocktest.Record) bool { return c.Answer.Vote != node.VoteYes })
+		slices.SortStableFunc(journal, func(a, b redlocktest.Record) int { return a.Done.Compare(b.Done) })
+		hold := &modelHold{}
+		for _, c := range journal {
+			switch id, isRecord := modelRecordID(c.Key); {
+			case isRecord && c.Op.Sets():
+				m.copies[id] = append(m.copies[id], modelCopy{n, c.Done, c.Done.Add(c.TTL), c.Done.After(c.Arrived), c.Value})
+			case c.Key != modelLock:
+			case c.Op == node.OpRelease && c.Value == hold.value:
+				hold.to = c.Done
+			case c.Op != node.OpRelease && c.Value == hold.value && hold.to.After(c.Done) && !m.wiped(n, hold.from, c.Done):
+				hold.to = modelLatest(hold.to, c.Done.Add(c.TTL))
+			case c.Op.Sets():
+				if hold.to.After(c.Done) {
+					hold.to = c.Done
+				}
+				hold = &modelHold{node: n, value: c.Value, from: c.Done, to: c.Done.Add(c.TTL)}
+				hold.call, hold.id = modelHolder(c.Value)
+				m.holds = append(m.holds, hold)
+			}
+		}
+	}
+	return m
+}
+
+// modelRecordID returns the period ID in the key of a record.
+func modelRecordID(key string) (id string, ok bool) {
+	id, ok = strings.CutPrefix(key, modelLock+"#done")
+	return strings.TrimPrefix(id, ":"), ok
+}
+
+// modelHolder returns the call and the period ID in a value of the job's lock.
+func modelHolder(value string) (name, id string) {
+	_, owner, _ := strings.Cut(value, "/")
+	name, id, _ = strings.Cut(strings.TrimSuffix(owner, "]"), " [period ")
+	return name, id
+}
+
+func modelWithin(t, from, to time.Time) bool { return !t.Before(from) && !t.After(to) }
+
+// steady returns the nodes that were up, and kept their keys, during the whole interval.
+func (m *modelTruth) steady(from, to time.Time) (nodes []int) {
+	for n, events := range m.events {
+		ok := true
+		for _, e := range events {
+			switch {
+			case modelWithin(e.at, from, to):
+				ok = false
+			case e.at.Before(from) && e.kind != "flush":
+				ok = e.kind == "up" || e.kind == "restart"
+			}
+		}
+		if ok {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// reachable reports whether a quorum of nodes was steady during the interval.
+func (m *modelTruth) reachable(from, to time.Time) bool { return len(m.steady(from, to)) >= m.quorum }
+
+// happened reports whether node n, or any node if n is negative, had an event of one of the kinds.
+func (m *modelTruth) happened(n int, from, to time.Time, kinds ...string) bool {
+	events := slices.Concat(m.events...)
+	if n >= 0 {
+		events = m.events[n]
+	}
+	return slices.ContainsFunc(events, func(e modelEvent) bool { return modelWithin(e.at, from, to) && slices.Contains(kinds, e.kind) })
+}
+
+// wiped reports whether node n lost its keys after from. A command at the instant of a restart comes
+// from a client that was waiting to connect, and so follows the restart.
+func (m *modelTruth) wiped(n int, from, to time.Time) bool {
+	return m.happened(n, from.Add(1), to, "restart", "flush")
+}
+
+// voters returns the steady nodes that the restart guard did not exclude during the interval.
+func (m *modelTruth) voters(from, to time.Time) []int {
+	window := m.restartGuard + m.restartGuard/50 + 2*time.Second // with drift and the resolution of uptimes
+	return slices.DeleteFunc(m.steady(from, to), func(n int) bool {
+		return m.restartGuard > 0 && m.happened(n, from.Add(-window), to, "restart")
+	})
+}
+
+// held reports whether a node stored a matching value of the lock at some time in the interval.
+func (m *modelTruth) held(from, to time.Time, match func(*modelHold) bool) bool {
+	return slices.ContainsFunc(m.holds, func(h *modelHold) bool {
+		return !h.from.After(to) && !h.to.Before(from) && match(h) && !m.wiped(h.node, h.from, from)
+	})
+}
+
+// hasOtherHolder reports whether another call was running p, or had the lock for p, when c returned.
+// A call with the lock must be in progress, unless it has crashed or has left its key on a quorum.
+func (m *modelTruth) hasOtherHolder(c *modelCall, p period.Period) bool {
+	from := c.ended.Add(-modelMoment - min(m.retryMax, c.ended.Sub(c.notBefore))) // a waiter that polls reports its last attempt
+	return slices.ContainsFunc(m.calls, func(o *modelCall) bool {
+		keys := 0
+		for n := range m.nodes {
+			if m.held(from, c.ended, func(h *modelHold) bool { return h.node == n && h.call == o.name && (h.id == p.ID || c.keepOnly) }) {
+				keys++
+			}
+		}
+		r := o.run(p.ID)
+		running := r != nil && r.began.Before(c.ended) && r.ended.After(from)
+		return o != c && (running || keys > 0 && (o.ended.After(from) || o.crashed || keys >= m.quorum))
+	})
+}
+
+// holders returns those of the nodes that stored a record before from, and still had it at to.
+func (m *modelTruth) holders(nodes []int, id string, from, to time.Time) []int {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n int) bool {
+		return !slices.ContainsFunc(m.copies[id], func(c modelCopy) bool {
+			return c.node == n && c.stored.Before(from) && c.expires.After(to) && !m.wiped(n, c.stored, to)
+		})
+	})
+}
+
+// readable reports whether every read during the interval had to find the record of p.
+func (m *modelTruth) readable(p period.Period, from, to time.Time) bool {
+	return p.ID != "" && !m.tooOld(p, to.Add(time.Second)) && m.reachable(from, to) && len(m.holders(m.steady(from, to), p.ID, from, to)) > 0
+}
+
+// tooOld reports whether the record of p may have expired at t.
+func (m *modelTruth) tooOld(p period.Period, t time.Time) bool {
+	return p.ID != "" && t.Sub(p.Start) > m.retention
+}
+
+// recordable reports whether the host of r has to record r.
+func (r *modelRun) recordable() bool {
+	return r.err == nil || r.call.keepFailed && exit.CodeOf(r.err) != exit.Lost
+}
+
+// keptUntil returns when the -keep record of r stops suppressing runs.
+func (r *modelRun) keptUntil() time.Time {
+	c, began := r.call, r.began
+	if n := len(c.delays); n > 0 && c.delays[n-1].ended.Equal(r.acquired) {
+		began = c.delays[n-1].began
+	}
+	if end := c.periods[0].End.Add(-c.skew); !c.keepOnly && end.Before(began.Add(c.keep)) {
+		return end
+	}
+	return began.Add(c.keep)
+}
+
+// finished reports whether a run that counts for p had succeeded when c returned. If failed is
+// set, it looks for a failure that had to be recorded instead.
+func (m *modelTruth) finished(c *modelCall, p period.Period, failed bool) bool {
+	return slices.ContainsFunc(m.runs, func(r *modelRun) bool {
+		switch reads := c.reads[""]; {
+		case !r.recordable() || (r.err != nil) != failed || r.ended.After(c.ended):
+			return false
+		case p.ID != "":
+			return r.id == p.ID || r.id == "" && modelWithin(r.ended, p.Start, p.End.Add(-1))
+		case r.call == c:
+			return true
+		default:
+			return r.call.keep > 0 && len(reads) > 0 && (reads[len(reads)-1].Before(r.keptUntil().Add(modelMoment)) || m.keptLate(reads[len(reads)-1]))
+		}
+	})
+}
+
+// keptLate reports whether a quorum of nodes had a -keep record at t that they had applied late.
+// Hosts cannot tell such a record from one whose writer has a slow clock.
+func (m *modelTruth) keptLate(t time.Time) bool {
+	nodes := map[int]bool{}
+	for _, c := range m.copies[""] {
+		if c.late && modelWithin(t, c.stored.Add(-modelMoment), c.expires) {
+			nodes[c.node] = true
+		}
+	}
+	return len(nodes) >= m.quorum
+}
+
+// succeeded reports whether the result of c says that p is done.
+func (c *modelCall) succeeded(p period.Period) bool {
+	switch c.api {
+	case "Done":
+		return c.done
+	case "Do":
+		return c.err == nil || strings.Contains(c.err.Error(), `" for `) && !strings.Contains(c.err.Error(), `" for `+p.ID)
+	default:
+		return exit.CodeOf(c.err) == exit.OK
+	}
+}
+
+// undisturbed reports whether c was not interrupted until t.
+func (c *modelCall) undisturbed(t time.Time) bool {
+	return c.interrupted.IsZero() || c.interrupted.After(t)
+}
+
+// run returns the run of c for a period, or nil.
+func (c *modelCall) run(id string) *modelRun {
+	if i := slices.IndexFunc(c.runs, func(r *modelRun) bool { return r.id == id }); i >= 0 {
+		return c.runs[i]
+	}
+	return nil
+}
+
+// left returns a time at which c had finished with its period number i.
+func (c *modelCall) left(i int) time.Time {
+	for _, p := range c.periods[i+1:] {
+		if reads := c.reads[p.ID]; len(reads) > 0 {
+			return reads[0]
+		}
+	}
+	return c.ended
+}
+
+// renewals returns the times at which the default wait limit of Do has restarted, because a period
+// ran or had a record.
+func (c *modelCall) renewals() (times []time.Time) {
+	if c.api != "Do" || c.wait != modelDefaultWait {
+		return nil
+	}
+	for _, p := range c.periods {
+		recorded := c.succeeded(p) || strings.Contains(c.err.Error(), p.ID+": "+once.ErrRecordedFailure.Error())
+		if r, reads := c.run(p.ID), c.reads[p.ID]; r != nil {
+			times = append(times, r.began)
+		} else if recorded && len(reads) > 0 {
+			times = append(times, reads[len(reads)-1])
+		}
+	}
+	return times
+}
+
+// waited returns bounds on how much of its wait limit c had used just before t.
+func (m *modelTruth) waited(c *modelCall, t time.Time) (least, most time.Duration) {
+	since := c.notBefore
+	if len(c.periods) > 1 { // it may have waited for earlier periods before the last period began
+		since = c.began
+	}
+	for _, renewed := range c.renewals() {
+		if renewed.Before(t) {
+			since = renewed
+		}
+	}
+	least, most = t.Sub(modelLatest(since, c.notBefore)), t.Sub(since)
+	for _, d := range c.delays {
+		if modelWithin(d.began, since, t) {
+			least -= d.ended.Sub(d.began) + modelMoment
+			if r := c.run(d.id); r != nil && r.acquired.Equal(d.ended) { // a delay that fails counts
+				most -= d.ended.Sub(d.began)
+			}
+		}
+	}
+	for _, r := range c.runs {
+		if modelWithin(r.began, since, t.Add(-1)) {
+			least, most = least-r.ended.Sub(r.began)-m.timeToRecord(r), most-r.ended.Sub(r.began)
+		}
+	}
+	return least, most
+}
+
+// timeToRecord returns how long the host may take to write the records of r and release the lock.
+func (m *modelTruth) timeToRecord(r *modelRun) time.Duration {
+	if m.reachable(r.ended, r.ended.Add(modelMoment)) {
+		return modelMoment
+	}
+	return max(r.call.ttl, modelConnectTimeout) + 2*modelConnectTimeout + modelMoment
+}

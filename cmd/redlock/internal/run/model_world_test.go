@@ -1,0 +1,310 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/once"
+	"github.com/quorumlock/redlock/redlocktest"
+)
+
+const (
+	modelLock    = "settle"
+	modelLatency = time.Millisecond // of every answer
+)
+
+// A modelWorld plays a scenario in simulated time, and records what happens.
+type modelWorld struct {
+	modelScenario
+	t       *testing.T
+	servers []*redlocktest.Node
+	active  sync.WaitGroup
+
+	faultMu sync.Mutex     // is separate from mu, because a fault can make a client send requests
+	events  [][]modelEvent // by node
+
+	mu    sync.Mutex // guards the fields below, and those of the calls and runs
+	calls []*modelCall
+	runs  []*modelRun
+	log   []string
+}
+
+// A modelEvent is a change of a node's state: "up", "down", "pause", "restart" or "flush".
+type modelEvent struct {
+	at   time.Time
+	kind string
+}
+
+// A modelCall is the history of one call. Each call has its own client.
+type modelCall struct {
+	modelPlan
+	name   string // the owner of its locks
+	client *redlock.Client
+	trace  redlock.Trace
+	cancel context.CancelFunc
+
+	periods                 []period.Period
+	began, notBefore, ended time.Time
+	interrupted             time.Time // by cancellation, Shutdown or a crash
+	crashed                 bool
+	requests                int
+	reads                   map[string][]time.Time // of records, by period ID
+	target                  string                 // the period of its latest request for the lock
+	delays                  []modelDelay
+	acquired                time.Time // when it last got the lock
+	split                   bool      // contenders have split the votes of an attempt
+	runs                    []*modelRun
+	done                    bool // the result of Done
+	err                     error
+}
+
+// A modelDelay is an interval in which the loss guard held back a lock.
+type modelDelay struct {
+	id           string
+	began, ended time.Time
+}
+
+// A modelRun is one execution of the job.
+type modelRun struct {
+	modelJob
+	call                   *modelCall
+	id                     string
+	acquired, began, ended time.Time
+	lost                   bool // its lock had ended when it returned
+	err                    error
+}
+
+func playModel(t *testing.T, s modelScenario) *modelWorld {
+	time.Sleep(time.Until(s.origin.Add(-2 * s.length)))
+	w := &modelWorld{modelScenario: s, t: t, servers: redlocktest.Nodes(s.nodes), events: make([][]modelEvent, s.nodes)}
+	for _, n := range w.servers {
+		n.Slow(modelLatency)
+	}
+	for _, f := range s.faults {
+		w.active.Go(func() { w.inject(f, time.Until(f.at)) })
+	}
+	for host, plans := range s.hosts {
+		w.active.Go(func() {
+			for i, p := range plans {
+				time.Sleep(time.Until(p.at))
+				w.play(&modelCall{modelPlan: p, name: fmt.Sprintf("host%d.%d", host, i), reads: map[string][]time.Time{}})
+			}
+		})
+	}
+	w.active.Wait()
+	return w
+}
+
+// note calls update with the mutex held, and logs a line unless format is empty.
+func (w *modelWorld) note(update func(), format string, args ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	update()
+	if format != "" {
+		w.log = append(w.log, time.Now().UTC().Format("01-02 15:04:05.000  ")+fmt.Sprintf(format, args...))
+	}
+}
+
+func (w *modelWorld) inject(f modelFault, after time.Duration) {
+	apply := func(kind string, change func(*redlocktest.Node)) {
+		w.faultMu.Lock()
+		defer w.faultMu.Unlock()
+		w.note(func() {}, "nodes %v: %s", f.nodes, kind)
+		for _, n := range f.nodes {
+			w.events[n] = append(w.events[n], modelEvent{time.Now(), kind})
+			change(w.servers[n])
+		}
+	}
+	time.Sleep(after + modelLatency/2) // no request arrives at the same instant
+	switch f.kind {
+	case "flush":
+		apply("flush", (*redlocktest.Node).Forget)
+		return
+	case "pause":
+		apply("pause", (*redlocktest.Node).Hang)
+	default:
+		apply("down", (*redlocktest.Node).Down)
+	}
+	time.Sleep(f.lasts)
+	if f.kind == "restart" {
+		apply("restart", (*redlocktest.Node).Restart)
+	} else {
+		apply("up", (*redlocktest.Node).Up)
+	}
+}
+
+func (w *modelWorld) play(c *modelCall) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	c.cancel, c.began = cancel, time.Now()
+	c.periods, c.notBefore = w.periods(c.modelPlan, c.began)
+	w.connect(c)
+	w.note(func() { w.calls = append(w.calls, c) }, "%s calls %s %s", c.name, c.api, w.flags(c.modelPlan))
+	if c.mishap != "" && c.step == 0 {
+		w.active.Go(func() { w.cause(c, c.mishap, c.after) })
+	}
+	var err error
+	if c.api == "CLI" {
+		args := strings.Fields(fmt.Sprintf("once -owner %s %s %s job", c.name, w.flags(c.modelPlan), modelLock))
+		err = c.runCommand(ctx, args, func(id string, lock *redlock.Lock) error { return w.work(ctx, c, id, lock) })
+	} else {
+		err = w.callGo(ctx, c)
+	}
+	w.note(func() { c.ended, c.err = time.Now(), err }, "%s returns status %d: %.400s", c.name, exit.CodeOf(err), fmt.Sprint(err))
+	_ = c.client.Shutdown(context.Background()) // it fails after a crash and in an outage
+}
+
+func (w *modelWorld) callGo(ctx context.Context, c *modelCall) error {
+	job, err := once.New(c.client, modelLock, once.Length(w.length), &once.Options{Offset: w.calendar.Offset, CatchUp: c.catchUp, TTL: c.ttl})
+	if !assert.NoError(w.t, err) {
+		return err
+	}
+	var options []redlock.CallOption
+	if c.wait != modelDefaultWait {
+		options = append(options, redlock.WaitAtMost(c.wait%modelForever)) // zero means no limit
+	}
+	if c.skipHeld {
+		options = append(options, redlock.SkipHeld())
+	}
+	work := func(ctx context.Context, p once.Period, lock *redlock.Lock) error { return w.work(ctx, c, p.ID, lock) }
+	switch c.api {
+	case "Done":
+		c.done, err = job.Done(ctx, c.id)
+		return err
+	case "DoFor":
+		return job.DoFor(ctx, c.id, work, options...)
+	default:
+		return job.Do(ctx, work, options...)
+	}
+}
+
+// connect creates the client of c.
+func (w *modelWorld) connect(c *modelCall) {
+	delayed := func() bool { return len(c.delays) > 0 && c.delays[len(c.delays)-1].ended.IsZero() }
+	c.trace.Delayed = func(context.Context, redlock.DelayedInfo) {
+		w.note(func() {
+			if !delayed() {
+				c.delays = append(c.delays, modelDelay{id: c.target, began: time.Now()})
+			}
+		}, "%s is delayed by the loss guard", c.name)
+	}
+	c.trace.Attempt = func(_ context.Context, i redlock.AttemptInfo) {
+		w.note(func() {
+			if delayed() {
+				c.delays[len(c.delays)-1].ended = time.Now()
+			}
+			c.split = c.split || errors.Is(i.Err, redlock.ErrSplit)
+			if i.Err == nil {
+				c.acquired = time.Now()
+			}
+		}, "")
+	}
+	c.trace.AcquireDone = func(ctx context.Context, i redlock.AcquireDoneInfo) { // an interrupted attempt is not traced
+		c.trace.Attempt(ctx, redlock.AttemptInfo{Err: i.Err})
+	}
+	var conns []node.Node
+	for _, n := range w.servers {
+		conns = append(conns, modelConn{n.Conn(), w, c})
+	}
+	var err error
+	c.client, err = redlock.NewFrom(conns, &redlock.Options{
+		Owner: c.name, LossGuard: w.lossGuard, RestartGuard: w.restartGuard,
+		RetryMax: w.retryMax, RetryMin: w.retryMax / 16, Polling: w.retryMax > 0, Trace: &c.trace,
+	})
+	assert.NoError(w.t, err)
+}
+
+// A modelConn observes the requests of a call, and triggers the call's mishap.
+type modelConn struct {
+	node.Node
+	world *modelWorld
+	call  *modelCall
+}
+
+func (m modelConn) ReportUptime() { m.Node.(node.UptimeReporter).ReportUptime() }
+
+func (m modelConn) Send(r *node.Request) {
+	w, c := m.world, m.call
+	w.note(func() {
+		if id, ok := modelRecordID(r.Key); ok && r.Op == node.OpLook {
+			c.reads[id] = append(c.reads[id], time.Now())
+		} else if r.Key == modelLock && r.Op.Sets() {
+			_, c.target = modelHolder(r.Value)
+		}
+		if c.requests++; c.requests == c.step && c.ended.IsZero() {
+			w.active.Go(func() { w.cause(c, c.mishap, modelLatency/4) })
+		}
+	}, "")
+	m.Node.Send(r)
+}
+
+// cause makes a mishap happen to c after the given time, unless c has returned by then.
+func (w *modelWorld) cause(c *modelCall, mishap string, after time.Duration) {
+	time.Sleep(after)
+	var active bool
+	w.note(func() { active = c.ended.IsZero() }, "")
+	if !active {
+		return
+	}
+	if mishap == "fault" {
+		w.inject(c.fault, 0)
+		return
+	}
+	w.note(func() {
+		if c.crashed = c.crashed || mishap == "crash"; c.interrupted.IsZero() {
+			c.interrupted = time.Now()
+		}
+	}, "%s: %s", c.name, mishap)
+	switch mishap {
+	case "cancel":
+		c.cancel()
+	case "Shutdown":
+		_ = c.client.Shutdown(context.Background()) // it fails in an outage
+	case "crash":
+		_ = c.client.Close() // leaves the keys to expire
+	}
+}
+
+// work is the job. Its errors have the exit statuses that the command's keeper reports.
+func (w *modelWorld) work(ctx context.Context, c *modelCall, id string, lock *redlock.Lock) (err error) {
+	r := &modelRun{call: c, id: id, began: time.Now()}
+	w.note(func() {
+		r.modelJob, r.acquired = c.jobs[len(c.runs)%len(c.jobs)], c.acquired
+		c.runs, w.runs = append(c.runs, r), append(w.runs, r)
+	}, "%s starts the job for %q", c.name, id)
+	if r.stubborn {
+		time.Sleep(r.takes)
+	} else {
+		select {
+		case <-time.After(r.takes + 1):
+		case <-ctx.Done():
+		case <-lock.Done():
+		}
+	}
+	if r.crashes {
+		w.cause(c, "crash", 0)
+	}
+	lost, crashed := lock.Err() != nil, false
+	w.note(func() { crashed = c.crashed }, "")
+	switch {
+	case crashed, lost && (r.fails || !r.stubborn):
+		err = exit.Errorf(exit.Lost, "the job was stopped")
+	case r.fails, ctx.Err() != nil && !r.stubborn:
+		err = exit.Errorf(1, "the job failed")
+	}
+	w.note(func() { r.ended, r.lost, r.err = time.Now(), lost, err }, "%s ends the job for %q: %v", c.name, id, err)
+	return err
+}
