@@ -32,9 +32,12 @@ type Func func(ctx context.Context, period Period, lock *redlock.Lock) error
 // write on any node that has lost the record.
 //
 // If another host holds the job's lock, Do waits for its result, and runs fn if that host fails
-// or crashes. It also waits through an outage. Do gives up once it has waited for one period plus the
-// client's LossGuard without any period being run. [redlock.WaitAtMost] instead limits the waiting of
-// the whole call. Neither limit counts the time that fn takes, or ends a delay of the loss guard.
+// or crashes. It also waits through an outage. By default, Do waits for at most one period plus the
+// client's LossGuard, and that limit restarts whenever a period turns out to have run.
+// [redlock.WaitAtMost] instead limits the waiting of the whole call. Neither limit counts the time
+// that fn takes, or ends a delay of the loss guard. At the limit, Do also gives up the remaining
+// periods that have started, without reading their records.
+//
 // [redlock.SkipHeld] ends the wait for a holder, unless that holder is running another period. The
 // client's own WaitLimit, Attempts, SkipHeld and MinHold are ignored.
 //

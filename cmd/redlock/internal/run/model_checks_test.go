@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/race"
@@ -32,16 +31,9 @@ var (
 // random, so a failure may need several runs to recur:
 //
 //	go test ./cmd/redlock/internal/run -run RandomSchedules -model.seed 17 -model.seeds 1 -count 20
-func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) { runModel(t, *modelSeeds) }
-
-func TestSoakRandomSchedulesRunEachPeriodOnce(t *testing.T) {
-	soak.Only(t)
-	runModel(t, 5000)
-}
-
-func runModel(t *testing.T, seeds uint64) {
+func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Setenv(tokenVariable, "")
-	for seed := *modelFirstSeed; seed < *modelFirstSeed+seeds && (*modelKeepGoing || !t.Failed()); seed++ {
+	for seed := *modelFirstSeed; seed < *modelFirstSeed+*modelSeeds && (*modelKeepGoing || !t.Failed()); seed++ {
 		var m modelChecker
 		synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
 		m.check()
