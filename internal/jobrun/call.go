@@ -40,7 +40,8 @@ type Policy struct {
 	WaitForOther time.Duration
 	SkipUnnamed  bool
 
-	// Keep is the command's -keep, or zero. The -keep record of a period ends Skew before the period.
+	// Keep is the command's -keep, or zero. With a period, the -keep record expires at least Skew
+	// before that period ends.
 	Keep, Skew time.Duration
 
 	// KeepFailure reports whether an error of the job is recorded too. It may be nil.

@@ -286,3 +286,15 @@ func TestLookingUpAPeriodDoesNotRecordIt(t *testing.T) {
 		assert.True(t, c.at(january(1, "05:00:00"), "-period day", fate{}).ran)
 	})
 }
+
+func TestARecordThatExpiresDuringAnOutageDoesNotRepeatTheJob(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		assert.True(t, c.once("-period minute", fate{}).ran)
+		sleepUntil(january(1, "01:30:00"))
+		down(3, 20*time.Minute)(c)
+		r := c.once("-period minute -for 2026-01-01T00:00:00Z -wait forever", fate{})
+		assert.False(t, r.ran)
+		assert.Equal(t, exit.NoQuorum, r.status)
+		assert.Contains(t, r.said, "may have expired during the wait")
+	})
+}

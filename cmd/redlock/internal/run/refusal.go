@@ -21,7 +21,7 @@ func (v *invocation) refused(o jobrun.Outcome) error {
 	v.outcome.refused(err)
 	switch {
 	case errors.Is(err, jobrun.ErrTooOld):
-		return exit.Errorf(exit.NoQuorum, "the job did not run, because %w after this wait; if it has not run elsewhere, retry with -for %s", err, v.periodID())
+		return exit.Errorf(exit.NoQuorum, "the job did not run, because its record may have expired during the wait; if no other host has run it, retry with -for %s", v.periodID())
 	case !jobrun.IsHeld(err):
 		return v.explainRestarts(err)
 	case v.outcome.Delay != nil: // other hosts may have left the job to this host
