@@ -4,6 +4,7 @@ package run
 
 import (
 	"context"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -68,11 +69,11 @@ func january(day int, clock string) time.Time {
 
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
-// once runs the command with the flags. Any goroutine may call it.
-func (c *cluster) once(flags string, f fate) (r result) {
-	var log strings.Builder
+// runOnce runs "redlock once" in this process. It parses args, and passes the invocation to run,
+// which must set its client.
+func runOnce(ctx context.Context, args []string, log io.Writer, run func(context.Context, *invocation) error) error {
 	s := &settings{}
-	s.masters.Stderr = &log
+	s.masters.Stderr = log
 	command := s.onceCommand()
 	command.HideHelp = true // the help flag is shared between commands
 	command.ExitErrHandler = func(context.Context, *cli.Command, error) {}
@@ -84,13 +85,22 @@ func (c *cluster) once(flags string, f fate) (r result) {
 		if err != nil {
 			return err
 		}
+		return run(ctx, v)
+	}
+	return command.Run(ctx, args)
+}
+
+// once runs the command with the flags. Any goroutine may call it.
+func (c *cluster) once(flags string, f fate) (r result) {
+	var log strings.Builder
+	args := strings.Fields("once -ttl 5m " + flags + " settle job")
+	err := runOnce(context.Background(), args, &log, func(ctx context.Context, v *invocation) error {
 		v.client = redlocktest.NewClient(c.t, c.nodes, &redlock.Options{
-			RestartGuard: s.masters.RestartGuard, LossGuard: s.masters.LossGuard,
+			RestartGuard: v.masters.RestartGuard, LossGuard: v.masters.LossGuard,
 		})
 		defer v.client.Close()
 		return v.run(ctx, func() (bool, error) { r.ran = true; return true, c.job(v.client, v.periodID(), f) })
-	}
-	err := command.Run(context.Background(), strings.Fields("once -ttl 5m "+flags+" settle job"))
+	})
 	r.status, r.said = exit.CodeOf(err), log.String()
 	if err != nil {
 		r.said += err.Error()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -307,4 +308,12 @@ func (w *modelWorld) work(ctx context.Context, c *modelCall, id string, lock *re
 	}
 	w.note(func() { r.ended, r.lost, r.err = time.Now(), lost, err }, "%s ends the job for %q: %v", c.name, id, err)
 	return err
+}
+
+// runCommand runs "redlock once" with the client of c, and with job in place of the job's process.
+func (c *modelCall) runCommand(ctx context.Context, args []string, job func(id string, lock *redlock.Lock) error) error {
+	return runOnce(ctx, args, io.Discard, func(ctx context.Context, v *invocation) error {
+		v.client = c.client
+		return v.run(ctx, func() (bool, error) { return true, job(v.periodID(), v.lock) })
+	})
 }
