@@ -24,8 +24,8 @@ var ErrTooOld = errors.New("the period is older than records are kept")
 // A Policy says how long a call waits and what it records.
 type Policy struct {
 	// Wait limits the wait for a holder or for the end of an outage, for all tasks together. Zero
-	// means one attempt. Only waiting counts: neither the time until a task is due, nor a delay of
-	// the loss guard that ends in a run, nor the run itself.
+	// means one attempt. It does not count the time until a task is due, the run itself, or a
+	// delay of the loss guard that ends in a run.
 	Wait time.Duration
 
 	// RenewWait restarts the limits after each task that has run, here or on another host.

@@ -22,8 +22,9 @@ type Store interface {
 	// the trace does not report it, and a failure does not roll it back. Put ignores the
 	// cancellation of ctx, and works during Shutdown.
 	//
-	// The error is nil if a quorum has the value, so Put can be retried, or if e has expired.
-	// Otherwise it wraps ErrHeld if other values are the cause, ErrNoQuorum, ErrInvalid or ErrClosed.
+	// Put succeeds if a quorum has the value afterwards, so it can be retried. It does nothing if e
+	// has expired. The error wraps ErrHeld if other values prevent a quorum, and otherwise
+	// ErrNoQuorum, ErrInvalid or ErrClosed.
 	Put(ctx context.Context, name string, e lockkey.Entry) (nodeset.Complete, error)
 }
 

@@ -69,8 +69,9 @@ func (s Slot) text(owner string, ended time.Time, failed bool) string {
 	return ownerPrefix + shorten(owner, len(ownerPrefix+suffix)) + suffix
 }
 
-// Write stores a result of NewValue on a quorum, and can be retried. The error wraps that of
-// [Store.Put], and [ErrRanTwice] if a node has the record of another run.
+// Write stores a result of NewValue on a quorum, and can be retried. If a node has the record of
+// another run, the error wraps [ErrRanTwice], and during an outage also ErrNoQuorum. Otherwise it is
+// the error of [Store.Put].
 func (s Slot) Write(ctx context.Context, value token.Value) error {
 	_, expiry := in(value).cutExpiry()
 	entry := lockkey.Entry{Value: value, Expiry: expiry}
