@@ -18,9 +18,12 @@ var (
 	// The period may run again.
 	ErrNotRecorded = errors.New("the job succeeded but could not be recorded, so it may run again")
 
-	// ErrRecordedFailure means that "redlock once -keep-failed" has recorded a failed run. The
-	// period does not run until "redlock unlock" removes the record.
+	// ErrRecordedFailure means that a period has reached [Options].MaxAttempts without success, or
+	// that "redlock once -keep-failed" has recorded a failed run. The period does not run until
+	// "redlock unlock" removes the record.
 	ErrRecordedFailure = errors.New("the job is recorded as failed")
+
+	errNilFunc = invalid(errors.New("nil function"))
 )
 
 // A Func does a job's work for one period. ctx and lock are those of [redlock.Client.Do]. A nil
@@ -28,8 +31,8 @@ var (
 type Func func(ctx context.Context, period Period, lock *redlock.Lock) error
 
 // Do runs fn for the current period, unless that period is done. A nil result means that the
-// period is done, here or on another host. Skipping a period costs one read on each node, and a
-// write on any node that has lost the record.
+// period is done, here or on another host, or that it began before [Options].Since. A period that
+// is done costs one read on each node, and a write on any node that has lost the record.
 //
 // If another host holds the job's lock, Do waits for its result, and runs fn if that host fails
 // or crashes. It also waits through an outage. By default, Do waits for at most one period plus the
@@ -51,15 +54,18 @@ type Func func(ctx context.Context, period Period, lock *redlock.Lock) error
 // Do also reports a period that another host has run at the same time, and refuses a period whose
 // record may have expired during the call.
 func (j *Job) Do(ctx context.Context, fn Func, call ...redlock.CallOption) error {
+	if fn == nil {
+		return errNilFunc
+	}
 	now := time.Now()
-	c, err := j.newCall(j.calendar.At(now), fn, call)
+	c, err := j.newCall(j.calendar.At(now), call)
 	if err != nil {
 		return err
 	}
 	latestStart := now.Add(j.calendar.Length.Skew())
 	var errs []error
 	for p := j.calendar.At(now.Add(-j.catchUp)); !p.Start.After(latestStart); p = j.calendar.At(p.End) {
-		errs = append(errs, j.run(ctx, c, j.task(p), fn))
+		errs = append(errs, j.run(ctx, c, jobrun.NewTask(j.calendar, p), fn))
 	}
 	return errors.Join(errs...)
 }
@@ -82,20 +88,37 @@ func (j *Job) DoFor(ctx context.Context, id string, fn Func, call ...redlock.Cal
 	if due.After(now.Add(skew)) {
 		return invalid(fmt.Errorf("period %s has not started", p.ID))
 	}
-	c, err := j.newCall(p, fn, call)
+	if fn == nil {
+		return errNilFunc
+	}
+	c, err := j.newCall(p, call)
 	if err != nil {
 		return err
 	}
-	t := j.task(p)
+	t := jobrun.NewTask(j.calendar, p)
 	t.Due, t.Backfill = due, true
 	return j.run(ctx, c, t, fn)
 }
 
-// newCall returns a call whose default wait limit depends on the length of p.
-func (j *Job) newCall(p period.Period, fn Func, call []redlock.CallOption) (*jobrun.Call, error) {
-	if fn == nil {
-		return nil, invalid(errors.New("nil function"))
+// Skip records a period as skipped, so that no host runs it. id is as for [Job.DoFor], but may also
+// name a future period, "next" or, for a daily job, "tomorrow". reason has 1 to 80 bytes.
+//
+// Skip waits for the job's lock as [Job.Do] does. It fails if the job has succeeded in that period,
+// but accepts a period that has failed or is already skipped. "redlock unlock" undoes a skip.
+func (j *Job) Skip(ctx context.Context, id, reason string, call ...redlock.CallOption) error {
+	p, err := j.calendar.Lookup(id, time.Now())
+	if err != nil {
+		return invalidID(id, err)
 	}
+	c, err := j.newCall(p, call)
+	if err != nil {
+		return err
+	}
+	return j.periodError(p, c.Skip(ctx, jobrun.NewTask(j.calendar, p), reason))
+}
+
+// newCall returns a call whose default wait limit depends on the length of p.
+func (j *Job) newCall(p period.Period, call []redlock.CallOption) (*jobrun.Call, error) {
 	const marker = time.Nanosecond // tells the default from an equal WaitAtMost
 	defaults := func(o *redlock.Options) {
 		o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = jobrun.DefaultWait(p, o.LossGuard)+marker, 0, false, 0
@@ -104,7 +127,7 @@ func (j *Job) newCall(p period.Period, fn Func, call []redlock.CallOption) (*job
 	if err != nil {
 		return nil, j.periodError(p, err)
 	}
-	c.Wait = cmp.Or(c.Options.WaitLimit, jobrun.Forever)
+	c.Wait, c.MaxAttempts = cmp.Or(c.Options.WaitLimit, jobrun.Forever), j.maxAttempts
 	if c.Wait-marker == jobrun.DefaultWait(p, c.Options.LossGuard) {
 		c.Wait, c.RenewWait = c.Wait-marker, true
 	}
@@ -114,14 +137,14 @@ func (j *Job) newCall(p period.Period, fn Func, call []redlock.CallOption) (*job
 	return c, nil
 }
 
-// run returns nil if the period of t is done afterwards.
+// run returns nil if the period of t is done afterwards, or is not due.
 func (j *Job) run(ctx context.Context, c *jobrun.Call, t jobrun.Task, fn Func) error {
 	o := c.Run(ctx, t, func(ctx context.Context, lock *redlock.Lock) error { return fn(ctx, Period(t.Period), lock) })
 	errs := []error{o.Refusal, o.RecordErr}
 	switch {
 	case o.Record.Failed():
 		errs = []error{fmt.Errorf("%w in %q: %s", ErrRecordedFailure, record.Name(j.name, t.Period.ID), o.Record)}
-	case o.RecordErr != nil && !errors.Is(o.RecordErr, record.ErrRanTwice):
+	case o.RecordErr != nil && o.JobErr == nil && !errors.Is(o.RecordErr, record.ErrRanTwice):
 		errs = []error{fmt.Errorf("%w: %w", ErrNotRecorded, o.RecordErr)}
 	}
 	if o.JobErr != nil || o.Lost != nil {

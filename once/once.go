@@ -3,7 +3,8 @@
 // A lock prevents overlap, but a host whose timer fires late would repeat the job. A [Job]
 // therefore stores a record of each successful run on the nodes, and skips a period that has one.
 // The package has no timer: every host calls [Job.Do] from a ticker or a scheduler, at least once
-// per period. Each further call retries a period that has failed.
+// per period. Each further call retries a period that has failed. [Job.History] and the command
+// "redlock status" show from any host what has become of each period.
 //
 // The command "redlock once -period" uses the same locks and records, so Go programs and cron
 // entries can share a job.
@@ -63,9 +64,19 @@ type Options struct {
 	Offset time.Duration
 
 	// CatchUp makes [Job.Do] also run the periods that ended less than this long ago and are not
-	// done, including periods before the job was first deployed. It can be up to 50 periods
-	// or five years, whichever is less. By default, only [Job.DoFor] runs a period that has ended.
+	// done, even those before the job was first deployed unless Since is set. It can be up to 50
+	// periods or five years, whichever is less. By default, only [Job.DoFor] runs a period that has
+	// ended.
 	CatchUp time.Duration
+
+	// Since keeps [Job.Do] from running the periods that began earlier, such as the period in which
+	// the job is deployed. Use a fixed time: with time.Now, every restart could drop a period.
+	Since time.Time
+
+	// MaxAttempts limits how often a period starts on all hosts together, including starts that
+	// end in a crash. At the limit, the period is recorded as failed; see [ErrRecordedFailure].
+	// Every host needs the same value. By default there is no limit.
+	MaxAttempts int
 
 	// TTL is the TTL of the job's lock, and so limits how long a crashed host blocks the job. The
 	// function may run longer. It must not exceed the client's guards. Default 30 s.
@@ -83,6 +94,7 @@ type Job struct {
 	name         string
 	calendar     period.Calendar
 	catchUp, ttl time.Duration
+	maxAttempts  int
 }
 
 // New returns the job that runs under the named lock. It does no I/O. The error wraps
@@ -90,10 +102,10 @@ type Job struct {
 func New(client *redlock.Client, name string, length Length, opts *Options) (*Job, error) {
 	opts = cmp.Or(opts, &Options{})
 	j := &Job{
-		client: client, name: name, catchUp: opts.CatchUp, ttl: cmp.Or(opts.TTL, 30*time.Second),
-		calendar: period.Calendar{Length: period.Length(length), Zone: cmp.Or(opts.Zone, time.UTC), Offset: opts.Offset},
+		client: client, name: name, catchUp: opts.CatchUp, ttl: cmp.Or(opts.TTL, 30*time.Second), maxAttempts: opts.MaxAttempts,
+		calendar: period.Calendar{Length: period.Length(length), Zone: cmp.Or(opts.Zone, time.UTC), Offset: opts.Offset, Since: opts.Since},
 	}
-	if err := j.checkCalendar(); err != nil {
+	if err := j.checkOptions(); err != nil {
 		return nil, invalid(err)
 	}
 	for _, name := range []string{name, record.Name(name, j.PeriodAt(time.Now()).ID)} {
@@ -104,7 +116,7 @@ func New(client *redlock.Client, name string, length Length, opts *Options) (*Jo
 	return j, nil
 }
 
-func (j *Job) checkCalendar() error {
+func (j *Job) checkOptions() error {
 	c := j.calendar
 	length := c.Length.Shortest()
 	switch limit := min(maxCatchUp*length, record.Retention(c.Length)/2); {
@@ -116,6 +128,8 @@ func (j *Job) checkCalendar() error {
 		return fmt.Errorf("Options.Offset %v, want whole seconds and less than the period, which is %v", c.Offset, length)
 	case j.catchUp < 0 || j.catchUp > limit:
 		return fmt.Errorf("Options.CatchUp %v, want 0 to %v", j.catchUp, limit)
+	case j.maxAttempts < 0:
+		return fmt.Errorf("Options.MaxAttempts %d, want 0 or more", j.maxAttempts)
 	}
 	return nil
 }
@@ -125,8 +139,8 @@ func invalid(err error) error { return fmt.Errorf("once: %w: %w", redlock.ErrInv
 // PeriodAt returns the period that contains t.
 func (j *Job) PeriodAt(t time.Time) Period { return Period(j.calendar.At(t)) }
 
-// Done reports whether the period with the given ID has run successfully. See [Job.DoFor] for the
-// forms of id.
+// Done reports whether the period with the given ID has run successfully or was skipped. See
+// [Job.DoFor] for the forms of id.
 //
 // Done returns an error if it cannot tell, because too few nodes answer or because the record may
 // have expired. A record lasts 100 periods, at least an hour and at most ten years.
@@ -139,15 +153,11 @@ func (j *Job) Done(ctx context.Context, id string) (bool, error) {
 	if err != nil {
 		return false, j.periodError(p, err)
 	}
-	r, err := c.Find(ctx, j.task(p))
+	r, err := c.Find(ctx, jobrun.NewTask(j.calendar, p))
 	return r != "" && !r.Failed(), j.periodError(p, err)
 }
 
 func invalidID(id string, err error) error { return invalid(fmt.Errorf("%.40q %w", id, err)) }
-
-func (j *Job) task(p period.Period) jobrun.Task {
-	return jobrun.Task{Period: p, Length: j.calendar.Length, Retention: record.Retention(j.calendar.Length), Due: p.Start}
-}
 
 // periodError adds the job and the period to err, unless it is nil.
 func (j *Job) periodError(p period.Period, err error) error {

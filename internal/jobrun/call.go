@@ -21,6 +21,9 @@ const Forever = time.Duration(math.MaxInt64)
 // ErrTooOld means that a period has no record, but that its record may have expired.
 var ErrTooOld = errors.New("the period is older than records are kept")
 
+// ErrDone means that a period cannot be skipped, because the job has succeeded.
+var ErrDone = errors.New("the period is already done")
+
 // A Policy says how long a call waits and what it records.
 type Policy struct {
 	// Wait limits the wait for a holder or for the end of an outage, for all tasks together. Zero
@@ -47,6 +50,9 @@ type Policy struct {
 	// KeepFailure reports whether an error of the job is recorded too. It may be nil.
 	KeepFailure func(error) bool
 
+	// MaxAttempts limits the starts of a period on all hosts, unless it is zero.
+	MaxAttempts int
+
 	// OnOther is called when WaitForOther begins, and OnDelay when the loss guard delays a job that
 	// has no record. They may be nil.
 	OnOther func(holder string)
@@ -62,10 +68,15 @@ func DefaultWait(p period.Period, lossGuard time.Duration) time.Duration {
 // A Task is one run of a job. With the zero Task and without Keep, the job has no record.
 type Task struct {
 	Period    period.Period
-	Length    period.Length
+	Calendar  period.Calendar
 	Retention time.Duration // of the period's record
 	Due       time.Time     // the task does not begin earlier
-	Backfill  bool          // the user named the period, so it runs even if it is already too old
+	Backfill  bool          // the user named the period, so it runs even if it is too old or not due
+}
+
+// NewTask returns the task for a period of calendar.
+func NewTask(calendar period.Calendar, p period.Period) Task {
+	return Task{Period: p, Calendar: calendar, Retention: record.Retention(calendar.Length), Due: p.Start}
 }
 
 // A Func is the job. Its arguments are those of [redlock.Client.Do].
@@ -78,12 +89,14 @@ type Delay struct {
 	token string // of the attempt
 }
 
-// An Outcome is the result of a task. Exactly one of Record, Refusal and Ran is set.
+// An Outcome is the result of a task. Exactly one of NotDue, Record, Refusal and Ran is set.
 type Outcome struct {
+	NotDue bool // the period began before the calendar's Since
+
 	Record  record.Record // rules out running the job
 	Adopted bool          // Record is a -keep record that counts for the period
 
-	Refusal   error // why the job did not run: ErrTooOld, or an error of the client
+	Refusal   error // why the job did not run: ErrTooOld, ErrInvalid, or an error of the client
 	OtherWork bool  // Refusal is due to a holder that is not running the period
 
 	Ran           bool
@@ -138,6 +151,9 @@ func NewCall(c *redlock.Client, name string, ttl time.Duration, call ...redlock.
 	}
 	return &Call{Options: opts, client: extended, name: name, ttl: ttl, call: call, start: time.Now()}, nil
 }
+
+// Nodes returns the client's access to records and attempts.
+func (c *Call) Nodes() record.Reader { return c.client }
 
 // left returns how much remains of a wait limit.
 func (c *Call) left(limit time.Duration) time.Duration { return limit - time.Since(c.start) }

@@ -20,6 +20,8 @@ type run struct {
 	job  Func
 	slot record.Slot // has no name if the job has no record
 
+	attempt record.Attempt // the latest that was read or written
+
 	lastSeenAbsent     time.Time // the latest time at which the period is known to have had no record
 	readErr            error     // of the latest read
 	expiredDuringWrite bool      // the lock has covered the job, but not the write of its record
@@ -28,6 +30,12 @@ type run struct {
 // Run runs job for t, unless a record rules that out.
 func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
 	r := &run{Call: c, job: job, slot: c.slot(t), lastSeenAbsent: t.Period.Start}
+	if !t.Backfill && !t.Calendar.IsDue(t.Period) {
+		if time.Now().Before(t.Period.End) {
+			r.plan(ctx)
+		}
+		return Outcome{NotDue: true}
+	}
 	if t.Backfill && r.isTooOld() {
 		r.lastSeenAbsent = time.Now()
 	}
@@ -36,18 +44,32 @@ func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
 	} else if c.RenewWait {
 		c.start = time.Now()
 	}
+	if err := r.checkLength(); err != nil {
+		return Outcome{Refusal: err}
+	}
 	return r.Outcome
 }
 
 // Find returns the record of t, or "" if there is certainly none.
 func (c *Call) Find(ctx context.Context, t Task) (record.Record, error) {
 	r := &run{Call: c, slot: c.slot(t), lastSeenAbsent: t.Period.Start}
-	err := r.find(ctx, false)
-	return r.Record, err
+	if err := cmp.Or(r.findWithAttempt(ctx, false), r.checkLength()); err != nil {
+		return "", err
+	}
+	return r.Record, nil
+}
+
+// checkLength rejects the record of a shorter period, which has the same ID if it starts at the
+// same time.
+func (r *run) checkLength() error {
+	if length := r.Record.Details().Length; length.IsShorter(r.slot.Calendar.Length) && !r.Adopted {
+		return fmt.Errorf("%w: %q is the record of a period of %v, not %v: use two names for two schedules", redlock.ErrInvalid, r.slot.Name, length, r.slot.Calendar.Length)
+	}
+	return nil
 }
 
 func (c *Call) slot(t Task) record.Slot {
-	slot := record.Slot{Store: c.client, Job: c.name, Period: t.Period, Length: t.Length, TTL: t.Retention}
+	slot := record.Slot{Store: c.client, Job: c.name, Period: t.Period, Calendar: t.Calendar, TTL: t.Retention}
 	if t.Period.ID != "" || c.Keep > 0 {
 		slot.Name = record.Name(c.name, t.Period.ID)
 	}
@@ -83,27 +105,32 @@ func (r *run) run(ctx context.Context, due time.Time) error {
 // decide is called with the lock and its context, held. limit is the wait limit. decide returns an
 // error if the job neither ran nor has a record.
 func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.Duration) error {
-	// 4. Read the record again, because the previous holder may have written it. Other hosts may have
-	// left the job to this host, so even a call that does not wait retries during an outage.
-	err := retry(held, max(r.left(limit), r.Options.ConnectTimeout), func() error { return r.find(ctx, true) })
-	if r.Record != "" || err != nil {
-		return err
-	}
-	if err := cmp.Or(lock.Err(), ctx.Err(), context.Cause(held)); err != nil {
+	// 4. Read the record again, because the previous holder may have written it, and the attempt.
+	// Other hosts may have left the job to this host, so even a call that does not wait retries
+	// during an outage.
+	patience := func() time.Duration { return max(r.left(limit), r.Options.ConnectTimeout) }
+	ended := func() error { return cmp.Or(lock.Err(), ctx.Err(), context.Cause(held)) }
+	err := retry(held, patience(), func() error { return r.findWithAttempt(ctx, true) })
+	if err = cmp.Or(err, ended()); r.Record != "" || err != nil {
 		return err
 	}
 
-	// 5. Run the job, and record its result.
+	// 5. Store the attempt, run the job, write the record, and close the attempt.
+	if err := cmp.Or(r.openAttempt(held, lock, patience()), ended()); err != nil {
+		return err
+	}
 	began := time.Now()
 	if r.Delay != nil && r.Delay.token == lock.Token() {
 		began = r.Delay.Began // a -keep record that ended later could suppress the next run
 	}
 	defer r.exclude(began)
 	r.Ran, r.JobErr = true, r.job(held, lock)
-	wasHeld, validUntil := lock.Err() == nil, time.Now().Add(lock.Remaining())
-	if r.JobErr == nil || r.KeepFailure != nil && r.KeepFailure(r.JobErr) {
+	finished := time.Now()
+	wasHeld, validUntil := lock.Err() == nil, finished.Add(lock.Remaining())
+	if r.JobErr == nil || r.KeepFailure != nil && r.KeepFailure(r.JobErr) || r.isAtLimit() && wasHeld {
 		r.RecordErr = r.write(ctx, lock, began)
 	}
+	r.closeAttempt(ctx, r.result(), finished)
 
 	// A lock that expires after the job is no loss. But if the nodes have revoked it before its
 	// expiry, they may have done so while the job ran.
@@ -142,7 +169,7 @@ func (r *run) find(ctx context.Context, holdsLock bool) error {
 // isTooOld reports whether the period's record may have been written and have expired. Another host
 // may have written it without this host's Keep.
 func (r *run) isTooOld() bool {
-	return r.slot.Period.ID != "" && time.Since(r.lastSeenAbsent) > record.Retention(r.slot.Length)
+	return r.slot.Period.ID != "" && time.Since(r.lastSeenAbsent) > record.Retention(r.slot.Calendar.Length)
 }
 
 // write records a run that began at the given time. A missing record repeats the job, so write
@@ -152,7 +179,7 @@ func (r *run) write(ctx context.Context, lock *redlock.Lock, began time.Time) er
 		if slot.TTL <= 0 {
 			return nil
 		}
-		ctx, value := context.WithoutCancel(ctx), slot.NewValue(r.Options.Owner, r.JobErr != nil)
+		ctx, value := context.WithoutCancel(ctx), slot.NewValue(lock.Token(), r.Options.Owner, r.JobErr != nil)
 		return retry(ctx, max(lock.Remaining(), r.Options.ConnectTimeout), func() error { return slot.Write(ctx, value) })
 	}
 	if r.slot.Period.ID == "" {

@@ -16,6 +16,10 @@ type Entry struct {
 	Expiry time.Time
 	Old    token.Value  // a value that may be replaced, or ""
 	Skip   nodeset.Mask // the nodes that are not asked
+
+	// Replaces reports whether a value other than Old may be replaced too, which costs its node a
+	// read and a second write. It may be nil.
+	Replaces func(token.Value) bool
 }
 
 // Put stores e on the nodes that lack key, and waits until they have answered or timed out. The
@@ -53,8 +57,16 @@ func Put(ctx context.Context, env *Env, key string, e Entry, timeout time.Durati
 	}
 	found := look.replies()
 	for i := range taken.Indexes {
-		if replies[i] = found[i]; found[i].Found.Value == e.Value {
+		replies[i] = found[i]
+		switch other := found[i].Found.Value; {
+		case other == e.Value:
 			replies[i].Vote, replies[i].Found = node.VoteYes, token.Found{}
+		case e.Replaces != nil && e.Replaces(other):
+			swapped, err := Put(ctx, env, key, Entry{Value: e.Value, Expiry: e.Expiry, Old: other, Skip: ^nodeset.Bit(i)}, timeout)
+			if err != nil {
+				return nil, err
+			}
+			replies[i] = swapped[i]
 		}
 	}
 	return replies, nil

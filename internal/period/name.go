@@ -3,6 +3,7 @@ package period
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -10,17 +11,18 @@ import (
 
 const monthLayout = "2006-01"
 
-// Lookup is like Named, but also accepts "previous" for the period before the one at now. If the
-// periods are days, "today" and "yesterday" stand for those dates in the calendar's zone. The error
-// continues a sentence whose subject is text.
+// Lookup is like Named, but also accepts "previous" and "next" for the periods around the one at
+// now. If the periods are days, "yesterday", "today" and "tomorrow" stand for those dates in the
+// calendar's zone. The error continues a sentence whose subject is text.
 func (c Calendar) Lookup(text string, now time.Time) (Period, error) {
-	switch word := strings.ToLower(text); {
+	word := strings.ToLower(text)
+	switch day := slices.Index([]string{"yesterday", "today", "tomorrow"}, word); {
 	case word == "previous":
-		return c.At(c.At(now).Start.Add(-time.Second)), nil
-	case word == "today" && c.Length == Day:
-		text = c.wall(now).Format(time.DateOnly)
-	case word == "yesterday" && c.Length == Day:
-		text = c.wall(now).AddDate(0, 0, -1).Format(time.DateOnly)
+		return c.Before(c.At(now)), nil
+	case word == "next":
+		return c.At(c.At(now).End), nil
+	case day >= 0 && c.Length == Day:
+		text = c.wall(now).AddDate(0, 0, day-1).Format(time.DateOnly)
 	}
 	p, err := c.Named(text)
 	if err != nil {
@@ -54,7 +56,7 @@ func (c Calendar) Named(text string) (Period, error) {
 			return c.At(t), nil
 		}
 	}
-	if date, ok := parseDate(text); ok {
+	if date, unit := ParseID(text); unit != 0 {
 		if p := c.At(c.start(c.number(date))); p.ID == text {
 			return p, nil
 		}
@@ -62,14 +64,17 @@ func (c Calendar) Named(text string) (Period, error) {
 	return Period{}, errors.New("does not name a period")
 }
 
-// parseDate returns a day of the month, week or date that id names.
-func parseDate(id string) (time.Time, bool) {
-	for _, layout := range []string{monthLayout, time.DateOnly} {
-		if date, err := time.Parse(layout, id); err == nil {
-			return date, true
+// ParseID returns a time in the month, week, day or hour that id names, ignoring the zone and the
+// offset. unit says which of them it is, and is 0 if id is not an ID.
+func ParseID(id string) (t time.Time, unit Length) {
+	for layout, unit := range map[string]Length{monthLayout: Month, time.DateOnly: Day, time.RFC3339: Hour} {
+		if t, err := time.Parse(layout, id); err == nil {
+			return t, unit
 		}
 	}
 	var year, week int
-	_, err := fmt.Sscanf(id, "%4d-W%2d", &year, &week)
-	return time.Date(year, time.January, 4+7*(week-1), 0, 0, 0, 0, time.UTC), err == nil // January 4 is in week 1
+	if _, err := fmt.Sscanf(id, "%4d-W%2d", &year, &week); err != nil {
+		return t, 0
+	}
+	return time.Date(year, time.January, 4+7*(week-1), 0, 0, 0, 0, time.UTC), Week // January 4 is in week 1
 }

@@ -29,6 +29,9 @@ func (l Length) Shortest() time.Duration {
 	return time.Duration(l)
 }
 
+// IsShorter reports whether l is known, and shorter than other.
+func (l Length) IsShorter(other Length) bool { return l != 0 && l.Shortest() < other.Shortest() }
+
 // Valid reports whether l is Month, or a whole number of seconds from 1 s to 366 days.
 func (l Length) Valid() bool {
 	return l == Month || l > 0 && l <= 366*Day && time.Duration(l)%time.Second == 0
@@ -59,6 +62,8 @@ type Calendar struct {
 	// Offset moves every start on the local clock. It is a whole number of seconds, and its
 	// magnitude is less than Length.Shortest.
 	Offset time.Duration
+
+	Since time.Time // periods that start earlier are not due
 }
 
 // A Period is the interval from Start up to but excluding End, both in the calendar's zone.
@@ -82,6 +87,15 @@ func (c Calendar) At(t time.Time) Period {
 	}
 	return Period{ID: c.id(n), Start: c.start(n), End: c.start(n + 1)}
 }
+
+// Before returns the period that precedes p.
+func (c Calendar) Before(p Period) Period { return c.At(p.Start.Add(-time.Second)) }
+
+// IsDue reports whether p starts at or after c.Since.
+func (c Calendar) IsDue(p Period) bool { return !p.Start.Before(c.Since) }
+
+// FirstDue returns the first period that starts at or after c.Since.
+func (c Calendar) FirstDue() Period { return c.At(c.At(c.Since.Add(-1)).End) }
 
 // number returns the number of the period that contains wall, ignoring Offset.
 func (c Calendar) number(wall time.Time) int64 {

@@ -13,10 +13,15 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Store is a client's access to the keys of records.
-type Store interface {
+// A Reader reads a key on all nodes.
+type Reader interface {
 	// Read is [redlock.Client.Look] with each node's reply.
 	Read(ctx context.Context, name string) (nodeset.Complete, error)
+}
+
+// A Store is a client's access to the keys of records and attempts.
+type Store interface {
+	Reader
 
 	// Put stores e on every node that has no such key. The key is not a lock: no guard limits it,
 	// the trace does not report it, and a failure does not roll it back. Put ignores the
@@ -31,22 +36,30 @@ type Store interface {
 // StoreOf returns the store on the nodes of client.
 func StoreOf(client *redlock.Client) Store { return bridge.Extend(client).(Store) }
 
-// Copies describes what the nodes store under the name of one record.
+// Copies describes what the nodes store under the name of one record or attempt.
 type Copies struct {
 	Name    string
 	Replies nodeset.Complete // in the order of the nodes
 	Record  Record           // the record that counts, or ""
-	Missing nodeset.Mask     // the nodes that need a copy of Record
+	Attempt Attempt          // the latest, or zero
+	Missing nodeset.Mask     // the nodes that need a copy of Record or Attempt
 
-	value   token.Value // that contains Record
-	until   time.Time   // when a new copy must expire
-	expired token.Value // a record that does not count because of its expiry, or ""
+	value token.Value // that contains Record or Attempt
+	until time.Time   // when a new copy must expire
 }
 
-// Read returns the copies of the named record. It fails unless a quorum answers.
-func Read(ctx context.Context, store Store, name string) (Copies, error) {
-	replies, err := store.Read(ctx, name)
+// Read returns the copies under a name. It fails unless a quorum answers.
+func Read(ctx context.Context, nodes Reader, name string) (Copies, error) {
+	replies, err := nodes.Read(ctx, name)
 	return Judge(name, replies, time.Now()), err
+}
+
+// Token returns the token of the record or attempt, or "".
+func (c Copies) Token() string {
+	if c.value == "" {
+		return ""
+	}
+	return c.value.Token()
 }
 
 // Repair writes the missing copies, and returns the replies of the nodes in c.Missing at their
@@ -56,11 +69,12 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 	if c.Missing == 0 {
 		return nil
 	}
-	replies, _ := store.Put(ctx, c.Name, lockkey.Entry{Value: c.value, Expiry: c.until, Skip: ^c.Missing}) // a copy needs no quorum
+	entry := lockkey.Entry{Value: c.value, Expiry: c.until, Skip: ^c.Missing, Replaces: c.Attempt.replaces}
+	replies, _ := store.Put(ctx, c.Name, entry) // a copy needs no quorum
 	return replies
 }
 
-// Judge decides which record counts, and which nodes need a copy.
+// Judge decides which record or attempt counts, and which nodes need a copy.
 //
 // One copy is enough, so that a record survives the loss of the others. But a node that was paused
 // applies a write late, with a fresh TTL, so copies on a minority count only until the expiry that
@@ -70,34 +84,33 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	var most int
 	var latest time.Time
 	for _, reply := range replies {
-		r, count := in(reply.Found.Value), replies.Copies(reply.Found)
-		_, ended := r.cutEnd()
-		switch {
-		case r == "":
-		case count <= len(replies)/2 && r.Expired(now):
-			c.expired = reply.Found.Value
+		r, count := In(reply.Found.Value), replies.Copies(reply.Found)
+		switch a, ended := ParseAttempt(reply.Found.Value), r.Details().Ended; {
+		case a.after(c.Attempt):
+			c.Attempt, c.value = a, reply.Found.Value
+		case r == "", count <= len(replies)/2 && r.Expired(now):
 		case count > most, count == most && ended.After(latest):
 			c.Record, c.value, most, latest = r, reply.Found.Value, count, ended
 		}
 	}
 	c.until = c.copyUntil(now)
 	for i, reply := range replies {
-		if reply.Vote == node.VoteAbsent && c.until.After(now) {
+		if (reply.Vote == node.VoteAbsent || c.Attempt.replaces(reply.Found.Value)) && c.until.After(now) {
 			c.Missing |= nodeset.Bit(i)
 		}
 	}
 	return c
 }
 
-// copyUntil returns when a new copy of c.Record must expire, or the zero time if it must not be
+// copyUntil returns when a new copy must expire, or the zero time if it must not be
 // copied.
 func (c Copies) copyUntil(now time.Time) time.Time {
-	_, until := c.Record.cutExpiry()
+	details := c.Record.Details()
+	until := details.expiry
 	if until.IsZero() {
 		// A late copy of an older -keep record would suppress the next run. A late copy of a
-		// period's record only lasts longer.
-		_, ended := c.Record.cutEnd()
-		if ended.IsZero() || strings.HasSuffix(c.Name, Name("", "")) {
+		// period's record or attempt only lasts longer.
+		if details.Ended.IsZero() && c.Attempt.Result == "" || strings.HasSuffix(c.Name, Name("", "")) {
 			return time.Time{}
 		}
 		until = now.Add(redlock.MaxTTL)

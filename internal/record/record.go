@@ -5,9 +5,13 @@
 // A record looks like a lock that nobody releases. Only the holder of the job's lock creates one,
 // and only after the job has ended. Any client may copy it. Throughout the package, an empty period
 // ID stands for a run with only the command's -keep flag.
+//
+// A second key per period describes the latest [Attempt], whatever its result.
 package record
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,11 +25,14 @@ const (
 	failedSuffix = " failed"
 	termsPrefix  = " [expires "
 	tagPrefix    = " [period "
+	skippedTerm  = "skipped"
+	attemptInfix = "#try:"
 )
 
 // A Record is "OWNER [expires TIME LENGTH] [period ID] TIME", followed by " failed" if the job
 // failed. A run without a period has no LENGTH and no ID, and older clients write neither the expiry
-// nor LENGTH. The empty Record means that there is none.
+// nor LENGTH. In the record of a skip, OWNER is the word "skipped" and the quoted reason, and that
+// word follows LENGTH too. The empty Record means that there is none.
 type Record string
 
 // Parse returns the record in the owner of a stored value, if there is one.
@@ -36,8 +43,8 @@ func Parse(owner string) Record {
 	return ""
 }
 
-// in returns the record in a stored value, if there is one.
-func in(value token.Value) Record { return Parse(token.Found{Value: value}.Label()) }
+// In returns the record in a stored value, if there is one.
+func In(value token.Value) Record { return Parse(token.Found{Value: value}.Label()) }
 
 // Failed reports whether the job failed.
 func (r Record) Failed() bool { return strings.HasSuffix(string(r), failedSuffix) }
@@ -45,43 +52,60 @@ func (r Record) Failed() bool { return strings.HasSuffix(string(r), failedSuffix
 // Expired reports whether the record contains an expiry that has passed. Its copies then count only
 // if a quorum has them.
 func (r Record) Expired(now time.Time) bool {
-	_, expiry := r.cutExpiry()
+	expiry := r.Details().expiry
 	return !expiry.IsZero() && !now.Before(expiry)
 }
 
 // String returns the record without its expiry and length.
-func (r Record) String() string {
-	text, _ := r.cutExpiry()
-	return text
+func (r Record) String() string { return r.Details().text }
+
+// Details are the parts of a record. Those that it lacks are zero.
+type Details struct {
+	Owner   string
+	Ended   time.Time
+	Length  period.Length
+	Skipped bool
+	Reason  string
+
+	text     string
+	expiry   time.Time
+	periodID string
 }
 
-// cutExpiry returns the result of String, and the expiry or the zero time.
-func (r Record) cutExpiry() (text string, expiry time.Time) {
-	i := strings.LastIndex(string(r), termsPrefix)
-	if i < 0 {
-		return string(r), time.Time{}
+// Details parses the record.
+func (r Record) Details() Details {
+	d := Details{text: string(r)}
+	if i := strings.LastIndex(d.text, termsPrefix); i >= 0 {
+		inside, rest, _ := strings.Cut(d.text[i+len(termsPrefix):], "]")
+		terms := append(strings.Fields(inside), "", "", "")
+		if expiry, err := time.Parse(time.RFC3339, terms[0]); err == nil { // or it is part of an older client's owner
+			d.text, d.expiry, d.Length, d.Skipped = d.text[:i]+rest, expiry, period.ParseLength(terms[1]), terms[2] == skippedTerm
+		}
 	}
-	terms, rest, _ := strings.Cut(string(r[i+len(termsPrefix):]), "]")
-	stamp, _, _ := strings.Cut(terms, " ")
-	expiry, err := time.Parse(time.RFC3339, stamp)
-	if err != nil { // the text is part of an older client's owner
-		return string(r), time.Time{}
-	}
-	return string(r[:i]) + rest, expiry
-}
-
-// cutEnd returns the owner with its period tag, and when the job ended or the zero time.
-func (r Record) cutEnd() (owner string, ended time.Time) {
-	text := strings.TrimSuffix(r.String(), failedSuffix)
+	text := strings.TrimSuffix(d.text, failedSuffix)
 	i := strings.LastIndexByte(text, ' ')
-	ended, _ = time.Parse(time.RFC3339, text[i+1:])
-	return text[:max(i, 0)], ended
+	d.Ended, _ = time.Parse(time.RFC3339, text[i+1:])
+	d.periodID = PeriodOf(text[:max(i, 0)])
+	d.Owner = strings.TrimSuffix(text[:max(i, 0)], tag(d.periodID))
+	if d.Skipped {
+		d.Reason, _ = strconv.Unquote(strings.TrimPrefix(d.Owner, skippedTerm+" "))
+		d.Owner = ""
+	}
+	return d
 }
 
-// countsFor reports whether r is the record of a run without a period that ended during p.
-func (r Record) countsFor(p period.Period) bool {
-	owner, ended := r.cutEnd()
-	return PeriodOf(owner) == "" && !ended.Before(p.Start) && ended.Before(p.End)
+// countsFor reports whether d belongs to a run without a period that ended during p.
+func (d Details) countsFor(p period.Period) bool {
+	return d.periodID == "" && !d.Ended.Before(p.Start) && d.Ended.Before(p.End)
+}
+
+// CheckReason returns an error that wraps [redlock.ErrInvalid] unless reason fits into a record.
+func CheckReason(reason string) error {
+	const limit = 80
+	if n := len(strconv.Quote(reason)) - len(`""`); n == 0 || n > limit {
+		return fmt.Errorf("%w: the reason has %d bytes, including any escapes; want 1 to %d", redlock.ErrInvalid, n, limit)
+	}
+	return nil
 }
 
 // Name returns the name under which a job's record is stored.
@@ -90,6 +114,17 @@ func Name(job, periodID string) string {
 		return job + "#done"
 	}
 	return job + "#done:" + periodID
+}
+
+// Split returns the job and the period in the name of a period's record or attempt. For any other
+// name, both are "".
+func Split(name string) (job, periodID string) {
+	i := max(strings.LastIndexByte(name, '#'), 0)
+	_, periodID, _ = strings.Cut(name[i:], ":")
+	if job = name[:i]; job == "" || periodID == "" || name != Name(job, periodID) && name != AttemptName(job, periodID) {
+		return "", ""
+	}
+	return job, periodID
 }
 
 // tag returns the suffix of an owner that tells other hosts which period the holder is running.
@@ -119,9 +154,11 @@ func shorten(owner string, n int) string {
 	return strings.ToValidUTF8(owner[:min(len(owner), redlock.MaxOwner-n)], "")
 }
 
+// RetainedPeriods is how many periods a record lasts, within the bounds of [Retention].
+const RetainedPeriods = 100
+
 // Retention returns how long the record of a period lasts. Records outlive their period so that
 // a backfill skips the periods that are done.
 func Retention(length period.Length) time.Duration {
-	const periods = 100
-	return max(periods*min(length.Shortest(), redlock.MaxTTL/periods), time.Hour)
+	return max(RetainedPeriods*min(length.Shortest(), redlock.MaxTTL/RetainedPeriods), time.Hour)
 }

@@ -19,29 +19,35 @@ var (
 	today = period.Calendar{Length: period.Day, Zone: time.UTC}.At(now)
 )
 
+var someToken = strings.Repeat("0", 40)
+
+// textOf returns the record of a run that ends now, without its token.
+func textOf(s Slot, owner string, failed bool) string {
+	text, _ := s.value(someToken, Details{Owner: owner, Ended: now}, failed).Owner()
+	return text
+}
+
 func TestTheStoredTextEndsAsReleasedClientsExpect(t *testing.T) {
-	daily := Slot{Period: today, Length: period.Day, TTL: 2400 * time.Hour}
-	monthly := Slot{Period: period.Period{ID: "2026-06"}, Length: period.Month, TTL: time.Hour}
+	daily := Slot{Period: today, Calendar: period.Calendar{Length: period.Day}, TTL: 2400 * time.Hour}
+	monthly := Slot{Period: period.Period{ID: "2026-06"}, Calendar: period.Calendar{Length: period.Month}, TTL: time.Hour}
 	for want, text := range map[string]string{
-		"done web:1 [expires 2026-10-08T12:00:00Z 24h0m0s] [period 2026-06-30] 2026-06-30T12:00:00Z":   daily.text("web:1", now, false),
-		"done web:1 [expires 2026-06-30T13:00:00Z month] [period 2026-06] 2026-06-30T12:00:00Z failed": monthly.text("web:1", now, true),
-		"done web:1 [expires 2026-06-30T12:00:01.5Z] 2026-06-30T12:00:00Z":                             Slot{TTL: 1500 * time.Millisecond}.text("web:1", now, false),
+		"done web:1 [expires 2026-10-08T12:00:00Z 24h0m0s] [period 2026-06-30] 2026-06-30T12:00:00Z":   textOf(daily, "web:1", false),
+		"done web:1 [expires 2026-06-30T13:00:00Z month] [period 2026-06] 2026-06-30T12:00:00Z failed": textOf(monthly, "web:1", true),
+		"done web:1 [expires 2026-06-30T12:00:01.5Z] 2026-06-30T12:00:00Z":                             textOf(Slot{TTL: 1500 * time.Millisecond}, "web:1", false),
 	} {
 		assert.Equal(t, want, text)
 	}
 }
 
 func TestAnyOwnerLeavesTheRecordReadable(t *testing.T) {
-	slot := Slot{Period: period.Period{ID: "2026-06-30T12:00:00Z"}, Length: 366*period.Day - period.Length(time.Second), TTL: time.Hour + time.Millisecond}
+	slot := Slot{Period: period.Period{ID: "2026-06-30T12:00:00Z"}, Calendar: period.Calendar{Length: 366*period.Day - period.Length(time.Second)}, TTL: time.Hour + time.Millisecond}
 	for _, owner := range []string{"web", strings.Repeat("é", redlock.MaxOwner/2), "a [expires 2020-01-01T00:00:00Z]", "a [period x] failed"} {
-		text := slot.text(owner, now, false)
+		text := textOf(slot, owner, false)
 		assert.LessOrEqual(t, len(text), redlock.MaxOwner)
-		r := in(token.New(text))
-		_, expiry := r.cutExpiry()
-		tagged, ended := r.cutEnd()
-		assert.Equal(t, now.Add(slot.TTL), expiry, owner)
-		assert.Equal(t, now, ended, owner)
-		assert.Equal(t, slot.Period.ID, PeriodOf(tagged), owner)
+		r := In(token.New(text))
+		assert.Equal(t, now.Add(slot.TTL), r.Details().expiry, owner)
+		assert.Equal(t, now, r.Details().Ended, owner)
+		assert.Equal(t, slot.Period.ID, r.Details().periodID, owner)
 		assert.False(t, r.Failed(), owner)
 	}
 }
@@ -67,7 +73,7 @@ func TestAKeepRecordCountsOnlyForThePeriodInWhichItEnded(t *testing.T) {
 		"web": false,
 		"":    false,
 	} {
-		assert.Equal(t, want, r.countsFor(today), string(r))
+		assert.Equal(t, want, r.Details().countsFor(today), string(r))
 	}
 }
 
@@ -78,7 +84,7 @@ func TestWhichRecordCountsAndIsCopied(t *testing.T) {
 		old     = "done c 2026-06-30T09:00:00Z"
 	)
 	has := func(owner string, left time.Duration) nodeset.Reply {
-		value := token.Value(strings.Repeat("0", 40) + "/" + owner)
+		value := token.Join(someToken, owner)
 		return nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: value, Known: true}, Left: left}
 	}
 	absent, down := nodeset.Reply{Vote: node.VoteAbsent}, nodeset.Reply{Vote: node.VoteNotSent}

@@ -1,9 +1,11 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -17,12 +19,18 @@ var ErrRanTwice = errors.New("the job ran twice")
 
 // A Slot is where the nodes store the record of one job and period.
 type Slot struct {
-	Store  Store
-	Name   string        // of the record
-	Job    string        // the name of the job's lock
-	Period period.Period // zero for a run with only -keep
-	Length period.Length // of Period
-	TTL    time.Duration // of a new record
+	Store    Store
+	Name     string          // of the record
+	Job      string          // the name of the job's lock
+	Period   period.Period   // zero for a run with only -keep
+	Calendar period.Calendar // of Period
+	TTL      time.Duration   // of a new record or attempt
+}
+
+// Ahead returns the slot with a TTL that counts from the end of the period, if that is still to come.
+func (s Slot) Ahead() Slot {
+	s.TTL += min(max(time.Until(s.Period.End), 0), redlock.MaxTTL).Truncate(time.Second)
+	return s
 }
 
 // Keep returns the slot of the job's -keep record.
@@ -43,45 +51,62 @@ func (s Slot) Read(ctx context.Context) (Record, error) {
 // job's lock also writes it as the period's record.
 func (s Slot) Adopt(ctx context.Context, holdsLock bool) (Record, error) {
 	kept, err := Read(ctx, s.Store, Name(s.Job, ""))
-	if !kept.Record.countsFor(s.Period) {
+	d := kept.Record.Details()
+	if !d.countsFor(s.Period) {
 		return "", err
 	}
-	if owner, ended := kept.Record.cutEnd(); holdsLock {
-		_ = s.Write(ctx, token.New(s.text(owner, ended, kept.Record.Failed()))) // the next holder tries again
+	if holdsLock {
+		_ = s.Write(ctx, s.value(kept.Token(), d, kept.Record.Failed())) // the next holder tries again
 	}
 	return kept.Record, nil
 }
 
 // NewValue returns the stored form of the record of a run that has just ended.
-func (s Slot) NewValue(owner string, failed bool) token.Value {
-	return token.New(s.text(owner, time.Now(), failed))
+func (s Slot) NewValue(lockToken, owner string, failed bool) token.Value {
+	return s.value(lockToken, Details{Owner: owner, Ended: time.Now()}, failed)
 }
 
-func (s Slot) text(owner string, ended time.Time, failed bool) string {
-	suffix := termsPrefix + ended.Add(s.TTL).UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+// ValueFor returns the record for a, if no further attempt is to follow.
+func (s Slot) ValueFor(a Attempt) token.Value {
+	s.Calendar.Length = a.Schedule.Length()
+	failed := a.Result != Succeeded && a.Result != Unrecorded
+	return s.value(a.Token, Details{Owner: a.Owner, Ended: cmp.Or(a.End, time.Now())}, failed)
+}
+
+// SkipValue returns the record of a skip. It quotes the reason, because clients do not recognize
+// a record that has control characters.
+func (s Slot) SkipValue(lockToken, reason string) token.Value {
+	return s.value(lockToken, Details{Owner: skippedTerm + " " + strconv.Quote(reason), Ended: time.Now().Truncate(time.Second), Skipped: true}, false)
+}
+
+func (s Slot) value(lockToken string, d Details, failed bool) token.Value {
+	suffix := termsPrefix + d.Ended.Add(s.TTL).UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
 	if s.Period.ID != "" {
-		suffix += " " + s.Length.String()
+		suffix += " " + s.Calendar.Length.String()
 	}
-	suffix += "]" + tag(s.Period.ID) + " " + ended.UTC().Format(time.RFC3339)
+	if d.Skipped {
+		suffix += " " + skippedTerm
+	}
+	suffix += "]" + tag(s.Period.ID) + " " + d.Ended.UTC().Format(time.RFC3339)
 	if failed {
 		suffix += failedSuffix
 	}
-	return ownerPrefix + shorten(owner, len(ownerPrefix+suffix)) + suffix
+	return token.Join(lockToken, ownerPrefix+shorten(d.Owner, len(ownerPrefix+suffix))+suffix)
 }
 
-// Write stores a result of NewValue on a quorum, and can be retried. If a node has the record of
-// another run, the error wraps [ErrRanTwice], and during an outage also ErrNoQuorum. Otherwise it is
-// the error of [Store.Put].
+// Write stores a record on a quorum, and can be retried. If a node has the record of another run,
+// the error wraps [ErrRanTwice], and during an outage also ErrNoQuorum. Otherwise it is the error
+// of [Store.Put].
 func (s Slot) Write(ctx context.Context, value token.Value) error {
-	_, expiry := in(value).cutExpiry()
-	entry := lockkey.Entry{Value: value, Expiry: expiry}
-	replies, err := s.Store.Put(ctx, s.Name, entry)
-	other := Judge(s.Name, replies, time.Now())
-	if entry.Old = other.expired; entry.Old != "" {
-		if _, swapErr := s.Store.Put(ctx, s.Name, entry); swapErr == nil {
-			err = nil
-		}
+	own := In(value)
+	replaces := func(other token.Value) bool {
+		// The next holder writes the record of a run that has lost its lock, and may presume a failure.
+		old := In(other)
+		sameRun := old != "" && other.Token() == value.Token() && (old.Failed() || !own.Failed())
+		return sameRun || old.Expired(time.Now()) || old.Failed() && own.Details().Skipped
 	}
+	replies, err := s.Store.Put(ctx, s.Name, lockkey.Entry{Value: value, Expiry: own.Details().expiry, Replaces: replaces})
+	other := Judge(s.Name, replies, time.Now())
 	// A failure that a quorum outvotes is left over from an unlock that missed a node.
 	if other.Record == "" || other.Record.Failed() && err == nil {
 		return err

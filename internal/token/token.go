@@ -33,7 +33,13 @@ func New(owner string) Value {
 		panic("redlock: cannot generate a token: " + err.Error())
 	}
 	value := make([]byte, 0, digits+1+MaxOwner+1) // a constant size stays on the stack
-	value = hex.AppendEncode(value, random[:])
+	return withOwner(hex.AppendEncode(value, random[:]), owner)
+}
+
+// Join returns a value with the given token.
+func Join(token, owner string) Value { return withOwner([]byte(token), owner) }
+
+func withOwner(value []byte, owner string) Value {
 	value = append(value, '/')
 	value = append(value, owner...)
 	if resemblesMarker(owner) {

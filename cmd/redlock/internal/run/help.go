@@ -164,6 +164,11 @@ RECORDS:
    A failed job leaves no record, so the next invocation runs it again. With
    -keep-failed, a failure is recorded too, unless the job never started or
    lost its lock. Later invocations then report the failure and skip the job.
+   -max-attempts counts every start, even one that ends in a crash, and
+   records the failure at the limit. redlock status shows the attempts.
+
+   With -since, an invocation for an earlier period exits 0 without running
+   the job, unless it has -for. The time is in -tz, or has a UTC offset.
 
    Without -period, -keep skips the job for a fixed duration after the start
    of a successful run, so a late run can suppress the next scheduled one. A
@@ -177,7 +182,7 @@ RECORDS:
 EXIT STATUS:
    0    the job succeeded, here or in a recorded run; -keep with -keep-failed
         and without -period also exits 0 for a recorded failure
-   65   the job is recorded as failed; see -keep-failed
+   65   the job is recorded as failed; see -keep-failed and -max-attempts
    73   the job succeeded but could not be recorded, so it may run again
    75   the lock is held; see -held-exit
    76   the lock was lost, or another run was recorded while the job ran

@@ -20,7 +20,7 @@ import (
 // keeper manages the job's processes.
 //
 // Its error is nil, or has exit status 0, in only three cases: the job succeeded here, the job
-// is recorded as done, or the user asked for 0 (see held and skip).
+// is recorded as done, or the user asked for 0 (see -since, held and skip).
 type invocation struct {
 	*settings
 	log     *slog.Logger
@@ -65,6 +65,10 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	})
 	v.outcome.delayed(o.Delay)
 	switch {
+	case o.NotDue:
+		v.outcome.Outcome = "not_due"
+		v.notice("the period began before -since", "lock", v.name, "period", v.periodID(), "first", v.calendar.FirstDue().ID)
+		return nil
 	case o.Ran:
 		return v.ran(o)
 	case o.Record != "":
@@ -76,7 +80,7 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 
 // policy returns the policy that the flags describe.
 func (v *invocation) policy() jobrun.Policy {
-	p := jobrun.Policy{Wait: v.wait, SkipHeld: v.skipHeld, WaitForOther: v.wait, Keep: v.keep, Skew: v.skew}
+	p := jobrun.Policy{Wait: v.wait, SkipHeld: v.skipHeld, WaitForOther: v.wait, Keep: v.keep, Skew: v.skew, MaxAttempts: v.maxAttempts}
 	if !v.waitIsSet {
 		p.WaitForOther = jobrun.DefaultWait(v.task.Period, v.masters.LossGuard)
 	}

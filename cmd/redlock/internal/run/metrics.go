@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
 )
 
 // The metrics that tell how old others are.
@@ -24,12 +26,10 @@ const keepMetrics = 30 * 24 * time.Hour
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFFD")
-
 // metrics returns the metrics of this call. What old ones say of other locks, and of calls that
 // ended in another way, stays: so there is always the time of the last success.
 func (o *outcome) metrics(old string) string {
-	lock := escaper.Replace(strings.ToValidUTF8(o.Name, "\uFFFD"))
+	lock := textfile.Label(o.Name)
 	known := sample.FindAllStringSubmatch(old, -1)
 	ended, since := map[string]float64{}, seconds(o.Began)
 	for _, line := range known {

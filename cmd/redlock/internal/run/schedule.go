@@ -1,27 +1,30 @@
 package run
 
 import (
+	"math"
 	"os"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/internal/jobrun"
 	"github.com/quorumlock/redlock/internal/period"
-	"github.com/quorumlock/redlock/internal/record"
 )
 
 // A schedule holds the flags that only the once command has.
 type schedule struct {
-	calendar   period.Calendar
-	skew       time.Duration
-	backfill   string
-	keep       time.Duration
-	keepFailed bool
+	calendar    period.Calendar
+	skew        time.Duration
+	backfill    string
+	keep        time.Duration
+	keepFailed  bool
+	maxAttempts int
+	since       string
 
 	// task is zero without -period. Its period is selected at startup, so neither a wait nor a long
 	// job moves the run into the next period.
@@ -31,31 +34,24 @@ type schedule struct {
 }
 
 func (s *schedule) flags() []cli.Flag {
-	const category = "schedule"
-	s.calendar.Zone = time.UTC
-	return []cli.Flag{
-		// -period has no variable, because it would change the meaning of -keep in nested jobs.
-		input.Var(&s.calendar.Length, parseLength, input.Spec{Name: "period", Usage: "`length` of the period: minute, hour, day, week, month or a duration", Category: category}),
-		input.Var(&s.calendar.Zone, parseZone, input.Spec{Name: "tz", Env: "REDLOCK_TZ", Usage: "IANA time `zone` of the periods", Default: "UTC", Category: category}),
-		input.Var(&s.calendar.Offset, parseOffset, input.Spec{Name: "offset", Env: "REDLOCK_OFFSET", Usage: "shift the start of every period by this `duration`, such as 2h or -1d", Category: category}),
+	const category = calendar.Category
+	return append(calendar.Flags(&s.calendar),
 		input.Duration(&s.skew, input.Spec{Name: "skew", Env: "REDLOCK_SKEW", Usage: "if the next period starts within this `duration`, wait and run for it", Default: "30s, or -period/10 if shorter", Category: category}),
 		input.String(&s.backfill, input.Spec{Name: "for", Usage: "run for the earlier period with this `ID`, such as 2026-06-30 or yesterday", Category: category}),
 		input.Duration(&s.keep, input.Spec{Name: "keep", Env: "REDLOCK_KEEP", Usage: "without -period: skip the job for this `duration` after a successful run started", Category: category}),
 		input.Bool(&s.keepFailed, input.Spec{Name: "keep-failed", Env: "REDLOCK_KEEP_FAILED", Usage: "record a failed run too, so that it is not retried", Category: category}),
-	}
+		input.Int(&s.maxAttempts, 0, math.MaxInt32, input.Spec{Name: "max-attempts", Env: "REDLOCK_MAX_ATTEMPTS", Usage: "limit the `number` of starts per period, on all hosts together", Default: "no limit", Category: category}),
+		input.String(&s.since, input.Spec{Name: "since", Env: "REDLOCK_SINCE", Usage: "do not run for periods that began before this `time`, such as 2026-06-30", Category: category}),
+	)
 }
 
 // complete validates the flags and selects the period.
 func (s *schedule) complete(c *cli.Command, ttl time.Duration) error {
-	if s.calendar.Length != 0 {
+	switch err := calendar.Check(c, s.calendar, "skew", "for", "max-attempts", "since"); {
+	case err != nil:
+		return err
+	case s.calendar.Length != 0:
 		return s.selectPeriod(c)
-	}
-	for _, name := range []string{"tz", "offset", "skew", "for"} {
-		if from, _ := input.Lookup(c, name); from.Flag {
-			return from.Errorf("this flag needs -period")
-		}
-	}
-	switch {
 	case !c.IsSet("keep"):
 		return exit.Errorf(exit.Usage, "once needs -period (such as -period day) or -keep")
 	case s.keep < ttl:
@@ -71,16 +67,20 @@ func (s *schedule) selectPeriod(c *cli.Command) error {
 	if !c.IsSet("skew") {
 		s.skew = s.calendar.Length.Skew()
 	}
-	switch {
-	case s.calendar.Offset.Abs() >= length:
-		return exit.Errorf(exit.Usage, "-offset %v must be shorter than the period, which is %v", s.calendar.Offset, length)
-	case s.skew > length/2:
+	if s.skew > length/2 {
 		return exit.Errorf(exit.Usage, "-skew %v must be at most half of the period, which is %v", s.skew, length)
+	}
+	if s.since != "" {
+		since, err := calendar.ParseSince(s.calendar, s.since)
+		if err != nil {
+			return exit.Errorf(exit.Usage, "-since: %s %w", display.Value(s.since), err)
+		}
+		s.calendar.Since = since
 	}
 	now := time.Now()
 	current := s.calendar.At(now.Add(s.skew))
-	retention := min(max(record.Retention(s.calendar.Length), s.keep), redlock.MaxTTL)
-	s.task = jobrun.Task{Period: current, Length: s.calendar.Length, Retention: retention, Due: current.Start}
+	s.task = jobrun.NewTask(s.calendar, current)
+	s.task.Retention = min(max(s.task.Retention, s.keep), redlock.MaxTTL)
 	if !c.IsSet("for") {
 		if outer, ok := s.enclosingPeriod(); ok && outer.Start.Before(current.Start) {
 			s.task.Period, s.task.Due, s.task.Backfill, s.inherited = outer, outer.Start, true, true

@@ -6,12 +6,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
 
 // maxSize limits a file that Update reads. It holds the metrics of about 50,000 lock names.
 const maxSize = 32 << 20
+
+var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFFD")
+
+// Label escapes the value of a metric's label.
+func Label(value string) string { return escaper.Replace(strings.ToValidUTF8(value, "\uFFFD")) }
 
 // Write puts a file in its place with all of its content, readable for all. What is no file, such
 // as /dev/stderr or a pipe, is written to.

@@ -1,4 +1,4 @@
-package run
+package calendar
 
 import (
 	"archive/zip"

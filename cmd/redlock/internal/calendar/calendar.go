@@ -1,18 +1,58 @@
-package run
+// Package calendar has the flags that describe a job's periods.
+package calendar
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 	_ "time/tzdata" // minimal container images have no time zone database
 
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/internal/period"
 )
 
-// The errors in this file continue a sentence whose subject is the rejected text.
+// Category is the heading of the flags in help.
+const Category = "schedule"
+
+// Flags returns -period, -tz and -offset, which fill c.
+func Flags(c *period.Calendar) []cli.Flag {
+	c.Zone = time.UTC
+	return []cli.Flag{
+		// -period has no variable, because it would change the meaning of -keep in nested jobs.
+		input.Var(&c.Length, parseLength, input.Spec{Name: "period", Usage: "`length` of the period: minute, hour, day, week, month or a duration", Category: Category}),
+		input.Var(&c.Zone, parseZone, input.Spec{Name: "tz", Env: "REDLOCK_TZ", Usage: "IANA time `zone` of the periods", Default: "UTC", Category: Category}),
+		input.Var(&c.Offset, parseOffset, input.Spec{Name: "offset", Env: "REDLOCK_OFFSET", Usage: "shift the start of every period by this `duration`, such as 2h or -1d", Category: Category}),
+	}
+}
+
+// Check validates the values of Flags. Without -period, it also rejects the other named flags.
+func Check(command *cli.Command, c period.Calendar, others ...string) error {
+	for _, name := range append([]string{"tz", "offset"}, others...) {
+		if from, _ := input.Lookup(command, name); from.Flag && c.Length == 0 {
+			return from.Errorf("this flag needs -period")
+		}
+	}
+	if length := c.Length.Shortest(); length != 0 && c.Offset.Abs() >= length {
+		return exit.Errorf(exit.Usage, "-offset %v must be shorter than the period, which is %v", c.Offset, length)
+	}
+	return nil
+}
+
+// String returns the flags that describe c, or "" if it has no length.
+func String(c period.Calendar) string {
+	if c.Length == 0 {
+		return ""
+	}
+	return fmt.Sprintf("-period %v -tz %v -offset %v", c.Length, c.Zone, c.Offset)
+}
+
+// The errors of the following functions continue a sentence whose subject is the rejected text.
 
 var namedLengths = map[string]period.Length{
 	"minute": period.Hour / 60, "minutely": period.Hour / 60, "midnight": period.Day,
@@ -44,6 +84,21 @@ func parseOffset(text string) (time.Duration, error) {
 		return 0, errors.New("is not a whole number of seconds")
 	}
 	return d, err
+}
+
+// ParseSince parses a period's ID, which stands for its start, or a fixed time. A time without a UTC
+// offset is in the zone of c.
+func ParseSince(c period.Calendar, text string) (time.Time, error) {
+	text = strings.ToUpper(strings.Replace(text, " ", "T", 1))
+	if p, err := c.Named(text); err == nil && p.ID == text {
+		return p.Start, nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, c.Zone); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, errors.New("is not a fixed time, such as 2026-06-30 or 2026-06-30T15:00; a relative time would move with every invocation")
 }
 
 // parseZone parses the IANA name of a time zone, in any case.

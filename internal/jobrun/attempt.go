@@ -1,0 +1,126 @@
+package jobrun
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/token"
+)
+
+// findWithAttempt is like find, but also reads the period's latest attempt. If that rules out another
+// start, it stands for the record that it should have left, which the holder of the lock then writes.
+func (r *run) findWithAttempt(ctx context.Context, holdsLock bool) error {
+	err := r.find(ctx, holdsLock)
+	if r.Record != "" || err != nil || r.slot.Period.ID == "" {
+		return err
+	}
+	if r.attempt, err = r.slot.ReadAttempt(ctx); err != nil && r.MaxAttempts > 0 {
+		return err
+	}
+	if r.attempt.Result != record.Unrecorded && (!holdsLock || !r.isAtLimit()) {
+		return nil
+	}
+	value := r.slot.ValueFor(r.attempt)
+	r.Record = record.In(value)
+	if holdsLock && r.slot.Write(ctx, value) == nil && r.attempt.Result == record.Unrecorded { // or the next holder tries again
+		r.closeAttempt(ctx, record.Succeeded, r.attempt.End)
+	}
+	return nil
+}
+
+func (r *run) isAtLimit() bool { return r.MaxAttempts > 0 && r.attempt.Starts >= r.MaxAttempts }
+
+// newAttempt returns an entry that begins now.
+func (r *run) newAttempt(lockToken string, result record.Result, starts int) record.Attempt {
+	return record.Attempt{
+		Token: lockToken, Result: result, Starts: starts, Limit: r.MaxAttempts,
+		Start: time.Now(), Schedule: r.slot.Calendar.Schedule(), Owner: r.Options.Owner,
+	}
+}
+
+// openAttempt stores that the job is about to start. Only an attempt limit requires that to
+// succeed, so only then does it retry, for up to limit.
+func (r *run) openAttempt(ctx context.Context, lock *redlock.Lock, limit time.Duration) error {
+	if r.slot.Period.ID == "" {
+		return nil
+	}
+	last := r.attempt
+	next := r.newAttempt(lock.Token(), record.Open, last.Starts+1)
+	return retry(ctx, limit, func() (err error) {
+		if r.attempt, err = r.slot.WriteAttempt(ctx, last, next); r.MaxAttempts == 0 {
+			return nil
+		}
+		return err
+	})
+}
+
+// result returns the result of the job that has run.
+func (r *run) result() record.Result {
+	switch {
+	case r.JobErr != nil:
+		return record.Failed
+	case r.RecordErr == nil, errors.Is(r.RecordErr, record.ErrRanTwice):
+		return record.Succeeded
+	default:
+		return record.Unrecorded
+	}
+}
+
+// closeAttempt stores the result. If that fails, an attempt without a record looks interrupted.
+func (r *run) closeAttempt(ctx context.Context, result record.Result, ended time.Time) {
+	if r.slot.Period.ID == "" {
+		return
+	}
+	next := r.attempt
+	next.Result, next.End = result, ended
+	_, _ = r.slot.WriteAttempt(ctx, r.attempt, next)
+}
+
+// plan stores the schedule under the first period that is due, so that "redlock status" expects the
+// job from then on. It needs no lock, because any other attempt takes precedence.
+func (r *run) plan(ctx context.Context) {
+	r.slot.Period = r.slot.Calendar.FirstDue()
+	_, _ = r.slot.Ahead().WriteAttempt(ctx, record.Attempt{}, r.newAttempt(token.New("").Token(), record.Planned, 0))
+}
+
+// Skip records the period of t as done without running the job. It waits for the job's lock for
+// up to c.Wait. It replaces a failure record, and does nothing if the period is already skipped.
+func (c *Call) Skip(ctx context.Context, t Task, reason string) error {
+	if err := record.CheckReason(reason); err != nil {
+		return err
+	}
+	if time.Until(t.Period.Start) > redlock.MaxTTL {
+		return fmt.Errorf("%w: period %s is more than ten years ahead", redlock.ErrInvalid, t.Period.ID)
+	}
+	r := &run{Call: c, slot: c.slot(t).Ahead(), lastSeenAbsent: time.Now()}
+	call := append(slices.Clip(c.call), func(o *redlock.Options) { o.SkipHeld, o.WaitLimit = false, c.Wait })
+	var result error // is kept apart, because Do would report it as a failure of the job
+	err := c.client.DoJob(ctx, c.name, c.ttl, c.Wait > 0, call, func(string, redlock.DelayedInfo) {}, func(held context.Context, lock *redlock.Lock) error {
+		result = r.skip(held, lock, reason)
+		return nil
+	})
+	return cmp.Or(result, err)
+}
+
+func (r *run) skip(ctx context.Context, lock *redlock.Lock, reason string) error {
+	err := retry(ctx, r.Options.ConnectTimeout, func() error { return r.findWithAttempt(ctx, true) })
+	switch err = cmp.Or(err, r.checkLength()); {
+	case err != nil, r.Record.Details().Skipped:
+		return err
+	case r.Record != "" && !r.Record.Failed():
+		return fmt.Errorf("%w: %s", ErrDone, r.Record)
+	}
+	value := r.slot.SkipValue(lock.Token(), reason)
+	if err := retry(ctx, r.Options.ConnectTimeout, func() error { return r.slot.Write(ctx, value) }); err != nil {
+		return err
+	}
+	last, _ := r.slot.ReadAttempt(ctx) // the skip is in effect even without this entry
+	_, _ = r.slot.WriteAttempt(ctx, last, r.newAttempt(lock.Token(), record.Skipped, last.Starts))
+	return nil
+}

@@ -1,0 +1,111 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/token"
+)
+
+// A Result is the outcome of an attempt.
+type Result string
+
+// The results. With Succeeded and Skipped, a missing record has been removed on purpose.
+const (
+	Planned    Result = "planned" // nothing has started; the entry only stores the schedule
+	Open       Result = "open"
+	Failed     Result = "failed"
+	Succeeded  Result = "succeeded"
+	Unrecorded Result = "unrecorded" // the job succeeded, but its record could not be written
+	Skipped    Result = "skipped"
+)
+
+// An Attempt describes the latest run in a period. The zero Attempt means that there is none.
+type Attempt struct {
+	Token      string // of the job's lock, and of the record that the run writes
+	Version    int    // increases with every write, but is always 0 for Planned
+	Result     Result
+	Starts     int // on all hosts, since the period was last unlocked
+	Limit      int // on Starts, as the writer has it, or 0
+	Start, End time.Time
+	Schedule   period.Schedule
+	Owner      string
+}
+
+// attemptFormat is followed by a space and the owner.
+const attemptFormat = "attempt %d %s %d/%d %d %d %s"
+
+// AttemptName returns the name under which a period's attempt is stored. It is no longer than the
+// record's name, so it is valid whenever that is.
+func AttemptName(job, periodID string) string { return job + attemptInfix + periodID }
+
+// ParseAttempt returns the attempt in a stored value, if there is one.
+func ParseAttempt(value token.Value) (a Attempt) {
+	var start, end int64
+	text := strings.NewReader(token.Found{Value: value}.Label())
+	if _, err := fmt.Fscanf(text, attemptFormat, &a.Version, &a.Result, &a.Starts, &a.Limit, &start, &end, &a.Schedule); err != nil {
+		return Attempt{}
+	}
+	a.Token, a.Start = value.Token(), time.UnixMilli(start)
+	if end != 0 {
+		a.End = time.UnixMilli(end)
+	}
+	a.Owner = strings.TrimPrefix(string(value[len(value)-text.Len():]), " ")
+	return a
+}
+
+// Value returns the stored form of a, or "" for the zero Attempt.
+func (a Attempt) Value() token.Value {
+	if a.Result == "" {
+		return ""
+	}
+	text := fmt.Sprintf(attemptFormat+" ", a.Version, a.Result, a.Starts, a.Limit, a.Start.UnixMilli(), max(a.End.UnixMilli(), 0), a.Schedule)
+	return token.Join(a.Token, text+shorten(a.Owner, len(text)))
+}
+
+// after orders the attempts on different nodes. Versions are equal if a write has missed a quorum.
+func (a Attempt) after(b Attempt) bool {
+	return cmp.Or(cmp.Compare(a.Version, b.Version), cmp.Compare(a.Starts, b.Starts), a.Start.Compare(b.Start)) > 0
+}
+
+// replaces reports whether a may overwrite value. Of two holders that have read the same version,
+// only one can therefore store the next version on a quorum.
+func (a Attempt) replaces(value token.Value) bool {
+	old := ParseAttempt(value)
+	return old.Result != "" && (old.Version < a.Version || old.Result == Planned && a.after(old))
+}
+
+// ReadAttempt returns the period's latest attempt.
+func (s Slot) ReadAttempt(ctx context.Context) (Attempt, error) {
+	copies, err := Read(ctx, s.Store, AttemptName(s.Job, s.Period.ID))
+	return copies.Attempt, err
+}
+
+// WriteAttempt stores next as the successor of last, and returns it with its version. It can be
+// retried. The error is that of [Store.Put].
+func (s Slot) WriteAttempt(ctx context.Context, last, next Attempt) (Attempt, error) {
+	if next.Result != Planned {
+		next.Version = last.Version + 1
+	}
+	entry := lockkey.Entry{Value: next.Value(), Expiry: time.Now().Add(s.TTL), Old: last.Value(), Replaces: next.replaces}
+	_, err := s.Store.Put(ctx, AttemptName(s.Job, s.Period.ID), entry)
+	return next, err
+}
+
+// ResetAttempts makes the attempt limit of a period count from zero, and lets a period that has
+// succeeded run again once its record is gone. No attempt must start meanwhile, so the caller
+// needs the job's lock unless the period has a record.
+func ResetAttempts(ctx context.Context, store Store, job, periodID string, last Attempt) error {
+	next := last
+	if next.Starts = 0; last.Result == Unrecorded {
+		next.Result = Succeeded
+	}
+	slot := Slot{Store: store, Job: job, Period: period.Period{ID: periodID}, TTL: Retention(last.Schedule.Length())}
+	_, err := slot.WriteAttempt(ctx, last, next)
+	return err
+}
