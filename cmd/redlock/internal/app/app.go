@@ -27,6 +27,8 @@ func commands() []*cli.Command {
 	return []*cli.Command{
 		run.Command(),
 		run.Once(),
+		holder.Status(),
+		holder.Skip(),
 		holder.Inspect(),
 		holder.Unlock(),
 		holder.Repair(),
@@ -48,6 +50,7 @@ it. Go programs can use the library instead: github.com/quorumlock/redlock.
    redlock doctor                                 check the nodes
    redlock run nightly /opt/settle                run on one host at a time
    redlock once -period day nightly /opt/settle   run once per day
+   redlock status nightly                         show whether it has run
    redlock inspect nightly                        show the holder
 
 For shell completion, add this line to .bashrc (zsh, fish and pwsh also

@@ -17,12 +17,14 @@ type Code int
 // The exit statuses.
 const (
 	OK              Code = 0
+	Unhealthy       Code = 1   // status: a job is failing, or there is none
 	Usage           Code = 64  // flags or arguments that cannot be used; nothing was done
 	RecordedFailure Code = 65  // once: the job was skipped, because it is recorded as failed
+	AlreadyDone     Code = 65  // skip: the job has succeeded in that period
 	NoQuorum        Code = 69  // too many nodes failed or were late
 	Internal        Code = 70  // a fault of the command itself
 	CannotFork      Code = 71  // the system started no process
-	NotRecorded     Code = 73  // once: the job succeeded, and too few nodes have the record of that
+	NotRecorded     Code = 73  // once: the job succeeded, and too few nodes have the record of that; status: -metrics-file cannot be written
 	Held            Code = 75  // another has the lock
 	Lost            Code = 76  // the lock was lost before the job had ended
 	NoRights        Code = 77  // so many nodes refuse the user that no quorum is left

@@ -14,7 +14,8 @@ import (
 // A group is the masters, asked one by one: a client of the lock touches only what is its own.
 type group struct {
 	nodes   []node.Node
-	timeout time.Duration // for each answer
+	timeout time.Duration   // for each answer
+	client  *redlock.Client // on the same nodes, for records and attempts
 }
 
 // newGroup connects to the masters. One that cannot be reached says so in its answers.
@@ -24,17 +25,17 @@ func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
 		return nil, err
 	}
 	g := &group{nodes: nodes, timeout: s.NodeTimeout}
+	opts := &redlock.Options{KeyPrefix: s.Prefix, NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout()}
+	if g.client, err = redlock.NewFrom(nodes, opts); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout())
 	defer cancel()
 	parallel.Each(g.nodes, func(_ int, n node.Node) { _ = n.Connect(ctx) })
 	return g, nil
 }
 
-func (g *group) close() {
-	for _, n := range g.nodes {
-		_ = n.Close() // nothing is under way
-	}
-}
+func (g *group) close() { _ = g.client.Close() } // nothing is under way
 
 func (g *group) quorum() int { return len(g.nodes)/2 + 1 }
 

@@ -1,5 +1,57 @@
 package holder
 
+const statusHelp = `Status shows the jobs of "once -period" and of the Go package once. Without
+names, it prints one line per job. With names, it prints their last 10
+periods, and any later skips. It needs only GET and SCAN on a quorum.
+
+STATES:
+   done         the job succeeded
+   skipped      see redlock skip
+   running      a host has started the job and holds its lock
+   interrupted  the host crashed or lost the lock, which has since expired
+   failed       the latest attempt failed; "no retry" if that is recorded
+   due          no host has started the current period
+   missed       no host started an earlier period
+   unknown      too few nodes answered
+
+Periods before -since or before the job's first run are not listed. -period,
+-tz and -offset apply to jobs that have not stored their schedule, because
+they have never run or only older releases run them.
+
+A job is failing if its current period is failed or interrupted; if its
+previous period is failed, interrupted or missed, until the current period is
+done or skipped; or if it has never run. A job leaves the list when its
+records expire, so a monitor should name its jobs.
+
+-metrics-file writes redlock_job_healthy, redlock_job_state and
+redlock_job_checked_timestamp_seconds. -q prints only the problems.
+
+EXIT STATUS:
+   0    every job is healthy
+   1    a job is failing, or there is no job
+   64   invalid flags or arguments
+   69   status cannot tell, usually because too few nodes answered
+   73   -metrics-file cannot be written
+   77   the nodes rejected the credentials or denied SCAN`
+
+const skipHelp = `Skip records a period as skipped, so that no host runs it, and prints when
+that period starts and ends. It may be a future period, or one that has
+failed or was missed. "redlock unlock" undoes a skip.
+
+   redlock skip -for next -reason 'database migration' settle
+
+Skip takes the job's lock, and does not stop a running job. It uses the
+schedule that the job has stored; otherwise pass -period, -tz and -offset.
+The user needs the ACL in docs/runbook.md plus +scan.
+
+EXIT STATUS:
+   0    the period is skipped
+   64   invalid flags or arguments
+   65   the job has already succeeded in that period
+   69   fewer than a quorum of nodes replied
+   75   the job's lock is held
+   77   the nodes rejected the credentials or denied permission`
+
 const inspectHelp = `Inspect reads each lock from all nodes and changes nothing. The result is a
 snapshot: a lock can change hands right after it is read.
 
@@ -21,9 +73,10 @@ record of the latest period. The search for that period needs SCAN, and gives
 up with a warning after 1s, or -node-timeout if that is longer. Records do
 not affect the lock's own state. To test for one, use -q 'NAME#done:PERIOD'.
 
--all needs the SCAN permission. With -q, inspect prints nothing and reports
-through its exit status. It warns about failing nodes and, with
--restart-guard, about restarted nodes, which may lack the key of a held lock.
+-all needs the SCAN permission, and its table has only the latest record of
+each job. With -q, inspect prints nothing and reports through its exit
+status. It warns about failing nodes and, with -restart-guard, about
+restarted nodes, which may lack the key of a held lock.
 
 STATES:
    free       no node that replied has the key
@@ -71,7 +124,8 @@ all, two jobs can run concurrently.
 
 Unlock also deletes a record of "once", without a watch or a delay, so that
 the job can run again. The record is named NAME#done, or NAME#done:PERIOD if
-the job uses -period:
+the job uses -period. This also undoes a skip, and resets -max-attempts even
+if a crash has left no record:
 
    redlock unlock 'settle#done:2026-12-25'
 
@@ -99,10 +153,10 @@ LIMITS:
    Unlock has no restart guard, and node restarts can erase the marker before
    the delay ends.`
 
-const repairHelp = `Repair copies the records of "once" under -prefix to the nodes that lack
-them, and raises each fencing counter to its highest value on any node. It
-never copies a lock. Run it after a node was replaced or lost data; clients
-can keep running. With -v, it names each record that it copies.
+const repairHelp = `Repair copies the records and attempts of "once" under -prefix to the nodes
+that lack them, and raises each fencing counter to its highest value on any
+node. It never copies a lock. Run it after a node was replaced or lost data;
+clients can keep running. With -v, it names each key that it copies.
 
    redlock repair -v
 

@@ -1,10 +1,11 @@
-// Package holder has the commands that work on the keys of other clients: inspect, unlock and
-// repair.
+// Package holder has the commands that work on the keys of other clients: status, skip,
+// inspect, unlock and repair.
 package holder
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -45,12 +46,12 @@ func Inspect() *cli.Command {
 			input.Bool(&i.json, input.Spec{Name: "json", Usage: "print the result as JSON"}),
 		),
 		Action: func(ctx context.Context, c *cli.Command) error {
-			return i.run(ctx, c.Args().Slice(), c.Root().Writer)
+			return i.run(ctx, c.Args().Slice(), c.Root().Writer, c.Root().ErrWriter)
 		},
 	}
 }
 
-func (i *inspection) run(ctx context.Context, names []string, out io.Writer) error {
+func (i *inspection) run(ctx context.Context, names []string, out, errs io.Writer) error {
 	if i.all == (len(names) > 0) {
 		return exit.Errorf(exit.Usage, "inspect takes either lock names or -all")
 	}
@@ -70,6 +71,9 @@ func (i *inspection) run(ctx context.Context, names []string, out io.Writer) err
 		}
 	}
 	locks := lookAll(ctx, client.Client, names)
+	if i.all {
+		locks = slices.DeleteFunc(locks, func(l *lock) bool { return isAttempt(l.Value) })
+	}
 	i.warnAboutRestarted(client.Health())
 	servers.addWaiting(ctx, i.Prefix, locks)
 	if err := i.watchAll(ctx, locks); err != nil {
@@ -79,7 +83,7 @@ func (i *inspection) run(ctx context.Context, names []string, out io.Writer) err
 		if !i.all { // -all already lists every record
 			i.addRecords(ctx, client.Client, servers, locks)
 		}
-		if err := i.print(out, locks); err != nil {
+		if err := i.print(out, errs, locks); err != nil {
 			return err
 		}
 	}
@@ -102,13 +106,10 @@ func (i *inspection) warnAboutRestarted(nodes []redlock.NodeHealth) {
 // lookAll looks at the locks, some at a time.
 func lookAll(ctx context.Context, client *redlock.Client, names []string) []*lock {
 	locks := make([]*lock, len(names))
-	const atOnce = 32
-	for from := 0; from < len(names); from += atOnce {
-		parallel.Each(names[from:min(from+atOnce, len(names))], func(i int, name string) {
-			result, err := client.Look(ctx, name)
-			locks[from+i] = newLock(name, result, err)
-		})
-	}
+	parallel.Limited(names, 32, func(i int, name string) {
+		result, err := client.Look(ctx, name)
+		locks[i] = newLock(name, result, err)
+	})
 	return locks
 }
 
@@ -148,9 +149,12 @@ func (i *inspection) watchLock(ctx context.Context, g *group, l *lock) {
 	l.Extended = &extended
 }
 
-func (i *inspection) print(out io.Writer, locks []*lock) error {
+func (i *inspection) print(out, errs io.Writer, locks []*lock) error {
 	if !i.json {
-		return table(out, locks, i.watch > 0)
+		locks, hint := i.summarize(locks)
+		err := table(out, locks, i.watch > 0)
+		fmt.Fprint(errs, hint)
+		return err
 	}
 	return printJSON(out, struct {
 		V     int     `json:"v"`

@@ -3,6 +3,8 @@ package holder
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -53,6 +55,30 @@ func (i *inspection) periodRecords(ctx context.Context, servers servers, locks [
 		latest[name[:strings.LastIndex(name, record.Name("", ""))]] = name
 	}
 	return latest
+}
+
+// summarize returns the rows of the table, and a pointer to status if that can tell more. With
+// -all, the locks come first, and each job shows only its latest record unless -match asks for records.
+func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
+	latest := map[string]*lock{}
+	for _, l := range locks { // IDs sort by time
+		job, _ := record.Split(l.Name)
+		if job != "" && l.State == free {
+			hint = "inspect needs a period's exact ID, and shows no failed attempts; see redlock status " + shellWord(job) + "\n"
+		}
+		if job == "" || l.State != done || !i.all || strings.Contains(i.match, "#") {
+			rows = append(rows, l)
+		} else {
+			latest[job] = l
+		}
+	}
+	if hidden := len(locks) - len(rows) - len(latest); hidden > 0 {
+		hint = fmt.Sprintf("older records not shown: %d; see redlock status\n", hidden)
+	}
+	for _, job := range slices.Sorted(maps.Keys(latest)) {
+		rows = append(rows, latest[job])
+	}
+	return rows, hint
 }
 
 func (i *inspection) warnIf(err error, message string) {

@@ -75,11 +75,6 @@ func (r *repair) run(ctx context.Context) error {
 		return err
 	}
 	defer r.close()
-	client, err := redlock.NewFrom(r.nodes, &redlock.Options{KeyPrefix: r.Prefix, NodeTimeout: r.timeout, ConnectTimeout: r.timeout})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	servers, err := newServers(&r.Settings)
 	if err != nil {
 		return err
@@ -87,7 +82,7 @@ func (r *repair) run(ctx context.Context) error {
 	defer servers.close()
 
 	r.copied, r.raised, r.errs = make([]int, len(servers)), make([]int, len(servers)), make([]error, len(servers))
-	err = r.copyRecords(ctx, servers, record.StoreOf(client))
+	err = r.copyRecords(ctx, servers, record.StoreOf(r.client))
 	r.raiseCounters(ctx, servers)
 	for i, n := range r.nodes {
 		fmt.Fprintf(r.out, "%s: records copied: %d, fencing counters raised: %d\n", display.Text(n.String()), r.copied[i], r.raised[i])
@@ -99,9 +94,9 @@ func (r *repair) run(ctx context.Context) error {
 	return errors.Join(append(r.errs, nodeError(err))...)
 }
 
-// copyRecords copies each record to the nodes that lack it. It stops if a read has no quorum.
+// copyRecords copies each record and attempt to the nodes that lack it. It stops if a read has no quorum.
 func (r *repair) copyRecords(ctx context.Context, servers servers, store record.Store) error {
-	names, errs := keyscan.IncompleteRecords(ctx, servers, r.Prefix)
+	names, errs := keyscan.IncompleteRecords(ctx, servers, r.Prefix, true)
 	for i, err := range errs {
 		r.fail(i, "scan", err)
 	}

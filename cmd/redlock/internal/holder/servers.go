@@ -12,6 +12,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -46,23 +48,47 @@ func (s servers) close() {
 // each held lock is on one of them.
 func (s servers) names(ctx context.Context, prefix, match string) ([]string, error) {
 	found, errs := keyscan.Names(ctx, s, prefix, match)
-	answered := 0
-	var last error
-	for _, err := range errs {
-		if err == nil {
-			answered++
-		} else {
-			last = err
-		}
-	}
-	if answered <= len(s)/2 {
-		code := exit.NoQuorum
-		if redis.HasErrorPrefix(last, "NOPERM") {
-			code = exit.NoRights
-		}
-		return nil, nodeError(exit.Errorf(code, "listing keys needs SCAN on a quorum of nodes, but it succeeded on %d of %d: %w", answered, len(s), last))
+	if err := s.checkQuorum("listing keys needs SCAN", errs); err != nil {
+		return nil, nodeError(err)
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(found)), func(name string) bool { return !isLock(name) }), nil
+}
+
+// checkQuorum returns an error unless a quorum of errs, which are by server, are nil. It closes the
+// servers that do not reply, so that further requests do not wait for them.
+func (s servers) checkQuorum(need string, errs []error) error {
+	answered := 0
+	var last error
+	for i, err := range errs {
+		if err == nil {
+			answered++
+		} else if last = err; isGone(err) {
+			_ = s[i].Close()
+		}
+	}
+	if answered > len(s)/2 {
+		return nil
+	}
+	code := exit.NoQuorum
+	if redisnode.IsDenied(last) || redisnode.IsRefusedLogin(last) {
+		code = exit.NoRights
+	}
+	return exit.Errorf(code, "%s on a quorum of nodes, but it succeeded on %d of %d: %w", need, answered, len(s), last)
+}
+
+// A reader is a [record.Reader] that needs no permission but GET.
+type reader struct {
+	servers
+	prefix string
+}
+
+func (r reader) Read(ctx context.Context, name string) (nodeset.Complete, error) {
+	replies := keyscan.Get(ctx, r.servers, r.prefix+name)
+	errs := make([]error, len(replies))
+	for i, reply := range replies {
+		errs[i] = reply.Err
+	}
+	return replies, r.checkQuorum("reading a key needs GET", errs)
 }
 
 // addWaiting adds how many clients wait for the locks, and who is next. They queue on one

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/record"
 )
 
 // suggest handles an unlock without -token: it shows the lock and the command that frees it.
@@ -25,7 +26,10 @@ func (u *unlocking) suggest(ctx context.Context, name string) error {
 		return err
 	}
 	var purpose string
+	last, _ := lastAttempt(ctx, client.Client, name) // a crash or an outage can leave no record
 	switch {
+	case isAttempt(l.Value), l.State == free && (last.Limit > 0 && last.Starts > 0 || last.Result == record.Unrecorded):
+		purpose, l.Value = "To reset the period's attempts, so that the job can run again", string(last.Value())
 	case l.State == free:
 		return nil
 	case !isOurs(l.Value):

@@ -14,6 +14,9 @@ import (
 
 // unlock checks the claim, asks for confirmation and frees the lock. It records the outcome in r.
 func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.Logger) error {
+	if isAttempt(c.value) {
+		return u.unlockAttempt(ctx, c, r, log)
+	}
 	if err := u.survey(ctx, c, r); err != nil || r.Outcome != "" {
 		return err
 	}
@@ -31,6 +34,11 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 	if len(c.lefts()) == 0 && c.enough("unlock", r.Name, c.replies) == nil {
 		u.report(r, c.replies)
 		return u.gone(c, r)
+	}
+	if isRecord(c.value) { // first, or a host could record the failure again
+		if _, err := resetAttempts(ctx, c.client, r.Name, ""); err != nil {
+			log.Warn("cannot reset the attempt limit", "err", display.Text(err.Error()))
+		}
 	}
 	replies, err := u.remove(c, r, delay, log)
 	if err != nil || r.Outcome == outcomeGone {

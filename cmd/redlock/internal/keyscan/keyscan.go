@@ -1,8 +1,9 @@
-// Package keyscan lists keys on all nodes with SCAN.
+// Package keyscan lists and reads keys on all nodes, with SCAN and GET.
 package keyscan
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
 )
 
 // Escape returns a glob pattern that matches only s.
@@ -38,13 +41,37 @@ func Names(ctx context.Context, nodes []*redis.Client, prefix, match string) (ma
 	return found, errs
 }
 
-// IncompleteRecords returns, in order, the record names that some but not all nodes listed, and
-// each node's error. A lock can have such a name too, so the caller must read the values.
-func IncompleteRecords(ctx context.Context, nodes []*redis.Client, prefix string) ([]string, []error) {
-	suffix := record.Name("", "")
-	found, errs := Names(ctx, nodes, prefix, "*"+suffix+"*")
+// IncompleteRecords returns, in order, the names of records and attempts that some but not all nodes
+// listed, and each node's error. With allAttempts, it includes the other attempts too, whose copies
+// may be outdated. A lock can have such a name too, so the caller must read the values.
+func IncompleteRecords(ctx context.Context, nodes []*redis.Client, prefix string, allAttempts bool) ([]string, []error) {
+	found, errs := Names(ctx, nodes, prefix, "*#*")
 	maps.DeleteFunc(found, func(name string, on nodeset.Mask) bool {
-		return on.Len() == len(nodes) || !strings.Contains(name+":", suffix+":")
+		job, id := record.Split(name)
+		if allAttempts && name == record.AttemptName(job, id) {
+			return false
+		}
+		return on.Len() == len(nodes) || job == "" && !strings.HasSuffix(name, record.Name("", ""))
 	})
 	return slices.Sorted(maps.Keys(found)), errs
+}
+
+// Get reads key on each node that is not nil. Unlike a lock client, it runs no script, so it needs
+// only the permission to read. The replies have no TTLs.
+func Get(ctx context.Context, nodes []*redis.Client, key string) nodeset.Complete {
+	replies := make(nodeset.Complete, len(nodes))
+	parallel.Each(nodes, func(i int, c *redis.Client) {
+		if c == nil {
+			return
+		}
+		switch value, err := c.Get(ctx, key).Result(); {
+		case errors.Is(err, redis.Nil):
+			replies[i].Vote = node.VoteAbsent
+		case err != nil:
+			replies[i].Vote, replies[i].Err = node.VoteError, redisnode.WithoutArguments(err)
+		default:
+			replies[i] = nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: token.Value(value), Known: true}, Left: -1}
+		}
+	})
+	return replies
 }

@@ -1,17 +1,17 @@
 // Package parallel runs a function concurrently over a slice.
 package parallel
 
-import "sync"
+import "golang.org/x/sync/errgroup"
 
 // Each calls do for every item, each in its own goroutine, and waits for all calls to return.
-func Each[T any](items []T, do func(index int, item T)) {
-	var calls sync.WaitGroup
-	calls.Add(len(items))
+func Each[T any](items []T, do func(index int, item T)) { Limited(items, len(items), do) }
+
+// Limited is like Each, with at most limit calls at a time.
+func Limited[T any](items []T, limit int, do func(index int, item T)) {
+	var calls errgroup.Group
+	calls.SetLimit(limit)
 	for i, item := range items {
-		go func() {
-			defer calls.Done()
-			do(i, item)
-		}()
+		calls.Go(func() error { do(i, item); return nil })
 	}
-	calls.Wait()
+	_ = calls.Wait() // no call fails
 }

@@ -1,0 +1,88 @@
+package holder
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/history"
+	"github.com/quorumlock/redlock/internal/period"
+)
+
+// A health says whether a job needs a person.
+type health string
+
+const (
+	healthy       health = "ok"
+	unhealthy     health = "failing"
+	unknownHealth health = "unknown"
+)
+
+// A verdict is the health of a job, with the period that decides it and what is wrong.
+type verdict struct {
+	health  health
+	entry   history.Entry
+	problem string
+}
+
+func blame(h health, e history.Entry) verdict {
+	return verdict{h, e, fmt.Sprintf("period %s is %s", e.Period.ID, e.State)}
+}
+
+// judge returns the verdict on a job's recent periods. within is the flag -within, or zero.
+func judge(c period.Calendar, entries []history.Entry, now time.Time, within time.Duration) verdict {
+	if c.Length == 0 {
+		return judgeRecords(entries, now)
+	}
+	find := func(p period.Period) history.Entry {
+		if i := slices.IndexFunc(entries, func(e history.Entry) bool { return e.Period.ID == p.ID }); i >= 0 {
+			return entries[i]
+		}
+		return history.Entry{} // it was never due
+	}
+	current, previous := find(c.At(now)), find(c.Before(c.At(now)))
+	switch {
+	case current.State == "", current.State == history.Done, current.State == history.Skipped:
+		return verdict{health: healthy, entry: current}
+	case current.State == history.Unknown:
+		return blame(unknownHealth, current)
+	case needsPerson(current):
+		return blame(unhealthy, current)
+	case needsPerson(previous):
+		return blame(unhealthy, previous)
+	case within > 0 && now.Sub(current.Period.Start) > within:
+		return verdict{unhealthy, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, within)}
+	case previous.State == history.Unknown:
+		return blame(unknownHealth, previous)
+	case !current.Known:
+		return verdict{unhealthy, current, noTrace}
+	case current.State == history.Due:
+		return verdict{health: healthy, entry: cmp.Or(previous, current)}
+	default:
+		return verdict{health: healthy, entry: current}
+	}
+}
+
+const noTrace = "no recent period has a record or an attempt; check the name and -prefix"
+
+func needsPerson(e history.Entry) bool {
+	return e.State == history.Failed || e.State == history.Interrupted || e.State == history.Missed
+}
+
+// judgeRecords returns the verdict on a job that only older clients have run. Its period is at
+// least as long as its IDs suggest, unless they are times, so a record that recent shows that it runs.
+func judgeRecords(entries []history.Entry, now time.Time) verdict {
+	if len(entries) == 0 {
+		return verdict{health: unhealthy, problem: noTrace}
+	}
+	latest := entries[0]
+	switch _, unit := period.ParseID(latest.Period.ID); {
+	case needsPerson(latest):
+		return blame(unhealthy, latest)
+	case now.Sub(latest.Ended) < 2*unit.Shortest():
+		return verdict{health: healthy, entry: latest}
+	default:
+		return verdict{unknownHealth, latest, "no schedule is stored; pass -period, -tz and -offset to find missed periods"}
+	}
+}

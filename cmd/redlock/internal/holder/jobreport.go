@@ -1,0 +1,123 @@
+package holder
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
+	"github.com/quorumlock/redlock/internal/history"
+)
+
+// A jobReport is the status of one job, and how -json shows it.
+type jobReport struct {
+	Name     string         `json:"name"`
+	Health   health         `json:"health"`
+	Problem  string         `json:"problem,omitempty"`
+	Schedule string         `json:"schedule,omitempty"` // as flags of once
+	Periods  []periodReport `json:"periods"`
+
+	decisive periodReport
+}
+
+// A periodReport is a [history.Entry] with its times in the job's zone.
+type periodReport struct {
+	ID       string        `json:"id"`
+	State    history.State `json:"state"`
+	Attempts int           `json:"attempts,omitempty"`
+	Owner    string        `json:"owner,omitempty"`
+	Started  string        `json:"started,omitempty"`
+	Ended    string        `json:"ended,omitempty"`
+	Reason   string        `json:"reason,omitempty"`
+	Final    bool          `json:"recorded_failure,omitempty"`
+
+	note string // for the table
+}
+
+func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
+	zone := cmp.Or(j.Calendar.Zone, time.UTC)
+	r := jobReport{j.Name, v.health, v.problem, calendar.String(j.Calendar), []periodReport{}, newPeriodReport(v.entry, zone)}
+	for _, e := range entries {
+		r.Periods = append(r.Periods, newPeriodReport(e, zone))
+	}
+	if v.entry.State == "" && v.health == healthy {
+		r.decisive.note = "first due " + stamp(j.Calendar.Since, zone)
+	}
+	return r
+}
+
+func newPeriodReport(e history.Entry, zone *time.Location) periodReport {
+	r := periodReport{e.Period.ID, e.State, e.Attempts, e.Owner, stamp(e.Started, zone), stamp(e.Ended, zone), e.Reason, e.Final, e.Reason}
+	switch {
+	case e.Started.IsZero() && !e.Ended.IsZero() && r.note == "":
+		r.note = "ended " + r.Ended
+	case !e.Started.IsZero() && !e.Ended.IsZero():
+		r.note = "took " + short(e.Ended.Sub(e.Started))
+	case e.State == history.Due:
+		r.note = "until " + stamp(e.Period.End, zone)
+	}
+	if e.Final {
+		r.note = strings.TrimPrefix(r.note+"; no retry", "; ")
+	}
+	return r
+}
+
+// stamp returns "" for the zero time.
+func stamp(t time.Time, zone *time.Location) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.In(zone).Format(time.RFC3339)
+}
+
+// printJobs prints JSON, or a table with each job's decisive period or with all its periods.
+func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error {
+	if json {
+		return printJSON(out, struct {
+			V    int         `json:"v"`
+			Jobs []jobReport `json:"jobs"`
+		}{1, reports})
+	}
+	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "JOB\tHEALTH\tPERIOD\tSTATE\tATTEMPTS\tOWNER\tSTARTED\tNOTE")
+	for _, r := range reports {
+		name, health := r.Name, string(r.Health)
+		if !allPeriods || len(r.Periods) == 0 {
+			r.Periods = []periodReport{r.decisive}
+		}
+		for _, p := range r.Periods {
+			cells := []string{name, health}
+			for _, text := range []string{p.ID, string(p.State), strconv.Itoa(p.Attempts), p.Owner, p.Started, p.note} {
+				cells = append(cells, cmp.Or(text, "-"))
+			}
+			for i := range cells {
+				cells[i] = display.Text(cells[i])
+			}
+			fmt.Fprintln(t, strings.Join(cells, "\t"))
+			name, health = "", ""
+		}
+	}
+	return t.Flush()
+}
+
+// jobMetrics returns the content of -metrics-file. Every series names its job, so that the files of
+// several invocations can share a directory.
+func jobMetrics(reports []jobReport, prefix string, now time.Time) string {
+	var healthies, states, checked strings.Builder
+	for _, r := range reports {
+		labels := fmt.Sprintf(`lock="%s",prefix="%s"`, textfile.Label(display.Text(r.Name)), textfile.Label(prefix))
+		fmt.Fprintf(&healthies, "redlock_job_healthy{%s} %d\n", labels, map[health]int{healthy: 1}[r.Health])
+		fmt.Fprintf(&states, "redlock_job_state{%s,state=%q} 1\n", labels, cmp.Or(r.decisive.State, "none"))
+		fmt.Fprintf(&checked, "redlock_job_checked_timestamp_seconds{%s} %d\n", labels, now.Unix())
+	}
+	const header = "# HELP %s %s\n# TYPE %[1]s gauge\n%[3]s"
+	return fmt.Sprintf(header, "redlock_job_healthy", "1 if the job is healthy, 0 if it is failing or unknown.", &healthies) +
+		fmt.Sprintf(header, "redlock_job_state", "State of the period that decides the job's health.", &states) +
+		fmt.Sprintf(header, "redlock_job_checked_timestamp_seconds", "When redlock status checked the job.", &checked)
+}

@@ -1,0 +1,58 @@
+package holder
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/token"
+)
+
+func isAttempt(value string) bool { return record.ParseAttempt(token.Value(value)).Result != "" }
+
+// lastAttempt returns the attempt of the period whose record or attempt has the given name, if any.
+func lastAttempt(ctx context.Context, client *redlock.Client, name string) (record.Attempt, error) {
+	job, id := record.Split(name)
+	if job == "" {
+		return record.Attempt{}, nil
+	}
+	copies, err := record.Read(ctx, record.StoreOf(client), record.AttemptName(job, id))
+	return copies.Attempt, err
+}
+
+// resetAttempts resets the attempt limit of a period, if it has had a start. With a value other than
+// "", it does so only if that is the latest attempt.
+func resetAttempts(ctx context.Context, client *redlock.Client, name, value string) (reset bool, err error) {
+	last, err := lastAttempt(ctx, client, name)
+	if err != nil || last.Starts == 0 || value != "" && token.Value(value).Token() != last.Token {
+		return false, err
+	}
+	job, id := record.Split(name)
+	return true, record.ResetAttempts(ctx, record.StoreOf(client), job, id, last)
+}
+
+// unlockAttempt handles a -token that is an attempt. No record keeps the job from starting
+// meanwhile, so it takes the job's lock.
+func (u *unlocking) unlockAttempt(ctx context.Context, c *claim, r *result, log *slog.Logger) error {
+	if err := u.confirm(r.Name); err != nil {
+		return err
+	}
+	job, _ := record.Split(r.Name)
+	reset := false
+	err := c.client.TryDo(ctx, job, briefTTL, func(ctx context.Context, _ *redlock.Lock) (err error) {
+		reset, err = resetAttempts(ctx, c.client, r.Name, c.value)
+		return err
+	})
+	if err != nil {
+		return nodeError(err)
+	}
+	if c.look(); !reset {
+		return u.gone(c, r)
+	}
+	r.Outcome = outcomeUnlocked
+	log.Warn("attempt limit reset", "name", display.Text(r.Name), "by", display.Text(r.By), "reason", display.Text(r.Reason))
+	u.warnIfRecordRemains(c, r)
+	return nil
+}

@@ -1,0 +1,115 @@
+package holder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/jobrun"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/record"
+)
+
+// briefTTL is for a job's lock while skip or unlock changes one of its periods.
+const briefTTL = 30 * time.Second
+
+type skipping struct {
+	masters.Settings
+	calendar   period.Calendar
+	id, reason string
+	wait       time.Duration
+}
+
+// Skip returns the command that keeps every host from running one period of a job.
+func Skip() *cli.Command {
+	s := &skipping{wait: 10 * time.Second}
+	return &cli.Command{
+		Name:            "skip",
+		Usage:           "cancel one period of a scheduled job on every host",
+		ArgsUsage:       "NAME",
+		Description:     skipHelp,
+		HideHelpCommand: true,
+		Flags: slices.Concat(s.Flags(), calendar.Flags(&s.calendar), []cli.Flag{
+			s.RestartGuardFlag(),
+			s.LossGuardFlag(),
+			input.String(&s.id, input.Spec{Name: "for", Usage: "the period's `ID`, such as 2026-06-30, today, tomorrow or next"}),
+			input.Verbatim(&s.reason, nil, input.Spec{Name: "reason", Usage: "`text` that status shows, at most 80 bytes"}),
+			input.Duration(&s.wait, input.Spec{Name: "wait", Usage: "`duration` to wait for the job's lock"}),
+		}),
+		Action: func(ctx context.Context, c *cli.Command) error {
+			if c.NArg() != 1 || s.id == "" || s.reason == "" {
+				return exit.Errorf(exit.Usage, "want a period, a reason and one job: redlock skip -for ID -reason TEXT NAME")
+			}
+			if err := cmp.Or(calendar.Check(c, s.calendar), checkJobNames(c.Args().First())); err != nil {
+				return err
+			}
+			return s.run(ctx, c.Args().First(), c.Root().Writer)
+		},
+	}
+}
+
+func (s *skipping) run(ctx context.Context, name string, out io.Writer) error {
+	c, err := s.schedule(ctx, name)
+	if err != nil {
+		return err
+	}
+	p, err := c.Lookup(s.id, time.Now())
+	if err != nil {
+		return exit.Errorf(exit.Usage, "-for: %s %w", display.Value(s.id), err)
+	}
+	client, err := s.Client(redlock.Options{})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	_, guard := s.ShortestGuard()
+	call, err := jobrun.NewCall(client.Client, name, min(cmp.Or(guard, briefTTL), briefTTL))
+	if err != nil {
+		return err
+	}
+	call.Wait = s.wait
+	switch err := call.Skip(ctx, jobrun.NewTask(c, p), s.reason); {
+	case errors.Is(err, jobrun.ErrDone):
+		return &exit.Error{Code: exit.AlreadyDone, Err: err}
+	case err != nil || s.Quiet:
+		return nodeError(err)
+	}
+	_, err = fmt.Fprintf(out, "No host will run %s for %s, the period from %s to %s.\nTo undo this: redlock unlock %s\n",
+		display.Text(name), p.ID, stamp(p.Start, c.Zone), stamp(p.End, c.Zone), shellWord(record.Name(name, p.ID)))
+	return err
+}
+
+// schedule returns the job's calendar. A wrong calendar would skip the wrong period, so the flags
+// must not contradict the stored schedule.
+func (s *skipping) schedule(ctx context.Context, name string) (period.Calendar, error) {
+	servers, err := newServers(&s.Settings)
+	if err != nil {
+		return period.Calendar{}, err
+	}
+	defer servers.close()
+	jobs, err := servers.findJobs(ctx, s.Prefix, []string{name})
+	if err == nil {
+		err = nodeError(jobs[name].loadSchedule(ctx, s.calendar))
+	}
+	stored, given := jobs[name].Calendar, s.calendar
+	switch given.Since = stored.Since; {
+	case err != nil:
+	case stored.Length == 0:
+		err = exit.Errorf(exit.Usage, "no schedule is stored for %s: check the name and -prefix, or pass the job's -period, -tz and -offset", display.Value(name))
+	case given.Length != 0 && given.Schedule() != stored.Schedule():
+		err = exit.Errorf(exit.Usage, "%s runs with %s: omit -period to use that schedule", display.Value(name), calendar.String(stored))
+	}
+	return stored, err
+}
