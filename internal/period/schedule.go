@@ -45,8 +45,9 @@ func (s Schedule) Calendar() (c Calendar, err error) {
 	if since != 0 {
 		c.Since = time.Unix(since, 0)
 	}
-	if fixed, err := time.ParseInLocation(fixedZoneLayout, zone, time.UTC); err == nil {
-		c.Zone = fixed.Location()
+	if fixed, err := time.Parse(fixedZoneLayout, zone); err == nil {
+		_, east := fixed.Zone()
+		c.Zone = time.FixedZone("UTC"+strings.TrimPrefix(zone, "Z"), east)
 	} else if c.Zone, err = time.LoadLocation(zone); err != nil {
 		return Calendar{}, err
 	}

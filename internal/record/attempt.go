@@ -47,7 +47,8 @@ func AttemptName(job, periodID string) string { return job + attemptInfix + peri
 // ParseAttempt returns the attempt in a stored value, if there is one.
 func ParseAttempt(value token.Value) (a Attempt) {
 	var start, end int64
-	text := strings.NewReader(token.Found{Value: value}.Label())
+	label := token.Found{Value: value}.Label()
+	text := strings.NewReader(label)
 	if _, err := fmt.Fscanf(text, attemptFormat, &a.Version, &a.Result, &a.Starts, &a.Limit, &start, &end, &a.Schedule); err != nil {
 		return Attempt{}
 	}
@@ -55,7 +56,7 @@ func ParseAttempt(value token.Value) (a Attempt) {
 	if end != 0 {
 		a.End = time.UnixMilli(end)
 	}
-	a.Owner = strings.TrimPrefix(string(value[len(value)-text.Len():]), " ")
+	a.Owner = strings.TrimPrefix(label[len(label)-text.Len():], " ")
 	return a
 }
 

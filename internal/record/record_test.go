@@ -17,9 +17,20 @@ import (
 var (
 	now   = time.Date(2026, time.June, 30, 12, 0, 0, 0, time.UTC)
 	today = period.Calendar{Length: period.Day, Zone: time.UTC}.At(now)
+
+	someToken = strings.Repeat("0", 40)
+
+	// longestSlot leaves the least room for an owner.
+	longestSlot = Slot{
+		Period: period.Period{ID: "2026-06-30T12:00:00Z"}, TTL: time.Hour + time.Millisecond,
+		Calendar: period.Calendar{Length: 366*period.Day - period.Length(time.Second)},
+	}
 )
 
-var someToken = strings.Repeat("0", 40)
+// replyWith returns the reply of a node that stores value.
+func replyWith(value token.Value, left time.Duration) nodeset.Reply {
+	return nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: value, Known: true}, Left: left}
+}
 
 // textOf returns the record of a run that ends now, without its token.
 func textOf(s Slot, owner string, failed bool) string {
@@ -40,14 +51,13 @@ func TestTheStoredTextEndsAsReleasedClientsExpect(t *testing.T) {
 }
 
 func TestAnyOwnerLeavesTheRecordReadable(t *testing.T) {
-	slot := Slot{Period: period.Period{ID: "2026-06-30T12:00:00Z"}, Calendar: period.Calendar{Length: 366*period.Day - period.Length(time.Second)}, TTL: time.Hour + time.Millisecond}
 	for _, owner := range []string{"web", strings.Repeat("é", redlock.MaxOwner/2), "a [expires 2020-01-01T00:00:00Z]", "a [period x] failed"} {
-		text := textOf(slot, owner, false)
+		text := textOf(longestSlot, owner, false)
 		assert.LessOrEqual(t, len(text), redlock.MaxOwner)
 		r := In(token.New(text))
-		assert.Equal(t, now.Add(slot.TTL), r.Details().expiry, owner)
+		assert.Equal(t, now.Add(longestSlot.TTL), r.Details().expiry, owner)
 		assert.Equal(t, now, r.Details().Ended, owner)
-		assert.Equal(t, slot.Period.ID, r.Details().periodID, owner)
+		assert.Equal(t, longestSlot.Period.ID, r.Details().periodID, owner)
 		assert.False(t, r.Failed(), owner)
 	}
 }
@@ -84,8 +94,7 @@ func TestWhichRecordCountsAndIsCopied(t *testing.T) {
 		old     = "done c 2026-06-30T09:00:00Z"
 	)
 	has := func(owner string, left time.Duration) nodeset.Reply {
-		value := token.Join(someToken, owner)
-		return nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: value, Known: true}, Left: left}
+		return replyWith(token.Join(someToken, owner), left)
 	}
 	absent, down := nodeset.Reply{Vote: node.VoteAbsent}, nodeset.Reply{Vote: node.VoteNotSent}
 	const hour, periodic, keep = time.Hour, "job#done:2026-06-30", "job#done"

@@ -29,7 +29,7 @@ type Slot struct {
 
 // Ahead returns the slot with a TTL that counts from the end of the period, if that is still to come.
 func (s Slot) Ahead() Slot {
-	s.TTL += min(max(time.Until(s.Period.End), 0), redlock.MaxTTL).Truncate(time.Second)
+	s.TTL += min(max(time.Until(s.Period.End), 0), redlock.MaxTTL)
 	return s
 }
 
@@ -76,6 +76,7 @@ func (s Slot) ValueFor(a Attempt) token.Value {
 // SkipValue returns the record of a skip. It quotes the reason, because clients do not recognize
 // a record that has control characters.
 func (s Slot) SkipValue(lockToken, reason string) token.Value {
+	s.TTL = s.TTL.Truncate(time.Second) // an expiry in whole seconds leaves room for the longest reason
 	return s.value(lockToken, Details{Owner: skippedTerm + " " + strconv.Quote(reason), Ended: time.Now().Truncate(time.Second), Skipped: true}, false)
 }
 

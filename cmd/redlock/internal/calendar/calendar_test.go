@@ -61,3 +61,21 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 		assert.Error(t, err, text)
 	}
 }
+
+func TestSinceIsAPeriodOrAFixedTime(t *testing.T) {
+	zone := time.FixedZone("", 2*3600)
+	c := period.Calendar{Length: period.Day, Zone: zone, Offset: -time.Hour}
+	for text, want := range map[string]time.Time{
+		"2026-06-30":           time.Date(2026, time.June, 29, 23, 0, 0, 0, zone),
+		"2026-06-30 15:00":     time.Date(2026, time.June, 30, 15, 0, 0, 0, zone),
+		"2026-06-30t15:00:01z": time.Date(2026, time.June, 30, 15, 0, 1, 0, time.UTC),
+	} {
+		since, err := ParseSince(c, text)
+		assert.NoError(t, err)
+		assert.WithinDuration(t, want, since, 0, text)
+	}
+	for _, text := range []string{"now", "tomorrow", "next", "15:00", "2026-06-31"} {
+		_, err := ParseSince(c, text)
+		assert.ErrorContains(t, err, "not a fixed time", text)
+	}
+}

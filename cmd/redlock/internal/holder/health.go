@@ -27,7 +27,10 @@ type verdict struct {
 }
 
 func blame(h health, e history.Entry) verdict {
-	return verdict{h, e, fmt.Sprintf("period %s is %s", e.Period.ID, e.State)}
+	if e.State == history.Failed {
+		return verdict{h, e, fmt.Sprintf("period %s has failed", e.Period.ID)}
+	}
+	return verdict{h, e, fmt.Sprintf("period %s was %s", e.Period.ID, e.State)}
 }
 
 // judge returns the verdict on a job's recent periods. within is the flag -within, or zero.

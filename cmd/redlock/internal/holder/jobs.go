@@ -33,8 +33,10 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 	keys, err := s.names(ctx, prefix, match+"#*:*")
 	for _, key := range keys {
 		name, id := record.Split(key)
-		if name != "" && len(names) == 0 && jobs[name] == nil {
-			add(name)
+		if len(names) == 0 && jobs[name] == nil {
+			if _, unit := period.ParseID(id); unit != 0 { // or it is an ordinary lock
+				add(name)
+			}
 		}
 		if j := jobs[name]; j != nil && key == record.Name(name, id) {
 			j.records = append(j.records, id)

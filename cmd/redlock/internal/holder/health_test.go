@@ -1,0 +1,72 @@
+package holder
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/quorumlock/redlock/internal/history"
+	"github.com/quorumlock/redlock/internal/period"
+)
+
+var noon = time.Date(2026, time.June, 30, 12, 0, 0, 0, time.UTC)
+
+func TestTheLastTwoPeriodsDecideAJobsHealth(t *testing.T) {
+	daily := period.Calendar{Length: period.Day, Zone: time.UTC}
+	const today, yesterday = "2026-06-30", "2026-06-29"
+	for _, test := range []struct {
+		previous, current history.State // "" if the period was never due
+		within            time.Duration
+		want              health
+		shown             string
+	}{
+		{history.Failed, history.Done, time.Hour, healthy, today},
+		{history.Unknown, history.Skipped, time.Hour, healthy, today},
+		{history.Done, history.Due, 0, healthy, yesterday},
+		{history.Running, history.Due, 13 * time.Hour, healthy, yesterday},
+		{"", history.Running, 0, healthy, today},
+		{"", "", time.Hour, healthy, ""},
+		{history.Done, history.Failed, 0, unhealthy, today},
+		{history.Unknown, history.Interrupted, 0, unhealthy, today},
+		{history.Missed, history.Running, 0, unhealthy, yesterday},
+		{history.Failed, history.Due, 0, unhealthy, yesterday},
+		{history.Interrupted, history.Due, 0, unhealthy, yesterday},
+		{history.Done, history.Due, 11 * time.Hour, unhealthy, today},
+		{history.Done, history.Running, 11 * time.Hour, unhealthy, today},
+		{"", history.Due, 0, unhealthy, today},
+		{history.Failed, history.Unknown, time.Hour, unknownHealth, today},
+		{history.Unknown, history.Due, 0, unknownHealth, yesterday},
+	} {
+		var entries []history.Entry
+		for i, state := range []history.State{test.current, test.previous} {
+			if state != "" {
+				known := test.previous != "" || state != history.Due
+				entries = append(entries, history.Entry{Period: daily.At(noon.AddDate(0, 0, -i)), State: state, Known: known})
+			}
+		}
+		v := judge(daily, entries, noon, test.within)
+		assert.Equal(t, test.want, v.health, "%+v", test)
+		assert.Equal(t, test.shown, v.entry.Period.ID, "%+v", test)
+		assert.Equal(t, test.want == healthy, v.problem == "", "%+v", test)
+	}
+}
+
+func TestAJobWithoutAScheduleIsHealthyOnlyWithARecentRecord(t *testing.T) {
+	for _, test := range []struct {
+		id    string
+		state history.State
+		age   time.Duration
+		want  health
+	}{
+		{"2026-06-29", history.Done, 47 * time.Hour, healthy},
+		{"2026-06-28", history.Done, 49 * time.Hour, unknownHealth},
+		{"2026-06", history.Done, 29 * 24 * time.Hour, healthy},
+		{"2026-06-30T06:00:00Z", history.Done, 6 * time.Hour, unknownHealth},
+		{"2026-06-30", history.Failed, time.Hour, unhealthy},
+	} {
+		entries := []history.Entry{{Period: period.Period{ID: test.id}, State: test.state, Ended: noon.Add(-test.age)}}
+		assert.Equal(t, test.want, judge(period.Calendar{}, entries, noon, 0).health, "%+v", test)
+	}
+	assert.Equal(t, unhealthy, judge(period.Calendar{}, nil, noon, 0).health)
+}
