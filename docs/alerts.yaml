@@ -115,18 +115,45 @@ groups:
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockstalewrite
 
       - alert: RedlockJobOverdue
-        # For daily jobs that may run on any of several hosts. Lock names are grouped by the part
-        # before the first colon, so settle:2026-06-30 counts as settle. A job that has never
-        # succeeded is overdue 26 hours after its first attempt.
+        # Run "redlock status -metrics-file" at least every five minutes, as examples/deploy does.
+        # Every label except instance, pod and node identifies a job. If your targets have other
+        # labels that differ between hosts, add those labels to each list below.
         expr: |
-          time() - (
-            max by (name) (label_replace(redlock_run_ended_timestamp_seconds{outcome="done"}, "name", "$1", "lock", "([^:]+).*"))
+          # Each host reports 1 (healthy) or 0. A report that is stale, or that vanished within the
+          # last day, counts as -1. One host that reports 1 is enough.
+          max without (instance, pod, node) (
+            (redlock_job_healthy and abs(time() - redlock_job_checked_timestamp_seconds) < 10 * 60)
             or
-            min by (name) (label_replace(redlock_run_known_since_timestamp_seconds, "name", "$1", "lock", "([^:]+).*"))
-          ) > 26 * 3600
+            -present_over_time(redlock_job_healthy[1d])
+          ) < 1
+          or
+          (
+            # A job that status does not cover is overdue 26 hours after its last success, or else
+            # its first attempt. A date suffix is ignored, so settle:2026-06-30 counts as settle.
+            time() - (
+              max without (instance, pod, node, lock, outcome) (label_replace(
+                redlock_run_ended_timestamp_seconds{outcome="done"},
+                "name", "$1", "lock", `(?s)(.+?)(:20\d\d(-W?\d\d|-\d\d-\d\d|[01]\d[0-3]\d)(T[\d:Z+-]+)?)?`
+              ))
+              or
+              min without (instance, pod, node, lock) (label_replace(
+                redlock_run_known_since_timestamp_seconds,
+                "name", "$1", "lock", `(?s)(.+?)(:20\d\d(-W?\d\d|-\d\d-\d\d|[01]\d[0-3]\d)(T[\d:Z+-]+)?)?`
+              ))
+            ) > 26 * 3600
+            unless ignoring (instance, pod, node, lock, prefix, job)
+            label_replace(present_over_time(redlock_job_healthy[1d]), "name", "$1", "lock", "(?s)(.+)")
+          )
+        for: 15m # allows for a takeover or a prompt retry, but not for an hourly retry
+        keep_firing_for: 15m # a job can count as healthy while a retry runs
         labels:
           severity: critical
+          name: "{{ or $labels.lock $labels.name }}"
         annotations:
-          summary: Job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}
-          description: The job was skipped or failed on every host.
+          summary: >-
+            Job {{ $labels.prefix }}{{ or $labels.lock $labels.name }}
+            {{ if lt $value 0.0 }}has no recent report from redlock status
+            {{- else if eq $value 0.0 }}has failed, is late, or cannot be checked
+            {{- else }}has not succeeded for {{ $value | humanizeDuration }}{{ end }}
+          description: No host reports that the job is healthy.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue

@@ -4,44 +4,216 @@
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-  - name: a job that succeeded yesterday, but on neither host today
-    interval: 1h
-    input_series: # host a last succeeded at 1h, and host b at 0h
-      - series: redlock_run_ended_timestamp_seconds{instance="a", lock="nightly", outcome="done"}
-        values: 0 3600x40
-      - series: redlock_run_ended_timestamp_seconds{instance="b", lock="nightly", outcome="done"}
-        values: 0x41
-      - series: redlock_run_ended_timestamp_seconds{instance="b", lock="nightly", outcome="held"}
-        values: 0+3600x41
+  - name: no jobs
+    interval: 5m
+    input_series:
+      - {series: 'up{instance="a"}', values: 1x24}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[2h])
+        eval_time: 2h
+
+  - name: a job that is unhealthy from 30m to 85m, except during a retry at 60m
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle", prefix="locks:"}', values: 1x5 0x5 1 0x4 1x6}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle", prefix="locks:"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{instance="b", lock="settle", prefix="locks:"}', values: 1x5 0x5 1 0x4 1x6}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="b", lock="settle", prefix="locks:"}', values: 0+300x24}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 44m
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 110m
     alert_rule_test:
       - alertname: RedlockJobOverdue
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {name: settle, lock: settle, prefix: "locks:", severity: critical}
+            exp_annotations:
+              summary: Job locks:settle has failed, is late, or cannot be checked
+              description: No host reports that the job is healthy.
+              runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue
+
+  - name: a failure that a retry repairs after ten minutes
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 1x5 0x1 1x16}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x24}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[2h])
+        eval_time: 2h
+
+  - name: status stops running at 30m
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x6 1800x17}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 54m
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+    alert_rule_test:
+      - alertname: RedlockJobOverdue
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: {name: settle, lock: settle, severity: critical}
+            exp_annotations:
+              summary: Job settle has no recent report from redlock status
+              description: No host reports that the job is healthy.
+              runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue
+
+  - name: the series vanish at 30m
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 1x5 stale}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x5 stale}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 44m
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 24h
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+
+  - name: one host reports healthy, while the others are stale, disconnected or gone
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{instance="b", lock="settle"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="b", lock="settle"}', values: 0x24}
+      - {series: 'redlock_job_healthy{instance="c", lock="settle"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="c", lock="settle"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{instance="d", pod="status-1", node="d", lock="settle"}', values: 1 stale}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="d", pod="status-1", node="d", lock="settle"}', values: 0 stale}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[2h])
+        eval_time: 2h
+
+  - name: stale files do not mask a failure, even if their time is in the future
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{instance="b", lock="settle"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="b", lock="settle"}', values: 0x24}
+      - {series: 'redlock_job_healthy{instance="c", lock="settle"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="c", lock="settle"}', values: 86400x24}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+
+  - name: jobs that status covers do not mask each other
+    interval: 5m
+    input_series:
+      - {series: 'redlock_job_healthy{lock="db:backup"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="db:backup"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{lock="db:vacuum"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="db:vacuum"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{lock="settle", prefix="a:"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="settle", prefix="a:"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{lock="settle", prefix="b:"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="settle", prefix="b:"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{lock="report", env="prod"}', values: 0x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="report", env="prod"}', values: 0+300x24}
+      - {series: 'redlock_job_healthy{lock="report", env="test"}', values: 1x24}
+      - {series: 'redlock_job_checked_timestamp_seconds{lock="report", env="test"}', values: 0+300x24}
+    promql_expr_test:
+      - expr: count by (name, prefix, env) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{name="db:backup"}', value: 1}
+          - {labels: '{name="settle", prefix="a:"}', value: 1}
+          - {labels: '{name="report", env="prod"}', value: 1}
+
+  - name: status covers a weekly job, and a failing job fires one alert
+    interval: 5m
+    input_series:
+      - {series: 'redlock_run_ended_timestamp_seconds{job="node", instance="a", lock="weekly", env="prod", outcome="done"}', values: 0x340}
+      - {series: 'redlock_job_healthy{job="status", instance="b", lock="weekly", prefix="locks:", env="prod"}', values: 1x340}
+      - {series: 'redlock_job_checked_timestamp_seconds{job="status", instance="b", lock="weekly", prefix="locks:", env="prod"}', values: 0+300x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{job="node", instance="c", lock="weekly", env="test", outcome="done"}', values: 0x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{instance="a", lock="settle"}', values: 0x340}
+      - {series: 'redlock_job_healthy{instance="a", lock="settle"}', values: 0x340}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+300x340}
+    promql_expr_test:
+      - expr: count by (name, env) (ALERTS{alertstate="firing"})
         eval_time: 27h
+        exp_samples:
+          - {labels: '{name="settle"}', value: 1}
+          - {labels: '{name="weekly", env="test"}', value: 1}
+
+  - name: without status, a job that last succeeded at 1h on host a, and at 0h on host b
+    interval: 5m
+    input_series:
+      - {series: 'redlock_run_ended_timestamp_seconds{instance="a", lock="nightly", outcome="done"}', values: 0x11 3600x330}
+      - {series: 'redlock_run_ended_timestamp_seconds{instance="b", lock="nightly", outcome="done"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{instance="b", lock="nightly", outcome="held"}', values: 0+300x340}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[27h])
+        eval_time: 27h
+    alert_rule_test:
       - alertname: RedlockJobOverdue
         eval_time: 28h
         exp_alerts:
           - exp_labels: {name: nightly, severity: critical}
             exp_annotations:
               summary: Job nightly has not succeeded for 1d 3h 0m 0s
-              description: The job was skipped or failed on every host.
+              description: No host reports that the job is healthy.
               runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlockjoboverdue
 
-  - name: a job that never succeeds, with a date in its name
-    interval: 1h
+  - name: without status, a job that never succeeds, with a date in its name
+    interval: 5m
     input_series:
-      - series: redlock_run_known_since_timestamp_seconds{instance="a", lock="settle:2026-06-29"}
-        values: 0x60
-      - series: redlock_run_known_since_timestamp_seconds{instance="a", lock="settle:2026-06-30"}
-        values: _x24 86400x36
-      - series: redlock_run_ended_timestamp_seconds{instance="a", lock="settle:2026-06-29", outcome="failed"}
-        values: 0x60
-      - series: redlock_run_ended_timestamp_seconds{instance="a", lock="settle:2026-06-30", outcome="failed"}
-        values: _x24 86400x36
+      - {series: 'redlock_run_known_since_timestamp_seconds{instance="a", lock="settle:2026-06-29"}', values: 0x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{instance="a", lock="settle:2026-06-30"}', values: _x288 86400x52}
+      - {series: 'redlock_run_ended_timestamp_seconds{instance="a", lock="settle:2026-06-30", outcome="failed"}', values: _x288 86400x52}
     promql_expr_test:
-      - expr: group by (alertname, name) (ALERTS)
+      - expr: count by (name) (ALERTS{alertstate="firing"})
         eval_time: 26h
-      - expr: group by (alertname, name) (ALERTS)
+      - expr: count by (name) (ALERTS{alertstate="firing"})
         eval_time: 27h
-        exp_samples: [{labels: '{alertname="RedlockJobOverdue", name="settle"}', value: 1}]
+        exp_samples: [{labels: '{name="settle"}', value: 1}]
+
+  - name: without status, only a date suffix and the host are ignored
+    interval: 5m
+    input_series:
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="db:backup"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="db:vacuum", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="shard:2025"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="shard:2026", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="db:dump:2026-06-29"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="db:dump:2026-06-30", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="compact:20260629"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="compact:20260630", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="hourly:2026-06-30T01:00:00Z"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="hourly:2026-06-30T02:00:00Z", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="weekly:2026-W26"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="weekly:2026-W27", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="monthly:2026-05"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="monthly:2026-06", outcome="done"}', values: 0+300x340}
+      - {series: 'redlock_run_known_since_timestamp_seconds{lock="report", env="prod"}', values: 0x340}
+      - {series: 'redlock_run_ended_timestamp_seconds{lock="report", env="test", outcome="done"}', values: 0+300x340}
+    promql_expr_test:
+      - expr: count by (name, env) (ALERTS{alertstate="firing"})
+        eval_time: 27h
+        exp_samples:
+          - {labels: '{name="db:backup"}', value: 1}
+          - {labels: '{name="shard:2025"}', value: 1}
+          - {labels: '{name="report", env="prod"}', value: 1}
 
   - name: an outage with one attempt every five minutes
     interval: 30s
