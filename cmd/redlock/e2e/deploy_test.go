@@ -31,6 +31,7 @@ func setting(t *testing.T, file, pattern string) string {
 // A scheduler is one deployment example, as read from its files.
 type scheduler struct {
 	args    []string
+	status  []string              // the arguments that write its metrics
 	retries func(status int) bool // whether it starts redlock again on the same day
 }
 
@@ -43,14 +44,17 @@ func schedulers(t *testing.T) map[string]scheduler {
 	return map[string]scheduler{
 		"cron": {
 			strings.Fields(setting(t, "crontab", `\d[^/]* /usr/local/bin/redlock ([^%\n]*)$`)),
+			strings.Fields(setting(t, "crontab", `\* \* \* \* \* /usr/local/bin/redlock ([^%\n]*) 2>&1 \| logger`)),
 			func(int) bool { return cronIsHourly },
 		},
 		"systemd": {
 			strings.Fields(setting(t, "settle.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
+			strings.Fields(setting(t, "status.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
 			func(int) bool { return timerIsHourly },
 		},
 		"kubernetes": {
 			strings.Split(setting(t, "cronjob.yaml", `args: \[(.*)\]`), ", "),
+			strings.Fields(setting(t, "status.yaml", `- while true; do redlock (.*); sleep 60; done`)),
 			func(status int) bool {
 				return status != 0 && backoffLimit != "0" && !slices.Contains(final, strconv.Itoa(status))
 			},
@@ -186,11 +190,13 @@ func TestUnitsOfSystemd(t *testing.T) {
 		t.Skip("systemd-analyze is not in PATH")
 	}
 	folder := t.TempDir()
-	for _, name := range []string{"settle.service", "settle.timer"} {
+	args := []string{"verify", "--man=no"}
+	for _, name := range []string{"settle.service", "settle.timer", "status.service", "status.timer"} {
 		unit := strings.Replace(read(t, deploy+name), "/usr/local/bin/redlock", "/bin/true", 1) // which is there
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(unit), 0o600))
+		args = append(args, filepath.Join(folder, name))
 	}
-	said, err := exec.Command(analyze, "verify", "--man=no", filepath.Join(folder, "settle.service"), filepath.Join(folder, "settle.timer")).CombinedOutput()
+	said, err := exec.Command(analyze, args...).CombinedOutput()
 	require.NoError(t, err, string(said))
 	assert.NotContains(t, string(said), folder)
 }

@@ -1,6 +1,9 @@
 package e2e_test
 
 import (
+	"path"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A workloadSpec has the security settings of a StatefulSet, Job or CronJob.
+// A workloadSpec has the security settings and mounts of a StatefulSet, Deployment, Job or CronJob.
 type workloadSpec struct {
 	Job      *struct{ Spec workloadSpec } `yaml:"jobTemplate"`
 	Template struct {
@@ -19,6 +22,11 @@ type workloadSpec struct {
 				Seccomp struct{ Type string } `yaml:"seccompProfile"`
 			} `yaml:"securityContext"`
 			Containers []struct {
+				Args   []string
+				Mounts []struct {
+					Name string
+					Path string `yaml:"mountPath"`
+				} `yaml:"volumeMounts"`
 				Security struct {
 					Escalation   *bool `yaml:"allowPrivilegeEscalation"`
 					Capabilities struct{ Add, Drop []string }
@@ -45,7 +53,7 @@ func readWorkload(t *testing.T, file string) workloadSpec {
 }
 
 func TestKubernetesPodsSetWhatTheRestrictedPolicyRequires(t *testing.T) {
-	for _, file := range []string{"cronjob.yaml", "masters.yaml"} {
+	for _, file := range []string{"cronjob.yaml", "masters.yaml", "status.yaml"} {
 		pod := readWorkload(t, file).Template.Spec
 		assert.True(t, pod.Security.NonRoot, file)
 		assert.Equal(t, "RuntimeDefault", pod.Security.Seccomp.Type, file)
@@ -65,7 +73,24 @@ func TestKubernetesDoesNotRetryAnUnrecordedJobAfterAnEviction(t *testing.T) {
 }
 
 func TestDeploymentsPinTheMinorVersionOfTheirImages(t *testing.T) {
-	for _, file := range []string{"cronjob.yaml", "masters.yaml", "../../docker-compose.yml"} {
-		assert.Regexp(t, `\w:\d+\.\d+`, setting(t, file, `image: (\S+)`), file)
+	for _, file := range []string{"cronjob.yaml", "masters.yaml", "status.yaml", "../../docker-compose.yml"} {
+		images := regexp.MustCompile(`(?m)^\s*image: \S+`).FindAllString(read(t, deploy+file), -1)
+		require.NotEmpty(t, images, file)
+		for _, image := range images {
+			assert.Regexp(t, `\w:v?\d+\.\d+`, image, file)
+		}
 	}
+}
+
+func TestKubernetesExporterReadsTheVolumeThatStatusWrites(t *testing.T) {
+	containers := readWorkload(t, "status.yaml").Template.Spec.Containers
+	require.Len(t, containers, 2)
+	status, exporter := containers[0], containers[1]
+	require.Len(t, status.Mounts, 1)
+	assert.Equal(t, status.Mounts, exporter.Mounts)
+
+	args := schedulers(t)["kubernetes"].status
+	directory := path.Dir(args[slices.Index(args, "-metrics-file")+1])
+	assert.Equal(t, directory, status.Mounts[0].Path)
+	assert.Contains(t, exporter.Args, "--collector.textfile.directory="+directory)
 }

@@ -110,6 +110,15 @@ func TestKubernetesMastersRememberTheCronJobAfterACrash(t *testing.T) {
 	assert.Empty(t, settle())
 }
 
+func TestKubernetesMastersLetStatusReadTheJob(t *testing.T) {
+	masters := fleet(process.Nodes(t, 3, readMasterContainer(t).config()))
+	example := schedulers(t)["kubernetes"]
+	job := slices.Concat(example.args[:len(example.args)-1], []string{deploy + "run"})
+	require.Zero(t, masters.asLockUser(t, job...).run())
+	args, _ := example.statusArgs(t)
+	assert.Zero(t, masters.asLockUser(t, args...).run())
+}
+
 func TestKubernetesMastersAreLiveButNotReadyWhileTheyReplyWithErrors(t *testing.T) {
 	container := readMasterContainer(t)
 	config := container.config()
