@@ -34,7 +34,7 @@ spec:
         - name: status
           image: settle:1.0 # see Dockerfile; it has a shell and the job's time zone data
           command: [sh, -c]
-          # Name every job, after its first run. The job is late if it is not done by 05:00 UTC.
+          # Name every job that is installed. The job is late if it is not done by 05:00 UTC.
           args:
             - while true; do redlock status -q -within 3h -metrics-file /metrics/redlock-status.prom settle; sleep 60; done
           env:

@@ -143,7 +143,7 @@ func (j Job) entry(p period.Period, a record.Attempt, records record.Copies) Ent
 	if records.Record == "" || r.Length.IsShorter(j.Calendar.Length) {
 		return e
 	}
-	if records.Token() != a.Token { // the run has stored no attempt, as with older clients
+	if records.Token() != a.Token { // a skip, or a run that stored no attempt, as older clients do
 		e.Owner, e.Started, e.Ended = r.Owner, time.Time{}, r.Ended
 	}
 	switch e.Known = true; {

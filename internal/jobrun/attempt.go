@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/token"
 )
@@ -82,11 +83,12 @@ func (r *run) closeAttempt(ctx context.Context, result record.Result, ended time
 	_, _ = r.slot.WriteAttempt(ctx, r.attempt, next)
 }
 
-// plan stores the schedule under the first period that is due, so that "redlock status" expects the
-// job from then on. It needs no lock, because any other attempt takes precedence.
-func (r *run) plan(ctx context.Context) {
-	r.slot.Period = r.slot.Calendar.FirstDue()
-	_, _ = r.slot.Ahead().WriteAttempt(ctx, record.Attempt{}, r.newAttempt(token.New("").Token(), record.Planned, 0))
+// plan stores the schedule under p, unless p has a real attempt, so that "redlock status" knows the
+// job before its first run. It needs no lock, because any other attempt takes precedence.
+func (r *run) plan(ctx context.Context, p period.Period) {
+	slot := r.slot
+	slot.Period = p
+	_, _ = slot.Ahead().WriteAttempt(ctx, record.Attempt{}, r.newAttempt(token.New("").Token(), record.Planned, 0))
 }
 
 // Skip records the period of t as done without running the job. It waits for the job's lock for
@@ -98,7 +100,7 @@ func (c *Call) Skip(ctx context.Context, t Task, reason string) error {
 	if time.Until(t.Period.Start) > redlock.MaxTTL {
 		return fmt.Errorf("%w: period %s is more than ten years ahead", redlock.ErrInvalid, t.Period.ID)
 	}
-	r := &run{Call: c, slot: c.slot(t).Ahead(), lastSeenAbsent: time.Now()}
+	r := &run{Call: c, slot: c.slot(t), lastSeenAbsent: time.Now()}
 	call := append(slices.Clip(c.call), func(o *redlock.Options) { o.SkipHeld, o.WaitLimit = false, c.Wait })
 	var result error // is kept apart, because Do would report it as a failure of the job
 	err := c.client.DoJob(ctx, c.name, c.ttl, c.Wait > 0, call, func(string, redlock.DelayedInfo) {}, func(held context.Context, lock *redlock.Lock) error {
@@ -116,11 +118,10 @@ func (r *run) skip(ctx context.Context, lock *redlock.Lock, reason string) error
 	case r.Record != "" && !r.Record.Failed():
 		return fmt.Errorf("%w: %s", ErrDone, r.Record)
 	}
-	value := r.slot.SkipValue(lock.Token(), reason)
+	value := r.slot.Ahead().SkipValue(lock.Token(), r.Options.Owner, reason)
 	if err := retry(ctx, r.Options.ConnectTimeout, func() error { return r.slot.Write(ctx, value) }); err != nil {
 		return err
 	}
-	last, _ := r.slot.ReadAttempt(ctx) // the skip is in effect even without this entry
-	_, _ = r.slot.WriteAttempt(ctx, last, r.newAttempt(lock.Token(), record.Skipped, last.Starts))
+	r.plan(ctx, r.slot.Period)
 	return nil
 }

@@ -15,14 +15,13 @@ import (
 // A Result is the outcome of an attempt.
 type Result string
 
-// The results. With Succeeded and Skipped, a missing record has been removed on purpose.
+// The results. With Succeeded, a missing record has been removed on purpose.
 const (
 	Planned    Result = "planned" // nothing has started; the entry only stores the schedule
 	Open       Result = "open"
 	Failed     Result = "failed"
 	Succeeded  Result = "succeeded"
 	Unrecorded Result = "unrecorded" // the job succeeded, but its record could not be written
-	Skipped    Result = "skipped"
 )
 
 // An Attempt describes the latest run in a period. The zero Attempt means that there is none.

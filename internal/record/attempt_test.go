@@ -75,9 +75,10 @@ func TestWhichAttemptCountsAndIsCopied(t *testing.T) {
 func TestEveryAcceptedReasonIsStoredInFull(t *testing.T) {
 	for _, reason := range []string{strings.Repeat("x", 80), "a\n\"b\"\x1b\xff", "x] [expires 2020-01-01T00:00:00Z] [period y] failed"} {
 		require.NoError(t, CheckReason(reason))
-		r := In(longestSlot.SkipValue(someToken, reason))
+		r := In(longestSlot.SkipValue(someToken, "o", reason))
 		assert.True(t, r.Details().Skipped)
 		assert.Equal(t, reason, r.Details().Reason)
+		assert.Equal(t, "o", r.Details().Owner)
 		assert.False(t, r.Failed())
 	}
 	for _, reason := range []string{"", strings.Repeat("x", 81), strings.Repeat("\n", 41)} {

@@ -31,8 +31,8 @@ const (
 
 // A Record is "OWNER [expires TIME LENGTH] [period ID] TIME", followed by " failed" if the job
 // failed. A run without a period has no LENGTH and no ID, and older clients write neither the expiry
-// nor LENGTH. In the record of a skip, OWNER is the word "skipped" and the quoted reason, and that
-// word follows LENGTH too. The empty Record means that there is none.
+// nor LENGTH. In the record of a skip, the word "skipped" follows LENGTH, and OWNER starts with that
+// word and the quoted reason. The empty Record means that there is none.
 type Record string
 
 // Parse returns the record in the owner of a stored value, if there is one.
@@ -87,9 +87,10 @@ func (r Record) Details() Details {
 	d.Ended, _ = time.Parse(time.RFC3339, text[i+1:])
 	d.periodID = PeriodOf(text[:max(i, 0)])
 	d.Owner = strings.TrimSuffix(text[:max(i, 0)], tag(d.periodID))
-	if d.Skipped {
-		d.Reason, _ = strconv.Unquote(strings.TrimPrefix(d.Owner, skippedTerm+" "))
-		d.Owner = ""
+	if rest, _ := strings.CutPrefix(d.Owner, skippedTerm+" "); d.Skipped {
+		quoted, _ := strconv.QuotedPrefix(rest)
+		d.Reason, _ = strconv.Unquote(quoted)
+		d.Owner = strings.TrimPrefix(rest[len(quoted):], " ")
 	}
 	return d
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/quorumlock/redlock"
@@ -75,9 +74,10 @@ func (s Slot) ValueFor(a Attempt) token.Value {
 
 // SkipValue returns the record of a skip. It quotes the reason, because clients do not recognize
 // a record that has control characters.
-func (s Slot) SkipValue(lockToken, reason string) token.Value {
+func (s Slot) SkipValue(lockToken, owner, reason string) token.Value {
 	s.TTL = s.TTL.Truncate(time.Second) // an expiry in whole seconds leaves room for the longest reason
-	return s.value(lockToken, Details{Owner: skippedTerm + " " + strconv.Quote(reason), Ended: time.Now().Truncate(time.Second), Skipped: true}, false)
+	owner = fmt.Sprintf("%s %q %s", skippedTerm, reason, owner)
+	return s.value(lockToken, Details{Owner: owner, Ended: time.Now().Truncate(time.Second), Skipped: true}, false)
 }
 
 func (s Slot) value(lockToken string, d Details, failed bool) token.Value {

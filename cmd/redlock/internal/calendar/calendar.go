@@ -49,7 +49,11 @@ func String(c period.Calendar) string {
 	if c.Length == 0 {
 		return ""
 	}
-	return fmt.Sprintf("-period %v -tz %v -offset %v", c.Length, c.Zone, c.Offset)
+	flags := fmt.Sprintf("-period %v -tz %v -offset %v", c.Length, c.Zone, c.Offset)
+	if !c.Since.IsZero() {
+		flags += " -since " + c.Since.In(c.Zone).Format(time.RFC3339)
+	}
+	return flags
 }
 
 // The errors of the following functions continue a sentence whose subject is the rejected text.

@@ -67,7 +67,7 @@ func judge(c period.Calendar, entries []history.Entry, now time.Time, within tim
 	}
 }
 
-const noTrace = "no recent period has a record or an attempt; check the name and -prefix"
+const noTrace = "no recent run is on record; check the name, -prefix and the scheduler"
 
 func needsPerson(e history.Entry) bool {
 	return e.State == history.Failed || e.State == history.Interrupted || e.State == history.Missed

@@ -9,7 +9,7 @@ STATES:
    skipped      see redlock skip
    running      a host has started the job and holds its lock
    interrupted  the host crashed or lost the lock, which has since expired
-   failed       the latest attempt failed; "no retry" if that is recorded
+   failed       the latest attempt failed; "no retry" means it needs unlock
    due          no host has started the current period
    missed       no host started an earlier period
    unknown      too few nodes answered
@@ -18,10 +18,16 @@ Periods before -since or before the job's first run are not listed. -period,
 -tz and -offset apply to jobs that have not stored their schedule, because
 they have never run or only older releases run them.
 
-A job is failing if its current period is failed or interrupted; if its
-previous period is failed, interrupted or missed, until the current period is
-done or skipped; or if it has never run. A job leaves the list when its
-records expire, so a monitor should name its jobs.
+A job is healthy if its current period is done, skipped or before -since.
+Otherwise it is failing in these cases:
+
+   - the current period is failed or interrupted
+   - the previous period is failed, interrupted or missed
+   - the current period began more than -within ago
+   - the job has never run
+
+A job leaves the list when its records expire, so a monitor should name its
+jobs.
 
 -metrics-file writes redlock_job_healthy, redlock_job_state and
 redlock_job_checked_timestamp_seconds. -q prints only the problems.
@@ -35,8 +41,9 @@ EXIT STATUS:
    77   the nodes rejected the credentials or denied SCAN`
 
 const skipHelp = `Skip records a period as skipped, so that no host runs it, and prints when
-that period starts and ends. It may be a future period, or one that has
-failed or was missed. "redlock unlock" undoes a skip.
+that period starts and ends. The period may be in the future, or may have
+failed or been missed. -for and -reason are required. "redlock unlock" undoes
+a skip.
 
    redlock skip -for next -reason 'database migration' settle
 

@@ -43,11 +43,14 @@ type periodReport struct {
 func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 	zone := cmp.Or(j.Calendar.Zone, time.UTC)
 	r := jobReport{j.Name, v.health, v.problem, calendar.String(j.Calendar), []periodReport{}, newPeriodReport(v.entry, zone)}
+	if v.entry.State == "" && v.health == healthy {
+		r.decisive.addNote("first due " + stamp(j.Calendar.Since, zone))
+	}
 	for _, e := range entries {
 		r.Periods = append(r.Periods, newPeriodReport(e, zone))
-	}
-	if v.entry.State == "" && v.health == healthy {
-		r.decisive.note = "first due " + stamp(j.Calendar.Since, zone)
+		if e.State == history.Skipped && e.Period.End.After(time.Now()) && e != v.entry {
+			r.decisive.addNote("skips " + e.Period.ID)
+		}
 	}
 	return r
 }
@@ -63,10 +66,12 @@ func newPeriodReport(e history.Entry, zone *time.Location) periodReport {
 		r.note = "until " + stamp(e.Period.End, zone)
 	}
 	if e.Final {
-		r.note = strings.TrimPrefix(r.note+"; no retry", "; ")
+		r.addNote("no retry")
 	}
 	return r
 }
+
+func (r *periodReport) addNote(text string) { r.note = strings.TrimPrefix(r.note+"; "+text, "; ") }
 
 // stamp returns "" for the zero time.
 func stamp(t time.Time, zone *time.Location) string {
@@ -92,12 +97,10 @@ func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error 
 			r.Periods = []periodReport{r.decisive}
 		}
 		for _, p := range r.Periods {
-			cells := []string{name, health}
-			for _, text := range []string{p.ID, string(p.State), strconv.Itoa(p.Attempts), p.Owner, p.Started, p.note} {
-				cells = append(cells, cmp.Or(text, "-"))
-			}
-			for i := range cells {
-				cells[i] = display.Text(cells[i])
+			cells := []string{display.Text(name), health}
+			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // 0 can also mean "not stored"
+			for _, text := range []string{p.ID, string(p.State), attempts, p.Owner, p.Started, p.note} {
+				cells = append(cells, display.Text(cmp.Or(text, "-")))
 			}
 			fmt.Fprintln(t, strings.Join(cells, "\t"))
 			name, health = "", ""

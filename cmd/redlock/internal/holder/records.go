@@ -63,9 +63,7 @@ func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 	latest := map[string]*lock{}
 	for _, l := range locks { // IDs sort by time
 		job, _ := record.Split(l.Name)
-		if job != "" && l.State == free {
-			hint = "inspect needs a period's exact ID, and shows no failed attempts; see redlock status " + shellWord(job) + "\n"
-		}
+		hint += l.hint()
 		if job == "" || l.State != done || !i.all || strings.Contains(i.match, "#") {
 			rows = append(rows, l)
 		} else {
@@ -79,6 +77,14 @@ func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 		rows = append(rows, latest[job])
 	}
 	return rows, hint
+}
+
+// hint returns a line that points to status if l is the missing record of a period, and otherwise "".
+func (l *lock) hint() string {
+	if job, _ := record.Split(l.Name); job != "" && l.State == free {
+		return "a record needs its period's exact ID, and a failed run may leave none; see redlock status " + shellWord(job) + "\n"
+	}
+	return ""
 }
 
 func (i *inspection) warnIf(err error, message string) {

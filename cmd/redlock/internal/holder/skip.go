@@ -50,7 +50,7 @@ func Skip() *cli.Command {
 		}),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.NArg() != 1 || s.id == "" || s.reason == "" {
-				return exit.Errorf(exit.Usage, "want a period, a reason and one job: redlock skip -for ID -reason TEXT NAME")
+				return exit.Errorf(exit.Usage, "skip needs -for, -reason and the name of one job: redlock skip -for ID -reason TEXT NAME")
 			}
 			if err := cmp.Or(calendar.Check(c, s.calendar), checkJobNames(c.Args().First())); err != nil {
 				return err
@@ -67,7 +67,7 @@ func (s *skipping) run(ctx context.Context, name string, out io.Writer) error {
 	}
 	p, err := c.Lookup(s.id, time.Now())
 	if err != nil {
-		return exit.Errorf(exit.Usage, "-for: %s %w", display.Value(s.id), err)
+		return exit.Errorf(exit.Usage, "-for: %s %w; next also works, and for a daily job today or tomorrow", display.Value(s.id), err)
 	}
 	client, err := s.Client(redlock.Options{})
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *skipping) run(ctx context.Context, name string, out io.Writer) error {
 	case err != nil || s.Quiet:
 		return nodeError(err)
 	}
-	_, err = fmt.Fprintf(out, "No host will run %s for %s, the period from %s to %s.\nTo undo this: redlock unlock %s\n",
+	_, err = fmt.Fprintf(out, "No host will run %s for %s, the period from %s to %s.\nFor the command that undoes this, run: redlock unlock %s\n",
 		display.Text(name), p.ID, stamp(p.Start, c.Zone), stamp(p.End, c.Zone), shellWord(record.Name(name, p.ID)))
 	return err
 }

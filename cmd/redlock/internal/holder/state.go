@@ -74,7 +74,7 @@ func stateOf(r *redlock.LookResult) state {
 		return forcedOut
 	case rec.Expired(time.Now()) && have < r.Need && len(r.Holdings) == 1: // a node applied the write late
 		return leftover
-	case rec != "", have >= r.Need && first.Finished: // one copy of a record counts
+	case rec != "", isAttempt(first.Value), have >= r.Need && first.Finished: // one copy of a record counts
 		return done
 	case have >= r.Need:
 		return held

@@ -66,7 +66,7 @@ func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
 		return scanErr
 	}
 	periods := 2 // decide a job's health
-	if len(names) > 0 {
+	if len(names) > 0 && !s.Quiet {
 		periods = 10
 	}
 	sorted := slices.Sorted(maps.Keys(jobs))

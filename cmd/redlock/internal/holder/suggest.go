@@ -2,6 +2,7 @@ package holder
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/quorumlock/redlock"
@@ -31,6 +32,7 @@ func (u *unlocking) suggest(ctx context.Context, name string) error {
 	case isAttempt(l.Value), l.State == free && (last.Limit > 0 && last.Starts > 0 || last.Result == record.Unrecorded):
 		purpose, l.Value = "To reset the period's attempts, so that the job can run again", string(last.Value())
 	case l.State == free:
+		fmt.Fprint(u.errs, l.hint())
 		return nil
 	case !isOurs(l.Value):
 		return exit.Errorf(exit.Usage, "another program wrote this value, and unlock frees only redlock's own locks; release it with that program")

@@ -122,6 +122,10 @@ func (v *invocation) skip(o jobrun.Outcome) error {
 		v.log.Warn("counting a run with -keep for this period, because it ended in it", "lock", v.name, "period", v.periodID(), "by", by)
 	}
 	v.outcome.Outcome, v.outcome.Holder = "skipped", by
+	if o.Record.Details().Skipped {
+		v.notice("the period was cancelled with redlock skip", "lock", v.name, "by", by)
+		return nil
+	}
 	if !o.Record.Failed() {
 		v.notice("the job is already done", "lock", v.name, "by", by)
 		return nil
