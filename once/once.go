@@ -128,6 +128,8 @@ func (j *Job) checkOptions() error {
 		return fmt.Errorf("Options.Offset %v, want whole seconds and less than the period, which is %v", c.Offset, length)
 	case j.catchUp < 0 || j.catchUp > limit:
 		return fmt.Errorf("Options.CatchUp %v, want 0 to %v", j.catchUp, limit)
+	case c.Since.Year() > 9999:
+		return fmt.Errorf("Options.Since %v is too far ahead", c.Since)
 	case j.maxAttempts < 0:
 		return fmt.Errorf("Options.MaxAttempts %d, want 0 or more", j.maxAttempts)
 	}

@@ -40,8 +40,9 @@ type Entry struct {
 	Started, Ended time.Time
 	Reason         string
 
-	Final bool // a failure record prevents retries
-	Known bool // the nodes store something for this period or, in a result of Recent, an earlier one
+	Final  bool // a failure record prevents retries
+	Stored bool // the period has a record or an attempt
+	New    bool // no period up to this one has a record or an attempt; set only by Recent
 }
 
 // A Job is a name with its schedule.
@@ -57,40 +58,54 @@ type Job struct {
 
 // Recent returns the last n periods up to now, newest first, except those that were never due or
 // whose records may have expired. If a period is Unknown, it also returns an error.
-func (j Job) Recent(ctx context.Context, now time.Time, n int) (entries []Entry, err error) {
+func (j Job) Recent(ctx context.Context, now time.Time, n int) ([]Entry, error) {
 	var periods []period.Period
-	retention := record.Retention(j.Calendar.Length)
-	for p := j.Calendar.At(now); len(periods) < max(n, record.RetainedPeriods) && now.Sub(p.Start) <= retention; p = j.Calendar.Before(p) {
+	for p := j.Calendar.At(now); now.Sub(p.Start) <= record.Retention(j.Calendar.Length); p = j.Calendar.Before(p) {
 		periods = append(periods, p)
 	}
 	n = min(n, len(periods))
-	if entries, err = j.Read(ctx, periods[:n]); entries[0].State == Missed {
+	entries, err := j.Read(ctx, periods[:n])
+	if entries[0].State == Missed {
 		entries[0].State = Due
 	}
-
-	// A period without a trace is missed only if the job is known from an earlier period.
-	known, earlier := entries[n-1].Known, periods[n:]
-	if j.IsAbsent != nil {
-		earlier = slices.DeleteFunc(earlier, func(p period.Period) bool { return j.IsAbsent(p.ID) })
-	}
-	for size := 1; !known && err == nil && len(earlier) > 0; size *= 4 {
-		var batch []Entry
-		batch, err = j.Read(ctx, earlier[:min(size, len(earlier))])
-		known, earlier = slices.ContainsFunc(batch, func(e Entry) bool { return e.Known }), earlier[len(batch):]
+	known := entries[n-1].Stored
+	if !known && err == nil {
+		known, err = j.isAnyStored(ctx, periods[n:])
 	}
 	for i, e := range slices.Backward(entries) {
-		known = known || e.Known
-		if entries[i].Known = known; e.State == Missed && !known && err != nil {
+		known = known || e.Stored
+		entries[i].New = !known
+		if e.State == Missed && !known && err != nil {
 			entries[i].State = Unknown
 		}
 	}
+
+	// A stored period counts even before Since, or a Since that keeps moving would hide that the job
+	// never runs.
 	return slices.DeleteFunc(entries, func(e Entry) bool {
-		return e.State == Missed && !e.Known || (e.State == Missed || e.State == Due) && !j.Calendar.IsDue(e.Period)
+		wasNeverDue := !j.Calendar.IsDue(e.Period) || e.State == Missed && e.New
+		return wasNeverDue && !e.Stored && e.State != Unknown
 	}), err
 }
 
-// Read returns an entry for each period, and the error of the first that became Unknown. A period
-// that has not been started is Missed, even if it has not ended.
+// isAnyStored reports whether any of the periods has a record or an attempt. That is usually the
+// first, so it reads them in growing batches.
+func (j Job) isAnyStored(ctx context.Context, periods []period.Period) (bool, error) {
+	if j.IsAbsent != nil {
+		periods = slices.DeleteFunc(periods, func(p period.Period) bool { return j.IsAbsent(p.ID) })
+	}
+	for size := 1; len(periods) > 0; size *= 4 {
+		batch, err := j.Read(ctx, periods[:min(size, len(periods))])
+		if stored := slices.ContainsFunc(batch, func(e Entry) bool { return e.Stored }); stored || err != nil {
+			return stored, err
+		}
+		periods = periods[len(batch):]
+	}
+	return false, nil
+}
+
+// Read returns an entry for each period. A period that no host has started is Missed, even if it has
+// not ended. If a read fails, that period is Unknown, and Read returns the first error.
 func (j Job) Read(ctx context.Context, periods []period.Period) ([]Entry, error) {
 	entries := make([]Entry, len(periods))
 	var group errgroup.Group
@@ -109,7 +124,7 @@ func (j Job) Read(ctx context.Context, periods []period.Period) ([]Entry, error)
 // read reads in the opposite order to a run's writes, so a run that ends meanwhile looks neither
 // interrupted nor missed.
 func (j Job) read(ctx context.Context, p period.Period) (Entry, error) {
-	var unlocked string // the token of an open attempt that did not hold the lock
+	var tokenWithoutLock string // of the open attempt that the last round has found
 	for {
 		attempts, err := record.Read(ctx, j.Nodes, record.AttemptName(j.Name, p.ID))
 		if err != nil {
@@ -117,14 +132,14 @@ func (j Job) read(ctx context.Context, p period.Period) (Entry, error) {
 		}
 		records, err := record.Read(ctx, j.Nodes, record.Name(j.Name, p.ID))
 		e := j.entry(p, attempts.Attempt, records)
-		if err != nil || e.State != Interrupted || attempts.Attempt.Token == unlocked {
+		if err != nil || e.State != Interrupted || attempts.Attempt.Token == tokenWithoutLock {
 			return e, err
 		}
 		if held, err := j.isHeld(ctx, attempts.Attempt.Token); held || err != nil {
 			e.State = Running
 			return e, err
 		}
-		unlocked = attempts.Attempt.Token
+		tokenWithoutLock = attempts.Attempt.Token
 	}
 }
 
@@ -132,10 +147,9 @@ func (j Job) read(ctx context.Context, p period.Period) (Entry, error) {
 // that p has ended.
 func (j Job) entry(p period.Period, a record.Attempt, records record.Copies) Entry {
 	e := Entry{Period: p, State: Missed}
-	if a.Result != "" && !a.Schedule.Length().IsShorter(j.Calendar.Length) { // or it is another schedule's
-		e.Known = true
-		states := map[record.Result]State{record.Open: Interrupted, record.Failed: Failed, record.Unrecorded: Done}
-		if state := states[a.Result]; state != "" || records.Token() == a.Token {
+	if a.Result != "" && !a.Schedule.Length().IsShorter(j.Calendar.Length) { // a shorter period can have the same ID
+		e.Stored = true
+		if state := stateOf(a); state != Missed || records.Token() == a.Token {
 			e.State, e.Attempts, e.Owner, e.Started, e.Ended = state, a.Starts, a.Owner, a.Start, a.End
 		}
 	}
@@ -143,10 +157,11 @@ func (j Job) entry(p period.Period, a record.Attempt, records record.Copies) Ent
 	if records.Record == "" || r.Length.IsShorter(j.Calendar.Length) {
 		return e
 	}
+	e.Stored = true
 	if records.Token() != a.Token { // a skip, or a run that stored no attempt, as older clients do
 		e.Owner, e.Started, e.Ended = r.Owner, time.Time{}, r.Ended
 	}
-	switch e.Known = true; {
+	switch {
 	case r.Skipped:
 		e.State, e.Reason = Skipped, r.Reason
 	case records.Record.Failed():
@@ -155,6 +170,20 @@ func (j Job) entry(p period.Period, a record.Attempt, records record.Copies) Ent
 		e.State, e.Ended = Done, cmp.Or(e.Ended, r.Ended)
 	}
 	return e
+}
+
+// stateOf returns the state of a period that has no record.
+func stateOf(a record.Attempt) State {
+	switch {
+	case a.Result == record.Open:
+		return Interrupted
+	case a.Result == record.Failed:
+		return Failed
+	case a.PreventsStart():
+		return Done
+	default:
+		return Missed
+	}
 }
 
 // isHeld reports whether a quorum has the job's lock with the given token. It fails unless a quorum

@@ -14,22 +14,25 @@ import (
 	"github.com/quorumlock/redlock/internal/token"
 )
 
-// findWithAttempt is like find, but also reads the period's latest attempt. If that rules out another
-// start, it stands for the record that it should have left, which the holder of the lock then writes.
+// findWithAttempt is like find, but also reads the period's latest attempt. If the attempt has
+// succeeded without a record or has reached the limit, findWithAttempt derives the record from it,
+// and writes that record if the caller holds the lock. If the write fails, the next holder repeats it.
 func (r *run) findWithAttempt(ctx context.Context, holdsLock bool) error {
 	err := r.find(ctx, holdsLock)
 	if r.Record != "" || err != nil || r.slot.Period.ID == "" {
 		return err
 	}
-	if r.attempt, err = r.slot.ReadAttempt(ctx); err != nil && r.MaxAttempts > 0 {
+	r.attempt, err = r.slot.ReadAttempt(ctx)
+	denied := errors.Is(err, redlock.ErrNoQuorum) && !isOutage(err) // as by an ACL that lists only older keys
+	if err != nil && (!denied || r.MaxAttempts > 0) {
 		return err
 	}
 	if r.attempt.Result != record.Unrecorded && (!holdsLock || !r.isAtLimit()) {
 		return nil
 	}
-	value := r.slot.ValueFor(r.attempt)
+	value := r.slot.FinalValue(r.attempt)
 	r.Record = record.In(value)
-	if holdsLock && r.slot.Write(ctx, value) == nil && r.attempt.Result == record.Unrecorded { // or the next holder tries again
+	if holdsLock && r.slot.Write(ctx, value) == nil && r.attempt.Result == record.Unrecorded {
 		r.closeAttempt(ctx, record.Succeeded, r.attempt.End)
 	}
 	return nil
@@ -37,7 +40,7 @@ func (r *run) findWithAttempt(ctx context.Context, holdsLock bool) error {
 
 func (r *run) isAtLimit() bool { return r.MaxAttempts > 0 && r.attempt.Starts >= r.MaxAttempts }
 
-// newAttempt returns an entry that begins now.
+// newAttempt returns an attempt that begins now.
 func (r *run) newAttempt(lockToken string, result record.Result, starts int) record.Attempt {
 	return record.Attempt{
 		Token: lockToken, Result: result, Starts: starts, Limit: r.MaxAttempts,
@@ -54,7 +57,8 @@ func (r *run) openAttempt(ctx context.Context, lock *redlock.Lock, limit time.Du
 	last := r.attempt
 	next := r.newAttempt(lock.Token(), record.Open, last.Starts+1)
 	return retry(ctx, limit, func() (err error) {
-		if r.attempt, err = r.slot.WriteAttempt(ctx, last, next); r.MaxAttempts == 0 {
+		r.attempt, err = r.slot.WriteAttempt(ctx, last, next)
+		if r.MaxAttempts == 0 {
 			return nil
 		}
 		return err
@@ -83,12 +87,12 @@ func (r *run) closeAttempt(ctx context.Context, result record.Result, ended time
 	_, _ = r.slot.WriteAttempt(ctx, r.attempt, next)
 }
 
-// plan stores the schedule under p, unless p has a real attempt, so that "redlock status" knows the
-// job before its first run. It needs no lock, because any other attempt takes precedence.
-func (r *run) plan(ctx context.Context, p period.Period) {
+// storeSchedule stores the schedule under p, unless p has a real attempt, so that "redlock status"
+// knows the job before its first run. It needs no lock, because any other attempt takes precedence.
+func (r *run) storeSchedule(ctx context.Context, p period.Period) {
 	slot := r.slot
 	slot.Period = p
-	_, _ = slot.Ahead().WriteAttempt(ctx, record.Attempt{}, r.newAttempt(token.New("").Token(), record.Planned, 0))
+	_, _ = slot.FromPeriodEnd().WriteAttempt(ctx, record.Attempt{}, r.newAttempt(token.New("").Token(), record.Planned, 0))
 }
 
 // Skip records the period of t as done without running the job. It waits for the job's lock for
@@ -118,10 +122,10 @@ func (r *run) skip(ctx context.Context, lock *redlock.Lock, reason string) error
 	case r.Record != "" && !r.Record.Failed():
 		return fmt.Errorf("%w: %s", ErrDone, r.Record)
 	}
-	value := r.slot.Ahead().SkipValue(lock.Token(), r.Options.Owner, reason)
+	value := r.slot.FromPeriodEnd().SkipValue(lock.Token(), r.Options.Owner, reason)
 	if err := retry(ctx, r.Options.ConnectTimeout, func() error { return r.slot.Write(ctx, value) }); err != nil {
 		return err
 	}
-	r.plan(ctx, r.slot.Period)
+	r.storeSchedule(ctx, r.slot.Period)
 	return nil
 }

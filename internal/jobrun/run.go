@@ -32,7 +32,7 @@ func (c *Call) Run(ctx context.Context, t Task, job Func) Outcome {
 	r := &run{Call: c, job: job, slot: c.slot(t), lastSeenAbsent: t.Period.Start}
 	if !t.Backfill && !t.Calendar.IsDue(t.Period) {
 		if time.Now().Before(t.Period.End) {
-			r.plan(ctx, t.Calendar.FirstDue())
+			r.storeSchedule(ctx, t.Calendar.FirstDue())
 		}
 		return Outcome{NotDue: true}
 	}

@@ -17,8 +17,8 @@ type Entry struct {
 	Old    token.Value  // a value that may be replaced, or ""
 	Skip   nodeset.Mask // the nodes that are not asked
 
-	// Replaces reports whether a value other than Old may be replaced too, which costs its node a
-	// read and a second write. It may be nil.
+	// Replaces reports whether a value other than Old may be replaced too. Each node with such a
+	// value needs a read and a second write. Replaces may be nil.
 	Replaces func(token.Value) bool
 }
 

@@ -15,7 +15,7 @@ import (
 // A Result is the outcome of an attempt.
 type Result string
 
-// The results. With Succeeded, a missing record has been removed on purpose.
+// The results. If a Succeeded attempt has no record, "redlock unlock" has removed it.
 const (
 	Planned    Result = "planned" // nothing has started; the entry only stores the schedule
 	Open       Result = "open"
@@ -30,7 +30,7 @@ type Attempt struct {
 	Version    int    // increases with every write, but is always 0 for Planned
 	Result     Result
 	Starts     int // on all hosts, since the period was last unlocked
-	Limit      int // on Starts, as the writer has it, or 0
+	Limit      int // the writer's limit on Starts, or 0
 	Start, End time.Time
 	Schedule   period.Schedule
 	Owner      string
@@ -68,6 +68,12 @@ func (a Attempt) Value() token.Value {
 	return token.Join(a.Token, text+shorten(a.Owner, len(text)))
 }
 
+// PreventsStart reports whether a host with the writer's limit would not start the job again, even
+// without a record.
+func (a Attempt) PreventsStart() bool {
+	return a.Result == Unrecorded || a.Limit > 0 && a.Starts >= a.Limit
+}
+
 // after orders the attempts on different nodes. Versions are equal if a write has missed a quorum.
 func (a Attempt) after(b Attempt) bool {
 	return cmp.Or(cmp.Compare(a.Version, b.Version), cmp.Compare(a.Starts, b.Starts), a.Start.Compare(b.Start)) > 0
@@ -102,7 +108,8 @@ func (s Slot) WriteAttempt(ctx context.Context, last, next Attempt) (Attempt, er
 // needs the job's lock unless the period has a record.
 func ResetAttempts(ctx context.Context, store Store, job, periodID string, last Attempt) error {
 	next := last
-	if next.Starts = 0; last.Result == Unrecorded {
+	next.Starts = 0
+	if last.Result == Unrecorded {
 		next.Result = Succeeded
 	}
 	slot := Slot{Store: store, Job: job, Period: period.Period{ID: periodID}, TTL: Retention(last.Schedule.Length())}

@@ -155,11 +155,9 @@ func shorten(owner string, n int) string {
 	return strings.ToValidUTF8(owner[:min(len(owner), redlock.MaxOwner-n)], "")
 }
 
-// RetainedPeriods is how many periods a record lasts, within the bounds of [Retention].
-const RetainedPeriods = 100
-
 // Retention returns how long the record of a period lasts. Records outlive their period so that
 // a backfill skips the periods that are done.
 func Retention(length period.Length) time.Duration {
-	return max(RetainedPeriods*min(length.Shortest(), redlock.MaxTTL/RetainedPeriods), time.Hour)
+	const periods = 100
+	return max(periods*min(length.Shortest(), redlock.MaxTTL/periods), time.Hour)
 }

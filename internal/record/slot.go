@@ -26,8 +26,9 @@ type Slot struct {
 	TTL      time.Duration   // of a new record or attempt
 }
 
-// Ahead returns the slot with a TTL that counts from the end of the period, if that is still to come.
-func (s Slot) Ahead() Slot {
+// FromPeriodEnd returns the slot with a TTL that counts from the end of the period, unless the
+// period has ended.
+func (s Slot) FromPeriodEnd() Slot {
 	s.TTL += min(max(time.Until(s.Period.End), 0), redlock.MaxTTL)
 	return s
 }
@@ -65,8 +66,8 @@ func (s Slot) NewValue(lockToken, owner string, failed bool) token.Value {
 	return s.value(lockToken, Details{Owner: owner, Ended: time.Now()}, failed)
 }
 
-// ValueFor returns the record for a, if no further attempt is to follow.
-func (s Slot) ValueFor(a Attempt) token.Value {
+// FinalValue returns the record of a period whose last attempt is a.
+func (s Slot) FinalValue(a Attempt) token.Value {
 	s.Calendar.Length = a.Schedule.Length()
 	failed := a.Result != Succeeded && a.Result != Unrecorded
 	return s.value(a.Token, Details{Owner: a.Owner, Ended: cmp.Or(a.End, time.Now())}, failed)

@@ -26,7 +26,7 @@ type verdict struct {
 	problem string
 }
 
-func blame(h health, e history.Entry) verdict {
+func periodVerdict(h health, e history.Entry) verdict {
 	if e.State == history.Failed {
 		return verdict{h, e, fmt.Sprintf("period %s has failed", e.Period.ID)}
 	}
@@ -36,7 +36,7 @@ func blame(h health, e history.Entry) verdict {
 // judge returns the verdict on a job's recent periods. within is the flag -within, or zero.
 func judge(c period.Calendar, entries []history.Entry, now time.Time, within time.Duration) verdict {
 	if c.Length == 0 {
-		return judgeRecords(entries, now)
+		return judgeRecords(entries, now, within)
 	}
 	find := func(p period.Period) history.Entry {
 		if i := slices.IndexFunc(entries, func(e history.Entry) bool { return e.Period.ID == p.ID }); i >= 0 {
@@ -46,20 +46,22 @@ func judge(c period.Calendar, entries []history.Entry, now time.Time, within tim
 	}
 	current, previous := find(c.At(now)), find(c.Before(c.At(now)))
 	switch {
-	case current.State == "", current.State == history.Done, current.State == history.Skipped:
+	case current.State == history.Done, current.State == history.Skipped:
 		return verdict{health: healthy, entry: current}
 	case current.State == history.Unknown:
-		return blame(unknownHealth, current)
-	case needsPerson(current):
-		return blame(unhealthy, current)
-	case needsPerson(previous):
-		return blame(unhealthy, previous)
+		return periodVerdict(unknownHealth, current)
+	case isFailure(current):
+		return periodVerdict(unhealthy, current)
+	case isFailure(previous):
+		return periodVerdict(unhealthy, previous)
+	case current.State == "":
+		return verdict{health: healthy}
 	case within > 0 && now.Sub(current.Period.Start) > within:
 		return verdict{unhealthy, current, fmt.Sprintf("period %s is not done %v after its start", current.Period.ID, within)}
 	case previous.State == history.Unknown:
-		return blame(unknownHealth, previous)
-	case !current.Known:
-		return verdict{unhealthy, current, noTrace}
+		return periodVerdict(unknownHealth, previous)
+	case current.New:
+		return verdict{unhealthy, current, neverRan}
 	case current.State == history.Due:
 		return verdict{health: healthy, entry: cmp.Or(previous, current)}
 	default:
@@ -67,23 +69,23 @@ func judge(c period.Calendar, entries []history.Entry, now time.Time, within tim
 	}
 }
 
-const noTrace = "no recent run is on record; check the name, -prefix and the scheduler"
+const neverRan = "no recent run with a period is on record; check the name, -prefix and the scheduler"
 
-func needsPerson(e history.Entry) bool {
+func isFailure(e history.Entry) bool {
 	return e.State == history.Failed || e.State == history.Interrupted || e.State == history.Missed
 }
 
-// judgeRecords returns the verdict on a job that only older clients have run. Its period is at
-// least as long as its IDs suggest, unless they are times, so a record that recent shows that it runs.
-func judgeRecords(entries []history.Entry, now time.Time) verdict {
+// judgeRecords returns the verdict on a job without a schedule, which only older clients have run. If
+// its latest record names the current or the previous day, week or month, the job still runs.
+func judgeRecords(entries []history.Entry, now time.Time, within time.Duration) verdict {
 	if len(entries) == 0 {
-		return verdict{health: unhealthy, problem: noTrace}
+		return verdict{health: unhealthy, problem: neverRan}
 	}
 	latest := entries[0]
-	switch _, unit := period.ParseID(latest.Period.ID); {
-	case needsPerson(latest):
-		return blame(unhealthy, latest)
-	case now.Sub(latest.Ended) < 2*unit.Shortest():
+	switch start, unit := period.ParseID(latest.Period.ID); {
+	case isFailure(latest):
+		return periodVerdict(unhealthy, latest)
+	case within == 0 && unit != period.Hour && now.Sub(start) < 2*unit.Shortest():
 		return verdict{health: healthy, entry: latest}
 	default:
 		return verdict{unknownHealth, latest, "no schedule is stored; pass -period, -tz and -offset to find missed periods"}

@@ -34,6 +34,7 @@ func TestTheLastTwoPeriodsDecideAJobsHealth(t *testing.T) {
 		{history.Interrupted, history.Due, 0, unhealthy, yesterday},
 		{history.Done, history.Due, 11 * time.Hour, unhealthy, today},
 		{history.Done, history.Running, 11 * time.Hour, unhealthy, today},
+		{history.Failed, "", 0, unhealthy, yesterday},
 		{"", history.Due, 0, unhealthy, today},
 		{history.Failed, history.Unknown, time.Hour, unknownHealth, today},
 		{history.Unknown, history.Due, 0, unknownHealth, yesterday},
@@ -41,8 +42,8 @@ func TestTheLastTwoPeriodsDecideAJobsHealth(t *testing.T) {
 		var entries []history.Entry
 		for i, state := range []history.State{test.current, test.previous} {
 			if state != "" {
-				known := test.previous != "" || state != history.Due
-				entries = append(entries, history.Entry{Period: daily.At(noon.AddDate(0, 0, -i)), State: state, Known: known})
+				isNew := test.previous == "" && state == history.Due
+				entries = append(entries, history.Entry{Period: daily.At(noon.AddDate(0, 0, -i)), State: state, New: isNew})
 			}
 		}
 		v := judge(daily, entries, noon, test.within)
@@ -54,19 +55,20 @@ func TestTheLastTwoPeriodsDecideAJobsHealth(t *testing.T) {
 
 func TestAJobWithoutAScheduleIsHealthyOnlyWithARecentRecord(t *testing.T) {
 	for _, test := range []struct {
-		id    string
-		state history.State
-		age   time.Duration
-		want  health
+		id     string
+		state  history.State
+		within time.Duration
+		want   health
 	}{
-		{"2026-06-29", history.Done, 47 * time.Hour, healthy},
-		{"2026-06-28", history.Done, 49 * time.Hour, unknownHealth},
-		{"2026-06", history.Done, 29 * 24 * time.Hour, healthy},
-		{"2026-06-30T06:00:00Z", history.Done, 6 * time.Hour, unknownHealth},
-		{"2026-06-30", history.Failed, time.Hour, unhealthy},
+		{"2026-06-29", history.Done, 0, healthy},
+		{"2026-06-29", history.Done, time.Hour, unknownHealth},
+		{"2026-06-28", history.Done, 0, unknownHealth},
+		{"2026-06", history.Done, 0, healthy},
+		{"2026-06-30T11:59:00Z", history.Done, 0, unknownHealth},
+		{"2026-06-30", history.Failed, 0, unhealthy},
 	} {
-		entries := []history.Entry{{Period: period.Period{ID: test.id}, State: test.state, Ended: noon.Add(-test.age)}}
-		assert.Equal(t, test.want, judge(period.Calendar{}, entries, noon, 0).health, "%+v", test)
+		entries := []history.Entry{{Period: period.Period{ID: test.id}, State: test.state, Ended: noon}}
+		assert.Equal(t, test.want, judge(period.Calendar{}, entries, noon, test.within).health, "%+v", test)
 	}
 	assert.Equal(t, unhealthy, judge(period.Calendar{}, nil, noon, 0).health)
 }

@@ -15,16 +15,16 @@ STATES:
    unknown      too few nodes answered
 
 Periods before -since or before the job's first run are not listed. -period,
--tz and -offset apply to jobs that have not stored their schedule, because
-they have never run or only older releases run them.
+-tz and -offset describe the named jobs, or else the jobs that have stored no
+schedule because only older releases run them.
 
-A job is healthy if its current period is done, skipped or before -since.
-Otherwise it is failing in these cases:
+A job is healthy if its current period is done or skipped. Otherwise it is
+failing in these cases:
 
    - the current period is failed or interrupted
    - the previous period is failed, interrupted or missed
    - the current period began more than -within ago
-   - the job has never run
+   - the job is due, and has never run
 
 A job leaves the list when its records expire, so a monitor should name its
 jobs.

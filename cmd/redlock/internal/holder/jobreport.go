@@ -23,7 +23,7 @@ type jobReport struct {
 	Schedule string         `json:"schedule,omitempty"` // as flags of once
 	Periods  []periodReport `json:"periods"`
 
-	decisive periodReport
+	decisive periodReport // the period on which Health is based
 }
 
 // A periodReport is a [history.Entry] with its times in the job's zone.
@@ -42,7 +42,10 @@ type periodReport struct {
 
 func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 	zone := cmp.Or(j.Calendar.Zone, time.UTC)
-	r := jobReport{j.Name, v.health, v.problem, calendar.String(j.Calendar), []periodReport{}, newPeriodReport(v.entry, zone)}
+	r := jobReport{
+		Name: j.Name, Health: v.health, Problem: v.problem, Schedule: calendar.String(j.Calendar),
+		Periods: []periodReport{}, decisive: newPeriodReport(v.entry, zone),
+	}
 	if v.entry.State == "" && v.health == healthy {
 		r.decisive.addNote("first due " + stamp(j.Calendar.Since, zone))
 	}
@@ -56,14 +59,19 @@ func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 }
 
 func newPeriodReport(e history.Entry, zone *time.Location) periodReport {
-	r := periodReport{e.Period.ID, e.State, e.Attempts, e.Owner, stamp(e.Started, zone), stamp(e.Ended, zone), e.Reason, e.Final, e.Reason}
+	r := periodReport{
+		ID: e.Period.ID, State: e.State, Attempts: e.Attempts, Owner: e.Owner,
+		Started: stamp(e.Started, zone), Ended: stamp(e.Ended, zone), Reason: e.Reason, Final: e.Final,
+	}
 	switch {
-	case e.Started.IsZero() && !e.Ended.IsZero() && r.note == "":
-		r.note = "ended " + r.Ended
-	case !e.Started.IsZero() && !e.Ended.IsZero():
-		r.note = "took " + short(e.Ended.Sub(e.Started))
+	case e.State == history.Skipped:
+		r.note = e.Reason
 	case e.State == history.Due:
 		r.note = "until " + stamp(e.Period.End, zone)
+	case r.Ended != "" && r.Started != "":
+		r.note = "took " + short(e.Ended.Sub(e.Started))
+	case r.Ended != "":
+		r.note = "ended " + r.Ended
 	}
 	if e.Final {
 		r.addNote("no retry")
@@ -112,15 +120,19 @@ func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error 
 // jobMetrics returns the content of -metrics-file. Every series names its job, so that the files of
 // several invocations can share a directory.
 func jobMetrics(reports []jobReport, prefix string, now time.Time) string {
-	var healthies, states, checked strings.Builder
+	var healthLines, stateLines, timeLines strings.Builder
 	for _, r := range reports {
 		labels := fmt.Sprintf(`lock="%s",prefix="%s"`, textfile.Label(display.Text(r.Name)), textfile.Label(prefix))
-		fmt.Fprintf(&healthies, "redlock_job_healthy{%s} %d\n", labels, map[health]int{healthy: 1}[r.Health])
-		fmt.Fprintf(&states, "redlock_job_state{%s,state=%q} 1\n", labels, cmp.Or(r.decisive.State, "none"))
-		fmt.Fprintf(&checked, "redlock_job_checked_timestamp_seconds{%s} %d\n", labels, now.Unix())
+		value := 0
+		if r.Health == healthy {
+			value = 1
+		}
+		fmt.Fprintf(&healthLines, "redlock_job_healthy{%s} %d\n", labels, value)
+		fmt.Fprintf(&stateLines, "redlock_job_state{%s,state=%q} 1\n", labels, cmp.Or(r.decisive.State, "none"))
+		fmt.Fprintf(&timeLines, "redlock_job_checked_timestamp_seconds{%s} %d\n", labels, now.Unix())
 	}
 	const header = "# HELP %s %s\n# TYPE %[1]s gauge\n%[3]s"
-	return fmt.Sprintf(header, "redlock_job_healthy", "1 if the job is healthy, 0 if it is failing or unknown.", &healthies) +
-		fmt.Sprintf(header, "redlock_job_state", "State of the period that decides the job's health.", &states) +
-		fmt.Sprintf(header, "redlock_job_checked_timestamp_seconds", "When redlock status checked the job.", &checked)
+	return fmt.Sprintf(header, "redlock_job_healthy", "1 if the job is healthy, 0 if it is failing or unknown.", &healthLines) +
+		fmt.Sprintf(header, "redlock_job_state", "State of the period that decides the job's health.", &stateLines) +
+		fmt.Sprintf(header, "redlock_job_checked_timestamp_seconds", "When redlock status checked the job.", &timeLines)
 }

@@ -3,10 +3,10 @@ package holder
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/internal/history"
 	"github.com/quorumlock/redlock/internal/period"
@@ -16,7 +16,7 @@ import (
 // A job is a name for which the nodes may store periods.
 type job struct {
 	history.Job
-	records, attempts []string // the IDs of its keys, in order
+	records, attempts []string // period IDs, sorted
 }
 
 // findJobs returns the named jobs, or all that have a period. The named jobs are returned even with
@@ -47,33 +47,37 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 	return jobs, err
 }
 
-// loadSchedule sets the calendar from the attempt that started last, or else to fallback. The IDs
-// of one format sort by time, so only the newest past ID of each format and the future IDs matter.
-func (j *job) loadSchedule(ctx context.Context, fallback period.Calendar) error {
-	var latest record.Attempt
+// latestAttempt returns the attempt that has the job's current schedule, if there is one. That is the
+// attempt that started last. The IDs of one format sort by time, so it reads only the future IDs and
+// the newest past ID of each format.
+func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err error) {
 	seenPast := map[period.Length]bool{}
-	for _, id := range slices.Backward(j.attempts) {
+	for i, id := range slices.Backward(j.attempts) {
 		start, unit := period.ParseID(id)
-		if seenPast[unit] {
+		if seenPast[unit] && i > 0 {
 			continue
 		}
-		seenPast[unit] = start.Before(time.Now())
 		copies, err := record.Read(ctx, j.Nodes, record.AttemptName(j.Name, id))
 		if err != nil {
-			return err
+			return record.Attempt{}, err
 		}
-		if copies.Attempt.Start.After(latest.Start) {
-			latest = copies.Attempt
+		// After a change to a longer period, the current ID can be the oldest.
+		a := copies.Attempt
+		if a.Start.After(latest.Start) && (!seenPast[unit] || latest.Schedule.Length().IsShorter(a.Schedule.Length())) {
+			latest = a
 		}
+		seenPast[unit] = start.Before(time.Now())
 	}
-	stored, err := latest.Schedule.Calendar()
-	if j.Calendar = stored; err != nil {
-		j.Calendar = fallback
+	return latest, nil
+}
+
+// calendarOf returns the calendar of a, or the zero Calendar if there is no attempt.
+func calendarOf(a record.Attempt) (period.Calendar, error) {
+	c, err := a.Schedule.Calendar()
+	if err != nil && a.Result != "" {
+		return c, exit.Errorf(exit.Usage, "cannot use the stored schedule, so pass the job's name with -period, -tz and -offset: %w", err)
 	}
-	if j.Calendar.Length == 0 && latest.Result != "" {
-		return fmt.Errorf("cannot use the stored schedule; pass -period, -tz and -offset: %w", err)
-	}
-	return nil
+	return c, nil
 }
 
 // recent returns the future periods that have a record and the last n periods, newest first. Without
@@ -93,7 +97,11 @@ func (j *job) recent(ctx context.Context, now time.Time, n int) ([]history.Entry
 			recorded = append(recorded, p)
 		}
 	}
-	j.IsAbsent = func(id string) bool { return !slices.Contains(j.records, id) && !slices.Contains(j.attempts, id) }
+	j.IsAbsent = func(id string) bool {
+		_, hasRecord := slices.BinarySearch(j.records, id)
+		_, hasAttempt := slices.BinarySearch(j.attempts, id)
+		return !hasRecord && !hasAttempt
+	}
 	future, futureErr := j.readRecorded(ctx, recorded)
 	past, err := j.Recent(ctx, now, n)
 	return append(future, past...), errors.Join(err, futureErr)

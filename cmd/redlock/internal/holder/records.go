@@ -7,13 +7,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
+	"github.com/quorumlock/redlock/internal/period"
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// addRecords adds to each lock its -keep record and the record of its latest period.
+// addRecords adds to each lock its -keep record and the records of its latest periods.
 func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, servers servers, locks []*lock) {
 	locks = slices.DeleteFunc(slices.Clone(locks), func(l *lock) bool { return l.err != nil })
 	if len(locks) == 0 {
@@ -23,10 +25,8 @@ func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, ser
 	var names []string
 	var jobs []*lock // jobs[n] is the lock to which names[n] belongs
 	for _, l := range locks {
-		for _, name := range []string{record.Name(l.Name, ""), periods[l.Name]} {
-			if name != "" {
-				names, jobs = append(names, name), append(jobs, l)
-			}
+		for _, name := range append([]string{record.Name(l.Name, "")}, periods[l.Name]...) {
+			names, jobs = append(names, name), append(jobs, l)
 		}
 	}
 	var failure error // the first, because the others usually have the same cause
@@ -39,9 +39,9 @@ func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, ser
 	i.warnIf(failure, "cannot read all records of once")
 }
 
-// periodRecords returns the name of each job's latest period record. Only SCAN can find them, and
+// periodRecords returns the names of each job's latest period records. Only SCAN can find them, and
 // a time limit keeps it from reading all of a large database.
-func (i *inspection) periodRecords(ctx context.Context, servers servers, locks []*lock) map[string]string {
+func (i *inspection) periodRecords(ctx context.Context, servers servers, locks []*lock) map[string][]string {
 	job := "*"
 	if len(locks) == 1 {
 		job = keyscan.Escape(locks[0].Name)
@@ -50,31 +50,43 @@ func (i *inspection) periodRecords(ctx context.Context, servers servers, locks [
 	defer cancel()
 	names, err := servers.names(ctx, i.Prefix, record.Name(job, "*"))
 	i.warnIf(err, "cannot search for the period records of once; inspect 'NAME#done:ID' shows one")
-	latest := map[string]string{}
-	for _, name := range names { // IDs sort by time
-		latest[name[:strings.LastIndex(name, record.Name("", ""))]] = name
+	return latestRecords(names)
+}
+
+// latestRecords returns, by job, the last of the sorted record names whose period has begun, and the
+// later names, which are usually skips.
+func latestRecords(names []string) map[string][]string {
+	latest := map[string][]string{}
+	for _, name := range names {
+		job, id := record.Split(name)
+		if start, _ := period.ParseID(id); start.Before(time.Now()) {
+			latest[job] = nil
+		}
+		latest[job] = append(latest[job], name)
 	}
 	return latest
 }
 
 // summarize returns the rows of the table, and a pointer to status if that can tell more. With
-// -all, the locks come first, and each job shows only its latest record unless -match asks for records.
+// -all, the locks come first, and each job shows only its latest records unless -match asks for records.
 func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
-	latest := map[string]*lock{}
-	for _, l := range locks { // IDs sort by time
-		job, _ := record.Split(l.Name)
+	records := map[string]*lock{}
+	for _, l := range locks {
 		hint += l.hint()
-		if job == "" || l.State != done || !i.all || strings.Contains(i.match, "#") {
-			rows = append(rows, l)
+		if job, _ := record.Split(l.Name); job != "" && l.State == done && i.all && !strings.Contains(i.match, "#") {
+			records[l.Name] = l
 		} else {
-			latest[job] = l
+			rows = append(rows, l)
 		}
 	}
-	if hidden := len(locks) - len(rows) - len(latest); hidden > 0 {
-		hint = fmt.Sprintf("older records not shown: %d; see redlock status\n", hidden)
-	}
+	latest := latestRecords(slices.Sorted(maps.Keys(records)))
 	for _, job := range slices.Sorted(maps.Keys(latest)) {
-		rows = append(rows, latest[job])
+		for _, name := range latest[job] {
+			rows = append(rows, records[name])
+		}
+	}
+	if hidden := len(locks) - len(rows); hidden > 0 {
+		hint = fmt.Sprintf("older records not shown: %d; see redlock status\n", hidden)
 	}
 	return rows, hint
 }

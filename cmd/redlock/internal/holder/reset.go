@@ -33,8 +33,8 @@ func resetAttempts(ctx context.Context, client *redlock.Client, name, value stri
 	return true, record.ResetAttempts(ctx, record.StoreOf(client), job, id, last)
 }
 
-// unlockAttempt handles a -token that is an attempt. No record keeps the job from starting
-// meanwhile, so it takes the job's lock.
+// unlockAttempt handles a -token that is an attempt. The period has no record, so a host could
+// start the job; unlockAttempt therefore takes the job's lock.
 func (u *unlocking) unlockAttempt(ctx context.Context, c *claim, r *result, log *slog.Logger) error {
 	if err := u.confirm(r.Name); err != nil {
 		return err
@@ -48,7 +48,8 @@ func (u *unlocking) unlockAttempt(ctx context.Context, c *claim, r *result, log 
 	if err != nil {
 		return nodeError(err)
 	}
-	if c.look(); !reset {
+	c.look()
+	if !reset {
 		return u.gone(c, r)
 	}
 	r.Outcome = outcomeUnlocked

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -62,7 +63,9 @@ func (s servers) checkQuorum(need string, errs []error) error {
 	for i, err := range errs {
 		if err == nil {
 			answered++
-		} else if last = err; isGone(err) {
+		}
+		last = cmp.Or(err, last)
+		if isGone(err) {
 			_ = s[i].Close()
 		}
 	}

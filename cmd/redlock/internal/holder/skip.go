@@ -92,7 +92,7 @@ func (s *skipping) run(ctx context.Context, name string, out io.Writer) error {
 }
 
 // schedule returns the job's calendar. A wrong calendar would skip the wrong period, so the flags
-// must not contradict the stored schedule.
+// must not contradict the schedule with which the job has run.
 func (s *skipping) schedule(ctx context.Context, name string) (period.Calendar, error) {
 	servers, err := newServers(&s.Settings)
 	if err != nil {
@@ -100,16 +100,24 @@ func (s *skipping) schedule(ctx context.Context, name string) (period.Calendar, 
 	}
 	defer servers.close()
 	jobs, err := servers.findJobs(ctx, s.Prefix, []string{name})
-	if err == nil {
-		err = nodeError(jobs[name].loadSchedule(ctx, s.calendar))
+	if err != nil {
+		return period.Calendar{}, err
 	}
-	stored, given := jobs[name].Calendar, s.calendar
-	switch given.Since = stored.Since; {
-	case err != nil:
-	case stored.Length == 0:
-		err = exit.Errorf(exit.Usage, "no schedule is stored for %s: check the name and -prefix, or pass the job's -period, -tz and -offset", display.Value(name))
-	case given.Length != 0 && given.Schedule() != stored.Schedule():
-		err = exit.Errorf(exit.Usage, "%s runs with %s: omit -period to use that schedule", display.Value(name), calendar.String(stored))
+	latest, err := jobs[name].latestAttempt(ctx)
+	if err != nil {
+		return period.Calendar{}, nodeError(err)
 	}
-	return stored, err
+	stored, err := calendarOf(latest)
+	given := s.calendar
+	given.Since = stored.Since
+	switch {
+	case given.Length == 0 && latest.Result == "":
+		return given, exit.Errorf(exit.Usage, "no schedule is stored for %s: check the name and -prefix, or pass the job's -period, -tz and -offset", display.Value(name))
+	case given.Length == 0:
+		return stored, err
+	case stored.Length != 0 && latest.Result != record.Planned && given.Schedule() != stored.Schedule():
+		return given, exit.Errorf(exit.Usage, "%s runs with %s: omit -period to use that schedule", display.Value(name), calendar.String(stored))
+	default:
+		return given, nil
+	}
 }

@@ -65,16 +65,12 @@ func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
 	if len(jobs) == 0 && scanErr != nil {
 		return scanErr
 	}
-	periods := 2 // decide a job's health
-	if len(names) > 0 && !s.Quiet {
-		periods = 10
-	}
 	sorted := slices.Sorted(maps.Keys(jobs))
 	reports := make([]jobReport, len(sorted))
-	parallel.Limited(sorted, 16, func(i int, name string) { reports[i] = s.check(ctx, jobs[name], periods, scanErr) })
+	parallel.Limited(sorted, 16, func(i int, name string) { reports[i] = s.check(ctx, jobs[name], len(names) > 0, scanErr) })
 
 	var errs []error
-	if s.metrics != "" && len(reports) > 0 { // otherwise the file's timestamps must go stale
+	if s.metrics != "" && len(reports) > 0 { // otherwise keep the old file, so that it goes stale and alerts
 		if err := textfile.Write(s.metrics, jobMetrics(reports, s.Prefix, time.Now())); err != nil {
 			errs = append(errs, exit.Errorf(exit.NotRecorded, "cannot write -metrics-file: %w", err))
 		}
@@ -86,12 +82,22 @@ func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
 }
 
 // check reads a job's last periods, unless the scan has failed.
-func (s *status) check(ctx context.Context, j *job, periods int, err error) jobReport {
-	if err != nil {
-		return newJobReport(j, nil, verdict{unknownHealth, history.Entry{State: history.Unknown}, "cannot list its periods"})
+func (s *status) check(ctx context.Context, j *job, named bool, scanErr error) jobReport {
+	if scanErr != nil {
+		return unknownJob(j, "cannot list its periods")
 	}
-	if err := j.loadSchedule(ctx, s.calendar); err != nil {
-		return newJobReport(j, nil, verdict{unknownHealth, history.Entry{State: history.Unknown}, err.Error()})
+	j.Calendar = s.calendar
+	if !named || s.calendar.Length == 0 {
+		latest, readErr := j.latestAttempt(ctx)
+		stored, err := calendarOf(latest)
+		if err := cmp.Or(readErr, err); err != nil {
+			return unknownJob(j, err.Error())
+		}
+		j.Calendar = cmp.Or(stored, s.calendar)
+	}
+	periods := 2 // the current and the previous period decide the health
+	if named && !s.Quiet {
+		periods = 10
 	}
 	now := time.Now()
 	entries, err := j.recent(ctx, now, periods)
@@ -100,6 +106,10 @@ func (s *status) check(ctx context.Context, j *job, periods int, err error) jobR
 		v.problem = err.Error()
 	}
 	return newJobReport(j, entries, v)
+}
+
+func unknownJob(j *job, problem string) jobReport {
+	return newJobReport(j, nil, verdict{unknownHealth, history.Entry{State: history.Unknown}, problem})
 }
 
 // problems returns an error with a line for each job that is not healthy.

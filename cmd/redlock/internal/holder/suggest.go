@@ -29,7 +29,8 @@ func (u *unlocking) suggest(ctx context.Context, name string) error {
 	var purpose string
 	last, _ := lastAttempt(ctx, client.Client, name) // a crash or an outage can leave no record
 	switch {
-	case isAttempt(l.Value), l.State == free && (last.Limit > 0 && last.Starts > 0 || last.Result == record.Unrecorded):
+	case isAttempt(l.Value), l.State == free && last.PreventsStart():
+		name = record.Name(record.Split(name))
 		purpose, l.Value = "To reset the period's attempts, so that the job can run again", string(last.Value())
 	case l.State == free:
 		fmt.Fprint(u.errs, l.hint())

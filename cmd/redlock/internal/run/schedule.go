@@ -83,7 +83,7 @@ func (s *schedule) selectPeriod(c *cli.Command) error {
 	s.task.Retention = min(max(s.task.Retention, s.keep), redlock.MaxTTL)
 	if !c.IsSet("for") {
 		if outer, ok := s.enclosingPeriod(); ok && outer.Start.Before(current.Start) {
-			s.task.Period, s.task.Due, s.task.Backfill, s.inherited = outer, outer.Start, true, true
+			s.task.Period, s.task.Due, s.task.Backfill, s.inherited = outer, outer.Start, s.calendar.IsDue(outer), true
 		}
 		return nil
 	}
