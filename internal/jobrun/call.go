@@ -21,9 +21,6 @@ const Forever = time.Duration(math.MaxInt64)
 // ErrTooOld means that a period has no record, but that its record may have expired.
 var ErrTooOld = errors.New("the period is older than records are kept")
 
-// ErrDone means that a period cannot be skipped, because the job has succeeded.
-var ErrDone = errors.New("the period is already done")
-
 // A Policy says how long a call waits and what it records.
 type Policy struct {
 	// Wait limits the wait for a holder or for the end of an outage, for all tasks together. Zero

@@ -105,18 +105,19 @@ func (r *run) run(ctx context.Context, due time.Time) error {
 // decide is called with the lock and its context, held. limit is the wait limit. decide returns an
 // error if the job neither ran nor has a record.
 func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.Duration) error {
-	// 4. Read the record again, because the previous holder may have written it, and the attempt.
 	// Other hosts may have left the job to this host, so even a call that does not wait retries
 	// during an outage.
-	patience := func() time.Duration { return max(r.left(limit), r.Options.ConnectTimeout) }
+	retryLimit := func() time.Duration { return max(r.left(limit), r.Options.ConnectTimeout) }
 	ended := func() error { return cmp.Or(lock.Err(), ctx.Err(), context.Cause(held)) }
-	err := retry(held, patience(), func() error { return r.findWithAttempt(ctx, true) })
+
+	// 4. Read the record and the attempt, which the previous holder may have written.
+	err := retry(held, retryLimit(), func() error { return r.findWithAttempt(ctx, true) })
 	if err = cmp.Or(err, ended()); r.Record != "" || err != nil {
 		return err
 	}
 
 	// 5. Store the attempt, run the job, write the record, and close the attempt.
-	if err := cmp.Or(r.openAttempt(held, lock, patience()), ended()); err != nil {
+	if err := cmp.Or(r.openAttempt(held, lock, retryLimit()), ended()); err != nil {
 		return err
 	}
 	began := time.Now()

@@ -34,7 +34,7 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 	for _, key := range keys {
 		name, id := record.Split(key)
 		if len(names) == 0 && jobs[name] == nil {
-			if _, unit := period.ParseID(id); unit != 0 { // or it is an ordinary lock
+			if _, unit := period.ParseID(id); unit != 0 { // an ordinary lock can have such a name too
 				add(name)
 			}
 		}
@@ -48,8 +48,8 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 }
 
 // latestAttempt returns the attempt that has the job's current schedule, if there is one. That is the
-// attempt that started last. The IDs of one format sort by time, so it reads only the future IDs and
-// the newest past ID of each format.
+// attempt that started last. The IDs of one format sort by time, so it reads only the future IDs, the
+// newest past ID of each format, and the oldest ID.
 func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err error) {
 	seenPast := map[period.Length]bool{}
 	for i, id := range slices.Backward(j.attempts) {

@@ -136,7 +136,7 @@ func problems(reports []jobReport) error {
 func checkJobNames(names ...string) error {
 	for _, name := range names {
 		if job, _ := record.Split(name); name == "" || job != "" {
-			return exit.Errorf(exit.Usage, "%s is not a job: use the name that once gets, without a period", display.Value(name))
+			return exit.Errorf(exit.Usage, "%s is not the name of a job: use the lock name, without a period ID", display.Value(name))
 		}
 	}
 	return nil
