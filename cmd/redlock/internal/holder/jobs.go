@@ -17,6 +17,7 @@ import (
 type job struct {
 	history.Job
 	records, attempts []string // period IDs, sorted
+	hasRun            bool     // latestAttempt has seen an attempt that started the job
 }
 
 // findJobs returns the named jobs, or all that have a period. The named jobs are returned even with
@@ -48,21 +49,22 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 }
 
 // latestAttempt returns the attempt that has the job's current schedule, if there is one. That is the
-// attempt that started last. The IDs of one format sort by time, so it reads only the future IDs, the
-// newest past ID of each format, and the oldest ID.
+// attempt that started last. The IDs of one format sort by time, so it is among the future IDs and
+// the newest past ID of each format, unless the job has just changed to a longer period. That
+// period's ID is then the oldest, or fills a gap; it matters most if it has no record.
 func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err error) {
 	seenPast := map[period.Length]bool{}
 	for i, id := range slices.Backward(j.attempts) {
 		start, unit := period.ParseID(id)
-		if seenPast[unit] && i > 0 {
+		if seenPast[unit] && i > 0 && contains(j.records, id) {
 			continue
 		}
 		copies, err := record.Read(ctx, j.Nodes, record.AttemptName(j.Name, id))
 		if err != nil {
 			return record.Attempt{}, err
 		}
-		// After a change to a longer period, the current ID can be the oldest.
 		a := copies.Attempt
+		j.hasRun = j.hasRun || a.Version > 0
 		if a.Start.After(latest.Start) && (!seenPast[unit] || latest.Schedule.Length().IsShorter(a.Schedule.Length())) {
 			latest = a
 		}
@@ -97,11 +99,7 @@ func (j *job) recent(ctx context.Context, now time.Time, n int) ([]history.Entry
 			recorded = append(recorded, p)
 		}
 	}
-	j.IsAbsent = func(id string) bool {
-		_, hasRecord := slices.BinarySearch(j.records, id)
-		_, hasAttempt := slices.BinarySearch(j.attempts, id)
-		return !hasRecord && !hasAttempt
-	}
+	j.IsAbsent = func(id string) bool { return !contains(j.records, id) && !contains(j.attempts, id) }
 	future, futureErr := j.readRecorded(ctx, recorded)
 	past, err := j.Recent(ctx, now, n)
 	return append(future, past...), errors.Join(err, futureErr)
@@ -111,4 +109,9 @@ func (j *job) recent(ctx context.Context, now time.Time, n int) ([]history.Entry
 func (j *job) readRecorded(ctx context.Context, periods []period.Period) ([]history.Entry, error) {
 	entries, err := j.Read(ctx, periods)
 	return slices.DeleteFunc(entries, func(e history.Entry) bool { return e.State == history.Missed }), err
+}
+
+func contains(sorted []string, id string) bool {
+	_, found := slices.BinarySearch(sorted, id)
+	return found
 }

@@ -115,7 +115,7 @@ func (s *skipping) schedule(ctx context.Context, name string) (period.Calendar, 
 		return given, exit.Errorf(exit.Usage, "no schedule is stored for %s: check the name and -prefix, or pass the job's -period, -tz and -offset", display.Value(name))
 	case given.Length == 0:
 		return stored, err
-	case stored.Length != 0 && latest.Result != record.Planned && given.Schedule() != stored.Schedule():
+	case stored.Length != 0 && jobs[name].hasRun && given.Schedule() != stored.Schedule():
 		return given, exit.Errorf(exit.Usage, "%s runs with %s: omit -period to use that schedule", display.Value(name), calendar.String(stored))
 	default:
 		return given, nil
