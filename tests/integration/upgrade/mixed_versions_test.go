@@ -58,6 +58,11 @@ func TestReleasesShareDataWithTheCurrentVersion(t *testing.T) {
 			if release.hasOnce {
 				bothWays("records of package once", testGoRecords)
 			}
+			if release.format == 3 {
+				for name, test := range attemptTests {
+					t.Run(name, func(t *testing.T) { test(t, c.reset(t), old, current) })
+				}
+			}
 		})
 	}
 }

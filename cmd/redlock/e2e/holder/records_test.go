@@ -41,6 +41,40 @@ func TestInspectShowsTheLatestRecordsOfAJob(t *testing.T) {
 	assert.Equal(t, []lock{{"ab", []lock{{Name: "ab#done:2025-06-30"}}}, {Name: "c"}}, seen.Locks)
 }
 
+func TestInspectAllListsLocksFirstAndSummarizesRecordsOnlyInTheTable(t *testing.T) {
+	f := newFleet(t, 1)
+	f.fillDays(2, 2)
+	f.hold() // its name sorts after the jobs
+
+	status, out, errs := f.run("inspect", "-all")
+	assert.Zero(t, status)
+	assert.Regexp(t, `^NAME .*\n`+name+` +held .*\njob1#done:\S+ +done .*\njob2#done:\S+ +done .*\n$`, out)
+	assert.Regexp(t, "198.*redlock status", errs)
+
+	var seen struct{ Locks []struct{ Name string } }
+	status, out, errs = f.run("inspect", "-all", "-json")
+	assert.Zero(t, status)
+	assert.Empty(t, errs)
+	require.NoError(t, json.Unmarshal([]byte(out), &seen))
+	assert.Len(t, seen.Locks, 201)
+	assert.NotContains(t, out, "#try:")
+}
+
+func TestInspectPointsToStatusForAPeriodWithoutARecord(t *testing.T) {
+	f := newFleet(t, 1)
+	require.True(t, f.finish(f.client))
+	status, out, errs := f.run("inspect", "job#done:yesterday")
+	assert.Zero(t, status)
+	assert.Regexp(t, "job#done:yesterday +free", out)
+	assert.Contains(t, errs, "redlock status 'job'")
+
+	for name, want := range map[string]int{"job": 0, "job#done:yesterday": 0, "job#done:2025-06-28": 75} {
+		status, out, errs = f.run("inspect", "-q", name)
+		assert.Equal(t, want, status, name)
+		assert.Empty(t, out+errs)
+	}
+}
+
 // unlockRecord runs redlock unlock for a record.
 func (f *fleet) unlockRecord(name, value string) (status int, errs string) {
 	f.Helper()

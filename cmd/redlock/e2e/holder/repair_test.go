@@ -80,7 +80,8 @@ func TestRepairKeepsAJobDoneWhileEveryNodeIsReplaced(t *testing.T) {
 		status, out, errs := f.run("repair", "-v")
 		assert.Zero(t, status)
 		assert.Contains(t, out, s.Addr()+": copied job#done:2025-06-28\n")
-		assert.Contains(t, out, f.summary(i, 1, 0))
+		assert.Contains(t, out, s.Addr()+": copied job#try:2025-06-28\n")
+		assert.Contains(t, out, f.summary(i, 2, 0))
 		assert.Empty(t, errs)
 	}
 	status, out, _ := f.run("repair", "-v")
