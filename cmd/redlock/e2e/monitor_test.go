@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
 // statusArgs returns the example's status arguments, with the metrics file in a temporary directory.
@@ -35,17 +37,19 @@ func (d *deployment) assertStatus(want int) {
 	if want != 0 {
 		assert.Contains(d.t, strings.Fields(setting(d.t, "status.service", `SuccessExitStatus=(.*)`)), strconv.Itoa(want))
 	}
-	d.t.Run("alert", func(t *testing.T) { assertAlert(t, read(t, file), want != 0) })
+	var firing []string
+	if want != 0 {
+		firing = []string{"settle"}
+	}
+	d.t.Run("alert", func(t *testing.T) { assertAlerts(t, read(t, file), firing...) })
 }
 
-// assertAlert checks whether the alert fires if status keeps writing the same metrics for 20 minutes.
-func assertAlert(t *testing.T, metrics string, fires bool) {
+// assertAlerts checks for which jobs the alert fires if status keeps writing the same metrics for
+// 20 minutes.
+func assertAlerts(t *testing.T, metrics string, jobs ...string) {
 	t.Helper()
 	promtool, err := exec.LookPath("promtool")
-	if err != nil && !strings.Contains(os.Getenv("REDLOCK_REQUIRE"), "promtool") {
-		t.Skip("promtool is not in PATH")
-	}
-	require.NoError(t, err)
+	testbed.Need(t, "promtool", err)
 	rules, err := filepath.Abs("../../../docs/alerts.yaml")
 	require.NoError(t, err)
 
@@ -59,8 +63,8 @@ func assertAlert(t *testing.T, metrics string, fires bool) {
 		}
 		series += fmt.Sprintf("{series: %q, values: %q}, ", sample[1], values)
 	}
-	if fires {
-		want = `{labels: '{name="settle"}', value: 1}`
+	for _, job := range jobs {
+		want += fmt.Sprintf(`{labels: '{name=%q}', value: 1}, `, job)
 	}
 	test := fmt.Sprintf(`
 rule_files: [%q]

@@ -78,6 +78,11 @@ func TestStatusTellsTheOutcomesOfAPeriodApart(t *testing.T) {
 		}
 	})
 
+	t.Run("the alert fires for those that need a person", func(t *testing.T) {
+		_, metrics := d.in(t).status(1, "")
+		assertAlerts(t, metrics, "crash", "failure", "stopped")
+	})
+
 	t.Run("a failure has its host and time", func(t *testing.T) {
 		p := d.in(t).assertStates(1, "failure", "failed")[0]
 		assert.Equal(t, periodStatus{ID: d.id(0), State: "failed", Owner: "web-2", Attempts: 2, Started: p.Started, Ended: p.Ended}, p)

@@ -91,7 +91,7 @@ func TestStatusShowsNamesOwnersAndReasonsAsText(t *testing.T) {
 		assertPlainText(t, out+errs)
 	}
 	// Clients reject such an owner, but any program can write a key.
-	f.set(0, "p:forged#try:"+id, strings.Replace(f.values("p:" + quotes + "#try:" + id)[0], "skipped", "failed", 1)+hostile+"\xff")
+	f.set(0, "p:forged#try:"+id, strings.Replace(f.values("p:" + quotes + "#try:" + id)[0], "planned", "failed", 1)+hostile+"\xff")
 
 	_, out, errs := f.run("status")
 	assertPlainText(t, out+errs)
