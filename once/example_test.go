@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -40,4 +41,35 @@ func ExampleJob_DoFor() {
 	// Output:
 	// settling from 2025-06-28 02:00:00 +0000 UTC
 	// true <nil>
+}
+
+func ExampleJob_History() {
+	// A real program calls redlock.Open.
+	client, err := redlock.NewFrom([]node.Node{redlocktest.NewNode("memory", nil)}, &redlock.Options{Owner: "web-1", NodeTimeout: 5 * time.Second})
+	if err != nil {
+		log.Fatal(err)
+	}
+	job, err := once.New(client, "settle", once.Day, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx := context.Background()
+	_ = job.DoFor(ctx, "yesterday", func(context.Context, once.Period, *redlock.Lock) error {
+		return errors.New("the bank is offline")
+	})
+
+	// Any host can ask which periods need attention.
+	week, err := job.History(ctx, 7)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, s := range week {
+		if s.State == once.StateFailed || s.State == once.StateInterrupted {
+			fmt.Printf("attempt %d %s on %s\n", s.Attempts, s.State, s.Owner)
+		}
+	}
+	if err := client.Shutdown(ctx); err != nil {
+		log.Fatal(err)
+	}
+	// Output: attempt 1 failed on web-1
 }

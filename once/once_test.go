@@ -227,6 +227,7 @@ func TestInvalidArgumentsAreNamed(t *testing.T) {
 	}
 	job, err := once.New(client, "a", once.Month, nil)
 	require.NoError(t, err)
+	_, historyErr := job.History(t.Context(), 0)
 	for want, err := range map[string]error{
 		"name":                   create("", once.Day, nil),
 		"1024":                   create(strings.Repeat("a", redlock.MaxName), once.Day, nil),
@@ -237,6 +238,12 @@ func TestInvalidArgumentsAreNamed(t *testing.T) {
 		"Offset -24h":            create("a", once.Day, &once.Options{Offset: -day}),
 		"CatchUp":                create("a", once.Day, &once.Options{CatchUp: 51 * day}),
 		"RestartGuard":           create("a", once.Day, &once.Options{TTL: time.Hour}),
+		"MaxAttempts -1":         create("a", once.Day, &once.Options{MaxAttempts: -1}),
+		"0 periods":              historyErr,
+		"reason has 0 bytes":     job.Skip(t.Context(), "next", ""),
+		"reason has 81 bytes":    job.Skip(t.Context(), "next", strings.Repeat("a", 81)),
+		"ten years ahead":        job.Skip(t.Context(), "2999-01", "holiday"),
+		`"tomorrow"`:             job.Skip(t.Context(), "tomorrow", "holiday"),
 		"nil function":           job.Do(t.Context(), nil),
 		"has not started":        job.DoFor(t.Context(), "2999-01", fail),
 		"does not name a period": job.DoFor(t.Context(), "yesterday", fail),
