@@ -29,6 +29,9 @@ type situation struct {
 	skipHeld bool
 	guard    string // "loss" or "restart", for 5 minutes
 	fails    bool
+	limit    int    // on attempts
+	hourly   bool   // instead of daily
+	since    string // a time on January 2
 
 	want   exit.Code     // or the corresponding error
 	ran    string        // the period that this host starts, or ""
@@ -53,6 +56,30 @@ func steps(all ...func(*cluster)) func(*cluster) {
 }
 
 func finished(c *cluster) { c.once("-period day", fate{}) }
+
+// killedWith runs the job on another host, which dies during the job.
+func killedWith(flags string) func(*cluster) {
+	return func(c *cluster) { c.once("-period day -ttl 30s "+flags, fate{crashes: true}) }
+}
+
+func failed(c *cluster) { c.once("-period day", fate{fails: true}) }
+
+func skipped(c *cluster) {
+	job, err := once.New(redlocktest.NewClient(c.t, c.nodes, nil), "settle", once.Day, nil)
+	require.NoError(c.t, err)
+	require.NoError(c.t, job.Skip(c.t.Context(), "today", "holiday"))
+}
+
+// unrecorded runs the job on another host. The nodes refuse its record, but store its attempt.
+func unrecorded(c *cluster) {
+	const name = "settle#done:2026-01-02"
+	r := c.once("-period day", fate{before: func() {
+		for _, n := range c.nodes {
+			n.Set(name, "not a record", time.Second)
+		}
+	}})
+	require.Equal(c.t, exit.NotRecorded, r.status, r.said)
+}
 
 // down stops the first count nodes for d.
 func down(count int, d time.Duration) func(*cluster) {
@@ -110,9 +137,27 @@ var situations = func() map[string]situation {
 		"done by -keep":      {before: func(c *cluster) { c.once("-keep 1h", fate{}) }},
 		"recorded as failed": {before: holdFor(0, "-keep-failed", true), want: exit.RecordedFailure},
 
+		"skipped":                  {before: skipped},
+		"succeeded without record": {before: unrecorded},
+
+		"below the attempt limit":          {before: failed, limit: 2, ran: today},
+		"the last attempt fails":           {before: failed, limit: 2, fails: true, ran: today, want: 1},
+		"at the attempt limit":             {before: steps(failed, failed), limit: 2, want: exit.RecordedFailure},
+		"another host's limit":             {before: holdFor(0, "-max-attempts 1", true), want: exit.RecordedFailure},
+		"the last attempt fails meanwhile": {before: holdFor(2*minute, "-max-attempts 1", true), limit: 1, took: minute, want: exit.RecordedFailure},
+		"killed, without a limit":          {before: killedWith("-keep-failed"), ran: today},
+		"killed in the only attempt":       {before: killedWith("-keep-failed -max-attempts 1"), limit: 1, want: exit.RecordedFailure},
+
+		"installed during the period":    {at: "15:00:00", since: "15:00:00"},
+		"installed at its start":         {since: "00:00:00", ran: today},
+		"a backfill before installation": {since: "00:00:00", backfill: yesterday, ran: yesterday},
+		"changed from hourly to daily":   {before: func(c *cluster) { c.once("-period hour", fate{}) }, since: "02:00:00"},
+
 		"done, and a backfill holds the lock": {before: steps(finished, backfilling(time.Hour))},
 		"done, and the nodes are young":       {before: steps(finished, restartedWithData), guard: "restart"},
 		"done, and the loss guard would wait": {before: steps(finished, down(1, time.Hour)), guard: "loss"},
+
+		"a shorter period has the same ID": {before: func(c *cluster) { c.once("-period 5m", fate{}) }, at: "02:02:00", hourly: true, want: exit.Usage, saying: "two names"},
 
 		"the holder succeeds":       {before: holdFor(2*minute, "", false), took: minute},
 		"the holder fails":          {before: holdFor(2*minute, "", true), took: minute, ran: today},
@@ -149,7 +194,13 @@ func (s situation) fate(c *cluster) fate {
 }
 
 func (s situation) inCommand(c *cluster) result {
-	flags := fmt.Sprintf("-period day -wait %v -skip-held=%t", situationWait, s.skipHeld)
+	flags := fmt.Sprintf("-period day -wait %v -skip-held=%t -max-attempts %d", situationWait, s.skipHeld, s.limit)
+	if s.hourly {
+		flags = strings.Replace(flags, "day", "hour", 1)
+	}
+	if s.since != "" {
+		flags += " -since 2026-01-02T" + s.since
+	}
 	if s.backfill != "" {
 		flags += " -for " + s.backfill
 	}
@@ -162,7 +213,14 @@ func (s situation) inCommand(c *cluster) result {
 func (s situation) inGo(c *cluster) (r result) {
 	guards := map[string]time.Duration{s.guard: 5 * time.Minute}
 	client := redlocktest.NewClient(c.t, c.nodes, &redlock.Options{LossGuard: guards["loss"], RestartGuard: guards["restart"]})
-	job, err := once.New(client, "settle", once.Day, &once.Options{TTL: 5 * time.Minute})
+	length, opts := once.Day, &once.Options{TTL: 5 * time.Minute, MaxAttempts: s.limit}
+	if s.hourly {
+		length = once.Hour
+	}
+	if s.since != "" {
+		opts.Since = january(2, s.since)
+	}
+	job, err := once.New(client, "settle", length, opts)
 	require.NoError(c.t, err)
 	work := func(_ context.Context, p once.Period, _ *redlock.Lock) error {
 		r.ran = true
