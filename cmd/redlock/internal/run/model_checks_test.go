@@ -33,8 +33,9 @@ var (
 //	go test ./cmd/redlock/internal/run -run RandomSchedules -model.seed 17 -model.seeds 1 -count 20
 func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Setenv(tokenVariable, "")
+	seen := map[once.State]int{}
 	for seed := *modelFirstSeed; seed < *modelFirstSeed+*modelSeeds && (*modelKeepGoing || !t.Failed()); seed++ {
-		var m modelChecker
+		m := modelChecker{seen: seen}
 		synctest.Test(t, func(t *testing.T) { m.modelTruth = newModelTruth(t, playModel(t, newModelScenario(seed))) })
 		m.check()
 		if len(m.violations) > 0 && !*modelKeepGoing {
@@ -44,12 +45,14 @@ func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 			t.Errorf("seed %d: %s", seed, v)
 		}
 	}
+	t.Logf("states that History has reported: %v", seen)
 }
 
 // A modelChecker compares the results of the calls with the truth.
 type modelChecker struct {
 	*modelTruth
 	violations []string
+	seen       map[once.State]int // how often History has reported each state
 }
 
 func (m *modelChecker) failf(c *modelCall, id, format string, args ...any) {
@@ -58,7 +61,7 @@ func (m *modelChecker) failf(c *modelCall, id, format string, args ...any) {
 
 func (m *modelChecker) check() {
 	for _, c := range m.calls {
-		if invalid := exit.CodeOf(c.err) == exit.Usage; invalid != (len(c.periods) == 0) {
+		if invalid := exit.CodeOf(c.err) == exit.Usage; invalid != (len(c.periods)+len(c.notDue) == 0) || len(c.periods) == 0 && !invalid && c.err != nil && c.interrupted.IsZero() {
 			m.failf(c, c.id, "selected %d periods, but returned %v", len(c.periods), c.err)
 			continue
 		}
@@ -75,6 +78,17 @@ func (m *modelChecker) check() {
 	}
 	for _, r := range m.runs {
 		m.checkStart(r)
+	}
+	for _, a := range m.attempts {
+		m.checkAttempt(a)
+	}
+	for _, o := range m.operations {
+		switch o.api {
+		case "History":
+			m.checkHistory(o)
+		case "Skip":
+			m.checkSkip(o)
+		}
 	}
 }
 
@@ -107,7 +121,7 @@ func (m *modelChecker) checkCopies(c *modelCall, p period.Period) {
 	var at time.Time
 	expires := p.Start.Add(m.retention - time.Second)
 	switch r, reads := c.run(p.ID), c.reads[p.ID]; {
-	case r != nil && r.recordable():
+	case r != nil && (r.recordable() || m.endsAtLimit(r)):
 		if at = r.ended; c.keepOnly {
 			expires = r.keptUntil().Add(-time.Second)
 		}
@@ -119,7 +133,7 @@ func (m *modelChecker) checkCopies(c *modelCall, p period.Period) {
 		return
 	}
 	by := at.Add(modelMoment)
-	if c.crashed || !m.reachable(at, by) || !expires.After(by) {
+	if c.crashed || !m.reachable(at, by) || !expires.After(by) || m.mayBeReset(p.ID, at, by) {
 		return
 	}
 	for _, n := range m.steady(at, by) {
@@ -147,13 +161,19 @@ func (m *modelChecker) checkRecording(r *modelRun, p period.Period) {
 	if r.err != nil || c.crashed || !m.reachable(r.ended, by) {
 		return
 	}
-	alone := !slices.ContainsFunc(m.runs, func(o *modelRun) bool {
-		return o != r && (o.id == p.ID || o.id == "" || p.ID == "") && o.recordable() && o.ended.Before(by)
+	alone := len(m.skips(p.ID, r.began, by)) == 0 && !slices.ContainsFunc(m.attempts, func(a *modelAttempt) bool {
+		o := a.run
+		return o != r && (a.id == p.ID && m.mayBeLast(a) && a.decided.Before(by) ||
+			o != nil && (o.id == p.ID || o.id == "" || p.ID == "") && o.recordable() && o.ended.Before(by))
+	})
+	// The next holder presumes that the last attempt has failed. Its success replaces that record.
+	presumed := slices.ContainsFunc(m.copies[p.ID], func(k modelCopy) bool {
+		return k.stored.Before(r.ended) && strings.Contains(k.value, "/done "+c.name+" ")
 	})
 	switch {
 	case alone && !r.lost && !c.succeeded(p) && !m.wiped(-1, r.acquired.Add(-m.lossGuard-modelMoment), by) && len(m.steady(r.began, by)) == m.nodes:
 		m.failf(c, p.ID, "did not report the success of its own run")
-	case m.readable(p, r.ended, by) && len(m.holders(m.steady(r.ended, by), p.ID, r.ended, by)) >= m.quorum &&
+	case !presumed && m.readable(p, r.ended, by) && len(m.holders(m.steady(r.ended, by), p.ID, r.ended, by)) >= m.quorum &&
 		(!strings.Contains(fmt.Sprint(c.err), "ran twice") || c.api == "CLI" && exit.CodeOf(c.err) != exit.Lost ||
 			len(c.runs) == 1 && errors.Is(c.err, once.ErrNotRecorded)):
 		m.failf(c, p.ID, "did not report that the period ran twice")
@@ -181,7 +201,7 @@ func (m *modelChecker) checkStart(r *modelRun) {
 	mayExpire, steady := c.keepOnly || c.id != "" && m.tooOld(p, c.began), m.steady(from, r.began)
 	for _, k := range m.copies[r.id] {
 		expired := k.expires.Before(r.began.Add(time.Second))
-		if k.stored.Before(r.acquired) && slices.Contains(steady, k.node) && !m.wiped(k.node, k.stored, r.began) && (!mayExpire || !expired && !k.late) {
+		if k.stored.Before(r.acquired) && slices.Contains(steady, k.node) && !m.lost(k.node, r.id, k.stored, r.began) && (!mayExpire || !expired && !k.late) {
 			m.failf(c, r.id, "started again after a recorded run (expired: %t)", expired)
 			break
 		}

@@ -24,13 +24,16 @@ type modelScenario struct {
 	retryMax                time.Duration // if set, the clients poll at this interval, which keeps long waits cheap
 	hosts                   [][]modelPlan // each host makes its calls in order
 	faults                  []modelFault
+	maxAttempts             int         // on every host
+	operators               []modelPlan // the calls that do not run the job; they may overlap
 }
 
 // A modelPlan describes one call.
 type modelPlan struct {
 	at                             time.Time
-	api                            string // "Do", "DoFor", "Done" or "CLI"
-	id                             string // the argument of DoFor, Done or -for
+	api                            string // "Do", "DoFor", "Done" or "CLI"; for an operator, "History", "Skip", "unlock" or "repair"
+	id                             string // the argument of DoFor, Done, -for, Skip or unlock
+	count                          int    // the argument of History
 	ttl, catchUp, skew, keep       time.Duration
 	wait                           time.Duration // or modelDefaultWait, or modelForever
 	keepOnly                       bool          // -keep without -period
@@ -47,13 +50,15 @@ type modelPlan struct {
 const (
 	modelDefaultWait = time.Duration(-1)
 	modelForever     = 100_000 * time.Hour
+	modelOpening     = -1 // as a step: the mishap occurs while the call's first attempt is on its way to the nodes
 )
 
 // A modelJob describes what the job does if it starts.
 type modelJob struct {
 	takes          time.Duration
 	fails, crashes bool
-	stubborn       bool // it ignores cancellation and the loss of its lock
+	stubborn       bool          // it ignores cancellation and the loss of its lock
+	watch          time.Duration // if set, History is called this long after the start
 }
 
 // A modelFault affects some nodes for a while.
@@ -111,7 +116,71 @@ func newModelScenario(seed uint64) modelScenario {
 	for range 2 + g.IntN(3) {
 		g.hosts = append(g.hosts, g.host(migrating))
 	}
+	if !migrating {
+		g.addControls()
+	}
+	if g.oneIn(4) { // one minority after another is down, and returns with stale keys
+		for i := range time.Duration(12) {
+			g.faults = append(g.faults, modelFault{g.origin.Add(i * g.length / 4), "down", g.Perm(g.nodes)[:g.nodes/2], g.length/4 - time.Second})
+		}
+	}
+	g.addObservers()
 	return g.modelScenario
+}
+
+// addControls adds an attempt limit, Since, skips, resets and repairs.
+func (g *modelGenerator) addControls() {
+	g.maxAttempts = modelPick(g, 0, 1, 2, 2, 3)
+	if g.oneIn(4) {
+		g.calendar.Since = g.origin.Add(modelPick(g, 0, g.length, g.upTo(3*g.length)-g.length)).Truncate(time.Second)
+		if g.oneIn(2) { // nobody calls in the first period that is due
+			for i, plans := range g.hosts {
+				g.hosts[i] = slices.DeleteFunc(plans, func(p modelPlan) bool { return g.calendar.At(p.at.Add(p.skew)) == g.calendar.FirstDue() })
+			}
+		}
+	}
+	if !g.oneIn(3) { // most runs fail, so that periods reach the limit
+		for _, p := range slices.Concat(g.hosts...) {
+			for i := range p.jobs {
+				p.jobs[i].fails, p.jobs[i].crashes = !g.oneIn(4), g.oneIn(4)
+			}
+		}
+	}
+	for _, plans := range g.hosts {
+		for i := range plans {
+			if p := &plans[i]; p.mishap == "" && g.oneIn(8) {
+				p.mishap, p.step, p.fault = "fault", modelOpening, g.fault()
+			}
+		}
+	}
+	for range g.IntN(5) {
+		start := modelPick(g, g.starts[:3]...)
+		p := modelPlan{api: "unlock", id: g.calendar.At(start).ID, at: start.Add(g.upTo(g.length * 3 / 2))}
+		if g.oneIn(3) {
+			p.api, p.at, p.wait = "Skip", p.at.Add(-g.length/2), g.length/4
+		}
+		g.operators = append(g.operators, p)
+	}
+	for _, f := range g.faults {
+		if (f.kind == "restart" || f.kind == "flush") && !g.oneIn(3) {
+			g.operators = append(g.operators, modelPlan{api: "repair", at: f.at.Add(f.lasts + time.Second)})
+		}
+	}
+}
+
+// addObservers adds calls of History at random times, during jobs, and just before jobs end.
+func (g *modelGenerator) addObservers() {
+	for range 4 {
+		at := modelPick(g, g.starts...).Add(g.upTo(2 * g.length))
+		g.operators = append(g.operators, modelPlan{api: "History", at: at, count: 1 + g.IntN(4)})
+	}
+	for _, p := range slices.Concat(g.hosts...) {
+		for i, j := range p.jobs {
+			if p.catchUp < 5*g.length && g.oneIn(2) {
+				p.jobs[i].watch = max(1, j.takes-g.upTo(modelPick(g, j.takes+1, 2*modelLatency)))
+			}
+		}
+	}
 }
 
 func (g *modelGenerator) addFaults() {
@@ -246,6 +315,8 @@ func (s *modelScenario) flags(p modelPlan) string {
 	add(!p.keepOnly, "-period %v -offset %v", s.length, s.calendar.Offset)
 	add(!p.keepOnly && p.skew != s.calendar.Length.Skew(), "-skew %v", p.skew)
 	add(p.id != "", "-for %s", p.id)
+	add(s.maxAttempts > 0, "-max-attempts %d", s.maxAttempts)
+	add(!s.calendar.Since.IsZero(), "-since %s", s.calendar.Since.Format(time.RFC3339))
 	add(p.keep > 0, "-keep %v", p.keep)
 	add(p.wait != modelDefaultWait, "-wait %s", cmp.Or(map[time.Duration]string{modelForever: "forever"}[p.wait], p.wait.String()))
 	add(p.skipHeld, "-skip-held")

@@ -31,6 +31,7 @@ type modelTruth struct {
 	quorum int
 	copies map[string][]modelCopy // by period ID
 	holds  []*modelHold
+	counts map[*modelAttempt]int // the results of leastCount
 }
 
 // A modelCopy is a record that a node has stored.
@@ -50,7 +51,7 @@ type modelHold struct {
 }
 
 func newModelTruth(t *testing.T, w *modelWorld) *modelTruth {
-	m := &modelTruth{modelWorld: w, quorum: w.nodes/2 + 1, copies: map[string][]modelCopy{}}
+	m := &modelTruth{modelWorld: w, quorum: w.nodes/2 + 1, copies: map[string][]modelCopy{}, counts: map[*modelAttempt]int{}}
 	for n, server := range w.servers {
 		journal := server.Commands()
 		require.Less(t, len(journal), 100_000, "the journal has dropped commands")
@@ -95,8 +96,8 @@ func modelHolder(value string) (name, id string) {
 func modelWithin(t, from, to time.Time) bool { return !t.Before(from) && !t.After(to) }
 
 // steady returns the nodes that were up, and kept their keys, during the whole interval.
-func (m *modelTruth) steady(from, to time.Time) (nodes []int) {
-	for n, events := range m.events {
+func (w *modelWorld) steady(from, to time.Time) (nodes []int) {
+	for n, events := range w.events {
 		ok := true
 		for _, e := range events {
 			switch {
@@ -167,8 +168,15 @@ func (m *modelTruth) hasOtherHolder(c *modelCall, p period.Period) bool {
 func (m *modelTruth) holders(nodes []int, id string, from, to time.Time) []int {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n int) bool {
 		return !slices.ContainsFunc(m.copies[id], func(c modelCopy) bool {
-			return c.node == n && c.stored.Before(from) && c.expires.After(to) && !m.wiped(n, c.stored, to)
+			return c.node == n && c.stored.Before(from) && c.expires.After(to) && !m.lost(n, id, c.stored, to)
 		})
+	})
+}
+
+// lost reports whether node n lost the record of a period during the interval.
+func (m *modelTruth) lost(n int, id string, from, to time.Time) bool {
+	return m.wiped(n, from, to) || slices.ContainsFunc(m.operationsOn("unlock", id), func(o *modelOperation) bool {
+		return slices.Contains(o.deletedFrom, n) && modelWithin(o.ended, from, to)
 	})
 }
 
@@ -200,11 +208,15 @@ func (r *modelRun) keptUntil() time.Time {
 }
 
 // finished reports whether a run that counts for p had succeeded when c returned. If failed is
-// set, it looks for a failure that had to be recorded instead.
+// set, it looks for a failure that had to be recorded instead. A skip counts as a success, and
+// reaching the attempt limit as a failure.
 func (m *modelTruth) finished(c *modelCall, p period.Period, failed bool) bool {
+	if failed && m.mayBeAtLimit(p.ID, c.began, c.ended) || !failed && len(m.skips(p.ID, c.began, c.ended)) > 0 {
+		return true
+	}
 	return slices.ContainsFunc(m.runs, func(r *modelRun) bool {
 		switch reads := c.reads[""]; {
-		case !r.recordable() || (r.err != nil) != failed || r.ended.After(c.ended):
+		case !r.recordable() || (r.err != nil) != failed || r.ended.After(c.ended) || m.wasReset(p.ID, r.ended, c.began):
 			return false
 		case p.ID != "":
 			return r.id == p.ID || r.id == "" && modelWithin(r.ended, p.Start, p.End.Add(-1))
@@ -234,7 +246,7 @@ func (c *modelCall) succeeded(p period.Period) bool {
 	case "Done":
 		return c.done
 	case "Do":
-		return c.err == nil || strings.Contains(c.err.Error(), `" for `) && !strings.Contains(c.err.Error(), `" for `+p.ID)
+		return c.err == nil || strings.Contains(c.said, `" for `) && !strings.Contains(c.said, `" for `+p.ID)
 	default:
 		return exit.CodeOf(c.err) == exit.OK
 	}
@@ -270,7 +282,7 @@ func (c *modelCall) renewals() (times []time.Time) {
 		return nil
 	}
 	for _, p := range c.periods {
-		recorded := c.succeeded(p) || strings.Contains(c.err.Error(), p.ID+": "+once.ErrRecordedFailure.Error())
+		recorded := c.succeeded(p) || strings.Contains(c.said, p.ID+": "+once.ErrRecordedFailure.Error())
 		if r, reads := c.run(p.ID), c.reads[p.ID]; r != nil {
 			times = append(times, r.began)
 		} else if recorded && len(reads) > 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/redlocktest"
@@ -37,10 +40,12 @@ type modelWorld struct {
 	faultMu sync.Mutex     // is separate from mu, because a fault can make a client send requests
 	events  [][]modelEvent // by node
 
-	mu    sync.Mutex // guards the fields below, and those of the calls and runs
-	calls []*modelCall
-	runs  []*modelRun
-	log   []string
+	mu         sync.Mutex // guards the fields below, and those of the calls and runs
+	calls      []*modelCall
+	runs       []*modelRun
+	attempts   []*modelAttempt
+	operations []*modelOperation
+	log        []string
 }
 
 // A modelEvent is a change of a node's state: "up", "down", "pause", "restart" or "flush".
@@ -57,10 +62,13 @@ type modelCall struct {
 	trace  redlock.Trace
 	cancel context.CancelFunc
 
-	periods                 []period.Period
+	periods                 []period.Period // that it has to run
+	notDue                  []period.Period // that it has selected, but that began before Since
 	began, notBefore, ended time.Time
 	interrupted             time.Time // by cancellation, Shutdown or a crash
 	crashed                 bool
+	crashedAt               time.Time
+	overtaken               *modelAttempt // by the mishap; see modelOpening
 	requests                int
 	reads                   map[string][]time.Time // of records, by period ID
 	target                  string                 // the period of its latest request for the lock
@@ -70,6 +78,7 @@ type modelCall struct {
 	runs                    []*modelRun
 	done                    bool // the result of Done
 	err                     error
+	said                    string // the text of err, which is slow to build
 }
 
 // A modelDelay is an interval in which the loss guard held back a lock.
@@ -88,6 +97,23 @@ type modelRun struct {
 	err                    error
 }
 
+// A modelAttempt is a holder's decision to start the job for a period.
+type modelAttempt struct {
+	call              *modelCall
+	id, token         string
+	acquired, decided time.Time
+	run               *modelRun // or nil if the job did not start
+}
+
+// attemptLocked returns the attempt of c under the lock with the given token, which may be new.
+func (w *modelWorld) attemptLocked(c *modelCall, id, token string) *modelAttempt {
+	if i := slices.IndexFunc(w.attempts, func(a *modelAttempt) bool { return a.token == token }); i >= 0 {
+		return w.attempts[i]
+	}
+	w.attempts = append(w.attempts, &modelAttempt{call: c, id: id, token: token, acquired: c.acquired, decided: time.Now()})
+	return w.attempts[len(w.attempts)-1]
+}
+
 func playModel(t *testing.T, s modelScenario) *modelWorld {
 	time.Sleep(time.Until(s.origin.Add(-2 * s.length)))
 	w := &modelWorld{modelScenario: s, t: t, servers: redlocktest.Nodes(s.nodes), events: make([][]modelEvent, s.nodes)}
@@ -104,6 +130,9 @@ func playModel(t *testing.T, s modelScenario) *modelWorld {
 				w.play(&modelCall{modelPlan: p, name: fmt.Sprintf("host%d.%d", host, i), reads: map[string][]time.Time{}})
 			}
 		})
+	}
+	for _, p := range s.operators {
+		w.active.Go(func() { w.operate(p) })
 	}
 	w.active.Wait()
 	return w
@@ -152,6 +181,9 @@ func (w *modelWorld) play(c *modelCall) {
 	defer cancel()
 	c.cancel, c.began = cancel, time.Now()
 	c.periods, c.notBefore = w.periods(c.modelPlan, c.began)
+	for c.id == "" && !c.keepOnly && len(c.periods) > 0 && c.periods[0].Start.Before(w.calendar.Since) {
+		c.notDue, c.periods = append(c.notDue, c.periods[0]), c.periods[1:]
+	}
 	w.connect(c)
 	w.note(func() { w.calls = append(w.calls, c) }, "%s calls %s %s", c.name, c.api, w.flags(c.modelPlan))
 	if c.mishap != "" && c.step == 0 {
@@ -164,12 +196,18 @@ func (w *modelWorld) play(c *modelCall) {
 	} else {
 		err = w.callGo(ctx, c)
 	}
-	w.note(func() { c.ended, c.err = time.Now(), err }, "%s returns status %d: %.400s", c.name, exit.CodeOf(err), fmt.Sprint(err))
+	w.note(func() { c.ended, c.err, c.said = time.Now(), err, fmt.Sprint(err) }, "%s returns status %d: %.400s", c.name, exit.CodeOf(err), fmt.Sprint(err))
 	_ = c.client.Shutdown(context.Background()) // it fails after a crash and in an outage
 }
 
+func (w *modelWorld) newJob(c *modelCall) (*once.Job, error) {
+	return once.New(c.client, modelLock, once.Length(w.length), &once.Options{
+		Offset: w.calendar.Offset, Since: w.calendar.Since, MaxAttempts: w.maxAttempts, CatchUp: c.catchUp, TTL: c.ttl,
+	})
+}
+
 func (w *modelWorld) callGo(ctx context.Context, c *modelCall) error {
-	job, err := once.New(c.client, modelLock, once.Length(w.length), &once.Options{Offset: w.calendar.Offset, CatchUp: c.catchUp, TTL: c.ttl})
+	job, err := w.newJob(c)
 	if !assert.NoError(w.t, err) {
 		return err
 	}
@@ -239,17 +277,33 @@ func (m modelConn) ReportUptime() { m.Node.(node.UptimeReporter).ReportUptime() 
 
 func (m modelConn) Send(r *node.Request) {
 	w, c := m.world, m.call
+	var crashed, late bool
 	w.note(func() {
 		if id, ok := modelRecordID(r.Key); ok && r.Op == node.OpLook {
 			c.reads[id] = append(c.reads[id], time.Now())
 		} else if r.Key == modelLock && r.Op.Sets() {
 			_, c.target = modelHolder(r.Value)
+		} else if value := token.Value(r.Value); c.jobs != nil && r.Op.Sets() && record.ParseAttempt(value).Result == record.Open {
+			a := w.attemptLocked(c, c.target, value.Token()) // nothing else shows a decision that no start follows
+			if c.step == modelOpening && c.overtaken == nil {
+				c.overtaken = a
+				w.active.Go(func() { w.cause(c, c.mishap, 0) })
+			}
+			late = a == c.overtaken && a.decided.Equal(time.Now())
 		}
 		if c.requests++; c.requests == c.step && c.ended.IsZero() {
 			w.active.Go(func() { w.cause(c, c.mishap, modelLatency/4) })
 		}
+		crashed = c.crashed
 	}, "")
-	m.Node.Send(r)
+	if crashed {
+		_ = m.Close() // Client.Close stops the job first, which would let a dead host store its result
+	}
+	if late {
+		time.AfterFunc(modelLatency, func() { m.Node.Send(r) })
+	} else {
+		m.Node.Send(r)
+	}
 }
 
 // cause makes a mishap happen to c after the given time, unless c has returned by then.
@@ -265,7 +319,10 @@ func (w *modelWorld) cause(c *modelCall, mishap string, after time.Duration) {
 		return
 	}
 	w.note(func() {
-		if c.crashed = c.crashed || mishap == "crash"; c.interrupted.IsZero() {
+		if mishap == "crash" && !c.crashed {
+			c.crashed, c.crashedAt = true, time.Now()
+		}
+		if c.interrupted.IsZero() {
 			c.interrupted = time.Now()
 		}
 	}, "%s: %s", c.name, mishap)
@@ -285,7 +342,11 @@ func (w *modelWorld) work(ctx context.Context, c *modelCall, id string, lock *re
 	w.note(func() {
 		r.modelJob, r.acquired = c.jobs[len(c.runs)%len(c.jobs)], c.acquired
 		c.runs, w.runs = append(c.runs, r), append(w.runs, r)
+		w.attemptLocked(c, id, lock.Token()).run = r
 	}, "%s starts the job for %q", c.name, id)
+	if r.watch > 0 {
+		w.active.Go(func() { w.operate(modelPlan{api: "History", at: r.began.Add(r.watch), count: 1}) })
+	}
 	if r.stubborn {
 		time.Sleep(r.takes)
 	} else {

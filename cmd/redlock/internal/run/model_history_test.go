@@ -1,0 +1,295 @@
+//go:build unix && go1.25
+
+package run
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/once"
+)
+
+// modelUnlisted is the state of a period that History omits.
+const modelUnlisted once.State = "unlisted"
+
+// A modelView is what one call of History could find out about one period.
+type modelView struct {
+	*modelTruth
+	period.Period
+	from, to time.Time // of the call
+}
+
+// A modelAnswer is a status that History may report.
+type modelAnswer struct {
+	state   once.State
+	attempt *modelAttempt   // that the status describes, or nil
+	skip    *modelOperation // likewise
+}
+
+func (a modelAnswer) String() string {
+	if a.attempt != nil {
+		return fmt.Sprintf("%s on %s", a.state, a.attempt.call.name)
+	}
+	return string(a.state)
+}
+
+// checkHistory compares each period in the result of o, and each that it omits, with the truth.
+func (m *modelChecker) checkHistory(o *modelOperation) {
+	rest, p := o.history, m.calendar.At(o.began)
+	for range o.count {
+		got := once.Status{State: modelUnlisted}
+		if len(rest) > 0 && rest[0].Period.ID == p.ID {
+			got, rest = rest[0], rest[1:]
+		}
+		m.seen[got.State]++
+		v := modelView{m.modelTruth, p, o.began, o.ended}
+		if answers := v.answers(o.err != nil); !slices.ContainsFunc(answers, func(a modelAnswer) bool { return v.matches(got, a) }) {
+			m.failf(&o.modelCall, p.ID, "reported %s on %q, attempt %d, from %s to %s; want one of %v",
+				got.State, got.Owner, got.Attempts, got.Started.UTC().Format(time.StampMilli), got.Ended.UTC().Format(time.StampMilli), answers)
+		}
+		p = m.calendar.At(p.Start.Add(-1))
+	}
+	unknown := slices.ContainsFunc(o.history, func(s once.Status) bool { return s.State == once.StateUnknown })
+	if len(rest) > 0 || unknown && o.err == nil || o.err != nil && len(m.steady(o.began, o.ended)) == m.nodes {
+		m.failf(&o.modelCall, "", "returned %v and %v", o.history, o.err)
+	}
+}
+
+// answers returns every status that is true at some time during the call, or that a fault has left
+// as the latest news on the nodes that answer. failed means that the call returned an error.
+func (v modelView) answers(failed bool) (all []modelAnswer) {
+	if !v.reachable(v.from, v.to) {
+		if all = append(all, modelAnswer{state: once.StateUnknown}); !v.happened(-1, v.from, v.to, "up", "restart", "down", "pause", "flush") {
+			return all
+		}
+	}
+	all = append(all, v.records()...)
+	if v.mustFindRecord() {
+		return all
+	}
+	for _, a := range v.attemptsOn(v.ID, v.to) {
+		if !v.isSuperseded(a) {
+			all = append(all, v.unrecorded(a)...)
+		}
+	}
+	if v.mayLookUnstarted() {
+		for _, state := range v.unstarted(failed) {
+			all = append(all, modelAnswer{state: state})
+		}
+	}
+	return all
+}
+
+// records returns the final results. There are several only if the period has run twice, or an
+// unlock has missed a node.
+func (v modelView) records() (all []modelAnswer) {
+	skipped := false
+	for _, o := range v.skips(v.ID, v.from, v.to) {
+		all = append(all, modelAnswer{state: once.StateSkipped, skip: o})
+		skipped = skipped || v.lasts(o.written())
+	}
+	for _, a := range v.attempts {
+		// A run with only -keep counts once a host with -period has adopted it.
+		adopted := a.id == "" && modelWithin(a.run.ended, v.Start, v.End)
+		if !adopted && a.id != v.ID || a.decided.After(v.to) || v.wasReset(v.ID, a.decided, v.from) && v.wasReset(v.ID, a.call.ended, v.from) {
+			continue
+		}
+		ended := v.mayHaveClosed(a)
+		if ended && a.run.err == nil {
+			all = append(all, modelAnswer{state: once.StateDone, attempt: a})
+		}
+		// At the limit, the next holder presumes a failure. A late success replaces that record, and a
+		// skip replaces any failure.
+		presumed := v.mayBeLast(a) && v.held(a.decided, v.to, func(h *modelHold) bool { return h.from.After(a.decided) && !strings.HasPrefix(h.value, a.token) })
+		replaced := skipped && !a.decided.After(v.skips(v.ID, v.from, v.to)[0].acquired) || ended && a.run.err == nil && v.lasts(a.closing())
+		if !replaced && (presumed || ended && a.run.err != nil && (a.run.recordable() || v.mayBeLast(a))) {
+			all = append(all, modelAnswer{state: once.StateFailed, attempt: a})
+		}
+	}
+	return all
+}
+
+// written returns the write of a skip that has succeeded.
+func (o *modelOperation) written() modelWrite {
+	if o.err != nil {
+		return modelWrite{}
+	}
+	return modelWrite{id: o.id, from: o.acquired, to: o.ended}
+}
+
+// lasts reports whether the call must find the record that w has stored.
+func (v modelView) lasts(w modelWrite) bool {
+	return v.sees(w, v.from, v.to) && !v.mayBeReset(v.ID, w.from, v.to)
+}
+
+func (v modelView) mustFindRecord() bool {
+	return slices.ContainsFunc(v.skips(v.ID, v.from, v.to), func(o *modelOperation) bool { return v.lasts(o.written()) }) ||
+		slices.ContainsFunc(v.attemptsOn(v.ID, v.to), func(a *modelAttempt) bool {
+			return a.run != nil && (a.run.recordable() || v.endsAtLimit(a.run)) && v.lasts(a.closing())
+		}) ||
+		slices.ContainsFunc(v.calls, func(c *modelCall) bool { // that has found the period at its limit
+			reads := c.reads[v.ID]
+			refused := errors.Is(c.err, once.ErrRecordedFailure) || exit.CodeOf(c.err) == exit.RecordedFailure
+			return v.maxAttempts > 0 && refused && len(c.periods) == 1 && len(reads) > 0 && c.interrupted.IsZero() &&
+				v.lasts(modelWrite{id: v.ID, from: reads[len(reads)-1], to: c.ended})
+		})
+}
+
+// mayHaveClosed reports whether the job has ended on a host that lived to tell.
+func (v modelView) mayHaveClosed(a *modelAttempt) bool {
+	return a.run != nil && !a.run.ended.After(v.to) && (!a.call.crashed || a.call.crashedAt.After(a.run.ended))
+}
+
+// isSuperseded reports whether the call must find a later attempt, whose host had to know of a.
+func (v modelView) isSuperseded(a *modelAttempt) bool {
+	return slices.ContainsFunc(v.attemptsOn(v.ID, v.to), func(b *modelAttempt) bool { return v.follows(b, a) && v.sees(v.opening(b), v.from, v.to) })
+}
+
+// unrecorded returns the answers for a if the period has no record.
+func (v modelView) unrecorded(a *modelAttempt) (all []modelAnswer) {
+	add := func(ok bool, state once.State) {
+		if ok {
+			all = append(all, modelAnswer{state: state, attempt: a})
+		}
+	}
+	add(v.mayHaveClosed(a) && a.run.err != nil, once.StateFailed)
+
+	// A host stores its result before it releases the lock. The result is missing only after a crash
+	// or a fault, or if an unlock or a later holder has taken the attempt's next version.
+	from, to := modelLatest(v.from, a.decided), v.to
+	if end := a.closing(); v.reaches(end, v.from, v.to) && !v.mayBeReset(v.ID, a.decided, end.to) {
+		if !end.to.After(v.from) {
+			return all
+		}
+		from, to = slices.MinFunc([]time.Time{from, end.from}, time.Time.Compare), slices.MinFunc([]time.Time{to, end.from}, time.Time.Compare)
+	}
+	ever, always := v.keys(a, from, to)
+	add(ever >= v.quorum, once.StateRunning) // also after a crash, until the lock expires
+	add(v.nodes-always >= v.quorum, once.StateInterrupted)
+	if ever > 0 && always < v.nodes && len(v.steady(v.from, v.to)) < v.nodes { // the silent nodes decide whether it has the lock
+		all = append(all, modelAnswer{state: once.StateUnknown})
+	}
+	return all
+}
+
+// keys returns how many nodes had the lock of a at some time during the interval, and throughout.
+func (v modelView) keys(a *modelAttempt, from, to time.Time) (ever, always int) {
+	for n := range v.nodes {
+		own := func(h *modelHold) bool { return h.node == n && strings.HasPrefix(h.value, a.token) }
+		if v.held(from, to, own) {
+			ever++
+		}
+		if v.held(to, to, func(h *modelHold) bool { return own(h) && !h.from.After(from) }) {
+			always++
+		}
+	}
+	return ever, always
+}
+
+// mayLookUnstarted reports whether faults may hide every start, or a success may have lost its record
+// to an unlock or with a node's data.
+func (v modelView) mayLookUnstarted() bool {
+	attempts := v.attemptsOn(v.ID, v.to)
+	return !slices.ContainsFunc(attempts, func(a *modelAttempt) bool { return v.sees(v.opening(a), v.from, v.to) }) ||
+		slices.ContainsFunc(attempts, func(a *modelAttempt) bool {
+			return v.mayHaveClosed(a) && a.run.err == nil && !v.isSuperseded(a) && (v.mayBeReset(v.ID, a.run.ended, v.to) || v.wiped(-1, a.run.ended, v.to))
+		})
+}
+
+// unstarted returns the states of a period that shows no start. It is listed if the job is known from
+// that period or, unless it began before Since, from an earlier period.
+func (v modelView) unstarted(failed bool) (states []once.State) {
+	state, earliest := once.StateMissed, time.Time{}
+	if v.Start.Before(v.calendar.Since) {
+		earliest = v.Start
+	}
+	if v.End.After(v.from) {
+		if state = once.StateDue; earliest.IsZero() {
+			return []once.State{state}
+		}
+	}
+	may, must := v.isKnown(earliest)
+	if may {
+		states = append(states, state)
+	}
+	if !must {
+		states = append(states, modelUnlisted)
+	}
+	if failed && !must { // an earlier period that is unknown decides whether this period was missed
+		states = append(states, once.StateUnknown)
+	}
+	return states
+}
+
+// isKnown reports whether the call may, and whether it must, find a trace of the job in a retained
+// period from earliest up to this period.
+func (v modelView) isKnown(earliest time.Time) (may, must bool) {
+	trace := func(p period.Period, at time.Time, w modelWrite) {
+		if modelWithin(p.Start, earliest, v.Start) && !v.tooOld(p, v.from) && !at.After(v.to) {
+			may, must = true, must || v.sees(w, v.from, v.to)
+		}
+	}
+	for _, a := range v.attempts {
+		if p, _ := v.calendar.Named(a.id); a.id == "" {
+			trace(v.calendar.At(a.run.ended), a.run.ended, modelWrite{})
+		} else {
+			trace(p, a.decided, v.opening(a))
+		}
+	}
+	for _, o := range v.operations {
+		if p, _ := v.calendar.Named(o.id); o.api == "Skip" && !o.acquired.IsZero() {
+			trace(p, o.acquired, o.written())
+		}
+	}
+	for _, c := range v.calls { // a call before Since announces the first due period
+		if n := len(c.notDue); n > 0 && c.notDue[n-1].End.After(c.began) {
+			first, w := v.calendar.FirstDue(), modelWrite{}
+			if !c.crashed {
+				w = modelWrite{id: first.ID, from: c.began, to: c.began.Add(modelMoment)}
+			}
+			trace(first, c.began, w)
+		}
+	}
+	return may, must
+}
+
+// matches reports whether got has the state of want, and the details of its attempt or skip.
+func (v modelView) matches(got once.Status, want modelAnswer) bool {
+	a := want.attempt
+	switch {
+	case got.State != want.state:
+		return false
+	case want.skip != nil:
+		return got.Reason == want.skip.name && got.Owner == want.skip.name && got.Attempts <= len(v.attemptsOn(v.ID, v.to)) &&
+			got.Started.IsZero() && modelWithin(got.Ended, want.skip.acquired.Truncate(time.Second), want.skip.ended)
+	case a == nil:
+		return got == once.Status{Period: got.Period, State: got.State}
+	case got.Owner != a.call.name || got.Reason != "":
+		return false
+	}
+	ended := v.mayHaveClosed(a) && (got.State == once.StateDone || got.State == once.StateFailed)
+	presumed := got.State == once.StateFailed && v.mayBeLast(a) && (!ended || a.run.lost || !v.sees(a.closing(), v.from, v.to))
+	switch {
+	case ended && (got.Ended.Equal(a.run.ended.Truncate(time.Millisecond)) || got.Ended.Equal(a.run.ended.Truncate(time.Second))): // a record has whole seconds
+	case presumed && (got.Ended.IsZero() || modelWithin(got.Ended, a.decided.Truncate(time.Second), v.to)):
+	case got.Ended.IsZero() && (got.State == once.StateRunning || got.State == once.StateInterrupted):
+	case got.Ended.IsZero() && got.State == once.StateFailed && !v.sees(a.closing(), v.from, v.to): // only its record has arrived
+	default:
+		return false
+	}
+	if got.Started.IsZero() { // a record lacks the start, which is lost if another entry has hidden the attempt
+		others := v.attemptsOn(v.ID, v.to)
+		latest := !slices.ContainsFunc(others, func(b *modelAttempt) bool { return b != a && !v.follows(a, b) })
+		return got.Attempts <= len(others) && (a.id == "" || !latest || !v.sees(v.opening(a), v.from, v.to))
+	}
+	if got.Attempts == 0 && !v.mayBeReset(v.ID, a.decided, v.to) ||
+		got.Attempts != 0 && (got.Attempts < v.leastCount(a) || got.Attempts > v.mostCount(a) || v.wasReset(v.ID, a.decided, v.from)) {
+		return false
+	}
+	return modelWithin(got.Started, a.acquired.Truncate(time.Millisecond), a.decided)
+}
