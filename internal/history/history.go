@@ -69,8 +69,10 @@ func (j Job) Recent(ctx context.Context, now time.Time, n int) ([]Entry, error) 
 		entries[0].State = Due
 	}
 	known := entries[n-1].Stored
-	if !known && err == nil {
-		known, err = j.isAnyStored(ctx, periods[n:])
+	if !known && entries[n-1].State != Unknown {
+		var searchErr error
+		known, searchErr = j.isAnyStored(ctx, periods[n:])
+		err = cmp.Or(err, searchErr)
 	}
 	for i, e := range slices.Backward(entries) {
 		known = known || e.Stored
@@ -113,7 +115,7 @@ func (j Job) Read(ctx context.Context, periods []period.Period) ([]Entry, error)
 	for i, p := range periods {
 		group.Go(func() (err error) {
 			if entries[i], err = j.read(ctx, p); err != nil {
-				entries[i] = Entry{Period: p, State: Unknown}
+				entries[i] = Entry{Period: p, State: Unknown, Stored: entries[i].Stored}
 			}
 			return err
 		})

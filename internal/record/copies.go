@@ -78,18 +78,21 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 //
 // One copy is enough, so that a record survives the loss of the others. But a node that was paused
 // applies a write late, with a fresh TTL, so copies on a minority count only until the expiry that
-// they contain. Copies on a quorum count whatever this host's clock says.
+// they contain. Copies on a quorum count whatever this host's clock says. If no record has a quorum,
+// the latest counts.
 func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
 	var most int
 	var latest time.Time
 	for _, reply := range replies {
 		r, count := In(reply.Found.Value), replies.Copies(reply.Found)
-		switch a, ended := ParseAttempt(reply.Found.Value), r.Details().Ended; {
+		ended := r.Details().Ended
+		isLater := ended.After(latest) || ended.Equal(latest) && !r.Failed() // a skip can replace a failure within a second
+		switch a := ParseAttempt(reply.Found.Value); {
 		case a.after(c.Attempt):
 			c.Attempt, c.value = a, reply.Found.Value
 		case r == "", count <= len(replies)/2 && r.Expired(now):
-		case count > most, count == most && ended.After(latest):
+		case most == 0, count > len(replies)/2, most <= len(replies)/2 && isLater:
 			c.Record, c.value, most, latest = r, reply.Found.Value, count, ended
 		}
 	}

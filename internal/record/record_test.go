@@ -116,8 +116,10 @@ func TestWhichRecordCountsAndIsCopied(t *testing.T) {
 		"an older -keep record":       {keep, nodeset.Complete{has(old, hour), absent, absent}, old, 0, 0},
 		"an older period record":      {periodic, nodeset.Complete{has(old, 9*hour), has(old, 3*hour), absent}, old, 0b100, 3 * hour},
 		"a copy without an expiry":    {periodic, nodeset.Complete{has(old, -1), has(old, hour), absent}, old, 0b100, hour},
-		"the most common":             {periodic, nodeset.Complete{has(current, hour), has(old, hour), has(old, hour)}, old, 0, 0},
+		"a quorum":                    {periodic, nodeset.Complete{has(current, hour), has(old, hour), has(old, hour)}, old, 0, 0},
 		"a tie goes to the later run": {periodic, nodeset.Complete{has(old, hour), has(current, hour), absent}, current, 0b100, hour},
+		"two stale failures":          {periodic, nodeset.Complete{has(old+" failed", hour), has(old, hour), has(old+" failed", hour), down, down}, old, 0, 0},
+		"two stale successes":         {periodic, nodeset.Complete{has(old, hour), has(old, hour), has(current+" failed", hour), down, down}, current + " failed", 0, 0},
 		"a lock":                      {periodic, nodeset.Complete{has("web", hour), has("web", hour), absent}, "", 0, 0},
 		"a lock with a similar owner": {periodic, nodeset.Complete{has("done deal", hour), has("done deal", hour), absent}, "done deal", 0, 0},
 	} {
