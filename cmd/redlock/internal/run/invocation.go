@@ -74,7 +74,7 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	case o.Record != "":
 		return v.skip(o)
 	default:
-		return v.refused(o)
+		return v.refused(ctx, o)
 	}
 }
 

@@ -298,3 +298,14 @@ func TestARecordThatExpiresDuringAnOutageDoesNotRepeatTheJob(t *testing.T) {
 		assert.Contains(t, r.said, "may have expired during the wait")
 	})
 }
+
+func TestHeldExitZeroDoesNotRelyOnAHolderThatLeftAfterTheLastPoll(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.start(january(2, "02:00:00"), "-period day", fate{takes: 2 * time.Minute, fails: true})
+		backfill := c.start(january(2, "02:00:10"), "-period day -for previous -wait 1h", fate{takes: time.Hour})
+		r := c.at(january(2, "02:01:00"), "-period day -wait 60.01s -held-exit 0", fate{})
+		assert.Equal(t, exit.Held, r.status)
+		assert.Contains(t, r.said, "retry with -for 2026-01-02")
+		<-backfill
+	})
+}

@@ -13,10 +13,11 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/jobrun"
+	"github.com/quorumlock/redlock/internal/record"
 )
 
 // refused returns the error for the exit status of a job that neither ran nor has a record.
-func (v *invocation) refused(o jobrun.Outcome) error {
+func (v *invocation) refused(ctx context.Context, o jobrun.Outcome) error {
 	err := o.Refusal
 	v.outcome.refused(err)
 	switch {
@@ -27,7 +28,7 @@ func (v *invocation) refused(o jobrun.Outcome) error {
 	case v.outcome.Delay != nil: // other hosts may have left the job to this host
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
 	default:
-		return v.held(err, o.OtherWork)
+		return v.held(err, o.OtherWork || v.hasHolderLeft(ctx))
 	}
 }
 
@@ -46,6 +47,16 @@ func (v *invocation) held(err error, otherWork bool) error {
 	}
 	v.notice("the lock is held", "lock", v.name, "holder", v.outcome.Holder)
 	return &exit.Error{Code: exit.Code(v.heldExit), Err: errSilent}
+}
+
+// hasHolderLeft reports whether the holder of the period has lost the lock since the last poll of a
+// wait, which can be seconds ago. That matters only if the status would be 0.
+func (v *invocation) hasHolderLeft(ctx context.Context) bool {
+	if v.heldExit != 0 || v.wait == 0 || v.skipHeld || v.periodID() == "" {
+		return false
+	}
+	seen, err := v.client.Look(ctx, v.name)
+	return err == nil && !slices.ContainsFunc(seen.Holdings, func(h redlock.Holding) bool { return record.PeriodOf(h.Owner) == v.periodID() })
 }
 
 // notRunStatus is -held-exit, except that it is never 0.
