@@ -17,7 +17,7 @@ type Result string
 
 // The results. If a Succeeded attempt has no record, "redlock unlock" has removed it.
 const (
-	Planned    Result = "planned" // nothing has started; the entry only stores the schedule
+	Planned    Result = "planned" // nothing has started; it only stores the schedule
 	Open       Result = "open"
 	Failed     Result = "failed"
 	Succeeded  Result = "succeeded"
@@ -104,8 +104,8 @@ func (s Slot) WriteAttempt(ctx context.Context, last, next Attempt) (Attempt, er
 }
 
 // ResetAttempts makes the attempt limit of a period count from zero, and lets a period that has
-// succeeded run again once its record is gone. No attempt must start meanwhile, so the caller
-// needs the job's lock unless the period has a record.
+// succeeded run again once its record is gone. No host may start the job meanwhile, so the
+// caller needs the job's lock unless the period has a record.
 func ResetAttempts(ctx context.Context, store Store, job, periodID string, last Attempt) error {
 	next := last
 	next.Starts = 0

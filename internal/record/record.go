@@ -78,7 +78,7 @@ func (r Record) Details() Details {
 	if i := strings.LastIndex(d.text, termsPrefix); i >= 0 {
 		inside, rest, _ := strings.Cut(d.text[i+len(termsPrefix):], "]")
 		terms := append(strings.Fields(inside), "", "", "")
-		if expiry, err := time.Parse(time.RFC3339, terms[0]); err == nil { // or it is part of an older client's owner
+		if expiry, err := time.Parse(time.RFC3339, terms[0]); err == nil { // otherwise the text is part of an older client's owner
 			d.text, d.expiry, d.Length, d.Skipped = d.text[:i]+rest, expiry, period.ParseLength(terms[1]), terms[2] == skippedTerm
 		}
 	}
