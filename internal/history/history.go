@@ -128,20 +128,20 @@ func (j Job) Read(ctx context.Context, periods []period.Period) ([]Entry, error)
 func (j Job) read(ctx context.Context, p period.Period) (Entry, error) {
 	var tokenWithoutLock string // of the open attempt that the last round has found
 	for {
-		attempts, err := record.Read(ctx, j.Nodes, record.AttemptName(j.Name, p.ID))
+		attempt, err := record.ReadAttempt(ctx, j.Nodes, j.Name, p.ID)
 		if err != nil {
 			return Entry{}, err
 		}
 		records, err := record.Read(ctx, j.Nodes, record.Name(j.Name, p.ID))
-		e := j.entry(p, attempts.Attempt, records)
-		if err != nil || e.State != Interrupted || attempts.Attempt.Token == tokenWithoutLock {
+		e := j.entry(p, attempt, records)
+		if err != nil || e.State != Interrupted || attempt.Token == tokenWithoutLock {
 			return e, err
 		}
-		if held, err := j.isHeld(ctx, attempts.Attempt.Token); held || err != nil {
+		if held, err := j.isHeld(ctx, attempt.Token); held || err != nil {
 			e.State = Running
 			return e, err
 		}
-		tokenWithoutLock = attempts.Attempt.Token
+		tokenWithoutLock = attempt.Token
 	}
 }
 

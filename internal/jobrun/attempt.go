@@ -19,7 +19,7 @@ func (r *run) findWithAttempt(ctx context.Context, holdsLock bool) error {
 	if r.Record != "" || err != nil || r.slot.Period.ID == "" {
 		return err
 	}
-	r.attempt, err = r.slot.ReadAttempt(ctx)
+	r.attempt, err = record.ReadAttempt(ctx, r.client, r.name, r.slot.Period.ID)
 	denied := errors.Is(err, redlock.ErrNoQuorum) && !isOutage(err) // as by an ACL that lists only older keys
 	if err != nil && (!denied || r.MaxAttempts > 0) {
 		return err

@@ -62,7 +62,7 @@ func (c *Call) Find(ctx context.Context, t Task) (record.Record, error) {
 // checkLength rejects the record of a shorter period, which has the same ID if it starts at the
 // same time.
 func (r *run) checkLength() error {
-	if length := r.Record.Details().Length; length.IsShorter(r.slot.Calendar.Length) && !r.Adopted {
+	if length := r.Record.Details().Length; length.IsShorter(r.slot.Calendar.Length) {
 		return fmt.Errorf("%w: %q is the record of a period of %v, not %v: use two names for two schedules", redlock.ErrInvalid, r.slot.Name, length, r.slot.Calendar.Length)
 	}
 	return nil

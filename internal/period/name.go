@@ -67,9 +67,12 @@ func (c Calendar) Named(text string) (Period, error) {
 // ParseID returns a time in the month, week, day or hour that id names, ignoring the zone and the
 // offset. unit says which of them it is, and is 0 if id is not an ID.
 func ParseID(id string) (t time.Time, unit Length) {
-	for layout, unit := range map[string]Length{monthLayout: Month, time.DateOnly: Day, time.RFC3339: Hour} {
-		if t, err := time.Parse(layout, id); err == nil {
-			return t, unit
+	for _, format := range []struct {
+		layout string
+		unit   Length
+	}{{time.DateOnly, Day}, {time.RFC3339, Hour}, {monthLayout, Month}} {
+		if t, err := time.Parse(format.layout, id); err == nil {
+			return t, format.unit
 		}
 	}
 	var year, week int

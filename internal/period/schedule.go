@@ -1,9 +1,7 @@
 package period
 
 import (
-	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 )
@@ -11,13 +9,19 @@ import (
 // A Schedule is the stored form of a Calendar: "LENGTH,ZONE,OFFSET,SINCE". It has no spaces.
 type Schedule string
 
-const fixedZoneLayout = "Z07:00:00"
+const (
+	fixedZoneLayout = "Z07:00:00"
 
-var zoneName = regexp.MustCompile(`^[\w/+-]{1,40}$`)
+	maxZoneName    = 40 // bytes
+	zoneCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_/+-"
+)
 
-// Schedule returns the stored form of c.
+// Schedule returns the stored form of c. A zone whose name cannot be stored becomes "?".
 func (c Calendar) Schedule() Schedule {
-	zone, since := cmp.Or(zoneName.FindString(c.Zone.String()), "?"), int64(0)
+	zone, since := c.Zone.String(), int64(0)
+	if zone == "" || len(zone) > maxZoneName || strings.Trim(zone, zoneCharacters) != "" {
+		zone = "?"
+	}
 	if from, to := epoch.In(c.Zone).ZoneBounds(); from.IsZero() && to.IsZero() { // a FixedZone can have any name
 		zone = epoch.In(c.Zone).Format(fixedZoneLayout)
 	}

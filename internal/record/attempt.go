@@ -86,9 +86,9 @@ func (a Attempt) replaces(value token.Value) bool {
 	return old.Result != "" && (old.Version < a.Version || old.Result == Planned && a.after(old))
 }
 
-// ReadAttempt returns the period's latest attempt.
-func (s Slot) ReadAttempt(ctx context.Context) (Attempt, error) {
-	copies, err := Read(ctx, s.Store, AttemptName(s.Job, s.Period.ID))
+// ReadAttempt returns the latest attempt of a period.
+func ReadAttempt(ctx context.Context, nodes Reader, job, periodID string) (Attempt, error) {
+	copies, err := Read(ctx, nodes, AttemptName(job, periodID))
 	return copies.Attempt, err
 }
 

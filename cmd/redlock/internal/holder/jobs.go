@@ -59,11 +59,10 @@ func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err err
 		if seenPast[unit] && i > 0 && contains(j.records, id) {
 			continue
 		}
-		copies, err := record.Read(ctx, j.Nodes, record.AttemptName(j.Name, id))
+		a, err := record.ReadAttempt(ctx, j.Nodes, j.Name, id)
 		if err != nil {
 			return record.Attempt{}, err
 		}
-		a := copies.Attempt
 		j.hasRun = j.hasRun || a.Version > 0
 		if a.Start.After(latest.Start) && (!seenPast[unit] || latest.Schedule.Length().IsShorter(a.Schedule.Length())) {
 			latest = a

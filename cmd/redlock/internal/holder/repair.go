@@ -198,11 +198,7 @@ func (r *repair) fail(i int, action string, err error) {
 	if isGone(err) {
 		_ = r.nodes[i].Close()
 	}
-	code := exit.NoQuorum
-	if redisnode.IsDenied(err) || redisnode.IsRefusedLogin(err) {
-		code = exit.NoRights
-	}
-	r.errs[i] = cmp.Or(r.errs[i], exit.Errorf(code, "cannot %s %s: %w", action, r.nodes[i], redisnode.WithoutArguments(err)))
+	r.errs[i] = cmp.Or(r.errs[i], exit.Errorf(failureCode(err), "cannot %s %s: %w", action, r.nodes[i], redisnode.WithoutArguments(err)))
 }
 
 // isGone reports whether err is a timeout or a network error, rather than a server's reply.

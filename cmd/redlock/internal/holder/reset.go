@@ -18,8 +18,7 @@ func lastAttempt(ctx context.Context, client *redlock.Client, name string) (reco
 	if job == "" {
 		return record.Attempt{}, nil
 	}
-	copies, err := record.Read(ctx, record.StoreOf(client), record.AttemptName(job, id))
-	return copies.Attempt, err
+	return record.ReadAttempt(ctx, record.StoreOf(client), job, id)
 }
 
 // resetAttempts resets the attempt limit of a period, if it has had a start. With a value other than

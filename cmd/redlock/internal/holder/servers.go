@@ -72,11 +72,15 @@ func (s servers) checkQuorum(need string, errs []error) error {
 	if answered > len(s)/2 {
 		return nil
 	}
-	code := exit.NoQuorum
-	if redisnode.IsDenied(last) || redisnode.IsRefusedLogin(last) {
-		code = exit.NoRights
+	return exit.Errorf(failureCode(last), "%s on a quorum of nodes, but it succeeded on %d of %d: %w", need, answered, len(s), last)
+}
+
+// failureCode returns the exit status for one node's error.
+func failureCode(err error) exit.Code {
+	if redisnode.IsDenied(err) || redisnode.IsRefusedLogin(err) {
+		return exit.NoRights
 	}
-	return exit.Errorf(code, "%s on a quorum of nodes, but it succeeded on %d of %d: %w", need, answered, len(s), last)
+	return exit.NoQuorum
 }
 
 // A reader is a [record.Reader] that needs no permission but GET.

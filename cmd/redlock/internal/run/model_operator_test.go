@@ -52,11 +52,11 @@ func (w *modelWorld) operate(p modelPlan) {
 func (w *modelWorld) unlock(ctx context.Context, o *modelOperation) error {
 	store, name := record.StoreOf(o.client), record.Name(modelLock, o.id)
 	reset := func(ctx context.Context, _ *redlock.Lock) error {
-		last, err := record.Read(ctx, store, record.AttemptName(modelLock, o.id))
-		if err != nil || last.Attempt.Starts == 0 {
+		last, err := record.ReadAttempt(ctx, store, modelLock, o.id)
+		if err != nil || last.Starts == 0 {
 			return err
 		}
-		return record.ResetAttempts(ctx, store, modelLock, o.id, last.Attempt)
+		return record.ResetAttempts(ctx, store, modelLock, o.id, last)
 	}
 	switch found, err := record.Read(ctx, store, name); {
 	case err != nil:
