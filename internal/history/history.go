@@ -82,16 +82,16 @@ func (j Job) Recent(ctx context.Context, now time.Time, n int) ([]Entry, error) 
 		}
 	}
 
-	// A stored period counts even before Since, or a Since that keeps moving would hide that the job
-	// never runs.
+	// A period with a record or an attempt is listed even if it began before Since. Otherwise a Since
+	// that moves with every call would hide that the job never runs.
 	return slices.DeleteFunc(entries, func(e Entry) bool {
 		wasNeverDue := !j.Calendar.IsDue(e.Period) || e.State == Missed && e.New
 		return wasNeverDue && !e.Stored && e.State != Unknown
 	}), err
 }
 
-// isAnyStored reports whether any of the periods has a record or an attempt. That is usually the
-// first, so it reads them in growing batches.
+// isAnyStored reports whether any of the periods has a record or an attempt. The first period
+// usually has one, so the batches start small.
 func (j Job) isAnyStored(ctx context.Context, periods []period.Period) (bool, error) {
 	if j.IsAbsent != nil {
 		periods = slices.DeleteFunc(periods, func(p period.Period) bool { return j.IsAbsent(p.ID) })
@@ -126,7 +126,7 @@ func (j Job) Read(ctx context.Context, periods []period.Period) ([]Entry, error)
 // read reads in the opposite order to a run's writes, so a run that ends meanwhile looks neither
 // interrupted nor missed.
 func (j Job) read(ctx context.Context, p period.Period) (Entry, error) {
-	var tokenWithoutLock string // of the open attempt that the last round has found
+	var tokenWithoutLock string // an open attempt is interrupted only if it is still open when read again
 	for {
 		attempt, err := record.ReadAttempt(ctx, j.Nodes, j.Name, p.ID)
 		if err != nil {

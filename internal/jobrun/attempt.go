@@ -20,7 +20,8 @@ func (r *run) findWithAttempt(ctx context.Context, holdsLock bool) error {
 		return err
 	}
 	r.attempt, err = record.ReadAttempt(ctx, r.client, r.name, r.slot.Period.ID)
-	denied := errors.Is(err, redlock.ErrNoQuorum) && !isOutage(err) // as by an ACL that lists only older keys
+	// An ACL may allow records but not attempts. A job without a limit still runs then.
+	denied := errors.Is(err, redlock.ErrNoQuorum) && !isOutage(err)
 	if err != nil && (!denied || r.MaxAttempts > 0) {
 		return err
 	}
@@ -45,8 +46,8 @@ func (r *run) newAttempt(lockToken string, result record.Result, starts int) rec
 	}
 }
 
-// openAttempt stores that the job is about to start. Only an attempt limit requires that to
-// succeed, so only then does it retry, for up to limit.
+// openAttempt stores that the job is about to start. With MaxAttempts, the write must succeed, and
+// is retried for up to limit. Otherwise a failure is ignored.
 func (r *run) openAttempt(ctx context.Context, lock *redlock.Lock, limit time.Duration) error {
 	if r.slot.Period.ID == "" {
 		return nil

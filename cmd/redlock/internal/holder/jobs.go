@@ -20,8 +20,8 @@ type job struct {
 	hasRun            bool     // latestAttempt has seen an attempt that started the job
 }
 
-// findJobs returns the named jobs, or all that have a period. The named jobs are returned even with
-// an error.
+// findJobs returns the named jobs, or every job that has a record or an attempt. It returns the
+// named jobs even if the scan fails.
 func (s servers) findJobs(ctx context.Context, prefix string, names []string) (map[string]*job, error) {
 	jobs, match := map[string]*job{}, "*"
 	add := func(name string) { jobs[name] = &job{Job: history.Job{Name: name, Nodes: reader{s, prefix}}} }
@@ -48,10 +48,13 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 	return jobs, err
 }
 
-// latestAttempt returns the attempt that has the job's current schedule, if there is one. That is the
-// attempt that started last. The IDs of one format sort by time, so it is among the future IDs and
-// the newest past ID of each format, unless the job has just changed to a longer period. That
-// period's ID is then the oldest, or fills a gap; it matters most if it has no record.
+// latestAttempt returns the attempt that started last, which has the job's current schedule. It
+// returns the zero Attempt if there is none.
+//
+// IDs of one format sort by time, so it normally suffices to read the future IDs and the newest past
+// ID of each format. After a change to a longer period, however, the current ID sorts before newer
+// IDs of the old schedule. latestAttempt therefore also reads the oldest attempt and every attempt
+// without a record, and accepts those only if their period is longer.
 func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err error) {
 	seenPast := map[period.Length]bool{}
 	for i, id := range slices.Backward(j.attempts) {

@@ -53,8 +53,8 @@ func (i *inspection) periodRecords(ctx context.Context, servers servers, locks [
 	return latestRecords(names)
 }
 
-// latestRecords returns, by job, the last of the sorted record names whose period has begun, and the
-// later names, which are usually skips.
+// latestRecords returns, by job, the record of the latest period that has begun and the records of
+// future periods, which are usually skips. names must be sorted.
 func latestRecords(names []string) map[string][]string {
 	latest := map[string][]string{}
 	for _, name := range names {
@@ -94,7 +94,7 @@ func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 // hint returns a line that points to status if l is the missing record of a period, and otherwise "".
 func (l *lock) hint() string {
 	if job, _ := record.Split(l.Name); job != "" && l.State == free {
-		return "a record needs its period's exact ID, and a failed run may leave none; see redlock status " + shellWord(job) + "\n"
+		return "no such record: the name needs the period's exact ID, and a failed run may leave no record; see redlock status " + shellWord(job) + "\n"
 	}
 	return ""
 }

@@ -21,8 +21,8 @@ func lastAttempt(ctx context.Context, client *redlock.Client, name string) (reco
 	return record.ReadAttempt(ctx, record.StoreOf(client), job, id)
 }
 
-// resetAttempts resets the attempt limit of a period, if it has had a start. With a value other than
-// "", it does so only if that is the latest attempt.
+// resetAttempts resets the attempt limit of a period, if the job has started in that period. If
+// value is not empty, it must belong to the latest attempt, or nothing is reset.
 func resetAttempts(ctx context.Context, client *redlock.Client, name, value string) (reset bool, err error) {
 	last, err := lastAttempt(ctx, client, name)
 	if err != nil || last.Starts == 0 || value != "" && token.Value(value).Token() != last.Token {

@@ -55,8 +55,8 @@ func (s servers) names(ctx context.Context, prefix, match string) ([]string, err
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(found)), func(name string) bool { return !isLock(name) }), nil
 }
 
-// checkQuorum returns an error unless a quorum of errs, which are by server, are nil. It closes the
-// servers that do not reply, so that further requests do not wait for them.
+// checkQuorum returns an error unless a quorum of servers has succeeded. errs has one result per
+// server. It closes the servers that did not reply, so that later requests do not wait for them.
 func (s servers) checkQuorum(need string, errs []error) error {
 	answered := 0
 	var last error

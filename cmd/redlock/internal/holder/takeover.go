@@ -35,7 +35,8 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 		u.report(r, c.replies)
 		return u.gone(c, r)
 	}
-	if isRecord(c.value) { // first, or a host could record the failure again
+	// Reset the limit before deleting the record, or a host could record the failure again.
+	if isRecord(c.value) {
 		if _, err := resetAttempts(ctx, c.client, r.Name, ""); err != nil {
 			log.Warn("cannot reset the attempt limit", "err", display.Text(err.Error()))
 		}
