@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/period"
 )
 
@@ -69,7 +70,7 @@ func parseLength(text string) (period.Length, error) {
 	if l, ok := namedLengths[strings.ToLower(strings.TrimPrefix(text, "@"))]; ok {
 		return l, nil
 	}
-	d, err := input.ParseDuration(strings.TrimPrefix(text, "@every "))
+	d, err := duration.Parse(strings.TrimPrefix(text, "@every "))
 	if err != nil || !period.Length(d).Valid() {
 		return 0, errors.New("is not a period: use hour, day, week, month, or a duration in whole seconds from 1s to 366d, such as 15m")
 	}
@@ -83,7 +84,7 @@ func parseOffset(text string) (time.Duration, error) {
 			return t.Sub(t.Truncate(time.Duration(period.Day))).Truncate(time.Second), nil
 		}
 	}
-	d, err := input.ParseSignedDuration(text)
+	d, err := duration.ParseSigned(text)
 	if d%time.Second != 0 {
 		return 0, errors.New("is not a whole number of seconds")
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 // Verbatim returns a flag that stores its last value unchanged, if check accepts it. A nil check
@@ -60,12 +61,12 @@ func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 	})
 }
 
-// Duration returns a flag for a duration that is not negative. See [ParseDuration].
+// Duration returns a flag for a duration that is not negative. See [duration.Parse].
 func Duration(to *time.Duration, s Spec) *Flag {
 	if s.Default == "" && *to != 0 {
 		s.Default = to.String()
 	}
-	return Var(to, ParseDuration, s)
+	return Var(to, duration.Parse, s)
 }
 
 // Bool returns a flag that takes no value.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 // RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because unlock
@@ -32,7 +33,7 @@ func parseGuard(text string) (time.Duration, error) {
 	if text == "off" {
 		return 0, nil
 	}
-	d, err := input.ParseDuration(text)
+	d, err := duration.Parse(text)
 	if d > redlock.MaxTTL {
 		return 0, fmt.Errorf("is too long: want at most %v", redlock.MaxTTL)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
 
@@ -96,7 +97,7 @@ func (s *Settings) Flags() []cli.Flag {
 
 // parseNodeTimeout maps 0 to the default, as the library does.
 func parseNodeTimeout(text string) (time.Duration, error) {
-	d, err := input.ParseDuration(text)
+	d, err := duration.Parse(text)
 	return cmp.Or(d, defaultNodeTimeout), err
 }
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 // A span is a median and a high percentile, written 1m/15m. A single duration sets both.
@@ -20,8 +20,8 @@ func parseSpan(text string) (span, error) {
 	if !both {
 		most = usual
 	}
-	low, lowErr := input.ParseDuration(strings.TrimSpace(usual))
-	high, highErr := input.ParseDuration(strings.TrimSpace(most))
+	low, lowErr := duration.Parse(strings.TrimSpace(usual))
+	high, highErr := duration.Parse(strings.TrimSpace(most))
 	switch err := cmp.Or(lowErr, highErr); {
 	case err != nil && !both:
 		return span{}, err

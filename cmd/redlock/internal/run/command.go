@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/plan"
+	"github.com/quorumlock/redlock/internal/duration"
 	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
@@ -91,7 +92,7 @@ func parseWait(text string) (time.Duration, error) {
 	case "forever":
 		return jobrun.Forever, nil
 	}
-	d, err := input.ParseDuration(text)
+	d, err := duration.Parse(text)
 	if err != nil {
 		return 0, fmt.Errorf("%w; forever is also accepted", err)
 	}

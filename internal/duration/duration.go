@@ -1,7 +1,9 @@
-package input
+// Package duration parses durations as people type them, for the commands redlock, chaos and bench.
+package duration
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"math"
 	"regexp"
@@ -35,18 +37,18 @@ var (
 	errTooLong     = errors.New("is too long: the limit is 292 years")
 )
 
-// ParseDuration extends [time.ParseDuration] with days (24 hours), weeks, spelled-out units and
+// Parse extends [time.ParseDuration] with days (24 hours), weeks, spelled-out units and
 // spaces, as in "7d" and "1 hour 30 min". It rejects negative durations.
-func ParseDuration(text string) (time.Duration, error) {
-	d, err := ParseSignedDuration(text)
+func Parse(text string) (time.Duration, error) {
+	d, err := ParseSigned(text)
 	if d < 0 {
 		return 0, errors.New("is negative")
 	}
 	return d, err
 }
 
-// ParseSignedDuration is like [ParseDuration], but accepts negative durations.
-func ParseSignedDuration(text string) (time.Duration, error) {
+// ParseSigned is like [Parse], but accepts negative durations.
+func ParseSigned(text string) (time.Duration, error) {
 	rest, sign := strings.TrimPrefix(text, "+"), time.Duration(1)
 	if strings.HasPrefix(text, "-") {
 		rest, sign = text[1:], -1
@@ -94,4 +96,20 @@ func parseTerm(number, unitName string) (time.Duration, error) {
 func isNumber(text string) bool {
 	_, err := strconv.ParseUint(strings.Replace(text, ".", "", 1), 10, 64)
 	return err == nil
+}
+
+// Flag returns a value for [flag.FlagSet.Var] that parses into d. The default is d's current value.
+func Flag(d *time.Duration) flag.Value { return (*flagValue)(d) }
+
+type flagValue time.Duration
+
+func (v *flagValue) String() string { return time.Duration(*v).String() }
+
+func (v *flagValue) Set(text string) error {
+	d, err := Parse(strings.TrimSpace(text))
+	if err != nil {
+		return fmt.Errorf("it %w", err)
+	}
+	*v = flagValue(d)
+	return nil
 }

@@ -1,4 +1,4 @@
-package input_test
+package duration_test
 
 import (
 	"math/rand/v2"
@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 func TestDurationsAsPeopleTypeThem(t *testing.T) {
@@ -18,7 +18,7 @@ func TestDurationsAsPeopleTypeThem(t *testing.T) {
 		"7d": 7 * day, "1.5d": 36 * time.Hour, "2w": 14 * day, "1d12h": 36 * time.Hour,
 		"5min": 5 * time.Minute, "1h 30m": 90 * time.Minute, "1 Hour 30 minutes": 90 * time.Minute,
 	} {
-		got, err := input.ParseDuration(text)
+		got, err := duration.Parse(text)
 		require.NoError(t, err, text)
 		assert.Equal(t, want, got, text)
 	}
@@ -31,7 +31,7 @@ func TestAmbiguousDurationsAreRejectedWithAFix(t *testing.T) {
 		"1month": "such as 90s", "1e3s": "such as 90s", "--5s": "such as 90s",
 		"200000d": "too long", "99999999999999999999s": "too long", "100000d 100000d": "too long",
 	} {
-		_, err := input.ParseDuration(text)
+		_, err := duration.Parse(text)
 		assert.ErrorContains(t, err, want, text)
 	}
 }
@@ -40,7 +40,7 @@ func TestEveryGoDurationKeepsItsValue(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 5000 {
 		want := time.Duration(random.Int64()>>random.IntN(63)) * time.Duration(1-2*random.IntN(2))
-		got, err := input.ParseSignedDuration(want.String())
+		got, err := duration.ParseSigned(want.String())
 		require.NoError(t, err, want)
 		require.Equal(t, want, got)
 	}
