@@ -13,16 +13,19 @@ import (
 	"net/url"
 	"os"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 func main() {
 	file := flag.String("dashboard", "docs/dashboard.json", "Grafana dashboard `file`")
 	server := flag.String("prometheus", "http://127.0.0.1:9090", "`URL` of the Prometheus server")
 	end := flag.Int64("end", time.Now().Unix(), "end of the time range, as Unix time in seconds")
-	last := flag.Duration("last", time.Hour, "length of the time range")
+	last := time.Hour
+	flag.Var(duration.Flag(&last), "last", "`duration` of the time range")
 	out := flag.String("out", "dashboard.png", "output PNG `file`")
 	flag.Parse()
-	if err := run(*file, &source{*server, time.Unix(*end, 0), *last}, *out); err != nil {
+	if err := run(*file, &source{*server, time.Unix(*end, 0), last}, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "dashboard:", err)
 		os.Exit(1)
 	}

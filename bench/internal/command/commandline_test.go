@@ -17,3 +17,8 @@ func TestTheReportedCommandLineHidesTheServers(t *testing.T) {
 		assert.Equal(t, want, commandLine("bench", strings.Fields(args)))
 	}
 }
+
+func TestTheReportedCommandLineQuotesArgumentsWithSpaces(t *testing.T) {
+	assert.Equal(t, `go run ./bench -rate '200 per minute' -out 'Ann'\''s report'`,
+		commandLine("go run ./bench", []string{"-rate", "200 per minute", "-out", "Ann's report"}))
+}

@@ -61,6 +61,7 @@ func redact(message string) string { return credentials.ReplaceAllString(message
 var urlsFlag = regexp.MustCompile(`^--?urls=[^=]*:`)
 
 // commandLine returns the command for the report, with a placeholder for each list of URLs.
+// It quotes arguments that contain spaces, so that the command can be pasted into a shell.
 func commandLine(use string, args []string) string {
 	words := append([]string{use}, args...)
 	for i, word := range words {
@@ -68,6 +69,8 @@ func commandLine(use string, args []string) string {
 		isList := urlsFlag.MatchString(word) || i > 0 && urlsFlag.MatchString(words[i-1]+"="+word)
 		if isURL || isList {
 			words[i] = before[:strings.Index(before, "=")+1] + "URLS"
+		} else if i > 0 && strings.Contains(word, " ") {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 	}
 	return strings.Join(words, " ")

@@ -5,15 +5,18 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/duration"
 )
 
 const (
@@ -46,7 +49,7 @@ func (c *Config) Flags() *flag.FlagSet {
 	flags.Func("masters", "node counts to compare, a comma-separated `list` (default 1,3,5,7, or all of -urls)", c.setMasters)
 	define("ttl", "30s", "TTL of each lock, a `duration`", setDuration(&w.TTL, 10*time.Millisecond, 7*day))
 	define("job", "90s", "`duration` of each job", setDuration(&w.Duration, time.Millisecond, day))
-	define("rate", "200/m", "job starts as `count/period`, such as 50/s, 1/5m or 1/day", c.setRate)
+	define("rate", "200/m", "job starts as `count/period`, such as 50/s, 1/5m or '3 per day'", c.setRate)
 	define("contended", "0%", "`percent` of the jobs that several hosts try to run", setPercent(&w.Contended, 0.01))
 	define("hosts", "2", "`number` of hosts that try to run a contended job, including its holder", c.setHosts)
 	define("contenders", "wait", "`action` of the other hosts: wait for the lock, or skip the job", c.setContenders)
@@ -132,21 +135,30 @@ func (c *Config) setMasters(list string) error {
 	return nil
 }
 
+// rateSyntax matches a count and a period, as in "200/m" and "3 jobs per 2 hours".
+var rateSyntax = regexp.MustCompile(`(?i)^(\S+?)(?: jobs?)?(?: ?/ ?| per | every | an? )(.+)$`)
+
+var errRate = errors.New("want jobs per period, from 1/day to 10000/s, such as 200/m, 1/hour or 1/5m")
+
 func (c *Config) setRate(text string) error {
-	number, name, _ := strings.Cut(text, "/")
-	count, err := strconv.ParseFloat(number, 64)
-	period, ok := map[string]time.Duration{
-		"s": time.Second, "sec": time.Second, "second": time.Second, "m": time.Minute, "min": time.Minute, "minute": time.Minute,
-		"h": time.Hour, "hour": time.Hour, "d": day, "day": day,
-	}[name]
-	if !ok {
-		period, _ = time.ParseDuration(name) // 0 if invalid
+	text = strings.Join(strings.Fields(text), " ")
+	match := rateSyntax.FindStringSubmatch(text)
+	if match == nil {
+		return errRate
 	}
+	if unicode.IsLetter([]rune(match[2])[0]) {
+		match[2] = "1" + match[2] // the period is a bare unit
+	}
+	period, err := duration.Parse(match[2])
+	if err != nil {
+		return fmt.Errorf("its period %w", err)
+	}
+	count, err := strconv.ParseFloat(match[1], 64)
 	if interval := float64(period) / count; err == nil && count > 0 && interval >= float64(time.Second/10_000) && interval <= float64(day) {
 		c.rate, c.Workload.Interval = text, time.Duration(interval)
 		return nil
 	}
-	return errors.New("want jobs per period, from 1/day to 10000/s, such as 200/m, 1/hour or 1/5m")
+	return errRate
 }
 
 func (c *Config) setHosts(text string) (err error) {
@@ -165,8 +177,11 @@ func (c *Config) setContenders(action string) error {
 }
 
 func setDuration(d *time.Duration, least, most time.Duration) func(string) error {
-	return func(text string) (err error) {
-		if *d, err = time.ParseDuration(text); err != nil || *d < least || *d > most {
+	return func(text string) error {
+		if err := duration.Flag(d).Set(text); err != nil {
+			return err
+		}
+		if *d < least || *d > most {
 			return fmt.Errorf("want a duration from %v to %gh, such as 30s or 5m", least, most.Hours())
 		}
 		return nil
