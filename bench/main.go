@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/command"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 func main() { os.Exit(run()) }
@@ -32,11 +33,19 @@ func run() (status int) {
 	defer stop()
 	b := command.Bench{
 		Name:      "client",
-		Use:       "go run ./bench",
-		Out:       "bench/out",
+		Use:       program.Command("./bench"),
+		Out:       defaultOut(),
 		Rounds:    5,
 		Modules:   []string{"github.com/redis/go-redis/v9"},
 		Scenarios: scenario.All,
 	}
 	return b.Main(ctx, os.Args[1:], os.Stdout, os.Stderr)
+}
+
+// defaultOut returns bench/out, unless bench is a file, as it is in the installed program's folder.
+func defaultOut() string {
+	if info, err := os.Stat("bench"); err == nil && !info.IsDir() {
+		return "bench-out"
+	}
+	return "bench/out"
 }

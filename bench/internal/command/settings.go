@@ -11,9 +11,10 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/bench/internal/workload"
+	"github.com/quorumlock/redlock/internal/program"
 )
 
-// errHelp is returned after the help text was printed.
+// errHelp is returned after the help text or the version was printed.
 var errHelp = errors.New("help")
 
 // settings holds the parsed flags.
@@ -41,6 +42,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	nodes := flags.String("nodes", string(fleet.Best()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
 	flags.StringVar(&s.before, "before", "", "in the contention scenario, also measure this earlier build of the `program`")
 	only := flags.String("only", "", "run only these scenarios, a comma-separated `list`")
+	version := flags.Bool("version", false, "print the version and exit")
 	workloadFlags := s.workload.Flags()
 	if hasWorkload(b.Scenarios) {
 		workloadFlags.VisitAll(func(f *flag.Flag) { flags.Var(f.Value, f.Name, "workload: "+f.Usage) })
@@ -52,6 +54,9 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 		return s, errHelp
 	case err != nil:
 		return s, err
+	case *version:
+		fmt.Fprintln(help, "bench version", program.Version())
+		return s, errHelp
 	case flags.NArg() > 0:
 		return s, fmt.Errorf("unexpected arguments %q; this command takes only flags", flags.Args())
 	case s.rounds < 0 || s.rounds > 100:

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 // Machine is what the measuring was done on.
@@ -70,12 +72,12 @@ func Versions(modules ...string) []Param {
 	return versions
 }
 
-// commit returns the commit of the working tree, and whether it was changed
-// since.
+// commit returns the commit of the working tree, and whether the tree has changes. Outside a
+// clone of this project, it returns the program's version.
 func commit() string {
 	c := run("git", "rev-parse", "--short=12", "HEAD")
-	if c == "" {
-		return "unknown"
+	if c == "" || run("git", "ls-files", ":/bench/internal/report") == "" {
+		return program.Version()
 	}
 	if run("git", "status", "--porcelain", "--untracked-files=no", "--", "*.go", "*.lua", "*go.mod", "*go.sum") != "" {
 		c += ", with changes"

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+
+	"github.com/quorumlock/redlock/internal/program"
 )
 
-const pageHead = `# Benchmark report
+var pageHead = `# Benchmark report
 
-This file is generated from the JSON files in ` + "`benchmarks/`. To rebuild it, run `go run ./bench -render FOLDER`" + `.
+This file is generated from the JSON files in ` + "`benchmarks/`. To rebuild it, run `" + program.Command("./bench") + " -render FOLDER`" + `.
 
 - A cell shows the median of the rounds, with the minimum and maximum in parentheses if they differ. In per-node columns, the range is over the nodes.
 - A **prediction** is a count that must hold on any machine. A wrong prediction fails the run.
