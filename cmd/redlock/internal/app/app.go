@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"strings"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -20,6 +19,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/plan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/run"
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 // commands returns the commands in the order of the help page.
@@ -93,7 +93,7 @@ func Run(args []string, in io.Reader, out, errs io.Writer) int {
 		Name:                  "redlock",
 		Usage:                 "a distributed lock over several independent Redis nodes",
 		Description:           help,
-		Version:               version(),
+		Version:               program.Version(),
 		Commands:              commands(),
 		EnableShellCompletion: true,
 		Reader:                in, Writer: out, ErrWriter: errs,
@@ -161,12 +161,4 @@ func rootAction(ctx context.Context, c *cli.Command) error {
 func printVersion(_ context.Context, c *cli.Command) error {
 	_, err := fmt.Fprintln(c.Root().Writer, "redlock version", c.Root().Version)
 	return err
-}
-
-// version returns the version of the module, or of the commit that this was built from.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "(devel)"
 }
