@@ -71,6 +71,9 @@ type Contender struct {
 	Program string
 }
 
+// String returns the name.
+func (c Contender) String() string { return c.Name }
+
 // WithTLS returns c with OpenTLS set to open, and with an Open that calls open with a
 // nil configuration.
 func (c Contender) WithTLS(open func(context.Context, []string, *tls.Config) (Client, error)) Contender {

@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
@@ -18,24 +17,20 @@ func Busy(clients []contender.Contender) Scenario {
 		Title: "Latency in a CPU-bound process, five healthy nodes",
 		About: "With GOMAXPROCS=2, 16 goroutines spin while four others acquire and release distinct locks at random times. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
-			t := newTable([]Comparison{{Of: report.Ours, To: report.Limit, Quantity: "p50"}})
-			for round := range e.Rounds {
-				for i, c := range clients {
-					e.Say("round %d of %d, %s", round+1, e.Rounds, c.Name)
-					if err := e.measureBusy(ctx, f, c, fmt.Sprintf("b%d-%d-", round, i), t); err != nil {
-						return fmt.Errorf("%s: %w", c.Name, err)
-					}
-				}
+			err := inRounds(e, "", clients, func(c contender.Contender, at trial) error {
+				return e.measureBusy(ctx, f, c, at.names("b"))
+			})
+			if err != nil {
+				return err
 			}
-			e.Add(t.samples...)
-			e.Add(t.totals(failedCalls)...)
-			e.Add(t.latencyRatios()...)
+			e.Add(e.table.totals(failedCalls)...)
+			e.Add(e.table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})...)
 			return nil
 		}),
 	}
 }
 
-func (e *Env) measureBusy(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string, t *table) error {
+func (e *Env) measureBusy(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string) error {
 	const spinners, callers = 16, 4
 	client, err := c.Open(ctx, f.Addrs())
 	if err != nil {
@@ -56,6 +51,6 @@ func (e *Env) measureBusy(ctx context.Context, f *fleet.Fleet, c contender.Conte
 		return err
 	}
 	e.sayFailures(r)
-	t.addCalls(c.Name, []report.Param{report.P("spinning", spinners)}, r)
+	e.table.addCalls(c.Name, []report.Param{report.P("spinning", spinners)}, r)
 	return nil
 }

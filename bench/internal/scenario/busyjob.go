@@ -37,7 +37,6 @@ var BusyJob = Scenario{
 		if err != nil {
 			return err
 		}
-		t := newTable(nil)
 		params := []report.Param{report.P("spinning", spinners), report.P("job", length)}
 		for _, j := range jobs {
 			lost := 0.0
@@ -45,11 +44,10 @@ var BusyJob = Scenario{
 				lost = 1
 				e.warn("job failed with %.300q", j.err)
 			}
-			t.add(report.Ours, params, "held for", report.Time, micros(j.held), nil)
-			t.add(report.Ours, params, "locks lost", report.Number, lost, nil)
+			e.table.add(report.Ours, params, "held for", report.Time, micros(j.held), nil)
+			e.table.add(report.Ours, params, "locks lost", report.Number, lost, nil)
 		}
-		e.Add(t.samples...)
-		e.Add(t.totals("locks lost")...)
+		e.Add(e.table.totals("locks lost")...)
 		return nil
 	}),
 }

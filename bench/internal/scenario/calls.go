@@ -28,7 +28,7 @@ func (t *table) addCalls(subject string, params []report.Param, r load.Result) {
 // A target on the per-round counts would check only their median.
 func (t *table) totals(quantity string) []report.Sample {
 	var totals []report.Sample
-	for _, s := range t.samples {
+	for _, s := range t.Samples {
 		if s.Quantity != quantity {
 			continue
 		}

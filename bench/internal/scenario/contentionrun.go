@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,8 +21,8 @@ type contentionRun struct {
 	nodes    []fleet.Node
 	addrs    []string   // at which clients reach the nodes
 	baseline *raw.Fleet // measures the round-trip time
-	table    *table
-	locks    int // number of lock names used
+	results  *table     // of the current number of waiters
+	locks    int        // number of lock names used
 }
 
 // measureContention runs every case of a topology. The clients alternate within each round.
@@ -33,21 +34,17 @@ func (e *Env) measureContention(ctx context.Context, t *topology, clients []cont
 		return err
 	}
 	for _, w := range t.waiters {
-		r.table = newTable(nil)
-		for round := range e.Rounds {
-			for _, c := range clients {
-				if c.MaxWaiters > 0 && w.number() > c.MaxWaiters {
-					continue
-				}
-				e.Say("waiters: %v, round %d of %d, %s", w, round+1, e.Rounds, c.Name)
-				if err := r.measureWithRetries(ctx, &c, w); err != nil {
-					return err
-				}
-			}
+		r.results = new(table)
+		measured := without(clients, func(c contender.Contender) bool { return c.MaxWaiters > 0 && w.number() > c.MaxWaiters })
+		err := inRounds(e, fmt.Sprintf("waiters: %v, ", w), measured, func(c contender.Contender, _ trial) error {
+			return r.measureWithRetries(ctx, &c, w)
+		})
+		if err != nil {
+			return err
 		}
 		for _, hold := range t.holds {
-			e.Add(r.table.under(caseOf(w, hold))...)
-			e.Add(r.table.againstBestPeer(w, hold)...)
+			e.Add(r.results.under(caseOf(w, hold))...)
+			e.Add(r.results.againstBestPeer(w, hold)...)
 		}
 	}
 	return nil
@@ -102,7 +99,7 @@ func (r *contentionRun) measureWithRetries(ctx context.Context, c *contender.Con
 		if err == nil || c.Ours || ctx.Err() != nil {
 			return err
 		}
-		r.warn("%v", err)
+		r.warn("waiters: %v, %v: %v", w, c, err)
 	}
 	return nil
 }
@@ -110,7 +107,7 @@ func (r *contentionRun) measureWithRetries(ctx context.Context, c *contender.Con
 func (r *contentionRun) measure(ctx context.Context, c *contender.Contender, w waiters) error {
 	crowd, err := w.start(c, r.addrs, r.topology.processes)
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.Name, err)
+		return err
 	}
 	defer crowd.Close()
 	nodes := r.nodes
@@ -121,10 +118,10 @@ func (r *contentionRun) measure(ctx context.Context, c *contender.Contender, w w
 		r.locks++ // a new name, in case the previous client left keys behind
 		result, err := compete(ctx, nodes, crowd, fmt.Sprint("wanted-", r.locks), hold, r.phases(c, w, hold))
 		if err != nil {
-			return fmt.Errorf("%s, waiters: %v: %w", c.Name, w, err)
+			return err
 		}
 		if c.Ours && result.figures.Grants == 0 {
-			return fmt.Errorf("%s, waiters: %v: no waiter acquired the lock", c.Name, w)
+			return errors.New("no waiter acquired the lock")
 		}
 		if result.trip, err = r.roundTrip(ctx, hold); err != nil {
 			return err
@@ -158,7 +155,7 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		if !c.Ours {
 			want = nil
 		}
-		r.table.add(c.Name, caseOf(w, hold), quantity, unit, v, want)
+		r.results.add(c.Name, caseOf(w, hold), quantity, unit, v, want)
 	}
 	f := &result.figures
 	rate := float64(f.Grants) / result.took.Seconds()

@@ -41,19 +41,15 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 				}
 				beds = append(beds, made...)
 			}
-			t := newTable(nil)
 			for _, g := range or(e, goroutines, []int{16}) {
-				for round := range e.Rounds {
-					for _, b := range beds {
-						e.Say("goroutines: %d, round %d of %d, %s, %s", g, round+1, e.Rounds, b.kind.Name, b.fault)
-						if err := e.faultOf(ctx, b, g, round, t); err != nil {
-							return err
-						}
-					}
+				err := inRounds(e, fmt.Sprintf("goroutines: %d, ", g), beds, func(b *bed, at trial) error {
+					return e.faultOf(ctx, b, g, at)
+				})
+				if err != nil {
+					return err
 				}
 			}
-			e.Add(t.samples...)
-			e.Add(t.againstHealthy()...)
+			e.Add(e.table.againstHealthy()...)
 			return nil
 		},
 	}
@@ -63,9 +59,10 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 type bed struct {
 	kind   contender.Contender
 	fault  string
-	number int // of the client
 	client contender.Client
 }
+
+func (b *bed) String() string { return b.kind.Name + ", " + b.fault }
 
 // A cleanup is a list of functions to call in reverse order.
 type cleanup []func() error
@@ -108,7 +105,7 @@ func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault s
 		if err := runPairs(ctx, client, fmt.Sprint("warm-", i), 16, 100); err != nil {
 			return nil, fmt.Errorf("%s: %w", kind.Name, err)
 		}
-		beds = append(beds, &bed{kind, fault, i, client})
+		beds = append(beds, &bed{kind, fault, client})
 	}
 	last := f.Nodes[4]
 	switch fault {
@@ -123,9 +120,9 @@ func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault s
 
 var steps = []string{"acquire", "extend", "release"}
 
-func (e *Env) faultOf(ctx context.Context, b *bed, goroutines, round int, t *table) error {
+func (e *Env) faultOf(ctx context.Context, b *bed, goroutines int, at trial) error {
 	r, err := load.Run(ctx, load.Load{
-		Goroutines: goroutines, Steps: len(steps), Names: fmt.Sprintf("f%d-%d-%d-", goroutines, round, b.number),
+		Goroutines: goroutines, Steps: len(steps), Names: at.names(fmt.Sprintf("f%d-", goroutines)),
 		WarmUp: or(e, 400*time.Millisecond, 150*time.Millisecond),
 		For:    or(e, time.Second, 250*time.Millisecond),
 		Work:   tripleOf(b.client),
@@ -139,11 +136,11 @@ func (e *Env) faultOf(ctx context.Context, b *bed, goroutines, round int, t *tab
 		}
 		params := []report.Param{report.P("fault", b.fault), report.P("goroutines", goroutines), report.P("step", step)}
 		for _, q := range quantiles {
-			t.add(b.kind.Name, params, q.name, report.Time, float64(r.Steps[i].ValueAtQuantile(q.percent))/1e3, nil)
+			e.table.add(b.kind.Name, params, q.name, report.Time, float64(r.Steps[i].ValueAtQuantile(q.percent))/1e3, nil)
 		}
 		if i == 0 {
-			t.add(b.kind.Name, params, "locks/s", report.Rate, float64(r.Turns-r.Failed)/r.Took.Seconds(), nil)
-			t.add(b.kind.Name, params, "failed", report.Percent, 100*float64(r.Failed)/float64(r.Turns), nil)
+			e.table.add(b.kind.Name, params, "locks/s", report.Rate, float64(r.Turns-r.Failed)/r.Took.Seconds(), nil)
+			e.table.add(b.kind.Name, params, "failed", report.Percent, 100*float64(r.Failed)/float64(r.Turns), nil)
 		}
 	}
 	return nil
@@ -152,8 +149,8 @@ func (e *Env) faultOf(ctx context.Context, b *bed, goroutines, round int, t *tab
 // againstHealthy compares each fault's p99 with that of healthy nodes.
 func (t *table) againstHealthy() []report.Sample {
 	var ratios []report.Sample
-	for i := range t.samples {
-		of := &t.samples[i]
+	for i := range t.Samples {
+		of := &t.Samples[i]
 		if of.Quantity != "p99" || of.Case[0].Value == healthy {
 			continue
 		}

@@ -23,20 +23,15 @@ var Held = Scenario{
 		"Memory and goroutines are the growth of the whole process since before the first lock. The goroutine count is the median of samples taken while the locks are held. " +
 		"The command rate is the mean over the nodes.",
 	Run: func(ctx context.Context, e *Env) error {
-		t := newTable(nil)
 		for _, h := range or(e,
 			[]holding{{1_000, 5 * time.Second}, {10_000, 10 * time.Second}, {100_000, 30 * time.Second}},
 			[]holding{{1_000, time.Second}},
 		) {
-			for round := range e.Rounds {
-				e.Say("%d locks, TTL %v, round %d of %d", h.locks, h.ttl, round+1, e.Rounds)
-				if err := e.held(ctx, h, t); err != nil {
-					return err
-				}
+			if err := inRounds(e, "", []holding{h}, func(h holding, _ trial) error { return e.held(ctx, h) }); err != nil {
+				return err
 			}
 		}
-		e.Add(t.samples...)
-		e.Add(t.totals("lost")...)
+		e.Add(e.table.totals("lost")...)
 		return nil
 	},
 }
@@ -47,7 +42,9 @@ type holding struct {
 	ttl   time.Duration
 }
 
-func (e *Env) held(ctx context.Context, h holding, t *table) error {
+func (h holding) String() string { return fmt.Sprintf("%d locks, TTL %v", h.locks, h.ttl) }
+
+func (e *Env) held(ctx context.Context, h holding) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -104,7 +101,7 @@ func (e *Env) held(ctx context.Context, h holding, t *table) error {
 		commands += s.Locking()
 	}
 	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
-		t.add("", []report.Param{report.P("locks", h.locks), report.P("TTL", h.ttl)}, quantity, unit, v, want)
+		e.table.add("", []report.Param{report.P("locks", h.locks), report.P("TTL", h.ttl)}, quantity, unit, v, want)
 	}
 	n := float64(h.locks)
 	add("bytes each", report.Bytes, (after.bytes-before.bytes)/n, report.Target(report.AtMost, 1024))

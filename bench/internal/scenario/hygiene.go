@@ -25,27 +25,16 @@ func Hygiene(clients []contender.Contender) Scenario {
 			"In the cancellation case, the context of every third lock is cancelled at a random time in its first 2 ms. " +
 			"Other libraries run a tenth as many locks, so compare the last column.",
 		Run: func(ctx context.Context, e *Env) error {
-			t := newTable(nil)
-			for round := range e.Rounds {
-				for _, c := range clients {
-					for _, how := range []string{healthy, "a third cancelled", slow} {
-						if c.Fragile || c.Nodes == 1 && how == slow {
-							continue
-						}
-						e.Say("round %d of %d, %s", round+1, e.Rounds, c.Name)
-						if err := e.hygieneOf(ctx, c, how, t); err != nil {
-							return fmt.Errorf("%s, %s: %w", c.Name, how, err)
-						}
-					}
-				}
-			}
-			e.Add(t.samples...)
-			return nil
+			measured := without(clients, func(c contender.Contender) bool { return c.Fragile })
+			return variantsInRounds(ctx, e, measured, []string{healthy, "a third cancelled", slow}, e.hygieneOf)
 		},
 	}
 }
 
-func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string, t *table) error {
+func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) error {
+	if c.Nodes == 1 && how == slow {
+		return nil // the client does not use the slow node
+	}
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -89,10 +78,10 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string, 
 	if c.Ours {
 		none = report.Equals(0)
 	}
-	t.add(c.Name, params, "locks", report.Number, float64(pairs), nil)
-	t.add(c.Name, params, "failed or cancelled", report.Number, float64(failed), nil)
-	t.add(c.Name, params, "orphans", report.Number, keys, none)
-	t.add(c.Name, params, "orphans for 100 locks", report.Number, 100*keys/float64(pairs), nil)
+	e.table.add(c.Name, params, "locks", report.Number, float64(pairs), nil)
+	e.table.add(c.Name, params, "failed or cancelled", report.Number, float64(failed), nil)
+	e.table.add(c.Name, params, "orphans", report.Number, keys, none)
+	e.table.add(c.Name, params, "orphans for 100 locks", report.Number, 100*keys/float64(pairs), nil)
 	return nil
 }
 

@@ -3,7 +3,6 @@ package scenario
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
@@ -23,27 +22,13 @@ func Outage(clients []contender.Contender) Scenario {
 			"Then one of the three nodes returns. Time to recover runs from its first reply to a separate probe until a lock has been acquired and released, and is capped at 10 s. " +
 			"Single-node libraries are omitted.",
 		Run: func(ctx context.Context, e *Env) error {
-			t := newTable(nil)
-			for round := range e.Rounds {
-				for _, c := range clients {
-					if c.Fragile || c.Slow && e.Quick {
-						continue
-					}
-					for _, how := range []string{"refused", "hung"} {
-						e.Say("round %d of %d, %s, three %s", round+1, e.Rounds, c.Name, how)
-						if err := e.outageOf(ctx, c, how, t); err != nil {
-							return fmt.Errorf("%s, %s: %w", c.Name, how, err)
-						}
-					}
-				}
-			}
-			e.Add(t.samples...)
-			return nil
+			measured := without(clients, func(c contender.Contender) bool { return c.Fragile || c.Slow && e.Quick })
+			return variantsInRounds(ctx, e, measured, []string{"refused", "hung"}, e.outageOf)
 		},
 	}
 }
 
-func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t *table) error {
+func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -78,7 +63,7 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 		if c.Ours && target > 0 {
 			want = report.Target(report.AtMost, float64(target.Microseconds()))
 		}
-		t.add(c.Name, params, quantity, report.Time, float64(d.Nanoseconds())/1e3, want)
+		e.table.add(c.Name, params, quantity, report.Time, float64(d.Nanoseconds())/1e3, want)
 	}
 	add("first error", first, nodeTimeout+5*time.Millisecond)
 	if later > 0 {

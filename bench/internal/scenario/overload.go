@@ -23,28 +23,24 @@ func Overload(clients []contender.Contender) Scenario {
 			"The peak rate is the client's highest rate in the same round. " +
 			"Peak MiB is the growth of the heap and the stacks, including the callers' stacks and uncollected garbage. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
-			t := newTable([]Comparison{{Of: report.Ours, To: report.Limit, Quantity: pairsPerSecond}})
-			for round := range e.Rounds {
-				for i, c := range clients {
-					e.Say("round %d of %d, %s", round+1, e.Rounds, c.Name)
-					if err := e.measureOverload(ctx, f, c, fmt.Sprintf("o%d-%d-", round, i), t); err != nil {
-						return fmt.Errorf("%s: %w", c.Name, err)
-					}
-				}
+			err := inRounds(e, "", clients, func(c contender.Contender, at trial) error {
+				return e.measureOverload(ctx, f, c, at.names("o"))
+			})
+			if err != nil {
+				return err
 			}
-			e.Add(t.samples...)
-			e.Add(t.totals(failedCalls)...)
+			e.Add(e.table.totals(failedCalls)...)
 			for _, c := range clients {
-				e.Add(t.againstPeak(c.Name))
+				e.Add(e.table.againstPeak(c.Name))
 			}
-			e.Add(t.ratios()...)
+			e.Add(e.table.ratios(Comparison{Of: report.Ours, To: report.Limit, Quantity: pairsPerSecond})...)
 			return nil
 		}),
 	}
 }
 
 // measureOverload uses a new client, so that no backlog runs into the next measurement.
-func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string, t *table) error {
+func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string) error {
 	client, err := c.Open(ctx, f.Addrs())
 	if err != nil {
 		return err
@@ -70,8 +66,8 @@ func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.C
 		}
 		e.sayFailures(r)
 		params := []report.Param{report.P("goroutines", goroutines)}
-		t.addCalls(c.Name, params, r)
-		t.add(c.Name, params, "peak MiB", report.Number, float64(growth)/(1<<20), nil)
+		e.table.addCalls(c.Name, params, r)
+		e.table.add(c.Name, params, "peak MiB", report.Number, float64(growth)/(1<<20), nil)
 	}
 	return nil
 }
@@ -80,7 +76,7 @@ func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.C
 func (t *table) againstPeak(subject string) report.Sample {
 	overloaded := t.find(subject, []report.Param{report.P("goroutines", overloadCallers)}, pairsPerSecond)
 	peak := report.Sample{Rounds: slices.Clone(overloaded.Rounds)}
-	for _, s := range t.samples {
+	for _, s := range t.Samples {
 		if s.Subject == subject && s.Quantity == pairsPerSecond {
 			for round, rate := range s.Rounds {
 				peak.Rounds[round] = max(peak.Rounds[round], rate)

@@ -19,27 +19,25 @@ func Price(clients []contender.Contender) Scenario {
 			"Commands executed come from INFO commandstats and include the commands that scripts call. " +
 			"Clients that return at a quorum may cancel requests that are still unsent, which gives fractional counts.",
 		Run: func(ctx context.Context, e *Env) error {
-			t := newTable(nil)
 			for _, n := range NodeCounts {
 				for _, c := range clients {
 					if c.Nodes > 0 && c.Nodes != n {
 						continue
 					}
-					e.Say("node count %d, %s", n, c.Name)
-					for range e.Rounds {
-						if err := e.priceOf(ctx, c, n, t); err != nil {
-							return fmt.Errorf("%s, node count %d: %w", c.Name, n, err)
-						}
+					err := inRounds(e, fmt.Sprintf("node count %d, ", n), []contender.Contender{c}, func(c contender.Contender, _ trial) error {
+						return e.priceOf(ctx, c, n)
+					})
+					if err != nil {
+						return err
 					}
 				}
 			}
-			e.Add(t.samples...)
 			return nil
 		},
 	}
 }
 
-func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *table) error {
+func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int) error {
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err
@@ -78,7 +76,7 @@ func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int, t *tabl
 		all += s.Total()
 	}
 	params := []report.Param{report.P("N", n)}
-	t.add(c.Name, params, "sent for a lock", report.Number, float64(sent)/locks, nil)
-	t.add(c.Name, params, "carried out", report.Number, float64(all)/locks, nil)
+	e.table.add(c.Name, params, "sent for a lock", report.Number, float64(sent)/locks, nil)
+	e.table.add(c.Name, params, "carried out", report.Number, float64(all)/locks, nil)
 	return nil
 }

@@ -22,23 +22,22 @@ func RTT(clients []contender.Contender) Scenario {
 			"Each goroutine sleeps for a random time of up to two RTTs before each pair. " +
 			"Relay lag is the longest unintended delay in the relay; it grows when the machine has no spare CPU. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
-			t := newTable(againstOthers(clients, "p50"))
 			for _, ms := range or(e, []int{2, 10, 30, 40}, []int{10, 30}) {
-				if err := e.measureRTT(ctx, f, clients, time.Duration(ms)*time.Millisecond, t); err != nil {
-					return fmt.Errorf("RTT %d ms: %w", ms, err)
+				if err := e.measureRTT(ctx, f, clients, time.Duration(ms)*time.Millisecond); err != nil {
+					return err
 				}
 			}
-			e.Add(t.samples...)
-			e.Add(t.totals(failedCalls)...)
+			e.Add(e.table.totals(failedCalls)...)
+			ratios := e.table.latencyRatios(againstOthers(clients, "p50")...)
 			e.section("rtt-ratios", "Latency by round-trip time, as ratios",
 				"Median pair latency divided by that of another client in the same round. Lower is better.")
-			e.Add(t.latencyRatios()...)
+			e.Add(ratios...)
 			return nil
 		}),
 	}
 }
 
-func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, rtt time.Duration, t *table) error {
+func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, rtt time.Duration) error {
 	network, err := relay.Start(f.Addrs(), rtt)
 	if err != nil {
 		return err
@@ -51,29 +50,30 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 	}
 	for _, goroutines := range or(e, []int{2, 16, 128}, []int{16}) {
 		params := []report.Param{report.P("RTT", rtt), report.P("goroutines", goroutines)}
-		for round := range e.Rounds {
+		err := inRounds(e, fmt.Sprintf("RTT %v, goroutines: %d, ", rtt, goroutines), kinds, func(c contender.Contender, at trial) error {
 			warmUp := 2 * rtt
-			if round == 0 {
+			if at.round == 0 {
 				warmUp = 100*time.Millisecond + 8*rtt // connection pools have to grow
 			}
-			for i, c := range kinds {
-				e.Say("RTT %v, goroutines: %d, round %d of %d, %s", rtt, goroutines, round+1, e.Rounds, c.Name)
-				r, err := load.Run(ctx, load.Load{
-					Goroutines: goroutines, Steps: 2, Names: fmt.Sprintf("r%v-%d-%d-%d-", rtt, goroutines, round, i),
-					WarmUp: warmUp, For: 400*time.Millisecond + 15*rtt, Jitter: 2 * rtt,
-					Work: pairOf(clients[i]),
-				})
-				if err != nil {
-					return err
-				}
-				lag, err := network.MaxLag()
-				if err != nil {
-					return err
-				}
-				e.sayFailures(r)
-				t.addCalls(c.Name, params, r)
-				t.add(c.Name, params, "relay lag", report.Time, micros(lag), nil)
+			r, err := load.Run(ctx, load.Load{
+				Goroutines: goroutines, Steps: 2, Names: at.names(fmt.Sprintf("r%v-%d-", rtt, goroutines)),
+				WarmUp: warmUp, For: 400*time.Millisecond + 15*rtt, Jitter: 2 * rtt,
+				Work: pairOf(clients[at.index]),
+			})
+			if err != nil {
+				return err
 			}
+			lag, err := network.MaxLag()
+			if err != nil {
+				return err
+			}
+			e.sayFailures(r)
+			e.table.addCalls(c.Name, params, r)
+			e.table.add(c.Name, params, "relay lag", report.Time, micros(lag), nil)
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -81,9 +81,9 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 
 // latencyRatios returns the table's ratios with their targets. It omits rounds in which no
 // pair succeeded, because they have no latency.
-func (t *table) latencyRatios() []report.Sample {
+func (t *table) latencyRatios(comparisons ...Comparison) []report.Sample {
 	var ratios []report.Sample
-	for _, s := range t.ratios() {
+	for _, s := range t.ratios(comparisons...) {
 		s.Rounds = slices.DeleteFunc(s.Rounds, func(v float64) bool { return v == 0 })
 		if len(s.Rounds) == 0 {
 			continue

@@ -42,6 +42,7 @@ type Env struct {
 	nextSay  time.Time // Say is silent until then
 	name     string
 	sections []report.Section
+	table    *table // the last of sections
 }
 
 // NewEnv returns an Env that writes progress lines to progress.
@@ -63,6 +64,7 @@ func (e *Env) Run(ctx context.Context, s Scenario) ([]report.Section, error) {
 // section starts a section, which receives all later samples.
 func (e *Env) section(name, title, about string) {
 	e.sections = append(e.sections, report.Section{Name: name, Title: title, About: about})
+	e.table = (*table)(&e.sections[len(e.sections)-1])
 }
 
 // progressInterval is the minimum time between two progress lines of a scenario.
@@ -83,14 +85,12 @@ func (e *Env) warn(format string, args ...any) {
 
 // Add adds samples to the section.
 func (e *Env) Add(samples ...report.Sample) {
-	now := &e.sections[len(e.sections)-1]
-	now.Samples = append(now.Samples, samples...)
+	e.table.Samples = append(e.table.Samples, samples...)
 }
 
 // note adds a note to the section.
 func (e *Env) note(format string, args ...any) {
-	now := &e.sections[len(e.sections)-1]
-	now.Notes = append(now.Notes, fmt.Sprintf(format, args...))
+	e.table.Notes = append(e.table.Notes, fmt.Sprintf(format, args...))
 }
 
 // onProcesses returns a Run function that calls run with five redis-server processes.

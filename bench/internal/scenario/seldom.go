@@ -18,24 +18,13 @@ func Seldom(clients []contender.Contender) Scenario {
 		Title: "Acquire latency after an idle period, three nodes",
 		About: "One goroutine sleeps, then acquires and releases a lock. The client is predicted to reuse its idle connections and open no new ones.",
 		Run: func(ctx context.Context, e *Env) error {
-			t := newTable(nil)
-			for round := range e.Rounds {
-				for _, c := range clients {
-					for _, idle := range []time.Duration{2 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond, time.Second} {
-						e.Say("round %d of %d, %s, %v idle", round+1, e.Rounds, c.Name, idle)
-						if err := e.seldomOf(ctx, c, idle, t); err != nil {
-							return fmt.Errorf("%s, %v idle: %w", c.Name, idle, err)
-						}
-					}
-				}
-			}
-			e.Add(t.samples...)
-			return nil
+			idle := []time.Duration{2 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond, time.Second}
+			return variantsInRounds(ctx, e, clients, idle, e.seldomOf)
 		},
 	}
 }
 
-func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Duration, t *table) error {
+func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Duration) error {
 	f, err := fleet.Start(ctx, e.Kind, 3)
 	if err != nil {
 		return err
@@ -79,12 +68,12 @@ func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Dur
 	}
 	slices.Sort(took)
 	params := []report.Param{report.P("idle", idle.String())}
-	t.add(c.Name, params, "p50", report.Time, float64(took[len(took)/2].Nanoseconds())/1000, nil)
-	t.add(c.Name, params, "longest", report.Time, float64(took[len(took)-1].Nanoseconds())/1000, nil)
+	e.table.add(c.Name, params, "p50", report.Time, float64(took[len(took)/2].Nanoseconds())/1000, nil)
+	e.table.add(c.Name, params, "longest", report.Time, float64(took[len(took)-1].Nanoseconds())/1000, nil)
 	var none *report.Want
 	if c.Ours {
 		none = report.Equals(0)
 	}
-	t.add(c.Name, params, "connections", report.Number, float64(made), none)
+	e.table.add(c.Name, params, "connections", report.Number, float64(made), none)
 	return nil
 }

@@ -43,22 +43,14 @@ func ServerPause(clients []contender.Contender) Scenario {
 				return err
 			}
 			defer f.Close()
-			t := newTable(nil)
-			for round := range e.Rounds {
-				for i, c := range clients {
-					e.Say("round %d of %d, %s", round+1, e.Rounds, c.Name)
-					if err := e.measurePause(ctx, f, c, fmt.Sprintf("p%d-%d-", round, i), t); err != nil {
-						return fmt.Errorf("%s: %w", c.Name, err)
-					}
-				}
-			}
-			e.Add(t.samples...)
-			return nil
+			return inRounds(e, "", clients, func(c contender.Contender, at trial) error {
+				return e.measurePause(ctx, f, c, at.names("p"))
+			})
 		},
 	}
 }
 
-func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.Contender, names string, t *table) error {
+func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.Contender, names string) error {
 	config, handshakes := countHandshakes(f.Config)
 	clients := make([]contender.Client, or(e, 200, 20))
 	for i := range clients {
@@ -102,12 +94,12 @@ func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.C
 	e.sayFailures(r)
 	lastFailure := slices.MaxFunc(lastFailures, time.Time.Compare)
 	params := []report.Param{report.P("clients", len(clients))}
-	t.add(c.Name, params, "handshakes", report.Number, float64(handshakes.Load()), targetFor(c.Name, report.AtMost, 19))
-	t.add(c.Name, params, "pairs", report.Number, float64(r.Turns), nil)
-	t.add(c.Name, params, failedCalls, report.Number, float64(r.Failed), nil)
-	t.add(c.Name, params, "last failure", report.Time, micros(max(0, lastFailure.Sub(resumed))), nil)
-	t.add(c.Name, params, "observed", report.Time, micros(time.Since(resumed)), nil)
-	t.add(c.Name, params, "actual pause", report.Time, micros(resumed.Sub(paused)), nil)
+	e.table.add(c.Name, params, "handshakes", report.Number, float64(handshakes.Load()), targetFor(c.Name, report.AtMost, 19))
+	e.table.add(c.Name, params, "pairs", report.Number, float64(r.Turns), nil)
+	e.table.add(c.Name, params, failedCalls, report.Number, float64(r.Failed), nil)
+	e.table.add(c.Name, params, "last failure", report.Time, micros(max(0, lastFailure.Sub(resumed))), nil)
+	e.table.add(c.Name, params, "observed", report.Time, micros(time.Since(resumed)), nil)
+	e.table.add(c.Name, params, "actual pause", report.Time, micros(resumed.Sub(paused)), nil)
 	return nil
 }
 

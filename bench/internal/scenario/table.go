@@ -7,11 +7,8 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// A table collects samples a round at a time.
-type table struct {
-	samples     []report.Sample
-	comparisons []Comparison
-}
+// A table is a section that collects its samples a round at a time.
+type table report.Section
 
 // A Comparison asks how one client's quantity compares with another's.
 type Comparison struct {
@@ -21,22 +18,20 @@ type Comparison struct {
 	Targets  map[string]float64 // by value of the first parameter
 }
 
-func newTable(comparisons []Comparison) *table { return &table{comparisons: comparisons} }
-
 // add adds a round of one quantity.
 func (t *table) add(subject string, params []report.Param, quantity string, unit report.Unit, v float64, want *report.Want) {
 	if s := t.find(subject, params, quantity); s != nil {
 		s.Rounds = append(s.Rounds, v)
 		return
 	}
-	t.samples = append(t.samples, report.Sample{
+	t.Samples = append(t.Samples, report.Sample{
 		Subject: subject, Case: params, Quantity: quantity, Unit: unit, Rounds: []float64{v}, Want: want,
 	})
 }
 
 func (t *table) find(subject string, params []report.Param, quantity string) *report.Sample {
-	for i := range t.samples {
-		s := &t.samples[i]
+	for i := range t.Samples {
+		s := &t.Samples[i]
 		if s.Subject == subject && s.Quantity == quantity && slices.Equal(s.Case, params) {
 			return s
 		}
@@ -47,7 +42,7 @@ func (t *table) find(subject string, params []report.Param, quantity string) *re
 // under returns the samples of a case.
 func (t *table) under(params []report.Param) []report.Sample {
 	var samples []report.Sample
-	for _, s := range t.samples {
+	for _, s := range t.Samples {
 		if slices.Equal(s.Case, params) {
 			samples = append(samples, s)
 		}
@@ -56,11 +51,11 @@ func (t *table) under(params []report.Param) []report.Sample {
 }
 
 // ratios returns the comparisons, each round by itself.
-func (t *table) ratios() []report.Sample {
+func (t *table) ratios(comparisons ...Comparison) []report.Sample {
 	var ratios []report.Sample
-	for _, c := range t.comparisons {
-		for i := range t.samples {
-			of := &t.samples[i]
+	for _, c := range comparisons {
+		for i := range t.Samples {
+			of := &t.Samples[i]
 			if of.Subject != c.Of || of.Quantity != c.Quantity {
 				continue
 			}

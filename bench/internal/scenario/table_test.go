@@ -10,7 +10,7 @@ import (
 )
 
 func TestRatiosAreTakenRoundByRound(t *testing.T) {
-	table := newTable([]Comparison{{Of: "a", To: "b", Quantity: "pairs/s", Relation: report.AtLeast, Targets: map[string]float64{"16": 2}}})
+	table := new(table)
 	for _, g := range []int{1, 16} {
 		params := []report.Param{report.P("goroutines", g)}
 		for round := range 3 {
@@ -19,8 +19,8 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 			table.add("a", params, "p50", report.Time, 1, nil)
 		}
 	}
-	assert.Len(t, table.samples, 6)
-	ratios := table.ratios()
+	assert.Len(t, table.Samples, 6)
+	ratios := table.ratios(Comparison{Of: "a", To: "b", Quantity: "pairs/s", Relation: report.AtLeast, Targets: map[string]float64{"16": 2}})
 	require.Len(t, ratios, 2)
 	assert.Equal(t, []float64{2, 4, 6}, ratios[1].Rounds)
 	assert.Equal(t, "pairs/s / b", ratios[1].Quantity)
@@ -29,7 +29,7 @@ func TestRatiosAreTakenRoundByRound(t *testing.T) {
 }
 
 func TestFaultsAreComparedWithHealthyNodesOfTheSameClientAndStep(t *testing.T) {
-	table := newTable(nil)
+	table := new(table)
 	for _, c := range []struct {
 		client, fault, step string
 		p99                 float64
@@ -50,7 +50,7 @@ func TestFaultsAreComparedWithHealthyNodesOfTheSameClientAndStep(t *testing.T) {
 }
 
 func TestOneFailingRoundMissesTheTarget(t *testing.T) {
-	table := newTable(nil)
+	table := new(table)
 	for _, failed := range []float64{0, 1, 0} {
 		table.add(report.Ours, nil, failedCalls, report.Number, failed, nil)
 		table.add("other", nil, failedCalls, report.Number, failed, nil)
@@ -62,20 +62,20 @@ func TestOneFailingRoundMissesTheTarget(t *testing.T) {
 }
 
 func TestRoundWithoutASuccessfulPairHasNoLatencyRatio(t *testing.T) {
-	table := newTable([]Comparison{{Of: report.Ours, To: report.Limit, Quantity: "p50"}})
+	table := new(table)
 	params := []report.Param{report.P("RTT", "30ms"), report.P("goroutines", 16)}
 	for _, p50 := range []float64{0, 90, 0} {
 		table.add(report.Ours, params, "p50", report.Time, p50, nil)
 		table.add(report.Limit, params, "p50", report.Time, 60, nil)
 	}
-	ratios := table.latencyRatios()
+	ratios := table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})
 	require.Len(t, ratios, 1)
 	assert.Equal(t, []float64{1.5}, ratios[0].Rounds)
 	assert.False(t, ratios[0].Met())
 }
 
 func TestContentionIsComparedWithTheBestPeerInEachRound(t *testing.T) {
-	table, w := newTable(nil), waiters{16, 1}
+	table, w := new(table), waiters{16, 1}
 	for client, rates := range map[string][]float64{report.Ours: {10, 20, 30}, "redlock, before": {99, 99, 99}, "a": {5, 5, 90}, "b": {20, 20, 20}} {
 		for _, rate := range rates {
 			table.add(client, caseOf(w, 0), locksPerSecond, report.Rate, rate, nil)
@@ -87,7 +87,7 @@ func TestContentionIsComparedWithTheBestPeerInEachRound(t *testing.T) {
 }
 
 func TestOverloadIsComparedWithThePeakOfTheSameClientAndRound(t *testing.T) {
-	table := newTable(nil)
+	table := new(table)
 	for goroutines, rates := range map[int][]float64{128: {100, 10, 10}, 1280: {50, 200, 10}, overloadCallers: {50, 50, 50}} {
 		params := []report.Param{report.P("goroutines", goroutines)}
 		for _, rate := range rates {

@@ -24,16 +24,15 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 				return err
 			}
 			defer f.Close()
-			t := newTable(comparisons)
 			for _, goroutines := range or(e, []int{1, 16, 128, 512}, []int{1, 16, 128}) {
-				if err := e.throughputOf(ctx, f, clients, goroutines, t); err != nil {
+				if err := e.throughputOf(ctx, f, clients, goroutines); err != nil {
 					return err
 				}
 			}
-			e.Add(t.samples...)
+			ratios := e.table.ratios(comparisons...)
 			e.section("ratios", "Throughput without contention, as ratios",
 				"Each figure is divided by that of another client in the same round. Higher is better for pairs/s, and lower is better for p50.")
-			e.Add(t.ratios()...)
+			e.Add(ratios...)
 			return nil
 		},
 	}
@@ -41,32 +40,29 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 
 // throughputOf opens new clients, so that none has more connections than this number of
 // goroutines needs.
-func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int, t *table) error {
+func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int) error {
 	var ends cleanup
 	defer ends.run()
 	clients, err := openAll(ctx, kinds, f.Addrs(), &ends)
 	if err != nil {
 		return err
 	}
-	for round := range e.Rounds {
-		for i, c := range kinds {
-			e.Say("goroutines: %d, round %d of %d, %s", goroutines, round+1, e.Rounds, c.Name)
-			r, err := load.Run(ctx, load.Load{
-				Goroutines: goroutines, Steps: 2, Names: fmt.Sprintf("t%d-%d-%d-", goroutines, round, i),
-				WarmUp: or(e, 400*time.Millisecond, 100*time.Millisecond),
-				For:    or(e, time.Second, 250*time.Millisecond),
-				Work:   pairOf(clients[i]),
-			})
-			if err != nil {
-				return err
-			}
-			if c.Ours && r.Turns == r.Failed {
-				return fmt.Errorf("%s: no lock acquired in %v: %w", c.Name, r.Took, r.Error)
-			}
-			t.addPairs(&c, []report.Param{report.P("goroutines", goroutines)}, r)
+	return inRounds(e, fmt.Sprintf("goroutines: %d, ", goroutines), kinds, func(c contender.Contender, at trial) error {
+		r, err := load.Run(ctx, load.Load{
+			Goroutines: goroutines, Steps: 2, Names: at.names(fmt.Sprintf("t%d-", goroutines)),
+			WarmUp: or(e, 400*time.Millisecond, 100*time.Millisecond),
+			For:    or(e, time.Second, 250*time.Millisecond),
+			Work:   pairOf(clients[at.index]),
+		})
+		if err != nil {
+			return err
 		}
-	}
-	return nil
+		if c.Ours && r.Turns == r.Failed {
+			return fmt.Errorf("no lock acquired in %v: %w", r.Took, r.Error)
+		}
+		e.table.addPairs(&c, []report.Param{report.P("goroutines", goroutines)}, r)
+		return nil
+	})
 }
 
 // addPairs adds a round of one client.
