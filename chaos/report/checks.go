@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // statuses is the order in which reports list checks.

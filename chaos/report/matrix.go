@@ -4,8 +4,8 @@ import (
 	"io"
 
 	"github.com/quorumlock/redlock/chaos/check"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // A Line is one plan of the assumption matrix: an assumption that is kept or broken, and the

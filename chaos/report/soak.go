@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // A SoakRound is a line of rounds.jsonl: the figures of one round of a soak.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // shownFindings is how many findings are printed; the folder has more.

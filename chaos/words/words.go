@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
+
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // Quoted returns a lock's name for people: in quotes, in one line, not longer
@@ -27,19 +28,7 @@ func Shortened(s string, limit int) string {
 
 // Clean returns s as text that can be drawn in one line: no broken encoding, no
 // control characters.
-func Clean(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == unicode.ReplacementChar:
-			return '?'
-		case unicode.IsSpace(r):
-			return ' '
-		case !unicode.IsPrint(r):
-			return '?'
-		}
-		return r
-	}, strings.ToValidUTF8(s, "?"))
-}
+func Clean(s string) string { return table.Clean(s) }
 
 // Short returns the part of a token that people compare.
 func Short(token string) string {

@@ -2,31 +2,16 @@ package words
 
 import (
 	"strings"
-	"unicode/utf8"
+
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // Columns is the terminal width that output is wrapped to.
-const Columns = 100
+const Columns = table.Columns
 
 // Wrap splits text into lines of at most width characters, at spaces and newlines. A longer word
 // gets a line of its own.
-func Wrap(text string, width int) (lines []string) {
-	for paragraph := range strings.SplitSeq(text, "\n") {
-		line := ""
-		for word := range strings.FieldsSeq(paragraph) {
-			switch {
-			case line == "":
-				line = word
-			case utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) <= width:
-				line += " " + word
-			default:
-				lines, line = append(lines, line), word
-			}
-		}
-		lines = append(lines, line)
-	}
-	return lines
-}
+func Wrap(text string, width int) []string { return table.Wrap(text, width) }
 
 // Paragraph returns text after indent, wrapped to [Columns]. Continuation lines are indented by two
 // more spaces.

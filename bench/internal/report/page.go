@@ -49,7 +49,7 @@ func (r *Run) page(b *bytes.Buffer, name string, images []image) {
 				fmt.Fprintf(b, "![%s](%s/%s)\n\n", im.title, folderName, im.file)
 			}
 		}
-		fmt.Fprintf(b, "%s\n\n%s\n", strings.Join(append([]string{s.About}, s.Notes...), " "), s.table(true).markdown())
+		fmt.Fprintf(b, "%s\n\n%s\n", strings.Join(append([]string{s.About}, s.Notes...), " "), s.sheet(true).markdown())
 	}
 	if wins := r.wins(); len(wins.rows) > 0 {
 		fmt.Fprintf(b, "### Where other libraries win\n\n%s\n\n%s\n", aboutWins, wins.markdown())
@@ -66,7 +66,7 @@ func list(b *bytes.Buffer, heading string, items []string) {
 
 // facts writes the run's environment and totals.
 func (r *Run) facts(b *bytes.Buffer, name string) {
-	t := table{head: []string{"", ""}}
+	t := sheet{head: []string{"", ""}}
 	fact := func(what, value string) {
 		if value != "" {
 			t.rows = append(t.rows, []string{what, value})

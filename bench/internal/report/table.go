@@ -4,17 +4,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorumlock/redlock/internal/table"
 )
 
-// A table has a row for each case and client, and a column for each quantity.
-type table struct {
+// A sheet has a row for each case and client, and a column for each quantity.
+type sheet struct {
 	head []string
 	rows [][]string
 	keys int // number of leading columns that identify a row
 }
 
-// table arranges the samples. If spread is set, cells include the range of the rounds.
-func (s *Section) table(spread bool) table {
+// sheet arranges the samples. If spread is set, cells include the range of the rounds.
+func (s *Section) sheet(spread bool) sheet {
 	samples := s.withPredictions()
 	var params, quantities []string
 	for i := range samples {
@@ -29,7 +31,7 @@ func (s *Section) table(spread bool) table {
 	if clients {
 		columns = append(columns, "client")
 	}
-	t := table{keys: len(columns)}
+	t := sheet{keys: len(columns)}
 	for _, key := range append(columns, quantities...) {
 		t.head = append(t.head, s.label(key))
 	}
@@ -84,19 +86,12 @@ func (s *Sample) cell(spread bool) string {
 	return c
 }
 
-func (t table) markdown() string {
-	var b strings.Builder
-	line := func(cells []string) {
-		b.WriteString("|")
-		for _, c := range cells {
-			b.WriteString(" " + strings.ReplaceAll(c, "|", "\\|") + " |")
-		}
-		b.WriteString("\n")
-	}
-	line(t.head)
-	b.WriteString("|" + strings.Repeat(" --- |", len(t.head)) + "\n")
+func (t sheet) markdown() string {
+	all := table.New(t.head...)
 	for _, row := range t.rows {
-		line(row)
+		all.Add(row...)
 	}
+	var b strings.Builder
+	_ = all.WriteMarkdown(&b) // a Builder does not fail
 	return b.String()
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorumlock/redlock/bench/internal/terminal"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait"}
@@ -45,71 +46,54 @@ func (s *Section) Text(w io.Writer) error {
 		return nil
 	}
 	head := strings.Join(append([]string{s.Title}, s.Notes...), "\n")
-	_, err := fmt.Fprintf(terminal.Writer(w), "%s\n%s\n", head, short.table(false).text())
+	_, err := fmt.Fprintf(terminal.Writer(w), "%s\n%s\n", head, short.sheet(false).text())
 	return err
 }
 
-const gutter = "  " // before each column
-
-// text formats the table. Columns that do not fit continue in another table below, which
+// text formats the sheet. Columns that do not fit continue in another table below, which
 // repeats the key columns.
-func (t table) text() string {
-	widths := t.widths()
+func (t sheet) text() string {
 	var parts []string
-	for next := t.keys; next < len(t.head); {
-		var columns []int
-		used := 0
-		add := func(i int) { columns, used = append(columns, i), used+len(gutter)+widths[i] }
-		for i := range t.keys {
-			add(i)
+	for from, to := t.keys, t.keys; from < len(t.head); from = to {
+		to++
+		for to < len(t.head) && t.part(from, to+1).Width() <= terminal.Width {
+			to++
 		}
-		for ; next < len(t.head) && (len(columns) == t.keys || used+len(gutter)+widths[next] <= terminal.Width); next++ {
-			add(next)
-		}
-		parts = append(parts, t.format(columns, widths))
+		var b strings.Builder
+		_ = t.part(from, to).WriteText(&b)                          // a Builder does not fail
+		parts = append(parts, strings.TrimPrefix(b.String(), "\n")) // the first line of the titles may be empty
 	}
 	return strings.Join(parts, "\n")
 }
 
-// widths returns for each column the least width that fits its cells and a two-line header.
-func (t table) widths() []int {
-	widths := make([]int, len(t.head))
-	for i, head := range t.head {
-		widths[i] = 1
-		for _, word := range strings.Fields(head) {
-			widths[i] = max(widths[i], utf8.RuneCountInString(word))
-		}
-		for _, row := range t.rows {
-			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
-		}
-		for len(terminal.Wrap(head, widths[i])) > 2 {
-			widths[i]++
-		}
+// part returns a table of the key columns and the columns in [from, to). An empty first column
+// indents the table.
+func (t sheet) part(from, to int) *table.Table {
+	pick := func(row []string) []string { return slices.Concat([]string{""}, row[:t.keys], row[from:to]) }
+	part := table.New(pick(t.titles())...)
+	for _, row := range t.rows {
+		part.Add(pick(row)...)
 	}
-	return widths
+	return part
 }
 
-// format writes the given columns, with keys aligned left and quantities aligned right.
-func (t table) format(columns, widths []int) string {
-	above, head := make([]string, len(t.head)), make([]string, len(t.head))
-	for _, i := range columns {
-		for _, line := range terminal.Wrap(t.head[i], widths[i]) {
-			above[i], head[i] = head[i], line
+// titles returns the column titles for [table.New]. Each title has two lines, and widens its
+// column as little as possible.
+func (t sheet) titles() []string {
+	titles := make([]string, len(t.head))
+	for i, head := range t.head {
+		width := 0
+		for _, row := range t.rows {
+			width = max(width, utf8.RuneCountInString(row[i]))
+		}
+		for len(table.Wrap(head, width)) > 2 {
+			width++
+		}
+		lines := append([]string{""}, table.Wrap(head, width)...)
+		titles[i] = strings.Join(lines[len(lines)-2:], "\n")
+		if i >= t.keys {
+			titles[i] = ">" + titles[i]
 		}
 	}
-	var b strings.Builder
-	for _, row := range append([][]string{above, head}, t.rows...) {
-		line := ""
-		for _, i := range columns {
-			width := widths[i]
-			if i < t.keys {
-				width = -width
-			}
-			line += fmt.Sprintf("%s%*s", gutter, width, row[i])
-		}
-		if line = strings.TrimRight(line, " "); line != "" {
-			b.WriteString(line + "\n")
-		}
-	}
-	return b.String()
+	return titles
 }

@@ -27,8 +27,8 @@ const aboutWins = "Each row is a case in which the median of another library's b
 	"Where the ranges overlap, the difference may be noise. A client marked \"one node\" uses a single server and tolerates no node failure."
 
 // wins returns the cases in which another library beats our client.
-func (r *Run) wins() table {
-	t := table{head: []string{"scenario", "case", "quantity", Ours, "peer", "peer's result"}}
+func (r *Run) wins() sheet {
+	t := sheet{head: []string{"scenario", "case", "quantity", Ours, "peer", "peer's result"}}
 	for i := range r.Sections {
 		s := &r.Sections[i]
 		for j := range s.Samples {

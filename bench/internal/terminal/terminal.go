@@ -23,8 +23,9 @@ func (w wrapper) Write(p []byte) (int, error) {
 		indent := strings.Repeat(" ", min(len(line)-len(strings.TrimLeft(line, " ")), Width/2)+2)
 		first, rest := cut(line, Width)
 		b.WriteString(first + "\n")
-		for _, more := range Wrap(rest, Width-len(indent)) {
-			b.WriteString(indent + more + "\n")
+		for rest != "" {
+			line, rest = cut(rest, Width-len(indent))
+			b.WriteString(indent + line + "\n")
 		}
 	}
 	if _, err := io.WriteString(w.out, b.String()); err != nil {
@@ -33,19 +34,8 @@ func (w wrapper) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Wrap splits text into lines of at most width columns, which must be positive. It breaks
-// at spaces, and inside a word only if the word is longer than a line.
-func Wrap(text string, width int) []string {
-	var lines []string
-	for text != "" {
-		var line string
-		line, text = cut(text, width)
-		lines = append(lines, line)
-	}
-	return lines
-}
-
-// cut splits text after its first line.
+// cut splits text after its first line. It breaks at a space, and inside a word only if the word
+// is longer than a line.
 func cut(text string, width int) (line, rest string) {
 	runes := []rune(text)
 	if len(runes) <= width {

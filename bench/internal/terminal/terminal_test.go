@@ -10,16 +10,16 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/terminal"
 )
 
-func TestWrapBreaksAtSpacesAndInsideOverlongWords(t *testing.T) {
-	for text, want := range map[string][]string{
-		"":              nil,
-		"ab cd":         {"ab cd"},
-		"ab cd ef":      {"ab cd", "ef"},
-		"a bcdefghi j":  {"a", "bcdef", "ghi j"},
-		"  äöüäöü":      {"  äöü", "äöü"},
-		"abcde   fghij": {"abcde", "fghij"},
+func TestWriterBreaksAtSpacesAndInsideOverlongWords(t *testing.T) {
+	full := strings.Repeat("ä", terminal.Width)
+	for text, want := range map[string]string{
+		full:               full,
+		full + "   ab cd":  full + "\n  ab cd",
+		"a " + full + " j": "a\n  " + strings.Repeat("ä", terminal.Width-2) + "\n  ää j",
 	} {
-		assert.Equal(t, want, terminal.Wrap(text, 5), text)
+		var b strings.Builder
+		fmt.Fprintln(terminal.Writer(&b), text)
+		assert.Equal(t, want+"\n", b.String())
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/scenarios"
 	"github.com/quorumlock/redlock/chaos/sim"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // listMode lists the faults, scenarios and plans.

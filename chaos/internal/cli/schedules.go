@@ -9,11 +9,11 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/internal/table"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 // schedulesMode runs a built-in plan with many seeds, in simulated time.

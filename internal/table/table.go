@@ -1,4 +1,4 @@
-// Package table formats tables for a terminal and as Markdown.
+// Package table formats tables for a terminal and as Markdown, for the commands chaos and bench.
 package table
 
 import (
@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // gap separates the columns in a terminal.
@@ -35,19 +33,19 @@ func New(columns ...string) *Table {
 func (t *Table) Add(cells ...string) {
 	row := make([]string, len(t.right))
 	for i := range min(len(row), len(cells)) {
-		row[i] = words.Clean(cells[i])
+		row[i] = Clean(cells[i])
 	}
 	t.rows = append(t.rows, row)
 }
 
-// WriteText writes the table for a terminal. It wraps text columns to fit [words.Columns].
+// WriteText writes the table for a terminal. It wraps text columns to fit [Columns].
 func (t *Table) WriteText(w io.Writer) error {
 	var out strings.Builder
 	widths := t.widths()
 	for _, row := range t.rows {
 		cells, height := make([][]string, len(row)), 0
 		for i, cell := range row {
-			cells[i] = words.Wrap(cell, widths[i])
+			cells[i] = Wrap(cell, widths[i])
 			height = max(height, len(cells[i]))
 		}
 		for n := range height {
@@ -65,21 +63,20 @@ func (t *Table) WriteText(w io.Writer) error {
 	return err
 }
 
+// Width returns the width that the table needs in a terminal if no column is wrapped.
+func (t *Table) Width() int {
+	total := len(gap) * (len(t.right) - 1)
+	for _, width := range t.longest(splitLines) {
+		total += width
+	}
+	return total
+}
+
 // widths returns the column widths. While the table is too wide, it narrows the widest text
 // column, but never below that column's longest word.
 func (t *Table) widths() []int {
-	widths, least := make([]int, len(t.right)), make([]int, len(t.right))
-	for _, row := range t.rows {
-		for i, cell := range row {
-			widths[i] = max(widths[i], longest(strings.Split(cell, "\n")))
-			least[i] = max(least[i], longest(strings.Fields(cell)))
-		}
-	}
-	total := len(gap) * (len(widths) - 1)
-	for _, width := range widths {
-		total += width
-	}
-	for ; total > words.Columns; total-- {
+	widths, least := t.longest(splitLines), t.longest(strings.Fields)
+	for range t.Width() - Columns {
 		widest := -1
 		for i, width := range widths {
 			if !t.right[i] && width > least[i] && (widest < 0 || width > widths[widest]) {
@@ -104,7 +101,8 @@ func (t *Table) WriteMarkdown(w io.Writer) error {
 		}
 	}
 	var out strings.Builder
-	escape := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
+	// "<=" cannot start an HTML tag, so it stays readable.
+	escape := strings.NewReplacer("|", `\|`, "<=", "<=", "<", "&lt;", "\n", " ")
 	for _, row := range slices.Concat(t.rows[:1], [][]string{rule}, t.rows[1:]) {
 		for _, cell := range row {
 			out.WriteString("| " + escape.Replace(cell) + " ")
@@ -115,12 +113,20 @@ func (t *Table) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-func longest(texts []string) (width int) {
-	for _, text := range texts {
-		width = max(width, utf8.RuneCountInString(text))
+// longest splits every cell, and returns the length of the longest part in each column.
+func (t *Table) longest(split func(string) []string) []int {
+	widths := make([]int, len(t.right))
+	for _, row := range t.rows {
+		for i, cell := range row {
+			for _, part := range split(cell) {
+				widths[i] = max(widths[i], utf8.RuneCountInString(part))
+			}
+		}
 	}
-	return width
+	return widths
 }
+
+func splitLines(text string) []string { return strings.Split(text, "\n") }
 
 func padded(cell string, width int, right bool) string {
 	space := strings.Repeat(" ", max(0, width-utf8.RuneCountInString(cell)))

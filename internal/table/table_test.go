@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/quorumlock/redlock/chaos/internal/table"
+	"github.com/quorumlock/redlock/internal/table"
 )
 
 func TestAWideTableWrapsItsWidestTextColumn(t *testing.T) {
@@ -30,4 +30,18 @@ func TestAWordLongerThanTheTerminalIsKeptWhole(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, wide.WriteText(&out))
 	require.Equal(t, "text\n"+word+"\n", out.String())
+}
+
+func TestWidthCountsTheLongestLineOfEachColumnAndTheGaps(t *testing.T) {
+	counts := table.New("name", ">lost\nupdates")
+	counts.Add("größer", "12")
+	require.Equal(t, 6+2+7, counts.Width())
+}
+
+func TestMarkdownEscapesTagsAndPipesButNotComparisons(t *testing.T) {
+	cells := table.New("text", ">upper\nbound")
+	cells.Add("<b>|", "<= 3")
+	var out strings.Builder
+	require.NoError(t, cells.WriteMarkdown(&out))
+	require.Equal(t, "| text | upper bound |\n| --- | ---: |\n| &lt;b>\\| | <= 3 |\n", out.String())
 }
