@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // A Load says who does what for how long.
@@ -103,7 +105,7 @@ func Run(ctx context.Context, l Load) (Result, error) {
 			measured := false // every worker has at least one turn that counts
 			for ctx.Err() == nil && (!over.Load() || !measured) {
 				if l.Jitter > 0 {
-					wait(ctx, rand.N(l.Jitter))
+					_ = wait.For(ctx, rand.N(l.Jitter))
 				}
 				w.on = measuring.Load()
 				err := w.do(ctx, l.Work)
@@ -126,11 +128,11 @@ func Run(ctx context.Context, l Load) (Result, error) {
 	measuring.Store(l.WarmUp == 0)
 	close(start)
 	if l.WarmUp != 0 {
-		wait(ctx, l.WarmUp)
+		_ = wait.For(ctx, l.WarmUp)
 		before = now()
 		measuring.Store(true)
 	}
-	wait(ctx, l.For)
+	_ = wait.For(ctx, l.For)
 	over.Store(true)
 	all.Wait()
 	after := now()
@@ -187,13 +189,6 @@ func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) err
 		w.times[whole] = append(w.times[whole], time.Since(began))
 	}
 	return err
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // A moment is what the process had used by then.

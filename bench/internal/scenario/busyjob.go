@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/load"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 const busyJobTTL = 10 * time.Second
@@ -71,7 +72,7 @@ func runJobs(ctx context.Context, clients []*redlock.Client, length time.Duratio
 				start()
 				started.Wait()
 				began := time.Now()
-				err := pause(ctx, length)
+				err := wait.For(ctx, length)
 				results[i].held = time.Since(began)
 				return err
 			}, redlock.WaitAtMost(patient))

@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/raw"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // A contentionRun measures all cases of one topology.
@@ -80,7 +81,7 @@ func (r *contentionRun) start(ctx context.Context, ends *cleanup) error {
 func (r *contentionRun) roundTrip(ctx context.Context, idle time.Duration) (time.Duration, error) {
 	trips := make([]time.Duration, 31)
 	for i := range trips {
-		if err := pause(ctx, idle); err != nil {
+		if err := wait.For(ctx, idle); err != nil {
 			return 0, err
 		}
 		began := time.Now()

@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/crowd"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // waiters is a number of clients and the number of goroutines of each that wait for one lock.
@@ -86,11 +87,11 @@ func compete(ctx context.Context, nodes []fleet.Node, all *crowd.Crowd, lock str
 	if err := all.Begin(lock, hold); err != nil {
 		return nil, err
 	}
-	if err := pause(ctx, last.begin); err != nil {
+	if err := wait.For(ctx, last.begin); err != nil {
 		return nil, err
 	}
 	from := time.Now()
-	if err := pause(ctx, last.measure); err != nil {
+	if err := wait.For(ctx, last.measure); err != nil {
 		return nil, err
 	}
 	to := time.Now()
@@ -161,7 +162,7 @@ func countOn(ctx context.Context, n fleet.Node, d time.Duration) (count, error) 
 		return count{}, err
 	}
 	for {
-		if err := pause(ctx, d); err != nil {
+		if err := wait.For(ctx, d); err != nil {
 			return count{}, err
 		}
 		c := count{from: from, to: time.Now()}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // cleanAfter is how long a client has to remove its keys after its last call.
@@ -60,18 +61,12 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 		pairs /= 10 // enough to estimate a rate
 	}
 	failed := hygienePairs(ctx, client, pairs, how == "a third cancelled")
-	select {
-	case <-time.After(cleanAfter):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := wait.For(ctx, cleanAfter); err != nil {
+		return err
 	}
-	var keys float64
-	for _, n := range f.Nodes {
-		left, err := n.Keys()
-		if err != nil {
-			return err
-		}
-		keys += float64(left)
+	keys, err := f.Keys()
+	if err != nil {
+		return err
 	}
 	params := []report.Param{report.P("nodes", how)}
 	var none *report.Want
@@ -80,8 +75,8 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 	}
 	e.table.add(c.Name, params, "locks", report.Number, float64(pairs), nil)
 	e.table.add(c.Name, params, "failed or cancelled", report.Number, float64(failed), nil)
-	e.table.add(c.Name, params, "orphans", report.Number, keys, none)
-	e.table.add(c.Name, params, "orphans for 100 locks", report.Number, 100*keys/float64(pairs), nil)
+	e.table.add(c.Name, params, "orphans", report.Number, float64(keys), none)
+	e.table.add(c.Name, params, "orphans for 100 locks", report.Number, 100*float64(keys)/float64(pairs), nil)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/workload"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // patient is how long a client may take to recover from a fault.
@@ -117,16 +118,6 @@ func or[T any](e *Env, full, quick T) T {
 	return full
 }
 
-// pause waits for d. It returns the context's error if the context ends first.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // until polls done until it returns true or an error, for at most limit. It reports
 // whether done returned true.
 func until(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
@@ -136,10 +127,8 @@ func until(ctx context.Context, limit time.Duration, done func() (bool, error)) 
 		if ok, err := done(); ok || err != nil {
 			return ok, err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, 2*time.Millisecond) != nil {
 			return false, nil
-		case <-time.After(2 * time.Millisecond):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // Seldom returns the scenario in which locks are acquired infrequently.
@@ -45,7 +46,7 @@ func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Dur
 	pairs = min(max(pairs, or(e, 10, 3)), 200)
 	var took []time.Duration
 	for i := range pairs {
-		if err := pause(ctx, idle); err != nil {
+		if err := wait.For(ctx, idle); err != nil {
 			return err
 		}
 		start := time.Now()

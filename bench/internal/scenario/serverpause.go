@@ -15,6 +15,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/load"
 	"github.com/quorumlock/redlock/bench/internal/report"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 const (
@@ -68,7 +69,7 @@ func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.C
 	var paused, resumed time.Time
 	var fault errgroup.Group
 	fault.Go(func() (err error) {
-		if err := pause(ctx, pauseAfter); err != nil {
+		if err := wait.For(ctx, pauseAfter); err != nil {
 			return err
 		}
 		handshakes.Store(0)
@@ -121,7 +122,7 @@ func pauseNodes(ctx context.Context, nodes []fleet.Node) (paused, resumed time.T
 	for _, n := range nodes {
 		stopping.Go(n.Pause)
 	}
-	err = errors.Join(pause(ctx, pauseLength), stopping.Wait())
+	err = errors.Join(wait.For(ctx, pauseLength), stopping.Wait())
 	for _, n := range nodes {
 		err = errors.Join(err, n.Resume())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/workload"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/wait"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -84,7 +85,7 @@ func (r *workloadRun) showProgress(ctx context.Context, length time.Duration) {
 		r.Say("simulating %s", workload.Describe(r.sample))
 		return
 	}
-	for end := time.Now().Add(length); ctx.Err() == nil; _ = pause(ctx, progressInterval) {
+	for end := time.Now().Add(length); ctx.Err() == nil; _ = wait.For(ctx, progressInterval) {
 		r.warn("running %s, about %v left", workload.Describe(r.sample), max(time.Until(end), time.Second).Round(time.Second))
 	}
 }
