@@ -11,7 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -44,7 +46,7 @@ type Server struct {
 	dir    string
 	own    *scratch.Folder // dir, if it is a temporary one
 	log    Tail
-	run    atomic.Pointer[run] // the latest
+	child  atomic.Pointer[Child] // the latest
 
 	mu      sync.Mutex // held by what changes the state, while it waits for the process
 	stopped bool       // guarded by mu: Stop was called
@@ -94,29 +96,39 @@ func (s *Server) prepare() error {
 // launch starts the process and waits until it answers. If that fails no
 // process is left.
 func (s *Server) launch(ctx context.Context) error {
-	r, err := spawn(&s.config, s.ports, s.dir, &s.log)
+	child, err := spawn(&s.config, s.ports, s.dir, &s.log)
 	if err != nil {
 		return err
 	}
-	s.run.Store(r)
-	if err := s.ready(ctx, r); err != nil {
-		return fmt.Errorf("process: start %s: %w\n%s", s.Addr(), errors.Join(err, r.kill()), s.Log())
+	s.child.Store(child)
+	if err := s.ready(ctx, child); err != nil {
+		return fmt.Errorf("process: start %s: %w\n%s", s.Addr(), errors.Join(err, child.Kill()), s.Log())
 	}
 	return nil
 }
 
+// spawn starts a server.
+func spawn(config *Config, ports []*port.Reservation, dir string, log *Tail) (*Child, error) {
+	args := slices.Concat(config.command(), config.arguments(ports, dir))
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), config.Env...)
+	cmd.Stdout, cmd.Stderr = log, log
+	cmd.WaitDelay = outputTimeout
+	return StartChild(cmd)
+}
+
 // ready waits until the server answers.
-func (s *Server) ready(ctx context.Context, r *run) error {
+func (s *Server) ready(ctx context.Context, child *Child) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
 		err := answers(s.Addr())
-		if err == nil && r.alive() {
+		if err == nil && child.alive() {
 			return nil
 		}
 		select {
-		case <-r.ended:
-			return fmt.Errorf("%w: %w", ErrNotRunning, r.status)
+		case <-child.ended:
+			return fmt.Errorf("%w: %w", ErrNotRunning, child.status)
 		case <-ctx.Done():
 			return errors.Join(ctx.Err(), err)
 		case <-time.After(pollEvery):
@@ -143,10 +155,10 @@ func (s *Server) String() string { return s.Addr() }
 func (s *Server) Dir() string { return s.dir }
 
 // Pid returns the process id, of the last process if none is running.
-func (s *Server) Pid() int { return s.run.Load().pid() }
+func (s *Server) Pid() int { return s.child.Load().Pid() }
 
 // Alive reports whether the process exists. A paused one does.
-func (s *Server) Alive() bool { return s.run.Load().alive() }
+func (s *Server) Alive() bool { return s.child.Load().alive() }
 
 // Paused reports whether the kernel has stopped the process.
 func (s *Server) Paused() (bool, error) {
@@ -162,7 +174,7 @@ func (s *Server) Log() string { return s.log.String() }
 func (s *Server) Kill() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.run.Load().kill()
+	return s.child.Load().Kill()
 }
 
 // Pause stops the process with SIGSTOP and returns when it is stopped: from then
@@ -170,7 +182,7 @@ func (s *Server) Kill() error {
 func (s *Server) Pause() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.run.Load().pause()
+	return s.child.Load().Pause()
 }
 
 // Resume continues a paused process, which then carries out what has arrived.
@@ -178,7 +190,7 @@ func (s *Server) Pause() error {
 func (s *Server) Resume() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.run.Load().signal(signalContinue)
+	return s.child.Load().Resume()
 }
 
 // Restart kills the process if there is one, and starts it at the same address,
@@ -190,7 +202,7 @@ func (s *Server) Restart(keep bool) error {
 	if s.stopped {
 		return ErrNotRunning
 	}
-	if err := s.run.Load().kill(); err != nil {
+	if err := s.child.Load().Kill(); err != nil {
 		return err
 	}
 	if !keep {
@@ -224,7 +236,7 @@ func (s *Server) stop(grace time.Duration) error {
 		return nil
 	}
 	s.stopped = true
-	err := s.run.Load().terminate(syscall.SIGTERM, grace)
+	err := s.child.Load().End(syscall.SIGTERM, grace)
 	for _, p := range s.ports {
 		p.Release()
 	}
