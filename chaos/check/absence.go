@@ -59,18 +59,12 @@ func (x *index) absences() (wrong Findings) {
 }
 
 // keysByPlace returns when nodes had a key, by node and name.
-func (x *index) keysByPlace() map[place]*history.Overlay {
-	by := map[place]*history.Overlay{}
+func (x *index) keysByPlace() overlays[place] {
+	by := overlays[place]{}
 	for _, k := range x.Keys() {
-		p := place{k.Node, k.Name}
-		if by[p] == nil {
-			by[p] = &history.Overlay{}
-		}
-		by[p].Add(k.Span)
+		by.add(place{k.Node, k.Name}, k.Span)
 	}
-	for _, o := range by {
-		o.Sort()
-	}
+	by.sort()
 	return by
 }
 

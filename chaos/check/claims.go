@@ -8,13 +8,13 @@ import (
 
 // claims are the times during which clients held one lock, or might have.
 type claims struct {
-	of     map[int]history.Spans    // by client: held, asked for, or had a key
-	keys   map[int]history.Spans    // by client: had a key, as far as nodes were watched
-	held   map[int]history.Spans    // by client: beliefs, and the keys that they leave behind
-	own    map[int]history.Spans    // by client: beliefs until Release returned, or the expiry of their keys
-	asked  map[int]*history.Overlay // by client: calls
-	legacy map[int]time.Duration    // by call: see index.legacy
-	all    []history.Span           // of all clients
+	of     map[int]history.Spans // by client: held, asked for, or had a key
+	keys   map[int]history.Spans // by client: had a key, as far as nodes were watched
+	held   map[int]history.Spans // by client: beliefs, and the keys that they leave behind
+	own    map[int]history.Spans // by client: beliefs until Release returned, or the expiry of their keys
+	asked  overlays[int]         // by client: calls
+	legacy map[int]time.Duration // by call: see index.legacy
+	all    []history.Span        // of all clients
 }
 
 // unknownOwner stands for the owners of keys that the history does not name.
@@ -71,15 +71,12 @@ func (b byClient) union() map[int]history.Spans {
 
 // claims finds the claims to the lock n. kept has the keys that nodes kept.
 func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
-	m := &claims{asked: map[int]*history.Overlay{}}
+	m := &claims{asked: overlays[int]{}}
 	of, keys, held, own := byClient{}, byClient{}, byClient{}, byClient{}
 	m.legacy = x.legacy(n, nodeFaults)
 	for _, i := range n.Calls {
 		c := &x.Calls[i]
-		if m.asked[c.Client] == nil {
-			m.asked[c.Client] = &history.Overlay{}
-		}
-		m.asked[c.Client].Add(c.Span)
+		m.asked.add(c.Client, c.Span)
 		s := c.Span
 		if !x.Watched {
 			s.To = x.keysEnd(s, nodeFaults)
@@ -111,9 +108,7 @@ func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient)
 	for _, s := range of {
 		m.all = append(m.all, s...)
 	}
-	for _, o := range m.asked {
-		o.Sort()
-	}
+	m.asked.sort()
 	m.of, m.keys, m.held, m.own = of.union(), keys.union(), held.union(), own.union()
 	return m
 }

@@ -138,18 +138,12 @@ func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
 		name    string
 		granted bool
 	}
-	calls := map[key]*history.Overlay{}
+	calls := overlays[key]{}
 	for i := range x.Calls {
 		c := &x.Calls[i]
-		k := key{c.Client, c.Name, c.Outcome == history.Granted}
-		if calls[k] == nil {
-			calls[k] = &history.Overlay{}
-		}
-		calls[k].Add(c.Span)
+		calls.add(key{c.Client, c.Name, c.Outcome == history.Granted}, c.Span)
 	}
-	for _, o := range calls {
-		o.Sort()
-	}
+	calls.sort()
 	return func(e *history.Event, s history.Span) bool {
 		return calls[key{e.Client, e.Name, false}].Count(s) > 0 ||
 			calls[key{e.Client, e.Name, true}].Count(history.Span{From: e.Called + 1, To: s.To}) > 0

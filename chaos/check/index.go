@@ -80,18 +80,12 @@ func (x *index) calm(before time.Duration) func(client int, s history.Span) bool
 // before: none if one acted on the client itself.
 func (x *index) spared(before time.Duration) func(client int, s history.Span) []int {
 	type way struct{ node, client int } // client 0: all of them
-	faults := map[way]*history.Overlay{}
+	faults := overlays[way]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
-		w := way{e.Node, e.Client}
-		if faults[w] == nil {
-			faults[w] = &history.Overlay{}
-		}
-		faults[w].Add(e.Span)
+		faults.add(way{e.Node, e.Client}, e.Span)
 	}
-	for _, o := range faults {
-		o.Sort()
-	}
+	faults.sort()
 	return func(client int, s history.Span) (nodes []int) {
 		s.From -= before
 		met := func(node, client int) bool { return faults[way{node, client}].Count(s) > 0 }
@@ -107,23 +101,34 @@ func (x *index) spared(before time.Duration) func(client int, s history.Span) []
 	}
 }
 
+// overlays groups spans by key. Call sort after the last add and before the first Count.
+type overlays[K comparable] map[K]*history.Overlay
+
+func (o overlays[K]) add(key K, s history.Span) {
+	if o[key] == nil {
+		o[key] = &history.Overlay{}
+	}
+	o[key].Add(s)
+}
+
+func (o overlays[K]) sort() {
+	for _, overlay := range o {
+		overlay.Sort()
+	}
+}
+
 // clientFaults returns when faults acted on clients and no node: all, and by client.
-func (x *index) clientFaults() (all *history.Overlay, of map[int]*history.Overlay) {
-	all, of = &history.Overlay{}, map[int]*history.Overlay{}
+func (x *index) clientFaults() (all *history.Overlay, of overlays[int]) {
+	all, of = &history.Overlay{}, overlays[int]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
 		if !e.OfClient() {
 			continue
 		}
-		if of[e.Client] == nil {
-			of[e.Client] = &history.Overlay{}
-		}
 		all.Add(e.Span)
-		of[e.Client].Add(e.Span)
+		of.add(e.Client, e.Span)
 	}
 	all.Sort()
-	for _, o := range of {
-		o.Sort()
-	}
+	of.sort()
 	return all, of
 }

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -33,7 +34,7 @@ func (x *index) losses() Findings {
 			}
 		})
 	}
-	var keys map[string][]history.Key
+	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
 		switch {
@@ -49,11 +50,8 @@ func (x *index) losses() Findings {
 		case b.MovedBack > 0:
 			add(b, fmt.Sprintf("expired %v earlier after an extension", b.MovedBack))
 		case b.Ended == history.Lost && x.Watched && b.To < b.Until-x.margin():
-			if keys == nil {
-				keys = x.keysByToken()
-			}
 			kept := 0
-			for _, k := range keys[b.Token] {
+			for _, k := range keys()[b.Token] {
 				if k.From <= b.To-x.Timeout-time.Millisecond && k.To > b.To {
 					kept++
 				}

@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -72,7 +73,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 	if x.lacks(x.exact(), x.watched()) {
 		return Findings{}
 	}
-	var keys map[string][]history.Key
+	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Events {
 		e := &x.Events[i]
 		called := ends.firstRelease(e)
@@ -83,11 +84,8 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 		if b == nil {
 			continue
 		}
-		if keys == nil {
-			keys = x.keysByToken()
-		}
 		kept := map[int]bool{}
-		for _, k := range keys[e.Token] {
+		for _, k := range keys()[e.Token] {
 			lost := k.Ended == "" && k.To < e.At // by the node, while the release was on its way
 			if k.From <= b.From && k.To > called && !lost {
 				kept[k.Node] = true
@@ -117,7 +115,7 @@ func (x *index) outages() (wrong Findings) {
 	}
 	connecting := x.Clean - x.Timeout - time.Second // more than 0 where clients have to connect again after a fault
 	spared := x.spared(max(2*x.Timeout, connecting) + time.Millisecond)
-	var keys map[string][]history.Key
+	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Events {
 		e := &x.Events[i]
 		if e.Class != history.NoQuorum {
@@ -136,10 +134,7 @@ func (x *index) outages() (wrong Findings) {
 			nodes = x.oldEnough(nodes, called, x.minUptimeToExtend())
 		}
 		if c == nil && len(nodes) >= x.Quorum && len(nodes) < x.Nodes {
-			if keys == nil {
-				keys = x.keysByToken()
-			}
-			nodes = x.confirming(e, nodes, keys[e.Token], spared)
+			nodes = x.confirming(e, nodes, keys()[e.Token], spared)
 		}
 		if len(nodes) < x.Quorum || (c != nil && c.Ticket != "" || e.Holder != "") && len(nodes) < x.Nodes {
 			continue

@@ -40,7 +40,7 @@ func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s
 
 // comparable reports whether the calls come from several clients that were able to acquire the lock
 // and did not wait for it.
-func (x *index) comparable(calls []int, faultsOf map[int]*history.Overlay) bool {
+func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 	if len(calls) < 2 {
 		return false
 	}
