@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/resp"
 )
 
 // A server is a redis-server process. It counts the bytes that it moves itself,
@@ -61,13 +62,7 @@ func (s *server) Keys() (int, error) {
 }
 
 // sizeOf returns how many bytes a command is on the wire.
-func sizeOf(args ...string) int64 {
-	size := len(fmt.Sprintf("*%d\r\n", len(args)))
-	for _, a := range args {
-		size += len(fmt.Sprintf("$%d\r\n%s\r\n", len(a), a))
-	}
-	return int64(size)
-}
+func sizeOf(args ...string) int64 { return int64(len(resp.AppendCommand(nil, args...))) }
 
 func (s *server) Restart() error { return s.Server.Restart(false) }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // A Schedule injects the faults of a plan and records them.
@@ -143,12 +144,5 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 { // in a synctest bubble, a timer that is already due can crash the race detector
 		return context.Cause(ctx)
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return wait.For(ctx, d)
 }

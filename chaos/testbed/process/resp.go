@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorumlock/redlock/internal/resp"
 )
 
 // doTimeout guards against a hang in a command sent directly.
@@ -65,19 +67,10 @@ func dial(addr string) (*conn, error) {
 }
 
 func (c *conn) do(args []string) (any, error) {
-	if _, err := io.WriteString(c, encode(args)); err != nil {
+	if _, err := c.Write(resp.AppendCommand(nil, args...)); err != nil {
 		return nil, err
 	}
 	return readReply(c.r)
-}
-
-func encode(args []string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, arg := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(arg), arg)
-	}
-	return b.String()
 }
 
 // readReply reads a reply of version 2 of the protocol.

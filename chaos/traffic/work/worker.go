@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/internal/wait"
 )
 
 // instant separates what would otherwise happen at the same instant: then simulated
@@ -66,16 +67,7 @@ func (c *Client) work(worker int) {
 }
 
 // sleep returns false if the client ended first.
-func (c *Client) sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-c.ctx.Done():
-		return false
-	}
-}
+func (c *Client) sleep(d time.Duration) bool { return wait.For(c.ctx, d) == nil }
 
 // acquire makes one acquisition. It returns nil if that failed.
 func (c *Client) acquire(dice chance.Dice) *heldLock {
