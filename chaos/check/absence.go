@@ -46,11 +46,9 @@ func (x *index) absences() (wrong Findings) {
 				continue // another key was in the way
 			}
 			if missed[u]++; missed[u] == missedInARow {
-				wrong.add(func() Finding {
-					return Finding{
-						Check: CheckUpkeep, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
-						Text: fmt.Sprintf("%s was granted %d locks in a row without node %d, although that node was healthy", history.Owner(b.Client), missedInARow, node),
-					}
+				wrong.add(Finding{
+					Check: CheckUpkeep, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
+					Text: fmt.Sprintf("%s was granted %d locks in a row without node %d, although that node was healthy", history.Owner(b.Client), missedInARow, node),
 				})
 			}
 		}

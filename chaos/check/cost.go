@@ -35,11 +35,9 @@ func (x *index) costs() (wrong Findings) {
 	}
 	commands := float64(last.Count-first.Count) / float64(x.Nodes)
 	if commands > x.MaxCost*float64(grants) {
-		wrong.add(func() Finding {
-			return Finding{
-				Check: CheckCost, From: first.At, To: last.At,
-				Text: fmt.Sprintf("a node received %.0f commands for %d grants, want at most %v per grant", commands, grants, x.MaxCost),
-			}
+		wrong.add(Finding{
+			Check: CheckCost, From: first.At, To: last.At,
+			Text: fmt.Sprintf("a node received %.0f commands for %d grants, want at most %v per grant", commands, grants, x.MaxCost),
 		})
 	}
 	return wrong

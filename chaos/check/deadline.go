@@ -47,7 +47,7 @@ func (x *index) deadlines() (wrong Findings) {
 		}
 		if expiry := keys.onQuorum(token, x.Quorum); holds.Until > expiry+deadlineRounding {
 			delete(latest, token) // report each deadline once
-			wrong.add(func() Finding { return lateDeadline(holds, e.At, expiry) })
+			wrong.add(lateDeadline(holds, e.At, expiry))
 		}
 	}
 	return wrong

@@ -43,12 +43,10 @@ func (x *index) bareGrants(s *Stats) (early Findings) {
 		case len(kept) >= x.Quorum:
 			s.Delayed++
 		default:
-			early.add(func() Finding {
-				return Finding{
-					Check: CheckBareGrant, Name: b.Name, From: b.Asked, To: b.From, Clients: []int{b.Client}, Tokens: []string{b.Token},
-					Text: fmt.Sprintf("%s acquired %q (token %s) with %d of %d nodes, of which only %d had kept its key for %v",
-						history.Owner(b.Client), b.Name, short(b.Token), len(voted), x.Nodes, len(kept), x.MinDelay),
-				}
+			early.add(Finding{
+				Check: CheckBareGrant, Name: b.Name, From: b.Asked, To: b.From, Clients: []int{b.Client}, Tokens: []string{b.Token},
+				Text: fmt.Sprintf("%s acquired %q (token %s) with %d of %d nodes, of which only %d had kept its key for %v",
+					history.Owner(b.Client), b.Name, short(b.Token), len(voted), x.Nodes, len(kept), x.MinDelay),
 			})
 		}
 	}

@@ -36,11 +36,9 @@ func (x *index) durations() (wrong Findings) {
 	releaseLimit := x.releaseLimits()
 	judge := func(e *history.Event, s history.Span, limit time.Duration, what string) {
 		if limit = x.allowed(limit); s.Length() > limit && faultsOf[e.Client].Count(s) == 0 {
-			wrong.add(func() Finding {
-				f := result(e, fmt.Sprintf("%s %q for %v, want at most %v", what, e.Name, s.Length(), limit))
-				f.Check, f.From, f.To = CheckDuration, s.From, s.To
-				return f
-			})
+			f := result(e, fmt.Sprintf("%s %q for %v, want at most %v", what, e.Name, s.Length(), limit))
+			f.Check, f.From, f.To = CheckDuration, s.From, s.To
+			wrong.add(f)
 		}
 	}
 	connecting := func(client int, s history.Span) time.Duration {

@@ -93,14 +93,14 @@ func (x *index) compare(before []numbered, b *numbered, m *memory, n *Numbers) {
 		switch {
 		case a.fence < b.fence || rule == "":
 		case b.lock.Wall > a.fence || m.lasted(a, b, rule):
-			n.Wrong.add(func() Finding { return misnumbered(a, b, rule) })
+			n.Wrong.add(misnumbered(a, b, rule))
 			return
 		default:
 			small, why = a, rule
 		}
 	}
 	if small != nil {
-		n.Small.add(func() Finding { return misnumbered(small, b, why) })
+		n.Small.add(misnumbered(small, b, why))
 	}
 }
 
@@ -160,7 +160,7 @@ func (x *index) guarded(m *memory, n *Numbers) {
 			if read[lock] != versions[e.Name] {
 				n.Lost++
 				if m.forgot(history.Span{To: e.At}) < m.shared {
-					n.Wrong.add(func() Finding { return writing(e, nil, "lost an update of %q in the fenced store") })
+					n.Wrong.add(writing(e, nil, "lost an update of %q in the fenced store"))
 				}
 			}
 			versions[e.Name]++

@@ -55,11 +55,11 @@ type Findings struct {
 	List  []Finding // the first MaxFindings, by time
 }
 
-// add counts a finding and calls describe for it if there is still room.
-func (f *Findings) add(describe func() Finding) {
+// add counts a finding and lists it if there is still room.
+func (f *Findings) add(finding Finding) {
 	f.Count++
 	if len(f.List) < MaxFindings {
-		f.List = append(f.List, describe())
+		f.List = append(f.List, finding)
 	}
 }
 

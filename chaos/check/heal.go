@@ -39,9 +39,7 @@ func (x *index) heals() (wrong Findings) {
 				continue
 			}
 			if n := agreed(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
-				wrong.add(func() Finding {
-					return keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n))
-				})
+				wrong.add(keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n)))
 			}
 		}
 	}
@@ -87,9 +85,7 @@ func (x *index) notHealed(healed map[place][]time.Duration, wrong *Findings) {
 				if slices.ContainsFunc(healed[place{m.Node, m.Token}], func(at time.Duration) bool { return at >= m.At && at <= due }) {
 					continue
 				}
-				wrong.add(func() Finding {
-					return keyFinding(CheckUpkeep, m, "node %d was missing the key of token %s when its lock was extended, and was not repaired")
-				})
+				wrong.add(keyFinding(CheckUpkeep, m, "node %d was missing the key of token %s when its lock was extended, and was not repaired"))
 			}
 			delete(missing, e.Token)
 		}

@@ -57,15 +57,13 @@ func (x *index) hygiene() Dirt {
 		case history.Kept:
 			kept[k] = e.At
 			if e.Until == 0 {
-				d.WithoutTTL.add(func() Finding { return leftover(e, "node %d set the key of token %s without a TTL") })
+				d.WithoutTTL.add(leftover(e, "node %d set the key of token %s without a TTL"))
 			}
 		case history.Deleted:
 			if e.By != e.Token {
-				d.Foreign.add(func() Finding {
-					f := leftover(e, "node %d deleted the key of token %s for token "+short(e.By))
-					f.Tokens = append(f.Tokens, e.By)
-					return f
-				})
+				f := leftover(e, "node %d deleted the key of token %s for token "+short(e.By))
+				f.Tokens = append(f.Tokens, e.By)
+				d.Foreign.add(f)
 			}
 		case history.Found:
 			at := limit
@@ -77,12 +75,10 @@ func (x *index) hygiene() Dirt {
 			}
 			switch {
 			case e.Until == 0:
-				d.WithoutTTL.add(func() Finding { return leftover(e, "node %d has the key of token %s without a TTL") })
+				d.WithoutTTL.add(leftover(e, "node %d has the key of token %s without a TTL"))
 			case x.Calm < 0 || e.At < x.Calm || believed[e.Token] >= e.At:
 			case e.At >= at:
-				d.Orphans.add(func() Finding {
-					return leftover(e, "node %d still had the key of token %s, "+(e.At-x.Calm).String()+" after all locks were released")
-				})
+				d.Orphans.add(leftover(e, "node %d still had the key of token %s, "+(e.At-x.Calm).String()+" after all locks were released"))
 			default:
 				d.Lingering++
 			}
@@ -135,9 +131,7 @@ func (x *index) prolonged() (wrong Findings) {
 		case e.Kind == history.Release && e.Ticket == "", e.Kind == history.Detached:
 			released[key] = true
 		case e.Kind == history.Prolongs && released[key]:
-			wrong.add(func() Finding {
-				return leftover(e, "node %d was sent "+displayed(e.Text)+" of token %s after its release")
-			})
+			wrong.add(leftover(e, "node %d was sent "+displayed(e.Text)+" of token %s after its release"))
 		}
 	}
 	return wrong

@@ -39,7 +39,7 @@ func (x *index) idle() (wrong Findings) {
 					return slices.ContainsFunc(keys[l.Name], func(k history.Key) bool { return k.Node == node && k.Meets(within) })
 				})
 				if len(nodes) >= x.Quorum {
-					wrong.add(func() Finding { return idle(c, s, limit) })
+					wrong.add(idle(c, s, limit))
 				}
 			}
 		}

@@ -134,9 +134,7 @@ func (r *Report) outOfModel(never, harm, late []Findings) {
 
 func goroutines(x *index, n int) (f Findings) {
 	if n > 0 {
-		f.add(func() Finding {
-			return Finding{Check: CheckHygiene, From: x.End, To: x.End, Text: fmt.Sprintf("%d goroutines leaked", n)}
-		})
+		f.add(Finding{Check: CheckHygiene, From: x.End, To: x.End, Text: fmt.Sprintf("%d goroutines leaked", n)})
 	}
 	return f
 }

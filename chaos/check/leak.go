@@ -34,12 +34,10 @@ func (x *index) leaks() (left Findings) {
 		if !ok || d.client == 0 || k.To <= due || !slices.Contains(spared(d.client, history.Span{From: k.From, To: due}), k.Node) {
 			continue
 		}
-		left.add(func() Finding {
-			return Finding{
-				Check: CheckLeak, Name: k.Name, From: due, To: k.To, Clients: []int{d.client}, Tokens: []string{k.Token},
-				Text: fmt.Sprintf("node %d kept the key of token %s until %v, but %s had to delete it by %v",
-					k.Node, short(k.Token), k.To, history.Owner(d.client), due),
-			}
+		left.add(Finding{
+			Check: CheckLeak, Name: k.Name, From: due, To: k.To, Clients: []int{d.client}, Tokens: []string{k.Token},
+			Text: fmt.Sprintf("node %d kept the key of token %s until %v, but %s had to delete it by %v",
+				k.Node, short(k.Token), k.To, history.Owner(d.client), due),
 		})
 	}
 	left.sort()

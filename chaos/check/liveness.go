@@ -73,9 +73,7 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 		p.Recovery = max(p.Recovery, s.Length())
 	}
 	if limit := max(x.lease()+redial, x.quorumVotesAt(s.From)-s.From) + x.Bound; s.Length() > limit {
-		p.Stuck.add(func() Finding {
-			return stuck(n.Name, s.Span, nil, fmt.Sprintf("after the faults ended, want a grant within %v", limit))
-		})
+		p.Stuck.add(stuck(n.Name, s.Span, nil, fmt.Sprintf("after the faults ended, want a grant within %v", limit)))
 	}
 }
 
@@ -97,9 +95,7 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 		p.Judged++
 	}
 	if s.To > limit {
-		p.Stuck.add(func() Finding {
-			return stuck(n.Name, s.Span, b, fmt.Sprintf("after %s crashed, want it free by %v", history.Owner(b.Client), limit))
-		})
+		p.Stuck.add(stuck(n.Name, s.Span, b, fmt.Sprintf("after %s crashed, want it free by %v", history.Owner(b.Client), limit)))
 	}
 }
 

@@ -22,12 +22,10 @@ func (x *index) looks(ends *ends) (wrong Findings) {
 		if !passed {
 			continue
 		}
-		wrong.add(func() Finding {
-			return Finding{
-				Check: CheckLook, Name: e.Name, From: min(end, e.Looked), To: e.Looked, Clients: []int{e.Client}, Tokens: []string{e.Token},
-				Text: fmt.Sprintf("%s checked its lock %q (token %s) at %v and was told that it held it, but it expires at %v and counts as lost %v earlier",
-					history.Owner(e.Client), e.Name, short(e.Token), e.Looked, end, x.Margin),
-			}
+		wrong.add(Finding{
+			Check: CheckLook, Name: e.Name, From: min(end, e.Looked), To: e.Looked, Clients: []int{e.Client}, Tokens: []string{e.Token},
+			Text: fmt.Sprintf("%s checked its lock %q (token %s) at %v and was told that it held it, but it expires at %v and counts as lost %v earlier",
+				history.Owner(e.Client), e.Name, short(e.Token), e.Looked, end, x.Margin),
 		})
 	}
 	return wrong

@@ -27,11 +27,9 @@ func (x *index) losses() Findings {
 	}
 	var wrong Findings
 	add := func(b *history.Belief, what string) {
-		wrong.add(func() Finding {
-			return Finding{
-				Check: CheckLoss, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
-				Text: fmt.Sprintf("the lock %q of %s (token %s) %s", b.Name, history.Owner(b.Client), short(b.Token), what),
-			}
+		wrong.add(Finding{
+			Check: CheckLoss, Name: b.Name, From: b.From, To: b.To, Clients: []int{b.Client}, Tokens: []string{b.Token},
+			Text: fmt.Sprintf("the lock %q of %s (token %s) %s", b.Name, history.Owner(b.Client), short(b.Token), what),
 		})
 	}
 	keys := sync.OnceValue(x.keysByToken)

@@ -48,12 +48,10 @@ func (x *index) turns() (wrong Findings) {
 				most.turns = most.grants
 			}
 			if client, got := x.passedBy(l, c, most); client != 0 {
-				wrong.add(func() Finding {
-					return Finding{
-						Check: CheckOrder, Name: c.Name, From: c.From, To: c.To, Clients: []int{c.Client, client},
-						Text: fmt.Sprintf("%s queued for %q for %v while %d later callers of %s acquired it in %d turns, want at most %d in %d turns",
-							history.Owner(c.Client), c.Name, c.Length(), got.grants, history.Owner(client), got.turns, most.grants, most.turns),
-					}
+				wrong.add(Finding{
+					Check: CheckOrder, Name: c.Name, From: c.From, To: c.To, Clients: []int{c.Client, client},
+					Text: fmt.Sprintf("%s queued for %q for %v while %d later callers of %s acquired it in %d turns, want at most %d in %d turns",
+						history.Owner(c.Client), c.Name, c.Length(), got.grants, history.Owner(client), got.turns, most.grants, most.turns),
 				})
 			}
 		}

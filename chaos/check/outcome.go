@@ -35,9 +35,7 @@ func (x *index) outcomes(s *Stats) []Outcome {
 	// Updates that stale writes lost are not findings, but the check must not appear to pass.
 	stale := checked{name: lostUpdates, role: unavoidable}
 	if s.Damage.Lost > 0 {
-		stale.add(func() Finding {
-			return Finding{Text: "stale writes caused " + words.Plural(s.Damage.Lost, "lost update")}
-		})
+		stale.add(Finding{Text: "stale writes caused " + words.Plural(s.Damage.Lost, "lost update")})
 	}
 	var all []Outcome
 	for _, c := range append(x.results, stale) {

@@ -22,11 +22,9 @@ func Revivals(h *history.History) Findings { return newIndex(h).revivals() }
 func (x *index) revivals() (all Findings) {
 	for i := range x.Revivals {
 		r := &x.Revivals[i]
-		all.add(func() Finding {
-			return Finding{
-				Check: CheckOverlap, Name: r.Name, From: r.From, To: r.To, Clients: []int{r.Client}, Tokens: []string{r.Token},
-				Text: fmt.Sprintf("token %s of %s %s", short(r.Token), history.Owner(r.Client), displayed(r.Text)),
-			}
+		all.add(Finding{
+			Check: CheckOverlap, Name: r.Name, From: r.From, To: r.To, Clients: []int{r.Client}, Tokens: []string{r.Token},
+			Text: fmt.Sprintf("token %s of %s %s", short(r.Token), history.Owner(r.Client), displayed(r.Text)),
 		})
 	}
 	return all
@@ -50,7 +48,7 @@ func (x *index) overlaps() Findings {
 					found.Count += len(live.of) - at // pairs may be many: they are only counted
 					break
 				}
-				found.add(func() Finding { return overlap(&x.Beliefs[other], b) })
+				found.add(overlap(&x.Beliefs[other], b))
 			}
 			heap.Push(live, i)
 		}

@@ -69,7 +69,7 @@ func (x *index) opinion() Opinion {
 			switch result {
 			case Illegal:
 				o.Result = Illegal
-				o.Findings.add(func() Finding { return x.illegal(n, s) })
+				o.Findings.add(x.illegal(n, s))
 			case Unknown:
 				if o.Result == Legal {
 					o.Result = Unknown
@@ -85,10 +85,8 @@ func (x *index) opinion() Opinion {
 // them.
 func (o *Opinion) dissent(overlaps Findings) (f Findings) {
 	if o.Result != Unknown && (o.Result == Illegal) != (overlaps.Count > 0) {
-		f.add(func() Finding {
-			return Finding{Check: CheckPorcupine, Text: fmt.Sprintf("the linearizability check finds the history %s, but there are %d overlaps: one of the two checks is wrong",
-				o.Result, overlaps.Count)}
-		})
+		f.add(Finding{Check: CheckPorcupine, Text: fmt.Sprintf("the linearizability check finds the history %s, but there are %d overlaps: one of the two checks is wrong",
+			o.Result, overlaps.Count)})
 	}
 	return f
 }

@@ -47,11 +47,9 @@ func (x *index) renewals() (wrong Findings) {
 			text = "was lost although it was kept alive and no fault interfered"
 		}
 		if text != "" {
-			wrong.add(func() Finding {
-				return Finding{
-					Check: CheckLoss, Name: e.Name, From: r.At, To: e.At, Clients: []int{e.Client}, Tokens: []string{e.Token},
-					Text: fmt.Sprintf("the lock %q of %s (token %s) %s", e.Name, history.Owner(e.Client), short(e.Token), text),
-				}
+			wrong.add(Finding{
+				Check: CheckLoss, Name: e.Name, From: r.At, To: e.At, Clients: []int{e.Client}, Tokens: []string{e.Token},
+				Text: fmt.Sprintf("the lock %q of %s (token %s) %s", e.Name, history.Owner(e.Client), short(e.Token), text),
 			})
 		}
 	}

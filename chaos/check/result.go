@@ -37,9 +37,7 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 			}
 		}
 		if why != "" {
-			wrong.add(func() Finding {
-				return result(e, fmt.Sprintf("released %q (token %s) at %v without an error, but %s", e.Name, short(e.Token), e.Called, why))
-			})
+			wrong.add(result(e, fmt.Sprintf("released %q (token %s) at %v without an error, but %s", e.Name, short(e.Token), e.Called, why)))
 		}
 	}
 	return wrong
@@ -92,9 +90,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 			}
 		}
 		if len(kept) >= x.Quorum {
-			wrong.add(func() Finding {
-				return result(e, fmt.Sprintf("released %q (token %s) at %v and got ErrLost, but %d of %d nodes had its key", e.Name, short(e.Token), e.Called, len(kept), x.Nodes))
-			})
+			wrong.add(result(e, fmt.Sprintf("released %q (token %s) at %v and got ErrLost, but %d of %d nodes had its key", e.Name, short(e.Token), e.Called, len(kept), x.Nodes)))
 		}
 	}
 	return wrong
@@ -139,11 +135,9 @@ func (x *index) outages() (wrong Findings) {
 		if len(nodes) < x.Quorum || (c != nil && c.Ticket != "" || e.Holder != "") && len(nodes) < x.Nodes {
 			continue
 		}
-		wrong.add(func() Finding {
-			f := result(e, fmt.Sprintf("%s %q and got ErrNoQuorum, from %v to %v, although %d of %d nodes were healthy", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
-			f.From = called.From
-			return f
-		})
+		f := result(e, fmt.Sprintf("%s %q and got ErrNoQuorum, from %v to %v, although %d of %d nodes were healthy", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
+		f.From = called.From
+		wrong.add(f)
 	}
 	return wrong
 }

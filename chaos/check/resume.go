@@ -60,12 +60,10 @@ func (x *index) resumption() (r Resumption) {
 			r.Slowest = max(r.Slowest, min(granted, x.End)-due)
 		}
 		if granted > limit {
-			r.Late.add(func() Finding {
-				return Finding{
-					Check: CheckResume, From: from, To: limit,
-					Text: fmt.Sprintf("node %d restarted at %v, and no lock was granted by %v: want a grant within the restart guard, its drift and %v",
-						start.Node, start.At, limit, slack),
-				}
+			r.Late.add(Finding{
+				Check: CheckResume, From: from, To: limit,
+				Text: fmt.Sprintf("node %d restarted at %v, and no lock was granted by %v: want a grant within the restart guard, its drift and %v",
+					start.Node, start.At, limit, slack),
 			})
 		}
 	}

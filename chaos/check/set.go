@@ -26,11 +26,9 @@ func (x *index) sets() (wrong Findings) {
 		default:
 			continue
 		}
-		wrong.add(func() Finding {
-			f := result(e, text)
-			f.Check, f.From = CheckSet, e.At
-			return f
-		})
+		f := result(e, text)
+		f.Check, f.From = CheckSet, e.At
+		wrong.add(f)
 	}
 	return wrong
 }
@@ -54,12 +52,10 @@ func (x *index) waits() (w Waits) {
 		s := history.Span{From: max(c.From, x.Healed), To: c.To}
 		w.Longest = max(w.Longest, s.Length())
 		if s.Length() > x.MaxWait {
-			w.Stuck.add(func() Finding {
-				return Finding{
-					Check: CheckDeadlock, Name: c.Name, From: s.From, To: s.To, Clients: []int{c.Client},
-					Text: fmt.Sprintf("%s waited for %q for %v after the faults had ended, want at most %v",
-						history.Owner(c.Client), c.Name, s.Length(), x.MaxWait),
-				}
+			w.Stuck.add(Finding{
+				Check: CheckDeadlock, Name: c.Name, From: s.From, To: s.To, Clients: []int{c.Client},
+				Text: fmt.Sprintf("%s waited for %q for %v after the faults had ended, want at most %v",
+					history.Owner(c.Client), c.Name, s.Length(), x.MaxWait),
 			})
 		}
 	}

@@ -71,11 +71,9 @@ func (x *index) skip() Skips {
 			default:
 				continue
 			}
-			s.Wrong.add(func() Finding {
-				return Finding{
-					Check: CheckSkip, Name: n.Name, From: c.From, To: c.To, Clients: []int{c.Client, holder},
-					Text: fmt.Sprintf("%s was refused %q because %s", history.Owner(c.Client), n.Name, why),
-				}
+			s.Wrong.add(Finding{
+				Check: CheckSkip, Name: n.Name, From: c.From, To: c.To, Clients: []int{c.Client, holder},
+				Text: fmt.Sprintf("%s was refused %q because %s", history.Owner(c.Client), n.Name, why),
 			})
 		}
 		x.together(n, m, nodeFaults, &s)

@@ -70,11 +70,9 @@ func (x *index) oneHolds(n *history.Lock, calls []int, end time.Duration, s *Ski
 		clients = append(clients, x.Calls[i].Client)
 	}
 	from := x.Calls[calls[0]].From
-	s.Wrong.add(func() Finding {
-		return Finding{
-			Check: CheckSkip, Name: n.Name, From: from, To: end, Clients: clients,
-			Text: fmt.Sprintf("%d clients tried concurrently to acquire %q, which was free, and all failed", len(clients), n.Name),
-		}
+	s.Wrong.add(Finding{
+		Check: CheckSkip, Name: n.Name, From: from, To: end, Clients: clients,
+		Text: fmt.Sprintf("%d clients tried concurrently to acquire %q, which was free, and all failed", len(clients), n.Name),
 	})
 }
 

@@ -48,11 +48,9 @@ func (x *index) tickets() (wrong Findings) {
 			resumed[e.Ticket] = true
 		}
 		if text != "" {
-			wrong.add(func() Finding {
-				return Finding{
-					Check: CheckTicket, Name: e.Name, From: e.At, To: e.At, Clients: []int{e.Client}, Tokens: []string{e.Token},
-					Text: fmt.Sprintf("the ticket for %q (token %s) %s", e.Name, short(e.Ticket), text),
-				}
+			wrong.add(Finding{
+				Check: CheckTicket, Name: e.Name, From: e.At, To: e.At, Clients: []int{e.Client}, Tokens: []string{e.Token},
+				Text: fmt.Sprintf("the ticket for %q (token %s) %s", e.Name, short(e.Ticket), text),
 			})
 		}
 	}

@@ -65,12 +65,10 @@ func (x *index) undone() (left Findings) {
 			cleanup.From = f.over
 		}
 		if k.To > due && due < x.Calm && !x.disrupted.crash[k.Client].Meet(cleanup) {
-			left.add(func() Finding {
-				return Finding{
-					Check: CheckHygiene, Name: k.Name, From: k.From, To: k.To, Clients: []int{k.Client}, Tokens: []string{k.Token},
-					Text: fmt.Sprintf("node %d kept the orphaned key of token %s of %s until %v, want it deleted by %v",
-						k.Node, short(k.Token), history.Owner(k.Client), k.To, due),
-				}
+			left.add(Finding{
+				Check: CheckHygiene, Name: k.Name, From: k.From, To: k.To, Clients: []int{k.Client}, Tokens: []string{k.Token},
+				Text: fmt.Sprintf("node %d kept the orphaned key of token %s of %s until %v, want it deleted by %v",
+					k.Node, short(k.Token), history.Owner(k.Client), k.To, due),
 			})
 		}
 	}

@@ -43,11 +43,9 @@ func (x *index) upkeep() (wrong Findings) {
 			idle.To = min(next.From, u.ended)
 			reported := history.Span{From: idle.From, To: idle.To + x.Timeout} // an extension, at its end, if the client lives
 			if idle.Length() > limit && faultsOf[u.Client].Count(reported) == 0 {
-				wrong.add(func() Finding {
-					f := result(u.Event, fmt.Sprintf("kept %q (token %s) alive, but did not extend it for %v, want an extension every %v", u.Name, short(u.Token), idle.Length(), limit))
-					f.Check, f.From, f.To = CheckUpkeep, idle.From, idle.To
-					return f
-				})
+				f := result(u.Event, fmt.Sprintf("kept %q (token %s) alive, but did not extend it for %v, want an extension every %v", u.Name, short(u.Token), idle.Length(), limit))
+				f.Check, f.From, f.To = CheckUpkeep, idle.From, idle.To
+				wrong.add(f)
 			}
 			idle.From = max(idle.From, next.To)
 		}

@@ -23,12 +23,10 @@ func (x *index) youngVotes() (wrong Findings) {
 		b := &x.Beliefs[i]
 		voters := votersOf(b)
 		if b.Grant && len(voters) < x.Quorum {
-			wrong.add(func() Finding {
-				return Finding{
-					Check: CheckYoungVote, Name: b.Name, From: b.Asked, To: b.From, Clients: []int{b.Client}, Tokens: []string{b.Token},
-					Text: fmt.Sprintf("%s was granted %q (token %s) at %v, but only %d nodes with an uptime of at least %v had stored its key, want %d",
-						history.Owner(b.Client), b.Name, short(b.Token), b.From, len(voters), x.MinUptime, x.Quorum),
-				}
+			wrong.add(Finding{
+				Check: CheckYoungVote, Name: b.Name, From: b.Asked, To: b.From, Clients: []int{b.Client}, Tokens: []string{b.Token},
+				Text: fmt.Sprintf("%s was granted %q (token %s) at %v, but only %d nodes with an uptime of at least %v had stored its key, want %d",
+					history.Owner(b.Client), b.Name, short(b.Token), b.From, len(voters), x.MinUptime, x.Quorum),
 			})
 		}
 	}
