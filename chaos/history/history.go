@@ -118,6 +118,9 @@ type Header struct {
 	// Lock names the lock under test in a run of package harness. Such a history has no PlanData.
 	// Lock is empty in the run of a plan, which always tests package redlock.
 	Lock string `json:"lock,omitempty"`
+
+	// UnusedNodes lists the nodes to which the lock under test never sent a command.
+	UnusedNodes []int `json:"unused_nodes,omitempty"`
 }
 
 // Format is the version of the written form.

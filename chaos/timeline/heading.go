@@ -109,26 +109,6 @@ func holders(clients []int) string {
 	return words.Listed(names)
 }
 
-// cause returns the last fault that started before m, and its target.
-func (t *tracks) cause(m *report.Mark) (f *episode, place string) {
-	f = t.lastEpisode(m.From)
-	for _, n := range sorted(t.nodes) {
-		for i := range n.episodes {
-			if &n.episodes[i] == f {
-				return f, fmt.Sprintf("on node %d", n.number)
-			}
-		}
-	}
-	for _, c := range sorted(t.clients) {
-		for i := range c.episodes {
-			if &c.episodes[i] == f {
-				return f, "on " + history.Owner(c.number)
-			}
-		}
-	}
-	return nil, ""
-}
-
 // shown describes the part of the run that is drawn.
 func (p *painter) shown(clients, nodes int) string {
 	h := p.run.History

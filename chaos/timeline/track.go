@@ -54,6 +54,7 @@ type track struct {
 
 // tracks are a history by client and node, as far as it concerns one lock.
 type tracks struct {
+	v       *history.Intervals
 	name    string
 	clients map[int]*track
 	nodes   map[int]*track
@@ -65,7 +66,7 @@ const lanes = 1000
 
 // follow makes the tracks for the lock called name.
 func follow(v *history.Intervals, name string) *tracks {
-	t := &tracks{name: name, clients: map[int]*track{}, nodes: map[int]*track{}, end: v.End}
+	t := &tracks{v: v, name: name, clients: map[int]*track{}, nodes: map[int]*track{}, end: v.End}
 	for i := range min(v.Clients, lanes) {
 		t.client(i + 1)
 	}

@@ -88,7 +88,7 @@ func (t *tracks) story(m *report.Mark) history.Span {
 			}
 		}
 	}
-	if f := t.lastEpisode(m.From); f != nil && f.From < s.From && s.From-f.From < 2*s.Length() {
+	if f, _ := t.cause(m); f != nil && f.From < s.From && s.From-f.From < 2*s.Length() {
 		s.From = f.From
 	}
 	return s
@@ -143,19 +143,4 @@ func (l *track) in(w history.Span) int {
 		}
 	}
 	return n
-}
-
-// lastEpisode returns the last fault that had begun at a time, or nil.
-func (t *tracks) lastEpisode(at time.Duration) *episode {
-	var best *episode
-	for _, all := range []map[int]*track{t.nodes, t.clients} {
-		for _, l := range sorted(all) {
-			for i := range l.episodes {
-				if s := &l.episodes[i]; s.From <= at && (best == nil || s.From > best.From) {
-					best = s
-				}
-			}
-		}
-	}
-	return best
 }
