@@ -165,6 +165,10 @@ func (p *painter) glyph(c *canvas, class string, x, y float64, title string) {
 		c.polygon(class, hex(0xF0E442), title, point{x, y - r}, point{x + r, y + r - 1}, point{x - r, y + r - 1})
 	case "lost-update":
 		c.polygon(class, white, title, point{x - r, y - r + 1}, point{x + r, y - r + 1}, point{x, y + r})
+	case "extended":
+		c.titled(title, func() { c.out.Circle(x, y, 3, style(class, white, ink, 1)...) })
+	case "not-extended":
+		c.box(class, x-4, y-4, 8, 8, hex(0xF0E442), ink, title)
 	case "note":
 		c.polygon(class, white, title, diamond...)
 	default:
@@ -214,14 +218,17 @@ func (p *painter) visible(s history.Span) bool { return s.Meets(p.cut.Span) }
 // maxBars is the number of bars of one kind above which a lane shows only a sample.
 const maxBars = 4 * crowded
 
-// within returns the visible bars. If there are more than maxBars, it leaves out those that end
+// within returns the visible bars, or a sample of about maxBars.
+func (p *painter) within(bars []bar) []bar { return p.sample(bars, maxBars) }
+
+// sample returns the visible bars. If there are more than limit, it leaves out those that end
 // within a few pixels of the last bar that it kept.
-func (p *painter) within(bars []bar) []bar {
+func (p *painter) sample(bars []bar, limit int) []bar {
 	some := slices.DeleteFunc(slices.Clone(bars), func(b bar) bool { return !p.visible(b.Span) })
-	if len(some) <= maxBars {
+	if len(some) <= limit {
 		return some
 	}
-	step, next := p.cut.Length()/maxBars, time.Duration(0)
+	step, next := p.cut.Length()/time.Duration(limit), time.Duration(0)
 	return slices.DeleteFunc(some, func(b bar) bool {
 		if b.To < next {
 			return true

@@ -30,7 +30,7 @@ func (p *painter) caption(y float64, text string) {
 	p.lanes.anchored(anchorEnd, "caption", margin+labelWidth-8, y, text, smallSize, false, quiet)
 }
 
-// clientLane draws a client's acquire calls, holds, critical sections and faults.
+// clientLane draws a client's acquire calls, holds, critical sections, extensions and faults.
 func (p *painter) clientLane(c *track, striped bool) {
 	flags := p.flagsOf(c, true)
 	rows := p.place(flags)
@@ -41,7 +41,11 @@ func (p *painter) clientLane(c *track, striped bool) {
 	top := p.y + lanePad
 	bars := top + float64(rows)*flagHeight
 	bottom := bars + float64(height)*barHeight
-	end := bottom + lanePad
+	below := bottom + lanePad
+	if len(c.extended)+len(c.notExtended) > 0 {
+		below += extensionRow
+	}
+	end := below
 	if len(clock) > 0 {
 		end += clockRow
 	}
@@ -66,10 +70,12 @@ func (p *painter) clientLane(c *track, striped bool) {
 		p.used["elsewhere"] = true
 		p.lanes.box("elsewhere", left, bottom+1, max(1, right-left), 2, unowned, none, b.title)
 	}
+	p.extensions("extended", c.extended, bottom+extensionRow-3)
+	p.extensions("not-extended", c.notExtended, bottom+extensionRow-3)
 	p.outlines(c.number, bars, bottom)
 	p.paintFlags(flags, top, bottom)
 	if len(clock) > 0 {
-		p.clock(clock, low, high, bottom+lanePad)
+		p.clock(clock, low, high, below)
 	}
 	p.lanes.end()
 	p.y = end

@@ -24,6 +24,8 @@ var signs = []sign{
 		p.front.box("sign", x, y+1, 26, 16, owners[0], dark(owners[0]), "")
 		p.front.box("sign", x+5, y+6.5, 16, 5, ink, white, "")
 	}},
+	{"extended", "extension succeeded (sampled if dense)", func(p *painter, x, y float64) { p.glyph(p.front, "extended", x+13, y+9, "") }},
+	{"not-extended", "extension failed (sampled if dense)", func(p *painter, x, y float64) { p.glyph(p.front, "not-extended", x+13, y+9, "") }},
 	{"elsewhere", "client holds another lock", func(p *painter, x, y float64) {
 		p.front.box("sign", x, y+8, 26, 2, unowned, none, "")
 	}},

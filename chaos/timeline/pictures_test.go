@@ -23,7 +23,8 @@ func samples() map[string]report.Run {
 	return map[string]report.Run{
 		"calm": sample.Calm(), "kleppmann": sample.Kleppmann(), "stalled": sample.Stalled(),
 		"noisy": sample.Noisy(2, 10*time.Second), "overlapping": sample.Violated(3, 10*time.Second, 6),
-		"empty": {History: sample.NewScript(sample.Empty).Done(time.Second)},
+		"extending": extending(),
+		"empty":     {History: sample.NewScript(sample.Empty).Done(time.Second)},
 	}
 }
 

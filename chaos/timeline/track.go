@@ -46,6 +46,7 @@ type track struct {
 	// Of a client, about one lock:
 	waits, beliefs, works, stalls []bar
 	elsewhere                     []bar // it held other locks
+	extended, notExtended         []bar // successful and failed extensions
 	crashes                       []time.Duration
 
 	// Of a node: whose keys of that lock it kept.
@@ -79,6 +80,7 @@ func follow(v *history.Intervals, name string) *tracks {
 	t.faults(v)
 	t.works(v)
 	t.stalls(v)
+	t.extensions(v)
 	return t
 }
 
