@@ -15,14 +15,14 @@ import (
 
 // A Fault is one entry in a scenario's fault schedule.
 type Fault struct {
-	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill"
+	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill", in any case
 	At    time.Duration `json:"at"`    // when it starts
 	For   time.Duration `json:"for"`   // by default, until the end; not for instant faults such as "flush"
 	Every time.Duration `json:"every"` // if not zero, the fault repeats at this interval while it fits
 
-	// Nodes selects the nodes of a node or network fault. It is a list of numbers from 1, such as
-	// "1,2", or "all", or "one" (the default), "minority" or "majority", which the seed picks for
-	// each repetition, or "rolling" for each node in turn.
+	// Nodes selects the nodes of a node or network fault. It is a list of numbers from 1 and
+	// ranges, such as "1,2" or "1-2,4", or "all", or "one" (the default), "minority" or "majority",
+	// which the seed picks for each repetition, or "rolling" for each node in turn.
 	Nodes string `json:"nodes" list:"true"`
 
 	// Clients selects clients in the same way, or is "holder", which waits for a client that has
@@ -34,54 +34,65 @@ type Fault struct {
 	Reply string        `json:"reply"` // of "error-reply", such as "LOADING"
 }
 
+// normalize replaces the fault's name and targets with their canonical spellings.
+func (f *Fault) normalize() {
+	f.Name = strict.Canonical(f.Name, faultNames())
+	f.Nodes, f.Clients = canonicalSelector(f.Nodes), canonicalSelector(f.Clients)
+}
+
 // maxSteps limits the number of faults in a run, counting repetitions.
 const maxSteps = 1000
 
-// schedule returns the steps of the faults, for a plan that has no steps yet.
-func schedule(faults []Fault, p *plan.Plan, seed uint64) (steps []plan.Step, err error) {
+// A scheduler adds the steps of faults to a plan.
+type scheduler struct {
+	*plan.Plan
+	origins []string // for each step, the path of its fault
+}
+
+// schedule validates the faults, and adds their steps to a plan that has no steps yet.
+func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
+	s := scheduler{Plan: p}
+	var errs []error
 	// Faults whose nodes the seed picks come last, so that they can avoid the nodes of the others.
 	for _, picked := range []bool{false, true} {
 		for i, f := range faults {
-			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) != picked {
-				continue
-			}
-			if steps, err = f.appendSteps(steps, p, faultPath(i), chance.Dice(seed).For(uint64(i))); err != nil {
-				return nil, err
+			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) == picked {
+				errs = append(errs, s.add(f, faultPath(i), chance.Dice(seed).For(uint64(i))))
 			}
 		}
 	}
-	return steps, nil
+	return errors.Join(errs...)
 }
 
-// appendSteps appends a step for each repetition of the fault. path is the prefix of its keys.
-func (f Fault) appendSteps(steps []plan.Step, p *plan.Plan, path string, dice chance.Dice) ([]plan.Step, error) {
+// add adds a step for each repetition of the fault. path is the prefix of its keys.
+func (s *scheduler) add(f Fault, path string, dice chance.Dice) error {
 	kind, err := f.kind(path)
-	if err != nil {
-		return nil, err
-	}
 	if !kind.Instant && f.Every == 0 {
-		f.For = cmp.Or(f.For, p.Length-f.At)
+		f.For = cmp.Or(f.For, s.Length-f.At)
 	}
-	if err := f.checkFits(p, kind, path); err != nil {
-		return nil, err
+	if err := errors.Join(err, f.checkFits(s.Plan, kind, path)); err != nil {
+		return err
 	}
-	for turn := 0; f.end() <= p.Length; turn++ {
+	origin := strings.TrimSuffix(path, ".")
+	for turn := 0; f.end() <= s.Length && len(s.Steps) <= maxSteps; turn++ {
 		var busy []int
-		for _, s := range steps {
-			if f.At < s.At+max(s.For, time.Millisecond) && s.At < f.end() && excludes(f.Name, s.Fault) {
-				busy = append(busy, s.Nodes...)
+		inputs := []string{"duration", origin}
+		for i, other := range s.Steps {
+			if f.At < other.At+max(other.For, time.Millisecond) && other.At < f.end() && excludes(f.Name, other.Fault) {
+				busy, inputs = append(busy, other.Nodes...), append(inputs, s.origins[i])
 			}
 		}
-		step, err := f.step(p, kind, path, targets{dice.For(uint64(turn)), turn, busy})
+		step, err := f.step(s.Plan, kind, path, targets{dice.For(uint64(turn)), turn, busy})
 		if err != nil {
-			return nil, err
+			return strict.DependsOn(err, inputs...)
 		}
-		if steps = append(steps, step); len(steps) > maxSteps {
-			return nil, strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps))
+		s.Steps, s.origins = append(s.Steps, step), append(s.origins, origin)
+		if len(s.Steps) > maxSteps {
+			return strict.DependsOn(strict.At(path+"every", fmt.Errorf("the scenario has more than %d faults, counting repetitions", maxSteps)), inputs...)
 		}
-		f.At += cmp.Or(f.Every, p.Length)
+		f.At += cmp.Or(f.Every, s.Length)
 	}
-	return steps, nil
+	return nil
 }
 
 // excludes reports whether two faults cannot affect the same node at the same time.
@@ -94,29 +105,80 @@ func excludes(a, b string) bool {
 // end returns when the fault ends. An instant fault must also start before the scenario ends.
 func (f Fault) end() time.Duration { return f.At + max(f.For, time.Millisecond) }
 
-// checkFits checks the fault against the plan's length and options.
+// step returns one repetition of the fault.
+func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, t targets) (plan.Step, error) {
+	s := plan.Step{Fault: f.Name, At: f.At, For: f.For, By: f.By, Rate: f.Rate, Reply: f.Reply}
+	var nodesErr, clientsErr error
+	if !kind.On.OfClients() {
+		s.Nodes, nodesErr = t.choose(cmp.Or(f.Nodes, "one"), p.Nodes)
+	}
+	s.IfHeld = f.Clients == "holder" || f.Clients == "" && kind.On.OfClients()
+	if f.Clients != "" && !s.IfHeld {
+		t.dice = t.dice.ForText("clients")
+		s.Clients, clientsErr = t.choose(f.Clients, p.Clients)
+	}
+	return s, errors.Join(
+		strict.DependsOn(strict.At(path+"nodes", nodesErr), "nodes"),
+		strict.DependsOn(strict.At(path+"clients", clientsErr), "clients"),
+	)
+}
+
+func faultNames() (names []string) {
+	for _, known := range plan.Faults {
+		names = append(names, known.Name)
+	}
+	return names
+}
+
+// checkFits checks the fault's times and targets against the plan. kind is zero if the fault's
+// name is unknown.
 func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
-	duration := p.Length
-	err := within(path+"at", f.At, 0, duration-time.Millisecond)
+	_, targetsErr := f.step(p, kind, path, targets{})
+	var fencing error
+	if f.Name == plan.LoseFences && !p.Fencing {
+		fencing = strict.At(path+"fault", errors.New(`lose-fences needs "redlock: {fencing: true}"`))
+	}
+	return errors.Join(
+		fits(path+"at", f.At, 0, p.Length-time.Millisecond, p),
+		strict.DependsOn(f.checkFor(p, kind, path), path+"fault"),
+		f.checkEvery(p, path),
+		checkSpelling(path+"nodes", f.Nodes, nodeWords),
+		checkSpelling(path+"clients", f.Clients, clientWords),
+		targetsErr,
+		strict.DependsOn(fencing, "redlock.fencing"),
+	)
+}
+
+// fits is like within, for a range that depends on the plan's length.
+func fits(key string, value, least, most time.Duration, p *plan.Plan) error {
+	if least <= value && value <= most {
+		return nil
+	}
+	return strict.DependsOn(strict.At(key, fmt.Errorf("got %v, want %v to %v, because the duration is %v", value, least, most, p.Length)), "duration")
+}
+
+func (f Fault) checkFor(p *plan.Plan, kind plan.Fault, path string) error {
 	switch {
 	case kind.Instant && f.For != 0:
 		return strict.At(path+"for", fmt.Errorf("%s has no duration", f.Name))
-	case !kind.Instant && f.For == 0 && f.Every != 0:
+	case kind.Instant:
+		return nil
+	case f.For == 0 && f.Every != 0:
 		return strict.At(path+"for", errors.New("a fault that repeats needs this key"))
+	case f.Name == plan.RestartLate && f.For <= p.MaxTTL():
+		err := fmt.Errorf("got %v, want more than the TTL; or use %s", f.For, plan.RestartForget)
+		return strict.DependsOn(strict.At(path+"for", err), "ttl", "duration", path+"at")
+	}
+	return strict.DependsOn(fits(path+"for", f.For, time.Millisecond, p.Length-f.At, p), path+"at")
+}
+
+func (f Fault) checkEvery(p *plan.Plan, path string) error {
+	switch {
 	case f.Every == 0 && (f.Nodes == "rolling" || f.Clients == "rolling"):
 		return strict.At(path+"every", errors.New("a rolling fault needs an interval"))
-	case f.Name == plan.RestartLate && f.For <= p.MaxTTL():
-		return strict.At(path+"for", fmt.Errorf("got %v, want more than the TTL; or use %s", f.For, plan.RestartForget))
-	case f.Name == plan.LoseFences && !p.Fencing:
-		return strict.At(path+"fault", errors.New(`lose-fences needs "redlock: {fencing: true}"`))
-	case !kind.Instant:
-		err = cmp.Or(err, within(path+"for", f.For, time.Millisecond, duration-f.At))
-	}
-	if err != nil {
-		return fmt.Errorf("%w, because the duration is %v", err, duration)
-	}
-	if f.Every != 0 && (f.Every <= f.For || f.Every > duration-f.end()) {
-		return strict.At(path+"every", fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, duration))
+	case f.Every != 0 && (f.Every <= f.For || f.Every > p.Length-f.end()):
+		err := fmt.Errorf("got %v, want an interval that is longer than the fault and lets it repeat within %v", f.Every, p.Length)
+		return strict.DependsOn(strict.At(path+"every", err), "duration", path+"at", path+"for")
 	}
 	return nil
 }
@@ -125,12 +187,9 @@ func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
 func (f Fault) kind(path string) (plan.Fault, error) {
 	kind, ok := plan.Find(f.Name)
 	if !ok {
-		var names []string
-		for _, known := range plan.Faults {
-			names = append(names, known.Name)
-		}
-		return kind, strict.At(path+"fault", fmt.Errorf("got %q, want one of %s", f.Name, strings.Join(names, ", ")))
+		return kind, strict.OneOf(path+"fault", f.Name, faultNames())
 	}
+	var errs []error
 	for _, p := range []struct {
 		key                  string
 		given, needs, allows bool
@@ -142,37 +201,19 @@ func (f Fault) kind(path string) (plan.Fault, error) {
 		{"clients", f.Clients != "", false, kind.On.OfClients() || kind.On == plan.Messages},
 	} {
 		if p.needs && !p.given {
-			return kind, strict.At(path+p.key, fmt.Errorf("%s needs this key", f.Name))
+			errs = append(errs, strict.At(path+p.key, fmt.Errorf("%s needs this key", f.Name)))
 		}
 		if p.given && !p.needs && !p.allows {
-			return kind, strict.At(path+p.key, fmt.Errorf("%s does not use this key", f.Name))
+			errs = append(errs, strict.At(path+p.key, fmt.Errorf("%s does not use this key", f.Name)))
 		}
 	}
-	switch {
+	switch { // no fault uses more than one of these parameters
 	case f.By < 0 && f.Name != plan.ClockJump && f.Name != plan.ClientClockJump:
-		return kind, strict.At(path+"by", fmt.Errorf("got %v, want a positive duration", f.By))
+		errs = append(errs, strict.At(path+"by", fmt.Errorf("got %v, want a positive duration", f.By)))
 	case f.Rate == 1:
-		return kind, strict.At(path+"rate", errors.New("a rate of 1 changes nothing"))
+		errs = append(errs, strict.At(path+"rate", errors.New("a rate of 1 changes nothing")))
 	case strings.ContainsAny(f.Reply, "\r\n"):
-		return kind, strict.At(path+"reply", errors.New("want a single line"))
+		errs = append(errs, strict.At(path+"reply", errors.New("want a single line")))
 	}
-	return kind, within(path+"rate", cmp.Or(f.Rate, 1), 0.01, 100)
-}
-
-// step returns one repetition of the fault.
-func (f Fault) step(p *plan.Plan, kind plan.Fault, path string, t targets) (s plan.Step, err error) {
-	s = plan.Step{Fault: f.Name, At: f.At, For: f.For, By: f.By, Rate: f.Rate, Reply: f.Reply}
-	if !kind.On.OfClients() {
-		if s.Nodes, err = t.choose(cmp.Or(f.Nodes, "one"), p.Nodes); err != nil {
-			return s, strict.At(path+"nodes", err)
-		}
-	}
-	s.IfHeld = f.Clients == "holder" || f.Clients == "" && kind.On.OfClients()
-	if f.Clients != "" && !s.IfHeld {
-		t.dice = t.dice.ForText("clients")
-		if s.Clients, err = t.choose(f.Clients, p.Clients); err != nil {
-			return s, strict.At(path+"clients", err)
-		}
-	}
-	return s, nil
+	return kind, errors.Join(append(errs, within(path+"rate", cmp.Or(f.Rate, 1), 0.01, 100))...)
 }

@@ -21,6 +21,9 @@ import (
 
 // A Scenario describes clients that contend for one lock, and a fault schedule. The json tags
 // are the keys of a scenario file. Fields that are zero have defaults.
+//
+// In keys, fault names and other words, case does not matter, and "-" and "_" are interchangeable.
+// A file gives durations with a unit, as in "500ms", "15 seconds" or "1min".
 type Scenario struct {
 	Name        string `json:"name"` // by default, the file's name
 	Description string `json:"description"`
@@ -28,7 +31,10 @@ type Scenario struct {
 	Nodes   int           `json:"nodes"`   // 1 to 9; by default 5, or one for each URL
 	Clients int           `json:"clients"` // 2 to 20; by default 3
 	TTL     time.Duration `json:"ttl"`     // by default 2 s
-	Hold    plan.Span     `json:"hold"`    // how long a client keeps the lock; by default 1% to 10% of the TTL
+
+	// Hold is how long a client keeps the lock. The default is 1% to 10% of the TTL. A file gives
+	// min and max, a range such as "100ms-500ms", or one duration for a fixed hold.
+	Hold plan.Span `json:"hold"`
 
 	// Duration is the time within which all faults end. The default is 10 s, or longer if the
 	// faults need it or if a TTL and four holds, each delayed by any loss guard, would not fit after
@@ -64,32 +70,51 @@ type RedlockOptions struct {
 const (
 	expectSafe      = "safe"
 	expectViolation = "violation"
+
+	maxNodes, maxClients = 9, 20
+	minTTL, maxTTL       = 10 * time.Millisecond, time.Hour
 )
 
+var expectations = []string{expectSafe, expectViolation}
+
 // Load reads and validates a scenario file of at most 1 MiB. If no such file exists, name may be
-// that of a scenario in [scenarios.Files], such as "minority-killed". Errors in a file give its line.
+// that of a scenario in [scenarios.Files], such as "minority-killed". The result has canonical
+// names and lists, such as "kill" for "KILL" and "1,2,3" for "1-3". The error lists up to 20 mistakes
+// of the file, each with its line number.
 func Load(name string) (Scenario, error) {
 	r, err := open(name)
 	if err != nil {
-		return Scenario{}, err
+		return Scenario{}, strict.Errorf("%w", err)
 	}
 	defer r.Close()
 	file := strict.File{Name: name}
 	s := Scenario{Name: strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))}
+	file.Validate = func() error {
+		s.Faults = s.Faults[:min(len(s.Faults), maxSteps+1)] // enough to report that there are too many
+		s.normalize()
+		_, err := s.withDefaults().compile(1)
+		return errors.Join(s.checkGiven(&file), err)
+	}
 	if err := strict.Decode(&file, r, &s); err != nil {
 		return Scenario{}, err
-	}
-	_, invalid := s.withDefaults().compile(1)
-	if err := cmp.Or(s.checkGiven(&file), invalid); err != nil {
-		return Scenario{}, file.Locate(err)
 	}
 	return s, nil
 }
 
+// normalize replaces words and lists with their canonical spellings.
+func (s *Scenario) normalize() {
+	s.Expect = strict.Canonical(s.Expect, expectations)
+	s.Faults = slices.Clone(s.Faults) // the caller of Run owns the original
+	for i := range s.Faults {
+		s.Faults[i].normalize()
+	}
+}
+
 // checkGiven rejects a file without faults, and values that a default would silently replace.
 func (s *Scenario) checkGiven(file *strict.File) error {
+	var errs []error
 	if s.Faults == nil {
-		return errors.New(`there is no list of "faults"; write "faults: []" for a run without faults`)
+		errs = append(errs, strict.At("faults", errors.New(`the list is missing; write "faults: []" for a run without faults`)))
 	}
 	isZero := map[string]bool{
 		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
@@ -102,10 +127,10 @@ func (s *Scenario) checkGiven(file *strict.File) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(isZero)) {
 		if isZero[key] && file.Has(key) {
-			return strict.At(key, errors.New("must not be zero or empty; omit the key to use its default"))
+			errs = append(errs, strict.At(key, errors.New("must not be zero or empty; omit the key to use its default")))
 		}
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 func faultPath(i int) string { return fmt.Sprintf("faults[%d].", i) }
@@ -120,12 +145,14 @@ func open(name string) (fs.File, error) {
 	return nil, fmt.Errorf("%s is neither a file nor a shipped scenario (%s)", name, strings.Join(scenarios.Names(), ", "))
 }
 
-// withDefaults returns a copy in which the fields that are zero have their defaults.
+// withDefaults returns a normalized copy in which the fields that are zero have their defaults.
 func (s Scenario) withDefaults() *Scenario {
+	s.normalize()
 	s.Name, s.Expect = cmp.Or(s.Name, "unnamed"), cmp.Or(s.Expect, expectSafe)
 	s.Nodes, s.Clients, s.TTL = cmp.Or(s.Nodes, 5), cmp.Or(s.Clients, 3), cmp.Or(s.TTL, 2*time.Second)
+	ttl := min(max(s.TTL, minTTL), maxTTL) // an invalid TTL must not make the defaults invalid too
 	if s.Hold.Max == 0 {
-		s.Hold = plan.Span{Min: cmp.Or(s.Hold.Min, s.TTL/100), Max: max(s.Hold.Min, s.TTL/10)}
+		s.Hold = plan.Span{Min: cmp.Or(s.Hold.Min, ttl/100), Max: max(s.Hold.Min, ttl/10)}
 	}
 	needed, first := 10*time.Second, time.Duration(0)
 	for i, f := range s.Faults {
@@ -134,46 +161,49 @@ func (s Scenario) withDefaults() *Scenario {
 		}
 		needed = max(needed, f.At+f.For+time.Second)
 	}
-	needed = max(needed, first+s.TTL+4*(s.Hold.Max+s.Redlock.LossGuard)) // a fault can block the lock for one TTL
+	needed = max(needed, first+ttl+4*(s.Hold.Max+s.Redlock.LossGuard)) // a fault can block the lock for one TTL
 	s.Duration = cmp.Or(s.Duration, min(needed, time.Hour))
-	s.Recovery = cmp.Or(s.Recovery, 2*s.TTL+s.Hold.Max+s.Redlock.RestartGuard+s.Redlock.LossGuard+3*time.Second)
+	s.Recovery = cmp.Or(s.Recovery, 2*ttl+s.Hold.Max+s.Redlock.RestartGuard+s.Redlock.LossGuard+3*time.Second)
 	s.MinGrants = cmp.Or(s.MinGrants, min(max(int((s.Duration-first)/max(4*s.Hold.Max+s.Redlock.LossGuard, 1)), 2), 10))
 	return &s
 }
 
-// compile validates a scenario that has its defaults, and returns its plan for a seed.
-func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
-	err := cmp.Or(
-		within("nodes", s.Nodes, 1, 9),
-		within("clients", s.Clients, 2, 20),
-		within("ttl", s.TTL, 10*time.Millisecond, time.Hour),
-		within("hold.max", s.Hold.Max, time.Millisecond, time.Hour),
-		within("hold.min", s.Hold.Min, 0, s.Hold.Max),
-		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
-		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL),
-		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour),
-		within("redlock.loss_guard", cmp.Or(s.Redlock.LossGuard, s.TTL), s.TTL, time.Hour),
-		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour),
-		within("min_grants", s.MinGrants, 2, 1_000_000),
-	)
-	if err != nil {
-		return nil, err
-	}
+// check validates everything except the faults.
+func (s *Scenario) check() error {
+	var lossGuard error
 	if s.Redlock.LossGuard != 0 && s.Nodes == 1 {
-		return nil, strict.At("redlock.loss_guard", errors.New("needs at least two nodes"))
+		lossGuard = strict.At("redlock.loss_guard", errors.New("needs at least two nodes"))
 	}
-	if s.Expect != expectSafe && s.Expect != expectViolation {
-		return nil, strict.At("expect", fmt.Errorf("got %q, want %s or %s", s.Expect, expectSafe, expectViolation))
-	}
+	return errors.Join(
+		within("nodes", s.Nodes, 1, maxNodes),
+		within("clients", s.Clients, 2, maxClients),
+		within("ttl", s.TTL, minTTL, maxTTL),
+		within("hold.max", s.Hold.Max, time.Millisecond, time.Hour),
+		within("hold.min", s.Hold.Min, 0, s.Hold.Max, "hold.max"),
+		within("duration", s.Duration, 100*time.Millisecond, time.Hour),
+		within("redlock.node_timeout", s.Redlock.NodeTimeout, 0, s.TTL, "ttl"),
+		within("redlock.restart_guard", cmp.Or(s.Redlock.RestartGuard, s.TTL), s.TTL, time.Hour, "ttl"),
+		within("redlock.loss_guard", cmp.Or(s.Redlock.LossGuard, s.TTL), s.TTL, time.Hour, "ttl"),
+		lossGuard,
+		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour, "hold", "redlock.restart_guard", "redlock.loss_guard"),
+		within("min_grants", s.MinGrants, 2, 1_000_000),
+		strict.OneOf("expect", s.Expect, expectations),
+	)
+}
+
+// compile validates a scenario that has its defaults, and returns its plan for a seed. The error
+// has a line for each mistake.
+func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	think := plan.Span{Min: time.Millisecond, Max: min(max(s.Hold.Max/4, 5*time.Millisecond), time.Second)}
 	p := &plan.Plan{
 		Name: s.Name, About: s.Description, Class: history.InModel,
-		Nodes: s.Nodes, Clients: s.Clients, Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
+		Nodes: min(s.Nodes, maxNodes), Clients: min(s.Clients, maxClients), // schedule runs even if these are invalid
+		Names: 1, TTLs: []time.Duration{s.TTL}, Length: s.Duration,
 		Traffic:      plan.Traffic{Workers: 1, Hold: s.Hold, Think: think},
 		RestartGuard: s.Redlock.RestartGuard, LossGuard: s.Redlock.LossGuard, Fencing: s.Redlock.Fencing,
 		Floors: history.Floors{Grants: s.MinGrants, Contended: s.MinGrants, EachFault: 1},
 	}
-	if p.Steps, err = schedule(s.Faults, p, seed); err != nil {
+	if err := strict.Join(s.check(), schedule(s.Faults, p, seed)); err != nil {
 		return nil, err
 	}
 	if broken := assume.Broken(p); len(broken) > 0 {
@@ -182,10 +212,11 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	return p, nil
 }
 
-// within returns an error for the key unless its value is in the range.
-func within[T cmp.Ordered](key string, value, least, most T) error {
+// within returns an error for the key unless its value is in the range, which depends on the
+// values of the keys in inputs.
+func within[T cmp.Ordered](key string, value, least, most T, inputs ...string) error {
 	if least <= value && value <= most {
 		return nil
 	}
-	return strict.At(key, fmt.Errorf("got %v, want %v to %v", value, least, most))
+	return strict.DependsOn(strict.At(key, fmt.Errorf("got %v, want %v to %v", value, least, most)), inputs...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
@@ -128,15 +129,15 @@ func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                   "s.yaml: the file is empty",
-		"nodes: 3":                           `s.yaml: there is no list of "faults"`,
-		"nodes: 3\nfault: []":                "s.yaml:2: fault: unknown key; the keys are name, description, nodes,",
+		"nodes: 3":                           "s.yaml:1: faults: the list is missing",
+		"nodes: 3\nfault: []":                "s.yaml:2: fault: unknown key; did you mean faults?",
 		"faults: []\nttl: 2":                 `s.yaml:2: ttl: got "2", want a duration with a unit`,
 		"faults: []\nttl: 1s\nttl: 2s":       "s.yaml:3: ttl: already set on line 2",
 		"faults:\n\t- fault: flush":          "line 2: found character that cannot start any token; indent with spaces",
 		"faults: []\nnodes: 0":               "s.yaml:2: nodes: must not be zero or empty",
 		"faults: []\nnodes: 2.5":             `s.yaml:2: nodes: got "2.5", want a whole number`,
-		"faults: []\nhold: 1s":               "s.yaml:2: hold: got \"1s\", want keys with values, such as {min: ..., max: ...}",
-		"faults: []\nexpect: fail":           `s.yaml:2: expect: got "fail", want safe or violation`,
+		"faults: []\nhold: 1-2":              "s.yaml:2: hold: got \"1-2\", want a duration or a range",
+		"faults: []\nexpect: fail":           `s.yaml:2: expect: got "fail"; did you mean violation?`,
 		"faults: []\n---\nnodes: 3":          "the file continues after its first document",
 		"nodes: 3\nfaults:\n#- fault: flush": "s.yaml:2: faults: the value is missing",
 
@@ -152,7 +153,7 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		assert.ErrorContains(t, err, want)
 	}
 	for fault, want := range map[string]string{
-		"fault: skew":                        `fault: got "skew", want one of kill,`,
+		"fault: meteor":                      `fault: got "meteor"; want one of kill,`,
 		"fault: kill, for: 3ns":              "for: got 3ns, want 1ms to 10s",
 		"fault: kill, for: 0s":               "for: must not be zero",
 		"fault: kill, every: 1s":             "for: a fault that repeats needs this key",
@@ -214,4 +215,179 @@ func TestDamagedFilesAreRejectedOrValid(t *testing.T) {
 		}
 	}
 	assert.InDelta(t, 500, accepted, 450, "both results must be common")
+}
+
+const typedValid = `# Every value here has one meaning, so the file should run.
+nodes: 5
+hold: 100ms-500ms
+duration: 15 seconds
+faults:
+  - {fault: KILL, at: 2s, for: 2 seconds, nodes: 1-2}
+`
+
+const typedMistakes = `# One run should report every mistake, each with its line and the nearest valid name.
+nodes: 3
+ttl: 10
+hold: 1s
+faults:
+  - fault: restart
+    at: 5s
+    duration: 3s
+    node: 1
+  - fault: latency
+    start: 9s
+    for: 2s
+    delay: 200ms
+`
+
+const escapes = `name: "<img src=x onerror=document.title='N1'>\e[31m../../up"
+description: "</title></text><script>document.title='D1'</script> \e]0;T\a \u202e x"
+nodes: 1
+duration: 3s
+faults: []
+`
+
+func TestUnambiguousFormsLoadAsTheirCanonicalForm(t *testing.T) {
+	const hold, kill = "{faults: [], hold: {min: 100ms, max: 500ms}}", `faults: [{fault: kill, nodes: "1,2,4"}]`
+	for typed, canonical := range map[string]string{
+		typedValid: `{nodes: 5, hold: {min: 100ms, max: 500ms}, duration: 15s, faults: [{fault: kill, at: 2s, for: 2s, nodes: "1,2"}]}`,
+
+		"{faults: [], hold: 100 ms - 500 ms}": hold,
+		"{faults: [], hold: 100ms to 0.5s}":   hold,
+		"{faults: [], hold: 100ms–500ms}":     hold,
+		"{faults: [], hold: 0.1s..0.5s}":      hold,
+		"{faults: [], hold: 100-500ms}":       hold,
+		"{faults: [], hold: 1s}":              "{faults: [], hold: {min: 1s, max: 1s}}",
+		"{faults: [], ttl: 1 500 ms}":         "{faults: [], ttl: 1.5s}",
+		"{faults: [], duration: 1min 30 sec}": "{faults: [], duration: 90s}",
+		"{faults: [], Min-Grants: 3}":         "{faults: [], min_grants: 3}",
+		"{faults: [], expect: Violation}":     "{faults: [], expect: violation}",
+
+		"faults: [{fault: Kill, nodes: [1-2, 4]}]":           kill,
+		`faults: [{fault: kill, nodes: "1 to 2, 4"}]`:        kill,
+		"faults: [{fault: clock_jump, by: -1d, nodes: All}]": "faults: [{fault: clock-jump, by: -24h, nodes: all}]",
+		"faults: [{fault: Crash Client, clients: Holder}]":   "faults: [{fault: crash-client, clients: holder}]",
+	} {
+		var want Scenario
+		require.NoError(t, strict.Decode(&strict.File{}, strings.NewReader(canonical), &want))
+		want.Name = "s"
+		got, err := load(t, typed)
+		require.NoError(t, err, typed)
+		assert.Equal(t, want, got, typed)
+	}
+}
+
+func TestAScenarioInGoIsNormalizedWithoutChangingTheOriginal(t *testing.T) {
+	s := Scenario{Faults: []Fault{{Name: "KILL", Nodes: "1-2"}}}
+	assert.Equal(t, []int{1, 2}, planOf(t, s, 1).Steps[0].Nodes)
+	assert.Equal(t, Fault{Name: "KILL", Nodes: "1-2"}, s.Faults[0])
+}
+
+// mistakesOf returns the lines of the error for a file, without the file's name.
+func mistakesOf(t *testing.T, text string) []string {
+	t.Helper()
+	dir := t.TempDir()
+	_, err := loadIn(t, dir, text)
+	require.Error(t, err, text)
+	return strings.Split(strings.ReplaceAll(err.Error(), filepath.Join(dir, "s.yaml")+":", ""), "\n")
+}
+
+func TestAllMistakesAreReportedInLineOrder(t *testing.T) {
+	for text, want := range map[string][]string{
+		typedMistakes: {
+			`3: ttl: got "10", want a duration with a unit, such as 500ms or 2s`,
+			`6: faults[0].fault: got "restart"; did you mean restart-forget or restart-late or restart-stale?`,
+			"8: faults[0].duration: unknown key; did you mean for?",
+			"9: faults[0].node: unknown key; did you mean nodes?",
+			`10: faults[1].fault: got "latency"; did you mean slow?`,
+			"11: faults[1].start: unknown key; did you mean at?",
+			"13: faults[1].delay: unknown key; did you mean by?",
+		},
+		"faults:\n- fault: pasue\n  nodes: 7\n  clients: holdr\nclients: 1\ncolour: red": {
+			`2: faults[0].fault: got "pasue"; did you mean pause?`,
+			`3: faults[0].nodes: got "7", want distinct numbers from 1 to 5, or one, minority, majority, all or rolling`,
+			`4: faults[0].clients: got "holdr"; did you mean holder?`,
+			"5: clients: got 1, want 2 to 20",
+			"6: colour: unknown key; want one of name, description, nodes, clients, ttl, hold, duration, recovery, min_grants, expect, scale, redlock, faults",
+		},
+		"faults:\n- {fault: kill, nodes: 1}\n- {fault: pause, nodes: 1}\n- {fault: slow}": {
+			"3: faults[1].nodes: node 1 has another server fault at that time",
+			"4: faults[2].by: slow needs this key",
+		},
+	} {
+		assert.Equal(t, want, mistakesOf(t, text))
+	}
+}
+
+func TestOneMistakeCausesNoFollowOnErrors(t *testing.T) {
+	for _, text := range []string{
+		"- a list",
+		"fault: []",
+		"faults: [kill]",
+		"faults: [{type: kill, for: 1s}]",
+		"faults: [{fault: slow, delay: 1s}]",
+		"faults: [{fault: slow, by: 200}]",
+		"faults: [{fault: slw, by: 1s, every: 1s}]",
+		"faults: [{fault: kill, duration: 1s, every: 2s}]",
+		"faults: [{fault: kill, nodes: 2-1}]",
+		"faults: [{fault: kill, nodes: 1-999999999}]",
+		"faults: [{fault: flush, every: 1ms}, {fault: evict, every: 1ms}]",
+		"faults: [{fault: kill, nodes: 1, for: 1s}, {fault: kill, nodes: 1, start: 5s}]",
+		"faults: [{fault: kill, nodes: 1, for: 1}, {fault: kill, nodes: 1, at: 5s}]",
+		"faults:\n" + strings.Repeat("- {fault: reset}\n", 2*maxSteps),
+		"{faults: [], ttl: 1ms}",
+		"{faults: [], ttl: 100h}",
+		"{faults: [], hold: 100h}",
+		"{faults: [], ttl: 1, redlock: {restart_guard: 1s}}",
+		"{nodes: seven, faults: [{fault: kill, nodes: 7}]}",
+		"{nodes: 99999999999, faults: [{fault: kill, nodes: all}]}",
+		"{nodes: -1, faults: [{fault: kill, nodes: rolling, for: 1s, every: 2s}]}",
+		"{duration: -1s, faults: [{fault: kill, at: 1s}]}",
+		"{redlock: {fencng: true}, faults: [{fault: lose-fences}]}",
+	} {
+		assert.Len(t, mistakesOf(t, text), 1, text)
+	}
+}
+
+func TestAnErrorListsAtMostTwentyMistakes(t *testing.T) {
+	lines := mistakesOf(t, "faults:\n"+strings.Repeat("- fault: kil\n", 25))
+	require.Len(t, lines, 21)
+	assert.Equal(t, " and 5 more", lines[20])
+}
+
+func TestErrorsContainNoRawControlCharacters(t *testing.T) {
+	const raw, quoted = "\x1b[31m\u202e\u009b\n\xff", `"\e[31m\u202e\x9b\n"`
+	dir := filepath.Join(t.TempDir(), raw[:len(raw)-1])
+	require.NoError(t, os.Mkdir(dir, 0o777))
+	_, missing := Load(raw)
+	errs := []error{missing}
+	for _, text := range []string{
+		"", "[", "faults: []\nX: 1", "faults: []\nttl: X", "faults: []\nexpect: X", "faults: [X]",
+		"faults: [{fault: X, by: 1s}]", "faults: [{fault: kill, nodes: X}]", "faults: [{fault: kill, X}]",
+	} {
+		_, err := loadIn(t, dir, strings.ReplaceAll(text, "X", quoted))
+		errs = append(errs, err)
+	}
+	for _, err := range errs {
+		require.ErrorContains(t, err, `\x1b[31m\u202e\u009b\n`)
+		assert.NotRegexp(t, `[\pC\x{FFFD}]`, err.Error())
+	}
+}
+
+func TestAnEncodedScenarioLoadsUnchanged(t *testing.T) {
+	for text, want := range map[string]string{
+		typedValid:   "name: s\nnodes: 5\nhold: {min: 100ms, max: 500ms}\nduration: 15s\nfaults:\n  - {fault: kill, at: 2s, for: 2s, nodes: \"1,2\"}\n",
+		escapes:      `\x1b]0;T\a \u202e x"` + "\nnodes: 1\nduration: 3s\nfaults: []\n",
+		fullScenario: "  - {fault: client-clock-rate, for: 1s, rate: 0.5}\n",
+		`{name: "null", description: "a\_b: #c", faults: []}`: `name: "null"`,
+	} {
+		s, err := load(t, text)
+		require.NoError(t, err)
+		var encoded strings.Builder
+		require.NoError(t, strict.Encode(&encoded, &s))
+		assert.Contains(t, encoded.String(), want)
+		again, err := load(t, encoded.String())
+		require.NoError(t, err)
+		assert.Equal(t, s, again)
+	}
 }

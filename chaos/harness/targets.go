@@ -7,8 +7,42 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
+
+// The words that [Fault.Nodes] and [Fault.Clients] accept instead of numbers.
+var (
+	nodeWords   = []string{"one", "minority", "majority", "all", "rolling"}
+	clientWords = append([]string{"holder"}, nodeWords...)
+)
+
+// canonicalSelector returns a value of [Fault.Nodes] or [Fault.Clients] with words in lower case
+// and ranges expanded. It leaves invalid items for [targets.choose] to report.
+func canonicalSelector(selector string) string {
+	var items []string
+	for item := range strings.SplitSeq(selector, ",") {
+		from, to := strict.Range(strings.TrimSpace(item))
+		first, _ := strconv.Atoi(from)
+		last, _ := strconv.Atoi(to)
+		if first < 1 || last < first || last > maxClients {
+			items = append(items, strict.Canonical(item, clientWords))
+			continue
+		}
+		for i := first; i <= last; i++ {
+			items = append(items, strconv.Itoa(i))
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+// checkSpelling returns an error if the selector resembles one of the words but is not among them.
+func checkSpelling(path, selector string, words []string) error {
+	if len(strict.Nearest(selector, words)) == 0 {
+		return nil
+	}
+	return strict.OneOf(path, selector, words)
+}
 
 // targets chooses the nodes or clients for one repetition of a fault.
 type targets struct {
@@ -34,7 +68,7 @@ func (t targets) choose(selector string, n int) (chosen []int, err error) {
 	for item := range strings.SplitSeq(selector, ",") {
 		target, err := strconv.Atoi(strings.TrimSpace(item))
 		if err != nil || target < 1 || target > n || slices.Contains(chosen, target) {
-			return nil, fmt.Errorf("got %q, want distinct numbers from 1 to %d, or one, minority, majority, all or rolling", selector, n)
+			return nil, fmt.Errorf("got %.40q, want distinct numbers from 1 to %d, or one, minority, majority, all or rolling", selector, n)
 		}
 		if !slices.Contains(free, target) {
 			return nil, fmt.Errorf("node %d has another server fault at that time", target)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/traffic/work"
@@ -19,14 +20,16 @@ const (
 	maxRequests = 200_000 // estimated; each can take 6 KB of memory
 )
 
-// checkLimits returns an error for the first value with which a hand-written plan would not do what
+var classes = []string{string(history.InModel), string(history.Slack), string(history.OutOfModel)}
+
+// checkLimits returns an error for each value with which a hand-written plan would not do what
 // its author meant, or would make the run hang, panic or exhaust memory.
 func checkLimits(p *plan.Plan) error {
 	t, n := &p.Traffic, &p.Network
 	node, rate, share, workers := between(1, p.Nodes), between(0.01, 100), between(0.0, 1), between(1, 100)
 	long, short := duration(100*time.Microsecond), duration(10*time.Microsecond)
 	errs := []error{
-		matches("class", string(p.Class), `^(in model|slack|out of model|)$`, `"in model", "slack" or "out of model"`),
+		strict.OneOf("class", cmp.Or(string(p.Class), classes[0]), classes),
 		matches("breaks", p.Breaks, `^(A[0-5](, A[0-5])*)?$`, `assumptions from "A0" to "A5", such as "A1" or "A1, A2"`),
 		matches("key_prefix", p.KeyPrefix, ``, "a short prefix"),
 		matches("owner", p.Owner, `^([\pL\pP\pS ][\pL\pM\pN\pP\pS ]*)?$`, "printable text that does not start with a digit"),
@@ -35,10 +38,14 @@ func checkLimits(p *plan.Plan) error {
 		long("length", p.Length), long("max_wait", p.MaxWait), long("traffic.beat", t.Beat),
 		long("restart_guard", p.RestartGuard), long("loss_guard", p.LossGuard),
 		each("ttls", p.TTLs, long), each("ttls", p.TTLs, between(10*time.Millisecond, maxDuration)),
-		each("ttls", p.TTLs, func(_ string, ttl time.Duration) error { return between(0, ttl/2)("stop_margin", p.StopMargin) }),
+		each("ttls", p.TTLs, func(path string, ttl time.Duration) error {
+			return strict.DependsOn(between(0, ttl/2)("stop_margin", p.StopMargin), path)
+		}),
 		between(0, 0.25)("drift", p.Drift), each("node_rates", p.NodeRates, rate), each("client_rates", p.ClientRates, rate),
 		each("client_walls", p.ClientWalls, between(-maxDuration, maxDuration)),
-		each("members", p.Members, func(path string, nodes []int) error { return cmp.Or(each(path, nodes, node), distinct(path, nodes)) }),
+		each("members", p.Members, func(path string, nodes []int) error {
+			return errors.Join(strict.DependsOn(each(path, nodes, node), "nodes"), distinct(path, nodes))
+		}),
 		share("traffic.try", t.Try), share("traffic.keep_alive", t.KeepAlive), share("traffic.extend", t.Extend),
 		share("traffic.cancel", t.Cancel), share("traffic.abandon", t.Abandon), share("traffic.do", t.Do),
 		share("traffic.options", t.Options), share("traffic.polling", t.Polling), share("traffic.limits", t.Limits),
@@ -50,24 +57,26 @@ func checkLimits(p *plan.Plan) error {
 			if s.Fault == plan.ClockJump || s.Fault == plan.ClockStrobe || s.Fault == plan.ClientClockJump {
 				by = long(path+".by", s.By.Abs())
 			}
-			return cmp.Or(long(path+".at", s.At), long(path+".for", s.For), by, rate(path+".rate", cmp.Or(s.Rate, 1)),
+			return errors.Join(long(path+".at", s.At), long(path+".for", s.For), by, rate(path+".rate", cmp.Or(s.Rate, 1)),
 				distinct(path+".nodes", s.Nodes), distinct(path+".clients", s.Clients), matches(path+".reply", s.Reply, `^\PC*$`, "one line"))
 		}),
 	}
 	for _, s := range spans(p) {
-		errs = append(errs, short(s.path+".min", s.Min), short(s.path+".max", s.Max), between(s.Min, maxDuration)(s.path+".max", s.Max))
+		errs = append(errs, short(s.path+".min", s.Min), strict.DependsOn(cmp.Or(short(s.path+".max", s.Max), between(s.Min, maxDuration)(s.path+".max", s.Max)), s.path))
 	}
 	if t.Try < 1 {
-		errs = append(errs, between(time.Millisecond, maxDuration)("traffic.patience.max", t.Patience.Max))
+		errs = append(errs, strict.DependsOn(between(time.Millisecond, maxDuration)("traffic.patience.max", t.Patience.Max), "traffic.try"))
 	}
-	if err := cmp.Or(errs...); err != nil || len(p.TTLs) == 0 {
+	if err := errors.Join(errs...); err != nil || len(p.TTLs) == 0 {
 		return err
 	}
 	if timeout := work.Options().NodeTimeout * time.Duration(max(p.Slowdown, 1)); 2*n.Delay.Max >= timeout {
-		return strict.At("network.delay.max", fmt.Errorf(`a round trip would reach the node timeout of %v, which "slowdown" multiplies`, timeout))
+		err := fmt.Errorf(`a round trip would reach the node timeout of %v, which "slowdown" multiplies`, timeout)
+		return strict.DependsOn(strict.At("network.delay.max", err), "slowdown")
 	}
 	if requests(p) > maxRequests {
-		return strict.At("traffic", fmt.Errorf("the run could send more than %d requests; raise think or hold, or reduce length, nodes, clients or workers", maxRequests))
+		err := fmt.Errorf("the run could send more than %d requests; raise think or hold, or reduce length, nodes, clients or workers", maxRequests)
+		return strict.DependsOn(strict.At("traffic", err), "")
 	}
 	return nil
 }
@@ -135,9 +144,10 @@ func distinct(path string, numbers []int) error {
 	return nil
 }
 
-func each[T any](path string, list []T, check func(string, T) error) (err error) {
-	for i := 0; i < len(list) && err == nil; i++ {
-		err = check(fmt.Sprintf("%s[%d]", path, i), list[i])
+func each[T any](path string, list []T, check func(string, T) error) error {
+	var errs []error
+	for i, item := range list {
+		errs = append(errs, check(fmt.Sprintf("%s[%d]", path, i), item))
 	}
-	return err
+	return errors.Join(errs...)
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -23,35 +24,70 @@ import (
 func Read(path string) (*plan.Plan, uint64, error) {
 	in, err := os.Open(path)
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, strict.Errorf("%w", err)
 	}
 	defer in.Close()
 	data, err := io.ReadAll(io.LimitReader(in, 2*strict.MaxSize)) // enough for a header with the largest plan
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, strict.Errorf("%w", err)
 	}
 	header, p := history.Header{Seed: 1}, defaultPlan()
 	_ = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff")))).Decode(&header) // other files are decoded as plans
 	switch {
 	case header.Lock != "":
-		return nil, 0, fmt.Errorf("%s: the history of a scenario contains no plan; rerun with the same -scenario and -seed %d", path, header.Seed)
+		return nil, 0, strict.Errorf("%s: the history of a scenario contains no plan; rerun with the same -scenario and -seed %d", path, header.Seed)
 	case header.PlanData != nil:
 		before, _, _ := bytes.Cut(data, header.PlanData)
 		data = append(bytes.Repeat([]byte("\n"), bytes.Count(before, []byte("\n"))), header.PlanData...) // keeps the line numbers
 		p.Floors.EachFault = 0                                                                           // a header omits a zero
 	case header.Format != 0:
-		return nil, 0, fmt.Errorf("%s: the file contains no plan; want a history.jsonl with plan_data, or a plan", path)
+		return nil, 0, strict.Errorf("%s: the file contains no plan; want a history.jsonl with plan_data, or a plan", path)
 	}
 	f := &strict.File{Name: path, Nanoseconds: true}
+	f.Validate = func() error {
+		complete(f, p)
+		err := matches("name", p.Name, `^[^./\\\p{Cc}][^/\\\p{Cc}]*$`, "a folder name without slashes, control characters or a leading dot")
+		if header.PlanData == nil { // a recorded plan has run before, perhaps in a release without these limits
+			err = errors.Join(err, checkLimits(p))
+		}
+		return errors.Join(err, validate(*p))
+	}
 	if err := strict.Decode(f, bytes.NewReader(data), p); err != nil {
 		return nil, 0, err
 	}
-	complete(f, p)
-	err = matches("name", p.Name, `^[^./\\\p{Cc}][^/\\\p{Cc}]*$`, "a folder name without slashes, control characters or a leading dot")
-	if header.PlanData == nil { // a recorded plan has run before, perhaps in a release without these limits
-		err = cmp.Or(err, checkLimits(p))
+	return p, header.Seed, nil
+}
+
+// validate calls [plan.Plan.Validate], which stops at the first mistake, once for each step.
+func validate(p plan.Plan) error {
+	steps := p.Steps
+	p.Steps = nil
+	planErr := p.Validate()
+	var errs []error
+	for i, step := range steps {
+		path := fmt.Sprintf("steps[%d]", i)
+		errs = append(errs, strict.OneOf(path+".fault", step.Fault, faultNames()))
+		p.Steps = []plan.Step{step}
+		if err := p.Validate(); err != nil && planErr == nil {
+			errs = append(errs, strict.DependsOn(strict.At(path, cause(err)), "nodes", "clients", "length"))
+		}
 	}
-	return p, header.Seed, f.Locate(cmp.Or(err, p.Validate()))
+	return errors.Join(append(errs, planErr)...)
+}
+
+// cause returns the innermost error that err wraps.
+func cause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}
+
+func faultNames() (names []string) {
+	for _, known := range plan.Faults {
+		names = append(names, known.Name)
+	}
+	return names
 }
 
 // defaultPlan returns the values of the fields that a file omits, taken from the named plans.
@@ -66,17 +102,18 @@ func defaultPlan() *plan.Plan {
 	}
 }
 
-// complete normalizes fault names and sets the defaults that depend on other values.
+// complete normalizes the class and the fault names, and sets the defaults that depend on other values.
 func complete(f *strict.File, p *plan.Plan) {
 	name := filepath.Base(f.Name)
 	p.Name = cmp.Or(p.Name, strings.Trim(strings.TrimSuffix(name, filepath.Ext(name)), "."), "plan")
+	p.Class = history.Class(strict.Canonical(string(p.Class), classes))
 	if p.Breaks != "" && p.Class != history.OutOfModel {
 		p.Class, p.ExpectSafe = history.OutOfModel, true
 	}
 	for i, step := range p.Steps {
-		p.Steps[i].Fault = strings.ToLower(strings.TrimSpace(step.Fault))
+		p.Steps[i].Fault = strict.Canonical(step.Fault, faultNames())
 		if !f.Has("length") {
-			p.Length = max(p.Length, step.At+step.For+time.Second)
+			p.Length = max(p.Length, min(step.At+step.For+time.Second, maxDuration))
 		}
 	}
 	for _, span := range spans(p) {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
@@ -60,7 +61,7 @@ func TestAFileThatWouldNotDoWhatItSaysIsRefused(t *testing.T) {
 		"{\"format\": 1,\n\"plan_data\": {\n\"step\": []}}":          "mine.json:3: step: unknown key",
 		step(`"fault": "kill", "at": 5, "for": 3`):                   `mine.json:2: steps[0].at: 5ns is below 100µs; a bare number is in nanoseconds, so write "5s" or "5ms"`,
 		step(`"fault": "kill", "for": 30000`):                        `steps[0].for: 30µs is below`,
-		step(`"fault": "kill"`):                                      `mine.json:2: plan "mine": steps[0]: kill needs a nonzero "for"`,
+		step(`"fault": "kill"`):                                      `mine.json:2: steps[0]: kill needs a nonzero "for"`,
 		step(`"fault": "slow", "for": "1s", "by": "-1s"`):            "steps[0].by: got -1s, want 0s to",
 		step(`"fault": "clock-rate", "for": "1s", "rate": 1e30`):     "steps[0].rate: got 1e+30",
 		step(`"fault": "partition", "clients": [1, 1]`):              "steps[0].clients: a number is repeated",
@@ -80,7 +81,7 @@ func TestAFileThatWouldNotDoWhatItSaysIsRefused(t *testing.T) {
 		`{"members": [[1, 9]]}`:                                      "members[0][1]: got 9, want 1 to 5",
 		`{"name": "../up"}`:                                          `name: got "../up", want a folder name`,
 		`{"owner": "a\nb"}`:                                          "owner: got",
-		`{"class": "out-of-model"}`:                                  `class: got "out-of-model"`,
+		`{"class": "slak"}`:                                          `class: got "slak"; did you mean slack?`,
 		`{"format": 1, "lock": "redsync", "seed": 7}`:                "rerun with the same -scenario and -seed 7",
 		`{"format": 1, "plan": "quiet"}`:                             "contains no plan",
 		`{"about": "` + strings.Repeat("long ", 1<<18) + `story"}`:   "larger than the limit of 1 MiB",
@@ -97,4 +98,44 @@ func TestSomeDefaultsDependOnOtherValues(t *testing.T) {
 	assert.Equal(t, 24*time.Second, p.Length)
 	assert.Equal(t, plan.Span{Min: time.Second, Max: time.Second}, p.Traffic.Hold)
 	assert.Equal(t, plan.Span{Min: 100 * time.Millisecond, Max: 100 * time.Millisecond}, p.Traffic.Patience)
+}
+
+func TestAPlanAcceptsInputAsPeopleTypeIt(t *testing.T) {
+	p, _, err := Read(planFile(t, `{"class": "In-Model", "length": "0.5 min", "traffic": {"Keep-Alive": 0.5, "hold": "10-50ms"},
+		"steps": [{"fault": "CLOCK_JUMP", "at": "2 seconds", "by": "-1d", "nodes": [1]}]}`))
+	require.NoError(t, err)
+	assert.Equal(t, history.InModel, p.Class)
+	assert.Equal(t, 30*time.Second, p.Length)
+	assert.InDelta(t, 0.5, p.Traffic.KeepAlive, 0)
+	assert.Equal(t, plan.Span{Min: 10 * time.Millisecond, Max: 50 * time.Millisecond}, p.Traffic.Hold)
+	assert.Equal(t, []plan.Step{{Fault: plan.ClockJump, At: 2 * time.Second, By: -24 * time.Hour, Nodes: []int{1}}}, p.Steps)
+}
+
+func TestAllMistakesOfAPlanAreReportedAtOnce(t *testing.T) {
+	path := planFile(t, `{"steps": [
+		{"fault": "kil", "for": "1s", "nodes": [1]},
+		{"fault": "kill", "duration": "1s", "nodes": [1]},
+		{"fault": "kill", "for": "1s", "nodes": [9]}],
+		"traffic": {"try": 2}}`)
+	_, _, err := Read(path)
+	require.Error(t, err)
+	assert.Equal(t, `:2: steps[0].fault: got "kil"; did you mean kill?
+:3: steps[1].duration: unknown key; did you mean for?
+:4: steps[2]: kill targets node 9, but there are only 5
+:5: traffic.try: got 2, want 0 to 1`, strings.ReplaceAll(err.Error(), path, ""))
+}
+
+func TestTheNameOfAMissingFileIsEscaped(t *testing.T) {
+	_, _, err := Read("\x1b[31m\u202e.json")
+	assert.ErrorContains(t, err, `\x1b[31m\u202e.json`)
+}
+
+func TestEveryNamedPlanSurvivesEncoding(t *testing.T) {
+	for _, m := range plan.Catalog {
+		want, got := m.Make(1, 5), plan.Plan{}
+		var text strings.Builder
+		require.NoError(t, strict.Encode(&text, &want))
+		require.NoError(t, strict.Decode(&strict.File{}, strings.NewReader(text.String()), &got), text.String())
+		assert.Equal(t, want, got)
+	}
 }

@@ -52,14 +52,23 @@ func TestJSONEscapesKeepTheirMeaning(t *testing.T) {
 	assert.Equal(t, jsonDocument{Name: `a/b < 🔒 \/`}, got)
 }
 
+func TestNumbersMayHaveQuotesOrAPointAndAZero(t *testing.T) {
+	got, err := decodeJSON(`{"count": 3.0, "share": "0.25"}`)
+	require.NoError(t, err)
+	assert.Equal(t, jsonDocument{jsonLimits{3}, "default", 0.25, nil}, got)
+}
+
 func TestAnErrorInJSONNamesTheLineAndTheKey(t *testing.T) {
 	for text, want := range map[string]string{
-		"{\n\"cuont\": 1}":                    "f:2: cuont: unknown key; the keys are count, name, share, waits",
+		"{\n\"cuont\": 1}":                    "f:2: cuont: unknown key; did you mean count?",
 		"{\"count\": 1,\n\"count\": 2}":       "f:2: count: already set on line 1",
 		"{\"waits\": [1,\n2.5]}":              `f:2: waits[1]: got "2.5", want a duration with a unit`,
 		`{"waits": [99999999999999999999]}`:   "f:1: waits[0]: got",
 		`{"count": 2.5}`:                      `f:1: count: got "2.5", want a whole number`,
 		"{\n// note\n\"count\": 1}":           "comments start with #",
+		`{"ｃｏｕｎｔ": 1}`:                        "unknown key; want one of count, name, share, waits",
+		`{"count": 1.000}`:                    "want a whole number",
+		`{"share": "NaN"}`:                    "want a number",
 		`{"waits": 1}`:                        "want a list",
 		`{"count": 1} {"count": 2}`:           "continues after its first document",
 		strings.Repeat(" ", strict.MaxSize+1): "larger than the limit of 1 MiB",

@@ -8,13 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -27,19 +25,24 @@ type File struct {
 	Name        string // for errors
 	Nanoseconds bool   // a duration without a unit is in nanoseconds, instead of an error
 
+	// Validate, if not nil, checks the decoded values and returns errors from [At], joined. It runs
+	// even if some values could not be decoded, so that one error lists all mistakes.
+	Validate func() error
+
 	lines map[string]int // by path, such as "faults[0].nodes"
 }
 
 // Decode reads one document from r into the struct v. Keys are the names in the fields' json tags,
-// and fields without a key in the document keep their values. A string field with the tag
-// `list:"true"` also accepts a list, which is joined with commas.
+// in any spelling that [Canonical] accepts, and fields without a key in the document keep their
+// values. A string field with the tag `list:"true"` also accepts a list, which is joined with commas.
+// A struct of the durations min and max also accepts a [Range]. The error has a line for each mistake.
 func Decode[T any](f *File, r io.Reader, v *T) error {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err != nil {
-		return err
+		return Errorf("%w", err)
 	}
 	if len(data) > MaxSize {
-		return fmt.Errorf("%s: the file is larger than the limit of %d MiB", f.Name, MaxSize>>20)
+		return Errorf("%s: the file is larger than the limit of %d MiB", f.Name, MaxSize>>20)
 	}
 	if json.Valid(data) {
 		data = toYAML(data)
@@ -52,19 +55,23 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	documents := yaml.NewDecoder(bytes.NewReader(data))
 	switch err := documents.Decode(&root); {
 	case errors.Is(err, io.EOF):
-		return fmt.Errorf("%s: the file is empty", f.Name)
+		return Errorf("%s: the file is empty", f.Name)
 	case err != nil && regexp.MustCompile(`(?m)(^|\s)/[/*]`).Match(data):
-		return fmt.Errorf("%s: %w; comments start with #", f.Name, err)
+		return Errorf("%s: %w; comments start with #", f.Name, err)
 	case err != nil && strings.Contains(err.Error(), "cannot start any token"):
-		return fmt.Errorf("%s: %w; indent with spaces instead of tabs, and remove Markdown fences", f.Name, err)
+		return Errorf("%s: %w; indent with spaces instead of tabs, and remove Markdown fences", f.Name, err)
 	case err != nil:
-		return fmt.Errorf("%s: %w", f.Name, err)
+		return Errorf("%s: %w", f.Name, err)
 	}
 	if err := documents.Decode(&next); !errors.Is(err, io.EOF) && (err != nil || next.Content[0].Tag != "!!null") {
-		return fmt.Errorf("%s: the file continues after its first document; use one file for each", f.Name)
+		return Errorf("%s: the file continues after its first document; use one file for each", f.Name)
 	}
 	f.lines = map[string]int{"": root.Content[0].Line}
-	return f.Locate(f.decode("", root.Content[0], reflect.ValueOf(v).Elem()))
+	err = f.decode("", root.Content[0], reflect.ValueOf(v).Elem())
+	if f.Validate != nil {
+		err = Join(err, f.Validate())
+	}
+	return f.report(err)
 }
 
 // toYAML replaces the parts of JSON that the YAML library rejects: tabs, and escapes such as \/.
@@ -80,92 +87,71 @@ func toYAML(data []byte) []byte {
 // Has reports whether the decoded document has a value at path.
 func (f *File) Has(path string) bool { return f.lines[path] > 0 }
 
-// A pathError is an error in one value of a document.
-type pathError struct {
-	path string
-	error
-}
-
-// At returns an error about the value at path, which [File.Locate] can find in a file.
-func At(path string, err error) error {
-	if path != "" {
-		err = fmt.Errorf("%s: %w", path, err)
-	}
-	return &pathError{path, err}
-}
-
-// Locate adds the file's name to err, and the line if err is from [At]. The line of an omitted
-// value is that of its parent. Locate returns nil if err is nil.
-func (f *File) Locate(err error) error {
-	if err == nil {
-		return nil
-	}
-	at, ok := errors.AsType[*pathError](err)
-	if !ok {
-		return fmt.Errorf("%s: %w", f.Name, err)
-	}
-	path := at.path
-	for path != "" && !f.Has(path) {
-		path = path[:max(strings.LastIndexAny(path, ".["), 0)]
-	}
-	return fmt.Errorf("%s:%d: %w", f.Name, f.lines[path], err)
+// atLine is like [At] for a decoding mistake.
+func atLine(line int, path string, err error) error {
+	return mistake{error: At(path, err), path: path, line: line}
 }
 
 func (f *File) decode(path string, n *yaml.Node, v reflect.Value) error {
+	line := f.lines[path]
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return At(path, errors.New("aliases are not supported; repeat the value"))
+		return atLine(line, path, errors.New("aliases are not supported; repeat the value"))
 	case n.Tag == "!!null" && n.Value == "":
-		return At(path, errors.New("the value is missing"))
+		return atLine(line, path, errors.New("the value is missing"))
 	case n.Tag == "!!null":
 		return nil
 	case v.Kind() == reflect.Struct && n.Kind == yaml.MappingNode:
-		return f.decodeStruct(path, n, v)
+		var errs []error
+		for pair := range slices.Chunk(n.Content, 2) {
+			errs = append(errs, f.decodeField(path, pair[0], pair[1], v, n.Style == yaml.FlowStyle))
+		}
+		return errors.Join(errs...)
 	case v.Kind() == reflect.Slice && n.Kind == yaml.SequenceNode:
 		v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
+		var errs []error
 		for i, item := range n.Content {
 			path := fmt.Sprintf("%s[%d]", path, i)
 			f.lines[path] = item.Line
-			if err := f.decode(path, item, v.Index(i)); err != nil {
-				return err
-			}
+			errs = append(errs, f.decode(path, item, v.Index(i)))
 		}
-		return nil
+		return errors.Join(errs...)
 	}
-	if want, ok := f.decodeScalar(n, v); n.Kind != yaml.ScalarNode {
-		return At(path, fmt.Errorf("want %s", want))
+	if want, ok := f.decodeScalar(path, n, v); n.Kind != yaml.ScalarNode {
+		return atLine(line, path, fmt.Errorf("want %s", want))
 	} else if !ok {
-		return At(path, fmt.Errorf("got %.40q, want %s", n.Value, want))
+		return atLine(line, path, fmt.Errorf("got %.40q, want %s", n.Value, want))
 	}
 	return nil
 }
 
-func (f *File) decodeStruct(parent string, n *yaml.Node, v reflect.Value) error {
+// decodeField decodes one key and its value into the struct v.
+func (f *File) decodeField(parent string, key, value *yaml.Node, v reflect.Value, inBraces bool) error {
 	fields, keys := keysOf(v.Type())
-	for pair := range slices.Chunk(n.Content, 2) {
-		key, value := strings.ToLower(pair[0].Value), pair[1]
-		path := strings.TrimPrefix(parent+"."+key, ".")
-		first, i := f.lines[path], slices.Index(keys, key)
-		f.lines[path] = pair[0].Line
-		switch {
-		case i < 0 && value.Tag == "!!null" && n.Style == yaml.FlowStyle:
-			return At(path, errors.New("not a key; a list needs brackets, as in [1, 2]"))
-		case i < 0:
-			return At(path, fmt.Errorf("unknown key; the keys are %s", strings.Join(keys, ", ")))
-		case first > 0:
-			return At(path, fmt.Errorf("already set on line %d", first))
-		case fields[i].Tag.Get("list") != "" && value.Kind == yaml.SequenceNode:
-			var items []string
-			if err := f.decode(path, value, reflect.ValueOf(&items).Elem()); err != nil {
-				return err
-			}
-			value = &yaml.Node{Kind: yaml.ScalarNode, Value: strings.Join(items, ",")}
+	pathOf := func(name string) string { return strings.TrimPrefix(fmt.Sprintf("%s.%.40s", parent, name), ".") }
+	name := Canonical(key.Value, keys)
+	path, i := pathOf(name), slices.Index(keys, name)
+	switch {
+	case i < 0 && value.Tag == "!!null" && inBraces:
+		return atLine(key.Line, path, errors.New("not a key; a list needs brackets, as in [1, 2]"))
+	case i < 0:
+		err := At(path, fmt.Errorf("unknown key; %s", hint(name, keys)))
+		if near := Nearest(name, keys); len(near) > 0 {
+			path = pathOf(near[0]) // so that the intended key is not also reported as missing
 		}
-		if err := f.decode(path, value, v.FieldByIndex(fields[i].Index)); err != nil {
+		return mistake{error: err, path: path, line: key.Line}
+	case f.Has(path):
+		return atLine(key.Line, path, fmt.Errorf("already set on line %d", f.lines[path]))
+	}
+	f.lines[path] = key.Line
+	if fields[i].Tag.Get("list") != "" && value.Kind == yaml.SequenceNode {
+		var items []string
+		if err := f.decode(path, value, reflect.ValueOf(&items).Elem()); err != nil {
 			return err
 		}
+		value = &yaml.Node{Kind: yaml.ScalarNode, Value: strings.Join(items, ",")}
 	}
-	return nil
+	return f.decode(path, value, v.FieldByIndex(fields[i].Index))
 }
 
 // keysOf returns the fields of a struct that have a key, and their keys.
@@ -176,34 +162,4 @@ func keysOf(t reflect.Type) (fields []reflect.StructField, keys []string) {
 		}
 	}
 	return fields, keys
-}
-
-// decodeScalar sets v if n is a valid scalar for it, and describes the values that v accepts.
-// The YAML library would truncate 2.5 to an integer and read 010 as octal.
-func (f *File) decodeScalar(n *yaml.Node, v reflect.Value) (want string, ok bool) {
-	integer, notInteger := strconv.ParseInt(n.Value, 10, 64)
-	switch {
-	case v.Type() == reflect.TypeFor[time.Duration]():
-		d, err := time.ParseDuration(strings.ReplaceAll(n.Value, " ", ""))
-		if f.Nanoseconds && notInteger == nil {
-			d, err = time.Duration(integer), nil
-		}
-		v.SetInt(int64(d))
-		return "a duration with a unit, such as 500ms or 2s", err == nil
-	case v.CanInt():
-		v.SetInt(integer)
-		return "a whole number", notInteger == nil
-	case v.CanFloat():
-		return "a number", n.Decode(v.Addr().Interface()) == nil && !math.IsNaN(v.Float()) && !math.IsInf(v.Float(), 0)
-	case v.Kind() == reflect.Bool:
-		return "true or false", n.Decode(v.Addr().Interface()) == nil
-	case v.Kind() == reflect.String:
-		v.SetString(n.Value)
-		return "a single value", true
-	case v.Kind() == reflect.Slice:
-		return "a list", false
-	default:
-		_, keys := keysOf(v.Type())
-		return "keys with values, such as {" + strings.Join(keys[:min(len(keys), 2)], ": ..., ") + ": ...}", false
-	}
 }
