@@ -55,6 +55,13 @@ type Setup struct {
 	Plain     bool // no node uses TLS or RESP3, which other clients may not support
 
 	Trace *redlock.Trace // of the clients in this process; nil: none
+
+	// Gaps, if not nil, is told when a client uses a command or Lua feature that embedded nodes
+	// lack, such as "BLPOP". A feature is optional if clients commonly try it and continue without
+	// it. Add must not block.
+	Gaps interface {
+		Add(feature string, optional bool)
+	}
 }
 
 // RecordStart records that the node's server process has just started, if the plan uses the

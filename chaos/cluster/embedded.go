@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorumlock/redlock/chaos/testbed/embedded"
+	"github.com/quorumlock/redlock/internal/embedded"
 )
 
 // NewEmbedded returns a cluster of miniredis nodes inside the process, in real time: nothing
@@ -13,16 +13,19 @@ import (
 // scripts.
 func NewEmbedded(s Setup) (Cluster, error) {
 	servers := make([]server, s.Plan.Nodes)
-	for i, e := range startEmbedded(len(servers)) {
+	for i, e := range startEmbedded(&s) {
 		servers[i] = e
 	}
 	return newProxied(s, servers)
 }
 
-// startEmbedded starts n servers. To close the first closes them all.
-func startEmbedded(n int) (servers []*embeddedServer) {
-	nodes, stop := embedded.Start(n)
+// startEmbedded starts the plan's servers. Closing the first server closes them all.
+func startEmbedded(s *Setup) (servers []*embeddedServer) {
+	nodes, stop := embedded.Start(s.Plan.Nodes)
 	for _, node := range nodes {
+		if s.Gaps != nil {
+			embedded.OnUnsupported(node, s.Gaps.Add)
+		}
 		servers = append(servers, &embeddedServer{Node: node})
 	}
 	servers[0].stop = stop

@@ -25,7 +25,7 @@ type wire struct{ *proxied }
 // in a testing/synctest bubble. It also records the keys that the nodes keep.
 func NewWire(s Setup) (Cluster, error) {
 	servers := make([]server, s.Plan.Nodes)
-	for i, e := range startEmbedded(len(servers)) {
+	for i, e := range startEmbedded(&s) {
 		servers[i] = watched(e, i+1, &s)
 	}
 	c, err := newProxied(s, servers)

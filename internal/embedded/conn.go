@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"unicode"
 
 	"github.com/alicebob/miniredis/v2/server"
 )
@@ -49,6 +50,13 @@ func (o *outbox) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// peek returns the outbox's bytes and leaves them there.
+func (o *outbox) peek() []byte {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.bytes
+}
+
 // take empties the outbox.
 func (o *outbox) take() []byte {
 	o.mu.Lock()
@@ -77,6 +85,7 @@ func (n *Node) cutLocked(c *conn) {
 		delete(n.conns, c)
 		// miniredis ends subscriptions by itself only on connections of its own.
 		n.redis.Server().Dispatch(c.peer, []string{"UNSUBSCRIBE"})
+		n.redis.Server().Dispatch(c.peer, []string{"PUNSUBSCRIBE"})
 		close(c.cut)
 		_ = c.pipe.Close()
 	}
@@ -87,6 +96,9 @@ func (n *Node) cutLocked(c *conn) {
 func (c *conn) receive() {
 	defer close(c.waiting)
 	for r := bufio.NewReader(c.pipe); ; {
+		if first, err := r.Peek(1); err == nil && unicode.IsLetter(rune(first[0])) {
+			c.node.reportInline()
+		}
 		command, err := readCommand(r)
 		if err != nil {
 			return
@@ -157,7 +169,7 @@ func (n *Node) carryOut(c *conn, command []string) bool {
 		n.process.commands++
 	default:
 		before := n.redis.CommandCount() // also counts the node's own commands
-		n.redis.Server().Dispatch(c.peer, command)
+		n.dispatchLocked(c, command)
 		n.process.commands += n.redis.CommandCount() - before
 	}
 	n.compareLocked(command)

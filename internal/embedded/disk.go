@@ -19,17 +19,10 @@ var refused = map[string]bool{"SET": true, "DEL": true, "PEXPIRE": true, "PING":
 
 // Fill makes the node refuse to change keys, as Redis does after it could not write a snapshot to
 // its disk. What only reads is answered, and keys expire.
-func (n *Node) Fill() {
-	n.redis.Server().SetPreHook(func(c *server.Peer, command string, _ ...string) bool {
-		if refused[command] {
-			c.WriteError(errDiskFull)
-		}
-		return refused[command]
-	})
-}
+func (n *Node) Fill() { n.full.Store(true) }
 
 // Free ends [Node.Fill].
-func (n *Node) Free() { n.redis.Server().SetPreHook(nil) }
+func (n *Node) Free() { n.full.Store(false) }
 
 // Full reports whether the node refuses to change keys because of [Node.Fill].
 func (n *Node) Full() bool {

@@ -26,9 +26,9 @@ func isInfo(command []string, section string) bool {
 }
 
 // infoServerLocked returns the reply to INFO server. Like Redis, it computes the uptime from
-// whole seconds.
+// whole seconds. The version is the same as in miniredis's reply to HELLO.
 func (n *Node) infoServerLocked() string {
 	now := n.origin.Add(n.clock.Now())
-	return fmt.Sprintf("# Server\r\nrun_id:%s\r\nserver_time_usec:%d\r\nuptime_in_seconds:%d\r\n",
+	return fmt.Sprintf("# Server\r\nredis_version:8.4.0\r\nrun_id:%s\r\nserver_time_usec:%d\r\nuptime_in_seconds:%d\r\n",
 		n.process.runID, now.UnixMicro(), now.Unix()-n.process.started.Unix())
 }

@@ -7,7 +7,7 @@
 //
 // What miniredis leaves out is added here: keys expire by a clock, a node can
 // be down or hang, a restarted node has forgotten its scripts. Blocking
-// commands and subscriptions to patterns are not served.
+// commands are refused; see [OnUnsupported] for other missing features.
 package embedded
 
 import (
@@ -15,10 +15,12 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
+	"github.com/alicebob/miniredis/v2/server"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
@@ -34,6 +36,7 @@ const maxNodes = 254
 type Node struct {
 	addr  string
 	clock *clock.Skewed
+	full  atomic.Bool // see Fill
 
 	mu      sync.Mutex           // held for a command, never across I/O
 	redis   *miniredis.Miniredis // guarded by mu
@@ -46,6 +49,8 @@ type Node struct {
 	hung    chan struct{}        // guarded by mu: nil, or closed by Resume
 	watch   func(Change)         // guarded by mu; see Watch
 	kept    map[string]kept      // guarded by mu: by key, what watch knows of
+	report  func(string, bool)   // guarded by mu; see OnUnsupported
+	caller  *server.Peer         // guarded by mu: whose command is running, if report is set
 	served  sync.WaitGroup       // goroutines of connections
 }
 
@@ -85,6 +90,7 @@ func start(i int) *Node {
 		panic(fmt.Sprintf("embedded: %v", err))
 	}
 	_ = unused.Close()
+	n.redis.Server().SetPreHook(n.interceptLocked)
 	return n
 }
 

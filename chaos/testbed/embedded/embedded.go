@@ -3,7 +3,7 @@
 // testing/synctest bubble must be used only in that bubble.
 //
 // Keys expire by each node's own clock, and a node can be killed, paused and restarted.
-// Blocking commands and pattern subscriptions are not supported.
+// Blocking commands, such as BLPOP, get an error reply.
 //
 // The implementation is in the root module, whose tests also use it.
 package embedded
