@@ -133,6 +133,9 @@ func (c *proxied) Connections(node int) (count int) {
 	return count
 }
 
+// Proxy returns the proxy between a client and a node.
+func (c *proxied) Proxy(client, node int) *proxy.Proxy { return c.proxies[client-1][node-1] }
+
 // ClientRate implements [Cluster].
 func (c *proxied) ClientRate(client int) float64 { return c.clocks.Rate(client) }
 

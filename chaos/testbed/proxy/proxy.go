@@ -54,6 +54,8 @@ type Proxy struct {
 	kept   atomic.Int64            // see Kept
 	work   sync.WaitGroup          // every goroutine of the proxy
 
+	observer atomic.Pointer[observer] // see Observe
+
 	serverCloses atomic.Int64 // see Connections.ClosedByServer
 
 	mu       sync.Mutex
@@ -150,6 +152,16 @@ func (p *Proxy) Dial(ctx context.Context) (net.Conn, error) {
 	client, server := pipe.New(p.Addr())
 	p.serveLocked(server)
 	return client, nil
+}
+
+type observer = func(args []string) (done func(reply []byte, fault Kind))
+
+// Observe makes the proxy call f for every command that a client sends from now on. If f returns a
+// function, the proxy calls it at most once, with the server's reply in RESP and the fault that
+// affected the command. The reply is nil if the fault kept the command from the server. Neither
+// function may block or call the proxy.
+func (p *Proxy) Observe(f func(args []string) (done func(reply []byte, fault Kind))) {
+	p.observer.Store(&f)
 }
 
 // Counts returns how often each kind of fault has acted: on how many messages, or

@@ -80,6 +80,14 @@ func (s *session) answerLocked(to slot, raw []byte) {
 		s.toClientLocked(to.message, parcel{raw: raw})
 		s.closeLocked(to.message)
 	}
+	switch {
+	case to.rule != nil:
+		to.report(raw, to.rule.Kind)
+	case s.mute:
+		to.report(raw, DropReply)
+	default:
+		to.report(raw, "")
+	}
 }
 
 // closeLocked ends the connection to the client, behind all that was sent.

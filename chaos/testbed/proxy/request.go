@@ -73,16 +73,21 @@ func (s *session) request(q *request) {
 		return
 	}
 	s.requests++
-	if s.deaf {
-		return
-	}
 	now := time.Now()
 	m := &message{conn: s.number, number: s.requests, request: q, silence: now.Sub(s.latest)}
+	if observe := s.proxy.observer.Load(); observe != nil && len(q.ends) > 0 {
+		m.done = (*observe)(q.args())
+	}
+	if s.deaf {
+		m.report(nil, DropRequest)
+		return
+	}
 	s.latest = now
 	out := parcel{raw: q.raw, effect: s.proxy.network(m, ToServer)}
 	s.streams = s.streams || q.isAny(streaming)
 	switch {
 	case out.lost:
+		m.report(nil, DropRequest)
 		s.deaf = true
 	case s.streams || len(q.ends) == 0:
 		s.toServer.put(out)
@@ -109,6 +114,9 @@ func (s *session) forward(m *message, out parcel, r *rule) {
 
 // meet does to a request what the fault says.
 func (s *session) meet(r *rule, dice chance.Dice, m *message, out parcel) {
+	if r.Kind == DropRequest || r.Kind == Reset || r.Kind == ErrorReply {
+		m.report(nil, r.Kind)
+	}
 	switch r.Kind {
 	case DropRequest:
 		s.proxy.count(r.Kind)

@@ -15,6 +15,16 @@ type message struct {
 	event   bool     // the beginning or the end of a connection
 
 	silence time.Duration // since the request before
+
+	done func(reply []byte, fault Kind) // of the proxy's observer; may be nil
+}
+
+// report tells the proxy's observer the result of a request, unless it has been told already.
+func (m *message) report(reply []byte, fault Kind) {
+	if m.done != nil {
+		m.done(reply, fault)
+		m.done = nil
+	}
 }
 
 // A rule is a fault that was added.
