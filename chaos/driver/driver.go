@@ -15,9 +15,10 @@ import (
 // ErrHeld means that another client has the lock. A driver may wrap it.
 var ErrHeld = errors.New("lock is held by another client")
 
-// A Driver connects one client to the nodes. The harness calls it for every client, and again
-// after a client has crashed. Nodes may be unreachable at that time, so a Driver should connect
-// lazily, as go-redis does. An error ends the run.
+// A Driver connects one client to the nodes. The harness calls it for every client: once to
+// measure the lock's speed, once for the scenario, and again after the client has crashed. Nodes may
+// be unreachable at that time, so a Driver should connect lazily, as go-redis does. An error ends
+// the run.
 type Driver func(ctx context.Context, nodes []Node) (Locker, error)
 
 // A Node is an independent Redis server, reached over plain TCP. Every client has its own

@@ -45,8 +45,7 @@ const (
 // and the timing of package redlock.
 type checker struct {
 	*history.Intervals
-	grants      []time.Duration
-	unusedNodes []int
+	grants []time.Duration
 
 	findings []check.Finding
 	overlaps int
@@ -54,11 +53,11 @@ type checker struct {
 
 // newChecker also removes the verification of faults on unused nodes from h, because those faults
 // did not exercise the lock.
-func newChecker(h *history.History, unusedNodes []int) *checker {
+func newChecker(h *history.History) *checker {
 	h.Events = slices.DeleteFunc(h.Events, func(e history.Event) bool {
-		return e.Kind == history.Seen && slices.Contains(unusedNodes, e.Node)
+		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
-	c := &checker{Intervals: h.Intervals(), unusedNodes: unusedNodes}
+	c := &checker{Intervals: h.Intervals()}
 	h.Attempts = len(c.Calls)
 	for _, b := range c.Beliefs {
 		if b.Grant {
@@ -148,18 +147,26 @@ func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
 }
 
 // activity checks that the run tested something between its first fault and the scenario's end.
-func (c *checker) activity(floors history.Floors) check.Outcome {
+// It gives the advice, if any, to a lock that was never granted.
+func (c *checker) activity(s *Scenario, floors history.Floors, advice string) check.Outcome {
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
 	var notes []string // the most likely cause first
-	if c.Noise >= maxStall {
+	stallLimit := maxStall
+	if s.Scale { // the limit is one of the scenario's times
+		stallLimit = max(maxStall, s.TTL/4)
+	}
+	if c.Noise >= stallLimit {
 		notes = append(notes, "the machine stalled for "+words.Length(c.Noise))
 	}
 	failed := func(e history.Event) bool { return e.Kind == history.Failed && e.Text != "" }
 	if i := slices.IndexFunc(c.Events, failed); i >= 0 && len(c.grants) == 0 {
 		notes = append(notes, "no grants: "+c.Events[i].Text)
 	}
-	if len(c.unusedNodes) == c.Nodes {
+	if len(c.grants) == 0 && advice != "" {
+		notes = append(notes, advice)
+	}
+	if len(c.UnusedNodes) == c.Nodes {
 		notes = append(notes, "the lock never connected to the nodes that it was given")
 	}
 	notes = append(notes, check.Honesty(&history.History{Header: c.Header, Events: c.Events[max(start, 0):end]}, floors)...)
@@ -168,8 +175,8 @@ func (c *checker) activity(floors history.Floors) check.Outcome {
 		verified := len(slices.DeleteFunc(slices.Clone(c.Faults), func(f history.Episode) bool { return !f.Seen }))
 		status, notes = check.Passed, []string{fmt.Sprintf("at least %d grants and contended calls; %d of %d faults verified", floors.Grants, verified, len(c.Faults))}
 	}
-	if len(c.unusedNodes) > 0 && len(c.unusedNodes) < c.Nodes {
-		notes = append(notes, "nodes not exercised, because the lock never connected to them: "+words.Numbers(c.unusedNodes))
+	if len(c.UnusedNodes) > 0 && len(c.UnusedNodes) < c.Nodes {
+		notes = append(notes, "nodes not exercised, because the lock never connected to them: "+words.Numbers(c.UnusedNodes))
 	}
 	return activity.is(status, strings.Join(notes, "; "))
 }

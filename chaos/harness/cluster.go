@@ -2,9 +2,9 @@ package harness
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -13,8 +13,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // A Cluster is a set of running nodes, with a fault proxy between every client and every node.
@@ -23,6 +26,7 @@ type Cluster struct {
 	scenario *Scenario // with its defaults
 	setup    cluster.Setup
 	backend  backend
+	gaps     gaps
 
 	mu       sync.Mutex
 	injected []*plan.Step // the faults of Inject; a healed one has no nodes; guarded by mu
@@ -31,6 +35,7 @@ type Cluster struct {
 // A backend is a cluster whose nodes are behind proxies.
 type backend interface {
 	cluster.Reachable
+	Proxy(client, node int) *proxy.Proxy
 	Connections(node int) int
 }
 
@@ -38,19 +43,21 @@ type backend interface {
 // faults, but returns an error if the backend does not support them. The caller must call Close.
 func Start(config Config) (*Cluster, error) { return start(config, config.newBackend) }
 
-func start(config Config, newBackend func(cluster.Setup) (cluster.Cluster, error)) (*Cluster, error) {
-	if config.Backend == "urls" {
-		masters, _ := cluster.Masters(config.Servers) // newBackend reports the error
-		config.Scenario.Nodes = cmp.Or(config.Scenario.Nodes, len(masters))
-	}
-	s := config.Scenario.withDefaults()
-	p, err := s.compile(config.Seed)
+// A backendFunc starts a cluster that implements backend.
+type backendFunc func(cluster.Setup) (cluster.Cluster, error)
+
+func start(config Config, newBackend backendFunc) (*Cluster, error) {
+	s, p, err := Resolve(config)
 	if err != nil {
-		return nil, fmt.Errorf("scenario %s: %w", s.Name, err)
+		return nil, err
 	}
 	began := sync.OnceValue(time.Now) // first called when the nodes are up
 	log := history.NewRecorder(func() time.Duration { return time.Since(began()) })
-	c := &Cluster{scenario: s, setup: cluster.Setup{Plan: p, Seed: config.Seed, Log: log, Plain: true}}
+	c := &Cluster{scenario: &s}
+	c.setup = cluster.Setup{Plan: p, Seed: config.Seed, Log: log, Plain: true, Gaps: &c.gaps}
+	if config.Backend == "urls" {
+		p.KeyPrefix = launch.NewKeyPrefix()
+	}
 	nodes, err := newBackend(c.setup)
 	if err != nil {
 		return nil, err
@@ -64,35 +71,56 @@ func start(config Config, newBackend func(cluster.Setup) (cluster.Cluster, error
 	return c, nil
 }
 
+func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
+	return launch.Cluster(c.Backend, c.Servers, s)
+}
+
+// Resolve checks a configuration without starting or contacting any node. It returns the scenario
+// with its defaults, and the plan that has the scenario's faults for the seed.
+func Resolve(config Config) (Scenario, *plan.Plan, error) {
+	if config.Backend == "urls" {
+		masters, _ := cluster.Masters(config.Servers) // checkBackend reports the error
+		config.Scenario.Nodes = cmp.Or(config.Scenario.Nodes, len(masters))
+	}
+	s := config.Scenario.withDefaults()
+	p, err := s.compile(config.Seed)
+	if err == nil {
+		err = config.checkBackend(p)
+	}
+	if err != nil {
+		return Scenario{}, nil, fmt.Errorf("scenario %s: %w", words.Clean(s.Name), err)
+	}
+	return *s, p, nil
+}
+
 var errFencingOnURLs = errors.New("fencing would leave a permanent key on your servers; use another backend")
 
-func (c *Config) newBackend(s cluster.Setup) (cluster.Cluster, error) {
+// checkBackend returns the errors of a backend that are known before it starts.
+func (c *Config) checkBackend(p *plan.Plan) error {
 	switch c.Backend {
 	case "", "embedded":
 		if len(c.Servers) > 0 {
-			return nil, errors.New("the embedded backend takes no servers; set Backend to process, docker or urls")
+			return errors.New("the embedded backend takes no servers; set Backend to process, docker or urls")
 		}
-		return cluster.NewEmbedded(s)
-	case "process":
-		return cluster.NewProcess(s, c.Servers)
-	case "docker":
-		if len(c.Servers) == 0 {
-			return cluster.NewDocker(s, []string{"redis:8"})
-		}
-		return cluster.NewDocker(s, c.Servers)
+	case "process", "docker":
 	case "urls":
-		if s.Plan.Fencing {
-			return nil, errFencingOnURLs
+		if p.Fencing {
+			return errFencingOnURLs
 		}
-		for _, fault := range s.Plan.Faults() { // before any server is contacted
+		for _, fault := range p.Faults() {
 			if err := cluster.CanURLs(fault); err != nil {
-				return nil, err
+				return err
 			}
 		}
-		s.Plan.KeyPrefix = "redlock-chaos:" + strings.ToLower(rand.Text()[:8]) + ":"
-		return cluster.NewURLs(s, c.Servers)
+		masters, err := cluster.Masters(c.Servers)
+		if err == nil && p.Nodes > len(masters) {
+			err = fmt.Errorf("it needs %d nodes, got %d URLs", p.Nodes, len(masters))
+		}
+		return err
+	default:
+		return fmt.Errorf("backend %q cannot run scenarios; use embedded, process, docker or urls", c.Backend)
 	}
-	return nil, fmt.Errorf("backend %q cannot run scenarios; use embedded, process, docker or urls", c.Backend)
+	return nil
 }
 
 // Nodes returns the addresses at which a client reaches the nodes. Clients are numbered from 1,
@@ -107,6 +135,7 @@ func (c *Cluster) Nodes(client int) (nodes []driver.Node) {
 // Inject starts a node or network fault now, and returns a function that ends it. The fault must
 // not set At, For or Every. A server can have only one fault such as "kill" at a time.
 func (c *Cluster) Inject(f Fault) (heal func(), err error) {
+	f.normalize()
 	kind, err := f.kind("")
 	if err != nil {
 		return nil, err
@@ -163,6 +192,21 @@ func (c *Cluster) unusedNodes() (unused []int) {
 		}
 	}
 	return unused
+}
+
+// passwords returns the nodes' passwords, both as they appear in URLs and as they are.
+func (c *Cluster) passwords() (all []string) {
+	for _, n := range c.Nodes(1) {
+		if n.Password != "" {
+			all = append(all, strings.TrimPrefix(userInfo("", n.Password), ":"), n.Password)
+		}
+	}
+	return all
+}
+
+// userInfo returns credentials as they appear in a comma-separated list of URLs.
+func userInfo(username, password string) string {
+	return strings.ReplaceAll(url.UserPassword(username, password).String(), ",", "%2C")
 }
 
 // needsRedlock returns a fault of the scenario that depends on the clock or the keys of package

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -121,11 +119,11 @@ func Command(line string) driver.Driver {
 		}
 		urls := make([]string, len(nodes))
 		for i, n := range nodes {
-			u := url.URL{Scheme: "redis", Host: n.Addr, Path: "/" + strconv.Itoa(n.DB)}
+			credentials := ""
 			if n.Username != "" || n.Password != "" {
-				u.User = url.UserPassword(n.Username, n.Password)
+				credentials = userInfo(n.Username, n.Password) + "@"
 			}
-			urls[i] = strings.ReplaceAll(u.String(), ",", "%2C")
+			urls[i] = fmt.Sprintf("redis://%s%s/%d", credentials, n.Addr, n.DB)
 		}
 		// Inherited variables must not lead the command to other servers, or look like its token.
 		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE=", "REDLOCK_CHAOS_URLS=", "REDLOCK_CA=", "REDLOCK_FENCE="}

@@ -9,14 +9,10 @@ import (
 
 // Simulate is like Run, but its nodes work in a synctest bubble. Drivers reach them with [Dialer].
 func Simulate(ctx context.Context, config Config) (*Result, error) {
-	c, err := start(config, func(s cluster.Setup) (cluster.Cluster, error) {
+	return run(ctx, config, func(s cluster.Setup) (cluster.Cluster, error) {
 		s.Simulated = true
 		return cluster.NewWire(s)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return c.run(ctx, &config)
 }
 
 // Dialer returns the function with which the driver that got ctx connects to a simulated node.

@@ -26,8 +26,11 @@ type flaws struct {
 	constantFences         bool
 	extendsLocally         bool
 	extendsAnyKey          bool
+	failedExtendDeletes    bool          // Extend fails and deletes the keys, but Remaining does not change
 	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
 	slowStart, slowRelease time.Duration // not bugs: delays before an attempt and after a release
+	slowExtend             time.Duration // delays the result of failedExtendDeletes
+	latency                time.Duration // not a bug: separates a command in time from the call that sends it
 }
 
 func (f flaws) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
@@ -72,6 +75,8 @@ func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int
 	for _, arg := range command {
 		request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(arg), arg)
 	}
+	time.Sleep(l.latency)
+	defer time.Sleep(l.latency)
 	for node := 1; node <= l.nodes; node++ {
 		conn, err := l.dial(ctx, node)
 		if err != nil {
@@ -111,6 +116,10 @@ func (l *flawedLock) Extend(ctx context.Context, ttl time.Duration) error {
 	}
 	script := "if " + owned + ` then return redis.call("SET", KEYS[1], ARGV[1], "PX", ARGV[2]) end return 0`
 	switch {
+	case l.failedExtendDeletes:
+		l.deleteOwnKeys(ctx)
+		time.Sleep(l.slowExtend)
+		return errors.New("not extended")
 	case l.cannotExtend:
 		l.until = time.Time{}
 		l.deleteOwnKeys(ctx)

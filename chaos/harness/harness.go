@@ -21,6 +21,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -30,10 +31,12 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/internal/stall"
 	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 // A Config describes a run.
@@ -56,54 +59,98 @@ type Config struct {
 	// with "redlock-chaos:".
 	Backend string
 	Servers []string
+
+	// SkipExpiry skips the check "expiry", for a lock that has no TTL, such as one that lives as long
+	// as its connection. The result says that the check was skipped.
+	SkipExpiry bool
+
+	// Log, if not nil, receives a note before the faults start if the lock is too slow for the TTL.
+	Log io.Writer
 }
 
 // Run runs the scenario once, on a new cluster. It returns an error only if the run could not start
 // or finish, for example because the backend does not support a fault or ctx ended. In every case
 // it stops the nodes and clients before it returns.
+//
+// Run first measures how long the lock takes, on a separate cluster without faults. See
+// [Scenario.Scale] and [Result.NeededTTL] for a lock that is too slow for the TTL.
 func Run(ctx context.Context, config Config) (*Result, error) {
+	return run(ctx, config, config.newBackend)
+}
+
+func run(ctx context.Context, config Config, newBackend backendFunc) (_ *Result, err error) {
 	if config.Driver == nil {
 		return nil, errors.New("Config.Driver is nil")
 	}
 	if slices.ContainsFunc(config.Checks, func(c Check) bool { return c.Run == nil }) {
 		return nil, errors.New("a check in Config.Checks has no Run function")
 	}
-	c, err := Start(config)
-	if err != nil {
-		return nil, err
-	}
-	return c.run(ctx, &config)
-}
-
-// run runs the scenario and closes the cluster.
-func (c *Cluster) run(ctx context.Context, config *Config) (_ *Result, err error) {
 	var folder *report.Folder
 	if config.Report != "" {
 		if folder, err = report.OpenFolder(config.Report); err != nil {
-			return nil, errors.Join(err, c.Close())
+			return nil, err
 		}
 	}
-	stalls := stall.Start()
-	work, err := workload.Run(ctx, workload.Config{
-		Setup: c.setup, Cluster: c.backend, Recovery: c.scenario.Recovery,
-		Connect: func(ctx context.Context, client int) (driver.Locker, error) {
-			return c.connect(ctx, config.Driver, client)
-		},
-	})
-	header, unused := c.header(config, stalls.Take()), c.unusedNodes()
-	stalls.Stop()
+	speed, err := measure(ctx, config, newBackend)
+	if err != nil {
+		return nil, err
+	}
+	scaled := config.fit(speed)
+	c, err := start(config, newBackend)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := c.record(ctx, &config)
 	if err := errors.Join(err, c.Close()); err != nil {
 		return nil, err
 	}
 	c.setup.Log.Add(history.Event{Kind: history.End})
-	result, run := judge(&history.History{Header: header, Events: c.setup.Log.Events()}, c.scenario, c.setup.Plan, unused, work, config.Checks)
-	run.Stderr, run.Commit = work.Stderr, publish.Commit()
+	rec.Events, rec.speed, rec.scaled = c.setup.Log.Events(), speed, scaled
+	result, input := c.judge(rec, &config)
 	if folder == nil {
-		result.Summary = report.Summarize(run)
+		result.Summary = report.Summarize(input)
 	} else {
-		result.Summary, err = publish.Write(folder, run)
+		result.Summary, err = publish.Write(folder, input)
 	}
 	return result, err
+}
+
+// A recording is what is known about a finished run.
+type recording struct {
+	history.History
+	work       workload.Result
+	transcript *explain.Transcript
+	speed      speed
+	scaled     bool // to fit the speed
+}
+
+// record runs the scenario. The recording has no events yet, because closing the cluster may add some.
+func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err error) {
+	work := c.workload(config.Driver)
+	work.SkipExpiry = config.SkipExpiry
+	rec := &recording{transcript: &explain.Transcript{Now: c.setup.Log.Now, Redact: work.Redact}}
+	for client := 1; client <= c.scenario.Clients; client++ {
+		for node := 1; node <= c.scenario.Nodes; node++ {
+			c.backend.Proxy(client, node).Observe(func(args []string) func([]byte, proxy.Kind) {
+				return rec.transcript.Add(client, node, args)
+			})
+		}
+	}
+	ctx, stop := c.gaps.watch(ctx)
+	defer stop()
+	stalls := stall.Start()
+	defer stalls.Stop()
+	rec.work, err = workload.Run(ctx, work)
+	rec.Header = c.header(config, stalls.Take())
+	return rec, err
+}
+
+func (c *Cluster) workload(d driver.Driver) workload.Config {
+	return workload.Config{
+		Setup: c.setup, Cluster: c.backend, Recovery: c.scenario.Recovery, Passwords: c.passwords(),
+		Connect:   func(ctx context.Context, client int) (driver.Locker, error) { return c.connect(ctx, d, client) },
+		Connected: func() bool { return len(c.unusedNodes()) < c.scenario.Nodes },
+	}
 }
 
 func (c *Cluster) header(config *Config, longestStall time.Duration) history.Header {
@@ -112,7 +159,7 @@ func (c *Cluster) header(config *Config, longestStall time.Duration) history.Hea
 		Format: history.Format, Plan: p.Name, Class: p.Class, Expect: c.scenario.Expect, Lock: cmp.Or(config.Name, "custom driver"),
 		Backend: cmp.Or(config.Backend, "embedded"), Seed: config.Seed, Nodes: p.Nodes, Quorum: p.Quorum(), Clients: p.Clients,
 		Length: p.Length, MaxTTL: p.MaxTTL(), Drift: p.ClientDrift().Factor, Faults: p.Faults(), Forget: p.Forgetful(),
-		Timeout: minStall, Noise: longestStall, LossWindow: p.LossWindow(), MinDelay: p.MinDelay(),
+		Timeout: minStall, Noise: longestStall, LossWindow: p.LossWindow(), MinDelay: p.MinDelay(), UnusedNodes: c.unusedNodes(),
 	}
 }
 

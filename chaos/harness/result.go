@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
 	"github.com/quorumlock/redlock/chaos/internal/publish"
-	"github.com/quorumlock/redlock/chaos/internal/workload"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
@@ -31,6 +32,10 @@ type Result struct {
 	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
 	// "activity" and "expiry", followed by those of [Config.Checks].
 	Checks []check.Outcome
+
+	// NeededTTL is a TTL with which the lock should get a verdict, if the run was inconclusive and
+	// the lock is too slow for the scenario's TTL. Otherwise it is zero.
+	NeededTTL time.Duration
 
 	Summary report.Summary // the counts and latencies, as in summary.json
 	History *history.History
@@ -58,42 +63,50 @@ func (c Check) outcome(h *history.History) check.Outcome {
 	return check.Outcome{Name: c.Name, Status: check.Passed}
 }
 
-// judge checks a history. It returns the result without its summary, and the input of the report.
-func judge(h *history.History, s *Scenario, p *plan.Plan, unusedNodes []int, work workload.Result, own []Check) (*Result, report.Run) {
-	c := newChecker(h, unusedNodes)
-	safety := []check.Outcome{c.mutualExclusion(), c.lostUpdates(), c.fencing()}
-	others := []check.Outcome{c.recovery(s.Recovery), c.activity(p.Floors), c.expiry(work)}
-	for _, extra := range own {
+// judge checks a run. It returns the result without its summary, and the input of the report.
+func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
+	s, p, h := c.scenario, c.setup.Plan, &rec.History
+	checks := newChecker(h)
+	safety := []check.Outcome{checks.mutualExclusion(), checks.lostUpdates(), checks.fencing()}
+	others := []check.Outcome{checks.recovery(s.Recovery), checks.activity(s, p.Floors, c.gaps.optionalAdvice()), checks.expiry(rec.work)}
+	for _, extra := range config.Checks {
 		others = append(others, extra.outcome(h))
 	}
-	r := &Result{Checks: slices.Concat(safety, others), History: h}
-	verdict, reason := decide(safety, others, s.Expect == expectViolation)
-	r.Reason = reason
-	if verdict.OK() && len(p.Steps) == 0 {
-		r.Reason += "; the scenario has no faults"
+	decision, reason := decide(safety, others, s.Expect == expectViolation)
+	status := verdict.Status(decision)
+	r := &Result{Verdict: Verdict(verdict.Word(status)), Reason: reason, Checks: slices.Concat(safety, others), History: h}
+	note := func(applies bool, text string) {
+		if applies {
+			r.Reason += "; " + text
+		}
 	}
-	if verdict.OK() && s.Hold.Min > s.TTL && !slices.ContainsFunc(c.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL }) {
-		r.Reason += "; no hold outlasted the TTL"
+	switch r.Verdict {
+	case Pass:
+		outlasted := slices.ContainsFunc(checks.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL })
+		note(len(p.Steps) == 0, "the scenario has no faults")
+		note(s.Hold.Min > s.TTL && !outlasted, "no hold outlasted the TTL")
+		note(len(h.UnusedNodes) > 0, fmt.Sprintf("the lock used only %d of %d nodes", p.Nodes-len(h.UnusedNodes), p.Nodes))
+		note(config.SkipExpiry, "expiry was not tested")
+	case Inconclusive:
+		if needed := rec.speed.neededTTL(); needed > s.TTL {
+			r.NeededTTL = needed
+		} else if rec.work.TooSlow {
+			r.NeededTTL = 2 * s.TTL
+		}
+		note(r.NeededTTL > 0, fmt.Sprintf("raise the TTL to %v", r.NeededTTL))
+	case Fail:
 	}
-	if verdict.OK() && len(unusedNodes) > 0 {
-		r.Reason += fmt.Sprintf("; the lock used only %d of %d nodes", p.Nodes-len(unusedNodes), p.Nodes)
+	note(r.Verdict != Inconclusive && p.Breaks != "", "the scenario breaks "+p.Breaks)
+	note(rec.scaled, fmt.Sprintf("scaled to a TTL of %v", s.TTL))
+	input := report.Run{
+		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),
+		Marks: publish.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
+		Stderr: rec.work.Stderr, Commit: publish.Commit(),
 	}
-	if verdict != check.ProvedNothing && p.Breaks != "" {
-		r.Reason += "; the scenario breaks " + p.Breaks
+	if first(safety, check.Failed) != nil {
+		input.Explanation = explain.First(input, rec.transcript)
 	}
-	run := report.Run{
-		History: h, Verdict: string(verdict), Reason: r.Reason, Checks: r.Checks, Contended: c.Contended(),
-		Marks: publish.Marks(c.findings), Found: map[report.MarkKind]int{report.Overlap: c.overlaps},
-	}
-	switch {
-	case verdict.OK():
-		r.Verdict = Pass
-	case verdict == check.ProvedNothing:
-		r.Verdict, run.Exit = Inconclusive, 3
-	default:
-		r.Verdict, run.Exit = Fail, 1
-	}
-	return r, run
+	return r, input
 }
 
 // decide derives the verdict from the checks. Only a safety check can find the expected violation.

@@ -54,6 +54,10 @@ type Scenario struct {
 	// break the lock.
 	Expect string `json:"expect"`
 
+	// Scale makes the scenario's times proportional to its TTL, as in the shipped scenarios. If TTL is
+	// zero and the lock is too slow for the default, [Run] then multiplies the TTL and all times.
+	Scale bool `json:"scale"`
+
 	Redlock RedlockOptions `json:"redlock"`
 	Faults  []Fault        `json:"faults"`
 }

@@ -119,7 +119,7 @@ type Header struct {
 	// Lock is empty in the run of a plan, which always tests package redlock.
 	Lock string `json:"lock,omitempty"`
 
-	// UnusedNodes lists the nodes to which the lock under test never sent a command.
+	// UnusedNodes lists the nodes to which the lock under test never connected.
 	UnusedNodes []int `json:"unused_nodes,omitempty"`
 }
 

@@ -145,6 +145,9 @@ func ours(path string) error {
 	}
 	whole := map[string]bool{}
 	for _, e := range entries {
+		if filepath.Ext(e.Name()) == ".xml" { // such as the file of -junit; no report replaces it
+			continue
+		}
 		name := strings.TrimSuffix(e.Name(), part)
 		switch name {
 		case SummaryFile, HistoryFile, TimelineFile, PorcupineFile, RoundsFile, StderrFile, IndexFile:

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -31,7 +33,7 @@ const (
 	tailLineWidth = 500
 )
 
-// A Section is one phase of a run that writes several reports.
+// A Section is one phase or scenario of a run that writes several reports.
 type Section struct {
 	Title  string
 	Folder string // the phase's report, relative to the page; empty if the phase did not run
@@ -42,6 +44,9 @@ type Section struct {
 // refused with ErrNotOurs.
 func WriteIndex(path string, exit int, reason string, sections []Section) error {
 	err := cmp.Or(os.MkdirAll(path, 0o777), ourIndex(path))
+	if summary := filepath.Join(path, SummaryFile); err == nil && ourSummary(summary) == nil {
+		err = os.Remove(summary) // it would seem to describe this run
+	}
 	if err == nil {
 		err = (&Folder{path}).index(exit, reason, sections)
 	}
@@ -93,7 +98,8 @@ func (f *Folder) index(exit int, reason string, sections []Section) error {
 		"counts": (*Summary).found, "checkCounts": (*Summary).checkCounts, "grouped": grouped,
 		"verified": (*Attack).verified, "duration": (*Attack).duration, "recovery": (*Attack).slowestRecovery,
 		"finding": (*Finding).line, "first": func(all []Finding) []Finding { return all[:min(len(all), pageFindings)] },
-		"clean": words.Clean,
+		"clean": words.Clean, "word": verdict.Word, "owner": history.Owner,
+		"seconds": func(ms float64) float64 { return ms / 1000 }, "next": func(i int) int { return i + 1 },
 	}).Parse(indexTemplate))
 	return f.file(IndexFile, func(w io.Writer) error { return t.Execute(w, p) })
 }

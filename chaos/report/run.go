@@ -29,11 +29,30 @@ type Run struct {
 	Checks []check.Outcome // the result of every check
 	Stderr []byte          // of the command under test, if any
 
+	Explanation *Explanation // of the first violation; may be nil
+
 	// Contended is how many acquisitions were contended.
 	Contended int
 
 	// Pace says how many grants faults of a minority cost. "": unknown.
 	Pace string
+}
+
+// An Explanation shows what led to a violation.
+type Explanation struct {
+	Text    string            `json:"text"`              // what the history shows
+	Steps   []Step            `json:"steps"`             // in time order
+	Scripts map[string]string `json:"scripts,omitempty"` // the Lua source of the scripts that Steps name
+}
+
+// A Step is one row of an [Explanation].
+type Step struct {
+	AtMS    float64  `json:"at_ms"`
+	Kind    string   `json:"kind"`             // "call", "command", "fault" or "violation"
+	Client  int      `json:"client,omitempty"` // of a call or command
+	Text    string   `json:"text"`
+	Replies []string `json:"replies,omitempty"` // to a command, by node; "" if this step did not involve the node
+	Cited   bool     `json:"cited,omitempty"`   // it is part of the call that the explanation's text describes
 }
 
 // A MarkKind says what sort of finding a Mark is.

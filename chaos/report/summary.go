@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 )
 
 // Maker is the value of "made_by" in every summary.json: a folder with another
@@ -39,7 +40,8 @@ type Summary struct {
 	Clients int     `json:"clients"`
 	Seconds float64 `json:"seconds"` // true time from the first to the last event
 
-	Verdict string `json:"verdict"`
+	Result  string `json:"result"`           // "PASS", "FAIL" or "INCONCLUSIVE"
+	Verdict string `json:"verdict"`          // a [check.Verdict], which also tells whether a violation was expected
 	Exit    int    `json:"exit"`             // 0 pass, 1 fail, 2 could not run, 3 inconclusive
 	Reason  string `json:"reason,omitempty"` // explains the verdict
 
@@ -56,6 +58,8 @@ type Summary struct {
 
 	// Findings are the first findings, by time. Counts has the numbers of all.
 	Findings []Finding `json:"findings,omitempty"`
+
+	Explanation *Explanation `json:"explanation,omitempty"` // of the first violation in a scenario
 }
 
 // maxFindings limits Summary.Findings: a broken lock may have one per millisecond.
@@ -134,6 +138,7 @@ func Summarize(run Run) Summary {
 		Commit: run.Commit, Replay: run.Replay,
 		Nodes: h.Nodes, Quorum: h.Quorum, Clients: h.Clients,
 		Verdict: run.Verdict, Exit: run.Exit, Reason: run.Reason, Checks: run.Checks, Pace: run.Pace,
+		Result: verdict.Word(run.Exit), Explanation: run.Explanation,
 	}
 	s.Counts.Contended = run.Contended
 	s.Counts.Overlaps = run.Count(Overlap)

@@ -45,6 +45,9 @@ func (s *Summary) WriteText(w io.Writer) error {
 	if left := all - shownFindings; left > 0 {
 		fmt.Fprintf(&out, "  and %s more\n", words.Thousands(left))
 	}
+	if s.Explanation != nil {
+		fmt.Fprintln(&out, words.Paragraph("", "First violation: "+s.Explanation.Text))
+	}
 	if s.Replay != "" && (s.Exit != 0 || all > 0) {
 		fmt.Fprintf(&out, "Replay: %s\n", s.Replay)
 	}

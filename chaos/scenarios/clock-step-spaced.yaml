@@ -1,4 +1,5 @@
 description: The quorums of two clients share only node 1, whose clock steps past the TTL every 3 s. This breaks assumption A1.
+scale: true
 nodes: 3
 clients: 2
 hold: {min: 1s, max: 1400ms}

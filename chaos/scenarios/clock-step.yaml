@@ -1,4 +1,5 @@
 description: The quorums of two clients share only node 1, whose clock keeps stepping past the TTL. This breaks assumption A1.
+scale: true
 nodes: 3
 clients: 2
 hold: {min: 300ms, max: 600ms}

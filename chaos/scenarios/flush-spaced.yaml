@@ -1,4 +1,5 @@
 description: The quorums of two clients share only node 1, which loses its data every 3 s. This breaks assumption A2.
+scale: true
 nodes: 3
 clients: 2
 hold: {min: 1s, max: 1400ms}

@@ -1,4 +1,5 @@
 description: The quorums of two clients share only node 1, which keeps losing its data. This breaks assumption A2.
+scale: true
 nodes: 3
 clients: 2
 hold: {min: 300ms, max: 600ms}

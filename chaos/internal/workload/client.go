@@ -82,11 +82,11 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	lock, err := acquire(ctx, c.Plan.KeyPrefix+plan.NameOf(1), c.ttl)
 	switch {
 	case errors.Is(err, errCannotStart):
-		c.fail(err)
+		c.fail(errors.New(words.Clean(c.describe(err))))
 	case errors.Is(err, driver.ErrHeld):
 		c.record(history.Event{Kind: history.Failed, Call: call, Class: history.IsHeld})
 	case err != nil:
-		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: describe(err)})
+		c.record(history.Event{Kind: history.Failed, Call: call, Class: errorClass, Text: c.describe(err)})
 	case lock == nil:
 		c.fail(errors.New("the driver returned neither a lock nor an error"))
 	default:
@@ -97,7 +97,7 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 }
 
 // describe returns the text of an error for the history.
-func describe(err error) string { return words.Shortened(err.Error(), 200) }
+func (c *client) describe(err error) string { return words.Shortened(c.Redact(err.Error()), 200) }
 
 // record adds an event about the client's lock to the history.
 func (c *client) record(e history.Event) {

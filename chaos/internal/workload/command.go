@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/driver"
+	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // maxStderr is how much standard error is kept for each client, in bytes.
@@ -122,6 +123,7 @@ type job struct {
 	session *session
 	probe   net.Conn
 	fence   int64
+	stopped bool // by stop
 
 	ended  context.Context // done when the processes have ended; stderr and err may then be read
 	stderr limitedBuffer
@@ -129,6 +131,12 @@ type job struct {
 }
 
 func (j *job) kill() { j.session.signal(syscall.SIGKILL) }
+
+// stop stops the command's processes until Release.
+func (j *job) stop() {
+	j.stopped = true
+	j.session.signal(faultSignals[plan.PauseClient])
+}
 
 // failure explains why a command that has exited did not run the probe.
 func (j *job) failure() error {
@@ -164,6 +172,9 @@ func (j *job) Fence() int64 { return j.fence }
 // Release ends the probe and waits for the command, which it kills if ctx ends first.
 func (j *job) Release(ctx context.Context) error {
 	_ = j.probe.Close()
+	if j.stopped {
+		j.session.signal(sigContinue) // the job exits as soon as it continues
+	}
 	defer context.AfterFunc(ctx, j.kill)()
 	<-j.ended.Done()
 	return j.err

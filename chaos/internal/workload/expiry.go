@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/inject"
-	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -26,7 +26,8 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	}
 	if first.job != nil {
 		first.check()
-		first.job.session.signal(faultSignals[plan.PauseClient])
+		first.job.stop()
+		one.record(history.Event{Kind: history.Stall})
 	} else if inject.Sleep(ctx, r.ttl/4) == nil {
 		first.extend()
 	}
@@ -37,23 +38,25 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		return second != nil || renewed
 	})
 	if first.job != nil {
-		_ = first.job.probe.Close() // the job exits as soon as it continues
-		first.job.session.signal(sigContinue)
+		one.record(history.Event{Kind: history.Wake})
 	} else if second != nil {
-		first.extend()
+		if first.extend(); !first.lost {
+			_ = inject.Sleep(ctx, r.ttl/100) // otherwise the overlap would be too short to record
+		}
 	}
 	first.release()
 	switch {
 	case second == nil && renewed:
 		return check.Skipped, "the holder kept the lock beyond its TTL"
 	case second == nil && first.job != nil: // not a failure, because a command claims no validity
-		return check.Inconclusive, "the lock of a stopped command did not expire; the command must use REDLOCK_TTL"
+		return check.Inconclusive, "the lock of a stopped command did not expire; it must use REDLOCK_TTL, or add -skip-expiry for a lock without a TTL"
 	case second == nil:
 		return check.Failed, "no grant within " + words.Length(r.Recovery) + " after the holder's validity ended"
 	}
 	defer second.release()
 	if !one.challenge(second) {
-		return check.Inconclusive, "the lock is too slow to test a late release; raise ttl"
+		r.result.TooSlow = true
+		return check.Inconclusive, "the lock is too slow to test a late release"
 	}
 	return check.Passed, "the lock expired, and its late release was tested"
 }

@@ -156,7 +156,7 @@ func (h *hold) call(kind history.Kind, f func(context.Context) error) error {
 	e.Called = h.Log.Now()
 	err := f(ctx)
 	if err != nil {
-		e.Class, e.Text = errorClass, describe(err)
+		e.Class, e.Text = errorClass, h.describe(err)
 	}
 	h.record(e)
 	return err

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,6 +39,18 @@ type Config struct {
 	// Recovery is how long the run waits for a grant after the last fault. It is also the timeout
 	// of every call.
 	Recovery time.Duration
+
+	SkipExpiry bool        // the lock has no TTL
+	Connected  func() bool // reports whether any client has connected to a node
+	Passwords  []string    // of the nodes, in each form in which a client gets them
+}
+
+// Redact replaces the nodes' passwords in a text.
+func (c *Config) Redact(text string) string {
+	for _, password := range c.Passwords {
+		text = strings.ReplaceAll(text, password, "***")
+	}
+	return text
 }
 
 type run struct {
@@ -60,41 +73,50 @@ type Result struct {
 	Stderr      []byte        // of the clients that are commands
 	Expiry      check.Outcome // without a name
 	ExpiryStart time.Duration // when the expiry test began, or was skipped
+	TooSlow     bool          // the TTL was too short for the expiry test
 }
 
 // Run injects the plan's faults while the clients contend, waits for a grant after the last fault,
 // and lets one lock expire.
 func Run(ctx context.Context, config Config) (Result, error) {
+	r, err := withClients(ctx, config, (*run).run)
+	if err != nil {
+		return Result{}, err
+	}
+	result := r.result
+	for i := range r.clients {
+		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
+			stderr := r.Redact(string(bytes.TrimSpace(c.command.stderr)))
+			result.Stderr = fmt.Appendf(result.Stderr, "== %s\n%s\n", history.Owner(c.number), stderr)
+		}
+	}
+	return result, nil
+}
+
+// withClients connects the clients and calls f. It then closes the clients and waits for the workers.
+func withClients(ctx context.Context, config Config, f func(*run, context.Context) error) (*run, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &run{
 		Config: config, ttl: config.Plan.MaxTTL(), store: resource.NewStore(config.Log), fail: cancel,
 		clients: make([]atomic.Pointer[client], config.Plan.Clients), replace: make(chan struct{}, 1),
 	}
-	err := r.run(ctx)
+	var err error
+	for i := 0; i < len(r.clients) && err == nil; i++ {
+		err = r.connect(ctx, i+1)
+	}
+	if err == nil {
+		err = cmp.Or(f(r, ctx), context.Cause(ctx))
+	}
 	cancel(err)
 	for i := range r.clients {
 		if c := r.clients[i].Load(); c != nil {
 			r.closers.Go(c.close)
 		}
 	}
-	if err := cmp.Or(wait(context.WithoutCancel(ctx), 0, &r.closers, &r.workers), err); err != nil {
-		return Result{}, err
-	}
-	result := r.result
-	for i := range r.clients {
-		if c := r.clients[i].Load(); c.command != nil && len(c.command.stderr) > 0 {
-			result.Stderr = fmt.Appendf(result.Stderr, "== %s\n%s\n", history.Owner(c.number), bytes.TrimSpace(c.command.stderr))
-		}
-	}
-	return result, nil
+	return r, cmp.Or(wait(context.WithoutCancel(ctx), 0, &r.closers, &r.workers), err)
 }
 
 func (r *run) run(ctx context.Context) error {
-	for i := range r.clients {
-		if err := r.connect(ctx, i+1); err != nil {
-			return err
-		}
-	}
 	for i := range r.clients {
 		r.workers.Go(r.clients[i].Load().work)
 	}
@@ -113,14 +135,16 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 	r.result = Result{Expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"}, ExpiryStart: r.Log.Now()}
-	if recovered {
+	if r.SkipExpiry {
+		r.result.Expiry.Detail = "-skip-expiry is set, so a holder that hangs may keep the lock forever"
+	} else if recovered {
 		r.workers.Go(func() { r.result.Expiry.Status, r.result.Expiry.Detail = r.expire(ctx) })
 		if err := wait(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // more than all its waits and timeouts
 			return err
 		}
 	}
 	r.Log.Add(history.Event{Kind: history.Calm})
-	return context.Cause(ctx)
+	return nil
 }
 
 // until polls done until it reports true, the limit passes or ctx ends.

@@ -1,0 +1,189 @@
+package explain
+
+import (
+	"crypto/sha1" //nolint:gosec // Redis identifies a script by its SHA-1 digest
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// The size limits of a transcript. Texts are measured in characters.
+const (
+	maxCommands = 3_000_000 // about 200 MB, and more than an hour of a shipped scenario
+	maxArgument = 48
+	maxRequest  = 200
+	maxReply    = 60
+	maxScript   = 3000
+)
+
+// omitted are the commands that can contain credentials, or that only maintain a connection.
+var omitted = []string{"ACL", "AUTH", "CLIENT", "COMMAND", "CONFIG", "HELLO", "MIGRATE", "PING", "QUIT", "SCRIPT", "SELECT", "SENTINEL"}
+
+// A Transcript records the commands that pass through the proxies. Set its exported fields before
+// the first command. It is safe for concurrent use.
+type Transcript struct {
+	Now    func() time.Duration // the clock of the history
+	Redact func(string) string  // removes credentials from a text
+
+	mu       sync.Mutex
+	commands []*command         // guarded by mu
+	scripts  map[string]*script // by digest; guarded by mu
+}
+
+// A command is a request to one node, and its reply.
+type command struct {
+	*request
+	client, node int
+	at           time.Duration // when the server replied, or else when the client sent the request
+	reply        string
+}
+
+// A request is the text of a command. A fan-out shares one request.
+type request struct {
+	name   string
+	script *script // nil unless the command runs a script
+	args   string  // that follow the name and the script
+}
+
+// A script is a Lua script. Its source is empty if the servers had it cached before the run.
+type script struct {
+	number int
+	source string
+	calls  []string // the commands that the source calls
+}
+
+// Add records a command that a client sends to a node, and returns a function that records the
+// result, as [proxy.Proxy.Observe] describes. It returns nil for a command that is not recorded.
+func (t *Transcript) Add(client, node int, args []string) func(reply []byte, fault proxy.Kind) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.commands) == maxCommands {
+		return nil
+	}
+	r := t.parseLocked(args)
+	if slices.Contains(omitted, r.name) {
+		return nil
+	}
+	if n := len(t.commands); n > 0 && *t.commands[n-1].request == *r {
+		r = t.commands[n-1].request
+	}
+	c := &command{request: r, client: client, node: node, at: t.Now(), reply: "(no reply seen)"}
+	t.commands = append(t.commands, c)
+	return func(reply []byte, fault proxy.Kind) {
+		text := words.Shortened(words.Clean(replyText(t.Redact(string(reply)))), maxReply)
+		if fault != "" {
+			text = strings.TrimSpace(text + " (" + string(fault) + ")")
+		}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if c.reply = text; reply != nil {
+			c.at = t.Now()
+		}
+	}
+}
+
+// parseLocked returns the request for a command, and notes any script in it.
+func (t *Transcript) parseLocked(args []string) *request {
+	r := &request{name: strings.ToUpper(t.argumentText(args[0]))}
+	switch args = args[1:]; {
+	case r.name == "SCRIPT" && len(args) == 2 && strings.EqualFold(args[0], "LOAD"):
+		t.learnLocked(args[1])
+	case strings.HasPrefix(r.name, "EVALSHA") && len(args) > 1:
+		r.script, args = t.scriptLocked(strings.ToLower(args[0])), args[2:] // omits the number of keys
+	case strings.HasPrefix(r.name, "EVAL") && len(args) > 1:
+		r.script, args = t.learnLocked(args[0]), args[2:]
+	}
+	for _, arg := range args[:min(len(args), maxRequest)] {
+		r.args += " " + t.argumentText(arg)
+	}
+	r.args = words.Shortened(r.args, maxRequest)
+	return r
+}
+
+func (t *Transcript) argumentText(arg string) string {
+	if arg == "" {
+		return `""`
+	}
+	return words.Clean(words.Shortened(t.Redact(arg), maxArgument))
+}
+
+func (t *Transcript) scriptLocked(digest string) *script {
+	if t.scripts == nil {
+		t.scripts = map[string]*script{}
+	}
+	if t.scripts[digest] == nil {
+		t.scripts[digest] = &script{number: len(t.scripts) + 1}
+	}
+	return t.scripts[digest]
+}
+
+var redisCall = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\.p?call\s*\(\s*['"](\w{1,20})`) })
+
+// learnLocked returns the script that has the source.
+func (t *Transcript) learnLocked(source string) *script {
+	s := t.scriptLocked(fmt.Sprintf("%x", sha1.Sum([]byte(source)))) //nolint:gosec // see the import
+	if s.source != "" {
+		return s
+	}
+	source = t.Redact(source)
+	for line := range strings.Lines(words.Shortened(strings.Trim(source, "\r\n"), maxScript)) {
+		s.source += strings.TrimRight(words.Clean(line), " ") + "\n"
+	}
+	for _, match := range redisCall().FindAllStringSubmatch(source, 50) {
+		if name := strings.ToUpper(match[1]); !slices.Contains(s.calls, name) {
+			s.calls = append(s.calls, name)
+		}
+	}
+	return s
+}
+
+// String returns a label such as "script 2 (GET, DEL)".
+func (s *script) String() string {
+	if len(s.calls) == 0 {
+		return fmt.Sprintf("script %d", s.number)
+	}
+	return fmt.Sprintf("script %d (%s)", s.number, strings.Join(s.calls, ", "))
+}
+
+// label returns the request's script, or else its name.
+func (r *request) label() string {
+	if r.script == nil {
+		return r.name
+	}
+	return r.script.String()
+}
+
+func (r *request) String() string {
+	if r.script == nil {
+		return r.name + r.args
+	}
+	return r.name + " " + r.script.String() + r.args
+}
+
+// replyText returns the values in a RESP reply, separated by spaces.
+func replyText(raw string) string {
+	var values []string
+	isBulk := false // the line is the content of a bulk string
+	for line := range strings.SplitSeq(raw, "\r\n") {
+		switch {
+		case isBulk:
+			values, isBulk = append(values, line), false
+		case line == "$-1", line == "*-1", line == "_":
+			values = append(values, "nil")
+		case line == "*0", line == "$0":
+			values = append(values, "empty")
+		case line == "", strings.ContainsAny(line[:1], "*%~|"): // the header of an aggregate
+		case strings.ContainsAny(line[:1], "$=!"):
+			isBulk = true
+		default:
+			values = append(values, line[1:])
+		}
+	}
+	return strings.Join(values, " ")
+}
