@@ -11,10 +11,12 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/chaos/testbed/scratch"
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}
@@ -36,7 +38,7 @@ func (b *backend) isSimulated() bool { return b.name == "sim" || b.name == "wire
 
 // commandLine returns the start of a command that uses this backend, without passwords.
 func (b *backend) commandLine() string {
-	line := "go run ./chaos -backend " + b.name
+	line := program.Command("./chaos") + " -backend " + b.name
 	switch {
 	case b.name == "urls":
 		line += " -urls URLS -yes"
@@ -79,18 +81,16 @@ func (b *backend) canSimulate(p *plan.Plan) error {
 
 // newCluster starts a real-time cluster.
 func (b *backend) newCluster(setup cluster.Setup) (cluster.Cluster, error) {
-	switch b.name {
-	case "process":
-		return cluster.NewProcess(setup, b.binaries)
-	case "docker":
-		return cluster.NewDocker(setup, b.images)
-	case "urls":
+	if b.name == "urls" {
 		setup.Plan.KeyPrefix = b.prefix
 		setup.Plan.Fencing = false // it would leave a key that never expires
-		return cluster.NewURLs(setup, b.urls)
-	default:
-		return cluster.NewEmbedded(setup)
 	}
+	return launch.Cluster(b.name, b.servers(), setup)
+}
+
+// servers returns the binaries, images or URLs that the backend uses.
+func (b *backend) servers() []string {
+	return map[string][]string{"process": b.binaries, "docker": b.images, "urls": b.urls}[b.name]
 }
 
 // simulate runs the plan in simulated time.

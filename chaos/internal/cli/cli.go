@@ -10,8 +10,11 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 // Main runs the command with the arguments of the process, and returns the exit status.
@@ -25,7 +28,7 @@ func Main() int {
 // A mode is one kind of run, such as a scenario or the matrix. Its constructor validates the flags
 // that are specific to it.
 type mode interface {
-	// run returns the verdict. With an error, only the outcome's report is meaningful.
+	// run returns the verdict. With an error, only the outcome's report and cases are meaningful.
 	run(ctx context.Context) (outcome, error)
 }
 
@@ -37,29 +40,54 @@ func run(ctx context.Context, args []string, c console) int {
 	} else if err != nil {
 		return exitCannotRun
 	}
+	if f.version {
+		fmt.Fprintln(c.out, "chaos version", program.Version())
+		return exitPass
+	}
 	m, err := f.selectMode()
 	if err != nil {
 		fmt.Fprintf(c.err, "chaos: %v; see -h\n", err)
 		return exitCannotRun
 	}
+	start := time.Now()
 	o, err := execute(ctx, f, m)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		o = outcome{status: exitCannotRun, reason: "interrupted", advice: "rerun and let it finish", report: o.report}
+		o.status, o.reason, o.advice = exitCannotRun, "interrupted", "rerun and let it finish"
 	case err != nil:
 		fmt.Fprintln(c.err, "chaos:", err)
-		o = outcome{status: exitCannotRun, reason: "could not run", advice: "fix the error above", report: o.report}
+		o.status, o.reason, o.advice = exitCannotRun, "could not run", "fix the error above"
 	}
-	if !f.list { // a list has no verdict
-		fmt.Fprintf(c.out, "\n%s\n", o.line())
+	if f.list || f.check { // they have no verdict
+		return o.status
 	}
+	if len(o.cases) == 0 {
+		o.cases = []testCase{{name: "chaos", status: o.status, reason: o.explanation(), took: time.Since(start)}}
+		if err != nil {
+			o.cases[0].reason = err.Error()
+		}
+	}
+	if err := writeJUnit(f.junit, o.cases); err != nil && o.status != exitCannotRun { // else it may repeat the error above
+		fmt.Fprintln(c.err, "chaos:", err)
+		o = o.worse(outcome{status: exitCannotRun, reason: "could not write the results", report: o.report})
+	}
+	fmt.Fprintf(c.out, "\n%s\n", o.line())
 	return o.status
 }
 
 // execute runs the mode. It uses the user's servers only after describing the run, and with -yes.
 func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
-	if f.list {
+	if s, ok := m.(*scenarioMode); ok {
+		if err := s.load(); err != nil {
+			return outcome{}, err
+		}
+	}
+	if f.list || f.check {
 		return m.run(ctx)
+	}
+	// This replaces the results of an earlier run, and remains if the process is killed.
+	if err := writeJUnit(f.junit, []testCase{{name: "chaos", status: exitCannotRun, reason: "the run has not finished"}}); err != nil {
+		return outcome{}, err
 	}
 	if f.backend.name == "urls" {
 		if err := announce(f); err != nil {

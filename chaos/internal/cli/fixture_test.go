@@ -47,7 +47,7 @@ func chaos(t *testing.T, args ...string) (status int, out string) {
 		args = append(args, "-out", filepath.Join(t.TempDir(), "report"))
 	}
 	status = run(t.Context(), args, console{&stdout, &stderr})
-	if f, _, err := parseMode(args...); err == nil && !f.list {
+	if f, _, err := parseMode(args...); err == nil && !f.list && !f.check {
 		requireOneVerdict(t, status, stdout.String())
 	}
 	return status, stdout.String() + stderr.String()

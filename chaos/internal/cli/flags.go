@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/program"
 )
 
 // flags holds the parsed command line.
@@ -31,6 +34,13 @@ type flags struct {
 	command   string
 	yes       bool
 	metrics   string
+	junit     string
+	version   bool
+
+	// Only for -scenario.
+	ttl        time.Duration
+	check      bool
+	skipExpiry bool
 
 	given map[string]bool // by name
 	rest  []string        // arguments that are not flags
@@ -55,12 +65,12 @@ The last line of a run gives the verdict, the reason and the report's location. 
 
 // parse parses the command line. It prints the help and any error that it returns.
 func parse(args []string, c console) (*flags, error) {
-	f := &flags{runner: &runner{console: c}, given: map[string]bool{}}
+	f := &flags{runner: &runner{console: c}, duration: 25 * time.Second, round: time.Minute, given: map[string]bool{}}
 	b := &f.backend
 	set := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	set.SetOutput(c.err)
 	set.Usage = func() {
-		fmt.Fprint(c.err, "Usage: go run ./chaos [flags]\n\n", introduction, aboutPhase2,
+		fmt.Fprint(c.err, "Usage: ", program.Command("./chaos"), " [flags]\n\n", introduction, aboutPhase2,
 			"-scenario, -plan, -schedules, -matrix and -replay run instead of these two phases.\n\n")
 		set.PrintDefaults()
 		fmt.Fprint(c.err, exitStatusHelp)
@@ -69,11 +79,14 @@ func parse(args []string, c console) (*flags, error) {
 	set.StringVar(&b.name, "backend", "embedded", backendHelp)
 	set.IntVar(&f.nodes, "nodes", 5, "number of nodes: 3, 5 or 7; also 1 with -plan "+plan.RestartsName+";\nfrom 1 to 9 with -scenario")
 	set.IntVar(&f.clients, "clients", 4, "number of clients in the default run; if given, it overrides a scenario's")
-	set.DurationVar(&f.duration, "duration", 25*time.Second, "how long the default run injects faults; recovery takes a few seconds more;\nif given, it overrides a scenario's duration")
-	set.DurationVar(&f.round, "round", time.Minute, "length of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
+	set.Var(duration.Flag(&f.duration), "duration", "the `time` for which the default run injects faults; recovery takes a few seconds more;\nif given, it overrides a scenario's duration")
+	set.Var(duration.Flag(&f.round), "round", "`length` of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	set.Uint64Var(&f.seed, "seed", 1, "random seed")
 	set.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
-	set.StringVar(&f.scenario, "scenario", "", "run the scenario in this YAML `file`, or a shipped scenario; see -list")
+	set.StringVar(&f.scenario, "scenario", "", "run this comma-separated `list` of YAML files and shipped scenarios; see -list;\n\"all\" stands for the shipped scenarios that keep the assumptions")
+	set.Var(duration.Flag(&f.ttl), "ttl", "with -scenario: the lock's `TTL`; a shipped scenario's times change in proportion\n(default: the scenario's; a shipped scenario is scaled to fit a slow lock)")
+	set.BoolVar(&f.check, "check", false, "with -scenario: check the scenario and print it with its defaults, without running it")
+	set.BoolVar(&f.skipExpiry, "skip-expiry", false, "with -scenario: skip the expiry check, for a lock that has no TTL")
 	set.StringVar(&f.command, "command", "", "with -scenario: test this shell `command` instead of the Go client; like flock,\nit must lock, run its remaining arguments and unlock; see docs/chaos.md")
 	set.StringVar(&f.plan, "plan", "", "run one plan; see -list")
 	set.IntVar(&f.jobs, "jobs", 500, "with -plan "+quietPlan+": number of jobs")
@@ -82,9 +95,11 @@ func parse(args []string, c console) (*flags, error) {
 	set.BoolVar(&f.list, "list", false, "list the faults, the backends that support them, the scenarios and the plans")
 	set.StringVar(&f.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON")
 	set.StringVar(&f.folder, "out", "", "`folder` for the report (default: chaos-report); the default run writes three subfolders")
+	set.StringVar(&f.junit, "junit", "", "also write the results to this `file`, as JUnit XML")
+	set.BoolVar(&f.version, "version", false, "print the version")
 	set.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server binaries, assigned to nodes round-robin")
 	set.BoolVar(&b.clientProcesses, "client-processes", false, "run each client in its own process, killed and paused with signals; not with sim or wire")
-	set.StringVar(&images, "image", "redis:8", "with -backend docker: comma-separated images, one per node, round-robin")
+	set.StringVar(&images, "image", launch.DefaultImage, "with -backend docker: comma-separated images, one per node, round-robin")
 	set.StringVar(&urls, "urls", "", "with -backend urls: comma-separated URLs of your Redis primaries,\nredis://user:password@host:port/db (default: $"+urlsEnv+", or else $"+nodesEnv+")")
 	set.Func("ca", "with -backend urls: PEM `file` with CA certificates for rediss://\n(default: $REDLOCK_CA, or else the system's)",
 		func(file string) error { return os.Setenv("REDLOCK_CA", file) }) // package cluster reads it
@@ -116,7 +131,7 @@ func (f *flags) selectMode() (mode, error) {
 		return nil, err
 	}
 	switch {
-	case f.given["scenario"] || f.given["command"]:
+	case len(f.givenAmong("scenario", "command", "ttl", "check", "skip-expiry")) > 0:
 		return newScenarioMode(f)
 	case f.plan == quietPlan:
 		return newQuietMode(f)

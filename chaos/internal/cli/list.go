@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
-	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/scenarios"
@@ -69,14 +68,14 @@ func (m listMode) printPlans() error {
 }
 
 func (m listMode) printScenarios() error {
-	m.say("\nScenarios for -scenario, which can test any lock:")
-	list := table.New("NAME", "DESCRIPTION")
+	m.say("\nScenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption:")
+	list := table.New("NAME", "BREAKS", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
-		scenario, err := harness.Load(name)
+		scenario, p, err := loadShipped(name)
 		if err != nil {
 			return err
 		}
-		list.Add(name, scenario.Description)
+		list.Add(name, cmp.Or(strings.TrimPrefix(p.Breaks, "assumption "), "-"), scenario.Description)
 	}
 	return list.WriteText(m.out)
 }

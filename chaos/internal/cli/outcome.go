@@ -7,15 +7,16 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // Exit statuses.
 const (
-	exitPass = iota
-	exitFail
-	exitCannotRun
-	exitInconclusive
+	exitPass         = verdict.Pass
+	exitFail         = verdict.Fail
+	exitCannotRun    = verdict.CannotRun
+	exitInconclusive = verdict.Inconclusive
 )
 
 // An outcome is how a run ended. Every mode returns one, and only [run] prints it.
@@ -24,17 +25,13 @@ type outcome struct {
 	reason string
 	advice string // what to do about an inconclusive run
 	report string // the report's path, or "" if none was written
+
+	cases []testCase // the results of the scenarios, if the mode has any
 }
 
 // line returns the last line of the output. It fits the terminal, except for the report's path.
 func (o outcome) line() string {
-	word := "INCONCLUSIVE: "
-	switch o.status {
-	case exitPass:
-		word = "PASS: "
-	case exitFail:
-		word = "FAIL: "
-	}
+	word := verdict.Word(o.status) + ": "
 	rest := ". Report: "
 	if o.report == "" {
 		rest = ". No report."
@@ -65,17 +62,6 @@ func severity(status int) int {
 		return 1
 	default:
 		return 2
-	}
-}
-
-func exitOf(v check.Verdict) int {
-	switch {
-	case v.OK():
-		return exitPass
-	case v == check.ProvedNothing:
-		return exitInconclusive
-	default:
-		return exitFail
 	}
 }
 
@@ -128,5 +114,5 @@ func (r result) outcome() outcome {
 	default:
 		reason = check.Describe(r.check)
 	}
-	return outcome{status: exitOf(r.verdict), reason: fmt.Sprintf("%s (plan %s, seed %d)", reason, r.plan, r.seed)}
+	return outcome{status: verdict.Status(r.verdict), reason: fmt.Sprintf("%s (plan %s, seed %d)", reason, r.plan, r.seed)}
 }

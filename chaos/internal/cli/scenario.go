@@ -5,72 +5,263 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/strict"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/scenarios"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// scenarioMode tests a command, or else our client, under a scenario.
+// scenarioMode tests a command, or else our client, under one or more scenarios.
 type scenarioMode struct {
-	console
-	file      string
-	overrides harness.Scenario // the nonzero fields replace those of the file
-	config    harness.Config   // without the scenario
+	*flags
+	config harness.Config // without the scenario and its report
+
+	// Set by load.
+	runs    []scenarioRun
+	skipped []testCase // the shipped scenarios that "all" includes, but the backend cannot run
+	isList  bool       // each scenario has a subfolder, even with -out
+}
+
+// A scenarioRun is a scenario that has been checked, with the flags applied.
+type scenarioRun struct {
+	file     string // or the name of a shipped scenario
+	name     string // of its folder and test case
+	scenario harness.Scenario
+	resolved harness.Scenario // with its defaults
+	plan     *plan.Plan
 }
 
 func newScenarioMode(f *flags) (mode, error) {
 	b := &f.backend
 	switch others := f.givenAmong("plan", "matrix", "list", "replay", "faults", "round", "jobs", "schedules", "client-processes", "metrics"); {
-	case f.scenario == "":
+	case len(split(f.scenario)) == 0:
 		return nil, errors.New("add -scenario with a file or a name, such as minority-killed")
 	case len(others) > 0:
 		return nil, fmt.Errorf("-%s does not apply to -scenario", others[0])
 	case b.isSimulated():
 		return nil, fmt.Errorf("-scenario with -backend %s, want a real-time backend", b.name)
-	case f.nodes == 0 || f.clients == 0 || f.duration == 0: // the harness checks other values
-		return nil, errors.New("-nodes, -clients and -duration must not be zero")
+	case f.nodes == 0 || f.clients == 0 || f.duration == 0 || f.given["ttl"] && f.ttl == 0: // the harness checks other values
+		return nil, errors.New("-nodes, -clients, -duration and -ttl must not be zero")
+	case f.check && f.junit != "":
+		return nil, errors.New("-check runs nothing, so -junit would have no results")
 	}
-	name := strings.TrimSuffix(filepath.Base(f.scenario), filepath.Ext(f.scenario))
-	m := scenarioMode{console: f.console, file: f.scenario, config: harness.Config{
-		Driver: harness.Redlock(nil), Name: "redlock", Seed: f.seed, Report: f.reportPath(cmp.Or(name, "scenario")),
-		Backend: b.name, Servers: map[string][]string{"process": b.binaries, "docker": b.images, "urls": b.urls}[b.name],
+	m := &scenarioMode{flags: f, config: harness.Config{
+		Driver: harness.Redlock(nil), Name: "redlock", Seed: f.seed, Backend: b.name, Servers: b.servers(),
+		SkipExpiry: f.skipExpiry, Log: f.out,
 	}}
 	if f.given["command"] {
-		m.config.Driver, m.config.Name = harness.Command(f.command), words.Shortened(f.command, 60)
-	}
-	if f.given["nodes"] {
-		m.overrides.Nodes = f.nodes
-	}
-	if f.given["clients"] {
-		m.overrides.Clients = f.clients
-	}
-	if f.given["duration"] {
-		m.overrides.Duration = f.duration
+		m.config.Driver, m.config.Name = harness.Command(f.command), words.Shortened(words.Clean(f.command), 60)
 	}
 	return m, nil
 }
 
-func (m scenarioMode) run(ctx context.Context) (outcome, error) {
-	s, err := harness.Load(m.file)
-	if err != nil {
-		return outcome{}, err
+// load reads and checks every scenario, and returns the errors of all of them.
+func (m *scenarioMode) load() error {
+	if isFile(m.scenario) { // its name may contain a comma
+		return m.add(m.scenario)
 	}
-	s.Nodes = cmp.Or(m.overrides.Nodes, s.Nodes)
-	s.Clients = cmp.Or(m.overrides.Clients, s.Clients)
-	s.Duration = cmp.Or(m.overrides.Duration, s.Duration)
-	m.config.Scenario = s
-	m.say("Testing %s under scenario %s on backend %s. %s", m.config.Name, s.Name, m.config.Backend, s.Description)
-	result, err := harness.Run(ctx, m.config)
-	if err != nil {
-		return outcome{}, err
+	var errs []error
+	for _, item := range split(m.scenario) {
+		if item = strings.TrimSpace(item); strings.EqualFold(item, "all") && !isFile(item) {
+			errs, m.isList = append(errs, m.addShipped()), true
+		} else {
+			errs = append(errs, m.add(item))
+		}
 	}
-	fmt.Fprintln(m.out)
-	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: m.config.Report}
+	m.isList = m.isList || len(m.runs) > 1
+	return errors.Join(errs...)
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
+}
+
+// addShipped adds the shipped scenarios that keep the assumptions.
+func (m *scenarioMode) addShipped() error {
+	for _, name := range scenarios.Names() {
+		_, p, err := loadShipped(name)
+		if err == nil && p.Breaks == "" {
+			err = m.add(name)
+		}
+		if errors.Is(err, cluster.ErrCannot) {
+			m.skipped = append(m.skipped, testCase{name: name, skipped: err.Error()})
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadShipped returns a shipped scenario with its defaults, and its plan.
+func loadShipped(name string) (harness.Scenario, *plan.Plan, error) {
+	s, err := harness.Load(name)
+	if err != nil {
+		return s, nil, err
+	}
+	return harness.Resolve(harness.Config{Scenario: s})
+}
+
+// add adds the scenario in a file, or a shipped scenario.
+func (m *scenarioMode) add(file string) error {
+	s, err := harness.Load(file)
+	if err != nil {
+		return err
+	}
+	if m.given["ttl"] {
+		s = s.WithTTL(m.ttl)
+	}
+	if m.given["nodes"] {
+		s.Nodes = m.nodes
+	}
+	if m.given["clients"] {
+		s.Clients = m.clients
+	}
+	if m.given["duration"] {
+		s.Duration = m.duration
+	}
+	r := scenarioRun{name: words.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
+	switch i := slices.IndexFunc(m.runs, func(other scenarioRun) bool { return other.name == r.name }); {
+	case i >= 0 && m.runs[i].file == file: // as in "all,partition"
+		return nil
+	case i >= 0:
+		return fmt.Errorf("-scenario has two scenarios named %s, and their reports would share a folder", r.name)
+	}
+	config := m.config
+	config.Scenario = s
+	if r.resolved, r.plan, err = harness.Resolve(config); err != nil {
+		return err
+	}
+	m.runs = append(m.runs, r)
+	return nil
+}
+
+func (m *scenarioMode) run(ctx context.Context) (outcome, error) {
+	switch {
+	case m.check:
+		return outcome{status: exitPass}, m.print()
+	case m.isList:
+		return m.runList(ctx)
+	}
+	return m.runOne(ctx, &m.runs[0], m.reportPath(m.runs[0].name))
+}
+
+// print prints each scenario as a YAML document, followed by its schedule as comments.
+func (m *scenarioMode) print() error {
+	for i := range m.runs {
+		r := &m.runs[i]
+		fmt.Fprintln(m.out, "---")
+		if err := strict.Encode(m.out, &r.resolved); err != nil {
+			return err
+		}
+		fmt.Fprintf(m.out, "# The scenario is valid, and breaks %s.\n", cmp.Or(r.plan.Breaks, "no assumption"))
+		for _, s := range slices.SortedStableFunc(slices.Values(r.plan.Steps), func(a, b plan.Step) int { return cmp.Compare(a.At, b.At) }) {
+			fmt.Fprintf(m.out, "# With seed %d, at %v: %s\n", m.seed, s.At, describeStep(&s))
+		}
+	}
+	return nil
+}
+
+func describeStep(s *plan.Step) string {
+	parts := []string{s.Fault}
+	if s.For > 0 {
+		parts[0] += " for " + s.For.String()
+	}
+	if len(s.Nodes) > 0 {
+		parts = append(parts, "nodes "+words.Numbers(slices.Sorted(slices.Values(s.Nodes))))
+	}
+	if len(s.Clients) > 0 {
+		parts = append(parts, "clients "+words.Numbers(slices.Sorted(slices.Values(s.Clients))))
+	} else if s.IfHeld {
+		parts = append(parts, "the holder")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// runOne runs a scenario and prints its result. The outcome has one test case, even with an error.
+func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string) (outcome, error) {
+	config, start := m.config, time.Now()
+	config.Scenario, config.Report = r.scenario, folder
+	m.say("Testing %s under scenario %s on backend %s. %s", config.Name, words.Clean(r.resolved.Name), config.Backend, words.Clean(r.resolved.Description))
+	if m.given["ttl"] && r.scenario.Scale {
+		m.say("The scenario's times were scaled to the TTL of %v, so its faults take %v.", m.ttl, r.resolved.Duration)
+	}
+	result, err := harness.Run(ctx, config)
+	if err != nil {
+		return outcome{cases: []testCase{{name: r.name, status: exitCannotRun, reason: err.Error()}}}, err
+	}
+	o := outcome{status: result.Summary.Exit, reason: result.Reason, report: folder}
 	if result.Verdict == harness.Inconclusive {
 		o.reason, _, _ = strings.Cut(o.reason, "; ")
 		o.advice = "see above"
 	}
-	return o, result.Summary.WriteText(m.out)
+	if result.NeededTTL > 0 {
+		o.advice = m.ttlAdvice(r, result)
+	}
+	var text strings.Builder
+	fmt.Fprintln(m.out)
+	err = result.Summary.WriteText(io.MultiWriter(m.out, &text))
+	o.cases = []testCase{{name: r.name, status: o.status, reason: result.Reason, output: text.String() + "Report: " + folder, took: time.Since(start)}}
+	return o, err
+}
+
+// ttlAdvice returns the flags with which a slow lock gets a verdict. A duration that -ttl does not
+// scale must grow too.
+func (m *scenarioMode) ttlAdvice(r *scenarioRun, result *harness.Result) string {
+	advice := fmt.Sprintf("rerun with -ttl %v", result.NeededTTL)
+	if m.given["duration"] || r.scenario.Duration != 0 && !r.scenario.Scale {
+		ran := harness.Scenario{Scale: true, TTL: result.History.MaxTTL, Duration: result.History.Length}
+		advice += fmt.Sprintf(" -duration %v", ran.WithTTL(result.NeededTTL).Duration)
+	}
+	return advice
+}
+
+// runList runs all scenarios, unless one cannot run, and writes a page that shows them together.
+func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
+	// This page replaces that of an earlier run, and remains if the run is interrupted.
+	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
+		return outcome{}, err
+	}
+	for _, c := range m.skipped {
+		m.say("Skipping %s", c.skipped)
+	}
+	var (
+		worst    outcome
+		sections []report.Section
+		lines    []string
+		names    = map[int][]string{} // by status
+		cases    = m.skipped
+	)
+	for i := range m.runs {
+		r := &m.runs[i]
+		o, err := m.runOne(ctx, r, filepath.Join(m.folder, r.name))
+		if cases = append(cases, o.cases...); err != nil {
+			return outcome{report: m.folder, cases: cases}, err
+		}
+		fmt.Fprintln(m.out)
+		worst, names[o.status] = worst.worse(o), append(names[o.status], r.name)
+		sections = append(sections, report.Section{Title: r.name, Folder: r.name})
+		lines = append(lines, o.cases[0].String())
+	}
+	m.printDetails(lines)
+	worst.report, worst.cases = m.folder, cases
+	worst.reason = fmt.Sprintf("%d of %s passed", len(names[exitPass]), words.Plural(len(m.runs), "scenario"))
+	if len(m.skipped) > 0 {
+		worst.reason += fmt.Sprintf(" (%d more skipped)", len(m.skipped))
+	}
+	if worst.status != exitPass {
+		worst.reason += "; " + verdict.Word(worst.status) + " in " + words.Listed(names[worst.status])
+	}
+	return worst, report.WriteIndex(m.folder, worst.status, worst.explanation(), sections)
 }

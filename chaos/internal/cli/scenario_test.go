@@ -2,11 +2,13 @@ package cli
 
 import (
 	"bufio"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
@@ -97,18 +102,20 @@ func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 	}
 }
 
+func buildCLI(t *testing.T) (path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "redlock")
+	built, err := exec.Command("go", "build", "-o", path, "github.com/quorumlock/redlock/cmd/redlock").CombinedOutput()
+	require.NoError(t, err, "%s", built)
+	return path
+}
+
 func TestSoakRedlockRunPassesTheSafeScenariosOnRealServers(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	cli := filepath.Join(t.TempDir(), "redlock")
-	built, err := exec.Command("go", "build", "-o", cli, "github.com/quorumlock/redlock/cmd/redlock").CombinedOutput()
-	require.NoError(t, err, "%s", built)
-	for _, name := range []string{"minority-killed", "rolling-restart", "partition", "crashed-holder"} {
-		t.Run(name, func(t *testing.T) {
-			status, out := command(t, "-backend", "process", "-scenario", name, "-command", cli+" run -fencing job-1", "-out", t.TempDir())
-			requirePass(t, status, out)
-		})
-	}
+	status, out := command(t, "-backend", "process", "-scenario", "all", "-command", buildCLI(t)+" run -fencing job-1", "-out", t.TempDir())
+	requirePass(t, status, out)
+	require.Contains(t, out, "PASS: 5 of 5 scenarios passed")
 }
 
 func TestSoakAWrapperThatTakesNoLockFails(t *testing.T) {
@@ -116,4 +123,125 @@ func TestSoakAWrapperThatTakesNoLockFails(t *testing.T) {
 	status, out := command(t, "-scenario", "minority-killed", "-duration", "5s", "-command", "env", "-out", t.TempDir())
 	require.Equal(t, exitFail, status, out)
 	require.Contains(t, out, "FAIL: two clients held the lock")
+}
+
+func TestACommandThatCannotStartEndsTheRunWithItsErrorOutput(t *testing.T) {
+	t.Parallel()
+	status, out := chaos(t, "-scenario", "partition", "-duration", "1h", "-command", `printf 'no module \033[31mtooz\nversion 1\n' >&2; false`)
+	require.Equal(t, exitCannotRun, status, out)
+	require.Contains(t, out, "the command cannot start")
+	require.Contains(t, out, "no module ?[31mtooz")
+}
+
+func TestAScenarioIsReadBeforeTheServersAreConfirmed(t *testing.T) {
+	status, out := chaos(t, "-scenario", "absent.yaml,missing.yaml", "-backend", "urls", "-urls", "redis://"+forbiddenAddr(t))
+	require.Equal(t, exitCannotRun, status, out)
+	require.Contains(t, out, "absent.yaml is neither")
+	require.Contains(t, out, "missing.yaml is neither")
+	require.NotContains(t, out, "-yes")
+}
+
+func TestCheckPrintsAScenarioThatLoadsAgain(t *testing.T) {
+	status, out := chaos(t, "-scenario", "partition", "-check", "-ttl", "4 seconds")
+	require.Equal(t, exitPass, status, out)
+	require.Contains(t, out, "# With seed 1, at 2s: partition for 4s, nodes 1 and 2, clients 1\n")
+	require.Contains(t, out, "breaks no assumption")
+	status, again := chaos(t, "-scenario", scenarioFile(t, out), "-check")
+	require.Equal(t, exitPass, status, again)
+	require.Equal(t, out, again)
+}
+
+func TestTheTTLFlagKeepsTheTimesOfAUsersScenario(t *testing.T) {
+	_, out := chaos(t, "-scenario", scenarioFile(t, "faults: [{fault: pause-client, at: 1s, for: 3s}]"), "-check", "-ttl", "1min")
+	require.Contains(t, out, "ttl: 1m")
+	require.Contains(t, out, "at 1s: pause-client for 3s, the holder")
+}
+
+func TestAllStandsForTheScenariosThatKeepTheAssumptionsAndFitTheBackend(t *testing.T) {
+	names := func(args ...string) (all []string) {
+		status, out := chaos(t, append(args, "-scenario", "all,partition", "-check")...)
+		require.Equal(t, exitPass, status, out)
+		for _, match := range regexp.MustCompile(`(?m)^name: (.*)`).FindAllStringSubmatch(out, -1) {
+			all = append(all, match[1])
+		}
+		return all
+	}
+	require.Equal(t, []string{"crashed-holder", "extend-errors", "minority-killed", "partition", "rolling-restart"}, names())
+	urls := fmt.Sprintf("redis://%s,redis://%s,redis://%s", forbiddenAddr(t), forbiddenAddr(t), forbiddenAddr(t))
+	require.Equal(t, []string{"crashed-holder", "extend-errors", "partition"}, names("-backend", "urls", "-urls", urls))
+}
+
+func readJUnit(t *testing.T, path string) junitSuite {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	var file struct {
+		Suite junitSuite `xml:"testsuite"`
+	}
+	require.NoError(t, xml.Unmarshal(data, &file))
+	return file.Suite
+}
+
+// The command never grants the lock, so the verdict is the same on a machine of any speed.
+func TestAListRunsEveryScenarioAndKeepsItsTextAsText(t *testing.T) {
+	t.Parallel()
+	const brief = "nodes: 1\nttl: 100ms\nduration: 100ms\nrecovery: 100ms\nfaults: []\n"
+	folder, second := t.TempDir(), filepath.Join(t.TempDir(), "second.yaml")
+	require.NoError(t, os.WriteFile(second, []byte(brief+`name: "<b>\e[31m../up"`+"\n"+`description: "\e]0;T\a \u202e"`), 0o666))
+	junit := filepath.Join(folder, "results", "junit.xml")
+	status, out := chaos(t, "-scenario", scenarioFile(t, brief)+", "+second, "-command", "false", "-out", folder, "-junit", junit)
+	require.Equal(t, exitInconclusive, status, out)
+	require.Contains(t, out, "INCONCLUSIVE: 0 of 2 scenarios passed; INCONCLUSIVE in mine and second")
+	require.False(t, strings.ContainsAny(out, "\x1b\a\u202e"), "%q", out)
+	require.Equal(t, "INCONCLUSIVE", summary(t, filepath.Join(folder, "second")).Result)
+	page, err := os.ReadFile(filepath.Join(folder, report.IndexFile))
+	require.NoError(t, err)
+	require.Contains(t, string(page), `href="second/summary.json"`)
+
+	suite := readJUnit(t, junit)
+	require.Equal(t, 2, suite.Errors)
+	require.Equal(t, "second", suite.Cases[1].Name)
+	require.Contains(t, suite.Cases[1].Error.Message, "never connected")
+}
+
+func TestJUnitReplacesEarlierResultsEvenIfNothingRuns(t *testing.T) {
+	folder := t.TempDir()
+	junit := filepath.Join(folder, "junit.xml")
+	require.NoError(t, writeJUnit(junit, []testCase{{name: "a"}, {name: "b", status: exitFail, reason: "<&\x1b"}, {name: "c", skipped: "no kill"}}))
+	suite := readJUnit(t, junit)
+	require.Equal(t, []int{3, 1, 0, 1}, []int{suite.Tests, suite.Failures, suite.Errors, suite.Skipped})
+	require.Equal(t, "FAIL: <&\uFFFD", suite.Cases[1].Failure.Message)
+
+	for args, want := range map[string]string{"absent.yaml": "neither a file", "flush -command ./absent": "cannot start"} {
+		status, out := chaos(t, strings.Fields("-out "+folder+" -junit "+junit+" -scenario "+args)...)
+		require.Equal(t, exitCannotRun, status, out)
+		suite = readJUnit(t, junit)
+		require.Equal(t, 1, suite.Tests)
+		require.Contains(t, suite.Cases[0].Error.Message, want)
+	}
+}
+
+func TestSoakASlowWrapperGetsAVerdictOnTheFirstRun(t *testing.T) {
+	soak.Only(t)
+	status, out := command(t, "-scenario", "crashed-holder", "-command", "sleep 1; "+buildCLI(t)+" run job-1", "-out", t.TempDir())
+	requirePass(t, status, out)
+	require.Contains(t, out, "scaled by")
+
+	status, out = command(t, "-scenario", "crashed-holder", "-command", "sleep 1; env", "-out", t.TempDir())
+	require.Equal(t, exitFail, status, out)
+}
+
+func TestTheAdvisedTTLComesWithADurationIfTheUserSetOne(t *testing.T) {
+	result := &harness.Result{NeededTTL: 11 * time.Second, History: &history.History{Header: history.Header{MaxTTL: 2 * time.Second, Length: 10 * time.Second}}}
+	for args, want := range map[string]string{
+		"-scenario crashed-holder -ttl 2s":                            "rerun with -ttl 11s",
+		"-scenario crashed-holder -ttl 2s -duration 10s":              "rerun with -ttl 11s -duration 55s",
+		"-scenario " + scenarioFile(t, "{duration: 10s, faults: []}"): "rerun with -ttl 11s -duration 55s",
+	} {
+		_, mode, err := parseMode(strings.Fields(args)...)
+		require.NoError(t, err)
+		m := mode.(*scenarioMode)
+		require.NoError(t, m.load())
+		require.Equal(t, want, m.ttlAdvice(&m.runs[0], result))
+	}
 }

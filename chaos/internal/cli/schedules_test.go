@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/planfile"
+	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/chaos/testbed"
@@ -34,7 +35,7 @@ func TestAViolationIsShrunk(t *testing.T) {
 	job := sim.Job{Data: &p, First: 1, Count: 1}
 	var bad sim.Result
 	require.NoError(t, sim.Start(context.Background(), job, func(r sim.Result) { bad = r }))
-	require.Equal(t, exitFail, exitOf(bad.Verdict))
+	require.Equal(t, exitFail, verdict.Status(bad.Verdict))
 
 	path, err := shrink(context.Background(), "sim", t.TempDir(), &p, &bad)
 	require.NoError(t, err)

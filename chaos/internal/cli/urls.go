@@ -2,19 +2,15 @@ package cli
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/cluster"
+	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
-
-// keyPrefix starts every key on user-supplied servers, so that an ACL can restrict the run to
-// these keys.
-const keyPrefix = "redlock-chaos:"
 
 // urlsEnv is an alternative to -urls, because other users of the machine can see a command line.
 const urlsEnv = "REDLOCK_CHAOS_URLS"
@@ -27,7 +23,7 @@ const nodesEnv = "REDLOCK_NODES"
 func (f *flags) setURLs(value string) error {
 	b := &f.backend
 	if b.name == "urls" {
-		b.prefix = keyPrefix + strings.ToLower(rand.Text()[:8]) + ":"
+		b.prefix = launch.NewKeyPrefix()
 		if value == "" {
 			value = cmp.Or(os.Getenv(urlsEnv), os.Getenv(nodesEnv))
 		}
@@ -54,9 +50,9 @@ func announce(f *flags) error {
 	case f.given["command"]:
 		f.say("\nThe harness tests each server with one lock under %s that expires within 10 s. Your command then "+
 			"gets the servers' credentials, and everything that it sends is forwarded. It should keep to the key "+
-			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", keyPrefix)
+			"in REDLOCK_NAME, or to the prefix in REDLOCK_PREFIX.", launch.KeyPrefix)
 	case f.scenario != "":
-		announceTraffic(f.out, keyPrefix) // the harness adds its own random part
+		announceTraffic(f.out, launch.KeyPrefix) // the harness adds its own random part
 	default:
 		announceTraffic(f.out, f.backend.prefix)
 	}
@@ -101,5 +97,5 @@ The Redis user needs only these permissions:
   ACL SETUSER chaos +zadd +zrange +zrank +zrem +subscribe +publish +pubsub|numsub
   ACL SETUSER chaos resetchannels &redlock:wake:*
 Omit the last line on Redis 6.0.
-`, prefix, keyPrefix)
+`, prefix, launch.KeyPrefix)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
@@ -35,7 +36,7 @@ func ownMasters(t *testing.T, n int) (servers []*process.Server, urls []string) 
 	require.NoError(t, err)
 	servers = append(process.Nodes(t, n-1, process.Config{}), process.Nodes(t, 1, process.Config{TLS: authority})...)
 	var out strings.Builder
-	announceTraffic(&out, keyPrefix)
+	announceTraffic(&out, launch.KeyPrefix)
 	for i, s := range servers {
 		for _, line := range regexp.MustCompile(`ACL SETUSER .*`).FindAllString(out.String(), -1) {
 			_, err := s.Do(strings.Fields(strings.Replace(line, "PASSWORD", secret, 1))...)
@@ -283,7 +284,7 @@ func TestAPrivateCAVerifiesUserSuppliedMasters(t *testing.T) {
 	url := "rediss://" + process.Nodes(t, 1, process.Config{TLS: authority})[0].SecureAddr()
 	connect := func(ca string) error {
 		t.Setenv("REDLOCK_CA", ca)
-		setup := (&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: keyPrefix}, 1)
+		setup := (&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: launch.KeyPrefix}, 1)
 		c, err := cluster.NewURLs(setup, []string{url})
 		if err != nil {
 			return err
@@ -404,4 +405,23 @@ func TestMastersThatCannotBeUsedAreNamed(t *testing.T) {
 	require.Contains(t, run(urls[:3]...), "can't run this command")
 	require.NoError(t, servers[1].Kill())
 	require.Contains(t, run(slices.Concat(urls[:2], urls[3:4])...), "server 2 ("+servers[1].Addr())
+}
+
+func TestSoakAReportHasNoPasswordOfTheServers(t *testing.T) {
+	soak.Only(t)
+	_, urls := ownMasters(t, 3)
+	folder := t.TempDir()
+	wrapper := `echo "$REDLOCK_NODES" >&2; redis-cli -u "${REDLOCK_NODES%%,*}" SET "$REDLOCK_NAME" "$REDLOCK_NODES" PX 100 >/dev/null; env`
+	status, out := command(t, "-backend", "urls", "-urls", strings.Join(urls, ","), "-yes", "-out", folder, "-junit", filepath.Join(folder, "junit.xml"),
+		"-scenario", scenarioFile(t, "{duration: 1s, hold: 200ms, faults: []}"), "-command", wrapper)
+	require.Equal(t, exitFail, status, out)
+	files, err := filepath.Glob(filepath.Join(folder, "*"))
+	require.NoError(t, err)
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		require.NoError(t, err)
+		out += string(content)
+	}
+	require.Contains(t, out, "job-1 redis://chaos:***@")
+	require.NotContains(t, out, secret)
 }
