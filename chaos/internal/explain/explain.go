@@ -140,7 +140,7 @@ func (v *violation) sentIn(call *history.Event) string {
 	v.cited = *call
 	var names []string
 	for _, c := range v.transcript.commands {
-		if v.isCited(c.client, c.at) && !slices.Contains(names, c.label()) && len(names) < 5 {
+		if v.isCited(c.client, c.sent) && !slices.Contains(names, c.label()) && len(names) < 5 {
 			names = append(names, c.label())
 		}
 	}

@@ -31,3 +31,13 @@ func TestAHolderThatRenewsIsNotBlamedForAFault(t *testing.T) {
 	assert.Equal(t, "client-2 acquired the lock 1.5 s after client-1's last command (PEXPIRE), although the TTL is 2 s. Faults at the time: flush on node 1.", explain(4500*time.Millisecond))
 	assert.Contains(t, explain(s), "5 s after client-1's Acquire had succeeded. The TTL is 2 s, but client-1 still acted as the holder.")
 }
+
+func TestACommandBelongsToTheCallThatSentItEvenIfItsReplyComesLater(t *testing.T) {
+	transcript, now := newTranscript(), 2*time.Second
+	transcript.Now = func() time.Duration { return now }
+	done := transcript.Add(1, 1, []string{"DEL", "job"})
+	now = 5 * time.Second
+	done([]byte(":1\r\n"), "")
+	extend := history.Event{Kind: history.Extended, Client: 1, Called: time.Second, At: 3 * time.Second}
+	assert.Equal(t, " During that Extend, client-1 sent DEL.", (&violation{transcript: transcript}).sentIn(&extend))
+}

@@ -40,7 +40,9 @@ func newStep(at time.Duration, kind string, client int, text string) step {
 func (v *violation) explanation(text string) *report.Explanation {
 	e := &report.Explanation{Text: text, Scripts: map[string]string{}}
 	for _, s := range v.limited(v.merged(v.steps())) {
-		s.Cited = v.isCited(s.Client, s.at)
+		if s.Cited = v.isCited(s.Client, s.at); s.command != nil {
+			s.Cited = v.isCited(s.Client, s.command.sent)
+		}
 		e.Steps = append(e.Steps, s.Step)
 		if s.command != nil && s.command.script != nil {
 			e.Scripts[s.command.script.String()] = cmp.Or(s.command.script.source, "The servers had this script cached before the run.")

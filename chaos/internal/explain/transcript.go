@@ -15,7 +15,7 @@ import (
 
 // The size limits of a transcript. Texts are measured in characters.
 const (
-	maxCommands = 3_000_000 // about 200 MB, and more than an hour of a shipped scenario
+	maxCommands = 3_000_000 // about 250 MB, and more than an hour of a shipped scenario
 	maxArgument = 48
 	maxRequest  = 200
 	maxReply    = 60
@@ -40,7 +40,8 @@ type Transcript struct {
 type command struct {
 	*request
 	client, node int
-	at           time.Duration // when the server replied, or else when the client sent the request
+	sent         time.Duration
+	at           time.Duration // when the server replied, or else sent
 	reply        string
 }
 
@@ -73,7 +74,8 @@ func (t *Transcript) Add(client, node int, args []string) func(reply []byte, fau
 	if n := len(t.commands); n > 0 && *t.commands[n-1].request == *r {
 		r = t.commands[n-1].request
 	}
-	c := &command{request: r, client: client, node: node, at: t.Now(), reply: "(no reply seen)"}
+	now := t.Now()
+	c := &command{request: r, client: client, node: node, sent: now, at: now, reply: "(no reply seen)"}
 	t.commands = append(t.commands, c)
 	return func(reply []byte, fault proxy.Kind) {
 		text := words.Shortened(words.Clean(replyText(t.Redact(string(reply)))), maxReply)
