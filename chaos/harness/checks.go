@@ -147,13 +147,13 @@ func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
 }
 
 // activity checks that the run tested something between its first fault and the scenario's end.
-// It gives the advice, if any, to a lock that was never granted.
+// If the lock was never granted, the result includes advice, which may be empty.
 func (c *checker) activity(s *Scenario, floors history.Floors, advice string) check.Outcome {
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
 	var notes []string // the most likely cause first
 	stallLimit := maxStall
-	if s.Scale { // the limit is one of the scenario's times
+	if s.Scale { // the limit grows with the scenario's other times
 		stallLimit = max(maxStall, s.TTL/4)
 	}
 	if c.Noise >= stallLimit {

@@ -43,7 +43,7 @@ type backend interface {
 // faults, but returns an error if the backend does not support them. The caller must call Close.
 func Start(config Config) (*Cluster, error) { return start(config, config.newBackend) }
 
-// A backendFunc starts a cluster that implements backend.
+// A backendFunc starts the nodes. Its result must implement [backend].
 type backendFunc func(cluster.Setup) (cluster.Cluster, error)
 
 func start(config Config, newBackend backendFunc) (*Cluster, error) {

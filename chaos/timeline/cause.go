@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/assume"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/report"
 )
@@ -52,9 +53,7 @@ func (t *tracks) horizon(m *report.Mark) time.Duration {
 // a changed clock and a delayed request outlast their fault, and affect every client of a node.
 func (s *episode) mayAffect(clients []int, span history.Span) bool {
 	f, known := plan.Find(s.fault)
-	lostData := f.Forgets || f.Name == plan.Evict
-	changedClock := f.On == plan.ServerClocks || f.On == plan.ClientClocks
-	if !known || lostData || changedClock || f.Late == plan.LateBy || f.Late == plan.Twice {
+	if !known || assume.CanLoseKeys(s.fault) || f.On == plan.ClientClocks || f.Late == plan.LateBy || f.Late == plan.Twice {
 		return true
 	}
 	involved := len(s.with) == 0 || slices.ContainsFunc(s.with, func(c int) bool { return slices.Contains(clients, c) })

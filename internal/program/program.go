@@ -8,13 +8,11 @@ import (
 	"runtime/debug"
 )
 
-// temporary matches the paths of the executables that go run and go test start: in the go
-// command's work directory, or in its build cache.
-var temporary = regexp.MustCompile(`/(go-build\d+/b\d+(/exe)?|[0-9a-f]{64}-d)/[^/]+$`)
-
 // Command returns what a user types to start this program again. Under go run or go test, that is
 // "go run " followed by goRunPath. Otherwise it is the name or path that started the program.
 func Command(goRunPath string) string {
+	// go run and go test start executables in the go command's work directory or its build cache.
+	temporary := regexp.MustCompile(`/(go-build\d+/b\d+(/exe)?|[0-9a-f]{64}-d)/[^/]+$`)
 	if temporary.MatchString(filepath.ToSlash(os.Args[0])) {
 		return "go run " + goRunPath
 	}

@@ -65,6 +65,12 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 	return ""
 }
 
+// CanLoseKeys reports whether a fault can make a node lose a key before its TTL has passed.
+func CanLoseKeys(fault string) bool {
+	f, _ := plan.Find(fault)
+	return f.Forgets || f.On == plan.ServerClocks || fault == plan.Evict
+}
+
 // Describe names assumptions for people, as in "assumption A1 (clocks)".
 func Describe(assumptions []string) string {
 	names := make([]string, len(assumptions))

@@ -67,7 +67,7 @@ func run(ctx context.Context, args []string, c console) int {
 			o.cases[0].reason = err.Error()
 		}
 	}
-	if err := writeJUnit(f.junit, o.cases); err != nil && o.status != exitCannotRun { // else it may repeat the error above
+	if err := writeJUnit(f.junit, o.cases); err != nil && o.status != exitCannotRun { // execute may have reported the same error
 		fmt.Fprintln(c.err, "chaos:", err)
 		o = o.worse(outcome{status: exitCannotRun, reason: "could not write the results", report: o.report})
 	}

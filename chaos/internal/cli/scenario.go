@@ -216,8 +216,8 @@ func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string
 	return o, err
 }
 
-// ttlAdvice returns the flags with which a slow lock gets a verdict. A duration that -ttl does not
-// scale must grow too.
+// ttlAdvice returns the flags with which a slow lock gets a verdict. They include -duration if
+// the user has set a duration, which -ttl would leave too short.
 func (m *scenarioMode) ttlAdvice(r *scenarioRun, result *harness.Result) string {
 	advice := fmt.Sprintf("rerun with -ttl %v", result.NeededTTL)
 	if m.given["duration"] || r.scenario.Duration != 0 && !r.scenario.Scale {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/internal/assume"
 	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
 )
@@ -102,7 +102,8 @@ func (v *violation) overlap(first, second *history.Belief) string {
 		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder.", text, ttl, holder)
 	}
 	late := v.lastCall(func(e *history.Event) bool { return e.Token != first.Token && e.Called >= first.From })
-	if late != nil && !slices.ContainsFunc(v.faults(), losesKeys) { // such a fault is the likelier cause
+	keysLost := slices.ContainsFunc(v.faults(), func(f history.Episode) bool { return assume.CanLoseKeys(f.Fault) })
+	if late != nil && !keysLost { // a lost key is a likelier cause than a late call
 		v.clients = append(v.clients, late.Client)
 		return fmt.Sprintf("%s called %s after its own lock had ended, while %s held the lock.%s Then %s acquired the lock too.",
 			history.Owner(late.Client), callNames[late.Kind], holder, v.sentIn(late), other)
@@ -114,8 +115,9 @@ func (v *violation) overlap(first, second *history.Belief) string {
 	return text
 }
 
-// lastRenewal returns when and how a hold's TTL may last have started. extend is its last
-// successful Extend, or nil. A command, or a library in the background, renews without a call.
+// lastRenewal returns the time and a description of the last event that can have reset the hold's
+// TTL. extend is its last successful Extend, or nil. Later Redis commands count too, because a
+// wrapper or a background goroutine renews a lock without a recorded call.
 func (v *violation) lastRenewal(b *history.Belief, extend *history.Event) (at time.Duration, how string) {
 	at, how = b.From, "Acquire had succeeded"
 	if extend != nil {
@@ -130,12 +132,8 @@ func (v *violation) lastRenewal(b *history.Belief, extend *history.Event) (at ti
 	return at, how
 }
 
-func losesKeys(f history.Episode) bool {
-	kind, _ := plan.Find(f.Fault)
-	return kind.Forgets || kind.On == plan.ServerClocks || f.Fault == plan.Evict
-}
-
-// sentIn cites an Extend or Release, and returns a sentence that names its commands.
+// sentIn returns a sentence that names the commands of an Extend or Release, and marks that call
+// for highlighting.
 func (v *violation) sentIn(call *history.Event) string {
 	v.cited = *call
 	var names []string

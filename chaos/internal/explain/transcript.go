@@ -41,7 +41,7 @@ type command struct {
 	*request
 	client, node int
 	sent         time.Duration
-	at           time.Duration // when the server replied, or else sent
+	at           time.Duration // when the server replied; equal to sent until then
 	reply        string
 }
 

@@ -123,7 +123,7 @@ type job struct {
 	session *session
 	probe   net.Conn
 	fence   int64
-	stopped bool // by stop
+	stopped bool // its processes have been sent SIGSTOP
 
 	ended  context.Context // done when the processes have ended; stderr and err may then be read
 	stderr limitedBuffer

@@ -49,7 +49,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	case second == nil && renewed:
 		return check.Skipped, "the holder kept the lock beyond its TTL"
 	case second == nil && first.job != nil: // not a failure, because a command claims no validity
-		return check.Inconclusive, "the lock of a stopped command did not expire; it must use REDLOCK_TTL, or add -skip-expiry for a lock without a TTL"
+		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
 	case second == nil:
 		return check.Failed, "no grant within " + words.Length(r.Recovery) + " after the holder's validity ended"
 	}
