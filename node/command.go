@@ -41,7 +41,7 @@ const (
 	// VoteForeign with the current value. It does not change any key.
 	OpNumber
 	// OpRaise raises the fencing counter identified by Fences and Stripe to at least Fence, and
-	// answers VoteYes. Key, Value and TTL are ignored.
+	// answers VoteYes. Value and TTL are ignored. Key is not changed, but may select the counter.
 	OpRaise
 	// OpQueue waits in the node's queue for Key. Once Key does not exist and no earlier waiter
 	// remains, the node sets Key to Value with an expiry of TTL, and answers VoteYes. It also
@@ -140,6 +140,9 @@ type Command struct {
 	//
 	// A node without fencing support answers VoteYes with no token, which the client counts as a
 	// node failure.
+	//
+	// A node may select the counter by Key instead of Stripe, as a Redis Cluster does. One key must
+	// always use one counter.
 	Fences string
 	Stripe uint16 // selects a counter within Fences
 	Fence  int64  // lower bound for the token or counter, from 1 to MaxFence

@@ -12,7 +12,7 @@ import (
 // open must return a node that is ready or will be soon, and should register any cleanup with t.
 // Conform may have closed the node before the cleanup runs. The nodes may share a server: each
 // subtest uses new keys, which expire within a minute. Only the fencing counters remain, under
-// the name redlocktest:fences.
+// names that begin with redlocktest:fences.
 //
 // Conform runs in real time, with TTLs of a few hundred milliseconds. It checks strictly that
 // nothing happens too early, with a 1% tolerance for clock drift. It allows several seconds for

@@ -12,9 +12,11 @@ import (
 // conformFences is the only counter name that Conform uses, because counters never expire.
 const conformFences = "redlocktest:fences"
 
-// A counted is a subject with one of the node's fencing counters.
+// A counted is a subject with one of the node's fencing counters. A node may select that counter by
+// the key or by the stripe, so the rules vary neither.
 type counted struct {
 	*subject
+	key    string
 	stripe uint16
 }
 
@@ -22,8 +24,8 @@ type counted struct {
 // It skips the test if the node issues no fencing tokens.
 func (s *subject) counted() *counted {
 	s.Helper()
-	c := &counted{s, uint16(rand.N(4096))}
-	key, mine := s.key(), newValue()
+	c := &counted{s, s.key(), uint16(rand.N(4096))}
+	key, mine := c.key, newValue()
 	a := c.ask(node.OpAcquire, key, mine, long, 1)
 	s.expect("acquire of a free key, with a number", a, node.VoteYes)
 	s.release(key, mine)
@@ -45,10 +47,10 @@ func (c *counted) number(cmd *node.Command, fence int64) node.Answer {
 	return c.prepare(cmd, patience/2).send().wait()
 }
 
-// next returns the token issued for a new key with the lower bound fence.
+// next returns the token issued for the free key with the lower bound fence.
 func (c *counted) next(op node.Op, fence int64) int64 {
 	c.Helper()
-	key, mine := c.key(), newValue()
+	key, mine := c.key, newValue()
 	a := c.ask(op, key, mine, long, fence)
 	c.expect(op.String()+" of a free key, with a number", a, node.VoteYes)
 	c.expectHolder(key, mine)
@@ -92,14 +94,14 @@ func numbersGrow(s *subject) {
 func countersAreApart(s *subject) {
 	c := s.counted()
 	before := c.next(node.OpAcquire, 1)
-	other := &counted{s, (c.stripe + 1) % 4096}
+	other := &counted{s, s.key(), (c.stripe + 1) % 4096}
 	other.next(node.OpAcquire, before+1_000_000)
 	c.expectNext("a number of another counter", before+1)
 }
 
 func refusalsGiveNone(s *subject) {
 	c := s.counted()
-	key, mine := s.key(), newValue()
+	key, mine := c.key, newValue()
 	first := c.ask(node.OpAcquire, key, mine, long, 1).Fence
 	for _, op := range []node.Op{node.OpAcquire, node.OpHeal} {
 		a := c.ask(op, key, newValue(), long, first+1000)
@@ -114,11 +116,12 @@ func refusalsGiveNone(s *subject) {
 func numberAsksForKey(s *subject) {
 	c := s.counted()
 	s.briefly(func(ttl time.Duration) bool {
-		key, mine := s.key(), newValue()
+		key, mine := c.key, newValue()
 		start := time.Now()
 		first := c.ask(node.OpAcquire, key, mine, ttl, 1).Fence
 		again, foreign := c.ask(node.OpNumber, key, mine, 0, first+10), c.ask(node.OpNumber, key, newValue(), 0, first+1000)
 		if time.Since(start) > almost(ttl) {
+			s.release(key, mine)
 			return false
 		}
 		s.expect("number of our key", again, node.VoteYes)
@@ -139,7 +142,7 @@ func numberAsksForKey(s *subject) {
 
 func extendRaises(s *subject) {
 	c := s.counted()
-	key, mine := s.key(), newValue()
+	key, mine := c.key, newValue()
 	first := c.ask(node.OpAcquire, key, mine, long, 1).Fence
 	c.ask(node.OpExtend, key, newValue(), long, first+2000)
 	for _, fence := range []int64{first + 1000, first} {
@@ -155,7 +158,7 @@ func raiseRaises(s *subject) {
 	c := s.counted()
 	first := c.next(node.OpAcquire, 1)
 	for _, fence := range []int64{first + 1000, first} {
-		a := c.ask(node.OpRaise, "", "", 0, fence)
+		a := c.ask(node.OpRaise, c.key, "", 0, fence)
 		s.expect("raise", a, node.VoteYes)
 		c.expectNoNumber("raise", a)
 	}

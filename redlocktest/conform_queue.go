@@ -231,7 +231,7 @@ func swapReplaces(s *subject) {
 
 func swapNumbers(s *subject) {
 	c := s.counted()
-	key, first, second := s.key(), newValue(), newValue()
+	key, first, second := c.key, newValue(), newValue()
 	swap := func(value, old string, fence int64) node.Answer {
 		return c.number(swapCommand(key, value, old, long), fence)
 	}

@@ -47,7 +47,7 @@ func replaceNeedsOld(s *subject) {
 
 func replaceNumbers(s *subject) {
 	c := s.counted()
-	key, first, second := s.key(), newValue(), newValue()
+	key, first, second := c.key, newValue(), newValue()
 	acquired := c.number(command(node.OpAcquire, key, first, long), 1)
 	a := c.number(replaceCommand(key, second, first, long), 1)
 	if isUnsupported(a) {
