@@ -57,6 +57,7 @@ linters:
             - github.com/quorumlock/redlock/clock
             - github.com/quorumlock/redlock/node
             - github.com/quorumlock/redlock/quorum
+            - github.com/quorumlock/redlock/internal/cluster
             - github.com/quorumlock/redlock/internal/minheap
             - github.com/quorumlock/redlock/internal/token
         ticket:
@@ -80,6 +81,8 @@ linters:
           allow:
             - github.com/quorumlock/redlock/clock
             - github.com/quorumlock/redlock/node
+            - github.com/quorumlock/redlock/internal/cluster
+            - github.com/quorumlock/redlock/internal/nodelist
             - github.com/quorumlock/redlock/internal/resp
             - github.com/redis/go-redis/v9
         nodelist:

@@ -7,9 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/retry"
 	"github.com/quorumlock/redlock/node"
@@ -19,12 +21,13 @@ import (
 // per process is enough. Create it with [New], [Open], [NewFromClients] or [NewFrom], and end
 // it with [Client.Shutdown] or [Client.Close].
 type Client struct {
-	opts      Options
-	nodes     *nodeset.Set
-	keys      lockkey.Env
-	scheduler *retry.Scheduler
-	renewals  lease.Limiter[*Lock]
-	hooked    []*redisnode.Node // the nodes that run go-redis hooks
+	opts       Options
+	nodes      *nodeset.Set
+	keys       lockkey.Env
+	scheduler  *retry.Scheduler
+	renewals   lease.Limiter[*Lock]
+	hooked     []*redisnode.Node // the nodes that run go-redis hooks
+	hasCluster bool              // a node is a Redis Cluster, which reserves further names
 
 	mu    sync.Mutex
 	locks map[string]*Lock // the held locks, by token; guarded by mu
@@ -39,6 +42,9 @@ var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one mad
 func (c *Client) checkName(name string) error {
 	if !c.valid() {
 		return errInvalidClient
+	}
+	if c.hasCluster && cluster.IsReserved(name, lockkey.CountersName) {
+		return fmt.Errorf("redlock: %w: name %s is reserved for a queue or a fencing counter on a Cluster", ErrInvalid, quote.Name(name))
 	}
 	return c.opts.checkName(name)
 }

@@ -18,8 +18,9 @@ import (
 // New returns a client for the given Redis masters. opts may be nil. New does no I/O, so it
 // succeeds even if every node is down.
 //
-// The nodes must be independent servers. The servers of one Redis Cluster and proxies do not
-// qualify, and two names for one server are detected only with Options.RestartGuard.
+// The nodes must be independent servers. Proxies and the servers of one Redis Cluster do not
+// qualify, but a whole Cluster can be one node: see [ClusterNode]. Two names for one server are
+// detected only with Options.RestartGuard.
 //
 // A node may be a Sentinel group, given as the options of a client from redis.NewFailoverClient.
 // Keep that client open until this one is closed. A failover counts as the node losing its data,
@@ -135,6 +136,9 @@ func sentinelNames(nodes []*redis.Options) (map[int]string, error) {
 // The schemes valkey and valkeys mean redis and rediss. If any address uses TLS, every address
 // needs a scheme.
 //
+// An address with the option cluster=true is a whole Redis Cluster, as with [ClusterNode]. Each
+// option addr= adds a seed: rediss://host:6379?cluster=true&addr=host2:6379.
+//
 // Open also accepts a node list of the redlock command, whole or split at its commas:
 //
 //	redlock.Open(strings.Split(os.Getenv("REDLOCK_NODES"), ","), nil)
@@ -144,11 +148,19 @@ func sentinelNames(nodes []*redis.Options) (map[int]string, error) {
 // address. An element that is one URL may contain commas, unless another address may follow them.
 // Errors identify an address by its position, because it may contain a password.
 func Open(urls []string, opts *Options) (*Client, error) {
-	nodes, err := nodelist.Options(urls)
+	addresses, err := nodelist.ParseSlice(urls)
 	if err != nil {
 		return nil, fmt.Errorf("redlock: %w: %w", ErrInvalid, err)
 	}
-	return New(nodes, opts)
+	o, err := opts.complete()
+	if err != nil {
+		return nil, err
+	}
+	nodes := make([]node.Node, len(addresses))
+	for i, a := range addresses {
+		nodes[i] = redisnode.Open(a, o.redisSettings())
+	}
+	return newClient(nodes, o)
 }
 
 // RedisNode returns the node that [New] would create for opt, so that a program can wrap it
@@ -166,6 +178,30 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 		return nil, fmt.Errorf("redlock: %w: RedisNode of nil options", ErrInvalid)
 	}
 	return redisnode.New(opt, o.redisSettings()), nil
+}
+
+// ClusterNode is like [RedisNode], but returns one node for a whole Redis Cluster. The node has one
+// vote, however many shards the Cluster has. A failover counts as the node losing its data, so a
+// single Cluster can admit a second holder.
+//
+// opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
+// every process the same seeds. The node sends its credentials to every master that the Cluster
+// names. Of the other fields, it uses those that [New] uses of redis.Options. The result of
+// (*redis.ClusterClient).Options is accepted.
+//
+// If two nodes of a client are the same Cluster, the second to connect fails with
+// [node.ErrConfig]. The client can detect this only if the nodes are not wrapped. Wrapping also makes
+// the failure of one shard count against the whole node.
+func ClusterNode(opt *redis.ClusterOptions, opts *Options) (node.Node, error) {
+	o, err := opts.complete()
+	if err != nil {
+		return nil, err
+	}
+	a, err := nodelist.ClusterAddress(opt)
+	if err != nil {
+		return nil, fmt.Errorf("redlock: %w: ClusterNode: %w", ErrInvalid, err)
+	}
+	return redisnode.NewCluster(a, o.redisSettings()), nil
 }
 
 func (o *Options) redisSettings() redisnode.Settings {
@@ -196,7 +232,7 @@ func newClient(nodes []node.Node, o Options) (*Client, error) {
 	trace := *o.Trace // the caller may change it
 	o.Trace = &trace
 
-	c := &Client{opts: o, locks: make(map[string]*Lock)}
+	c := &Client{opts: o, hasCluster: redisnode.Distinguish(nodes), locks: make(map[string]*Lock)}
 	c.nodes = nodeset.New(nodes, nodeset.Config{
 		Clock: o.Clock, NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, MaxLocalDelay: MaxLocalDelay, RestartWindow: window,
 		Errors: nodeset.Errors{Suspect: ErrSuspect, NotAsked: ErrNotAsked, Overloaded: ErrOverloaded, Restarted: ErrRestarted},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/retry"
 )
 
@@ -160,7 +161,7 @@ func (o *Options) complete() (Options, error) {
 	}
 	setDefault(&c.NodeTimeout, 50*time.Millisecond)
 	setDefault(&c.ConnectTimeout, max(5*time.Second, c.NodeTimeout))
-	setDefault(&c.TCPKeepAlive, 30*time.Second)
+	setDefault(&c.TCPKeepAlive, redisnode.DefaultKeepAlive)
 	setDefault(&c.RetryMin, 10*time.Millisecond)
 	drift := DefaultDrift()
 	if c.Drift != nil {

@@ -18,7 +18,7 @@ const (
 	VoteQueued                  // not applied yet: the value is waiting in the key's queue
 	VoteError                   // the node returned an error and changed nothing
 	VoteUnknown                 // possibly sent, but no reply: may or may not be applied
-	VoteNotSent                 // nothing was sent: certainly not applied
+	VoteNotSent                 // not sent, or referred elsewhere: certainly not applied
 )
 
 func (v Vote) String() string {

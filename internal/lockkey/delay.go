@@ -141,7 +141,7 @@ func (d *Delay) reportStall() {
 func (d *Delay) refusingNode() (int, bool) {
 	var refusing []int
 	for i, m := range d.Key.nodes().Members {
-		if d.replies[i].Vote == node.VoteForeign && m.CanQueue() {
+		if d.replies[i].Vote == node.VoteForeign && m.CanQueue(d.Key.tracker.key) {
 			refusing = append(refusing, i)
 		}
 	}
@@ -185,7 +185,7 @@ func (d *Delay) askOthers(ctx context.Context, old token.Value) bool {
 	plain := r.command
 	plain.Op, r.command.Old = [...]node.Op{node.OpExtend, node.OpHeal}[d.tries%2], string(old)
 	for i := range others.Indexes {
-		if m := nodes.Members[i]; m.Responsive() && !m.CanQueue() && old == k.Value() {
+		if m := nodes.Members[i]; m.Responsive() && !m.CanQueue(k.tracker.key) && old == k.Value() {
 			r.requests[i].Command = &plain
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // hash's name, the number of counters and stripeOf are part of the storage format.
 const (
 	CountersName = "redlock:fences"
-	stripes      = 4096
+	Stripes      = 4096
 )
 
 // fenceHeadroom is how far above all tokens seen a second round starts, so that other locks
@@ -26,7 +26,7 @@ const fenceHeadroom = 1024
 
 var errNoFence = node.ConfigError(errors.New("no fencing token: the node does not support Options.Fencing"))
 
-func stripeOf(key string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(key)) % stripes) }
+func stripeOf(key string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(key)) % Stripes) }
 
 // fencedCommand is like command, but with fencing it also names the key's counter.
 func (t *tracker) fencedCommand(op node.Op, ttl time.Duration, fence int64) node.Command {

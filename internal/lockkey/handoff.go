@@ -35,7 +35,7 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 	for i, m := range h.nodes().Members {
 		switch {
 		case r.requests[i].replaced:
-		case m.Responsive() && !m.CanQueue(): // a plain SET follows the delete
+		case m.Responsive() && !m.CanQueue(k.tracker.key): // a plain SET follows the delete
 			h.requests[i].Command = &h.set
 		default:
 			h.state.Nodes &^= nodeset.Bit(i)
@@ -49,7 +49,7 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 // that has to wait for an earlier request is not among them.
 func (h *handoff) replace(a roundstate.Action) bool {
 	del := &h.release.requests[a.Node]
-	if a.Kind != roundstate.Send || !h.nodes().Members[a.Node].CanQueue() || !del.Begin() {
+	if a.Kind != roundstate.Send || !h.nodes().Members[a.Node].CanQueue(del.Key) || !del.Begin() {
 		return false
 	}
 	del.replaced = true

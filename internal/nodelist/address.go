@@ -1,6 +1,7 @@
 package nodelist
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -18,6 +19,9 @@ type Address struct {
 	URL      string // always has a scheme, and may contain a password
 	Position string // such as "line 2" or "address 3"
 	Bare     bool   // it was written as host:port, without a scheme
+
+	Seeds  []string                            // the servers that it names, if it has cluster=true
+	TLSFor func(serverName string) *tls.Config // if set, it replaces TLSConfig for the servers of a Cluster
 }
 
 var (
@@ -51,16 +55,17 @@ func parseAddress(entry string) (Address, error) {
 	case bare:
 		entry = "redis://" + entry
 	}
-	options, err := parseURL(entry)
+	a, err := parseURL(entry)
 	if err != nil {
 		return Address{}, explain(entry, err)
 	}
-	return Address{Options: options, URL: entry, Bare: bare}, nil
+	a.URL, a.Bare = entry, bare
+	return *a, nil
 }
 
-// parseURL is redis.ParseURL with the schemes of Valkey. It rejects the parts of a URL that
-// go-redis would ignore or guess, and its errors hold nothing of the URL.
-func parseURL(s string) (*redis.Options, error) {
+// parseURL is redis.ParseURL with the schemes of Valkey and the options of a Cluster. It rejects
+// the parts of a URL that go-redis would ignore or guess, and its errors hold nothing of the URL.
+func parseURL(s string) (*Address, error) {
 	u, err := url.Parse(s)
 	if err != nil {
 		return nil, errors.New("does not parse as a URL")
@@ -82,17 +87,30 @@ func parseURL(s string) (*redis.Options, error) {
 	default:
 		return nil, errors.New("has a scheme other than redis, rediss, valkey, valkeys and unix")
 	}
-	if _, err := url.ParseQuery(u.RawQuery); err != nil {
+	query, err := url.ParseQuery(u.RawQuery)
+	if err != nil {
 		return nil, errors.New("has malformed options")
 	}
-	opt, err := redis.ParseURL(s)
+	isCluster, seeds, err := cutCluster(query)
+	if err != nil {
+		return nil, err
+	}
+	base, _, _ := strings.Cut(s, "?")
+	opt, err := redis.ParseURL(base + "?" + query.Encode())
 	if err != nil {
 		return nil, errors.New("has a path that is not a database number, or an option that go-redis does not know")
 	}
 	if u.Scheme != "unix" && u.Port() == "" { // go-redis v9.16 keeps the brackets of an IPv6 address as part of it
 		opt.Addr = net.JoinHostPort(u.Hostname(), "6379")
 	}
-	return opt, nil
+	switch {
+	case !isCluster:
+		return &Address{Options: opt}, nil
+	case opt.DB != 0 || u.Scheme == "unix":
+		return nil, clusterError{errors.New("a Cluster has only database 0 and no socket path: write redis://HOST:PORT?cluster=true")}
+	default:
+		return &Address{Options: opt, Seeds: append([]string{opt.Addr}, seeds...)}, nil
+	}
 }
 
 // checkHost rejects what an unset or unexpanded variable leaves of a host and port.

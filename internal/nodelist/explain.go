@@ -21,9 +21,8 @@ var foreignForms = []struct {
 }{
 	{schemeWith("sentinel"), sentinelAdvice},
 	{option("master_name|sentinelMasterId"), sentinelAdvice},
-	{schemeWith("cluster"), "a Redis Cluster cannot be a node, so list independent masters as redis://HOST:PORT"},
+	{schemeWith("cluster"), "write redis://HOST:PORT?cluster=true, which makes the whole Cluster one node"},
 	{schemeWith("socket|[+-]unix"), "write unix:///PATH"},
-	{option("addr"), "give each node its own URL, and separate the URLs with commas"},
 	{option("password|username|user"), "write redis://[USER]:PASSWORD@HOST:PORT"},
 	{option("ssl_cert_reqs|ssl_check_hostname"), "write rediss://HOST:PORT, and add ?skip_verify=true only to accept any certificate"},
 	{option("ssl_ca_certs|ssl_certfile|ssl_keyfile"), "write rediss://HOST:PORT, and use -ca, -cert and -key, or TLSConfig with redlock.New"},
@@ -38,6 +37,9 @@ func option(names string) string { return `(?i)[?&]((?:` + names + `)=)` }
 
 // explain names the likely cause of an error from parseURL.
 func explain(entry string, err error) error {
+	if errors.As(err, new(clusterError)) {
+		return err
+	}
 	for _, f := range foreignForms {
 		if match := regexp.MustCompile(f.form).FindStringSubmatch(entry); match != nil {
 			return fmt.Errorf("an address with %s is not supported: %s", match[1], f.advice)
@@ -68,7 +70,7 @@ func refusedOption(entry string) string {
 		return ""
 	}
 	for _, option := range strings.Split(query, "&") {
-		if _, err := parseURL(base + "?" + option); err != nil && optionName.MatchString(option) {
+		if _, err := parseURL(base + "?" + option); err != nil && !errors.As(err, new(clusterError)) && optionName.MatchString(option) {
 			return optionName.FindStringSubmatch(option)[1]
 		}
 	}

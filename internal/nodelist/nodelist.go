@@ -43,7 +43,7 @@ func ParseSlice(elements []string) ([]Address, error) {
 	return addresses, CheckSchemes(addresses, false)
 }
 
-// Options is like [ParseSlice], but returns only the options.
+// Options is like [ParseSlice], but returns only the options, and therefore rejects a Cluster.
 func Options(elements []string) ([]*redis.Options, error) {
 	addresses, err := ParseSlice(elements)
 	if err != nil {
@@ -51,6 +51,9 @@ func Options(elements []string) ([]*redis.Options, error) {
 	}
 	nodes := make([]*redis.Options, len(addresses))
 	for i, a := range addresses {
+		if a.IsCluster() {
+			return nil, fmt.Errorf("%s: this command needs standalone servers, and does not support cluster=true", a.Position)
+		}
 		nodes[i] = a.Options
 	}
 	return nodes, nil

@@ -65,6 +65,7 @@ type health struct {
 
 	rejections [node.OpCount]rejection // by operation
 	login      error                   // a problem with the credentials that fails no request yet
+	shardFails bool                    // a master of a sharded node is failing; see shardHealth
 	successes  int                     // consecutive replies without an error
 
 	young   string    // the run ID of a process within its restart window, or ""
@@ -92,13 +93,21 @@ func (h *health) state() State {
 		return Down
 	case h.reach == silent:
 		return Suspect
-	case h.login != nil || slices.ContainsFunc(h.rejections[:], func(r rejection) bool { return r.kind != "" }):
+	case h.login != nil || h.shardFails || slices.ContainsFunc(h.rejections[:], func(r rejection) bool { return r.kind != "" }):
 		return Faulty
 	case h.young != "":
 		return Restarted
 	default:
 		return Up
 	}
+}
+
+// record records the answer to op, with or without a reply, and reports whether that is a change.
+func (h *health) record(op node.Op, a node.Answer, restart *RestartError, now time.Time) bool {
+	if a.Vote.Replied() {
+		return h.replied(op, a, restart, now)
+	}
+	return h.failed(a, now)
 }
 
 // replied records a reply to op. restart is nil unless the reply is from a young process. It

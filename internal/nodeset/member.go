@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -22,15 +23,16 @@ const waitShare = 20
 type Member struct {
 	Name string
 
-	set  *shared
-	node node.Node
-	hash uint64 // of Name
+	set    *shared
+	node   node.Node
+	hash   uint64       // of Name
+	shards *shardHealth // nil unless the node is sharded; its records are guarded by mu
 
 	// These fields let requests to a healthy node avoid the mutex.
-	cachedReach  atomic.Uint32 // health.reach; written with mu held
-	troubled     atomic.Bool   // the state is not Up; written with mu held
-	untimed      atomic.Bool   // see Set.Untimed
-	noQueueUntil atomic.Int64
+	cachedReach  atomic.Uint32            // health.reach; written with mu held
+	troubled     atomic.Bool              // the state is not Up; written with mu held
+	untimed      atomic.Bool              // see Set.Untimed
+	noQueueUntil []atomic.Int64           // one, or one per slot of a sharded node
 	identity     atomic.Pointer[identity] // nil until a reply names a process
 
 	connecting atomic.Bool // a connection attempt is running in the background; see connect
@@ -48,7 +50,14 @@ type Member struct {
 
 func newMember(set *shared, n node.Node) *Member {
 	name := n.String()
-	m := &Member{Name: name, set: set, node: n, hash: hash(name)}
+	m := &Member{Name: name, set: set, node: n, hash: hash(name), noQueueUntil: make([]atomic.Int64, 1)}
+	if n, ok := n.(sharded); ok {
+		m.shards = &shardHealth{node: n, records: map[string]*health{}}
+		m.noQueueUntil = make([]atomic.Int64, cluster.Slots)
+		n.WatchLogins(func(addr string, err error) {
+			m.update(func() bool { return m.shards.loginChanged(&m.health, addr, err, time.Now()) })
+		})
+	}
 	if watcher, ok := n.(interface{ WatchLogin(report func(error)) }); ok { // see redisnode
 		watcher.WatchLogin(func(err error) {
 			m.update(func() bool { return m.health.loginChanged(err, time.Now()) })
@@ -177,7 +186,7 @@ func (m *Member) isInconclusive(op node.Op, a node.Answer) bool {
 		return false
 	}
 	own := m.set.Errors
-	for _, local := range []error{node.ErrWithdrawn, node.ErrBusy, node.ErrClosed, own.Suspect, own.NotAsked, own.Overloaded} {
+	for _, local := range []error{node.ErrWithdrawn, node.ErrBusy, node.ErrClosed, cluster.ErrMigrating, own.Suspect, own.NotAsked, own.Overloaded} {
 		if errors.Is(a.Err, local) {
 			return true
 		}
@@ -219,15 +228,18 @@ func (m *Member) update(apply func() (changed bool)) {
 
 func (m *Member) recordLocked(r *node.Request, a node.Answer) (changed bool) {
 	before, at := m.health.reach, time.Now()
+	if restart := m.set.Restart(a, at); m.shards != nil {
+		changed = m.shards.record(&m.health, r, a, restart, at)
+	} else {
+		changed = m.health.record(r.Op, a, restart, at)
+	}
 	if a.Vote.Replied() {
-		changed = m.health.replied(r.Op, a, m.set.Restart(a, at), at)
 		if before != reachable {
 			m.resumeLocked()
 		}
 		return changed
 	}
 	now := m.set.Now()
-	changed = m.health.failed(a, at)
 	if m.health.reach != before {
 		m.probe.backoff, m.probe.due = 0, now
 	}

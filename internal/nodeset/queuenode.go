@@ -3,8 +3,10 @@ package nodeset
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
 )
@@ -23,7 +25,7 @@ const (
 func (s *Set) QueueNode(key string, skip int) (int, bool) {
 	usable := make([]int, 0, quorum.MaxVoters)
 	for i, m := range s.Members {
-		if m.CanQueue() {
+		if m.CanQueue(key) {
 			usable = append(usable, i)
 		}
 	}
@@ -37,21 +39,30 @@ func (s *Set) QueueNode(key string, skip int) (int, bool) {
 	return usable[skip%len(usable)], true
 }
 
-// CanQueue reports whether the node is believed to support OpQueue and OpSwap right now.
-func (m *Member) CanQueue() bool {
-	until := m.noQueueUntil.Load()
+// CanQueue reports whether the node is believed to support OpQueue and OpSwap for key right now.
+func (m *Member) CanQueue(key string) bool {
+	until := m.noQueue(key).Load()
 	return m.Responsive() && (until == 0 || int64(m.set.Now()) >= until)
 }
 
 // AvoidQueueing makes CanQueue return false for a while. vote is the node's last answer.
-func (m *Member) AvoidQueueing(vote node.Vote) {
+func (m *Member) AvoidQueueing(key string, vote node.Vote) {
 	d := noQueueAfterFailure
 	if vote == node.VoteError {
 		d = noQueueAfterError
 	}
 	if m.Responsive() { // otherwise it is avoided until it recovers
-		m.noQueueUntil.Store(int64(m.set.Now() + d))
+		m.noQueue(key).Store(int64(m.set.Now() + d))
 	}
+}
+
+// noQueue returns the time until which key is not queued on the node. A failure in one slot of a
+// sharded node says nothing about the other slots.
+func (m *Member) noQueue(key string) *atomic.Int64 {
+	if m.shards == nil {
+		return &m.noQueueUntil[0]
+	}
+	return &m.noQueueUntil[cluster.Slot(key)]
 }
 
 // hash returns the FNV-1a hash of s. Unlike hash/fnv, it does not allocate.

@@ -28,7 +28,7 @@ func TestTheQueueNodeRankingIsFixed(t *testing.T) {
 			got, ok := s.QueueNode(key, 0)
 			assert.True(t, ok)
 			assert.Equal(t, want, got, "key %q", key)
-			s.Members[want].AvoidQueueing(node.VoteError)
+			s.Members[want].AvoidQueueing(key, node.VoteError)
 		}
 		_, ok := s.QueueNode(key, 0)
 		assert.False(t, ok)
@@ -38,10 +38,10 @@ func TestTheQueueNodeRankingIsFixed(t *testing.T) {
 func TestAFailedQueueNodeIsAvoidedForAWhile(t *testing.T) {
 	for vote, d := range map[node.Vote]time.Duration{node.VoteError: time.Minute, node.VoteQueued: time.Second} {
 		s, c := newSet(t, "a")
-		s.Members[0].AvoidQueueing(vote)
+		s.Members[0].AvoidQueueing("job", vote)
 		c.now = d - 1
-		assert.False(t, s.Members[0].CanQueue(), vote)
+		assert.False(t, s.Members[0].CanQueue("job"), vote)
 		c.now = d
-		assert.True(t, s.Members[0].CanQueue(), vote)
+		assert.True(t, s.Members[0].CanQueue("job"), vote)
 	}
 }

@@ -37,7 +37,7 @@ func answerOf(c *node.Command, reply resp.Value) node.Answer {
 }
 
 func answerOfError(c *node.Command, err error) node.Answer {
-	if c.Op == node.OpQueue && hasReply(err, configReplies) {
+	if c.Op == node.OpQueue && hasReply(err, configReplies) && !hasReply(err, redirections) {
 		err = fmt.Errorf("%w: %w", node.ErrUnsupported, err)
 	}
 	return node.Answer{Vote: node.VoteError, Err: err}

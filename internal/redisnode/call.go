@@ -13,6 +13,7 @@ type callKind uint8
 const (
 	requestCall callKind = iota
 	pingCall
+	askingCall
 	authCall
 	loadCall
 )
@@ -30,6 +31,16 @@ type call struct {
 	begun      bool    // r.Begin has succeeded
 	withSource bool    // its script is sent with EVAL instead of EVALSHA
 	expired    bool    // it timed out, and only keeps its reply's place in the stream
+
+	route // zero unless a Cluster has sent the call again
+}
+
+// newCall returns the call for a request that is queued at now, which may be zero.
+func newCall(r *node.Request, now time.Time) call {
+	if now.IsZero() {
+		now = time.Now()
+	}
+	return call{r: r, start: now, timeout: r.Timeout}
 }
 
 // replacesPing reports whether a request can itself check an idle connection. An extension can,
@@ -39,7 +50,7 @@ func (c *call) replacesPing() bool { return c.r.Op == node.OpExtend }
 // A result is an answer to deliver once the sender's mutex is released, because
 // receivers may send further requests.
 type result struct {
-	r *node.Request
+	call
 	node.Answer
 	late bool // r has already been answered with a timeout
 }

@@ -33,6 +33,8 @@ type conn struct {
 	observed  bool      // retired early, and kept open to learn whether it replies; see lossHistory
 	checking  bool      // checkMaster is running
 	checked   time.Time // when a Sentinel last was asked for the master
+
+	askingRefusal replyError // the reply to the latest ASKING, if that was an error
 }
 
 // pingState tracks the health check of an idle connection. Requests stay in the
@@ -126,7 +128,7 @@ func (c *conn) fail(err error) {
 	for c.inFlight.len() > 0 {
 		if lost := c.inFlight.pop(); isAwaited(lost) {
 			lost.seen.fail(err)
-			results = append(results, result{r: lost.r, Answer: node.Answer{Vote: node.VoteUnknown, Err: err}})
+			results = append(results, result{call: lost, Answer: node.Answer{Vote: node.VoteUnknown, Err: err}})
 		}
 	}
 	results = append(results, c.retireLocked(err)...)

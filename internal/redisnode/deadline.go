@@ -145,7 +145,7 @@ func (c *conn) timeOutLocked(overdue *call, scan *deadlineScan) {
 		return
 	}
 	overdue.seen.fail(node.ErrTimeout)
-	scan.results = append(scan.results, result{r: overdue.r, Answer: node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}})
+	scan.results = append(scan.results, result{call: *overdue, Answer: node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}})
 	held := c.order.done(overdue)
 	for i := range held { // waiting for a silent server counts toward their timeouts
 		held[i].start, held[i].timeout = scan.now, scan.waitingDeadline(&held[i]).Sub(scan.now)
@@ -185,7 +185,7 @@ func (s *deadlineScan) expireUnsent(c call) bool {
 	if !c.r.IsAnswered() && !s.hasPassed(s.waitingDeadline(&c)) {
 		return false
 	}
-	s.results = append(s.results, result{r: c.r, Answer: notSent(node.ErrTimeout)})
+	s.results = append(s.results, result{call: c, Answer: notSent(node.ErrTimeout)})
 	return true
 }
 

@@ -1,4 +1,4 @@
-// Package redisnode implements node.Node for a Redis master.
+// Package redisnode implements node.Node for a Redis master, and for a whole [Cluster] of them.
 //
 // go-redis performs the handshake of each connection. The package then uses the socket
 // directly, because it must write while replies are outstanding, know whether a command

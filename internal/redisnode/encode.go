@@ -118,8 +118,9 @@ func isSupported(c *node.Command) bool {
 type scripts [scriptCount]string
 
 // appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is
-// empty. channel is where the server announces queue grants to this client.
-func appendCommand(b []byte, c *node.Command, hash, channel string) []byte {
+// empty. channel is where the server announces queue grants to this client. queue is the key of
+// the lock's queue, or "" to leave it undeclared.
+func appendCommand(b []byte, c *node.Command, hash, channel, queue string) []byte {
 	cmd, script := resp.NewCommand(b), scriptOf(c)
 	switch {
 	case script == 0:
@@ -136,6 +137,8 @@ func appendCommand(b []byte, c *node.Command, hash, channel string) []byte {
 		cmd.Add("1", c.Fences)
 	case c.Fences != "":
 		cmd.Add("2", c.Key, c.Fences, c.Value)
+	case queue != "":
+		cmd.Add("2", c.Key, queue, c.Value)
 	default:
 		cmd.Add("1", c.Key, c.Value)
 	}

@@ -24,9 +24,9 @@ const (
 // become rarer together with the polls.
 const ListenerPolls = 8
 
-// listenerWait returns how long a request waits for a new listener: enough round trips
-// for a handshake, but at most a second unless its own timeout is longer.
-func listenerWait(timeout time.Duration) time.Duration {
+// handshakeWait returns how long a request waits for a new listener or slot map: enough round
+// trips for a handshake, but at most a second unless its own timeout is longer.
+func handshakeWait(timeout time.Duration) time.Duration {
 	return max(min(8*timeout, time.Second), timeout)
 }
 

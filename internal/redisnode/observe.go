@@ -70,7 +70,7 @@ func (o *observer) start(r *node.Request, command []byte) *observation {
 func (o *observer) unsent(r *node.Request, channel string, err error) {
 	if o.isActive() && !r.IsAnswered() {
 		hash := o.scripts.Load()[scriptOf(r.Command)]
-		o.start(r, appendCommand(nil, r.Command, hash, channel)).fail(err)
+		o.start(r, appendCommand(nil, r.Command, hash, channel, "")).fail(err)
 	}
 }
 

@@ -75,6 +75,8 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 	case answered.kind == authCall:
 		c.authenticatedLocked(err)
 		return nil
+	case answered.kind == askingCall:
+		c.askingRefusal, _ = err.(replyError) //nolint:errorlint // it is not wrapped
 	case answered.kind == pingCall: // only an error matters
 	case reply.Kind == resp.String:
 		c.loadedLocked(answered.script, string(reply.Data), nil)
@@ -93,10 +95,13 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 // command, because later replies cannot be trusted to fit theirs.
 func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) ([]result, error) {
 	s, r := c.sender, answered.r
+	if answered.asking && reply.Kind == resp.Error && c.askingRefusal != "" {
+		reply.Data = []byte(c.askingRefusal) // the cause, rather than its result MOVED
+	}
 	a := answerOf(r.Command, reply)
 	a.RunID, a.Uptime, a.NegativeUptime = c.process.runID, answered.uptime, c.process.negativeUptime
 	var refusal, broken error
-	if reply.Kind == resp.Error {
+	if reply.Kind == resp.Error && (s.shard == nil || !answered.isRedirected(a.Err)) {
 		refusal, broken = c.diagnoseLocked(r.Op, replyError(reply.Data))
 		if !errors.Is(a.Err, node.ErrUnsupported) { // the client does without the queue
 			a.Err = refusal
@@ -120,7 +125,7 @@ func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) 
 			r.Elapsed = c.heard.Sub(r.Sent)
 		}
 	}
-	results = append(results, result{r, a, answered.expired})
+	results = append(results, result{*answered, a, answered.expired})
 	if a.Vote == node.VoteUnknown {
 		return results, a.Err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -25,7 +26,14 @@ type Settings struct {
 	Fencing        bool          // commands will name counters: see node.Command
 	Name           string        // replaces the address as the name, if set
 	Hooks          *redis.Client // if set, the hooks that it has now observe the commands
+
+	// StrictLogin makes a refused login a configuration error until the first connection succeeds,
+	// even with a credentials provider. Retries suit a rotation, but would hide a wrong password.
+	StrictLogin bool
 }
+
+// DefaultKeepAlive is the default of redlock.Options.TCPKeepAlive.
+const DefaultKeepAlive = 30 * time.Second
 
 // silence returns for how long a connection may have been silent that is used without asking
 // whether the server still hears. What forgets connections does so after minutes: see
@@ -37,9 +45,20 @@ func (s Settings) silence() time.Duration {
 	return max(s.TCPKeepAlive/6, warmFor)
 }
 
+// Open returns a [Node] or a [Cluster] for an address. It does no I/O.
+func Open(a nodelist.Address, s Settings) node.Node {
+	if a.IsCluster() {
+		return NewCluster(a, s)
+	}
+	return New(a.Options, s)
+}
+
 // New returns a node for the server that opt describes. It does no I/O.
-func New(opt *redis.Options, s Settings) *Node {
-	closeCtx, cancelClose := context.WithCancelCause(context.Background())
+func New(opt *redis.Options, s Settings) *Node { return newNode(context.Background(), opt, s) }
+
+// newNode returns a node that is also closed when parent ends.
+func newNode(parent context.Context, opt *redis.Options, s Settings) *Node {
+	closeCtx, cancelClose := context.WithCancelCause(parent)
 	own := ownOptions(opt, s)
 	if IsSentinel(own) {
 		// own.Dialer is already interruptible, which enforces maxLookup. The second wrapper
@@ -73,7 +92,10 @@ func (n *Node) HasConnection() bool {
 func (n *Node) Connections() uint64 { return n.sender.connections.Load() }
 
 // Send implements node.Node.
-func (n *Node) Send(r *node.Request) {
+func (n *Node) Send(r *node.Request) { n.send(r, r.Sent) }
+
+// send submits a request whose timeout starts at now, which may be zero.
+func (n *Node) send(r *node.Request, now time.Time) {
 	if !isSupported(r.Command) {
 		if r.Begin() {
 			r.Answer(node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported})
@@ -88,7 +110,7 @@ func (n *Node) Send(r *node.Request) {
 		n.sender.turns.forget(r.Value)
 		fallthrough
 	default:
-		n.sender.send(r)
+		n.sender.send(newCall(r, now))
 	}
 }
 

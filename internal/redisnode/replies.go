@@ -34,17 +34,29 @@ func nodeError(err error) error {
 	return err
 }
 
-// explain marks err as a configuration error if it is one. A refused login is not,
-// if the next connection asks a credentials provider again. It adds a hint if a user
-// name without a password is the likely cause.
+// explain adds a hint to err, and marks it as a configuration error if it is one. A refused login
+// is not, if the next connection asks a credentials provider again.
 func (s *sender) explain(err error) error {
-	if (IsRefusedLogin(err) || IsDenied(err)) && CheckUser(s.options) != nil {
-		err = fmt.Errorf("%w (%s)", err, errNoPassword.Error())
-	}
-	if IsRefusedLogin(err) && asksProvider(s.options) || !isConfig(err) {
+	err = s.hint(err)
+	retriesLogin := asksProvider(s.options) && (!s.settings.StrictLogin || s.connections.Load() > 0)
+	if IsRefusedLogin(err) && retriesLogin || !isConfig(err) {
 		return err
 	}
 	return node.ConfigError(err)
+}
+
+// hint adds the likely cause to err, if that is a mistake in the address.
+func (s *sender) hint(err error) error {
+	switch {
+	case (IsRefusedLogin(err) || IsDenied(err)) && CheckUser(s.options) != nil:
+		return fmt.Errorf("%w (%s)", err, errNoPassword.Error())
+	case hasReply(err, clusterReplies):
+		return fmt.Errorf("%w (a Cluster needs ?cluster=true)", err)
+	case hasReply(err, []string{notACluster}):
+		return fmt.Errorf("%w (remove ?cluster=true)", err)
+	default:
+		return err
+	}
 }
 
 // Errors that waiting cannot cure: they last until somebody changes the
@@ -52,12 +64,16 @@ func (s *sender) explain(err error) error {
 // READONLY, OOM, BUSY, MISCONF or a refused connection.
 
 // configReplies begin such replies of servers.
-var configReplies = append([]string{
+var configReplies = slices.Concat(deniedReplies, clusterReplies, []string{
 	"WRONGTYPE", "DENIED", "NOPROTO",
-	"MOVED", "CROSSSLOT", "ERR SELECT is not allowed in cluster mode", // a server of a cluster is no independent master
 	"ERR DB index is out of range", "ERR invalid DB index",
-	"ERR unknown command",
-}, deniedReplies...)
+	"ERR unknown command", notACluster,
+})
+
+const notACluster = "ERR This instance has cluster support disabled"
+
+// clusterReplies are the prefixes of replies that show a plain address to be a server of a Cluster.
+var clusterReplies = []string{"MOVED", "CROSSSLOT", "ERR SELECT is not allowed in cluster mode"}
 
 // deniedReplies are the prefixes of replies that report a missing permission.
 var deniedReplies = []string{

@@ -21,7 +21,6 @@ func TestConfigurationErrorsAreMarked(t *testing.T) {
 		"WRONGTYPE Operation against a key holding the wrong kind of value":         {true, true},
 		"NOAUTH Authentication required.":                                           {true, false},
 		"WRONGPASS invalid username-password pair":                                  {true, false},
-		"CROSSSLOT Keys in request don't hash to the same slot":                     {true, true},
 		"ERR unknown command 'EVALSHA', with args beginning with:":                  {true, true},
 		"ERR ACL failure in script: User u has no permissions to run 'get'":         {true, true},
 		"ERR The user executing the script can't run this command or subcommand":    {true, true},

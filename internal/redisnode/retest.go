@@ -31,7 +31,9 @@ func (c *conn) diagnoseLocked(op node.Op, reply error) (err, cause error) {
 	s, r := c.sender, &c.sender.retest
 	switch {
 	case hasReply(reply, brokenReplies):
-		if !c.proven {
+		if c.proven {
+			reply = s.hint(reply)
+		} else {
 			reply = s.explain(reply)
 		}
 		return reply, reply

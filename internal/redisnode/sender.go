@@ -31,6 +31,7 @@ type sender struct {
 	turns    *turns
 	provider *provider // nil unless the options have a credentials provider
 	observer *observer // nil without Settings.Hooks
+	shard    *shard    // nil unless the server belongs to a Cluster
 
 	warmUntil     atomic.Int64  // since created; see warmFor
 	connections   atomic.Uint64 // how many have been established
@@ -58,28 +59,23 @@ func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) 
 }
 
 // send queues a request, or answers it with the reason why it cannot.
-func (s *sender) send(r *node.Request) {
-	if err := s.enqueue(r, r.Sent); err != nil {
-		s.observer.unsent(r, s.turns.channel, err)
-		r.Answer(notSent(err))
+func (s *sender) send(next call) {
+	if err := s.enqueue(next); err != nil {
+		s.deliver([]result{{call: next, Answer: notSent(err)}})
 	}
 }
 
-// enqueue queues a request. now may be zero.
-func (s *sender) enqueue(r *node.Request, now time.Time) error {
-	if now.IsZero() {
-		now = time.Now()
-	}
+func (s *sender) enqueue(next call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.refusalLocked(); err != nil {
 		return err
 	}
-	if s.queue.len() >= maxQueue && !r.Op.Deletes() {
+	if s.queue.len() >= maxQueue && !next.r.Op.Deletes() {
 		return node.ErrBusy
 	}
-	s.queue.push(call{r: r, start: now, timeout: r.Timeout})
-	s.scheduleLocked(now.Add(r.Timeout))
+	s.queue.push(next)
+	s.scheduleLocked(next.start.Add(next.timeout))
 	return nil
 }
 
@@ -142,7 +138,7 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 			next = earlier(next, deadline)
 			return false
 		}
-		results = append(results, result{r: c.r, Answer: notSent(err)})
+		results = append(results, result{call: c, Answer: notSent(err)})
 		return true
 	})
 	if !next.IsZero() {
@@ -167,6 +163,9 @@ func (s *sender) dialTimeoutLocked(now time.Time) error {
 func (s *sender) deliver(results []result) {
 	for i := range results {
 		res := &results[i]
+		if s.shard != nil && s.shard.review(res) {
+			continue
+		}
 		if res.Vote == node.VoteNotSent {
 			s.observer.unsent(res.r, s.turns.channel, res.Err)
 		}

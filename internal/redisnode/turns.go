@@ -72,7 +72,7 @@ func (t *turns) send(r *node.Request) {
 	case len(t.pending) >= maxQueue:
 		refusal = notSent(node.ErrBusy)
 	default:
-		t.pending = append(t.pending, &turn{r: r, timer: time.AfterFunc(listenerWait(r.Timeout), func() {
+		t.pending = append(t.pending, &turn{r: r, timer: time.AfterFunc(handshakeWait(r.Timeout), func() {
 			r.Withdraw(errMissed)
 		})})
 		if !t.listening {
@@ -96,7 +96,7 @@ func notSent(err error) node.Answer {
 
 // enqueueLocked hands r to the sender, which passes its answer to replied.
 func (t *turns) enqueueLocked(r *node.Request) error {
-	err := t.sender.enqueue(r, time.Now())
+	err := t.sender.enqueue(newCall(r, time.Now()))
 	if err == nil {
 		t.expected[r.Value] = &turn{r: r}
 	}

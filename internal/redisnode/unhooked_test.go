@@ -51,7 +51,7 @@ func TestObserverStopsOnlyIfNoHookReceivesCommands(t *testing.T) {
 			o := newObserver(context.Background(), client)
 			r := &node.Request{Command: &node.Command{Op: node.OpRelease, Key: "job"}}
 			for i, want := range []bool{true, tc.observed, tc.observed} {
-				seen := o.start(r, appendCommand(nil, r.Command, "hash", ""))
+				seen := o.start(r, appendCommand(nil, r.Command, "hash", "", ""))
 				assert.Equal(t, want, seen != nil, "command %d", i)
 				seen.fail(node.ErrTimeout)
 				o.wait(context.Background())

@@ -77,24 +77,41 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 		switch next := s.queue.pop(); {
 		case c.order.hold(&next):
 		case next.begun || next.r.Begin():
-			hash := c.scripts[scriptOf(next.r.Command)]
-			if next.withSource {
-				hash = ""
-			}
-			next.begun, next.withSource, next.uptime = true, hash == "", uptime
-			start := len(batch)
-			batch = appendCommand(batch, next.r.Command, hash, s.turns.channel)
-			next.seen = s.observer.start(next.r, batch[start:])
-			c.order.sent(&next)
-			c.launchLocked(next, now)
+			next.begun, next.uptime = true, uptime
+			batch = c.appendRequestLocked(batch, next, now)
 		default:
-			withdrawn = append(withdrawn, result{r: next.r, Answer: notSent(node.ErrWithdrawn)})
+			withdrawn = append(withdrawn, result{call: next, Answer: notSent(node.ErrWithdrawn)})
 		}
 	}
 	if idle && len(batch) > 0 {
 		c.ping = pingSent
 	}
 	return batch, withdrawn
+}
+
+// appendRequestLocked launches next, and appends its command to batch.
+func (c *conn) appendRequestLocked(batch []byte, next call, now time.Time) []byte {
+	s, command, queue := c.sender, next.r.Command, ""
+	if s.shard != nil {
+		var own node.Command
+		own, queue = next.onShard()
+		command = &own
+	}
+	if next.asking {
+		c.launchLocked(call{kind: askingCall, timeout: next.timeout}, now)
+		batch = resp.AppendCommand(batch, "asking")
+	}
+	hash := c.scripts[scriptOf(command)]
+	if next.withSource {
+		hash = ""
+	}
+	next.withSource = hash == ""
+	start := len(batch)
+	batch = appendCommand(batch, command, hash, s.turns.channel, queue)
+	next.seen = s.observer.start(next.r, batch[start:])
+	c.order.sent(&next)
+	c.launchLocked(next, now)
+	return batch
 }
 
 // hasRoomLocked reports whether another call may be written. After a timeout the

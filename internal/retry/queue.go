@@ -56,7 +56,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			return err == nil
 		}
 		if reply.Vote != node.VoteQueued || !member.Responsive() {
-			member.AvoidQueueing(reply.Vote)
+			member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 			return false
 		}
 		if bypassed := l.watch.observe(reply, asked, route); bypassed {
@@ -64,7 +64,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 		}
 		if l.step.queueFor == 0 { // after a split vote, one node's value says nothing about a holder
 			if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, reply.Found) {
-				member.AvoidQueueing(reply.Vote)
+				member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 				return false
 			}
 			l.record(&Failure{Class: Held, Replies: nodeset.Partial{reply}, Unconfirmed: l.planner.holder.doubts(reply.Found)}, asked)

@@ -7,7 +7,7 @@ if found == ARGV[1] then
 	redis.call('SET', KEYS[1], ARGV[3], 'PX', ARGV[2])
 	-- The first waiter sleeps for up to 10 s, and must poll to learn of an earlier expiry. The
 	-- queue is described in turns.lua.
-	local first = tonumber(ARGV[2]) < 10000 and redis.pcall('ZRANGE', KEYS[1] .. ' (waiting)', '0', '0')[1]
+	local first = tonumber(ARGV[2]) < 10000 and redis.pcall('ZRANGE', KEYS[2] or KEYS[1] .. ' (waiting)', '0', '0')[1]
 	if first then
 		local channel, value = string.match(first, '^(%S+) %d+ (.*)$')
 		redis.pcall('PUBLISH', channel, 'poll ' .. value)

@@ -1,7 +1,7 @@
 -- This file is prepended to the scripts that use queues. A queue is a sorted set of
--- "channel TTL value" members. Its key is not declared, because a user's ACL may cover only
+-- "channel TTL value" members. Only a Cluster declares its key, because an ACL may cover only
 -- the lock's key. An error on the queue's key is treated as an empty queue.
-local queue = KEYS[1] .. ' (waiting)'
+local queue = KEYS[2] or KEYS[1] .. ' (waiting)'
 
 -- isDead reports whether the channel is known to have no subscriber. The result of PUBLISH is
 -- only a fallback, because it also counts pattern subscribers. NUMSUB is optional: checking the

@@ -1,0 +1,89 @@
+package nodelist
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/url"
+	"reflect"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// ClusterAddress returns the address of the Cluster that opt describes.
+func ClusterAddress(opt *redis.ClusterOptions) (Address, error) {
+	if opt == nil || len(opt.Addrs) == 0 || slices.ContainsFunc(opt.Addrs, isInvalidSeed) {
+		return Address{}, errors.New("the options need Addrs, each of the form HOST:PORT")
+	}
+	// Copying by name includes the fields that only newer versions of go-redis have.
+	server := &redis.Options{Addr: opt.Addrs[0]}
+	from, to := reflect.ValueOf(opt).Elem(), reflect.ValueOf(server).Elem()
+	for _, field := range reflect.VisibleFields(from.Type()) {
+		if same := to.FieldByName(field.Name); same.CanSet() && same.Type() == field.Type {
+			same.Set(from.FieldByIndex(field.Index))
+		}
+	}
+	return Address{Options: server, Seeds: slices.Clone(opt.Addrs)}, nil
+}
+
+// IsCluster reports whether a stands for a whole Redis Cluster.
+func (a Address) IsCluster() bool { return len(a.Seeds) > 0 }
+
+// Server returns the options for the server of a's Cluster at addr.
+func (a Address) Server(addr string) *redis.Options {
+	opt := *a.Options
+	opt.Addr = addr
+	switch {
+	case opt.TLSConfig == nil:
+	case a.TLSFor != nil:
+		opt.TLSConfig = a.TLSFor(a.serverName(addr))
+	default:
+		opt.TLSConfig = opt.TLSConfig.Clone()
+		opt.TLSConfig.ServerName = a.serverName(addr)
+	}
+	return &opt
+}
+
+// serverName returns the name that the certificate of the server at addr must have. That is its own
+// host, with two exceptions. A configured name that is not a seed's host applies to all servers. So
+// does a seed's host name if the Cluster announces IP addresses, which certificates rarely list.
+func (a Address) serverName(addr string) string {
+	host, name := hostOf(addr), cmp.Or(a.TLSConfig.ServerName, hostOf(a.Addr))
+	isExplicit := !slices.ContainsFunc(a.Seeds, func(seed string) bool { return hostOf(seed) == name })
+	if isExplicit || net.ParseIP(host) != nil && net.ParseIP(name) == nil {
+		return name
+	}
+	return host
+}
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr)
+	return host
+}
+
+// A clusterError describes a mistake in the options of a Cluster, without quoting the URL.
+type clusterError struct{ error }
+
+// cutCluster removes the options cluster= and addr= from query. It returns the value of the first
+// and the values of the second.
+func cutCluster(query url.Values) (isCluster bool, seeds []string, err error) {
+	values, seeds := query["cluster"], query["addr"]
+	isCluster = slices.Equal(values, []string{"true"})
+	query.Del("cluster")
+	query.Del("addr")
+	switch {
+	case !isCluster && values != nil && !slices.Equal(values, []string{"false"}):
+		return false, nil, clusterError{errors.New("the option cluster= must be given once, as true or false")}
+	case !isCluster && seeds != nil:
+		return false, nil, clusterError{errors.New("the option addr= needs cluster=true: give each independent master its own URL, and separate the URLs with commas")}
+	case slices.ContainsFunc(seeds, isInvalidSeed):
+		return false, nil, clusterError{errors.New("the option addr= must be one HOST:PORT: repeat it for each further seed")}
+	}
+	return isCluster, seeds, nil
+}
+
+func isInvalidSeed(seed string) bool {
+	u := &url.URL{Host: seed}
+	return u.Port() == "" || checkHost(u) != nil
+}
