@@ -62,6 +62,7 @@ INPUT FORMATS:
    address   redis://[USER:PASSWORD@]HOST[:PORT][/DB], rediss://... for TLS,
              unix:///PATH or HOST:PORT. With TLS, every address needs a
              scheme. valkey:// and valkeys:// mean redis:// and rediss://.
+             A Redis Cluster is one node: add ?cluster=true[&addr=HOST:PORT].
    nodes     Up to 64 addresses, separated by commas, semicolons or white
              space. Quotes, a YAML list and a JSON array are allowed. A #
              after a separator starts a comment, which ends at the newline

@@ -17,6 +17,13 @@ var checks = []check{
 		fix: "List only independent servers, each once."},
 	{id: "shared", writes: true, assumption: "A0", see: "Changing the set of nodes", needs: []string{"probes"}, each: shared,
 		fix: "List only independent servers, each once."},
+	{id: "membership", assumption: "A0", see: "A Redis Cluster", all: membership, only: hasCluster,
+		fix: "List each Cluster once, with only its own servers as seeds."},
+	{id: "lone", assumption: "A2", see: "A Redis Cluster", all: lone, only: isLoneCluster, fix: "Use three independent masters."},
+	{id: "migrating", see: "A Redis Cluster", needs: []string{"migrating"}, only: hasCluster, fix: "Finish the migration.",
+		each: warnIf("migrating", "true", "a slot is open for migration, which can block fenced locks in that slot")},
+	{id: "coverage", see: "A Redis Cluster", needs: []string{"config " + fullCoverage}, only: hasCluster, fix: "Set it to no on every server.",
+		each: warnIf("config "+fullCoverage, "yes", fullCoverage+" is yes: one failed shard stops the whole Cluster")},
 	{id: "balancer", assumption: "A0", see: "Changing the set of nodes", wants: []string{"runs"}, each: balancer,
 		fix: "List the address of each server instead of the load balancer."},
 	{id: "hosts", assumption: "A0", see: "Settings of a node", all: hosts, fix: "Run each node on a separate host."},
@@ -24,7 +31,7 @@ var checks = []check{
 	{id: "count", see: "Changing the set of nodes", all: count, fix: "Use three or five nodes."},
 	{id: "role", assumption: "A2", see: "Settings of a node", wants: []string{"role", "connected_slaves"}, each: role,
 		fix: "Use only masters, and disable automatic failover."},
-	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, each: mode,
+	{id: "mode", assumption: "A2", see: "Settings of a node", needs: []string{"redis_mode"}, all: mode,
 		fix: "Use standalone servers, not Redis Cluster or Sentinel."},
 	{id: "version", see: "Settings of a node", needs: []string{"redis_version"}, each: version, fix: "Upgrade the server."},
 	{id: "refused", writes: true, see: "Errors and alerts", each: refused, fix: "Look up the error under NODE ERRORS in redlock doctor -h."},
@@ -72,9 +79,9 @@ var checks = []check{
 		fix: "Use dedicated servers for locks. CONFIG RESETSTAT, where available, resets the statistics."},
 }
 
-func reach(f *fleet, known []*master) []finding {
+func reach(f *fleet, _ []*master) []finding {
 	level := warn
-	if len(known) < f.quorum() {
+	if f.size()-f.count(func(m *master) bool { return m.down != "" }) < f.quorum() {
 		level = fail
 	}
 	var found []finding
@@ -86,18 +93,16 @@ func reach(f *fleet, known []*master) []finding {
 	return found
 }
 
-func isTwin(a, b *master) bool {
-	return slices.ContainsFunc(a.runs, func(run string) bool { return slices.Contains(b.runs, run) })
-}
+func isTwin(a, b *master) bool { return intersect(a.runs, b.runs) }
 
 func twins(f *fleet, known []*master) []finding {
 	var found []finding
 	for i, a := range known {
 		for _, b := range known[:i] {
-			if isTwin(a, b) {
+			if isTwin(a, b) && (!isShard(a) || !isShard(b)) { // membership compares Clusters
 				found = append(found, finding{Level: fail, Nodes: []string{b.name, a.name},
 					Text: fmt.Sprintf("both addresses reach the same server (run_id %s): at most %d of the %d nodes are independent",
-						display.Text(fmt.Sprintf("%.8s", a.facts["run_id"])), len(f.masters)-1, len(f.masters))})
+						display.Text(fmt.Sprintf("%.8s", a.facts["run_id"])), f.size()-1, f.size())})
 			}
 		}
 	}
@@ -110,7 +115,7 @@ func shared(f *fleet, m *master) (level, text string) {
 		return "", ""
 	}
 	for _, other := range f.answering() {
-		if slices.Contains(m.seen, other.name) && !isTwin(m, other) && other.facts["role"] != "slave" {
+		if slices.Contains(m.seen, other.name) && !isTwin(m, other) && !sameNode(m, other) && other.facts["role"] != "slave" {
 			return fail, "shares data with another node: it has a key that was written only to " + display.Text(other.name)
 		}
 	}
@@ -128,7 +133,7 @@ func hosts(_ *fleet, known []*master) []finding {
 	on := map[string][]*master{}
 	for _, m := range known {
 		for _, ip := range m.ips {
-			if !slices.ContainsFunc(on[ip], func(other *master) bool { return isTwin(m, other) }) {
+			if !slices.ContainsFunc(on[ip], func(other *master) bool { return isTwin(m, other) || sameNode(m, other) }) {
 				on[ip] = append(on[ip], m)
 			}
 		}
@@ -158,7 +163,7 @@ func secret(f *fleet, _ []*master) []finding {
 }
 
 func count(f *fleet, _ []*master) []finding {
-	text, n := "", len(f.masters)
+	text, n := "", f.size()
 	switch {
 	case n == 1:
 		text = "a single node tolerates no failure"
@@ -197,15 +202,18 @@ func version(_ *fleet, m *master) (level, text string) {
 	return warn, fmt.Sprintf("version %s is untested: the oldest tested version is %d.0", display.Text(m.facts["redis_version"]), oldest)
 }
 
-func mode(_ *fleet, m *master) (level, text string) {
-	if mode := m.facts["redis_mode"]; mode != "standalone" {
-		return fail, "the server runs in " + display.Text(mode) + " mode"
+func mode(_ *fleet, known []*master) (found []finding) {
+	fixes := map[string]string{"cluster": "Add ?cluster=true to the address, and list the Cluster only once."}
+	for _, m := range known {
+		if mode := m.facts["redis_mode"]; mode != "standalone" && !isShard(m) {
+			found = addNode(found, finding{Level: fail, Text: "the server runs in " + display.Text(mode) + " mode", Fix: fixes[mode]}, m.name)
+		}
 	}
-	return "", ""
+	return found
 }
 
 func refused(_ *fleet, m *master) (level, text string) {
-	if m.refused == "" || m.facts["role"] == "slave" || m.facts["redis_mode"] == "cluster" {
+	if m.refused == "" || m.facts["role"] == "slave" || m.facts["redis_mode"] == "cluster" && !isShard(m) {
 		return "", "" // reported by the role and mode checks
 	}
 	return fail, "the node rejects writes: " + display.Text(m.refused)
@@ -247,6 +255,7 @@ func endless(_ *fleet, m *master) (level, text string) {
 
 // counters compares how many counters for fences the masters have.
 func counters(_ *fleet, known []*master) []finding {
+	known = slices.DeleteFunc(known, isShard) // a shard has only some of its node's counters
 	var most int64
 	for _, m := range known {
 		most = max(most, m.number("counters"))

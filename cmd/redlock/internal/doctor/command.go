@@ -98,7 +98,7 @@ func (s *settings) validate(args []string) error {
 func verdict(f *fleet, found []finding) error {
 	grave := func(x finding) bool { return x.Level == fail || x.Level == unknown }
 	switch {
-	case len(f.answering()) < f.quorum():
+	case f.reachable() < f.quorum():
 		return &exit.Error{Code: exit.NoQuorum, Err: errors.New("")}
 	case slices.ContainsFunc(found, grave):
 		return &exit.Error{Code: exit.Finding, Err: errors.New("")}

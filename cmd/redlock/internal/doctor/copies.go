@@ -2,9 +2,8 @@ package doctor
 
 import (
 	"context"
+	"slices"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
@@ -14,11 +13,12 @@ import (
 // findIncomplete looks for a record that lacks copies. The scan and the reads each get limit. The
 // check is optional, so an error ends it silently, and a denied command is not sent again.
 func (all readers) findIncomplete(ctx context.Context, prefix string, limit time.Duration) record.Copies {
-	var scanners []*redis.Client
-	getters := make([]*redis.Client, len(all))
+	var scanners []*keyscan.Node
+	all = slices.CompactFunc(slices.Clone(all), func(a, b *reader) bool { return sameNode(a.master, b.master) })
+	getters := make([]*keyscan.Node, len(all))
 	for i, r := range all {
-		if r.down == "" {
-			scanners, getters[i] = append(scanners, r.reads), r.locks
+		if r.down == "" || isShard(r.master) {
+			scanners, getters[i] = append(scanners, r.nodeReads), r.nodeLocks
 		}
 	}
 	scanning, cancel := context.WithTimeout(ctx, limit)
@@ -40,7 +40,7 @@ func (all readers) findIncomplete(ctx context.Context, prefix string, limit time
 
 func copies(f *fleet, _ []*master) (found []finding) {
 	for i := range f.incomplete.Missing.Indexes {
-		found = addNode(found, finding{Level: warn, Text: "records of redlock once lack copies, such as " + display.Text(f.incomplete.Name)}, f.masters[i].name)
+		found = addNode(found, finding{Level: warn, Text: "records of redlock once lack copies, such as " + display.Text(f.incomplete.Name)}, perNode(f.masters)[i].nodeName())
 	}
 	return found
 }

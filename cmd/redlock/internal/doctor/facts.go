@@ -25,7 +25,15 @@ type fleet struct {
 	incomplete record.Copies // a record that lacks copies, if one was found
 }
 
-func (f *fleet) quorum() int { return len(f.masters)/2 + 1 }
+// size and reachable count nodes, so they count a Cluster once.
+func (f *fleet) size() int      { return len(perNode(f.masters)) }
+func (f *fleet) reachable() int { return len(perNode(f.answering())) }
+func (f *fleet) quorum() int    { return f.size()/2 + 1 }
+
+// count returns the number of nodes that have a matching master.
+func (f *fleet) count(matches func(*master) bool) int {
+	return len(perNode(slices.DeleteFunc(slices.Clone(f.masters), func(m *master) bool { return !matches(m) })))
+}
 
 // answering are the masters that could be connected to.
 func (f *fleet) answering() []*master {
@@ -37,6 +45,11 @@ type master struct {
 	name string
 	ips  []string
 	down string // why there is no connection
+
+	index     int      // of its node in the list of addresses
+	cluster   string   // the name of its node, if the address has cluster=true
+	members   []string // the server IDs of the Cluster to which the server belongs
+	strangers []string // the seeds of its node that belong to another Cluster
 
 	passwords []string // removed from error replies
 

@@ -21,16 +21,19 @@ includes appendfsync and no-appendfsync-on-rewrite. Redis 6 always causes
 such warnings, because it lacks ACL DRYRUN and latency statistics.
 
 FINDINGS:
-   reach        a node is unreachable
+   reach        a node or a shard is unreachable
    refused      a node rejects writes
    twins        two addresses reach one server
    shared       nodes share data
+   membership   two addresses reach one Cluster, or one address reaches two
+   lone, migrating, coverage
+                a Cluster is alone, has an open slot, or needs full coverage
    balancer     one address reaches several servers
    hosts        nodes share a host
    count        there is one node, an even number, or more than seven
    secret       every local user can read the passwords
    role         a node is a replica or has one
-   mode         a node belongs to a cluster
+   mode         a Sentinel, or a Cluster's server without ?cluster=true
    version      a node is older than Redis 6.0
    eviction     a node can evict locks
    evicted      a node has evicted keys
@@ -76,7 +79,7 @@ NODE ERRORS:
    DB index is out of range
       Correct the database number in the address.
    MOVED; CROSSSLOT; SELECT is not allowed in cluster mode; READONLY
-      The server is a cluster member or a replica. Use standalone masters.
+      Add ?cluster=true for a Cluster. Otherwise the server is a replica.
    DENIED
       The server is in protected mode. Set a password.
    NOAUTH; WRONGPASS

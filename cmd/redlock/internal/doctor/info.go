@@ -63,9 +63,9 @@ func (r *reader) readRuns(ctx context.Context) {
 	r.facts["runs"] = told
 }
 
-// readConfig reads the only two settings that INFO does not report.
-func (r *reader) readConfig(ctx context.Context) {
-	for _, name := range []string{"appendfsync", "no-appendfsync-on-rewrite"} {
+// readConfig reads settings that INFO does not report.
+func (r *reader) readConfig(ctx context.Context, names ...string) {
+	for _, name := range names {
 		found, err := r.reads.ConfigGet(ctx, name).Result()
 		r.record("config "+name, found[name], "+config|get", err)
 	}

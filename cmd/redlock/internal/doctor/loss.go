@@ -20,11 +20,11 @@ func losesKeys(m *master) bool {
 // because the loss guard masks only one node at a time.
 func loss(f *fleet, known []*master) []finding {
 	x := finding{
-		Level: note, Nodes: names(slices.DeleteFunc(known, func(m *master) bool { return !losesKeys(m) })),
+		Level: note, Nodes: names(slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return !losesKeys(m) })),
 		Text: "one eviction or failover can admit a second holder",
 	}
 	const masks = " masks an eviction or failover on one node, but not on two within a TTL plus drift"
-	switch n := len(f.masters); {
+	switch n := f.size(); {
 	case len(x.Nodes) == 0:
 		return nil
 	case n == 1:
@@ -41,9 +41,9 @@ func loss(f *fleet, known []*master) []finding {
 
 // delayed reports that the reachable nodes are a quorum, but too few for the loss guard to grant at once.
 func delayed(f *fleet, known []*master) []finding {
-	n := len(f.masters)
-	if f.lossGuard == 0 || len(known) < f.quorum() || n-len(known) <= cost.DownWithoutDelay(n) {
+	n, up := f.size(), len(perNode(known))
+	if f.lossGuard == 0 || up < f.quorum() || n-up <= cost.DownWithoutDelay(n) {
 		return nil
 	}
-	return []finding{{Level: warn, Text: fmt.Sprintf("with %d of %d nodes reachable, the loss guard delays each lock by %v", len(known), n, cost.GuardWindow(f.lossGuard))}}
+	return []finding{{Level: warn, Text: fmt.Sprintf("with %d of %d nodes reachable, the loss guard delays each lock by %v", up, n, cost.GuardWindow(f.lossGuard))}}
 }

@@ -18,18 +18,21 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
 const (
-	probeLife   = 30 * time.Second // of the keys that doctor writes and deletes
-	connections = 8                // a balancer sends some of them elsewhere
-	writes      = 200
-	writing     = 2 * time.Second // at most
-	readings    = 20              // of a clock, while it is watched
-	patience    = 10              // how many times longer it is watched if answers are slow
-	fences      = "redlock:fences"
-	told        = "told" // the value of a fact that is kept elsewhere
+	probeLife    = 30 * time.Second // of the keys that doctor writes and deletes
+	connections  = 8                // a balancer sends some of them elsewhere
+	writes       = 200
+	writing      = 2 * time.Second // at most
+	readings     = 20              // of a clock, while it is watched
+	patience     = 10              // how many times longer it is watched if answers are slow
+	fences       = "redlock:fences"
+	fullCoverage = "cluster-require-full-coverage"
+	told         = "told" // the value of a fact that is kept elsewhere
 )
 
 // A reader reads the facts of one master.
@@ -41,21 +44,23 @@ type reader struct {
 	guard    time.Duration
 	scan     bool
 	readOnly bool
+	user     string // the value of -doctor-user
 
-	options *redis.Options // of the user that locks
-	locks   *redis.Client
-	reads   *redis.Client // of the user that may read more
-	probe   string        // our key on this master
-	others  map[string]string
+	options              *redis.Options // of the user that locks
+	locks                *redis.Client
+	reads                *redis.Client // of the user that may read more
+	probe                string        // our key on this master
+	others               map[string]string
+	nodeLocks, nodeReads *keyscan.Node // like locks and reads, for all masters of the node
 }
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
-func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
+func read(ctx context.Context, s *settings, nodes []nodelist.Address) *fleet {
 	f := &fleet{
 		prefix: s.masters.Prefix, ttl: s.ttl, guard: s.masters.RestartGuard, lossGuard: s.masters.LossGuard,
 		nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly,
 	}
-	readers := newReaders(s, nodes)
+	readers := newReaders(ctx, s, nodes)
 	for _, r := range readers {
 		f.masters = append(f.masters, r.master)
 	}
@@ -66,15 +71,22 @@ func read(ctx context.Context, s *settings, nodes []*redis.Options) *fleet {
 	return f
 }
 
-// Writes returns how long writes took on each master, in order of length; nil for one that
-// does not answer.
-func Writes(ctx context.Context, m *masters.Settings, nodes []*redis.Options) [][]time.Duration {
-	readers := newReaders(&settings{masters: m}, nodes)
+// Writes returns how long writes took on each node, sorted, or nil for a node that does not answer.
+// For a Cluster, it returns the writes of the master with the highest median.
+func Writes(ctx context.Context, m *masters.Settings, nodes []nodelist.Address) [][]time.Duration {
+	readers := newReaders(ctx, &settings{masters: m}, nodes)
 	readers.all(ctx, (*reader).connect)
 	readers.all(ctx, (*reader).readWrites)
 	readers.all(ctx, (*reader).end)
-	var took [][]time.Duration
+	slowest := make([]*reader, len(nodes))
 	for _, r := range readers {
+		// A master without writes has failed, and so counts as the slowest.
+		if other := slowest[r.index]; other == nil || r.rounds == nil || other.rounds != nil && r.percentile(0.5) > other.percentile(0.5) {
+			slowest[r.index] = r
+		}
+	}
+	var took [][]time.Duration
+	for _, r := range slowest {
 		took = append(took, r.rounds)
 	}
 	return took
@@ -82,31 +94,48 @@ func Writes(ctx context.Context, m *masters.Settings, nodes []*redis.Options) []
 
 type readers []*reader
 
-func newReaders(s *settings, nodes []*redis.Options) readers {
-	probes := map[string]string{}
-	var all readers
-	for i, opt := range nodes {
-		m := &master{
-			name: redisnode.Location(opt), passwords: []string{opt.Password},
-			facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}, disabled: map[string]string{},
-		}
-		r := &reader{
-			master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout(), watch: s.watch, scan: s.scan, readOnly: s.readOnly,
-			guard: s.masters.RestartGuard, options: opt, probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), i), others: probes,
-		}
-		r.locks = r.client(opt)
-		r.reads = r.locks
-		if s.user != "" {
-			own := *opt
-			own.CredentialsProvider = nil
-			own.Username, own.Password, _ = strings.Cut(s.user, ":")
-			r.reads = r.client(&own)
-			m.passwords = append(m.passwords, own.Password)
-		}
-		probes[r.probe] = m.name
-		all = append(all, r)
+func newReaders(ctx context.Context, s *settings, nodes []nodelist.Address) readers {
+	byNode := make([]readers, len(nodes))
+	parallel.Each(nodes, func(i int, a nodelist.Address) {
+		a.DialTimeout = s.masters.ConnectTimeout()
+		byNode[i] = newReader(s, a.Options, i).perMaster(ctx, s, a)
+	})
+	all, probes := slices.Concat(byNode...), map[string]string{}
+	for _, r := range all {
+		r.others = probes
+		probes[r.probe] = r.name
 	}
 	return all
+}
+
+func newReader(s *settings, opt *redis.Options, index int) *reader {
+	m := &master{
+		name: redisnode.Location(opt), passwords: []string{opt.Password}, index: index,
+		facts: map[string]string{}, unread: map[string]gap{}, denied: map[string]string{}, disabled: map[string]string{},
+	}
+	r := &reader{
+		master: m, prefix: s.masters.Prefix, timeout: s.masters.ConnectTimeout(), watch: s.watch, scan: s.scan, readOnly: s.readOnly,
+		guard: s.masters.RestartGuard, user: s.user, options: opt,
+		probe: fmt.Sprintf("%sredlock-doctor:%s:%d", s.masters.Prefix, probeID(), index),
+	}
+	r.locks = r.client(opt)
+	r.reads = r.locks
+	if s.user != "" {
+		r.reads = r.doctorClient(opt)
+		m.passwords = append(m.passwords, r.reads.Options().Password)
+	}
+	r.nodeLocks, r.nodeReads = &keyscan.Node{UniversalClient: r.locks}, &keyscan.Node{UniversalClient: r.reads}
+	return r
+}
+
+// doctorClient is like client, but logs in as -doctor-user if that is set.
+func (r *reader) doctorClient(opt *redis.Options) *redis.Client {
+	own := *opt
+	if r.user != "" {
+		own.CredentialsProvider = nil
+		own.Username, own.Password, _ = strings.Cut(r.user, ":")
+	}
+	return r.client(&own)
 }
 
 // probeID returns 26 random base32 characters, which keep concurrent runs from sharing a key.
@@ -150,7 +179,7 @@ func (r *reader) connect(ctx context.Context) {
 		return
 	}
 	err = r.locks.Do(ctx, "SET", r.probe, r.name, "NX", "PX", probeLife.Milliseconds()).Err()
-	if err != nil && !isDenial(err) {
+	if err != nil && !isDenial(err) && !isRedirect(err) {
 		r.refused = r.errorText(err)
 	}
 }
@@ -185,7 +214,8 @@ func (r *reader) read(ctx context.Context) {
 		r.readUptime(ctx)
 	}
 	r.readCommands(ctx)
-	r.readConfig(ctx)
+	r.readConfig(ctx, "appendfsync", "no-appendfsync-on-rewrite")
+	r.readCluster(ctx)
 	r.readCounters(ctx)
 	if !r.readOnly {
 		r.readRights(ctx)
@@ -203,7 +233,7 @@ func (r *reader) read(ctx context.Context) {
 
 func (r *reader) readCounters(ctx context.Context) {
 	n, err := r.reads.HLen(ctx, r.prefix+fences).Result()
-	if err != nil {
+	if err != nil && !isRedirect(err) {
 		r.unread["counters"] = gap{"+hlen", err}
 		return
 	}
@@ -245,7 +275,7 @@ func (r *reader) readDoor(ctx context.Context) {
 	anybody := r.client(&o)
 	defer anybody.Close()
 	err := anybody.Get(ctx, r.probe).Err()
-	r.open = r.know("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil))
+	r.open = r.know("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil) || isRedirect(err))
 }
 
 // maxEndless is how many keys are named.
@@ -258,12 +288,13 @@ func (r *reader) readKeys(ctx context.Context) {
 	}
 	keys := r.reads.Scan(ctx, 0, keyscan.Escape(r.prefix)+"*", 1000).Iterator()
 	for keys.Next(ctx) && len(r.endless) < maxEndless {
-		left, err := r.reads.Do(ctx, "PTTL", keys.Val()).Int64()
+		left, err := r.nodeReads.Do(ctx, "PTTL", keys.Val()).Int64()
 		if err != nil {
 			r.unread["keys"] = gap{"+pttl", err}
 			return
 		}
-		if left == -1 && keys.Val() != r.prefix+fences {
+		isCounter := keys.Val() == r.prefix+fences || r.members != nil && cluster.TrimSuffix(keys.Val()) == r.prefix+fences
+		if left == -1 && !isCounter {
 			r.endless = append(r.endless, keys.Val())
 		}
 	}

@@ -22,6 +22,11 @@ func isReply(err error) bool {
 // isDenial reports whether the user's ACL forbids a command, a key or a channel.
 func isDenial(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
 
+// isRedirect reports whether another master of a Cluster has the key.
+func isRedirect(err error) bool {
+	return redis.HasErrorPrefix(err, "MOVED") || redis.HasErrorPrefix(err, "ASK")
+}
+
 var (
 	// disabledReply matches how Redis, proxies and managed services reject a command that they
 	// do not offer. Any other error may be temporary, so it leaves the check unknown.

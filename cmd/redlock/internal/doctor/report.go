@@ -25,12 +25,12 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 	if f.readOnly {
 		fmt.Fprintf(&b, "checks skipped by -read-only: %s\n", strings.Join(f.skipped(), ", "))
 	}
-	answering := len(f.answering())
-	fmt.Fprintf(&b, "%d of %d nodes reachable", answering, len(f.masters))
+	fmt.Fprintf(&b, "%d of %d nodes reachable", f.reachable(), f.size())
 	if f.youngNodes() > 0 {
 		fmt.Fprintf(&b, "; %d not voting yet", f.youngNodes())
 	}
-	if spare := answering - f.youngNodes() - f.quorum(); spare >= 0 {
+	impaired := f.count(func(m *master) bool { return m.down != "" || !m.votesAt.IsZero() })
+	if spare := f.size() - impaired - f.quorum(); spare >= 0 {
 		fmt.Fprintf(&b, "; further node failures tolerated: %d", spare)
 	}
 	fmt.Fprintf(&b, "; fingerprint %s (must match on every client)\n", f.fingerprint())
@@ -41,8 +41,8 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 // fingerprint is the same for clients that share their locks (A0).
 func (f *fleet) fingerprint() string {
 	var locations []string
-	for _, m := range f.masters {
-		locations = append(locations, m.name)
+	for _, m := range perNode(f.masters) {
+		locations = append(locations, m.nodeName())
 	}
 	return redisnode.Fingerprint(f.prefix, locations)
 }

@@ -106,7 +106,7 @@ func mayGuard(_ *fleet, m *master) (level, text string) {
 // warning only if they leave no quorum, or if a negative uptime prolongs the wait.
 func young(f *fleet, known []*master) []finding {
 	level, outage := note, ""
-	if len(f.answering())-f.youngNodes() < f.quorum() {
+	if f.reachable()-f.youngNodes() < f.quorum() {
 		level, outage = warn, "; no lock can be acquired until a quorum votes"
 	}
 	var found []finding
@@ -123,11 +123,4 @@ func young(f *fleet, known []*master) []finding {
 }
 
 // youngNodes returns the number of nodes that the restart guard keeps from voting.
-func (f *fleet) youngNodes() (n int) {
-	for _, m := range f.masters {
-		if !m.votesAt.IsZero() {
-			n++
-		}
-	}
-	return n
-}
+func (f *fleet) youngNodes() int { return f.count(func(m *master) bool { return !m.votesAt.IsZero() }) }

@@ -49,6 +49,9 @@ func (r *reader) readRights(ctx context.Context) {
 		}
 		r.note(try.right, try.use, r.locks.Do(ctx, args...).Err())
 	}
+	if isShard(r.master) {
+		r.note("+asking", toLock, r.locks.Do(ctx, "ASKING").Err())
+	}
 	listener := r.locks.Subscribe(ctx, channel)
 	defer listener.Close()
 	_, err := listener.Receive(ctx)

@@ -15,19 +15,19 @@ import (
 
 // latency judges writes against the node timeout: by the slowest that a quorum needs.
 func latency(f *fleet, known []*master) []finding {
-	slowerThan := func(limit time.Duration) []string {
-		return names(slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return m.percentile(0.99) <= limit }))
+	slowerThan := func(limit time.Duration) []*master {
+		return slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return m.percentile(0.99) <= limit })
 	}
-	spare := len(f.masters) - f.quorum()
+	spare := f.size() - f.quorum()
 	slow, nearly := slowerThan(f.nodeTimeout), slowerThan(f.nodeTimeout/2)
 	const text = "p99 write latency exceeds "
 	switch {
-	case len(slow) > spare:
-		return []finding{{Level: fail, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
+	case len(perNode(slow)) > spare:
+		return []finding{{Level: fail, Nodes: names(slow), Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
 	case len(slow) > 0:
-		return []finding{{Level: warn, Nodes: slow, Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
-	case len(nearly) > spare:
-		return []finding{{Level: warn, Nodes: nearly, Text: fmt.Sprintf("%shalf the node timeout of %v", text, f.nodeTimeout)}}
+		return []finding{{Level: warn, Nodes: names(slow), Text: fmt.Sprintf("%sthe node timeout of %v", text, f.nodeTimeout)}}
+	case len(perNode(nearly)) > spare:
+		return []finding{{Level: warn, Nodes: names(nearly), Text: fmt.Sprintf("%shalf the node timeout of %v", text, f.nodeTimeout)}}
 	default:
 		return nil
 	}

@@ -60,7 +60,7 @@ func (i *inspection) run(ctx context.Context, names []string, out, errs io.Write
 		return err
 	}
 	defer client.Close()
-	servers, err := newServers(&i.Settings)
+	servers, err := newServers(ctx, &i.Settings)
 	if err != nil {
 		return err
 	}

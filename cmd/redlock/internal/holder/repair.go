@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -20,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
-	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/cluster"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/redisnode"
@@ -75,7 +74,7 @@ func (r *repair) run(ctx context.Context) error {
 		return err
 	}
 	defer r.close()
-	servers, err := newServers(&r.Settings)
+	servers, err := newServers(ctx, &r.Settings)
 	if err != nil {
 		return err
 	}
@@ -94,8 +93,9 @@ func (r *repair) run(ctx context.Context) error {
 	return errors.Join(append(r.errs, nodeError(err))...)
 }
 
-// copyRecords copies each record and attempt to the nodes that lack it. It stops if a read has no quorum.
-func (r *repair) copyRecords(ctx context.Context, servers servers, store record.Store) error {
+// copyRecords copies each record and attempt to the nodes that lack it. It stops if a read has no
+// quorum, except with a Cluster, whose other shards may still have a quorum.
+func (r *repair) copyRecords(ctx context.Context, servers servers, store record.Store) (first error) {
 	names, errs := keyscan.IncompleteRecords(ctx, servers, r.Prefix, true)
 	for i, err := range errs {
 		r.fail(i, "scan", err)
@@ -105,11 +105,12 @@ func (r *repair) copyRecords(ctx context.Context, servers servers, store record.
 		fmt.Fprintf(r.progress, "\rchecked %d of %d records", from, len(names))
 		errs := make([]error, repairBatch)
 		parallel.Each(names[from:min(from+repairBatch, len(names))], func(i int, name string) { errs[i] = r.copyRecord(ctx, store, name) })
-		if err := cmp.Or(errs...); err != nil {
-			return err
+		first = cmp.Or(first, cmp.Or(errs...))
+		if first != nil && !slices.ContainsFunc(servers, (*keyscan.Node).IsCluster) {
+			break
 		}
 	}
-	return nil
+	return first
 }
 
 func (r *repair) copyRecord(ctx context.Context, store record.Store, name string) error {
@@ -140,55 +141,6 @@ func (r *repair) copyRecord(ctx context.Context, store record.Store, name string
 	return err
 }
 
-// raiseCounters raises each node's fencing counters to the highest value on any node.
-func (r *repair) raiseCounters(ctx context.Context, servers servers) {
-	key := r.Prefix + lockkey.CountersName
-	counters := make([]map[string]string, len(servers))
-	parallel.Each(servers, func(i int, c *redis.Client) {
-		if isGone(r.errs[i]) {
-			return
-		}
-		// Without fencing there is no such key, and the user may lack the hash commands.
-		left, err := c.PTTL(ctx, key).Result()
-		if err == nil && left != -2 {
-			counters[i], err = c.HGetAll(ctx, key).Result()
-		}
-		r.fail(i, "read the fencing counters of", err)
-	})
-	highest := map[string]int64{}
-	for _, own := range counters {
-		for field, value := range own {
-			highest[field] = max(highest[field], parseFence(value))
-		}
-	}
-	parallel.Each(r.nodes, func(i int, n node.Node) {
-		var raises []*node.Command
-		for field, fence := range highest {
-			if stripe, err := strconv.ParseUint(field, 10, 16); err == nil && parseFence(counters[i][field]) < fence {
-				raises = append(raises, &node.Command{Op: node.OpRaise, Fences: key, Stripe: uint16(stripe), Fence: fence})
-			}
-		}
-		for batch := range slices.Chunk(raises, repairBatch) {
-			parallel.Each(batch, func(_ int, raise *node.Command) {
-				reply := r.only(n).ask(raise)[0]
-				r.mu.Lock()
-				defer r.mu.Unlock()
-				if r.fail(i, "raise the fencing counters of", reply.Err); reply.Vote == node.VoteYes {
-					r.raised[i]++
-				}
-			})
-		}
-	})
-}
-
-// parseFence returns the value of a fencing counter, or 0 if no client can have written it.
-func parseFence(value string) int64 {
-	if fence, err := strconv.ParseInt(value, 10, 64); err == nil && fence <= node.MaxFence {
-		return max(fence, 0)
-	}
-	return 0
-}
-
 // fail records the first error of node i. It closes a node that does not reply, so that the
 // remaining requests fail at once. Calls for one node must not be concurrent.
 func (r *repair) fail(i int, action string, err error) {
@@ -201,8 +153,9 @@ func (r *repair) fail(i int, action string, err error) {
 	r.errs[i] = cmp.Or(r.errs[i], exit.Errorf(failureCode(err), "cannot %s %s: %w", action, r.nodes[i], redisnode.WithoutArguments(err)))
 }
 
-// isGone reports whether err is a timeout or a network error, rather than a server's reply.
+// isGone reports whether err is a timeout or a network error, rather than a server's reply. The
+// failure of one shard does not count, because the Cluster's other shards still work.
 func isGone(err error) bool {
 	var reply redis.Error
-	return err != nil && !errors.As(err, &reply)
+	return err != nil && !errors.As(err, &reply) && !errors.Is(err, cluster.ErrMigrating) && !errors.As(err, new(*cluster.ShardError))
 }

@@ -13,29 +13,31 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
 // servers are the masters, for commands that the lock itself has no use for.
-type servers []*redis.Client
+type servers []*keyscan.Node
 
 // patience is how long a server may take for what no lock depends on.
 const patience = time.Second
 
-func newServers(s *masters.Settings) (servers, error) {
+func newServers(ctx context.Context, s *masters.Settings) (servers, error) {
 	options, err := s.Nodes()
 	if err != nil {
 		return nil, err
 	}
-	var all servers
-	for _, o := range options {
+	all := make(servers, len(options))
+	parallel.Each(options, func(i int, o nodelist.Address) {
 		o.ReadTimeout = max(s.NodeTimeout, patience)
 		o.DialTimeout = min(s.ConnectTimeout(), o.ReadTimeout)
 		o.MaxRetries, o.DisableIdentity = -1, true
-		all = append(all, redis.NewClient(o))
-	}
+		all[i] = keyscan.Open(ctx, o, redis.NewClient)
+	})
 	return all, nil
 }
 
@@ -65,7 +67,7 @@ func (s servers) checkQuorum(need string, errs []error) error {
 			answered++
 		}
 		last = cmp.Or(err, last)
-		if isGone(err) {
+		if isGone(err) && !s[i].IsCluster() { // the other shards may still reply
 			_ = s[i].Close()
 		}
 	}
@@ -102,10 +104,14 @@ func (r reader) Read(ctx context.Context, name string) (nodeset.Complete, error)
 // server, which may change: the longest queue counts.
 func (s servers) addWaiting(ctx context.Context, prefix string, locks []*lock) {
 	queues := make([][]*redis.StringSliceCmd, len(s))
-	parallel.Each(s, func(i int, c *redis.Client) {
+	parallel.Each(s, func(i int, c *keyscan.Node) {
 		_, _ = c.Pipelined(ctx, func(p redis.Pipeliner) error { // each command has its error
 			for _, l := range locks {
-				queues[i] = append(queues[i], p.ZRange(ctx, prefix+l.Name+node.QueueSuffix, 0, -1))
+				key := prefix + l.Name + node.QueueSuffix
+				if c.IsCluster() {
+					key = cluster.QueueKey(prefix + l.Name)
+				}
+				queues[i] = append(queues[i], p.ZRange(ctx, key, 0, -1))
 			}
 			return nil
 		})

@@ -94,7 +94,7 @@ func (s *skipping) run(ctx context.Context, name string, out io.Writer) error {
 // schedule returns the job's calendar. A wrong calendar would skip the wrong period, so the flags
 // must not contradict the schedule with which the job has run.
 func (s *skipping) schedule(ctx context.Context, name string) (period.Calendar, error) {
-	servers, err := newServers(&s.Settings)
+	servers, err := newServers(ctx, &s.Settings)
 	if err != nil {
 		return period.Calendar{}, err
 	}

@@ -56,7 +56,7 @@ func Status() *cli.Command {
 }
 
 func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
-	servers, err := newServers(&s.Settings)
+	servers, err := newServers(ctx, &s.Settings)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/user"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,9 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -104,7 +108,10 @@ func (u *unlocking) run(ctx context.Context, names []string) error {
 
 // validate checks the arguments of an unlock with -token.
 func (u *unlocking) validate(name string) error {
+	nodes, _ := u.Nodes() // newGroup reports the error
 	switch {
+	case cluster.IsReserved(name, lockkey.CountersName) && slices.ContainsFunc(nodes, nodelist.Address.IsCluster):
+		return exit.Errorf(exit.Usage, "invalid lock name %s: it is reserved for a queue or a fencing counter on a Cluster", display.Value(name))
 	case name == "" || len(name) > redlock.MaxName || strings.HasSuffix(name, node.QueueSuffix):
 		return exit.Errorf(exit.Usage, "invalid lock name %s: use 1 to %d bytes that do not end in %q", display.Value(name), redlock.MaxName, node.QueueSuffix)
 	case !isOurs(u.value):

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/redis/go-redis/v9"
 
@@ -26,25 +25,23 @@ func Escape(s string) string {
 
 // Names returns the names of the string keys under prefix that match a glob pattern, each with the
 // nodes that have it, and each node's error. It includes what a node listed before it failed.
-func Names(ctx context.Context, nodes []*redis.Client, prefix, match string) (map[string]nodeset.Mask, []error) {
-	var mu sync.Mutex // guards found
-	found, errs := map[string]nodeset.Mask{}, make([]error, len(nodes))
-	parallel.Each(nodes, func(i int, c *redis.Client) {
-		keys := c.ScanType(ctx, 0, Escape(prefix)+match, 1000, "string").Iterator()
-		for keys.Next(ctx) {
-			mu.Lock()
-			found[strings.TrimPrefix(keys.Val(), prefix)] |= nodeset.Bit(i)
-			mu.Unlock()
-		}
-		errs[i] = redisnode.WithoutArguments(keys.Err())
+func Names(ctx context.Context, nodes []*Node, prefix, match string) (map[string]nodeset.Mask, []error) {
+	found, keys, errs := map[string]nodeset.Mask{}, make([][]string, len(nodes)), make([]error, len(nodes))
+	parallel.Each(nodes, func(i int, c *Node) {
+		keys[i], errs[i] = c.ScanAll(ctx, Escape(prefix)+match, "string")
 	})
+	for i := range nodes {
+		for _, key := range keys[i] {
+			found[strings.TrimPrefix(key, prefix)] |= nodeset.Bit(i)
+		}
+	}
 	return found, errs
 }
 
 // IncompleteRecords returns, in order, the names of records and attempts that some but not all nodes
 // listed, and each node's error. With allAttempts, it includes the other attempts too, whose copies
 // may be outdated. A lock can have such a name too, so the caller must read the values.
-func IncompleteRecords(ctx context.Context, nodes []*redis.Client, prefix string, allAttempts bool) ([]string, []error) {
+func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAttempts bool) ([]string, []error) {
 	found, errs := Names(ctx, nodes, prefix, "*#*")
 	maps.DeleteFunc(found, func(name string, on nodeset.Mask) bool {
 		job, id := record.Split(name)
@@ -58,9 +55,9 @@ func IncompleteRecords(ctx context.Context, nodes []*redis.Client, prefix string
 
 // Get reads key on each node that is not nil. Unlike a lock client, it runs no script, so it needs
 // only the permission to read. The replies have no TTLs.
-func Get(ctx context.Context, nodes []*redis.Client, key string) nodeset.Complete {
+func Get(ctx context.Context, nodes []*Node, key string) nodeset.Complete {
 	replies := make(nodeset.Complete, len(nodes))
-	parallel.Each(nodes, func(i int, c *redis.Client) {
+	parallel.Each(nodes, func(i int, c *Node) {
 		if c == nil {
 			return
 		}

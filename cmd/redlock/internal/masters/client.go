@@ -9,6 +9,8 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -21,13 +23,14 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	if s.NodeTimeout < time.Millisecond || s.NodeTimeout > s.ConnectTimeout() {
 		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", s.NodeTimeout, s.ConnectTimeout())
 	}
-	opts := &redlock.Options{NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), Fencing: fencing}
+	settings := redisnode.Settings{
+		NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), TCPKeepAlive: redisnode.DefaultKeepAlive,
+		Fencing: fencing, StrictLogin: true,
+	}
 	nodes, positions := make([]node.Node, len(all)), map[string]string{}
-	for i, options := range all {
-		if nodes[i], err = newNode(options, opts); err != nil {
-			return nil, err
-		}
-		name, position := nodes[i].String(), s.addresses[i].Position
+	for i, a := range all {
+		nodes[i] = redisnode.Open(a, settings)
+		name, position := nodes[i].String(), a.Position
 		if first, repeated := positions[name]; repeated {
 			return nil, s.nodeSource().Errorf("%s: %s is the same server as %s: every node must be a different server", position, name, first)
 		}
@@ -43,7 +46,8 @@ type Client struct {
 
 	checked   chan struct{} // closed when every node has connected or has been reported
 	checkTime time.Duration // how long Close waits for that
-	guardLog  *slog.Logger  // nil without the restart guard
+	log       *slog.Logger
+	guarded   bool // the restart guard is on
 }
 
 // Client returns a client for the nodes. The flags override the key prefix, the timeouts and
@@ -61,9 +65,9 @@ func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 		return nil, err
 	}
 	const handshakeRoundTrips = 4 // DNS, TCP, TLS and HELLO
-	c := &Client{Client: client, checked: make(chan struct{}), checkTime: min(handshakeRoundTrips*s.NodeTimeout, time.Second)}
-	if s.RestartGuard > 0 {
-		c.guardLog = s.logger()
+	c := &Client{
+		Client: client, log: s.logger(), guarded: s.RestartGuard > 0,
+		checked: make(chan struct{}), checkTime: min(handshakeRoundTrips*s.NodeTimeout, time.Second),
 	}
 	go func() {
 		defer close(c.checked)
@@ -101,14 +105,15 @@ func (s *Settings) warnAboutUnusable(nodes []node.Node, quorum int) {
 // warnAboutMisconfigured logs the nodes that connect but do not count under the restart guard,
 // such as a second address of one server.
 func (c *Client) warnAboutMisconfigured() {
-	if c.guardLog == nil {
-		return
-	}
 	for _, h := range c.Health() {
-		if h.Connected && h.State == redlock.NodeFaulty && errors.Is(h.Err, node.ErrConfig) {
-			c.guardLog.Warn(unusable, "node", h.Node, "err", h.Err)
+		if c.guarded && h.Connected && h.State == redlock.NodeFaulty && errors.Is(h.Err, node.ErrConfig) && !hasFailedShard(h) {
+			c.log.Warn(unusable, "node", h.Node, "err", h.Err)
 		}
 	}
+}
+
+func hasFailedShard(h redlock.NodeHealth) bool {
+	return h.State == redlock.NodeFaulty && errors.As(h.Err, new(*cluster.ShardError))
 }
 
 // Close gives the client up to a second to finish deleting its keys, and closes it. It first
@@ -122,4 +127,10 @@ func (c *Client) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = c.Shutdown(ctx) // keys that remain expire
+	// A shard's failure can arrive after the quorum has decided, and Shutdown has waited for it.
+	for _, h := range c.Health() {
+		if hasFailedShard(h) && c.Quorum() > 1 { // otherwise the command has reported the failure
+			c.log.Warn(unusable, "node", h.Node, "err", h.Err)
+		}
+	}
 }

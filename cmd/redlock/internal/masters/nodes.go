@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
@@ -17,12 +16,12 @@ import (
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
 
-// Nodes returns the connection options of the nodes, which the caller may modify. The first
+// Nodes returns the addresses of the nodes, whose options the caller may modify. The first
 // call logs warnings about the configuration. Errors never show a password.
 //
 // Passwords and certificates from files are read again for each connection. Password and the
 // fields of TLSConfig hold only the initial values.
-func (s *Settings) Nodes() ([]*redis.Options, error) {
+func (s *Settings) Nodes() ([]nodelist.Address, error) {
 	s.load.Do(func() {
 		s.files.streams = map[string]string{}
 		for _, step := range []func() error{s.loadAddresses, s.loadPassword, s.loadTLS} {
@@ -39,10 +38,10 @@ func (s *Settings) Nodes() ([]*redis.Options, error) {
 	if s.LossGuard > 0 && len(s.addresses) == 1 {
 		return nil, exit.Errorf(exit.Usage, "-loss-guard (REDLOCK_LOSS_GUARD) needs more than one node: add nodes, or use -loss-guard off")
 	}
-	nodes := make([]*redis.Options, len(s.addresses))
+	nodes := slices.Clone(s.addresses)
 	for i, a := range s.addresses {
 		options := *a.Options
-		nodes[i] = &options
+		nodes[i].Options = &options
 	}
 	return nodes, nil
 }

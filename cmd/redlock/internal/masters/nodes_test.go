@@ -45,7 +45,12 @@ func readEverywhere(t *testing.T, text string) map[string]reading {
 	command := func(variable string, args ...string) reading {
 		t.Setenv("REDLOCK_NODES", variable)
 		s, _ := parse(t, args...)
-		return describeOptions(s.Nodes())
+		addresses, err := s.Nodes()
+		var nodes []*redis.Options
+		for _, a := range addresses {
+			nodes = append(nodes, a.Options)
+		}
+		return describeOptions(nodes, err)
 	}
 	return map[string]reading{
 		"Open":          describe(redlock.Open([]string{text}, nil)),
@@ -110,7 +115,7 @@ func TestTheFormsOfOtherClientsAreNamedWithWhatToWrite(t *testing.T) {
 		"redis-sentinel://:secret@a:26379,b:26379/locks": "sentinel://.*NewFailoverClient",
 		"REDIS+SENTINEL://a:26379/locks":                 "SENTINEL://.*NewFailoverClient",
 		"redis://a:26379?master_name=locks":              "master_name=.*NewFailoverClient",
-		"redis-cluster://a:1":                            "cluster://.*independent masters",
+		"redis-cluster://a:1":                            "cluster://.*cluster=true",
 		"redis://a:1?addr=b:2":                           "addr=.*its own URL",
 		"redis+unix:///run/redis.sock":                   "write unix:///PATH",
 		"redis://a?password=secret":                      "password=.*:PASSWORD@HOST",

@@ -28,7 +28,7 @@ func firstNode(t *testing.T, args ...string) (*redis.Options, *strings.Builder) 
 	s, log := parse(t, args...)
 	nodes, err := s.Nodes()
 	require.NoError(t, err)
-	return nodes[0], log
+	return nodes[0].Options, log
 }
 
 // login returns the credentials of a new connection.

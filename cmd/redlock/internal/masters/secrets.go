@@ -113,11 +113,11 @@ func (s *Settings) loadTLS() error {
 		return s.nodeSource().Errorf("%w", err)
 	}
 	var plaintext []string
-	for _, a := range s.addresses {
+	for i, a := range s.addresses {
 		switch {
 		case configFor == nil:
 		case usesTLS(a):
-			a.TLSConfig = configFor(a.TLSConfig.ServerName)
+			a.TLSConfig, s.addresses[i].TLSFor = configFor(a.TLSConfig.ServerName), configFor
 		case a.Network != "unix":
 			plaintext = append(plaintext, a.Addr)
 		}

@@ -1,0 +1,119 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redisnode"
+)
+
+// perMaster returns a reader for each master at a. That is r, unless a is a reachable Cluster.
+func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address) (shards readers) {
+	if !a.IsCluster() {
+		return readers{r}
+	}
+	name := redisnode.ClusterName(a.Seeds)
+	locks := keyscan.Open(ctx, a, r.client)
+	reads := locks
+	if s.user != "" && locks.Err == nil {
+		reads = keyscan.Open(ctx, a, r.doctorClient)
+	}
+	if reads.Err != nil {
+		r.name, r.down = name, r.errorText(reads.Err)
+		return readers{r}
+	}
+	members := slices.Collect(maps.Values(locks.Slots.Servers()))
+	strangers := slices.DeleteFunc(slices.Clone(a.Seeds), func(seed string) bool {
+		ids := r.membersAt(ctx, a, seed)
+		return ids == nil || intersect(ids, members)
+	})
+	addrs, _ := reads.Masters(ctx) // connect and readCluster report each master's error
+	for _, addr := range addrs {
+		shard := newReader(s, a.Server(addr), r.index)
+		shard.name, shard.cluster = name+" shard "+addr, name
+		shard.members, shard.strangers = members, strangers
+		shard.nodeLocks, shard.nodeReads = locks, reads
+		if i := slices.IndexFunc(reads.Slots, func(owned redis.ClusterSlot) bool { return owned.Nodes[0].Addr == addr }); i >= 0 {
+			shard.probe = cluster.CounterKey(shard.probe, uint16(reads.Slots[i].End)) // the suffix selects the slot
+		}
+		shards = append(shards, shard)
+	}
+	return shards
+}
+
+// membersAt returns the server IDs in the slot map of the server at addr, or nil if it has none.
+func (r *reader) membersAt(ctx context.Context, a nodelist.Address, addr string) []string {
+	a.Seeds = []string{addr}
+	slots, _ := redisnode.ReadMap(ctx, a, r.timeout) // a seed may be down
+	return slices.Collect(maps.Values(slots.Servers()))
+}
+
+// readCluster reads the Cluster settings of a shard. For a plain address of a Cluster's server, it
+// reads which Cluster that is.
+func (r *reader) readCluster(ctx context.Context) {
+	if !isShard(r.master) {
+		r.facts["migrating"], r.facts["config "+fullCoverage] = told, told
+		if r.facts["redis_mode"] == "cluster" {
+			r.members = r.membersAt(ctx, nodelist.Address{Options: r.options}, r.options.Addr)
+		}
+		return
+	}
+	r.readConfig(ctx, fullCoverage)
+	text, err := r.reads.ClusterNodes(ctx).Result() // lists the server's own open slots in brackets
+	r.record("migrating", strconv.FormatBool(strings.Contains(text, "[")), "+cluster|nodes", err)
+}
+
+func intersect(a, b []string) bool {
+	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+}
+
+func (m *master) nodeName() string { return cmp.Or(m.cluster, m.name) }
+func isShard(m *master) bool       { return m.cluster != "" }
+func hasCluster(f *fleet) bool     { return slices.ContainsFunc(f.masters, isShard) }
+func isLoneCluster(f *fleet) bool  { return hasCluster(f) && f.size() == 1 }
+func sameNode(a, b *master) bool   { return isShard(a) && a.index == b.index }
+
+// perNode returns the first master of each node. The masters of a Cluster must be adjacent.
+func perNode(all []*master) []*master { return slices.CompactFunc(slices.Clone(all), sameNode) }
+
+// membership finds nodes that belong to the same Cluster, and addresses that reach several Clusters.
+func membership(f *fleet, _ []*master) (found []finding) {
+	nodes := perNode(f.masters)
+	for i, a := range nodes {
+		for _, b := range nodes[:i] {
+			if intersect(a.members, b.members) {
+				found = append(found, finding{Level: fail, Nodes: []string{b.nodeName(), a.nodeName()},
+					Text: "both addresses reach the same Cluster, which must have only one vote"})
+			}
+		}
+		if len(a.strangers) > 0 {
+			found = append(found, finding{Level: fail, Nodes: []string{a.nodeName()},
+				Text: "the address has seeds of another Cluster: " + display.Text(strings.Join(a.strangers, ", "))})
+		}
+	}
+	return found
+}
+
+func lone(f *fleet, _ []*master) []finding {
+	return []finding{{Level: warn, Nodes: []string{f.masters[0].cluster}, Text: "the only node is a Cluster: a failover can admit a second holder"}}
+}
+
+// warnIf returns a check that warns about each master whose fact has the given value.
+func warnIf(fact, value, warning string) func(*fleet, *master) (level, text string) {
+	return func(_ *fleet, m *master) (level, text string) {
+		if m.facts[fact] == value {
+			return warn, warning
+		}
+		return "", ""
+	}
+}

@@ -1,0 +1,111 @@
+package keyscan
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/internal/redisnode"
+)
+
+// A Node is a client for a server or a whole Cluster. Its embedded client is only for commands
+// that have a key, because a Cluster's client sends other commands to an arbitrary master.
+type Node struct {
+	redis.UniversalClient
+	Slots cluster.Map // nil for a server
+	Err   error       // why a Cluster's slot map could not be read; every command then fails
+
+	dial func(addr string) *redis.Client // nil for a server
+}
+
+// Open returns a Node whose connections come from newClient. For a Cluster, it reads the slot map.
+func Open(ctx context.Context, a nodelist.Address, newClient func(*redis.Options) *redis.Client) *Node {
+	if !a.IsCluster() {
+		return &Node{UniversalClient: newClient(a.Options)}
+	}
+	a.DialerRetries, a.DialerRetryTimeout = 1, 1 // the ClusterClient has its own retries
+	n := &Node{dial: func(addr string) *redis.Client { return newClient(a.Server(addr)) }}
+	n.Slots, n.Err = redisnode.ReadMap(ctx, a, a.DialTimeout)
+	n.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
+		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return n.Slots, n.Err },
+		NewClient: func(o *redis.Options) *redis.Client {
+			for addr := range n.Slots.Servers() { // go-redis removes a loopback host, which TLS needs
+				if strings.HasPrefix(o.Addr, ":") && strings.HasSuffix(addr, o.Addr) {
+					return n.dial(addr)
+				}
+			}
+			return n.dial(o.Addr)
+		},
+	})
+	return n
+}
+
+// IsCluster reports whether n is a Cluster.
+func (n *Node) IsCluster() bool { return n.dial != nil }
+
+// Masters returns the addresses of a Cluster's masters, which may be incomplete after an error.
+// Unlike the slot map, it includes a master without slots, which has keys while it imports a slot.
+func (n *Node) Masters(ctx context.Context) ([]string, error) {
+	addrs, ids := n.Slots.Masters(), slices.Collect(maps.Values(n.Slots.Servers()))
+	lines, err := n.collect(addrs, func(c *redis.Client) ([]string, error) {
+		text, err := c.ClusterNodes(ctx).Result()
+		return strings.Split(text, "\n"), err
+	})
+	for _, line := range lines {
+		fields := strings.Fields(line) // ID, address, flags, master, ping, pong, epoch, link, slots...
+		if len(fields) < 8 || !strings.HasPrefix(fields[2], "master") || slices.Contains(ids, fields[0]) {
+			continue
+		}
+		// A master that a failover has replaced stays listed as failed, and nothing migrates to it.
+		id, failed, hasSlots := fields[0], strings.Contains(fields[2], ",fail"), len(fields) > 8
+		imports := slices.ContainsFunc(lines, func(other string) bool { return strings.Contains(other, "->-"+id) })
+		if !failed || hasSlots || imports {
+			addr, _, _ := strings.Cut(fields[1], "@")
+			ids, addrs = append(ids, id), append(addrs, cluster.Resolve(addr, addrs[0]))
+		}
+	}
+	return addrs, cmp.Or(n.Err, err)
+}
+
+// collect concatenates the results of several masters. Its error names the first shard that failed.
+func (n *Node) collect(addrs []string, read func(*redis.Client) ([]string, error)) ([]string, error) {
+	results, errs := make([][]string, len(addrs)), make([]error, len(addrs))
+	parallel.Each(addrs, func(i int, addr string) {
+		c := n.dial(addr)
+		defer c.Close()
+		if results[i], errs[i] = read(c); errs[i] != nil {
+			errs[i] = &cluster.ShardError{Addr: addr, Err: redisnode.WithoutArguments(errs[i])}
+		}
+	})
+	return slices.Concat(results...), cmp.Or(errs...)
+}
+
+// ScanAll returns the keys of a Redis type that match a glob pattern, with duplicates. It fails if
+// any master fails, and then still returns the keys that it has found.
+func (n *Node) ScanAll(ctx context.Context, match, keyType string) (keys []string, err error) {
+	if !n.IsCluster() {
+		return scan(ctx, n, match, keyType)
+	}
+	// A key that migrates during the first pass is on its new master throughout the second.
+	for pass := 0; pass < 2 && err == nil; pass++ {
+		addrs, listErr := n.Masters(ctx)
+		found, scanErr := n.collect(addrs, func(c *redis.Client) ([]string, error) { return scan(ctx, c, match, keyType) })
+		keys, err = append(keys, found...), cmp.Or(listErr, scanErr)
+	}
+	return keys, err
+}
+
+func scan(ctx context.Context, c redis.Cmdable, match, keyType string) (keys []string, err error) {
+	found := c.ScanType(ctx, 0, match, 1000, keyType).Iterator()
+	for found.Next(ctx) {
+		keys = append(keys, found.Val())
+	}
+	return keys, redisnode.WithoutArguments(found.Err())
+}
