@@ -1,0 +1,252 @@
+package cluster_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
+)
+
+// A commandLine runs the redlock binary on a list of nodes.
+type commandLine struct {
+	*testing.T
+	program string
+	nodes   []string
+}
+
+func (c commandLine) on(nodes ...string) commandLine { c.nodes = nodes; return c }
+
+// exits checks the exit status of a command, and returns both output streams.
+func (c commandLine) exits(want int, args ...string) string {
+	c.Helper()
+	cmd := exec.Command(c.program, args...)
+	cmd.Env = append(os.Environ(), "REDLOCK_NODES="+strings.Join(c.nodes, ","), "REDLOCK_PREFIX=app:", "REDLOCK_TTL=10m", "REDLOCK_NODE_TIMEOUT=20s")
+	out, _ := cmd.CombinedOutput()
+	require.Equal(c, want, cmd.ProcessState.ExitCode(), "%q: %s", args, out)
+	return string(out)
+}
+
+// doctor returns the findings as "LEVEL ID", each with its nodes, text and fix. New servers
+// without an append-only file always fail the restart check.
+func (c commandLine) doctor(args ...string) map[string]string {
+	c.Helper()
+	var report struct {
+		Findings []struct {
+			ID, Level, Text, Fix string
+			Nodes                []string
+		}
+	}
+	require.NoError(c, json.Unmarshal([]byte(c.exits(78, append([]string{"doctor", "-json", "-watch=50ms"}, args...)...)), &report))
+	found := map[string]string{}
+	for _, f := range report.Findings {
+		found[f.Level+" "+f.ID] += fmt.Sprint(f.Nodes, f.Text, f.Fix)
+	}
+	return found
+}
+
+func (c commandLine) client() *redlock.Client {
+	client, err := redlock.Open(c.nodes, &redlock.Options{KeyPrefix: "app:", NodeTimeout: fixture.Timeout})
+	require.NoError(c, err)
+	c.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+func (c *testCluster) lockIn(shard int) string {
+	return strings.TrimPrefix(c.nameIn(shard, "app:job"), "app:")
+}
+
+// jobIn returns a job whose hash tag puts its records in the shard too.
+func (c *testCluster) jobIn(shard int) string { return "{" + c.nameIn(shard, "job") + "}" }
+
+func (c *testCluster) onAll(args ...any) {
+	for _, s := range c.masters {
+		s.Do(args...)
+	}
+}
+
+func TestTheCommandWorksOnClusters(t *testing.T) {
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "redlock")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../..", "-buildvcs=false", "-ldflags=-s", "-o", program, "./cmd/redlock")
+	build.Stderr = os.Stderr
+	require.NoError(t, build.Start())
+	tests := []struct {
+		name string
+		run  func(cli commandLine, a, b *testCluster)
+	}{
+		{"locks and jobs work on every shard with TLS and a password file", locksAndJobsWork},
+		{"a master that imports its first slot is scanned", importingMasterIsScanned},
+		{"a dead shard is named and the other shards are repaired", deadShardIsNamed},
+		{"repair keeps tokens ordered", repairKeepsTokensOrdered},
+		{"doctor counts a Cluster once and checks every master", doctorChecksEveryMaster},
+	}
+	var configs []clusterConfig
+	for range tests {
+		configs = append(configs, clusterConfig{masters: 2}, clusterConfig{masters: 1})
+	}
+	authority, err := process.NewAuthority(t.TempDir())
+	require.NoError(t, err)
+	configs[0].tls, configs[len(configs)-2].replicas = authority, 1
+	clusters := startClusters(t, configs...)
+	require.NoError(t, build.Wait())
+	for i, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			a, b := clusters[2*i], clusters[2*i+1]
+			a.t, b.t = t, t
+			test.run(commandLine{t, program, []string{a.url()}}, a, b)
+		})
+	}
+}
+
+func locksAndJobsWork(cli commandLine, a, _ *testCluster) {
+	password := filepath.Join(cli.TempDir(), "password")
+	require.NoError(cli, os.WriteFile(password, []byte("secret\n"), 0o600))
+	ca := filepath.Join(cli.TempDir(), "ca")
+	require.NoError(cli, os.WriteFile(ca, a.config.tls.PEM, 0o600))
+	a.onAll("ACL", "SETUSER", "locks", "on", ">secret", "~app:*", "&redlock:wake:*", "+set", "+get", "+del", "+pttl", "+pexpire", "+eval", "+evalsha",
+		"+script|load", "+zadd", "+zrem", "+zrange", "+zrank", "+publish", "+subscribe", "+pubsub|numsub", "+cluster|slots", "+asking", "+scan", "+cluster|nodes")
+	cli = cli.on(strings.Replace(a.url(), "//", "//locks@", 1))
+	exits := func(want int, command string, args ...string) string {
+		return cli.exits(want, append([]string{command, "-ca", ca, "-password-file", password}, args...)...)
+	}
+	token := strings.Repeat("ab", 20) + "/gone"
+	for shard, master := range a.masters {
+		name, job := a.lockIn(shard), a.jobIn(shard)
+		assert.Equal(cli, "ran\n", exits(0, "run", name, "echo", "ran"))
+		assert.Equal(cli, "ran\n", exits(0, "once", "-period=month", job, "echo", "ran"))
+		exits(0, "skip", "-for=next", "-reason=holiday", job)
+		assert.Contains(cli, exits(0, "status", job), "holiday")
+		assert.Contains(cli, exits(0, "status"), job)
+		assert.Contains(cli, exits(0, "inspect", job), job+"#done:")
+
+		master.Do("SET", "app:"+name, token, "PX", 600_000)
+		master.Do("ZADD", cluster.QueueKey("app:"+name), 1, "first", 2, "second")
+		assert.Regexp(cli, `"name": "`+name+`"[^}]*"waiting": 2`, exits(0, "inspect", "-all", "-json"))
+		master.Do("DEL", cluster.QueueKey("app:"+name))
+		exits(0, "unlock", "-token", token, "-yes", "-reason=test", "-even-if-alive", "-delay=1ms", name)
+		assert.NotEqual(cli, token, master.Do("EVAL", "return redis.call('GET', KEYS[1]) or ''", 1, "app:"+name))
+	}
+	assert.Contains(cli, exits(64, "unlock", "-token", token, "-yes", "-reason=test", "job (waiting):000001"), "reserved")
+	second := "shard " + a.masters[1].Process.SecureAddr()
+	a.masters[1].Do("ACL", "SETUSER", "locks", "-asking", "-cluster|nodes")
+	assert.Contains(cli, exits(77, "inspect", "-all"), second)
+	assert.Regexp(cli, second+`\].*\+asking`, cli.doctor("-ca", ca, "-password-file", password)["fail rights"])
+}
+
+func importingMasterIsScanned(cli commandLine, a, _ *testCluster) {
+	job, empty := a.jobIn(0), a.addMaster()
+	cli.exits(0, "once", "-period=month", job, "true")
+	a.masters[0].Do("SET", "app:"+job, "foreign", "PX", 600_000)
+	m := a.beginMigration(job, a.masters[0], empty)
+	for _, key := range a.masters[0].Do("KEYS", "*").([]any) {
+		m.move(key.(string))
+	}
+	assert.Contains(cli, cli.exits(0, "inspect", "-all", "-json"), `"name": "`+job+`"`)
+	assert.Contains(cli, cli.exits(0, "status"), job)
+	found := cli.doctor("-scan")
+	assert.Contains(cli, found["warn migrating"], "shard "+empty.String())
+	assert.Empty(cli, found["fail refused"]+found["unknown unread"])
+	empty.Down()
+	assert.Contains(cli, cli.exits(69, "inspect", "-all"), "shard "+empty.String())
+}
+
+func deadShardIsNamed(cli commandLine, a, b *testCluster) {
+	plain, dead := fixture.StartProcesses(cli, 1, process.Config{})[0].String(), "shard "+a.masters[0].String()
+	for shard := range a.masters {
+		cli.on(b.url()).exits(0, "once", "-period=month", a.jobIn(shard), "true")
+	}
+	a.masters[0].Down()
+	assert.Contains(cli, cli.exits(69, "inspect", "-all"), dead)
+	assert.Contains(cli, cli.exits(69, "status"), dead)
+	assert.Contains(cli, cli.exits(69, "plan"), "only 0 of 1 nodes")
+	assert.Contains(cli, cli.doctor()["fail reach"], dead)
+
+	cli = cli.on(a.url(), b.url(), plain)
+	assert.Contains(cli, cli.doctor()["warn reach"], dead)
+	assert.Contains(cli, cli.exits(69, "repair"), dead)
+	assert.Len(cli, a.masters[1].Do("KEYS", "*#done:*"), 1)
+	assert.Regexp(cli, "less redundancy.*"+dead, cli.exits(0, "run", a.lockIn(0), "true"))
+}
+
+func repairKeepsTokensOrdered(cli commandLine, a, b *testCluster) {
+	plain := fixture.StartProcesses(cli, 1, process.Config{})[0]
+	name, ahead := a.lockIn(1), time.Now().Add(24*time.Hour).UnixMicro()
+	assertAhead := func(node string) {
+		var fence int64
+		_, err := fmt.Sscan(cli.on(node).exits(0, "run", "-fencing", name, "sh", "-c", "echo $REDLOCK_FENCE"), &fence)
+		require.NoError(cli, err)
+		assert.Greater(cli, fence, ahead, node)
+	}
+	counter := cluster.CounterKey("app:redlock:fences", cluster.Slot("app:"+name))
+	a.masters[1].Do("HSET", counter, 0, ahead)
+	cli.exits(0, "once", "-period=month", a.jobIn(0), "true")
+	assert.Contains(cli, cli.on(a.url(), b.url()).doctor()["warn copies"], "["+b.masters[0].String()+"]")
+	assert.Contains(cli, cli.on(a.url(), b.url()).exits(0, "repair"), "records copied: 2, fencing counters raised: 1\n")
+	assertAhead(b.url())
+
+	cli.on(a.url(), plain.String()).exits(0, "repair")
+	assertAhead(plain.String())
+	found := cli.on(a.url(), plain.String()).doctor()
+	assert.Empty(cli, found["note fences"]+found["unknown unread"])
+
+	ahead += 24 * time.Hour.Microseconds()
+	plain.Do("HSET", "app:redlock:fences", 7, ahead, 60_000, 1) // the second field is neither a stripe nor a slot
+	cli.on(b.url(), plain.String()).exits(0, "repair")
+	assert.NotRegexp(cli, "raised: [1-9]", cli.on(b.url(), plain.String()).exits(0, "repair"))
+	assertAhead(b.url())
+
+	b.masters[0].Do("HSET", "{app}:redlock:fences", 7, ahead)
+	assert.Contains(cli, cli.on(a.url(), b.url(), plain.String()).exits(0, "repair", "-prefix={app}:"), "raised: 1\n")
+	assert.Equal(cli, fmt.Sprint(ahead), plain.Do("HGET", "{app}:redlock:fences", 7))
+	assert.Contains(cli, cli.exits(0, "repair", "-prefix={app}:"), "raised: 0\n")
+}
+
+func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
+	second := "shard " + a.masters[1].String() + "]"
+	a.masters[1].Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1gb", "cluster-require-full-coverage", "yes")
+	cli.exits(0, "run", "-fencing", "job", "true")
+	found := cli.doctor("-scan")
+	for _, id := range []string{"fail eviction", "warn coverage"} {
+		assert.Contains(cli, found[id], second)
+		assert.Equal(cli, 1, strings.Count(found[id], " shard 127"), id)
+	}
+	assert.Contains(cli, found, "warn lone")
+	for _, id := range []string{"fail mode", "fail membership", "fail endless", "fail refused", "fail shared", "warn hosts", "warn migrating", "unknown unread"} {
+		assert.NotContains(cli, found, id)
+	}
+	assert.Contains(cli, cli.exits(78, "doctor", "-watch=50ms"), "1 of 1 nodes reachable; further node failures tolerated: 0; fingerprint "+cli.client().Fingerprint())
+	cli.exits(0, "plan")
+
+	twice := cli.on(clusterURL(a.masters[0]), clusterURL(a.masters[1]), b.url())
+	assert.Contains(cli, twice.doctor()["fail membership"], "same Cluster")
+	assert.Regexp(cli, "less redundancy.*same Cluster", twice.exits(0, "run", "job", "true"))
+	found = cli.on(a.url(), a.replicas[0].String()).doctor()
+	assert.Contains(cli, found["fail membership"], a.replicas[0].String())
+	assert.Contains(cli, found["fail mode"], "?cluster=true")
+	assert.Contains(cli, cli.on(clusterURL(a.masters[0], b.masters[0])).doctor()["fail membership"], "seeds of another Cluster")
+
+	// The master that a failover has replaced must not fail every later scan.
+	a.masters[0].Down()
+	a.replicas[0].Do("CLUSTER", "FAILOVER", "TAKEOVER")
+	for _, s := range []*server{a.masters[1], a.replicas[0]} {
+		replaced := regexp.MustCompile(`(?m)^` + a.masters[0].id + ` \S+ master,fail.*connected$`)
+		waitUntil(cli.T, "the failover is known", func() bool { return !strings.Contains(s.text("CLUSTER", "NODES"), "slave") })
+		s.Do("CONFIG", "SET", "cluster-node-timeout", 1000)
+		waitUntil(cli.T, "the old master is flagged", func() bool { return replaced.MatchString(s.text("CLUSTER", "NODES")) })
+	}
+	cli.exits(0, "inspect", "-all")
+}
