@@ -96,7 +96,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "run-without-plain-nodes", Breaks: "while the lock goes on within a client, nodes that cannot queue do not have it",
-		Edits:  []Edit{{"Key.HandOff", "!m.CanQueue()", "!m.CanQueue() && hit(false)"}},
+		Edits:  []Edit{{"Key.HandOff", "!m.CanQueue(k.tracker.key)", "!m.CanQueue(k.tracker.key) && hit(false)"}},
 		Trials: byTest("TestANodeThatCannotQueueHasTheLocksOfARunToo"), Killers: []string{killTest},
 	},
 	{
