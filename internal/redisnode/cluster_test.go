@@ -241,6 +241,32 @@ func TestConnectDoesNotWaitOutAHungFormerMaster(t *testing.T) {
 	})
 }
 
+// Otherwise every split vote and every waiter for the shard's names would wait for a timeout.
+func TestAHungShardFailsAtOnceUntilItRecovers(t *testing.T) {
+	withStubCluster(t, func(t *testing.T, c *stubCluster) {
+		c.mu.Lock()
+		c.hung = shardA
+		c.mu.Unlock()
+		requireTimeout(t, node.VoteUnknown, nodeTimeout, c.acquire("job", "ours"))
+		time.Sleep(maxSilence)
+		for range 20 {
+			time.Sleep(400 * time.Millisecond)
+			requireTimeout(t, node.VoteNotSent, 0, c.acquire("job", "ours"))
+			requireTimeout(t, node.VoteNotSent, 0, c.send(node.Command{Op: node.OpQueue, Key: "job", Value: "ours", TTL: ttl}))
+		}
+		c.mu.Lock()
+		c.hung = ""
+		c.mu.Unlock()
+		for start := time.Now(); !c.Ready(); time.Sleep(100 * time.Millisecond) {
+			require.Less(t, time.Since(start), 2*time.Second)
+			requireVote(t, node.VoteNotSent, c.acquire("job", "ours"))
+		}
+		answer := c.acquire("job", "ours")
+		c.peer(shardA).reply(replyOK)
+		requireVote(t, node.VoteYes, answer)
+	})
+}
+
 func TestAClusterThatWasNeverReachedFailsAtOnce(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		c.kill(shardB, shardA)

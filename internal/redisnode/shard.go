@@ -19,12 +19,14 @@ import (
 const (
 	maxHops       = 8                    // how often one request is sent again
 	tryAgainPause = 2 * time.Millisecond // grows by as much with each hop
-	failureMemory = time.Second          // see reroute
+	failureMemory = time.Second          // for which a failure counts as recent
 )
 
 // redirections are the prefixes of replies with which a shard refers a command elsewhere, or to a
 // later time. The command was not executed, so it is safe to send it again.
 var redirections = []string{"MOVED ", "ASK ", "TRYAGAIN"}
+
+var errHung = fmt.Errorf("%w: %w", node.ErrTimeout, errStillSilent)
 
 // A shard is one server of a Cluster. Its sender calls review before it answers a request.
 type shard struct {
@@ -32,8 +34,14 @@ type shard struct {
 	addr     string
 	cluster  *Cluster
 	start    sync.Once
-	failedAt atomic.Pointer[time.Time] // when a request last got no reply; nil if none has
-	neededAt time.Time                 // see drainTime; guarded by cluster.mu
+	failure  atomic.Pointer[failure] // the latest; nil if there has been none
+	neededAt time.Time               // see drainTime; guarded by cluster.mu
+}
+
+// A failure describes a request that got no reply.
+type failure struct {
+	at  time.Time
+	err error
 }
 
 // A route is the state of a call on its way through a Cluster.
@@ -72,6 +80,26 @@ func (s *shard) startLocked() {
 	report := s.cluster.reportLogin
 	go s.WatchLogin(func(err error) { report(s.addr, err) })
 	_, _, _ = s.sender.seek(time.Now())
+}
+
+// Send fails at once while the server hangs, and keeps dialing. The client avoids waiting for a hung
+// node by itself, but a Cluster with one hung shard is not suspect.
+func (s *shard) Send(r *node.Request) {
+	if !errors.Is(s.recentFailure(), node.ErrTimeout) || s.HasConnection() {
+		s.Node.Send(r)
+		return
+	}
+	r.TimeByNode()
+	_, _, _ = s.sender.seek(time.Now())
+	s.sender.deliver([]result{{call: newCall(r, r.Sent), Answer: notSent(errHung)}})
+}
+
+// recentFailure returns the error of a request that has recently got no reply, or nil.
+func (s *shard) recentFailure() error {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureMemory {
+		return f.err
+	}
+	return nil
 }
 
 // onShard returns the command that a shard receives for next, and the key of its queue, if any.
@@ -127,8 +155,7 @@ func (s *shard) review(res *result) (resent bool) {
 		if res.Vote == node.VoteNotSent && s.reroute(res.call) {
 			return true
 		}
-		now := time.Now()
-		s.failedAt.Store(&now)
+		s.failure.Store(&failure{time.Now(), res.Err})
 		c.reload()
 		if errors.Is(res.Err, node.ErrClosed) { // the Cluster is still open
 			res.Err = errFormerMaster
@@ -187,8 +214,7 @@ func (c *Cluster) moved(slot uint16, addr string) *shard {
 // connection. Otherwise the first call after a failover would fail, however long ago that was. It
 // returns false if the shard has just failed another request, which has reloaded the map.
 func (s *shard) reroute(next call) bool {
-	failedAt := s.failedAt.Load()
-	if next.rerouted || next.r.Op == node.OpQueue || failedAt != nil && time.Since(*failedAt) < failureMemory {
+	if next.rerouted || next.r.Op == node.OpQueue || s.recentFailure() != nil {
 		return false
 	}
 	next.rerouted, next.asking, next.timeout = true, false, next.r.Timeout
