@@ -247,6 +247,10 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 		waitUntil(cli.T, "the failover is known", func() bool { return !strings.Contains(s.text("CLUSTER", "NODES"), "slave") })
 		s.Do("CONFIG", "SET", "cluster-node-timeout", 1000)
 		waitUntil(cli.T, "the old master is flagged", func() bool { return replaced.MatchString(s.text("CLUSTER", "NODES")) })
+		s.Do("CONFIG", "SET", "cluster-node-timeout", 600_000) // so that a stall does not flag a live master
+	}
+	for _, s := range []*server{a.masters[1], a.replicas[0]} {
+		waitUntil(cli.T, "the Cluster is up", func() bool { return strings.Contains(s.text("CLUSTER", "INFO"), "cluster_state:ok") })
 	}
 	cli.exits(0, "inspect", "-all")
 }

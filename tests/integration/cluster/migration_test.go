@@ -41,12 +41,12 @@ func checkFrozenMigration(t *testing.T, c *testCluster) {
 			to.Do("SCRIPT", "FLUSH") // The retry after NOSCRIPT needs ASKING too.
 			require.NoError(t, lock.Extend(ctx, longTTL))
 			require.ErrorIs(t, plain.try(name), redlock.ErrHeld)
-			require.Error(t, fenced.try(name, shortTimeout))
+			require.Error(t, fenced.try(name))
 			require.NoError(t, lock.Release(ctx))
 			plain.cycle(name)
 
 			// A fenced acquisition may be unavailable now, but must never miss the counter.
-			if during, err := fenced.TryAcquire(ctx, name, longTTL, shortTimeout); err == nil {
+			if during, err := fenced.TryAcquire(ctx, name, longTTL); err == nil {
 				require.Greater(t, during.Fence(), lock.Fence())
 				require.NoError(t, during.Release(ctx))
 				lock = during
