@@ -186,7 +186,7 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 //
 // opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
 // every process the same seeds. The node sends its credentials to every master that the Cluster
-// names. Of the other fields, it uses those that [New] uses of redis.Options. The result of
+// names. It also uses the dialer, TLS and login fields that [New] lists. The result of
 // (*redis.ClusterClient).Options is accepted.
 //
 // If two nodes of a client are the same Cluster, the second to connect fails with

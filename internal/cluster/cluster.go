@@ -58,8 +58,8 @@ func ParseMap(reply []any, from string) (m Map, ok bool) {
 	return m, true
 }
 
-// Resolve completes an address that the server at from has named. An empty host is that server's
-// own, and an IPv6 address has no brackets.
+// Resolve converts an address that the server at from has announced into one that can be dialed.
+// It replaces an empty host with the host of from, and adds brackets to an IPv6 address.
 func Resolve(addr, from string) string {
 	colon := strings.LastIndexByte(addr, ':')
 	own, _, _ := net.SplitHostPort(from)

@@ -10,8 +10,8 @@ import (
 
 // A script can use only keys of one slot, so the queue and the fencing counter of a lock get a
 // suffix that puts them in the lock's slot: a colon and six octal digits. A hash tag would not work
-// for names such as "a}b", and would leave an ACL for the key prefix. The suffixes are part of the
-// storage format.
+// for names such as "a}b", and would put the key outside an ACL for the key prefix. The suffixes
+// are part of the storage format.
 
 // Slots is the number of hash slots of a Cluster.
 const Slots = 16384
@@ -40,7 +40,7 @@ func TrimSuffix(key string) string {
 	return key
 }
 
-// IsReserved reports whether name has the form of a result of QueueKey, or of CounterKey for counters.
+// IsReserved reports whether name looks like the key of a queue, or of a counter named counters.
 func IsReserved(name, counters string) bool {
 	stem := TrimSuffix(name)
 	return stem != name && (stem == counters || strings.HasSuffix(stem, node.QueueSuffix))

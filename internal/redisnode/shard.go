@@ -19,7 +19,7 @@ import (
 const (
 	maxHops       = 8                    // how often one request is sent again
 	tryAgainPause = 2 * time.Millisecond // grows by as much with each hop
-	failureMemory = time.Second          // for which a failure counts as recent
+	failureMemory = time.Second          // how long a failure counts as recent
 )
 
 // redirections are the prefixes of replies with which a shard refers a command elsewhere, or to a
