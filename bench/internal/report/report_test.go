@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"image"
@@ -83,6 +84,35 @@ func TestRunIsWrittenForPeopleAndPrograms(t *testing.T) {
 		require.NoError(t, err)
 		golden(t, filepath.Base(name), got)
 	}
+}
+
+func TestJSONHasOneSamplePerLineAndKeepsEveryValue(t *testing.T) {
+	run := aRun()
+	const likeJSON = "a\n\t\t\t\t{\n\t\t\t\t}, \"b\": <c>"
+	run.Sections[0].Notes = []string{likeJSON}
+	run.Sections[0].Samples[0].Subject = likeJSON
+	run.Sections = append(run.Sections, report.Section{Name: "empty"})
+	folder := t.TempDir()
+	require.NoError(t, report.Write(folder, "client", run))
+	text, err := os.ReadFile(filepath.Join(folder, "benchmarks", "client.json"))
+	require.NoError(t, err)
+
+	var loaded report.Run
+	require.NoError(t, json.Unmarshal(text, &loaded))
+	assert.Equal(t, run, &loaded)
+
+	var want, got []report.Sample
+	for _, section := range run.Sections {
+		want = append(want, section.Samples...)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.Contains(line, `"quantity"`) {
+			var sample report.Sample
+			require.NoError(t, json.Unmarshal([]byte(strings.TrimRight(line, ",\n")), &sample), line)
+			got = append(got, sample)
+		}
+	}
+	assert.Equal(t, want, got)
 }
 
 func TestChartsAreNotCutOffAndStaleChartsAreRemoved(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 )
 
@@ -89,11 +90,26 @@ func removeCharts(dir, name string) error {
 	return nil
 }
 
+// indentedSample matches a sample in the indented JSON of a Run. No other objects are nested
+// four levels deep, and a JSON string cannot contain a line break.
+var indentedSample = regexp.MustCompile(`(?ms)^\t{4}\{$.*?^\t{4}\}`)
+
+// lineBreak matches a line break and the indentation after it.
+var lineBreak = regexp.MustCompile(`\n\t*`)
+
+// writeJSON writes indented JSON with each sample on one line.
 func writeJSON(r *Run, b *bytes.Buffer) error {
-	e := json.NewEncoder(b)
+	var indented bytes.Buffer
+	e := json.NewEncoder(&indented)
 	e.SetIndent("", "\t")
 	e.SetEscapeHTML(false)
-	return e.Encode(r)
+	if err := e.Encode(r); err != nil {
+		return err
+	}
+	b.Write(indentedSample.ReplaceAllFunc(indented.Bytes(), func(sample []byte) []byte {
+		return lineBreak.ReplaceAll(sample, nil)
+	}))
+	return nil
 }
 
 // read reads what writeJSON wrote.
