@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/quorumlock/redlock/bench/internal/command"
 	"github.com/quorumlock/redlock/bench/internal/contender"
@@ -27,7 +28,7 @@ var (
 	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncPooled, redsyncShort, redsyncRueidis}
 	single  = []contender.Contender{rueidisLock, bsmLock, bsmPooled}
 
-	peers = slices.Concat(quorums, []contender.Contender{redsyncRueidisBackoff}, single)
+	peers = slices.Concat(quorums, []contender.Contender{redsyncWithTimeout(50 * time.Millisecond), redsyncRueidisBackoff}, single)
 
 	// tuned has the best configuration of each library and driver for many concurrent
 	// callers on healthy nodes.
@@ -90,6 +91,7 @@ func scenarios() []scenario.Scenario {
 		scenario.Overload(with(tuned, limit, ours)),
 		scenario.Faults(with(quorums, limit, ours), []int{16}),
 		scenario.Outage(with(failing, ours)),
+		scenario.OutageTimeouts(redsyncWithTimeout),
 		scenario.Contention(patient, waiting...),
 		scenario.ServerPause(with(tuned, ours)),
 		scenario.Hygiene(with(cleanest, ours)),

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -50,21 +51,25 @@ var redsyncPooled = contender.Contender{
 
 // redsyncShort uses a node timeout in the range that the Redlock specification suggests.
 // It reports an outage soonest.
-var redsyncShort = contender.Contender{
-	Name:  "redsync, 10 ms timeouts",
-	About: "10 ms read and write timeouts and no go-redis retries. It waits for all nodes and retries after 10 to 20 ms.",
-	Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
-		return open(ctx, addrs, peer.Redsync(func(o *redis.Options) {
-			o.ReadTimeout, o.WriteTimeout = shortTimeout, shortTimeout
-			o.DialTimeout = 25 * shortTimeout // 20 connections are made at once
-			o.PoolTimeout = time.Second       // hundreds of goroutines share them
-			o.MaxRetries, o.DialerRetries = -1, 1
-			o.ContextTimeoutEnabled = true
-		}, briskly, endlessly))
-	},
-}
+var redsyncShort = redsyncWithTimeout(10 * time.Millisecond)
 
-const shortTimeout = 10 * time.Millisecond
+// redsyncWithTimeout gives up on a node after one read or write timeout.
+func redsyncWithTimeout(timeout time.Duration) contender.Contender {
+	ms := timeout.Milliseconds()
+	return contender.Contender{
+		Name:  fmt.Sprintf("redsync, %d ms timeouts", ms),
+		About: fmt.Sprintf("%d ms read and write timeouts and no go-redis retries. It waits for all nodes and retries after 10 to 20 ms.", ms),
+		Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
+			return open(ctx, addrs, peer.Redsync(func(o *redis.Options) {
+				o.ReadTimeout, o.WriteTimeout = timeout, timeout
+				o.DialTimeout = 250 * time.Millisecond // 20 connections are made at once
+				o.PoolTimeout = time.Second            // hundreds of goroutines share them
+				o.MaxRetries, o.DialerRetries = -1, 1
+				o.ContextTimeoutEnabled = true
+			}, briskly, endlessly))
+		},
+	}
+}
 
 // redsyncRueidis has the highest throughput, because rueidis pipelines concurrent commands.
 var redsyncRueidis = contender.Contender{

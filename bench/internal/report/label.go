@@ -107,7 +107,7 @@ var phrases = map[string]string{
 	"N": "%s nodes", "goroutines": "%s goroutines", "waiters": "%s clients", "clients": "%s clients",
 	"hold": "%s hold", "each node down": "%s node downtime", "RTT": "%s RTT", "idle": "%s idle",
 	"spinning": "%s busy goroutines", "job": "%s job", "three are": "three nodes %s",
-	"locks": "%s locks", "TTL": "%s TTL",
+	"locks": "%s locks", "TTL": "%s TTL", "timeout": "%s timeout",
 }
 
 // phrase describes a parameter, for example as "5 nodes".

@@ -17,6 +17,7 @@ var scores = map[string][]string{
 	"pause":                {"handshakes", "failed"},
 	"faults":               {"p99"},
 	"outage":               {"first error", "longest later error", "lock after the return"},
+	"timeouts":             {"first error", "longest later error", "lock after the return"},
 	"contention":           {"locks/s", "longest wait"},
 	"contention-processes": {"locks/s", "longest wait"},
 	"contention-far":       {"locks/s", "longest wait"},

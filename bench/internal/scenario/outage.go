@@ -23,12 +23,39 @@ func Outage(clients []contender.Contender) Scenario {
 			"Single-node libraries are omitted.",
 		Run: func(ctx context.Context, e *Env) error {
 			measured := without(clients, func(c contender.Contender) bool { return c.Fragile || c.Slow && e.Quick })
-			return variantsInRounds(ctx, e, measured, []string{"refused", "hung"}, e.outageOf)
+			return e.measureOutages(ctx, measured, nodeTimeout)
 		},
 	}
 }
 
-func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string) error {
+// OutageTimeouts returns the outage scenario in which our client and a peer have equal timeouts.
+func OutageTimeouts(peer func(timeout time.Duration) contender.Contender) Scenario {
+	return Scenario{
+		Name:  "timeouts",
+		Title: "Time to fail and to recover with equal timeouts",
+		About: "The measurement with three faulty nodes out of five, with the same timeout for both libraries. " +
+			"The timeout is redlock's NodeTimeout, and the read and write timeout of the peer's Redis client.",
+		Run: func(ctx context.Context, e *Env) error {
+			for _, timeout := range []time.Duration{10 * time.Millisecond, nodeTimeout} {
+				clients := []contender.Contender{contender.Redlock(report.Ours, timeout), peer(timeout)}
+				if err := e.measureOutages(ctx, clients, timeout, report.P("timeout", timeout)); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+}
+
+// measureOutages measures every client with nodes that are down and with nodes that are hung.
+// The timeout is our client's NodeTimeout, and params are added to the case of every sample.
+func (e *Env) measureOutages(ctx context.Context, clients []contender.Contender, timeout time.Duration, params ...report.Param) error {
+	return variantsInRounds(ctx, e, clients, []string{"refused", "hung"}, func(ctx context.Context, c contender.Contender, how string) error {
+		return e.outageOf(ctx, c, how, timeout, append([]report.Param{report.P("three are", how)}, params...))
+	})
+}
+
+func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, timeout time.Duration, params []report.Param) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -57,7 +84,6 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string) e
 	if err != nil {
 		return err
 	}
-	params := []report.Param{report.P("three are", how)}
 	add := func(quantity string, d time.Duration, target time.Duration) {
 		var want *report.Want
 		if c.Ours && target > 0 {
@@ -65,7 +91,7 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string) e
 		}
 		e.table.add(c.Name, params, quantity, report.Time, float64(d.Nanoseconds())/1e3, want)
 	}
-	add("first error", first, nodeTimeout+5*time.Millisecond)
+	add("first error", first, timeout+5*time.Millisecond)
 	if later > 0 {
 		add("longest later error", later, 0)
 	}
