@@ -22,6 +22,7 @@ var terminalColumns = map[string][]string{
 	"rtt":                  {"pairs/s", "p50", "p99", "failed, total"},
 	"rtt-ratios":           {},
 	"busy":                 {"pairs/s", "p50", "p99", "failed, total"},
+	"busy-rtt":             {"pairs/s", "p50", "p99", "failed, total"},
 	"busy-job":             {"held for", "locks lost, total"},
 	"overload":             {"pairs/s", "p50", "p99", "peak MiB", "failed, total"},
 	"pause":                {"handshakes", "pairs", "failed", "last failure"},

@@ -13,6 +13,7 @@ var scores = map[string][]string{
 	"throughput":           {"pairs/s"},
 	"rtt":                  {"p50"},
 	"busy":                 {"p50"},
+	"busy-rtt":             {"p50"},
 	"overload":             {"pairs/s", "peak MiB"},
 	"pause":                {"handshakes", "failed"},
 	"faults":               {"p99"},

@@ -7,6 +7,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/load"
+	"github.com/quorumlock/redlock/bench/internal/relay"
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
@@ -17,22 +18,38 @@ func Busy(clients []contender.Contender) Scenario {
 		Title: "Latency in a CPU-bound process, five healthy nodes",
 		About: "With GOMAXPROCS=2, 16 goroutines spin while four others acquire and release distinct locks at random times. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
-			err := inRounds(e, "", clients, func(c contender.Contender, at trial) error {
-				return e.measureBusy(ctx, f, c, at.names("b"))
-			})
+			if err := e.compareBusy(ctx, f.Addrs(), clients, "b"); err != nil {
+				return err
+			}
+			// On loopback, a reply can arrive before the caller yields its CPU.
+			network, err := relay.Start(f.Addrs(), time.Millisecond)
 			if err != nil {
 				return err
 			}
-			e.Add(e.table.totals(failedCalls)...)
-			e.Add(e.table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})...)
-			return nil
+			defer network.Close()
+			e.section("busy-rtt", "Latency in a CPU-bound process, 1 ms round trip",
+				"The same measurement through a relay in a separate process, which adds 1 ms to every round trip.")
+			return e.compareBusy(ctx, network.Addrs, clients, "br")
 		}),
 	}
 }
 
-func (e *Env) measureBusy(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string) error {
+// compareBusy fills the current section. All lock names start with prefix.
+func (e *Env) compareBusy(ctx context.Context, addrs []string, clients []contender.Contender, prefix string) error {
+	err := inRounds(e, "", clients, func(c contender.Contender, at trial) error {
+		return e.measureBusy(ctx, addrs, c, at.names(prefix))
+	})
+	if err != nil {
+		return err
+	}
+	e.Add(e.table.totals(failedCalls)...)
+	e.Add(e.table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})...)
+	return nil
+}
+
+func (e *Env) measureBusy(ctx context.Context, addrs []string, c contender.Contender, names string) error {
 	const spinners, callers = 16, 4
-	client, err := c.Open(ctx, f.Addrs())
+	client, err := c.Open(ctx, addrs)
 	if err != nil {
 		return err
 	}
