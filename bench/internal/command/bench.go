@@ -108,7 +108,7 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 		}
 		run.Unfinished = slices.DeleteFunc(run.Unfinished, func(name string) bool { return name == which.Name })
 		run.Took = time.Since(began).Round(time.Second).String()
-		if err := b.record(run, sections, s.out, out); err != nil {
+		if err := b.record(run, sections, s, out); err != nil {
 			o.errs = append(o.errs, err)
 			break
 		}
@@ -118,7 +118,7 @@ func (b *Bench) measure(ctx context.Context, s settings, out, progress io.Writer
 }
 
 // record adds a scenario's sections to the run, prints them and saves the run.
-func (b *Bench) record(run *report.Run, sections []report.Section, folder string, out io.Writer) error {
+func (b *Bench) record(run *report.Run, sections []report.Section, s settings, out io.Writer) error {
 	for _, section := range sections {
 		if len(section.Samples) == 0 {
 			continue
@@ -128,7 +128,11 @@ func (b *Bench) record(run *report.Run, sections []report.Section, folder string
 			return err
 		}
 	}
-	if err := report.Write(folder, b.Name, run); err != nil {
+	if s.saved != nil {
+		s.saved.Update(run)
+		run = s.saved
+	}
+	if err := report.Write(s.out, b.Name, run); err != nil {
 		return fmt.Errorf("writing the report: %w", err)
 	}
 	return nil

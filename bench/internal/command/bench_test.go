@@ -102,6 +102,7 @@ func TestWrongArgumentsAreNamed(t *testing.T) {
 		{[]string{"-nodes", "moon"}, "moon"},
 		{[]string{"-only", "two"}, `"two"; choose from: one`},
 		{[]string{"-out", ""}, "-out"},
+		{[]string{"-update"}, "client.json"},
 	} {
 		status, out, progress := run(t, measures(3), c.args...)
 		assert.Equal(t, 2, status, c.args)
@@ -179,6 +180,45 @@ func TestFinishedScenariosSurviveAFailureAndAnInterrupt(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, string(page), "Unfinished scenarios: b, d, e.")
 	assert.Contains(t, string(page), "2 checked, 0 wrong")
+}
+
+func TestUpdateReplacesOnlyTheMeasuredSections(t *testing.T) {
+	folder := t.TempDir()
+	status, _ := transcript(t.Context(), t, []string{"-out", folder}, measures(4), fails("broken"), measures(4), measures(4))
+	require.Equal(t, 2, status)
+	before, err := report.Read(folder, "client")
+	require.NoError(t, err)
+
+	args := []string{"-out", folder, "-update", "-only", "a,b,d"}
+	for range 2 { // a second update must not repeat sections or notes
+		status, _ = transcript(t.Context(), t, args, measures(3), measures(3), measures(3), fails("broken"))
+		require.Equal(t, 2, status)
+	}
+	after, err := report.Read(folder, "client")
+	require.NoError(t, err)
+	require.Len(t, after.Sections, 4)
+	for i, name := range []string{"a", "b"} {
+		s := after.Sections[i]
+		assert.Equal(t, name, s.Name)
+		assert.Equal(t, []float64{3}, s.Samples[0].Rounds)
+		require.Len(t, s.Notes, 1)
+		assert.Contains(t, s.Notes[0], "-update -only a,b,d")
+	}
+	assert.Equal(t, before.Sections[1:], after.Sections[2:], "c was not requested, and d failed")
+	assert.Equal(t, before.Command, after.Command)
+	assert.Empty(t, after.Unfinished)
+}
+
+func TestUpdateRefusesOtherSettingsThanTheSavedRunHad(t *testing.T) {
+	folder := t.TempDir()
+	status, _, _ := run(t, measures(3), "-out", folder, "-nodes", "process")
+	require.Equal(t, 0, status)
+	for _, args := range [][]string{{"-nodes", "process", "-quick"}, {"-nodes", "embedded"}} {
+		status, out, progress := run(t, measures(3), append(args, "-out", folder, "-update")...)
+		assert.Equal(t, 2, status, args)
+		assert.Empty(t, out, args)
+		assert.Contains(t, progress, "-quick=false and process nodes")
+	}
 }
 
 func TestHelpNamesFlagsAndScenarios(t *testing.T) {

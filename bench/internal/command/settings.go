@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/bench/internal/fleet"
+	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 	"github.com/quorumlock/redlock/bench/internal/workload"
 	"github.com/quorumlock/redlock/internal/program"
@@ -23,7 +24,8 @@ type settings struct {
 	quick     bool
 	rounds    int
 	out       string
-	render    string // the folder of data to render instead of measuring
+	render    string      // the folder of data to render instead of measuring
+	saved     *report.Run // the run in out, if -update is set
 	nodes     fleet.Kind
 	before    string // an earlier build of the command
 	scenarios []scenario.Scenario
@@ -42,6 +44,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	nodes := flags.String("nodes", string(fleet.Best()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
 	flags.StringVar(&s.before, "before", "", "in the contention scenario, also measure this earlier build of the `program`")
 	only := flags.String("only", "", "run only these scenarios, a comma-separated `list`")
+	update := flags.Bool("update", false, "replace only the measured tables in the report in -out, and keep its other tables")
 	version := flags.Bool("version", false, "print the version and exit")
 	workloadFlags := s.workload.Flags()
 	if hasWorkload(b.Scenarios) {
@@ -82,7 +85,22 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 		return s, err
 	}
 	err = s.completeWorkload(flags, workloadFlags)
+	if err == nil && *update {
+		err = s.loadSaved(b.Name)
+	}
 	return s, err
+}
+
+// loadSaved reads the run to update. A report's caveats apply to all of its tables, so the
+// settings that cause caveats must match.
+func (s *settings) loadSaved(name string) (err error) {
+	if s.saved, err = report.Read(s.out, name); err != nil {
+		return fmt.Errorf("-update: %w", err)
+	}
+	if s.saved.Quick != s.quick || s.saved.Nodes != string(s.nodes) {
+		return fmt.Errorf("-update needs the settings of the saved run: -quick=%t and %s nodes", s.saved.Quick, s.saved.Nodes)
+	}
+	return nil
 }
 
 // choose returns the listed scenarios in report order, or all of them for an empty list.

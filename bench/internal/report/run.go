@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +17,7 @@ type Run struct {
 	Took     string    `json:"took"`
 	Machine  Machine   `json:"machine"`
 	Nodes    string    `json:"nodes"`    // "process", "embedded" or UserServers
-	Versions []Param   `json:"versions"` // of Go, the libraries and the server
+	Versions []Param   `json:"versions"` // the commit first, then Go, the libraries and the server
 	Quick    bool      `json:"quick"`    // too short for reliable timings
 	Sections []Section `json:"sections"`
 
@@ -46,6 +47,25 @@ func (r *Run) Section(name string) *Section {
 		}
 	}
 	return nil
+}
+
+// Update copies the sections of a later run into r, with a note that says how they were
+// measured. A section replaces the section of the same name. A new section follows its
+// predecessor in the later run, or is appended if it has none.
+func (r *Run) Update(later *Run) {
+	origin := fmt.Sprintf("This table is from a separate run on %s (%s, %d cores) at commit %s: `%s`.",
+		later.Date.Format(time.DateOnly), later.Machine.Processor, later.Machine.Cores, later.Versions[0].Value, later.Command)
+	next := len(r.Sections)
+	for _, s := range later.Sections {
+		s.Notes = append(slices.Clone(s.Notes), origin)
+		if i := slices.IndexFunc(r.Sections, func(old Section) bool { return old.Name == s.Name }); i >= 0 {
+			r.Sections[i], next = s, i+1
+		} else {
+			r.Sections, next = slices.Insert(r.Sections, next, s), next+1
+		}
+		r.Unfinished = slices.DeleteFunc(r.Unfinished, func(name string) bool { return name == s.Name })
+	}
+	r.Clients = later.Clients
 }
 
 // subjects returns the clients in the order in which they appear.

@@ -53,7 +53,7 @@ func Render(folder string) error {
 	dir := filepath.Join(folder, folderName)
 	var sections bytes.Buffer
 	for _, name := range Names {
-		r, err := read(filepath.Join(dir, name+".json"))
+		r, err := Read(folder, name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -112,8 +112,9 @@ func writeJSON(r *Run, b *bytes.Buffer) error {
 	return nil
 }
 
-// read reads what writeJSON wrote.
-func read(file string) (*Run, error) {
+// Read returns the run that [Write] saved in a folder under a name.
+func Read(folder, name string) (*Run, error) {
+	file := filepath.Join(folder, folderName, name+".json")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
