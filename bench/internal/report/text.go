@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/table"
 )
 
-var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait"}
+var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait", "locks/s / best redsync"}
 
 // terminalColumns lists the quantities that the terminal shows for sections with large
 // tables. An empty list omits the section. The report always has every quantity.
@@ -29,6 +29,7 @@ var terminalColumns = map[string][]string{
 	"faults":               {"p50", "p99"},
 	"contention":           contentionColumns,
 	"contention-processes": contentionColumns,
+	"contention-zones":     contentionColumns,
 	"contention-far":       contentionColumns,
 	"hygiene":              {"locks", "orphans", "orphans for 100 locks"},
 	"availability":         {"failures survived", "closed form", "without, a year", "every set down", "wrong"},

@@ -21,6 +21,7 @@ var scores = map[string][]string{
 	"timeouts":             {"first error", "longest later error", "lock after the return"},
 	"contention":           {"locks/s", "longest wait"},
 	"contention-processes": {"locks/s", "longest wait"},
+	"contention-zones":     {"locks/s", "longest wait"},
 	"contention-far":       {"locks/s", "longest wait"},
 	"hygiene":              {"orphans for 100 locks"},
 }

@@ -14,6 +14,7 @@ type topology struct {
 	processes          bool          // each client runs in its own process
 	rtt                time.Duration // added to every round trip
 	holds              []time.Duration
+	lead               float64 // target for our rate divided by redsync's, with 16 clients; 0 for no comparison
 
 	waiters  []waiters // cases for our client alone
 	compared []waiters // cases for a comparison with other libraries
@@ -24,6 +25,8 @@ var (
 	allHolds  = []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}
 	shortHold = []time.Duration{2 * time.Millisecond}
 )
+
+const aboutRedsync = "A ratio to the best redsync uses the configuration with the best median for that quantity."
 
 var topologies = []topology{
 	{
@@ -49,9 +52,17 @@ var topologies = []topology{
 		quick:    []waiters{{2, 1}},
 	},
 	{
+		name: "contention-zones", title: "Contention for one lock, 2 ms round trip",
+		about: "The same measurement through proxies that add 2 ms to every round trip, which is typical between availability zones. " + aboutRedsync,
+		rtt:   2 * time.Millisecond, holds: shortHold, lead: 1,
+		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
+		compared: []waiters{{2, 1}, {16, 1}, {128, 1}},
+		quick:    []waiters{{2, 1}},
+	},
+	{
 		name: "contention-far", title: "Contention for one lock, 10 ms round trip",
-		about: "The same measurement through proxies that add 10 ms to every round trip.",
-		rtt:   10 * time.Millisecond, holds: shortHold,
+		about: "The same measurement through proxies that add 10 ms to every round trip. " + aboutRedsync,
+		rtt:   10 * time.Millisecond, holds: shortHold, lead: 1.15,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
 		compared: []waiters{{2, 1}, {16, 1}, {128, 1}},
 		quick:    []waiters{{2, 1}},

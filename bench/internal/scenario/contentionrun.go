@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ func (e *Env) measureContention(ctx context.Context, t *topology, clients []cont
 		for _, hold := range t.holds {
 			e.Add(r.results.under(caseOf(w, hold))...)
 			e.Add(r.results.againstBestPeer(w, hold)...)
+			e.Add(r.results.againstRedsync(w, hold, t.lead)...)
 		}
 	}
 	return nil
@@ -180,7 +182,7 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		add("handover p50", report.Time, micros(p50), nil)
 		add("p50 in round trips", report.Number, float64(p50)/float64(result.trip), report.Target(report.AtMost, 3))
 		add("handover p99", report.Time, micros(f.Handoffs[len(f.Handoffs)*99/100]), nil)
-		add("longest wait", report.Time, micros(f.Longest), nil)
+		add(longestWait, report.Time, micros(f.Longest), nil)
 		add("longest in turns", report.Number, float64(f.Longest)/float64(cycle), report.Target(report.AtMost, 3))
 	}
 	add("fewest locks", report.Number, float64(f.Each[0]), nil)
@@ -188,7 +190,10 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 	add(failedCalls, report.Number, float64(f.Failed), nil)
 }
 
-const locksPerSecond = "locks/s"
+const (
+	locksPerSecond = "locks/s"
+	longestWait    = "longest wait"
+)
 
 func micros(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 }
 
@@ -211,4 +216,36 @@ func (t *table) againstBestPeer(w waiters, hold time.Duration) []report.Sample {
 		r.Want = report.Target(report.AtLeast, 1)
 	}
 	return []report.Sample{r}
+}
+
+// againstRedsync compares our rate and longest wait with the best of any redsync configuration.
+// With 16 clients, the targets are lead times the rate and no longer a wait. It returns nothing
+// if lead is 0.
+func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []report.Sample {
+	if lead == 0 {
+		return nil
+	}
+	var ratios []report.Sample
+	compare := func(quantity string, target *report.Want) {
+		ours := t.find(report.Ours, caseOf(w, hold), quantity)
+		theirs := slices.DeleteFunc(t.under(caseOf(w, hold)), func(s report.Sample) bool {
+			return s.Quantity != quantity || !strings.HasPrefix(s.Subject, "redsync")
+		})
+		if ours == nil || len(theirs) == 0 {
+			return
+		}
+		slices.SortFunc(theirs, func(a, b report.Sample) int { return cmp.Compare(a.Median(), b.Median()) })
+		if target.Relation == report.AtLeast {
+			slices.Reverse(theirs)
+		}
+		r := ratio(ours, &theirs[0])
+		r.Quantity = quantity + " / best redsync"
+		if w == (waiters{16, 1}) {
+			r.Want = target
+		}
+		ratios = append(ratios, r)
+	}
+	compare(locksPerSecond, report.Target(report.AtLeast, lead))
+	compare(longestWait, report.Target(report.AtMost, 1))
+	return ratios
 }

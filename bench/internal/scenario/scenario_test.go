@@ -78,6 +78,7 @@ func TestSoakContentionPredictsCommandsInEveryTopology(t *testing.T) {
 	assert.Equal(t, map[string]map[string]float64{
 		"contention":           {"16": 2.3, "16 in one client": 1.22},
 		"contention-processes": {"2": 2.3},
+		"contention-zones":     {"2": 2.3},
 		"contention-far":       {"2": 2.3},
 	}, most)
 }

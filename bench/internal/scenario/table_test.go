@@ -86,6 +86,33 @@ func TestContentionIsComparedWithTheBestPeerInEachRound(t *testing.T) {
 	assert.Equal(t, []float64{0.5, 1, 1.5}, ratios[0].Rounds)
 }
 
+func TestContentionTargetsUseTheBestRedsyncForEachQuantity(t *testing.T) {
+	table, few, many := new(table), waiters{2, 1}, waiters{16, 1}
+	for _, w := range []waiters{few, many} {
+		for _, c := range []struct {
+			client     string
+			rate, wait float64
+		}{
+			{report.Ours, 55, 100}, {"redsync", 40, 400}, {"redsync, tuned", 50, 800}, {"other", 99, 1},
+		} {
+			table.add(c.client, caseOf(w, 0), locksPerSecond, report.Rate, c.rate, nil)
+			table.add(c.client, caseOf(w, 0), longestWait, report.Time, c.wait, nil)
+		}
+	}
+	ratios := table.againstRedsync(many, 0, 1.15)
+	require.Len(t, ratios, 2)
+	assert.InDelta(t, 1.1, ratios[0].Median(), 1e-9)
+	assert.Equal(t, report.Target(report.AtLeast, 1.15), ratios[0].Want)
+	assert.InDelta(t, 0.25, ratios[1].Median(), 1e-9)
+	assert.Equal(t, report.Target(report.AtMost, 1), ratios[1].Want)
+
+	ratios = table.againstRedsync(few, 0, 1.15)
+	require.Len(t, ratios, 2)
+	assert.Nil(t, ratios[0].Want)
+	assert.Empty(t, table.againstRedsync(many, 0, 0))
+	assert.Empty(t, table.againstRedsync(waiters{128, 1}, 0, 1.15), "the case was not measured")
+}
+
 func TestOverloadIsComparedWithThePeakOfTheSameClientAndRound(t *testing.T) {
 	table := new(table)
 	for goroutines, rates := range map[int][]float64{128: {100, 10, 10}, 1280: {50, 200, 10}, overloadCallers: {50, 50, 50}} {
