@@ -187,3 +187,113 @@ func (n noSwap) Send(r *node.Request) {
 		r.Answer(node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported})
 	}
 }
+
+// The queue node answers each handoff after the other nodes have decided it. If it were empty
+// meanwhile, a newcomer would make it wake a waiter, whose attempt would fail.
+func TestALaggingQueueNodeGrantsNothingDuringHandoffs(t *testing.T) {
+	for _, latency := range []time.Duration{3 * way / 2, 4 * way, 6 * way} {
+		for arrival := way / 4; arrival < 12*way; arrival += way {
+			inCrowd(t, 5, func(t *testing.T, c *crowd) {
+				queueNode := c.queueNode(t)
+				client, newcomer := c.client(t, nil), c.client(t, nil)
+				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				require.NoError(t, err)
+				var all sync.WaitGroup
+				for caller := range 8 {
+					c.queue(t.Context(), t, &all, caller, client, 0)
+				}
+				c.queue(t.Context(), t, &all, 8, c.client(t, nil), 0)
+				other := c.nodes[(queueNode+1)%5]
+				before := other.Count(node.OpAcquire)
+
+				c.nodes[queueNode].Slow(latency)
+				all.Go(func() {
+					time.Sleep(arrival)
+					c.take(t.Context(), t, 9, newcomer, 0)
+				})
+				require.NoError(t, lock.Release(t.Context()))
+				all.Wait()
+				assert.Equal(t, 3, other.Count(node.OpAcquire)-before,
+					"the newcomer's first attempt and two turns, with latency %v and arrival %v", latency, arrival)
+				c.nothingLeft(t)
+			})
+		}
+	}
+}
+
+// A node that has refused a key needs no delete for it, however late the refusal arrives.
+func TestHandoffsSendOneCommandEachToALaggingNode(t *testing.T) {
+	for _, occupied := range []bool{false, true} {
+		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+			lagging, client := c.nodes[0], c.client(t, nil)
+			if occupied {
+				leftover := node.Command{Op: node.OpAcquire, Key: caseKey, Value: "leftover", TTL: time.Second}
+				lagging.Conn().Send(node.NewRequest(&leftover, time.Second, func(node.Answer) {}))
+			}
+			lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+			require.NoError(t, err)
+			var all sync.WaitGroup
+			for caller := range 8 {
+				c.queue(t.Context(), t, &all, caller, client, 0)
+			}
+			before := len(lagging.Commands())
+			lagging.Slow(4 * way)
+			require.NoError(t, lock.Release(t.Context()))
+			all.Wait()
+			c.nothingLeft(t)
+			assert.Equal(t, 9, len(lagging.Commands())-before, "eight swaps and a delete, occupied: %v", occupied)
+		})
+	}
+}
+
+// A swap can overtake the request that sets the previous key. The delete is still needed then.
+func TestAHandoffThatOvertakesThePreviousSetLeavesNothing(t *testing.T) {
+	for _, delay := range []time.Duration{7 * way / 2, 5 * way, 10 * way} {
+		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+			client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
+				if i == 0 {
+					return lateOp{conn, node.OpAcquire, delay}
+				}
+				return conn
+			})
+			var all sync.WaitGroup
+			for caller := range 2 {
+				all.Go(func() { c.take(t.Context(), t, caller, client, 0) })
+			}
+			all.Wait()
+			c.nothingLeft(t)
+		})
+	}
+}
+
+// A lateOp node executes op after a delay, during which the request cannot be withdrawn.
+type lateOp struct {
+	node.Node
+	op    node.Op
+	delay time.Duration
+}
+
+func (n lateOp) Send(r *node.Request) {
+	switch {
+	case r.Op != n.op:
+		n.Node.Send(r)
+	case r.Begin():
+		far{n.Node, n.delay}.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
+	}
+}
+
+// An extension that a swap overtook would find the next holder's key, and report a loss.
+func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpExtend, 10 * way} })
+		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		var all sync.WaitGroup
+		c.queue(t.Context(), t, &all, 0, client, 20*way)
+		all.Go(func() { _ = lock.Extend(t.Context(), time.Minute) })
+		time.Sleep(2 * way)
+		assert.NoError(t, lock.Release(t.Context()))
+		all.Wait()
+		c.nothingLeft(t)
+	})
+}

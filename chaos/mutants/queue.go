@@ -33,7 +33,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",
-		Edits:  []Edit{{"handoff.Answered", "a.Vote == node.VoteError, a.Vote == node.VoteNotSent:", "(a.Vote == node.VoteError || a.Vote == node.VoteNotSent) && hit(false):"}},
+		Edits:  []Edit{{"handoff.Answered", "a.Vote == node.VoteError, a.Vote == node.VoteNotSent,", "(a.Vote == node.VoteError || a.Vote == node.VoteNotSent) && hit(false),"}},
 		Trials: byTest("TestWhereNodesCannotSwapALockIsReleased"), Killers: []string{killTest},
 	},
 	{
@@ -96,7 +96,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "run-without-plain-nodes", Breaks: "while the lock goes on within a client, nodes that cannot queue do not have it",
-		Edits:  []Edit{{"Key.HandOff", "!m.CanQueue(k.tracker.key)", "!m.CanQueue(k.tracker.key) && hit(false)"}},
+		Edits:  []Edit{{"Key.HandOff", "!m.Responsive(),", "!m.Responsive(), !m.CanQueue(k.tracker.key) && hit(true),"}},
 		Trials: byTest("TestANodeThatCannotQueueHasTheLocksOfARunToo"), Killers: []string{killTest},
 	},
 	{
@@ -116,7 +116,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "a caller that gives up before its client's release has left keeps that from waking others",
-		Edits:  []Edit{{"handoff.Answered", "command = h.release.tracker.deleteCommand()", "command.Pass = hit(false)"}},
+		Edits:  []Edit{{"handoff.Answered", "!h.isReleased()", "!h.isReleased() && hit(false)"}},
 		Trials: byTest("TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients"), Killers: []string{killTest},
 	},
 	{

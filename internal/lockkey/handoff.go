@@ -2,7 +2,6 @@ package lockkey
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/roundstate"
@@ -11,12 +10,25 @@ import (
 
 // A handoff is the first round of the next waiter of the same client. The previous holder's
 // release sends it: on each node, one OpSwap replaces both the delete and the SET.
+//
+// A lagging node gets its swap at once, although the delete must wait for the previous key's
+// request there. A delete alone would leave the queue node empty while the lock is held. That
+// node would grant the key at the next poll, and each waiter's rollback would wake another.
 type handoff struct {
 	round
 	set        node.Command // for the nodes that cannot swap
 	release    *Release     // of the previous holder
 	stillLocal func() bool
+	swaps      nodeset.Mask // the nodes that get a swap
 }
+
+// The events of a replaced delete, in request.events. The later of deleteDue and swapAnswered
+// completes the delete.
+const (
+	deleteDue  = 1 << iota
+	keySetLate // the swap may have overtaken the request that set the previous key
+	swapAnswered
+)
 
 // HandOff is like Release, but gives the key directly to next, on which nothing has been
 // called yet. The owner of next continues with Start and Set. stillLocal reports whether
@@ -31,52 +43,61 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 
 	r.init(&k.tracker, r, roundstate.Release, k.tracker.command(node.OpRelease, 0)) // it wakes no other client
 	r.avoidSuspects(true)
-	r.runFirst(slices.DeleteFunc(r.begin(nil), h.replace))
 	for i, m := range h.nodes().Members {
 		switch {
-		case r.requests[i].replaced:
-		case m.Responsive() && !m.CanQueue(k.tracker.key): // a plain SET follows the delete
-			h.requests[i].Command = &h.set
-		default:
+		case !m.Responsive(), k.tracker.needsKey(i): // an overtaken extension would report a loss
 			h.state.Nodes &^= nodeset.Bit(i)
+		case m.CanQueue(k.tracker.key):
+			h.swaps |= nodeset.Bit(i)
+		default: // a plain SET follows the delete
+			h.requests[i].Command = &h.set
 		}
 	}
+	r.launch()
 	h.launch()
 	return r
 }
 
-// replace reports whether a swap takes the place of one of the release's first actions. A delete
-// that has to wait for an earlier request is not among them.
+// replace reports whether a swap takes the place of an action of the release.
 func (h *handoff) replace(a roundstate.Action) bool {
 	del := &h.release.requests[a.Node]
-	if a.Kind != roundstate.Send || !h.nodes().Members[a.Node].CanQueue(del.Key) || !del.Begin() {
+	if a.Kind != roundstate.Send || !h.swaps.Has(a.Node) || !del.Begin() {
 		return false
 	}
-	del.replaced = true
+	if a.Delayed && a.MayHold {
+		del.events.Or(keySetLate)
+	}
+	if del.events.Or(deleteDue)&swapAnswered != 0 {
+		h.sendDelete(del, *del.Command)
+	}
 	return true
 }
 
 // Answered implements node.Receiver. It answers a replaced delete too, or
-// sends it after all if the swap changed nothing.
+// sends it after all if the swap may have left the previous key.
 func (h *handoff) Answered(swap *node.Request, a node.Answer) {
 	a = nodeset.Sanitize(a)
 	h.round.Answered(swap, a)
 	del := &h.release.requests[swap.Index]
+	events := del.events.Or(swapAnswered)
 	switch {
-	case !del.replaced:
+	case events&deleteDue == 0:
+	case errors.Is(a.Err, node.ErrWithdrawn) && !h.isReleased(): // the next waiter has given up
+		h.sendDelete(del, h.release.tracker.deleteCommand())
+	case a.Vote == node.VoteError, a.Vote == node.VoteNotSent, events&keySetLate != 0 && a.Vote.Replied() && !a.Replaced:
+		h.sendDelete(del, *del.Command)
 	case a.Vote == node.VoteYes && !a.Replaced:
 		del.Answer(node.Answer{Vote: node.VoteAbsent})
-	case a.Vote == node.VoteError, a.Vote == node.VoteNotSent:
-		command := *del.Command
-		if errors.Is(a.Err, node.ErrWithdrawn) && !h.isReleased() { // the next waiter has given up
-			command = h.release.tracker.deleteCommand()
-		}
-		retry := node.NewRequest(&command, del.Timeout, func(a node.Answer) { del.Answer(a) })
-		if h.nodes().Members[swap.Index].Send(retry); !retry.IsTimedByNode() {
-			h.release.timeForNode(del.Index, true)
-		}
 	default:
 		del.Answer(a)
+	}
+}
+
+// sendDelete sends command on behalf of del, which has already begun.
+func (h *handoff) sendDelete(del *request, command node.Command) {
+	retry := node.NewRequest(&command, del.Timeout, func(a node.Answer) { del.Answer(a) })
+	if h.nodes().Members[del.Index].Send(retry); !retry.IsTimedByNode() {
+		h.release.timeForNode(del.Index, true)
 	}
 }
 
@@ -88,10 +109,11 @@ func (h *handoff) isReleased() bool {
 	return h.tracker.validTo != 0
 }
 
-// deleted is called when node i has deleted the previous key. A lagging node may do that
-// after the last local holder has released, and then nobody has woken its queue.
+// deleted is called when a delete has removed the previous key from node i. On a lagging node,
+// that may happen after the last local holder has released, and then nobody has woken its queue.
 func (h *handoff) deleted(i int) {
-	if h.release.requests[i].replaced || h.stillLocal() {
+	onTime := h.swaps.Has(i) && h.release.requests[i].events.Load()&keySetLate == 0
+	if onTime || h.stillLocal() {
 		return
 	}
 	t := h.release.tracker

@@ -80,11 +80,18 @@ func (r *Release) QueueReply(limit time.Duration) context.Context {
 	return reply
 }
 
+// Do implements roundstate.Driver.
+func (r *Release) Do(a roundstate.Action) {
+	if r.handoff == nil || !r.handoff.replace(a) {
+		r.round.Do(a)
+	}
+}
+
 func (r *Release) answered(i int, a node.Answer, _ roundstate.Receipt) {
 	if a.Vote == node.VoteForeign {
 		r.tracker.env.Hooks.Occupied(r.tracker.key, i, token.Value(a.Value))
 	}
-	if r.handoff != nil && a.Vote == node.VoteYes {
+	if r.handoff != nil && a.Vote == node.VoteYes && !a.Replaced {
 		r.handoff.deleted(i)
 	}
 	r.answers.Or(uint64(nodeset.Bit(i)))

@@ -33,14 +33,15 @@ type round struct {
 // A request is a round's command to one node.
 type request struct {
 	node.Request
-	ballot   ballot      // zero unless an answer was counted; guarded by tracker.mu
-	unknown  atomic.Bool // it was answered with VoteUnknown
-	replaced bool        // a handoff has sent a swap instead
+	ballot  ballot        // zero unless an answer was counted; guarded by tracker.mu
+	unknown atomic.Bool   // it was answered with VoteUnknown
+	events  atomic.Uint32 // of a delete that a handoff replaces
 }
 
 // An operation customizes a round. Operations embed round and override its defaults.
 type operation interface {
 	node.Receiver
+	roundstate.Driver
 	// answered is called after node i's answer was recorded, and before its actions run.
 	answered(i int, a node.Answer, receipt roundstate.Receipt)
 }
@@ -84,7 +85,7 @@ func (r *round) begin(out []roundstate.Action) []roundstate.Action {
 		nodes.Activity.Enter()
 	}
 	r.began, r.start = time.Now(), nodes.Now()
-	r.state.Op, r.state.Driver = r.command.Op, r
+	r.state.Op, r.state.Driver = r.command.Op, r.op
 	r.unfinished.Store(int32(r.state.Nodes.Len()))
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -103,6 +103,12 @@ func (t *tracker) signalIdleLocked() {
 	}
 }
 
+func (t *tracker) needsKey(i int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.state.NeedsKey(i)
+}
+
 // keyLife returns the longest time that a key lives once it is set.
 func (t *tracker) keyLife() time.Duration {
 	t.mu.Lock()

@@ -17,6 +17,7 @@ type Action struct {
 
 	Optional bool // with Send: a suspect node gets the request only as its probe
 	Delayed  bool // with Send: the request did not leave at the start of its round
+	MayHold  bool // with Send: earlier requests may have left the key on the node
 
 	SetInFlight bool  // with CleanUp: a SET may still arrive
 	Copies      int32 // with CleanUp: how many times the key may appear

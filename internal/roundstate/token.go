@@ -52,6 +52,12 @@ func (t *Token) Idle() bool {
 	return !slices.ContainsFunc(t.slots, func(s slot) bool { return s.current != nil })
 }
 
+// NeedsKey reports whether node i has a request that expects to find the key, such as an extension.
+func (t *Token) NeedsKey(i int) bool {
+	r := t.slots[i].current
+	return r != nil && !r.Op.Sets()
+}
+
 // priority decides which of two requests waits for a busy node. A repair outranks an
 // extension, because the extension fails until the node has the key. Without that rule,
 // frequent extensions would keep replacing the repair of a slow node.
@@ -98,7 +104,7 @@ func (t *Token) dispatch(r *Round, i int, delayed bool) Action {
 	}
 	// A release may need the confirmation of any node that can have the key.
 	required := r.Required.Has(i) || r.Goal == Release && s.Touched()
-	return Action{Round: r, Kind: Send, Node: i, Optional: !required, Delayed: delayed}
+	return Action{Round: r, Kind: Send, Node: i, Optional: !required, Delayed: delayed, MayHold: s.MayHold(false)}
 }
 
 // record enters an answer in the ledger, and dispatches the request that has waited for it.
