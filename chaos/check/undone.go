@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
@@ -12,6 +13,7 @@ import (
 // from the last of these events:
 //   - the key was set, which may be long after the request was sent;
 //   - the release of the lock returned, if the attempt acquired it;
+//   - the call returned, if the loss guard delayed the attempt and extended its key;
 //   - the last node or network fault ended, or the last pause or clock fault of the client.
 //
 // The check applies if the history is Watched, Reliable and Prompt, because a SET that arrives
@@ -39,7 +41,7 @@ func (x *index) undone() (left Findings) {
 		fates[b.Token] = f
 	}
 	nodeFaults, limit := x.nodeFaults(), x.Timeout+x.Clean
-	dutyFor := x.duties()
+	dutyFor, delayedUntil := x.duties(), x.delayedUntil()
 	for _, k := range x.Keys() {
 		f, known := fates[k.Token] // known: the responsible process was running at f.over
 		if d, ok := dutyFor(&k); ok {
@@ -48,7 +50,7 @@ func (x *index) undone() (left Findings) {
 		if f.held {
 			continue
 		}
-		due := max(k.From, f.over) + limit
+		due := max(k.From, f.over, delayedUntil[k.Token]) + limit
 		for {
 			allowed := history.Span{From: due - limit, To: due}
 			last, ok := nodeFaults.Last(allowed)
@@ -74,4 +76,27 @@ func (x *index) undone() (left Findings) {
 	}
 	left.sort()
 	return left
+}
+
+// delayedUntil returns, for each token that the loss guard extended during a call, when that call
+// returned. Until then the key is in use, although the client does not hold the lock.
+func (x *index) delayedUntil() map[string]time.Duration {
+	if x.LossWindow == 0 {
+		return nil
+	}
+	until, granted := map[string]time.Duration{}, map[string]bool{}
+	for i := range x.Events {
+		switch e := &x.Events[i]; {
+		case e.Kind == history.Holds:
+			granted[e.Token] = true
+		case e.Kind == history.Prolongs && e.Text == history.AnExtension && !granted[e.Token]:
+			isOpen := func(c history.Call) bool {
+				return c.Client == e.Client && c.Name == e.Name && c.From <= e.At && e.At <= c.To
+			}
+			if oldest := slices.IndexFunc(x.Calls, isOpen); oldest >= 0 {
+				until[e.Token] = x.Calls[oldest].To
+			}
+		}
+	}
+	return until
 }

@@ -14,6 +14,13 @@ func prompt() *story {
 	return tell().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.Prompt = true })
 }
 
+// delayed makes a story in which client 1 extends its key during a call that fails at 1,500 ms.
+func delayed(lossWindow int) *story {
+	extension := history.Event{Kind: history.Prolongs, Client: 1, Node: 1, Name: "job", Token: "x", Text: history.AnExtension}
+	return prompt().with(func(h *history.Header) { h.LossWindow = ms(lossWindow) }).
+		asks(0, 1).keeps(10, 1, 1, "x", 3010).then(400, extension).fails(1500, 1, history.IsHeld, 2)
+}
+
 // NodeTimeout is 50 ms, so a key must be gone 1.1 s after its holder has given it up.
 func TestWhatAClientMustDelete(t *testing.T) {
 	for _, test := range []struct {
@@ -33,6 +40,10 @@ func TestWhatAClientMustDelete(t *testing.T) {
 			then(110, history.Event{Kind: history.Released, Client: 1, Name: "job", Token: "x"}).calm(9000)},
 		{"released, and deleted in time", 0, prompt().asks(0, 1).keeps(5, 1, 1, "x", 3010).holds(10, 1, "x", 2990).releases(100, 1, "x").
 			then(110, history.Event{Kind: history.Released, Client: 1, Name: "job", Token: "x"}).deletes(1210, 1, "x", "x").calm(9000)},
+
+		{"delayed by the loss guard", 0, delayed(3000).deletes(2600, 1, "x", "x").calm(9000)},
+		{"delayed, and undone late", 1, delayed(3000).deletes(2601, 1, "x", "x").calm(9000)},
+		{"extended without the loss guard", 1, delayed(0).deletes(2600, 1, "x", "x").calm(9000)},
 
 		{"a fault meanwhile", 0, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "kill", 2, 0).heals(2000, "kill", 2, 0).calm(9000)},
 		{"a fault of a client", 1, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "pause-client", 0, 2).heals(2000, "pause-client", 0, 2).calm(9000)},
