@@ -126,6 +126,10 @@ type Command struct {
 	// earlier: if Key still holds Old, the node answers without waiting, because the client only
 	// wants to know whether the holder has changed.
 	Old string
+	// Hold, if positive, is how long the sender of an OpSwap expects to keep the lock. If Key
+	// already holds Value, the node may reschedule the end of the first waiter's wait to Hold from
+	// now, and then sets [Answer.Next]. A node that ignores Hold only makes handoffs slower.
+	Hold time.Duration
 
 	// Fences names the set of counters from which the node issues fencing tokens. The node
 	// stores the counters separately from lock keys, with no expiry. Fences is empty if fencing

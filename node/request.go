@@ -74,6 +74,10 @@ type Answer struct {
 	// It is 1 for the first waiter, and 0 if the node does not report positions.
 	Position int
 
+	// Next reports, with VoteQueued, that the wait ended because of the holder's [Command.Hold].
+	// The client then makes an attempt without a grant.
+	Next bool
+
 	// Fence is the fencing token that the node issued, in a VoteYes answer to OpAcquire, OpHeal,
 	// OpSwap or OpNumber with Command.Fences set. Otherwise it is zero.
 	Fence int64

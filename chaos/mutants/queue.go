@@ -28,8 +28,26 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "lead-counts-from-the-round", Breaks: "the grant is counted as a vote without being refreshed",
-		Edits:  []Edit{{"Key.sendSet", "Command = &swap", "Command = nil\nr.state.Nodes &^= 1 << k.grantedBy\nr.state.Need -= hit(1)"}},
+		Edits:  []Edit{{"Key.sendSet", "Command = &announce", "Command = nil\nr.state.Nodes &^= 1 << k.grantedBy\nr.state.Need -= hit(1)"}},
 		Trials: byTest("TestAQueuedLockHasItsFullTTLOnEveryNode"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-start-follows-the-rounds", Breaks: "the validity of an early attempt counts from the end of its rounds",
+		Edits:  []Edit{{"Key.SetEarly", "return true, nil", "k.handoff.start = hit(k.nodes().Now())\nreturn true, nil"}},
+		Trials: byTest("TestAnEarlyLockIsValidFromBeforeItsLastRound"), Killers: []string{killTest},
+	},
+	{
+		Name: "announcement-is-a-vote", Breaks: "an early attempt counts the announcement as the queue node's vote",
+		Edits:  []Edit{{"Key.sendSet", "announce := swap", "if !k.granted {\nr.state.Nodes &^= 1 << k.grantedBy\nr.state.Need -= hit(1)\n}\nannounce := swap"}},
+		Trials: byTest("TestAnAnnouncementIsNotAVote"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-key-is-not-renewed", Breaks: "a key from an earlier round counts without a new TTL",
+		Edits: []Edit{{
+			"Key.sendSet", "r.requests[i].Command = &swap",
+			"r.requests[i].Command = &swap\nif check := k.tracker.checkCommand(); k.handoff != nil && k.handoff.state.Yes().Has(i) {\nr.requests[i].Command = hit(&check)\n}",
+		}},
+		Trials: byTest("TestAnEarlyLockIsValidFromBeforeItsLastRound"), Killers: []string{killTest},
 	},
 	{
 		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",

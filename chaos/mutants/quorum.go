@@ -12,7 +12,7 @@ var quorumMutants = []Mutant{
 	{
 		Name: "quorum-of-the-reachable", Breaks: "the quorum is one of the nodes that answer, not of those configured",
 		Edits: []Edit{{
-			"Key.sendSet", "if k.granted {",
+			"Key.sendSet", "if k.Granted() {",
 			`need, responsive := k.nodes().Quorum, 0
 	for _, m := range k.nodes().Members {
 		if m.Responsive() {
@@ -23,7 +23,7 @@ var quorumMutants = []Mutant{
 		need = hit(max(responsive, 1)/2 + 1)
 	}
 	r.state.Need = need
-			if k.granted {`,
+			if k.Granted() {`,
 		}},
 		Trials: simulated("random", "partition"), Killers: []string{check.CheckOverlap},
 	},

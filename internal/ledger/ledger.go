@@ -222,6 +222,9 @@ func (e *Entry) Expired() { e.excused = true }
 // Touched reports whether a SET may have reached the node.
 func (e *Entry) Touched() bool { return e.key != untouched }
 
+// MayBeSet reports whether the node holds our value, or an open SET may have created it.
+func (e *Entry) MayBeSet() bool { return e.key.isHeld() || e.open > 0 }
+
 // Deleted reports whether the node held our value until our delete, and nothing is left.
 func (e *Entry) Deleted() bool { return e.key.wasKept() && e.Clean() }
 

@@ -43,5 +43,6 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 	return result.Replies()[q.Node], nil
 }
 
-// Granted reports whether a node's queue granted the key.
-func (k *Key) Granted() bool { return k.granted }
+// Granted reports whether a node's queue granted the key, or the token made an early attempt in
+// anticipation of its grant.
+func (k *Key) Granted() bool { return k.granted || k.early }

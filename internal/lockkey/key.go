@@ -56,15 +56,18 @@ type Spec struct {
 }
 
 // A Key is one attempt's key and, if the attempt succeeds, the lock's. One goroutine calls
-// Enqueue, Start, Set and Rollback. The methods for a held lock are safe for concurrent use.
+// Enqueue, SetEarly, Start, Set and Rollback. The methods for a held lock are safe for
+// concurrent use.
 type Key struct {
 	tracker tracker
 	ttl     time.Duration
 	fence   int64
 
-	handoff      *round // the first round, if the previous holder's release has sent it
-	grantedBy    uint8  // the node whose queue has granted the key, if granted is set
+	handoff      *round        // the first round, if SetEarly or the previous holder's release has sent it
+	hold         time.Duration // what a granted attempt announces, or 0
+	grantedBy    uint8         // the queue node, if granted or early is set
 	granted      bool
+	early        bool // SetEarly was called
 	skipSuspects bool
 	lossGuard    bool
 

@@ -107,7 +107,7 @@ func (r *round) overdueLocked() nodeset.Mask {
 func (r *round) reply(i int, b ballot) nodeset.Reply {
 	reply := nodeset.Reply{
 		Node: r.nodes().Members[i].Name, Vote: b.Vote, Err: b.Err, Elapsed: b.elapsed,
-		Found: r.found(b.Answer), Fence: b.Fence, Left: b.Left, Position: b.Position,
+		Found: r.found(b.Answer), Fence: b.Fence, Left: b.Left, Position: b.Position, Next: b.Next,
 		Restart: r.nodes().Restart(b.Answer, r.began),
 	}
 	if r.isTooYoung(&b.Answer) {

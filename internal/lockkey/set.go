@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/node"
 )
@@ -11,7 +12,8 @@ import (
 // Start returns the time from which the lock's validity counts. Call it before Set.
 //
 // Safety depends on the result being no later than any write that Set counts toward the
-// quorum. After a handoff it is in the past, because the writes have already been sent.
+// quorum. After a handoff or an early attempt it is in the past, because the writes have already
+// been sent.
 func (k *Key) Start() time.Duration {
 	if k.handoff != nil {
 		return k.handoff.start
@@ -70,12 +72,22 @@ func (k *Key) initSet(r *round, op operation) {
 func (k *Key) sendSet() *round {
 	r := &round{}
 	k.initSet(r, r)
-	if k.granted {
-		// A queue grant is not a vote: it has a short TTL and an unknown age. The queue
-		// node sets the key again, replacing the grant.
+	if k.Granted() {
+		// A key from a queue grant or an earlier round is not a vote, because it is older than
+		// this round's start. A swap sets it again.
 		swap := r.command
 		swap.Op, swap.Old = node.OpSwap, swap.Value
-		r.requests[k.grantedBy].Command = &swap
+		for i, m := range k.nodes().Members {
+			if k.early && m.CanQueue(swap.Key) {
+				r.requests[i].Command = &swap
+			}
+		}
+		announce := swap
+		announce.Hold = k.hold
+		r.requests[k.grantedBy].Command = &announce
+		if !k.granted { // SetEarly needs this node's answer
+			r.state.Essential = nodeset.Bit(int(k.grantedBy))
+		}
 	}
 	r.broadcast(!k.skipSuspects)
 	return r

@@ -103,6 +103,7 @@ func (t *tracker) signalIdleLocked() {
 	}
 }
 
+// needsKey reports whether node i has a request that expects to find the key.
 func (t *tracker) needsKey(i int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

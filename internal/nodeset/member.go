@@ -81,6 +81,9 @@ func (m *Member) reach() reach { return reach(m.cachedReach.Load()) }
 // Responsive reports whether the node is neither suspect nor down.
 func (m *Member) Responsive() bool { return m.reach() == reachable }
 
+// IsUp reports whether the node's state was Up after its latest answer.
+func (m *Member) IsUp() bool { return !m.troubled.Load() }
+
 // Connections returns a count that grows when a Redis node reconnects. It is 0 for other nodes.
 func (m *Member) Connections() uint64 {
 	if n, ok := m.node.(interface{ Connections() uint64 }); ok {

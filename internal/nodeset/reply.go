@@ -19,6 +19,7 @@ type Reply struct {
 	Fence    int64         // see node.Answer
 	Left     time.Duration // see node.Answer
 	Position int           // see node.Answer
+	Next     bool          // see node.Answer
 
 	Restart *RestartError // set if the node is within its restart window, whatever its vote
 }

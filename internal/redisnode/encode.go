@@ -1,6 +1,7 @@
 package redisnode
 
 import (
+	"cmp"
 	_ "embed" // the scripts
 	"strings"
 
@@ -44,10 +45,14 @@ var swapSource string
 //go:embed lua/exists.lua
 var existsSource string
 
+//go:embed lua/announce.lua
+var announceSource string
+
 // These variants of operations have scripts of their own, which keeps the common scripts short.
 const (
-	opPass    = node.OpCount + iota // OpRelease with Pass
-	opReplace                       // OpSwap with MustExist
+	opPass     = node.OpCount + iota // OpRelease with Pass
+	opReplace                        // OpSwap with MustExist
+	opAnnounce                       // OpSwap with Hold
 	scriptCount
 )
 
@@ -64,6 +69,7 @@ var sources = compact([scriptCount]string{
 	node.OpSwap:    swapSource,
 	opPass:         turnsSource + passSource,
 	opReplace:      existsSource + swapSource,
+	opAnnounce:     announceSource + swapSource,
 })
 
 // compact removes comment lines and indentation, which would slow down each handshake. It keeps the
@@ -98,6 +104,8 @@ func scriptOf(c *node.Command) node.Op {
 		return opPass
 	case c.Op == node.OpSwap && c.MustExist:
 		return opReplace
+	case c.Op == node.OpSwap && c.Hold > 0:
+		return opAnnounce
 	case c.Op != node.OpAcquire && c.Op != node.OpHeal:
 		return c.Op
 	case c.Fences != "":
@@ -119,7 +127,7 @@ type scripts [scriptCount]string
 
 // appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is
 // empty. channel is where the server announces queue grants to this client. queue is the key of
-// the lock's queue, or "" to leave it undeclared.
+// the lock's queue on a Cluster, or "".
 func appendCommand(b []byte, c *node.Command, hash, channel, queue string) []byte {
 	cmd, script := resp.NewCommand(b), scriptOf(c)
 	switch {
@@ -137,7 +145,7 @@ func appendCommand(b []byte, c *node.Command, hash, channel, queue string) []byt
 		cmd.Add("1", c.Fences)
 	case c.Fences != "":
 		cmd.Add("2", c.Key, c.Fences, c.Value)
-	case queue != "":
+	case queue != "" && script != opAnnounce:
 		cmd.Add("2", c.Key, queue, c.Value)
 	default:
 		cmd.Add("1", c.Key, c.Value)
@@ -160,6 +168,10 @@ func appendCommand(b []byte, c *node.Command, hash, channel, queue string) []byt
 	if c.Fences != "" {
 		cmd.AddInt(int64(c.Stripe))
 		cmd.AddInt(c.Fence)
+	}
+	if script == opAnnounce {
+		cmd.AddInt(max(c.Hold.Microseconds(), 1))
+		cmd.Add(cmp.Or(queue, c.Key+node.QueueSuffix))
 	}
 	return cmd.Bytes()
 }

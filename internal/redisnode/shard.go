@@ -104,7 +104,7 @@ func (s *shard) recentFailure() error {
 
 // onShard returns the command that a shard receives for next, and the key of its queue, if any.
 //
-// The command declares every key that it uses. While a slot migrates, a server then executes it
+// The command declares every key that it writes. While a slot migrates, a server then executes it
 // only if the server has both keys. An undeclared counter would look absent on one of the two
 // servers, and issue old tokens again.
 func (next *call) onShard() (c node.Command, queue string) {
@@ -119,6 +119,9 @@ func (next *call) onShard() (c node.Command, queue string) {
 			c.Fences, c.Stripe = counter, 0
 		}
 	case c.Op == node.OpQueue, c.Op == node.OpMark, c.Op == node.OpRelease && c.Pass:
+		queue = cluster.QueueKey(c.Key)
+	}
+	if c.Hold > 0 {
 		queue = cluster.QueueKey(c.Key)
 	}
 	return c, queue

@@ -1,6 +1,7 @@
 package redisnode
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -35,9 +36,10 @@ type turns struct {
 // A turn is a request that waits.
 type turn struct {
 	r     *node.Request
-	timer clock.Timer // ends the wait for a listener, or in the server's queue; whatever stops it answers
-	told  node.Vote   // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
-	found node.Answer // that reply
+	timer clock.Timer   // ends the wait for a listener, or in the server's queue; whatever stops it answers
+	told  node.Vote     // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
+	hold  time.Duration // set by a holder's announcement, which can also overtake the reply
+	found node.Answer   // that reply
 }
 
 var errMissed = errors.New("no connection on which the server could tell whose turn it is")
@@ -127,15 +129,22 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		a = node.Answer{Vote: node.VoteYes}
 	default:
 		w.found = a
-		w.timer = t.sender.clock.AfterFunc(wait, func() {
-			t.drop(w)
-			r.Answer(a)
-		})
+		t.parkLocked(w, cmp.Or(w.hold, wait))
 		t.mu.Unlock()
 		return
 	}
 	t.mu.Unlock()
 	r.Answer(a)
+}
+
+// parkLocked answers w with the server's reply after wait, unless its timer is stopped first.
+func (t *turns) parkLocked(w *turn, wait time.Duration) {
+	a := w.found
+	a.Next = w.hold > 0
+	w.timer = t.sender.clock.AfterFunc(wait, func() {
+		t.drop(w)
+		w.r.Answer(a)
+	})
 }
 
 // drop forgets a request that is answered.
@@ -150,6 +159,10 @@ func (t *turns) drop(w *turn) {
 // tell handles a message from the server: the value that has been granted its key, or "poll "
 // and a value whose wait must end early. See turns.lua and mark.lua.
 func (t *turns) tell(message string) {
+	if announcement, ok := strings.CutPrefix(message, "next "); ok {
+		t.reschedule(announcement)
+		return
+	}
 	vote := node.VoteYes
 	value, poll := strings.CutPrefix(message, "poll ")
 	if poll {
@@ -172,6 +185,22 @@ func (t *turns) tell(message string) {
 		w.r.Answer(w.found)
 	default:
 		w.r.Answer(node.Answer{Vote: node.VoteYes})
+	}
+}
+
+// reschedule handles "MICROSECONDS VALUE" from announce.lua: the value's wait ends after that time.
+func (t *turns) reschedule(announcement string) {
+	micros, value, _ := strings.Cut(announcement, " ")
+	hold, err := time.ParseDuration(micros + "us")
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w := t.expected[value]
+	if w == nil || err != nil || hold <= 0 || hold > node.MaxWait {
+		return
+	}
+	w.hold = hold
+	if w.timer != nil && w.timer.Stop() {
+		t.parkLocked(w, hold)
 	}
 }
 

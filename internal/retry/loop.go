@@ -62,7 +62,7 @@ func (l *Loop) Acquired(elapsed time.Duration) {
 	l.FreeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
 	if l.place.entry != nil {
-		l.place.entry.Hold()
+		l.place.entry.Hold(l.key.Granted())
 	}
 }
 

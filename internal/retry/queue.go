@@ -13,9 +13,10 @@ import (
 
 // Clients that wait for the same lock queue on one node. When a release deletes the key
 // there, the node grants it to the first waiter and notifies that waiter, which then makes
-// an ordinary attempt. Waiters also poll, in case a notification is lost or the holder dies.
+// an ordinary attempt. If the holder has announced a short hold, the first waiter starts before
+// its grant. Waiters also poll, in case a notification is lost or the holder dies.
 
-// awaitGrant waits in a node's queue until l.key is granted. It returns false if the loop
+// awaitGrant waits in a node's queue until it is l.key's turn. It returns false if the loop
 // is interrupted, the step's time is up, or the queue is of no use. The lock may have become
 // free meanwhile, so the caller makes an attempt before it joins another queue.
 func (l *Loop) awaitGrant() bool {
@@ -52,12 +53,29 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
+		if entry := l.place.entry; entry != nil {
+			l.key.Announce(entry.LastHold())
+		}
 		if err != nil || reply.Vote == node.VoteYes {
 			return err == nil
 		}
 		if reply.Vote != node.VoteQueued || !member.Responsive() {
 			member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 			return false
+		}
+		request.Front = false
+		if reply.Next {
+			l.watch.join(nodes.Now()) // the holder has changed, so the next poll is not a long one
+			if l.planner.queues() {
+				l.recordHolder(reply, asked)
+				if ready, err := l.key.SetEarly(ctx); ready || err != nil {
+					return ready
+				}
+			}
+			continue
+		}
+		if l.key.HasEarlyKeys() {
+			return true
 		}
 		if bypassed := l.watch.observe(reply, asked, route); bypassed {
 			return false
@@ -67,9 +85,8 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 				member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 				return false
 			}
-			l.record(&Failure{Class: Held, Replies: nodeset.Partial{reply}, Unconfirmed: l.planner.holder.doubts(reply.Found)}, asked)
+			l.recordHolder(reply, asked)
 		}
-		request.Front = false
 		// Sleep if the node answers early, unless it waited during the previous poll. The poll that
 		// confirms a holder always returns early, and sleeping after it would delay a grant.
 		early := asked + l.planner.RetryMin - nodes.Now()
@@ -80,6 +97,14 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			}
 		}
 		lastWaited = early <= 0
+	}
+}
+
+// recordHolder makes the value that a poll has found the latest failure, unless this client has
+// given that value up.
+func (l *Loop) recordHolder(poll nodeset.Reply, asked time.Duration) {
+	if !l.scheduler.nodes.Orphans.Has(poll.Found.Value) {
+		l.record(&Failure{Class: Held, Replies: nodeset.Partial{poll}, Unconfirmed: l.planner.holder.doubts(poll.Found)}, asked)
 	}
 }
 

@@ -53,7 +53,8 @@ func (r *Round) isSettled() bool {
 	switch r.Goal {
 	case Vote:
 		wantsMore := !r.quorumSuffices && r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
-		return r.tally.Decision() != quorum.Open && !wantsMore
+		lacksEssential := r.Won() && r.awaited&r.Essential != 0
+		return r.tally.Decision() != quorum.Open && !wantsMore && !lacksEssential
 	case Check:
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.

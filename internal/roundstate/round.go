@@ -13,9 +13,10 @@ type Plan struct {
 	Need int // the size of a quorum
 	Want int // if more than Need, a Vote waits for this many yes votes while they are still possible
 
-	Nodes    nodeset.Mask // have a request
-	Required nodeset.Mask // get their request even if they are suspect
-	Ignored  nodeset.Mask // are neither awaited nor counted
+	Nodes     nodeset.Mask // have a request
+	Required  nodeset.Mask // get their request even if they are suspect
+	Ignored   nodeset.Mask // are neither awaited nor counted
+	Essential nodeset.Mask // are awaited even after a Vote has been won
 
 	// The round is decided without Suspects once the other nodes have answered. With Fallback,
 	// it waits for them if they can complete a quorum. Deferred suspects are not asked until then.

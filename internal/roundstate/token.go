@@ -52,6 +52,11 @@ func (t *Token) Idle() bool {
 	return !slices.ContainsFunc(t.slots, func(s slot) bool { return s.current != nil })
 }
 
+// MayBeSet reports whether a request that has ended may have left the key on some node.
+func (t *Token) MayBeSet() bool {
+	return slices.ContainsFunc(t.slots, func(s slot) bool { return s.MayBeSet() })
+}
+
 // NeedsKey reports whether node i has a request that expects to find the key, such as an extension.
 func (t *Token) NeedsKey(i int) bool {
 	r := t.slots[i].current

@@ -48,6 +48,14 @@ func (e *Entry[W, F]) Joined() <-chan struct{} {
 // Route returns the list's route. Only the first entry may use it, while it acquires.
 func (e *Entry[W, F]) Route() *Route { return &e.list.route }
 
+// LastHold returns how long this client last kept the lock, including handoffs between its callers.
+// Handoff records it, so it is 0 if that lock was lost, detached or replaced by a marker.
+func (e *Entry[W, F]) LastHold() time.Duration {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.list.lastHold
+}
+
 // Cancel removes a waiting entry. It returns false if e has just become first, in which
 // case the caller must wait for Ready and call Done.
 func (e *Entry[W, F]) Cancel() bool {
@@ -76,16 +84,17 @@ func (e *Entry[W, F]) Obstacle() (held bool, failure *F, stale bool) {
 	return e.list.held, e.list.failure, e.list.failedAt < e.joinedAt
 }
 
-// Hold records that the first entry has acquired the lock.
-func (e *Entry[W, F]) Hold() {
+// Hold records that the first entry has acquired the lock. queued means that it had to wait in a
+// node's queue.
+func (e *Entry[W, F]) Hold(queued bool) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
 	if e.handoffs == 0 {
-		e.since = now
+		e.since, e.list.queued = now, queued
 	}
 	e.waiter = nil
-	e.list.lastWait = now - e.joinedAt
+	e.list.lastWait, e.list.lastHold = now-e.joinedAt, 0
 	e.list.held = e.list.first == e
 }
 
@@ -105,10 +114,11 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	if e.list.first != e || !e.list.hasFollowers() {
+	if e.list.first != e {
 		return nil, nil
 	}
-	if e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime {
+	e.list.lastHold = max(now-e.since, 1)
+	if !e.list.hasFollowers() || e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime {
 		return nil, nil
 	}
 	next := e.advanceLocked(now)

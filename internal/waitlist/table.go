@@ -33,12 +33,14 @@ type keyList[W, F any] struct {
 
 	held       bool // first holds the lock
 	handingOff bool // first received the lock from its predecessor, or is about to
+	queued     bool // this client's latest hold began in a node's queue
 	failure    *F   // why first does not have the lock, or nil
 	failedAt   time.Duration
 
 	passedAt  time.Duration // when this client last passed the lock to another, or 0
 	occupant  string        // see Occupied
 	lastWait  time.Duration // how long the last holder waited
+	lastHold  time.Duration // see Entry.LastHold
 	emptiedAt time.Duration // when the last entry left, or Occupied was called
 }
 
@@ -127,16 +129,18 @@ func (l *keyList[W, F]) isContended(now time.Duration) bool {
 	return l.passedAt != 0 && now-l.passedAt < max(contendedFor, 2*l.lastWait)
 }
 
-// isUnused reports whether l holds nothing that a later caller needs. A route and an occupant
-// outlive the last entry briefly, because they matter once that entry's release is answered.
+// isUnused reports whether l holds nothing that a later caller needs. A route, an occupant and the
+// length of a queued hold outlive the last entry briefly, because they matter once that entry's
+// release is answered.
 func (l *keyList[W, F]) isUnused(now time.Duration) bool {
-	return l.first == nil && !l.isContended(now) && (l.route == Route{} && l.occupant == "" || now-l.emptiedAt >= contendedFor)
+	lingers := l.route != Route{} || l.occupant != "" || l.queued
+	return l.first == nil && !l.isContended(now) && (!lingers || now-l.emptiedAt >= contendedFor)
 }
 
 func (t *Table[W, F]) listLocked(key string, now time.Duration) *keyList[W, F] {
 	l := t.lists[key]
 	if l != nil && l.isUnused(now) {
-		l.route, l.occupant = Route{}, ""
+		l.route, l.occupant, l.queued = Route{}, "", false
 	}
 	if l == nil {
 		t.sweepLocked(now)

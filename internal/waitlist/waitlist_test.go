@@ -80,7 +80,7 @@ func TestConsecutiveHandoffsAreLimited(t *testing.T) {
 		e := f.join(MaxHandoffs + 3)
 		n := 0
 		for ; ; n++ {
-			e[n].Hold()
+			e[n].Hold(false)
 			f.time += hold
 			waiter, wake := e[n].Handoff()
 			if waiter == nil {
@@ -98,7 +98,7 @@ func TestConsecutiveHandoffsAreLimited(t *testing.T) {
 
 		e[n].Done()
 		assert.False(t, e[n].HandingOff())
-		e[n+1].Hold()
+		e[n+1].Hold(false)
 		waiter, _ := e[n+1].Handoff()
 		assert.NotNil(t, waiter, "an ordinary release resets the limits")
 	}
@@ -115,7 +115,7 @@ func TestObstacleMarksEarlierFailuresAsStale(t *testing.T) {
 		assert.Same(t, &failure, got)
 		assert.Equal(t, want, stale)
 	}
-	e[0].Hold()
+	e[0].Hold(false)
 	held, _, _ := e[1].Obstacle()
 	assert.True(t, held)
 }
@@ -133,7 +133,7 @@ func TestAPassedLockStaysContendedForAWhile(t *testing.T) {
 		f := newFixture()
 		e := f.join(1)[0]
 		f.time += c.waited
-		e.Hold()
+		e.Hold(false)
 		f.Passed("job")
 		e.Done()
 		f.time += c.after

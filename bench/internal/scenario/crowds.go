@@ -113,9 +113,9 @@ func compete(ctx context.Context, nodes []fleet.Node, all *crowd.Crowd, lock str
 type phases struct{ begin, measure, count time.Duration }
 
 // checkedCountPeriod is the minimum period for a command count that is checked against a
-// limit. When a client is descheduled, the other clients can find the queue empty and
-// collide with it, which causes a burst of failed attempts and rollbacks. The limits apply
-// to the mean, so the period must cover several hundred handoffs.
+// limit. On a busy machine, a waiter's attempt can overtake the previous holder's deletes,
+// fail and be rolled back. The limits apply to the mean, so the period must cover several
+// hundred handoffs.
 const checkedCountPeriod = 1500 * time.Millisecond
 
 // A count is the number of commands that a node received and of locks acquired in a period.

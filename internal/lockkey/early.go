@@ -1,0 +1,89 @@
+package lockkey
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/quorum"
+)
+
+// An early attempt saves a round trip when a lock moves between clients. A holder that expects a
+// short hold announces it to the first waiter, whose attempt then reaches the nodes just after the
+// release. The announcement decides only when a round is sent, and is never a vote.
+const (
+	earlyRounds  = 4 // the most rounds in one early attempt
+	maxHoldTrips = 3 // a longer hold would gain less than a fifth
+
+	// A timer can be a millisecond late. That delay and the margin cancel the gain of a shorter
+	// round trip.
+	minRoundTrip = 2 * time.Millisecond
+	minMargin    = 500 * time.Microsecond
+)
+
+// Announce makes a granted attempt tell the next waiter that the caller expects to keep the lock
+// for hold, if that is short enough. A zero hold is unknown.
+func (k *Key) Announce(hold time.Duration) {
+	k.hold = 0
+	if trip, ok := k.earlyRoundTrip(); ok && hold > 0 && hold < maxHoldTrips*trip {
+		k.hold = hold + max(trip/8, minMargin) // the margin allows for jitter
+	}
+}
+
+// earlyRoundTrip returns the median latency of the nodes, and whether early attempts are likely to
+// help. All nodes must be up, because contenders split a vote among fewer nodes too often.
+func (k *Key) earlyRoundTrip() (time.Duration, bool) {
+	trips := make([]time.Duration, 0, quorum.MaxVoters)
+	for _, m := range k.nodes().Members {
+		if !m.IsUp() {
+			return 0, false
+		}
+		trips = append(trips, m.Latency())
+	}
+	slices.Sort(trips)
+	median := trips[len(trips)/2]
+	// With unequal latencies, the next waiter could take a node that the holder's Delay needs.
+	if spread := trips[len(trips)-1] - trips[0]; k.lossGuard && spread > median/4 {
+		return 0, false
+	}
+	return median, median >= minRoundTrip
+}
+
+// SetEarly begins the attempt of a queued token that has no grant yet. It sends rounds until a
+// quorum accepts the key and the queue node does not refuse it. A refusal there would leave the
+// lock with only a grant on that node, which would soon wake the other waiters.
+//
+// If SetEarly returns true, the caller continues with Start and Set. They see only the last round,
+// which may have been lost. Otherwise the token is still queued; see HasEarlyKeys.
+func (k *Key) SetEarly(ctx context.Context) (bool, error) {
+	if _, ok := k.earlyRoundTrip(); !ok {
+		return false, nil
+	}
+	k.early, k.skipSuspects = true, true // the next round is due before a suspect would reply
+	defer func() { k.skipSuspects = false }()
+	var result Result
+	for range earlyRounds {
+		k.handoff = k.sendSet()
+		result = k.awaitQuorum(ctx, k.handoff)
+		if result.Err != nil {
+			return false, result.Err
+		}
+		if result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
+			break
+		}
+	}
+	// With the loss guard, a minority is rolled back at once, because the holder may need it.
+	if result.Won || k.lossGuard && k.HasEarlyKeys() {
+		return true, nil
+	}
+	k.handoff = nil
+	return false, nil
+}
+
+// HasEarlyKeys reports whether lost early rounds may have set the key on some nodes. The waiter
+// must then make an attempt after its next poll, so that a rollback frees those nodes.
+func (k *Key) HasEarlyKeys() bool {
+	k.tracker.mu.Lock()
+	defer k.tracker.mu.Unlock()
+	return k.early && k.tracker.state.MayBeSet()
+}
