@@ -270,26 +270,30 @@ func TestAServerOfAClusterGivesNoFencedLock(t *testing.T) {
 	require.NoError(t, ctx.Err(), "waiting cannot help")
 }
 
-// The rights that docs/runbook.md gives a client are enough.
-func TestTheRunbooksUserMayDoAllThatFencingNeeds(t *testing.T) {
-	t.Parallel()
-	process.Need(t)
+// addRunbookUser creates the user that docs/runbook.md describes, whose key prefix is "locks:". It
+// returns options that log in as that user.
+func addRunbookUser(t *testing.T, m master) *redis.Options {
+	t.Helper()
 	page, err := os.ReadFile("../../../docs/runbook.md")
 	require.NoError(t, err)
 	lines := regexp.MustCompile(`(?m)^ACL SETUSER locks .*$`).FindAllString(string(page), -1)
 	require.Len(t, lines, 4, "for locks, queues, fences and channels")
+	for _, line := range lines {
+		_, err := m.Process.Do(strings.Fields(line)...)
+		require.NoError(t, err)
+	}
+	return &redis.Options{Addr: m.String(), Username: "locks", Password: "PASSWORD"}
+}
+
+// The rights that docs/runbook.md gives a client are enough.
+func TestTheRunbooksUserMayDoAllThatFencingNeeds(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
 	masters := startServers(t, 3, process.Config{})
 	var nodes []*redis.Options
 	for _, m := range masters {
-		for _, line := range lines {
-			var args []any
-			for _, word := range strings.Fields(line) {
-				args = append(args, word)
-			}
-			m.Do(args...)
-		}
+		nodes = append(nodes, addRunbookUser(t, m))
 		require.Equal(t, "OK", m.Do("ACL", "DRYRUN", "locks", "PUBLISH", "redlock:wake:1", ""), "it may still queue")
-		nodes = append(nodes, &redis.Options{Addr: m.String(), Username: "locks", Password: "PASSWORD"})
 	}
 	opts := patient()
 	opts.Fencing, opts.KeyPrefix = true, "locks:"

@@ -1,0 +1,300 @@
+//go:build go1.25
+
+package tests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/node"
+)
+
+// An earlyCase is a held lock on three nodes, whose waiters get announcements from the test.
+type earlyCase struct {
+	*network
+	t      *testing.T
+	admins []*redis.Client // reach the servers without delay
+}
+
+func withHeldLock(t *testing.T, test func(t *testing.T, c *earlyCase)) {
+	t.Helper()
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		c := &earlyCase{network: newNetwork(t, servers, farRoundTrip, 0), t: t}
+		for _, server := range servers {
+			admin := redis.NewClient(server.Options())
+			t.Cleanup(func() { _ = admin.Close() })
+			require.NoError(t, admin.Set(t.Context(), caseKey, "holder", time.Hour).Err())
+			c.admins = append(c.admins, admin)
+		}
+		test(t, c)
+	})
+}
+
+// An acquireResult is what Acquire returned.
+type acquireResult struct {
+	lock *redlock.Lock
+	err  error
+}
+
+// wait starts Acquire, and returns when the call is waiting.
+func (c *earlyCase) wait(ctx context.Context, client *redlock.Client, call ...redlock.CallOption) <-chan acquireResult {
+	result := make(chan acquireResult, 1)
+	go func() {
+		lock, err := client.Acquire(ctx, caseKey, 10*time.Second, call...)
+		result <- acquireResult{lock, err}
+	}()
+	time.Sleep(10 * farRoundTrip)
+	return result
+}
+
+// queue returns the queue node and its entries, or -1 if nobody is queued.
+func (c *earlyCase) queue() (int, []string) {
+	for i, admin := range c.admins {
+		entries, err := admin.ZRange(c.t.Context(), caseKey+node.QueueSuffix, 0, -1).Result()
+		require.NoError(c.t, err)
+		if len(entries) > 0 {
+			return i, entries
+		}
+	}
+	return -1, nil
+}
+
+// publish sends the first waiter a message that consists of prefix and its value, and returns the
+// queue node.
+func (c *earlyCase) publish(prefix string) int {
+	i, entries := c.queue()
+	require.NotEmpty(c.t, entries)
+	entry := strings.SplitN(entries[0], " ", 3)
+	require.NoError(c.t, c.admins[i].Publish(c.t.Context(), entry[0], prefix+entry[2]).Err())
+	return i
+}
+
+// announce tells the first waiter of a 3 ms hold, and returns the queue node and the other two.
+// The waiter's rounds reach the nodes after 13, 23, 33 and 43 ms.
+func (c *earlyCase) announce() (queueNode int, others []*embedded.Node) {
+	i := c.publish("next 3000 ")
+	return i, slices.Delete(slices.Clone(c.servers), i, i+1)
+}
+
+func (c *earlyCase) assertOnlyTheHolderIsLeft() {
+	c.t.Helper()
+	for _, server := range c.servers {
+		if value, ok := server.Get(caseKey); ok {
+			assert.Equal(c.t, "holder", value)
+		}
+	}
+	_, entries := c.queue()
+	assert.Empty(c.t, entries)
+}
+
+// copiesFor returns how many servers will store lock for the rest of its validity.
+func copiesFor(lock *redlock.Lock, servers []*embedded.Node) (copies int) {
+	for _, server := range servers {
+		value, _ := server.Get(caseKey)
+		if left, _ := server.PTTL(caseKey); strings.HasPrefix(value, lock.Token()) && left >= lock.Remaining() {
+			copies++
+		}
+	}
+	return copies
+}
+
+// withoutDrift returns options with which a validity that is slightly too long shows.
+func withoutDrift() *redlock.Options { return &redlock.Options{Drift: &redlock.Drift{}} }
+
+func TestAnEarlyLockIsValidFromBeforeItsLastRound(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		waiter := c.wait(t.Context(), c.client(t, withoutDrift()))
+		queueNode, others := c.announce()
+		others[0].Delete(caseKey) // the first round sets the key here, and a later round must renew it
+		time.Sleep(2 * farRoundTrip)
+		c.servers[queueNode].Delete(caseKey)
+
+		got := <-waiter
+		require.NoError(t, got.err)
+		assert.Equal(t, 2, copiesFor(got.lock, c.servers))
+	})
+}
+
+func TestAnAnnouncementIsNotAVote(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		waiter := c.wait(ctx, c.client(t, nil))
+		_, others := c.announce()
+		others[0].Delete(caseKey)
+		assert.ErrorIs(t, (<-waiter).err, redlock.ErrHeld)
+	})
+}
+
+func TestLostEarlyRoundsKeepThePlaceInTheQueue(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		c.wait(t.Context(), c.client(t, nil))
+		_, before := c.queue()
+		commands := c.commands.Load()
+		c.announce()
+		time.Sleep(10 * farRoundTrip)
+		_, after := c.queue()
+		assert.Equal(t, before, after)
+		assert.EqualValues(t, 4*len(c.servers)+1, c.commands.Load()-commands, "four rounds and a poll")
+	})
+}
+
+func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
+	for name, test := range map[string]struct {
+		opts   redlock.Options
+		waited time.Duration // before the announcement; a long wait has long polls
+		within time.Duration
+	}{
+		"after one poll":              {waited: 30 * time.Second, within: 600 * time.Millisecond},
+		"at once with the loss guard": {opts: redlock.Options{LossGuard: guard}, within: 6 * farRoundTrip},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withHeldLock(t, func(t *testing.T, c *earlyCase) {
+				c.wait(t.Context(), c.client(t, &test.opts))
+				c.wait(t.Context(), c.client(t, &redlock.Options{Owner: "second"}))
+				time.Sleep(test.waited)
+				_, others := c.announce()
+				others[0].Delete(caseKey)
+				time.Sleep(3 * farRoundTrip) // idle connections need a PING first
+				require.Equal(t, 1, others[0].Len())
+				time.Sleep(test.within - 3*farRoundTrip)
+				assert.Zero(t, others[0].Len())
+
+				time.Sleep(10 * farRoundTrip)
+				_, entries := c.queue()
+				require.Len(t, entries, 2)
+				assert.Contains(t, entries[1], "/second")
+			})
+		})
+	}
+}
+
+func TestCancellingAnEarlyAttemptReportsTheHolderAndLeavesNothing(t *testing.T) {
+	for _, after := range []time.Duration{6, 10, 15, 30, 47, 55} {
+		t.Run(fmt.Sprintf("after %d ms", after), func(t *testing.T) {
+			withHeldLock(t, func(t *testing.T, c *earlyCase) {
+				ctx, cancel := context.WithCancel(t.Context())
+				waiter := c.wait(ctx, c.client(t, nil))
+				_, others := c.announce()
+				others[0].Delete(caseKey)
+				time.Sleep(after * time.Millisecond)
+				cancel()
+				err := (<-waiter).err
+				assert.ErrorIs(t, err, redlock.ErrHeld)
+				assert.ErrorIs(t, err, context.Canceled)
+				time.Sleep(3 * farRoundTrip)
+				c.assertOnlyTheHolderIsLeft()
+			})
+		})
+	}
+}
+
+// A lock that lacked its queue node would leave only a short grant there, or an entry in the queue.
+func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		waiter := c.wait(t.Context(), c.client(t, nil))
+		queueNode, others := c.announce()
+		others[0].Delete(caseKey)
+		others[1].Delete(caseKey)
+		time.Sleep(2 * farRoundTrip)
+		c.servers[queueNode].Delete(caseKey)
+
+		got := <-waiter
+		require.NoError(t, got.err)
+		assert.Equal(t, 3, copiesFor(got.lock, c.servers))
+	})
+}
+
+func TestAGrantEndsTheWaitForAnAnnouncedHold(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		for _, server := range c.servers {
+			server.Delete(caseKey)
+		}
+		holder := caseLock(t, c.client(t, nil), time.Minute)
+		waiter := c.wait(t.Context(), c.client(t, nil))
+		c.publish("next 1000000 ")
+		released := time.Now()
+		require.NoError(t, holder.Release(t.Context()))
+		require.NoError(t, (<-waiter).err)
+		assert.Equal(t, 2*farRoundTrip, time.Since(released))
+	})
+}
+
+func TestAMalformedAnnouncementIsIgnored(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		c.wait(t.Context(), c.client(t, nil))
+		commands := c.commands.Load()
+		for _, prefix := range []string{"next ", "next  ", "next soon ", "next 0 ", "next -1 ", "next 99999999999999999999 "} {
+			c.publish(prefix)
+		}
+		time.Sleep(10 * farRoundTrip)
+		assert.Equal(t, commands, c.commands.Load())
+	})
+}
+
+// unreliable returns faults for about one in ten notifications, and one in a hundred other packets.
+func unreliable(n *network) func(packet) fate {
+	return func(p packet) fate {
+		switch dice := n.uniform(); {
+		case p.isNotification() && dice < 0.03:
+			return fate{copies: -1}
+		case p.isNotification() && dice < 0.06:
+			return fate{copies: 1}
+		case p.isNotification() && dice < 0.1, dice < 0.005:
+			return fate{delay: n.upTo(4 * farRoundTrip)}
+		case dice < 0.007:
+			return fate{cut: true}
+		case dice < 0.01 && p.toServer && p.contains(caseKey):
+			return fate{replay: n.upTo(4 * farRoundTrip)}
+		default:
+			return fate{}
+		}
+	}
+}
+
+func TestAQuorumStoresEveryEarlyLockForItsValidity(t *testing.T) {
+	for _, nodes := range []int{3, 5} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			withOldServers(t, nodes, func(t *testing.T, servers []*embedded.Node) {
+				n := newNetwork(t, servers, farRoundTrip, 0.5)
+				clients := make([]*redlock.Client, 8)
+				for i := range clients {
+					clients[i] = n.client(t, withoutDrift())
+				}
+				n.setFault(unreliable(n))
+				var grants atomic.Int64
+				var all sync.WaitGroup
+				for _, client := range clients {
+					all.Go(func() {
+						for grants.Load() < 500/race.Stride {
+							lock, err := client.Acquire(t.Context(), caseKey, 2*time.Second)
+							if !assert.NoError(t, err) {
+								return
+							}
+							assert.Greater(t, copiesFor(lock, servers), nodes/2)
+							grants.Add(1)
+							time.Sleep(n.upTo(farRoundTrip))
+							_ = lock.Release(t.Context()) // a fault can hide the quorum
+						}
+					})
+				}
+				all.Wait()
+				t.Logf("%d announcements for %d locks", n.announcements.Load(), grants.Load())
+				assert.Greater(t, n.announcements.Load(), grants.Load()/5)
+			})
+		})
+	}
+}
