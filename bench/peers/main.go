@@ -3,7 +3,7 @@
 // clients alternate within each round.
 //
 //	cd bench/peers && GOWORK=off go run . -quick    a few minutes
-//	cd bench/peers && GOWORK=off go run .           about 35 minutes
+//	cd bench/peers && GOWORK=off go run .           about 40 minutes
 //
 // It is a separate module so that users of the lock do not download the other libraries.
 package main

@@ -115,6 +115,11 @@ type Header struct {
 	// node in time.
 	Lossy bool `json:"lossy,omitempty"`
 
+	// EarlyAttempts counts the queued tokens that made an attempt before their grant, and EarlyGrants
+	// the locks that such attempts won. Only the sim backend sets these fields.
+	EarlyAttempts int `json:"early_attempts,omitempty"`
+	EarlyGrants   int `json:"early_grants,omitempty"`
+
 	// Lock names the lock under test in a run of package harness. Such a history has no PlanData.
 	// Lock is empty in the run of a plan, which always tests package redlock.
 	Lock string `json:"lock,omitempty"`

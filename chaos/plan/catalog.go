@@ -38,6 +38,7 @@ var Catalog = []Maker{
 	{"losses", losses},
 	{"tickets-sets-losses", ticketsSetsLosses},
 	{"both-guards", bothGuards},
+	{"early-attempts", earlyAttempts},
 	{"drift", drift},
 	{"crash", crash},
 	{"short-pause", shortPause},

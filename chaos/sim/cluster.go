@@ -32,13 +32,15 @@ type Cluster struct {
 	served  int           // commands
 	told    time.Duration // true time at which that was recorded last
 	leaving []bool        // by client: what is queued on its links is about to be sent
+
+	early map[string]bool // the tokens that made an early attempt; false if an ordinary attempt followed
 }
 
 // New returns a cluster whose nodes are up and empty.
 func New(s cluster.Setup) *Cluster {
 	c := &Cluster{
 		Setup: s, dice: chance.Dice(s.Seed).ForText("network"), clocks: cluster.NewClientClocks(s, bubble{}),
-		events: newEventQueue(), network: s.Plan.Network, leaving: make([]bool, s.Plan.Clients),
+		events: newEventQueue(), network: s.Plan.Network, leaving: make([]bool, s.Plan.Clients), early: map[string]bool{},
 	}
 	for i := range s.Plan.Nodes {
 		c.servers = append(c.servers, newServer(c, i+1))

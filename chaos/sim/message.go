@@ -23,8 +23,12 @@ type message struct {
 	limit   time.Duration // true time at which the answer is overdue
 	answer  node.Answer   // on its way back
 	ear     *ear          // of an OpQueue: on which the server tells its turn
-	turn    bool          // no reply: it tells the link that the turn of an OpQueue has come
+	turn    bool          // not a reply, but a notification for an OpQueue
 	told    *message      // of an OpQueue: its turn, if that came before its reply
+
+	hold   time.Duration // of an announcement, and of the OpQueue that it has reached
+	waits  int           // counts the calls of endWaitLocked
+	isNext bool          // the OpQueue was answered with Next
 
 	twice   bool          // the network duplicates it
 	fate    *rule         // the fault of requests that acts on it; nil: none
@@ -42,6 +46,7 @@ func (l *link) sendLocked(r *node.Request) {
 	kind := sent{r.Op, r.Value}
 	l.sent[kind]++
 	l.recordProlonging(r)
+	l.trackEarlyLocked(r)
 	m := &message{
 		link: l, request: r, conn: l.conn,
 		command: *r.Command,

@@ -23,9 +23,14 @@ import (
 // crypto/rand, whose source Run replaces by one that follows from the seed: nothing
 // else in the process may use crypto/rand while Run runs.
 func Run(t *testing.T, p *plan.Plan, seed uint64) *history.History {
-	h := run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) { return New(s), nil })
+	var c *Cluster
+	h := run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) {
+		c = New(s)
+		return c, nil
+	})
 	if h != nil {
 		h.Backend, h.Watched = "sim", true
+		c.countEarly(h)
 		// A link has one batch in flight, so a request can take two round trips.
 		h.Quick = p.IsQuick(h.Timeout / 2)
 	}

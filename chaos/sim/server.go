@@ -81,6 +81,7 @@ func (s *server) writes(c *node.Command) bool {
 func (s *server) execute(m *message) (answer node.Answer) {
 	c := m.command
 	s.sim.countLocked()
+	s.announceHoldLocked(&c)
 	if s.full {
 		if s.writes(&c) {
 			s.showLocked(plan.DiskFull)
@@ -111,7 +112,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 		s.recordKept(c.Key, answer.Fence, s.sim.prolongs(&c))
 	}
 	if answer.Passed || answer.Vote == node.VoteQueued && answer.Value != s.kept[c.Key] {
-		s.tellLocked(s.recordKept(c.Key, 0, ""))
+		s.tellLocked(s.recordKept(c.Key, 0, ""), 0)
 	}
 	s.snapshots.track(&c)
 	s.snapshotLocked()

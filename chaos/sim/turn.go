@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -51,8 +52,21 @@ func (s *server) enqueue(m *message) (answer node.Answer) {
 	return answer
 }
 
-// tellLocked tells the one whose value has got a key.
-func (s *server) tellLocked(value string) {
+// announceHoldLocked notifies the first waiter if a swap with Hold finds its own value, as
+// announce.lua does.
+func (s *server) announceHoldLocked(c *node.Command) {
+	if c.Op != node.OpSwap || c.Hold <= 0 {
+		return
+	}
+	value, _, _ := s.store.Get(c.Key)
+	if waiting := s.store.Waiting(c.Key); value == c.Value && len(waiting) > 0 {
+		s.tellLocked(waiting[0], c.Hold)
+	}
+}
+
+// tellLocked notifies the waiter with this value: of a grant if hold is zero, and otherwise of the
+// hold that the current holder expects.
+func (s *server) tellLocked(value string, hold time.Duration) {
 	asked := s.asked[value]
 	if asked == nil || asked.ear.ended {
 		return
@@ -60,6 +74,9 @@ func (s *server) tellLocked(value string) {
 	m := &message{
 		link: asked.link, command: asked.command, conn: asked.ear.connection, ear: asked.ear, turn: true,
 		dice: asked.dice.ForText("turn"), answer: asked.link.withUptimeLocked(node.Answer{Vote: node.VoteYes}),
+	}
+	if hold > 0 {
+		m.dice, m.hold = m.dice.For(uint64(hold)), hold
 	}
 	m.fate = m.fateLocked()
 	switch m.kind() {
@@ -85,13 +102,23 @@ func (s *server) tellLocked(value string) {
 	}
 }
 
-// hear is the arrival of the message that it is the value's turn. It may come before the reply
-// that the value has to wait, or when nobody waits any more.
+// hear handles the arrival of a notification. It may overtake the poll's reply, or arrive after the
+// poll has ended.
 func (m *message) hear() {
 	l, value := m.link, m.command.Value
 	l.sim.mu.Lock()
 	is := func(other *message) bool {
 		return other.command.Op == node.OpQueue && other.command.Value == value && !other.request.IsAnswered()
+	}
+	if m.hold > 0 {
+		defer l.sim.mu.Unlock()
+		if i := slices.IndexFunc(m.ear.parked, is); i >= 0 {
+			m.ear.parked[i].hold = m.hold
+			m.ear.parked[i].endWaitLocked(m.hold)
+		} else if i := slices.IndexFunc(l.flying, is); i >= 0 {
+			l.flying[i].hold = m.hold
+		}
+		return
 	}
 	if i := slices.IndexFunc(l.flying, is); i >= 0 {
 		l.flying[i].told = m
@@ -122,17 +149,32 @@ func (m *message) park() {
 	default:
 		over = false
 		m.ear.parked = append(m.ear.parked, m)
-		l.sim.events.after(m.answer.Left+m.jitter("patience"), func() {
-			l.sim.change(func() {
-				m.ear.parked = slices.DeleteFunc(m.ear.parked, func(other *message) bool { return other == m })
-			})
-			m.request.Answer(answer)
-		})
+		m.endWaitLocked(cmp.Or(m.hold, m.answer.Left))
 	}
 	l.sim.mu.Unlock()
 	if over {
 		m.request.Answer(answer)
 	}
+}
+
+// endWaitLocked answers a parked poll after wait, unless a later call sets another time.
+func (m *message) endWaitLocked(wait time.Duration) {
+	sim, answer := m.link.sim, m.answer
+	answer.Left, answer.Next = 0, m.hold > 0
+	m.waits++
+	waits := m.waits
+	sim.events.after(wait+m.jitter("patience"), func() {
+		sim.mu.Lock()
+		isLatest := waits == m.waits
+		if isLatest {
+			m.ear.parked = slices.DeleteFunc(m.ear.parked, func(other *message) bool { return other == m })
+			m.isNext = answer.Next && !m.request.IsAnswered()
+		}
+		sim.mu.Unlock()
+		if isLatest {
+			m.request.Answer(answer)
+		}
+	})
 }
 
 // endEar gives up e, if it is still the link's ear. Its requests are answered: they may miss

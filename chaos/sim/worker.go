@@ -72,6 +72,10 @@ type Stats struct {
 	DuringFaults int `json:"during_faults,omitempty"`
 	Delayed      int `json:"delayed,omitempty"`
 
+	// See history.Header.
+	EarlyAttempts int `json:"early_attempts,omitempty"`
+	EarlyGrants   int `json:"early_grants,omitempty"`
+
 	// Of plans with tickets and lock sets; see check.Stats.
 	history.Mix
 	LongestWait time.Duration `json:"longest_wait,omitempty"` // a maximum, not a sum
@@ -96,6 +100,8 @@ func (s *Stats) Add(other Stats) {
 	s.SlowestResume = max(s.SlowestResume, other.SlowestResume)
 	s.DuringFaults += other.DuringFaults
 	s.Delayed += other.Delayed
+	s.EarlyAttempts += other.EarlyAttempts
+	s.EarlyGrants += other.EarlyGrants
 	s.Mix.Add(other.Mix)
 	s.LongestWait = max(s.LongestWait, other.LongestWait)
 }
@@ -197,6 +203,7 @@ func resultOf(h *history.History, p *plan.Plan) Result {
 			Fenced: numbers.Locks, Small: numbers.Small.Count, Misnumbered: numbers.Wrong.Count, Refused: numbers.Refused, FencedLost: numbers.Lost,
 			LossesWhileHeld: s.LossesWhileHeld, Resumptions: s.Resumption.Judged, SlowestResume: s.Resumption.Slowest,
 			DuringFaults: s.DuringFaults, Delayed: s.Delayed, Mix: s.Mix, LongestWait: s.Waits.Longest,
+			EarlyAttempts: h.EarlyAttempts, EarlyGrants: h.EarlyGrants,
 		},
 	}
 	for _, f := range judged.Findings {

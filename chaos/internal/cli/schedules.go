@@ -79,6 +79,9 @@ func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) er
 	m.say("\nschedules %d (seeds %d to %d, %.0f/s), simulated time %s",
 		t.runs, m.seed, m.seed+uint64(m.schedules)-1, float64(t.runs)/took.Seconds(), words.Length(t.simulated))
 	m.say("acquire calls %d, contended %d, attempts %d, grants %d", t.sum.Calls, t.sum.Contended, t.sum.Attempts, t.sum.Grants)
+	if t.sum.EarlyAttempts > 0 {
+		m.say("early attempts %d, of which won %d", t.sum.EarlyAttempts, t.sum.EarlyGrants)
+	}
 	m.say("overlaps %d, lost updates %d, stale writes %d", t.sum.Overlaps, t.sum.LostUpdates, t.sum.StaleWrites)
 	m.say("fencing tokens %d: out of order %d, too small while A5 was broken %d", t.sum.Fenced, t.sum.Misnumbered, t.sum.Small)
 	m.say("fenced store: rejections %d, lost updates %d", t.sum.Refused, t.sum.FencedLost)
