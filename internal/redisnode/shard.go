@@ -121,7 +121,7 @@ func (next *call) onShard() (c node.Command, queue string) {
 	case c.Op == node.OpQueue, c.Op == node.OpMark, c.Op == node.OpRelease && c.Pass:
 		queue = cluster.QueueKey(c.Key)
 	}
-	if c.Hold > 0 {
+	if scriptOf(&c) == opAnnounce {
 		queue = cluster.QueueKey(c.Key)
 	}
 	return c, queue
