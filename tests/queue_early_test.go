@@ -50,10 +50,10 @@ type acquireResult struct {
 }
 
 // wait starts Acquire, and returns when the call is waiting.
-func (c *earlyCase) wait(ctx context.Context, client *redlock.Client, call ...redlock.CallOption) <-chan acquireResult {
+func (c *earlyCase) wait(ctx context.Context, client *redlock.Client) <-chan acquireResult {
 	result := make(chan acquireResult, 1)
 	go func() {
-		lock, err := client.Acquire(ctx, caseKey, 10*time.Second, call...)
+		lock, err := client.Acquire(ctx, caseKey, 10*time.Second)
 		result <- acquireResult{lock, err}
 	}()
 	time.Sleep(10 * farRoundTrip)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/internal/embedded"
+	"github.com/quorumlock/redlock/internal/race"
 )
 
 const (
@@ -59,6 +60,9 @@ func exponential(mean time.Duration) func(int) time.Duration {
 }
 
 func (c contest) run(t *testing.T) (result contestResult) {
+	if race.Enabled {
+		t.Skip("only measures simulated time; TestAQuorumStoresEveryEarlyLockForItsValidity covers races")
+	}
 	withOldServers(t, c.nodes, func(t *testing.T, servers []*embedded.Node) {
 		n := newNetwork(t, servers, c.roundTrip, c.jitter)
 		n.setFault(func(p packet) fate {

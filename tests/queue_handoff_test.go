@@ -297,3 +297,27 @@ func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
 		c.nothingLeft(t)
 	})
 }
+
+// The client's deletes are slow, so its next poll finds the key that it is releasing.
+func TestAWaiterDoesNotNameItsOwnReleasedKeyAsTheHolder(t *testing.T) {
+	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpRelease, 20 * way} })
+		other := c.client(t, &redlock.Options{Owner: "other"})
+		var all sync.WaitGroup
+		lock := caseLock(t, client, time.Minute)
+		c.queue(t.Context(), t, &all, 0, other, 0)
+		require.NoError(t, lock.Release(t.Context())) // the client learns that the lock is contended
+		all.Wait()
+
+		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		require.NoError(t, err)
+		c.queue(t.Context(), t, &all, 0, other, time.Second)
+		all.Go(func() { assert.NoError(t, lock.Release(t.Context())) })
+		time.Sleep(way)
+		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(570*time.Millisecond))
+		var failure *redlock.QuorumError
+		require.ErrorAs(t, err, &failure)
+		assert.Contains(t, []string{"", "other"}, failure.Holder())
+		all.Wait()
+	})
+}

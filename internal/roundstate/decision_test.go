@@ -87,6 +87,13 @@ func TestAVoteWaitsForTheWantedVotesOnlyWhileTheyArePossible(t *testing.T) {
 	})
 }
 
+func TestOnlyAWonVoteWaitsForAnEssentialNode(t *testing.T) {
+	exploreVotes(t, Plan{Essential: nodeset.Bit(2)}, func(w *world, c *call, settled bool, _ func(func())) {
+		lacking := c.Goal == Vote && c.Won() && c.Pending().Has(2)
+		w.check(c.woken == (settled && !lacking), "the caller waits for node 2 only after a majority")
+	})
+}
+
 func TestAnOverdueNodeIsNotAwaitedAloneAfterTheDeadline(t *testing.T) {
 	exploreVotes(t, Plan{}, func(w *world, c *call, settled bool, try func(func())) {
 		w.check(c.woken == (settled || c.expired && c.Pending()&^nodeset.Bit(2) == 0), "only node 2 is cut off")

@@ -141,6 +141,26 @@ func TestAPassedLockStaysContendedForAWhile(t *testing.T) {
 	}
 }
 
+// The release that finds other waiters is answered after the list has become empty.
+func TestAQueuedHoldIsRememberedOnlyAfterAnOrdinaryRelease(t *testing.T) {
+	const hold = 3 * time.Millisecond
+	for _, c := range []struct {
+		queued, released bool
+		want             time.Duration
+	}{{true, true, hold}, {false, true, 0}, {true, false, 0}} {
+		f := newFixture()
+		e := f.join(1)[0]
+		e.Hold(c.queued)
+		f.time += hold
+		if c.released {
+			e.Handoff()
+		}
+		e.Done()
+		f.Passed("job")
+		assert.Equal(t, c.want, f.join(1)[0].LastHold(), "%+v", c)
+	}
+}
+
 func TestSweepForgetsOnlyUnusedLists(t *testing.T) {
 	f, most := newFixture(), 0
 	f.join(1)
