@@ -117,3 +117,22 @@ func TestNodesFailAndComeBack(t *testing.T) {
 		require.NoError(t, ask(time.Minute))
 	})
 }
+
+func TestOnlyFurtherSwapsOfOneValueForItselfAreRepeatedRounds(t *testing.T) {
+	process.Need(t)
+	f, err := fleet.Start(t.Context(), fleet.Process, 1)
+	require.NoError(t, err)
+	defer f.Close()
+	client := connect(f, time.Minute)
+	defer client.Close()
+	record, err := f.Nodes[0].Record()
+	require.NoError(t, err)
+	defer record.Close()
+
+	for _, swap := range [][2]string{{"a", "a"}, {"a", "a"}, {"b", "a"}, {"b", "a"}, {"c", "c"}} {
+		require.NoError(t, client.Eval(t.Context(), "return 1", []string{"k"}, swap[0], 1000, swap[1]).Err())
+	}
+	sent, err := record.Commands(time.Now())
+	require.NoError(t, err)
+	assert.Equal(t, map[string]int{"eval": 4, fleet.RepeatedRound: 1}, sent)
+}

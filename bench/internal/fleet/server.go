@@ -90,11 +90,32 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	counts := map[string]int{}
+	counts, renewed := map[string]int{}, map[string]bool{}
 	for _, c := range commands {
-		if name := strings.ToLower(c.Args[0]); c.Client != "lua" && !ofConnections[name] && !c.Time.After(until) {
-			counts[name]++
+		name := strings.ToLower(c.Args[0])
+		if c.Client == "lua" || ofConnections[name] || c.Time.After(until) {
+			continue
 		}
+		if value, ok := renewedValue(c.Args); ok {
+			if renewed[value] {
+				name = RepeatedRound
+			}
+			renewed[value] = true
+		}
+		counts[name]++
 	}
 	return counts, nil
+}
+
+// RepeatedRound is the name under which a real server's Recording counts the second and later
+// rounds of an early attempt.
+const RepeatedRound = "repeated round"
+
+// renewedValue returns the value of a swap that replaces its own value, as each round of an early
+// attempt does. Without fencing, the arguments are EVALSHA SCRIPT 1 KEY VALUE TTL OLD.
+func renewedValue(args []string) (string, bool) {
+	if len(args) < 7 || args[2] != "1" || args[4] != args[6] {
+		return "", false
+	}
+	return args[4], true
 }

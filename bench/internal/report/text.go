@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/table"
 )
 
-var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait", "locks/s / best redsync"}
+var contentionColumns = []string{"locks/s", "commands a lock and node", "longest wait"}
 
 // terminalColumns lists the quantities that the terminal shows for sections with large
 // tables. An empty list omits the section. The report always has every quantity.

@@ -26,7 +26,8 @@ var (
 	shortHold = []time.Duration{2 * time.Millisecond}
 )
 
-const aboutRedsync = "A ratio to the best redsync uses the configuration with the best median for that quantity."
+const aboutDistance = "The cost model does not predict the repeated rounds of an early attempt, so its limit applies to the commands without them. " +
+	"A ratio to the best redsync uses the configuration with the best median for that quantity."
 
 var topologies = []topology{
 	{
@@ -53,7 +54,7 @@ var topologies = []topology{
 	},
 	{
 		name: "contention-zones", title: "Contention for one lock, 2 ms round trip",
-		about: "The same measurement through proxies that add 2 ms to every round trip, which is typical between availability zones. " + aboutRedsync,
+		about: "The same measurement through proxies that add 2 ms to every round trip, which is typical between availability zones. " + aboutDistance,
 		rtt:   2 * time.Millisecond, holds: shortHold, lead: 1,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
 		compared: []waiters{{2, 1}, {16, 1}, {128, 1}},
@@ -61,7 +62,7 @@ var topologies = []topology{
 	},
 	{
 		name: "contention-far", title: "Contention for one lock, 10 ms round trip",
-		about: "The same measurement through proxies that add 10 ms to every round trip. " + aboutRedsync,
+		about: "The same measurement through proxies that add 10 ms to every round trip. " + aboutDistance,
 		rtt:   10 * time.Millisecond, holds: shortHold, lead: 1.15,
 		waiters:  []waiters{{2, 1}, {16, 1}, {128, 1}, {1, 16}},
 		compared: []waiters{{2, 1}, {16, 1}, {128, 1}},

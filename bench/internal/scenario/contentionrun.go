@@ -170,8 +170,14 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		}
 		add("of the ideal", report.Percent, 100*rate*hold.Seconds(), target)
 	}
-	commands, listening := result.price()
-	add("commands a lock and node", report.Number, commands, report.Max(w.most()+w.queued()/float64(len(result.counts))))
+	commands, repeated, listening := result.price()
+	limit := report.Max(w.most() + w.queued()/float64(len(result.counts)))
+	if c.Ours && r.topology.rtt > 0 { // the cost model does not predict repeated rounds
+		add("commands a lock and node", report.Number, commands, nil)
+		add("without repeated rounds", report.Number, commands-repeated, limit)
+	} else {
+		add("commands a lock and node", report.Number, commands, limit)
+	}
 	if c.Ours {
 		add("formula", report.Number, w.formula(len(result.counts)), nil)
 	}

@@ -69,16 +69,17 @@ type contest struct {
 	trip    time.Duration // a round trip, after a pause as long as the hold
 }
 
-// price returns the commands per lock and node, and separately SUBSCRIBE and PING. If no
-// lock was acquired, it divides by one. Nodes have equal weight, although a node with fewer
-// commands may have been counted for longer.
-func (c *contest) price() (commands, listening float64) {
+// price returns the commands per lock and node, how many of them repeat a round, and separately
+// SUBSCRIBE and PING. If no lock was acquired, it divides by one. Nodes have equal weight, although
+// a node with fewer commands may have been counted for longer.
+func (c *contest) price() (commands, repeated, listening float64) {
 	for _, n := range c.counts {
 		divisor := float64(max(n.grants, 1) * len(c.counts))
 		commands += float64(n.commands) / divisor
+		repeated += float64(n.repeated) / divisor
 		listening += float64(n.listening) / divisor
 	}
-	return commands, listening
+	return commands, repeated, listening
 }
 
 // compete lets a crowd contend for a lock. It takes timings before it counts commands,
@@ -122,6 +123,7 @@ const checkedCountPeriod = 1500 * time.Millisecond
 type count struct {
 	from, to  time.Time
 	commands  int
+	repeated  int // those of commands that repeat the round of an early attempt
 	listening int // SUBSCRIBE, PING and the like, which commands excludes
 	grants    int
 }
@@ -131,6 +133,9 @@ func (c *count) add(command string, times int) {
 		c.listening += times
 	} else {
 		c.commands += times
+	}
+	if command == fleet.RepeatedRound {
+		c.repeated += times
 	}
 }
 

@@ -72,8 +72,9 @@ func TestPageOnChoosingHasTheFormulasFigures(t *testing.T) {
 }
 
 func TestNodesHaveEqualWeightInTheCommandsPerLock(t *testing.T) {
-	c := contest{counts: []count{{commands: 300, listening: 10, grants: 100}, {commands: 400, grants: 200}}}
-	commands, listening := c.price()
+	c := contest{counts: []count{{commands: 300, listening: 10, grants: 100}, {commands: 400, repeated: 40, grants: 200}}}
+	commands, repeated, listening := c.price()
 	assert.InDelta(t, 2.5, commands, 1e-9)
+	assert.InDelta(t, 0.1, repeated, 1e-9)
 	assert.InDelta(t, 0.05, listening, 1e-9)
 }

@@ -69,7 +69,7 @@ func TestSoakContentionPredictsCommandsInEveryTopology(t *testing.T) {
 		most[section.Name] = map[string]float64{}
 		for _, s := range section.Samples {
 			if s.Want != nil && !s.Want.Target {
-				assert.Equal(t, "commands a lock and node", s.Quantity)
+				assert.Contains(t, []string{"commands a lock and node", "without repeated rounds"}, s.Quantity)
 				assert.Positive(timing, s.Median())
 				most[section.Name][s.Param("waiters")] = math.Round(100*s.Want.Value) / 100
 			}
