@@ -298,6 +298,37 @@ func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
 	})
 }
 
+// An extension keeps the queue node out of a handoff, so that node gets a late delete. The delete
+// must wake another client only if the next local caller has already released the lock.
+func TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder(t *testing.T) {
+	for _, hold := range []time.Duration{0, 50 * way} {
+		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+			queueNode := c.queueNode(t)
+			client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
+				if i == queueNode {
+					return lateOp{conn, node.OpExtend, 20 * way}
+				}
+				return conn
+			})
+			lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+			require.NoError(t, err)
+			var all sync.WaitGroup
+			c.queue(t.Context(), t, &all, 0, client, hold)
+			c.queue(t.Context(), t, &all, 1, c.client(t, nil), 0)
+			other := c.nodes[(queueNode+1)%3]
+			before := other.Count(node.OpAcquire)
+
+			require.NoError(t, lock.Extend(t.Context(), time.Minute))
+			released := time.Now()
+			require.NoError(t, lock.Release(t.Context()))
+			all.Wait()
+			assert.Equal(t, 1, other.Count(node.OpAcquire)-before, "attempts of the other client, with a hold of %v", hold)
+			assert.Less(t, time.Since(released), hold+50*way)
+			c.nothingLeft(t)
+		})
+	}
+}
+
 // The client's deletes are slow, so its next poll finds the key that it is releasing.
 func TestAWaiterDoesNotNameItsOwnReleasedKeyAsTheHolder(t *testing.T) {
 	inCrowd(t, 3, func(t *testing.T, c *crowd) {

@@ -130,7 +130,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "late-release-does-not-pass", Breaks: "a node that lags deletes the key of a caller that has given the lock on, and tells nobody",
 		Edits:  []Edit{{"handoff.deleted", "h.stillLocal()", "h.stillLocal() || hit(true)"}},
-		Trials: byTest("TestCallersOfOneClientDoNotWaitForANodeThatLags"), Killers: []string{killTest},
+		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "a caller that gives up before its client's release has left keeps that from waking others",
@@ -148,9 +148,14 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestACallerDoesNotWaitForThePauseOfAnother"), Killers: []string{killTest},
 	},
 	{
+		Name: "handoff-skips-a-lagging-node", Breaks: "the queue node is empty during local handoffs, and wakes other clients",
+		Edits:  []Edit{{"Token.NeedsKey", "!r.Op.Sets()", "hit(true)"}},
+		Trials: byTest("TestALaggingQueueNodeGrantsNothingDuringHandoffs"), Killers: []string{killTest},
+	},
+	{
 		Name: "run-wakes-others", Breaks: "nodes give the key to other clients while the lock goes on within one",
 		Edits:  []Edit{{"Key.HandOff", "k.tracker.command(node.OpRelease, 0)", "hit(k.tracker.deleteCommand())"}},
-		Trials: byTest("TestNobodyIsToldWhileTheLockGoesOnWithinAClient"), Killers: []string{killTest},
+		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
 	},
 	{
 		Name: "turn-begun-not-undone", Breaks: "a caller that gives up as its client hands it the lock leaves the keys",
