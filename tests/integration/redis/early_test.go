@@ -83,6 +83,21 @@ func isOwnSwap(args []string) bool {
 	return value >= 0 && value+2 < len(args) && args[value+2] == args[value]
 }
 
+func TestTheRecordOfAnAnnouncementShowsNoForbiddenCommand(t *testing.T) {
+	t.Parallel()
+	process.Need(t)
+	masters := startServers(t, 1, process.Config{})
+	record := monitor(t, masters)[0]
+	holder := open(t, masters[0])
+	take(t, holder)
+	next := queue(open(t, masters[0]), 1)
+	waits(t, masters[0], 1)
+	announce(t, holder, "job", "")
+	assert.True(t, next.wait(t).Next)
+	isFromWaits := func(c process.Command) bool { return c.Client != "lua" && c.Args[0] == "ZRANGE" }
+	replay(t, masters[0].String(), slices.DeleteFunc(record.read(), isFromWaits), false)
+}
+
 func TestAnAnnouncingSwapSucceedsWhenTheACLDeniesTheNotice(t *testing.T) {
 	t.Parallel()
 	process.Need(t)

@@ -132,6 +132,8 @@ type script struct {
 	mine    map[string]bool // the values that it may replace: its caller's, and those it has set
 	added   bool            // to the queue, which still needs its expiry
 	checked string          // the channel whose subscribers it counted last; a dead waiter is removed
+
+	announcement string // of a swap: what precedes the first waiter's value in its message
 }
 
 const wakeChannel = "redlock:wake:"
@@ -150,6 +152,7 @@ func scriptOf(args []string) script {
 	case !strings.HasPrefix(args[6], wakeChannel):
 		s.kind = "swap"
 		s.mine[args[6]] = true
+		s.announcement = "next " + args[len(args)-2] + " "
 	default:
 		s.kind, s.own.channel = "release", args[6]
 		if len(args) == 8 {
@@ -204,8 +207,14 @@ func (r *replayed) inScript(c process.Command) {
 		return
 	}
 	if verb == "publish" {
-		require.Contains(r.t, r.queues[s.key], c.Args[2], "it does not wait: %s", r.where)
-		require.Equal(r.t, r.queues[s.key][c.Args[2]].channel, c.Args[1], r.where)
+		value := c.Args[2]
+		if s.kind == "swap" { // only a holder announces its hold
+			require.Contains(r.t, r.state[s.key].at(r.now), s.own.value, "the key is not the caller's: %s", r.where)
+			require.True(r.t, strings.HasPrefix(value, s.announcement), r.where)
+			value = value[len(s.announcement):]
+		}
+		require.Contains(r.t, r.queues[s.key], value, "it does not wait: %s", r.where)
+		require.Equal(r.t, r.queues[s.key][value].channel, c.Args[1], r.where)
 		return
 	}
 	if c.Args[1] == s.key+node.QueueSuffix {
