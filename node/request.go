@@ -74,10 +74,6 @@ type Answer struct {
 	// It is 1 for the first waiter, and 0 if the node does not report positions.
 	Position int
 
-	// Next reports, with VoteQueued, that the wait ended because of the holder's [Command.Hold].
-	// The client then makes an attempt without a grant.
-	Next bool
-
 	// Fence is the fencing token that the node issued, in a VoteYes answer to OpAcquire, OpHeal,
 	// OpSwap or OpNumber with Command.Fences set. Otherwise it is zero.
 	Fence int64
@@ -89,6 +85,10 @@ type Answer struct {
 	// Passed reports that an OpRelease with Command.Pass granted the key to the first waiter.
 	// The vote is VoteYes, or VoteAbsent if the key no longer existed.
 	Passed bool
+
+	// Next reports, with VoteQueued, that the wait ended because of the holder's [Command.Hold].
+	// The client then makes an attempt without a grant.
+	Next bool
 
 	// RunID identifies the server process that executed the command, and must differ between
 	// servers and after each restart. Uptime is a lower bound for how long that process had been
