@@ -46,6 +46,11 @@ func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 		result = k.agreeOnFence(ctx, result)
 	}
 	if result.Won && r.state.Yes().Len() < r.state.Want {
+		// A Delay needs voters that have kept the key without interruption. After an early attempt,
+		// the token's queue entry or a late round could restore a lost key unnoticed.
+		if k.early {
+			return Result{unconfirmed: true, round: r}
+		}
 		result.bare = r
 	}
 	return result
