@@ -13,10 +13,10 @@ import (
 // release. The announcement decides only when a round is sent, and is never a vote.
 const (
 	earlyRounds  = 4 // the most rounds in one early attempt
-	maxHoldTrips = 3 // a longer hold would gain less than a fifth
+	maxHoldTrips = 3 // in round trips; with longer holds, the gain is below 20%
 
-	// A timer can be a millisecond late. That delay and the margin cancel the gain of a shorter
-	// round trip.
+	// Below minRoundTrip, an early attempt saves no time, because it waits for minMargin and its
+	// timer can be a millisecond late.
 	minRoundTrip = 2 * time.Millisecond
 	minMargin    = 500 * time.Microsecond
 )
@@ -31,7 +31,7 @@ func (k *Key) Announce(hold time.Duration) {
 }
 
 // earlyRoundTrip returns the median latency of the nodes, and whether early attempts are likely to
-// help. All nodes must be up, because contenders split a vote among fewer nodes too often.
+// help. All nodes must be up, because split votes are more frequent on fewer nodes.
 func (k *Key) earlyRoundTrip() (time.Duration, bool) {
 	trips := make([]time.Duration, 0, quorum.MaxVoters)
 	for _, m := range k.nodes().Members {
@@ -50,8 +50,8 @@ func (k *Key) earlyRoundTrip() (time.Duration, bool) {
 }
 
 // SetEarly begins the attempt of a queued token that has no grant yet. It sends rounds until a
-// quorum accepts the key and the queue node does not refuse it. A refusal there would leave the
-// lock with only a grant on that node, which would soon wake the other waiters.
+// quorum accepts the key and the queue node does not refuse it. After a refusal, that node would
+// have only a short-lived grant, whose expiry would wake other waiters while the lock is held.
 //
 // If SetEarly returns true, the caller continues with Start and Set. They see only the last round,
 // which may have been lost. Otherwise the token is still queued; see HasEarlyKeys.

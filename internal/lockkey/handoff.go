@@ -22,8 +22,8 @@ type handoff struct {
 	swaps      nodeset.Mask // the nodes that get a swap
 }
 
-// The events of a replaced delete, in request.events. The later of deleteDue and swapAnswered
-// completes the delete.
+// These flags, in request.events, track a delete that a swap replaces. The delete is completed
+// once both deleteDue and swapAnswered are set, which can happen in either order.
 const (
 	deleteDue  = 1 << iota
 	keySetLate // the swap may have overtaken the request that set the previous key

@@ -133,7 +133,7 @@ func (l *keyList[W, F]) isContended(now time.Duration) bool {
 // length of a queued hold outlive the last entry briefly, because they matter once that entry's
 // release is answered.
 func (l *keyList[W, F]) isUnused(now time.Duration) bool {
-	if l.first != nil { // that entry uses the route without the mutex
+	if l.first != nil { // the first entry writes the route without the mutex
 		return false
 	}
 	lingers := l.route != Route{} || l.occupant != "" || l.queued

@@ -225,8 +225,8 @@ func (t *table) againstBestPeer(w waiters, hold time.Duration) []report.Sample {
 }
 
 // againstRedsync compares our rate and longest wait with the best of any redsync configuration.
-// With 16 clients, the targets are lead times the rate and no longer a wait. It returns nothing
-// if lead is 0.
+// With 16 clients, the rate ratio should be at least lead, and the wait ratio at most 1. It
+// returns nothing if lead is 0.
 func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []report.Sample {
 	if lead == 0 {
 		return nil

@@ -123,7 +123,7 @@ const checkedCountPeriod = 1500 * time.Millisecond
 type count struct {
 	from, to  time.Time
 	commands  int
-	repeated  int // those of commands that repeat the round of an early attempt
+	repeated  int // the repeated rounds of early attempts, which commands includes
 	listening int // SUBSCRIBE, PING and the like, which commands excludes
 	grants    int
 }
