@@ -103,6 +103,10 @@ func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) er
 	for _, v := range slices.Sorted(maps.Keys(t.verdicts)) {
 		m.say("%d of %d schedules: %s", t.verdicts[v], t.runs, v.Label())
 	}
+	if len(t.failed) > 0 {
+		slices.Sort(t.failed)
+		m.say("lowest seeds that did not pass: %v", t.failed[:min(len(t.failed), 10)])
+	}
 	return nil
 }
 

@@ -2,10 +2,13 @@ package cli
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/planfile"
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
@@ -45,6 +48,19 @@ func TestAViolationIsShrunk(t *testing.T) {
 	require.Less(t, len(smaller.Steps), len(p.Steps))
 	require.NoError(t, sim.Start(context.Background(), sim.Job{Data: smaller, First: 1, Count: 1},
 		func(r sim.Result) { require.Equal(t, bad.Verdict, r.Verdict) }))
+}
+
+func TestTheLowestSeedsThatDidNotPassAreListed(t *testing.T) {
+	t.Parallel()
+	sum := newTally()
+	for seed := uint64(12); seed > 0; seed-- {
+		sum.add(sim.Result{Seed: 2 * seed, Verdict: check.Violation})
+		sum.add(sim.Result{Seed: 2*seed + 1, Verdict: check.AsPromised})
+	}
+	var out strings.Builder
+	mode := schedulesMode{runner: &runner{console: console{out: &out}}}
+	require.NoError(t, mode.printTally(&plan.Plan{}, sum, time.Second))
+	require.Contains(t, out.String(), "lowest seeds that did not pass: [2 4 6 8 10 12 14 16 18 20]\n")
 }
 
 func TestTheRealWireIsAsPromisedInSimulatedTime(t *testing.T) {

@@ -24,6 +24,7 @@ type tally struct {
 	simulated time.Duration
 	seen      map[string]int
 	verdicts  map[check.Verdict]int
+	failed    []uint64    // the seeds that did not pass
 	worst     *sim.Result // the first with the worst verdict; nil if all passed
 }
 
@@ -41,7 +42,11 @@ func (t *tally) add(r sim.Result) {
 		t.seen[fault] += n
 	}
 	t.verdicts[r.Verdict]++
-	if !r.Verdict.OK() && (t.worst == nil || rank(r.Verdict) > rank(t.worst.Verdict)) {
+	if r.Verdict.OK() {
+		return
+	}
+	t.failed = append(t.failed, r.Seed)
+	if t.worst == nil || rank(r.Verdict) > rank(t.worst.Verdict) {
 		t.worst = &r
 	}
 }
