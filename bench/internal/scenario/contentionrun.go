@@ -206,17 +206,10 @@ func micros(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 }
 // againstBestPeer returns our rate divided by that of the peer with the highest median, or
 // nothing if there are no peers. An earlier build of our client is not a peer.
 func (t *table) againstBestPeer(w waiters, hold time.Duration) []report.Sample {
-	var best report.Sample
-	for _, s := range t.under(caseOf(w, hold)) {
-		if s.Quantity == locksPerSecond && !strings.HasPrefix(s.Subject, report.Ours) && s.Median() > best.Median() {
-			best = s
-		}
-	}
-	ours := t.find(report.Ours, caseOf(w, hold), locksPerSecond)
-	if ours == nil || best.Median() == 0 {
+	r, ok := t.againstBest(caseOf(w, hold), locksPerSecond, report.AtLeast, "")
+	if !ok {
 		return nil
 	}
-	r := ratio(ours, &best)
 	r.Quantity = "locks/s / best other"
 	if hold == 2*time.Millisecond {
 		r.Want = report.Target(report.AtLeast, 1)
@@ -233,18 +226,10 @@ func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []re
 	}
 	var ratios []report.Sample
 	compare := func(quantity string, target *report.Want) {
-		ours := t.find(report.Ours, caseOf(w, hold), quantity)
-		theirs := slices.DeleteFunc(t.under(caseOf(w, hold)), func(s report.Sample) bool {
-			return s.Quantity != quantity || !strings.HasPrefix(s.Subject, "redsync")
-		})
-		if ours == nil || len(theirs) == 0 {
+		r, ok := t.againstBest(caseOf(w, hold), quantity, target.Relation, "redsync")
+		if !ok {
 			return
 		}
-		slices.SortFunc(theirs, func(a, b report.Sample) int { return cmp.Compare(a.Median(), b.Median()) })
-		if target.Relation == report.AtLeast {
-			slices.Reverse(theirs)
-		}
-		r := ratio(ours, &theirs[0])
 		r.Quantity = quantity + " / best redsync"
 		if w == (waiters{16, 1}) {
 			r.Want = target
@@ -254,4 +239,23 @@ func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []re
 	compare(locksPerSecond, report.Target(report.AtLeast, lead))
 	compare(longestWait, report.Target(report.AtMost, 1))
 	return ratios
+}
+
+// againstBest divides our sample by the best sample of the peers whose names start with prefix.
+// The best median is the highest for AtLeast, and otherwise the lowest. The result is false if
+// either sample is missing, or if that median is 0.
+func (t *table) againstBest(params []report.Param, quantity string, better report.Relation, prefix string) (report.Sample, bool) {
+	ours := t.find(report.Ours, params, quantity)
+	peers := slices.DeleteFunc(t.under(params), func(s report.Sample) bool {
+		return s.Quantity != quantity || strings.HasPrefix(s.Subject, report.Ours) || !strings.HasPrefix(s.Subject, prefix)
+	})
+	if ours == nil || len(peers) == 0 {
+		return report.Sample{}, false
+	}
+	byMedian := func(a, b report.Sample) int { return cmp.Compare(a.Median(), b.Median()) }
+	best := slices.MinFunc(peers, byMedian)
+	if better == report.AtLeast {
+		best = slices.MaxFunc(peers, byMedian)
+	}
+	return ratio(ours, &best), best.Median() != 0
 }
