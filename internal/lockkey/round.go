@@ -74,7 +74,10 @@ func (r *round) answered(int, node.Answer, roundstate.Receipt) {}
 func (r *round) Context() context.Context { return context.WithoutCancel(r.tracker.ctx) }
 
 // launch starts the round and sends its requests.
-func (r *round) launch() { r.runFirst(r.begin(make([]roundstate.Action, 0, 8))) }
+func (r *round) launch() {
+	roundstate.Run(r.begin(make([]roundstate.Action, 0, 8)))
+	r.startTimers()
+}
 
 // begin starts the round, and appends its first actions to out. Until a round of deletes has
 // finished, the token counts as an orphan and a shutdown waits.
@@ -90,12 +93,6 @@ func (r *round) begin(out []roundstate.Action) []roundstate.Action {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return r.state.Start(out, &t.state)
-}
-
-// runFirst runs the actions that begin returned, and starts the timers.
-func (r *round) runFirst(actions []roundstate.Action) {
-	roundstate.Run(actions)
-	r.startTimers()
 }
 
 // Do implements roundstate.Driver.

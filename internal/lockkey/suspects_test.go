@@ -33,7 +33,7 @@ func TestAWithdrawnRequestDoesNotBecomeTheProbe(t *testing.T) {
 	actions := r.begin(nil)
 	key.Retire(time.Minute)
 	require.True(t, r.requests[2].IsAnswered())
-	r.runFirst(actions)
+	roundstate.Run(actions)
 
 	assert.True(t, suspect.Admit(&node.Request{Command: &command}), "the probe slot is free")
 	assert.False(t, suspect.Admit(&node.Request{Command: &command}), "a suspect gets one probe at a time")
