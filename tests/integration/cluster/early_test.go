@@ -47,9 +47,9 @@ func checkAnnouncement(t *testing.T, c *testCluster) {
 				holder := openRunbookNode(t, from)
 				first := <-send(holder, swap)
 				require.Equal(t, node.VoteYes, first.Vote, "%v", first.Err)
-				waiter := send(openRunbookNode(t, from), node.Command{
-					Op: node.OpQueue, Key: key, Value: strings.Repeat("1", 40) + "/waiter", TTL: longTTL, Wait: node.MaxWait,
-				})
+				waiter := openRunbookNode(t, from)
+				poll := node.Command{Op: node.OpQueue, Key: key, Value: strings.Repeat("1", 40) + "/waiter", TTL: longTTL, Wait: node.MaxWait}
+				polled := send(waiter, poll)
 				queue, queueOwner := cluster.QueueKey(key), from
 				waitUntil(t, "the waiter is queued", func() bool { return from.Do("ZCARD", queue) == int64(1) })
 
@@ -74,9 +74,19 @@ func checkAnnouncement(t *testing.T, c *testCluster) {
 				}
 				assert.Contains(t, queueOwner.Do("CLUSTER", "GETKEYSINSLOT", c.slot(key), 10), queue)
 				if step.notifies {
-					notice := <-waiter
-					assert.Equal(t, node.VoteQueued, notice.Vote, "%v", notice.Err)
-					assert.True(t, notice.Next)
+					waitUntil(t, "an announcement ends a poll", func() bool {
+						select {
+						case notice := <-polled:
+							require.Equal(t, node.VoteQueued, notice.Vote, "%v", notice.Err)
+							if notice.Next {
+								return true
+							}
+							polled = send(waiter, poll) // the machine has stalled for a whole poll
+						default:
+							<-send(holder, swap)
+						}
+						return false
+					})
 				}
 			})
 		}

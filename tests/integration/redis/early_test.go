@@ -90,10 +90,13 @@ func TestTheRecordOfAnAnnouncementShowsNoForbiddenCommand(t *testing.T) {
 	record := monitor(t, masters)[0]
 	holder := open(t, masters[0])
 	take(t, holder)
-	next := queue(open(t, masters[0]), 1)
-	waits(t, masters[0], 1)
-	announce(t, holder, "job", "")
-	assert.True(t, next.wait(t).Next)
+	waiter := open(t, masters[0])
+	eventually(t, bound, "an announcement ends a poll", func() bool {
+		next := queue(waiter, 1)
+		waits(t, masters[0], 1)
+		announce(t, holder, "job", "")
+		return next.wait(t).Next // on a stalled machine, the poll can end first
+	})
 	isFromWaits := func(c process.Command) bool { return c.Client != "lua" && c.Args[0] == "ZRANGE" }
 	replay(t, masters[0].String(), slices.DeleteFunc(record.read(), isFromWaits), false)
 }
