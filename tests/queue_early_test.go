@@ -155,23 +155,36 @@ func TestLostEarlyRoundsKeepThePlaceInTheQueue(t *testing.T) {
 func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 	for name, test := range map[string]struct {
 		opts   redlock.Options
-		waited time.Duration // before the announcement; a long wait has long polls
-		within time.Duration
+		freeAt time.Duration // after the announcement
+		slowBy time.Duration // delays the replies of the free node
+		goneBy time.Duration
 	}{
-		"after one poll":              {waited: 30 * time.Second, within: 600 * time.Millisecond},
-		"at once with the loss guard": {opts: redlock.Options{LossGuard: guard}, within: 6 * farRoundTrip},
+		"set by the first round":                 {goneBy: 70 * time.Millisecond},
+		"with the loss guard":                    {opts: redlock.Options{LossGuard: guard}, goneBy: 70 * time.Millisecond},
+		"reported after the last round was lost": {freeAt: 40 * time.Millisecond, slowBy: time.Millisecond, goneBy: 140 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withHeldLock(t, func(t *testing.T, c *earlyCase) {
+				ctx, leave := context.WithCancel(t.Context())
+				c.wait(ctx, c.client(t, nil)) // a waiter that knows that it is first would poll sooner
 				c.wait(t.Context(), c.client(t, &test.opts))
 				c.wait(t.Context(), c.client(t, &redlock.Options{Owner: "second"}))
-				time.Sleep(test.waited)
+				leave()
+				time.Sleep(3 * farRoundTrip)
 				_, others := c.announce()
-				others[0].Delete(caseKey)
-				time.Sleep(3 * farRoundTrip) // idle connections need a PING first
-				require.Equal(t, 1, others[0].Len())
-				time.Sleep(test.within - 3*farRoundTrip)
-				assert.Zero(t, others[0].Len())
+				free := others[0]
+				c.setFault(func(p packet) fate {
+					if c.servers[p.server] == free && !p.toServer {
+						return fate{delay: test.slowBy}
+					}
+					return fate{}
+				})
+				time.Sleep(test.freeAt)
+				free.Delete(caseKey)
+				time.Sleep(2 * farRoundTrip)
+				require.Equal(t, 1, free.Len())
+				time.Sleep(test.goneBy - test.freeAt - 2*farRoundTrip)
+				assert.Zero(t, free.Len())
 
 				time.Sleep(10 * farRoundTrip)
 				_, entries := c.queue()
@@ -180,6 +193,31 @@ func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An early attempt leaves its token in the queue. If the loss guard delayed that token, the queue
+// could restore a lost key, and the delay would count a voter that had not kept it.
+func TestTheQueueRestoresNoKeyThatIsLostDuringADelay(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		c.wait(t.Context(), c.client(t, &redlock.Options{LossGuard: guard}))
+		queueNode, others := c.announce()
+		voter := c.servers[queueNode]
+		voter.Delete(caseKey)
+		others[0].Delete(caseKey)
+		time.Sleep(20 * farRoundTrip)
+		delayed, ok := voter.Get(caseKey)
+		require.True(t, ok)
+
+		voter.Delete(caseKey)
+		other := c.client(t, nil)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*farRoundTrip) // enough for one attempt
+		defer cancel()
+		_, err := other.TryAcquire(ctx, caseKey, time.Second) // its rollback wakes the queue
+		require.Error(t, err)
+		time.Sleep(2 * farRoundTrip)
+		value, _ := voter.Get(caseKey)
+		assert.NotEqual(t, delayed, value)
+	})
 }
 
 func TestCancellingAnEarlyAttemptReportsTheHolderAndLeavesNothing(t *testing.T) {

@@ -33,7 +33,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "early-start-follows-the-rounds", Breaks: "the validity of an early attempt counts from the end of its rounds",
-		Edits:  []Edit{{"Key.SetEarly", "return true, nil", "k.handoff.start = hit(k.nodes().Now())\nreturn true, nil"}},
+		Edits:  []Edit{{"Key.SetEarly", "break", "k.handoff.start = hit(k.nodes().Now())\nbreak"}},
 		Trials: byTest("TestAnEarlyLockIsValidFromBeforeItsLastRound"), Killers: []string{killTest},
 	},
 	{
@@ -48,6 +48,16 @@ var queueMutants = []Mutant{
 			"r.requests[i].Command = &swap\nif check := k.tracker.checkCommand(); k.handoff != nil && k.handoff.state.Yes().Has(i) {\nr.requests[i].Command = hit(&check)\n}",
 		}},
 		Trials: byTest("TestAnEarlyLockIsValidFromBeforeItsLastRound"), Killers: []string{killTest},
+	},
+	{
+		Name: "early-attempt-is-delayed", Breaks: "the loss guard delays a token that is still queued",
+		Edits:  []Edit{{"Key.awaitSet", "if k.early {", "if k.early && hit(false) {"}},
+		Trials: byTest("TestTheQueueRestoresNoKeyThatIsLostDuringADelay"), Killers: []string{killTest},
+	},
+	{
+		Name: "waiter-keeps-early-keys", Breaks: "a key that a slow node reports after the last early round stays for a whole poll",
+		Edits:  []Edit{{"Loop.waitOn", "min(request.Wait, l.planner.NodeTimeout)", "hit(request.Wait)"}},
+		Trials: byTest("TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet"), Killers: []string{killTest},
 	},
 	{
 		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",

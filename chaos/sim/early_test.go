@@ -35,13 +35,3 @@ func TestEarlyAttemptsWinAndLoseWithEveryCombinationOfGuards(t *testing.T) {
 		require.Greater(t, sum.EarlyAttempts, sum.EarlyGrants, "%+v", g)
 	}
 }
-
-// In this schedule, a voter loses its key after an early attempt with a bare quorum, and then gets
-// the key again.
-func TestAnEarlyAttemptHidesNoLossFromTheLossGuard(t *testing.T) {
-	const seed = 10614
-	maker, _ := plan.Named("early-attempts")
-	p := maker.Make(seed, 5)
-	judged := check.Judge(sim.Run(t, &p, seed), p.Floors)
-	require.Equal(t, check.AsPromised, judged.Verdict, judged.Why)
-}

@@ -21,13 +21,16 @@ const (
 	minMargin    = 500 * time.Microsecond
 )
 
-// Announce makes a granted attempt tell the next waiter that the caller expects to keep the lock
-// for hold, if that is short enough. A zero hold is unknown.
-func (k *Key) Announce(hold time.Duration) {
-	k.hold = 0
-	if trip, ok := k.earlyRoundTrip(); ok && hold > 0 && hold < maxHoldTrips*trip {
-		k.hold = hold + max(trip/8, minMargin) // the margin allows for jitter
+// ExpectHold says how long the caller expects to keep the lock. Zero means unknown.
+func (k *Key) ExpectHold(hold time.Duration) { k.hold = hold }
+
+// announcement returns the node.Command.Hold of a granted attempt, or 0 to announce nothing.
+func (k *Key) announcement() time.Duration {
+	trip, ok := k.earlyRoundTrip()
+	if !ok || k.hold == 0 || k.hold >= maxHoldTrips*trip {
+		return 0
 	}
+	return k.hold + max(trip/8, minMargin) // the margin allows for jitter
 }
 
 // earlyRoundTrip returns the median latency of the nodes, and whether early attempts are likely to
@@ -53,8 +56,8 @@ func (k *Key) earlyRoundTrip() (time.Duration, bool) {
 // quorum accepts the key and the queue node does not refuse it. After a refusal, that node would
 // have only a short-lived grant, whose expiry would wake other waiters while the lock is held.
 //
-// If SetEarly returns true, the caller continues with Start and Set. They see only the last round,
-// which may have been lost. Otherwise the token is still queued; see HasEarlyKeys.
+// If SetEarly returns true, the caller continues with Start and Set, which see only the last round.
+// Otherwise the token is still queued; see EarlyKeys.
 func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	if _, ok := k.earlyRoundTrip(); !ok {
 		return false, nil
@@ -65,25 +68,20 @@ func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	for range earlyRounds {
 		k.handoff = k.sendSet()
 		result = k.awaitQuorum(ctx, k.handoff)
-		if result.Err != nil {
-			return false, result.Err
-		}
-		if result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
+		if result.Err != nil || result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
 			break
 		}
 	}
-	// With the loss guard, a minority is rolled back at once, because the holder may need it.
-	if result.Won || k.lossGuard && k.HasEarlyKeys() {
-		return true, nil
+	if !result.Won {
+		k.handoff = nil
 	}
-	k.handoff = nil
-	return false, nil
+	return result.Won, result.Err
 }
 
-// HasEarlyKeys reports whether lost early rounds may have set the key on some nodes. The waiter
-// must then make an attempt after its next poll, so that a rollback frees those nodes.
-func (k *Key) HasEarlyKeys() bool {
+// EarlyKeys reports whether lost early rounds may have set the key on some node, and whether they
+// have requests in flight that may still set it. A waiter must not keep such keys while it waits.
+func (k *Key) EarlyKeys() (set, pending bool) {
 	k.tracker.mu.Lock()
 	defer k.tracker.mu.Unlock()
-	return k.early && k.tracker.state.MayBeSet()
+	return k.early && k.tracker.state.MayBeSet(), k.early && !k.tracker.state.Idle()
 }

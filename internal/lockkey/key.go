@@ -64,7 +64,7 @@ type Key struct {
 	fence   int64
 
 	handoff      *round        // the first round, if SetEarly or the previous holder's release has sent it
-	hold         time.Duration // what a granted attempt announces, or 0
+	hold         time.Duration // see ExpectHold
 	grantedBy    uint8         // the queue node, if granted or early is set
 	granted      bool
 	early        bool // SetEarly was called

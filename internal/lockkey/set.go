@@ -88,7 +88,7 @@ func (k *Key) sendSet() *round {
 			}
 		}
 		announce := swap
-		announce.Hold = k.hold
+		announce.Hold = k.announcement()
 		r.requests[k.grantedBy].Command = &announce
 		if !k.granted { // SetEarly needs this node's answer
 			r.state.Essential = nodeset.Bit(int(k.grantedBy))

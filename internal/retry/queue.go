@@ -20,9 +20,9 @@ import (
 // is interrupted, the step's time is up, or the queue is of no use. The lock may have become
 // free meanwhile, so the caller makes an attempt before it joins another queue.
 func (l *Loop) awaitGrant() bool {
-	ctx, route := l.ctx, &waitlist.Route{}
-	if l.place.entry != nil {
-		route = l.place.entry.Route()
+	ctx, route, lastHold := l.ctx, &waitlist.Route{}, time.Duration(0)
+	if entry := l.place.entry; entry != nil {
+		route, lastHold = entry.Route(), entry.LastHold()
 	}
 	if l.step.queueFor > 0 {
 		var cancel context.CancelFunc
@@ -34,6 +34,7 @@ func (l *Loop) awaitGrant() bool {
 		return false
 	}
 	l.key = lockkey.New(&l.waiter.spec)
+	l.key.ExpectHold(lastHold)
 	if l.waitOn(ctx, i, route) && l.connect() { // the other connections may have died while idle
 		return true
 	}
@@ -49,13 +50,17 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 	joined, lastWaited := nodes.Now(), false
 	l.watch.join(joined)
 	for {
+		hasKeys, mayGetKeys := l.key.EarlyKeys()
+		if hasKeys {
+			return true // an ordinary attempt wins with these keys, or rolls them back
+		}
 		asked := nodes.Now()
 		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
+		if mayGetKeys {
+			request.Wait = min(request.Wait, l.planner.NodeTimeout)
+		}
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
-		if entry := l.place.entry; entry != nil {
-			l.key.Announce(entry.LastHold())
-		}
 		if err != nil || reply.Vote == node.VoteYes {
 			return err == nil
 		}
@@ -74,8 +79,8 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			}
 			continue
 		}
-		if l.key.HasEarlyKeys() {
-			return true
+		if mayGetKeys {
+			continue // this poll was too short to say whether the holder is stuck
 		}
 		if bypassed := l.watch.observe(reply, asked, route); bypassed {
 			return false
