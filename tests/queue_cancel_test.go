@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/redlocktest"
 )
@@ -141,5 +142,39 @@ func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
 		queueNode.Answer(nil)
 		time.Sleep(2 * time.Second)
 		assert.Empty(t, queueNode.Waiting(caseKey))
+	})
+}
+
+// A queue entry does not expire with the lock's TTL. If it stayed, the node would grant the lock to
+// a call that has ended, and the next waiter would have to wait for that grant to expire.
+func TestAWaiterLeavesTheQueueAfterALongPartition(t *testing.T) {
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		n := newNetwork(t, servers, farRoundTrip, 0)
+		holder := caseLock(t, n.client(t, nil), time.Hour)
+		isolated := newNetwork(t, servers, farRoundTrip, 0)
+		client := isolated.client(t, nil)
+		acquire := func(client *redlock.Client, limit time.Duration) <-chan error {
+			result := make(chan error, 1)
+			go func() {
+				_, err := client.Acquire(t.Context(), caseKey, 2*time.Second, redlock.WaitAtMost(limit))
+				result <- err
+			}()
+			time.Sleep(20 * farRoundTrip)
+			return result
+		}
+		gaveUp := acquire(client, time.Second)
+		next := acquire(n.client(t, nil), time.Hour) // its polls keep the queue from expiring
+
+		isolated.setFault(func(packet) fate { return fate{cut: true} })
+		require.Error(t, <-gaveUp)
+		time.Sleep(2 * time.Minute)
+		isolated.setFault(func(packet) fate { return fate{} })
+		time.Sleep(2 * time.Second)
+		acquire(client, time.Hour) // it subscribes again, so the node takes its old entry for a live waiter
+
+		released := time.Now()
+		require.NoError(t, holder.Release(t.Context()))
+		require.NoError(t, <-next)
+		assert.Less(t, time.Since(released), 10*farRoundTrip, "an unclaimed grant would last for a second")
 	})
 }

@@ -60,6 +60,11 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet"), Killers: []string{killTest},
 	},
 	{
+		Name: "cleanup-abandons-a-queue-entry", Breaks: "a waiter that gave up during a long partition stays in the queue",
+		Edits:  []Edit{{"tracker.startCleanup", "t.queuedAt.Has(a.Node)", "t.queuedAt.Has(a.Node) && hit(false)"}},
+		Trials: byTest("TestAWaiterLeavesTheQueueAfterALongPartition"), Killers: []string{killTest},
+	},
+	{
 		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",
 		Edits:  []Edit{{"handoff.Answered", "a.Vote == node.VoteError, a.Vote == node.VoteNotSent,", "(a.Vote == node.VoteError || a.Vote == node.VoteNotSent) && hit(false),"}},
 		Trials: byTest("TestWhereNodesCannotSwapALockIsReleased"), Killers: []string{killTest},

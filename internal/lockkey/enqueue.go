@@ -30,6 +30,7 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 	if t.queueTTL == 0 {
 		t.queueTTL = min(k.ttl, grantTTL)
 	}
+	t.queuedAt = nodeset.Bit(q.Node)
 	r := newRound(t, roundstate.Vote, t.command(node.OpQueue, t.queueTTL))
 	r.command.First, r.command.Wait = q.Front, q.Wait
 	r.command.Old = string(q.Old)
@@ -40,6 +41,9 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 		return nodeset.Reply{}, result.Err
 	}
 	k.granted, k.grantedBy = result.Won, uint8(q.Node)
+	if k.granted {
+		t.queuedAt = 0
+	}
 	return result.Replies()[q.Node], nil
 }
 

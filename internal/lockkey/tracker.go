@@ -20,6 +20,7 @@ type tracker struct {
 	value    token.Value
 	timeout  time.Duration // for each request
 	queueTTL time.Duration // identifies the token's queue entry, or 0 if it never queued
+	queuedAt nodeset.Mask  // the node that may have that entry
 
 	mu      sync.Mutex // guards the following fields, and the state of the token's rounds
 	state   roundstate.Token
@@ -66,6 +67,7 @@ func (t *tracker) startCleanup(a roundstate.Action) {
 	t.mu.Lock()
 	left := nodeset.Leftover{Delete: &command, Life: t.life, SetInFlight: a.SetInFlight, Copies: int(a.Copies), MarkUntil: t.markTo}
 	t.mu.Unlock()
+	left.Queued = t.queuedAt.Has(a.Node)
 	t.env.Nodes.Members[a.Node].Clean(left)
 }
 

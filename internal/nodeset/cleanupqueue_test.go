@@ -46,6 +46,15 @@ func TestATaskEndsWhenTheKeyIsCertainlyGone(t *testing.T) {
 	}
 }
 
+func TestATaskForAQueuedValueLastsUntilTheNodeHasExecutedADelete(t *testing.T) {
+	task := taskFor("a", true, 2)
+	task.Queued = true
+	assert.Equal(t, Pending, task.advance(node.VoteUnknown, 10*life))
+	assert.Equal(t, Pending, task.advance(node.VoteError, 20*life))
+	assert.Equal(t, Pending, task.advance(node.VoteYes, 30*life))
+	assert.Equal(t, Dropped, task.advance(node.VoteUnknown, 32*life))
+}
+
 func TestTheQueueMergesTasksAndDropsTheOldest(t *testing.T) {
 	var q cleanupQueue
 	oldest := taskFor(0, false, 1)

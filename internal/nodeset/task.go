@@ -24,6 +24,7 @@ type Leftover struct {
 	Delete      *node.Command
 	Life        time.Duration // the longest that the key lives once it is set
 	SetInFlight bool          // an unanswered SET may still arrive
+	Queued      bool          // the value may be in the node's queue, where it does not expire
 	Copies      int           // how many times the key may appear, one after the other
 	MarkUntil   time.Duration // the end of a released lock's minimum hold, or 0
 }
@@ -42,6 +43,9 @@ func (l *Leftover) command(now time.Duration) *node.Command {
 // While a SET is in flight, "absent" proves nothing. The task then continues for one key
 // life after the node's first reply, by when a SET that had arrived would have expired. It
 // gives up after two key lives. A SET that arrives later still lives for its TTL.
+//
+// For a queued value, those two lives begin when the node has executed a delete. Until then, the
+// node can grant the key to that value, however long it was unreachable.
 type task struct {
 	Leftover
 	began   time.Duration
@@ -83,6 +87,10 @@ func (t *task) advance(v node.Vote, now time.Duration) CleanupState {
 	}
 	if v.Replied() && t.heardAt == 0 {
 		t.heardAt = now
+	}
+	if t.Queued {
+		t.began = now
+		t.Queued = v != node.VoteYes && !v.Denies()
 	}
 	switch {
 	case v.Denies() && (!t.SetInFlight || now-t.heardAt >= t.Life):
