@@ -256,6 +256,31 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
+// A round that has timed out can still set the key. A release of that token could then not tell
+// whether the key is gone for good.
+func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {
+	withHeldLock(t, func(t *testing.T, c *earlyCase) {
+		waiter := c.wait(t.Context(), c.client(t, nil))
+		_, entries := c.queue()
+		c.setFault(func(p packet) fate {
+			if p.toServer {
+				return fate{delay: 6 * farRoundTrip} // longer than the node timeout
+			}
+			return fate{}
+		})
+		c.announce()
+		time.Sleep(2 * farRoundTrip)
+		c.setFault(func(packet) fate { return fate{} })
+		for _, server := range c.servers {
+			server.Delete(caseKey)
+		}
+
+		got := <-waiter
+		require.NoError(t, got.err)
+		assert.NotContains(t, entries[0], got.lock.Token())
+	})
+}
+
 func TestAGrantEndsTheWaitForAnAnnouncedHold(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		for _, server := range c.servers {

@@ -33,7 +33,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "early-start-follows-the-rounds", Breaks: "the validity of an early attempt counts from the end of its rounds",
-		Edits:  []Edit{{"Key.SetEarly", "break", "k.handoff.start = hit(k.nodes().Now())\nbreak"}},
+		Edits:  []Edit{{"Key.SetEarly", "if result.Won &&", "k.handoff.start = hit(k.nodes().Now())\nif result.Won &&"}},
 		Trials: byTest("TestAnEarlyLockIsValidFromBeforeItsLastRound"), Killers: []string{killTest},
 	},
 	{

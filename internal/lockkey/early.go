@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/quorum"
 )
 
@@ -56,8 +57,8 @@ func (k *Key) earlyRoundTrip() (time.Duration, bool) {
 // quorum accepts the key and the queue node does not refuse it. After a refusal, that node would
 // have only a short-lived grant, whose expiry would wake other waiters while the lock is held.
 //
-// If SetEarly returns true, the caller continues with Start and Set, which see only the last round.
-// Otherwise the token is still queued; see EarlyKeys.
+// If SetEarly returns true, the caller continues with Start and Set. They see only the last round,
+// which may have been lost. Otherwise the token is still queued; see EarlyKeys.
 func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	if _, ok := k.earlyRoundTrip(); !ok {
 		return false, nil
@@ -68,14 +69,21 @@ func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	for range earlyRounds {
 		k.handoff = k.sendSet()
 		result = k.awaitQuorum(ctx, k.handoff)
-		if result.Err != nil || result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
-			break
+		if result.Err != nil {
+			return false, result.Err
+		}
+		if result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
+			return true, nil
+		}
+		// A request that has failed may still set the key, so the token must not be used again.
+		if slices.ContainsFunc(result.Replies(), func(r nodeset.Reply) bool { return r.Vote.Failed() }) {
+			return true, nil
 		}
 	}
 	if !result.Won {
 		k.handoff = nil
 	}
-	return result.Won, result.Err
+	return result.Won, nil
 }
 
 // EarlyKeys reports whether lost early rounds may have set the key on some node, and whether they
