@@ -170,7 +170,7 @@ func TestAWaiterLeavesTheQueueAfterALongPartition(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		isolated.setFault(func(packet) fate { return fate{} })
 		time.Sleep(2 * time.Second)
-		acquire(client, time.Hour) // it subscribes again, so the node takes its old entry for a live waiter
+		acquire(client, time.Hour) // it subscribes again, so the node would not skip its old entry
 
 		released := time.Now()
 		require.NoError(t, holder.Release(t.Context()))

@@ -256,8 +256,8 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
-// A round that has timed out can still set the key. A release of that token could then not tell
-// whether the key is gone for good.
+// A round that has timed out can still set the key. If the same token then won the lock, "absent"
+// from a node would not confirm its release.
 func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		waiter := c.wait(t.Context(), c.client(t, nil))

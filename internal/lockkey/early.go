@@ -22,7 +22,8 @@ const (
 	minMargin    = 500 * time.Microsecond
 )
 
-// ExpectHold says how long the caller expects to keep the lock. Zero means unknown.
+// ExpectHold records how long the caller expects to keep the lock, so that a granted attempt can
+// announce that time to the next waiter. Zero means unknown.
 func (k *Key) ExpectHold(hold time.Duration) { k.hold = hold }
 
 // announcement returns the node.Command.Hold of a granted attempt, or 0 to announce nothing.
@@ -75,7 +76,8 @@ func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 		if result.Won && !k.handoff.state.No().Has(int(k.grantedBy)) {
 			return true, nil
 		}
-		// A request that has failed may still set the key, so the token must not be used again.
+		// A failed request may still set the key, so this round is the token's last. If the round
+		// was lost, the caller rolls it back.
 		if slices.ContainsFunc(result.Replies(), func(r nodeset.Reply) bool { return r.Vote.Failed() }) {
 			return true, nil
 		}
@@ -86,8 +88,9 @@ func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	return result.Won, nil
 }
 
-// EarlyKeys reports whether lost early rounds may have set the key on some node, and whether they
-// have requests in flight that may still set it. A waiter must not keep such keys while it waits.
+// EarlyKeys describes what lost early rounds have left: set is true if some node may have the key,
+// and pending is true if a request is still in flight. A waiter must not keep the key on any node,
+// because that would block other attempts.
 func (k *Key) EarlyKeys() (set, pending bool) {
 	k.tracker.mu.Lock()
 	defer k.tracker.mu.Unlock()

@@ -20,7 +20,7 @@ type tracker struct {
 	value    token.Value
 	timeout  time.Duration // for each request
 	queueTTL time.Duration // identifies the token's queue entry, or 0 if it never queued
-	queuedAt nodeset.Mask  // the node that may have that entry
+	queuedAt nodeset.Mask  // the node that may still have the queue entry, or 0
 
 	mu      sync.Mutex // guards the following fields, and the state of the token's rounds
 	state   roundstate.Token

@@ -24,7 +24,7 @@ type Leftover struct {
 	Delete      *node.Command
 	Life        time.Duration // the longest that the key lives once it is set
 	SetInFlight bool          // an unanswered SET may still arrive
-	Queued      bool          // the value may be in the node's queue, where it does not expire
+	Queued      bool          // the value may be in the node's queue, which can outlive the key
 	Copies      int           // how many times the key may appear, one after the other
 	MarkUntil   time.Duration // the end of a released lock's minimum hold, or 0
 }
@@ -44,8 +44,8 @@ func (l *Leftover) command(now time.Duration) *node.Command {
 // life after the node's first reply, by when a SET that had arrived would have expired. It
 // gives up after two key lives. A SET that arrives later still lives for its TTL.
 //
-// For a queued value, those two lives begin when the node has executed a delete. Until then, the
-// node can grant the key to that value, however long it was unreachable.
+// If the value is queued, that time limit starts only when the node has executed a delete. Until
+// then, the node can still grant the key to the value, even after a long outage.
 type task struct {
 	Leftover
 	began   time.Duration

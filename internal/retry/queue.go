@@ -57,7 +57,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 		asked := nodes.Now()
 		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
 		if mayGetKeys {
-			request.Wait = min(request.Wait, l.planner.NodeTimeout)
+			request.Wait = min(request.Wait, l.planner.NodeTimeout) // check again when the requests have ended
 		}
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
