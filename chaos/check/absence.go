@@ -66,9 +66,9 @@ func (x *index) keysByPlace() overlays[place] {
 	return by
 }
 
-// returns counts the lasting node faults after which a client set a key on the node before that
+// reusedNodes counts the lasting node faults after which a client set a key on the node before that
 // node's next fault.
-func (x *index) returns() (count int) {
+func (x *index) reusedNodes() (count int) {
 	away := map[int]time.Duration{} // the end of the last fault of nodes that were not used since
 	next := 0
 	byEnd := slices.Clone(x.Faults)

@@ -69,7 +69,7 @@ func long(events int) *history.History {
 	return h
 }
 
-func TestALongHistoryIsAsPromised(t *testing.T) {
+func TestALongCorrectHistoryHasNoViolation(t *testing.T) {
 	r := check.Judge(long(20000), history.Floors{Grants: 1000, Contended: 1000})
 	require.Equal(t, check.AsPromised, r.Verdict, "%s\n%+v", r.Why, r.Findings)
 }

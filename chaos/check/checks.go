@@ -72,7 +72,7 @@ func (x *index) checkAll(s *Stats) {
 	x.record("key ownership", always, s.Dirt.Foreign, x.watched(), x.has(history.Deleted, "no key was deleted"))
 	x.record("key TTLs", always, s.Dirt.WithoutTTL, calls, need{x.Watched || inspected.met, unfinished})
 	x.record("goroutine leaks", always, goroutines(x, s.Dirt.Goroutines), x.has(history.End, unfinished))
-	x.record(linearizability, always, s.Opinion.dissent(overlaps), grants)
+	x.record(linearizability, always, s.Opinion.disagreement(overlaps), grants)
 	x.record("expiry checks", always, x.looks(ends), x.has(history.Read, "no reads"))
 	x.record("release results", always, x.lies(ends), releases)
 	x.record(fencing, always, s.Numbers.Wrong, need{s.Numbers.Locks > 0, unused})

@@ -8,13 +8,13 @@ import (
 
 // claims are the times during which clients held one lock, or might have.
 type claims struct {
-	of     map[int]history.Spans // by client: held, asked for, or had a key
-	keys   map[int]history.Spans // by client: had a key, as far as nodes were watched
-	held   map[int]history.Spans // by client: beliefs, and the keys that they leave behind
-	own    map[int]history.Spans // by client: beliefs until Release returned, or the expiry of their keys
-	asked  overlays[int]         // by client: calls
-	legacy map[int]time.Duration // by call: see index.legacy
-	all    []history.Span        // of all clients
+	of           map[int]history.Spans // by client: held, asked for, or had a key
+	keys         map[int]history.Spans // by client: had a key, as far as nodes were watched
+	held         map[int]history.Spans // by client: beliefs, and the keys that they leave behind
+	own          map[int]history.Spans // by client: beliefs until Release returned, or the expiry of their keys
+	asked        overlays[int]         // by client: calls
+	staleKeysEnd map[int]time.Duration // by call: see index.legacy
+	all          []history.Span        // of all clients
 }
 
 // unknownOwner stands for the owners of keys that the history does not name.
@@ -24,8 +24,8 @@ func (m *claims) had(client int, s history.Span) bool {
 	return m.of[client].Meet(s) || m.keys[unknownOwner].Meet(s)
 }
 
-// excuses reports whether call i may have found its own client to be the holder.
-func (m *claims) excuses(x *index, i int, nodeFaults history.Spans) bool {
+// mayBeOwnHolder reports whether call i may have found its own client to be the holder.
+func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool {
 	c := &x.Calls[i]
 	s := c.Span
 	if m.asked[c.Client].Count(s) > 1 { // one is the call itself
@@ -39,7 +39,7 @@ func (m *claims) excuses(x *index, i int, nodeFaults history.Spans) bool {
 	if m.held[c.Client].Meet(s) {
 		return true
 	}
-	if x.Calls[i].Incarnation > 0 && m.legacy[i] >= s.From {
+	if x.Calls[i].Incarnation > 0 && m.staleKeysEnd[i] >= s.From {
 		return true
 	}
 	lookBack := x.lease() + x.Timeout
@@ -73,7 +73,7 @@ func (b byClient) union() map[int]history.Spans {
 func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
 	m := &claims{asked: overlays[int]{}}
 	of, keys, held, own := byClient{}, byClient{}, byClient{}, byClient{}
-	m.legacy = x.legacy(n, nodeFaults)
+	m.staleKeysEnd = x.staleKeysEnd(n, nodeFaults)
 	for _, i := range n.Calls {
 		c := &x.Calls[i]
 		m.asked.add(c.Client, c.Span)
@@ -113,14 +113,14 @@ func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient)
 	return m
 }
 
-// legacy returns, by call, until when failed calls of earlier incarnations of its client may
+// staleKeysEnd returns, by call, until when failed calls of earlier incarnations of its client may
 // have left keys; -1: there were none.
-func (x *index) legacy(n *history.Lock, nodeFaults history.Spans) map[int]time.Duration {
+func (x *index) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]time.Duration {
 	type past struct {
 		incarnation     int
 		earlier, latest time.Duration // of earlier incarnations, and of this one
 	}
-	pasts, legacy := map[int]*past{}, map[int]time.Duration{}
+	pasts, staleKeysEnd := map[int]*past{}, map[int]time.Duration{}
 	for _, i := range n.Calls {
 		c := &x.Calls[i]
 		p := pasts[c.Client]
@@ -132,9 +132,9 @@ func (x *index) legacy(n *history.Lock, nodeFaults history.Spans) map[int]time.D
 			p.incarnation, p.earlier = c.Incarnation, max(p.earlier, p.latest)
 		}
 		p.latest = max(p.latest, x.keysEnd(c.Span, nodeFaults))
-		legacy[i] = p.earlier
+		staleKeysEnd[i] = p.earlier
 	}
-	return legacy
+	return staleKeysEnd
 }
 
 // keysEnd returns until when keys may be left of what a client did during s.
@@ -160,7 +160,7 @@ func (x *index) kept() map[string]byClient {
 		if all[k.Name] == nil {
 			all[k.Name] = byClient{}
 		}
-		to := min(k.Set+x.grown(k.Until-k.Set), k.Over)
+		to := min(k.Set+x.withDrift(k.Until-k.Set), k.Over)
 		all[k.Name].add(owner, history.Span{From: k.From, To: max(to, k.From)})
 	}
 	return all

@@ -12,7 +12,7 @@ import (
 // grantedUntil returns a history in which token "a" is granted with the given deadline,
 // after the first nodes have set its key with the given expiries.
 func grantedUntil(deadline int, expiries ...int) *story {
-	s := tell().with(watched).asks(0, 1)
+	s := newStory().with(watched).asks(0, 1)
 	for i, expiry := range expiries {
 		s.keeps(5, i+1, 1, "a", expiry)
 	}

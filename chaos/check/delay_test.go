@@ -12,7 +12,7 @@ import (
 
 // lossGuarded begins a story whose clients have a loss guard of 1 s.
 func lossGuarded() *story {
-	return tell().with(func(h *history.Header) { h.LossWindow, h.MinDelay, h.Watched = ms(1012), ms(1012), true })
+	return newStory().with(func(h *history.Header) { h.LossWindow, h.MinDelay, h.Watched = ms(1012), ms(1012), true })
 }
 
 func TestABareQuorumMustKeepTheKeyForTheWholeWindow(t *testing.T) {
@@ -58,7 +58,7 @@ func TestOnlyResumeMayStayDelayedAfterItsContextEnds(t *testing.T) {
 }
 
 func TestGrantsAfterTheFaultsDoNotCountAsGrantsDuringThem(t *testing.T) {
-	s := tell().fault(0, plan.Kill, 1, 0).holds(10, 1, "a", 20).healed(30).holds(40, 1, "b", 50)
+	s := newStory().fault(0, plan.Kill, 1, 0).holds(10, 1, "a", 20).healed(30).holds(40, 1, "b", 50)
 	assert.Equal(t, []string{"too few grants during faults (1, need 2)"}, check.Honesty(&s.History, history.Floors{DuringFaults: 2}))
 }
 

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	settleTries  = 8               // rounds in which a TryAcquire settles a split
-	finishRounds = 4               // in which Resume ends its exchange, or a failed set is released
-	busy         = 4 * time.Second // what every call may take longer in real time
-	noScript     = "no-script"     // plan.NoScript
+	settleTries   = 8               // rounds in which a TryAcquire settles a split
+	finishRounds  = 4               // in which Resume ends its exchange, or a failed set is released
+	realTimeSlack = 4 * time.Second // what every call may take longer in real time
+	noScript      = "no-script"     // plan.NoScript
 )
 
 // Durations finds calls that took longer than the library promises:
@@ -152,7 +152,7 @@ func (x *index) acquiring() func(release *history.Event, s history.Span) bool {
 // limit.
 func (x *index) allowed(limit time.Duration) time.Duration {
 	if x.Exact {
-		return x.grown(limit) + time.Millisecond
+		return x.withDrift(limit) + time.Millisecond
 	}
-	return limit + busy
+	return limit + realTimeSlack
 }

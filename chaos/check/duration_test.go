@@ -12,13 +12,13 @@ import (
 
 // endsAt is about a caller of Acquire whose context ends at 200.
 func endsAt(at int) *story {
-	s := tell().with(options).asks(0, 1)
+	s := newStory().with(options).asks(0, 1)
 	s.Events[0].Until = ms(200)
 	return s.fails(at, 1, history.Context, 0)
 }
 
 func TestHowLongCallsMayTake(t *testing.T) {
-	tried := func(at int) *story { return tell().with(options).tries(0, 1).fails(at, 1, history.IsSplit, 0) }
+	tried := func(at int) *story { return newStory().with(options).tries(0, 1).fails(at, 1, history.IsSplit, 0) }
 	release := func(s *story, from, to int) *story { return s.releases(from, 1, "a").released(to, history.OK, from) }
 	extended := func() *story { return keptBy(5).extends(200, history.OK, 190) }
 	contended := func(client int) *story { return keptBy(5).tries(150, client).fails(190, client, history.IsHeld, 1) }
@@ -31,17 +31,17 @@ func TestHowLongCallsMayTake(t *testing.T) {
 		{"a try with all its rounds", 0, 0, tried(3900)},
 		{"a try that takes longer", 1, 0, tried(4000)},
 		{"a try that takes very long", 1, 1, tried(8000)},
-		{"a try that has to connect", 0, 0, tell().with(options).fault(0, "kill", 1, 0).heals(1000, "kill", 1, 0).tries(1500, 1).fails(9000, 1, history.NoQuorum, 0)},
-		{"a try long after a fault", 1, 0, tell().with(options).fault(0, "kill", 1, 0).heals(1000, "kill", 1, 0).tries(2500, 1).fails(9000, 1, history.NoQuorum, 0)},
+		{"a try that has to connect", 0, 0, newStory().with(options).fault(0, "kill", 1, 0).heals(1000, "kill", 1, 0).tries(1500, 1).fails(9000, 1, history.NoQuorum, 0)},
+		{"a try long after a fault", 1, 0, newStory().with(options).fault(0, "kill", 1, 0).heals(1000, "kill", 1, 0).tries(2500, 1).fails(9000, 1, history.NoQuorum, 0)},
 		{"a try on an unreliable network", 0, 0, tried(8000).with(func(h *history.Header) { h.Reliable = false })},
-		{"a call that waits", 0, 0, tell().with(options).asks(0, 1).fails(60000, 1, history.IsHeld, 2)},
+		{"a call that waits", 0, 0, newStory().with(options).asks(0, 1).fails(60000, 1, history.IsHeld, 2)},
 		{"a call that ends before its context", 0, 0, endsAt(100)},
 		{"with it", 0, 0, endsAt(200)},
 		{"soon after", 0, 0, endsAt(250)},
 		{"later", 1, 0, endsAt(260)},
 		{"much later", 1, 1, endsAt(4300)},
 		{"much later, but the client was stopped", 0, 0, endsAt(4300).fault(100, "pause-client", 0, 1).inOrder()},
-		{"a crash ends it", 0, 0, tell().with(options).tries(0, 1).crashes(9000, 1)},
+		{"a crash ends it", 0, 0, newStory().with(options).tries(0, 1).crashes(9000, 1)},
 		{"an extension", 0, 0, keptBy(5).extends(100, history.OK, 20)},
 		{"an extension that takes long", 1, 0, keptBy(5).extends(190, history.OK, 20)},
 		{"a release", 0, 0, release(keptBy(5), 200, 250)},

@@ -76,20 +76,20 @@ func (k *ends) known(e *history.Event) *ending {
 	return own
 }
 
-// passed reports whether at the time at, for the client of e, no more than left can have been
+// hasExpired reports whether at the time at, for the client of e, no more than left can have been
 // left of the lock that e is about. An extension that returned afterwards may have moved the
 // end before it was announced.
-func (k *ends) passed(e *history.Event, at, left time.Duration) (end time.Duration, ok bool) {
+func (k *ends) hasExpired(e *history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	own := k.known(e)
 	if own == nil || own.extended >= at {
 		return 0, false
 	}
-	return own.latest, at > own.latest-left+instantly
+	return own.latest, at > own.latest-left+timerSlack
 }
 
-// ahead reports whether at the time at, for the client of e, the end of the lock that e is about had still
+// expiresAfter reports whether at the time at, for the client of e, the end of the lock that e is about had still
 // to come.
-func (k *ends) ahead(e *history.Event, at time.Duration) bool {
+func (k *ends) expiresAfter(e *history.Event, at time.Duration) bool {
 	own := k.known(e)
-	return own != nil && at < own.latest-instantly
+	return own != nil && at < own.latest-timerSlack
 }

@@ -34,43 +34,43 @@ type Numbers struct {
 func Fences(h *history.History) Numbers { return newIndex(h).fences() }
 
 func (x *index) fences() (n Numbers) {
-	m := x.memory()
+	m := x.counterHistory()
 	for _, l := range x.Locks {
 		x.order(l, m, &n)
 	}
-	x.guarded(m, &n)
+	x.checkFencedStore(m, &n)
 	n.Small.sort()
 	n.Wrong.sort()
 	return n
 }
 
-// A numbered is a lock with a fencing token, or a value passed to RaiseFence. Its span is the
+// A issuedToken is a lock with a fencing token, or a value passed to RaiseFence. Its span is the
 // duration of the call.
-type numbered struct {
+type issuedToken struct {
 	history.Span
 	name  string
 	fence int64
 	lock  *history.Belief // nil: RaiseFence
 }
 
-// numbered returns the lock's fencing tokens in the order in which the calls returned.
-func (x *index) numbered(l *history.Lock) (all []numbered) {
+// issuedTokens returns the lock's fencing tokens in the order in which the calls returned.
+func (x *index) issuedTokens(l *history.Lock) (all []issuedToken) {
 	for _, i := range l.Beliefs {
 		if b := &x.Beliefs[i]; b.Grant && b.Fence > 0 {
-			all = append(all, numbered{history.Span{From: b.Asked, To: b.From}, l.Name, b.Fence, b})
+			all = append(all, issuedToken{history.Span{From: b.Asked, To: b.From}, l.Name, b.Fence, b})
 		}
 	}
 	for _, i := range l.Raises {
 		e := &x.Events[i]
-		all = append(all, numbered{history.Span{From: e.Called, To: e.At}, l.Name, e.Fence, nil})
+		all = append(all, issuedToken{history.Span{From: e.Called, To: e.At}, l.Name, e.Fence, nil})
 	}
-	slices.SortStableFunc(all, func(a, b numbered) int { return cmp.Compare(a.To, b.To) })
+	slices.SortStableFunc(all, func(a, b issuedToken) int { return cmp.Compare(a.To, b.To) })
 	return all
 }
 
 // order checks each grant of a lock. In the common case its token is the greatest so far.
-func (x *index) order(l *history.Lock, m *memory, n *Numbers) {
-	all, greatest := x.numbered(l), int64(0)
+func (x *index) order(l *history.Lock, m *counterHistory, n *Numbers) {
+	all, greatest := x.issuedTokens(l), int64(0)
 	for i := range all {
 		b := &all[i]
 		if b.lock != nil {
@@ -84,23 +84,23 @@ func (x *index) order(l *history.Lock, m *memory, n *Numbers) {
 }
 
 // compare looks for an earlier token that should be smaller than b's but is not.
-func (x *index) compare(before []numbered, b *numbered, m *memory, n *Numbers) {
-	var small *numbered
+func (x *index) compare(before []issuedToken, b *issuedToken, m *counterHistory, n *Numbers) {
+	var small *issuedToken
 	why := ""
 	for i := range before {
 		a := &before[i]
 		rule := x.rule(a, b)
 		switch {
 		case a.fence < b.fence || rule == "":
-		case b.lock.Wall > a.fence || m.lasted(a, b, rule):
-			n.Wrong.add(misnumbered(a, b, rule))
+		case b.lock.Wall > a.fence || m.tokenSurvived(a, b, rule):
+			n.Wrong.add(fenceFinding(a, b, rule))
 			return
 		default:
 			small, why = a, rule
 		}
 	}
 	if small != nil {
-		n.Small.add(misnumbered(small, b, why))
+		n.Small.add(fenceFinding(small, b, why))
 	}
 }
 
@@ -113,7 +113,7 @@ const (
 
 // rule returns the rule that requires b's token to exceed or differ from a's, or "" if there is
 // none. b returned after a.
-func (x *index) rule(a, b *numbered) string {
+func (x *index) rule(a, b *issuedToken) string {
 	switch {
 	case a.To < b.From:
 		return isOrder
@@ -129,7 +129,7 @@ func (x *index) rule(a, b *numbered) string {
 	return ""
 }
 
-func misnumbered(a, b *numbered, rule string) Finding {
+func fenceFinding(a, b *issuedToken, rule string) Finding {
 	f := Finding{
 		Check: CheckFence, Name: b.name, From: a.To, To: b.To, Clients: []int{b.lock.Client}, Tokens: []string{b.lock.Token},
 		Text: fmt.Sprintf("%s acquired %q with fencing token %d after RaiseFence(%d)", history.Owner(b.lock.Client), b.name, b.fence, a.fence),
@@ -142,9 +142,9 @@ func misnumbered(a, b *numbered, rule string) Finding {
 	return f
 }
 
-// guarded replays the fenced store, which rejects tokens that are too small. Only accepted writes
+// checkFencedStore replays the fenced store, which rejects tokens that are too small. Only accepted writes
 // change its cells.
-func (x *index) guarded(m *memory, n *Numbers) {
+func (x *index) checkFencedStore(m *counterHistory, n *Numbers) {
 	versions, read, refused := map[string]int{}, map[history.Holding]int{}, map[history.Holding]bool{}
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -159,8 +159,8 @@ func (x *index) guarded(m *memory, n *Numbers) {
 		case e.Kind == history.Write:
 			if read[lock] != versions[e.Name] {
 				n.Lost++
-				if m.forgot(history.Span{To: e.At}) < m.shared {
-					n.Wrong.add(writing(e, nil, "lost an update of %q in the fenced store"))
+				if m.wipedNodes(history.Span{To: e.At}) < m.shared {
+					n.Wrong.add(writeFinding(e, nil, "lost an update of %q in the fenced store"))
 				}
 			}
 			versions[e.Name]++

@@ -17,9 +17,9 @@ type plainLock struct {
 	fence, wall          int64
 }
 
-// compared counts the locks whose fence is wrong, and those that a loss of counters excuses, by looking at
+// countByPairs counts the locks whose fence is wrong, and those that a loss of counters excuses, by looking at
 // every pair. Of five nodes none may lose its counters.
-func compared(locks []plainLock, losses []int, inModel bool) (wrong, small int) {
+func countByPairs(locks []plainLock, losses []int, inModel bool) (wrong, small int) {
 	for _, b := range locks {
 		isWrong, isSmall := false, false
 		for _, a := range locks {
@@ -49,13 +49,13 @@ func compared(locks []plainLock, losses []int, inModel bool) (wrong, small int) 
 	return wrong, small
 }
 
-func TestFencesAgreeWithALookAtEveryPair(t *testing.T) {
+func TestFencesAgreesWithAComparisonOfEveryPair(t *testing.T) {
 	good, bad, excused := 0, 0, 0
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		times := r.Perm(60) // no two events at one time
 		next := func() (at int) { at, times = times[0], times[1:]; return at }
-		s, inModel := tell().with(losesCounters), r.IntN(2) == 0
+		s, inModel := newStory().with(losesCounters), r.IntN(2) == 0
 		if !inModel {
 			s.with(outOfModel)
 		}
@@ -74,7 +74,7 @@ func TestFencesAgreeWithALookAtEveryPair(t *testing.T) {
 			losses = append(losses, next())
 			s.forgets(losses[len(losses)-1], 1+r.IntN(5))
 		}
-		wrong, small := compared(locks, losses, inModel)
+		wrong, small := countByPairs(locks, losses, inModel)
 		n := check.Fences(&s.inOrder().History)
 		require.Equal(t, wrong, n.Wrong.Count, "seed %d\n%v\n%v", seed, s, n.Wrong.List)
 		require.Equal(t, small, n.Small.Count, "seed %d\n%v\n%v", seed, s, n.Small.List)

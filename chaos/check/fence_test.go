@@ -49,63 +49,63 @@ func losesCounters(h *history.Header) { h.Forget = []string{"flush"} }
 
 func outOfModel(h *history.Header) { h.Class = history.OutOfModel }
 
-func TestWhichFencesAreWrong(t *testing.T) {
-	forgetful := func() *story { return tell().with(losesCounters) }
+func TestFencingTokensMustIncreaseWhileA5Holds(t *testing.T) {
+	withCounterLoss := func() *story { return newStory().with(losesCounters) }
 	for _, test := range []struct {
 		story        string
 		wrong, small int
 		s            *story
 	}{
-		{"one after the other", 0, 0, tell().held(0, 1, "a", 5).held(20, 2, "b", 6)},
-		{"a smaller one later", 1, 0, tell().held(0, 1, "a", 5).held(20, 2, "b", 4)},
-		{"smaller than one long before", 1, 0, tell().held(0, 1, "a", 5).held(20, 2, "b", 6).held(40, 1, "c", 7).held(60, 3, "d", 5)},
-		{"of another lock", 0, 0, tell().held(0, 1, "a", 5).elsewhere().held(20, 2, "b", 4)},
-		{"without fences", 0, 0, tell().held(0, 1, "a", 0).held(20, 2, "b", 0)},
+		{"one after the other", 0, 0, newStory().held(0, 1, "a", 5).held(20, 2, "b", 6)},
+		{"a smaller one later", 1, 0, newStory().held(0, 1, "a", 5).held(20, 2, "b", 4)},
+		{"smaller than one long before", 1, 0, newStory().held(0, 1, "a", 5).held(20, 2, "b", 6).held(40, 1, "c", 7).held(60, 3, "d", 5)},
+		{"of another lock", 0, 0, newStory().held(0, 1, "a", 5).otherLock().held(20, 2, "b", 4)},
+		{"without fences", 0, 0, newStory().held(0, 1, "a", 0).held(20, 2, "b", 0)},
 
 		// Also where the lock itself was wrong.
-		{"out of model", 1, 0, tell().with(outOfModel).held(0, 1, "a", 5).held(20, 2, "b", 4)},
-		{"two holders that asked at one time", 0, 0, tell().with(outOfModel).asks(0, 1).asks(0, 2).
+		{"out of model", 1, 0, newStory().with(outOfModel).held(0, 1, "a", 5).held(20, 2, "b", 4)},
+		{"two holders that asked at one time", 0, 0, newStory().with(outOfModel).asks(0, 1).asks(0, 2).
 			holds(5, 1, "a", 100).fence(5).holds(6, 2, "b", 100).fence(4)},
-		{"two holders with one fence", 1, 0, tell().with(outOfModel).asks(0, 1).asks(0, 2).
+		{"two holders with one fence", 1, 0, newStory().with(outOfModel).asks(0, 1).asks(0, 2).
 			holds(5, 1, "a", 100).fence(5).holds(6, 2, "b", 100).fence(5)},
 
 		// In model the order is that of holding, no matter which client asked first.
-		{"asked first and held later", 0, 0, tell().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(6)},
-		{"asked first and held later with a smaller one", 1, 0, tell().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
-		{"the same out of model", 0, 0, tell().with(outOfModel).asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
-		{"stopped until after the end of its lock", 0, 0, tell().asks(0, 2).held(1, 1, "a", 5).holds(200, 2, "b", 150).fence(4)},
+		{"asked first and held later", 0, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(6)},
+		{"asked first and held later with a smaller one", 1, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
+		{"the same out of model", 0, 0, newStory().with(outOfModel).asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
+		{"stopped until after the end of its lock", 0, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(200, 2, "b", 150).fence(4)},
 
 		// A quorum of five has no node to spare: it may be just the one in common.
-		{"a node forgot between them", 0, 1, forgetful().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
-		{"a node forgot during the later one", 0, 1, forgetful().held(0, 1, "a", 5).forgets(22, 3).held(20, 2, "b", 4).inOrder()},
-		{"a node forgot before both", 1, 0, forgetful().forgets(1, 3).held(10, 1, "a", 5).held(30, 2, "b", 4)},
-		{"a node forgot after both", 1, 0, forgetful().held(0, 1, "a", 5).held(20, 2, "b", 4).forgets(40, 3)},
-		{"a node lost what are no counters", 1, 0, tell().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
-		{"of four a node forgot", 1, 0, forgetful().with(func(h *history.Header) { h.Nodes = 4 }).
+		{"a node forgot between them", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
+		{"a node forgot during the later one", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(22, 3).held(20, 2, "b", 4).inOrder()},
+		{"a node forgot before both", 1, 0, withCounterLoss().forgets(1, 3).held(10, 1, "a", 5).held(30, 2, "b", 4)},
+		{"a node forgot after both", 1, 0, withCounterLoss().held(0, 1, "a", 5).held(20, 2, "b", 4).forgets(40, 3)},
+		{"a node lost what are no counters", 1, 0, newStory().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
+		{"of four a node forgot", 1, 0, withCounterLoss().with(func(h *history.Header) { h.Nodes = 4 }).
 			held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
-		{"the same one after a node forgot", 0, 1, forgetful().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 5)},
-		{"two quorums without a common node", 0, 1, tell().with(func(h *history.Header) { h.Quorum = 2 }).held(0, 1, "a", 5).held(20, 2, "b", 4)},
+		{"the same one after a node forgot", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 5)},
+		{"two quorums without a common node", 0, 1, newStory().with(func(h *history.Header) { h.Quorum = 2 }).held(0, 1, "a", 5).held(20, 2, "b", 4)},
 
 		// Then clocks are enough.
-		{"all forgot, and the clock was ahead", 1, 0, forgetful().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
+		{"all forgot, and the clock was ahead", 1, 0, withCounterLoss().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
 			asks(20, 2).holds(25, 2, "b", 100).fence(4).wall(6)},
-		{"all forgot, and the clock was behind", 0, 1, forgetful().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
+		{"all forgot, and the clock was behind", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
 			asks(20, 2).holds(25, 2, "b", 100).fence(4).wall(5)},
 
 		// Or what nodes have learnt since.
-		{"enough others gave the number", 1, 0, forgetful().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
+		{"enough others gave the number", 1, 0, withCounterLoss().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
 			keeps(1, 4, 1, "a", 100).fence(5).holds(5, 1, "a", 100).fence(5).releases(10, 1, "a").forgets(15, 3).held(20, 2, "b", 4)},
-		{"others gave a smaller one", 0, 1, forgetful().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
+		{"others gave a smaller one", 0, 1, withCounterLoss().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
 			keeps(1, 4, 1, "a", 100).fence(4).holds(5, 1, "a", 100).fence(5).releases(10, 1, "a").forgets(15, 3).held(20, 2, "b", 4)},
-		{"a node that forgot was given the key again", 1, 0, taught(history.AHeal)},
-		{"a node that forgot has the key of another attempt", 0, 1, taught("")},
+		{"a node that forgot was given the key again", 1, 0, keySetAfterLoss(history.AHeal)},
+		{"a node that forgot has the key of another attempt", 0, 1, keySetAfterLoss("")},
 		{"a third client restored the counter before the token was issued", 1, 0, delayedAfterLoss(true)},
 		{"a third client restored the counter during the delay", 0, 1, delayedAfterLoss(false)},
 
-		{"more than RaiseFence named", 0, 0, tell().raised().held(10, 2, "b", 8)},
-		{"as much as RaiseFence named", 1, 0, tell().raised().held(10, 2, "b", 7)},
-		{"asked for before RaiseFence returned", 0, 0, tell().asks(0, 2).raised().holds(10, 2, "b", 100).fence(6)},
-		{"RaiseFence, and then a node forgot", 0, 1, forgetful().raised().forgets(6, 1).held(10, 2, "b", 6)},
+		{"more than RaiseFence named", 0, 0, newStory().raised().held(10, 2, "b", 8)},
+		{"as much as RaiseFence named", 1, 0, newStory().raised().held(10, 2, "b", 7)},
+		{"asked for before RaiseFence returned", 0, 0, newStory().asks(0, 2).raised().holds(10, 2, "b", 100).fence(6)},
+		{"RaiseFence, and then a node forgot", 0, 1, withCounterLoss().raised().forgets(6, 1).held(10, 2, "b", 6)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			n := check.Fences(&test.s.History)
@@ -115,10 +115,10 @@ func TestWhichFencesAreWrong(t *testing.T) {
 	}
 }
 
-// taught has three nodes give the fence 5, of which node 3 forgets it and gets the lock's key again, how
+// keySetAfterLoss has three nodes give the fence 5, of which node 3 forgets it and gets the lock's key again, how
 // is for the check to see; then another lock has a smaller fence.
-func taught(how string) *story {
-	s := tell().with(losesCounters).asks(0, 1)
+func keySetAfterLoss(how string) *story {
+	s := newStory().with(losesCounters).asks(0, 1)
 	for node := 1; node <= 3; node++ {
 		s.keeps(1, node, 1, "a", 100).fence(5)
 	}
@@ -130,7 +130,7 @@ func taught(how string) *story {
 // delayedAfterLoss has nodes 1 to 3 issue the token 5. Node 3 loses its counter, and nodes 3 to 5
 // issue the token 4 to a lock that is delayed. Node 3 also issues the token 6, earlier or later.
 func delayedAfterLoss(earlier bool) *story {
-	s := tell().with(losesCounters).asks(0, 1).asks(0, 2)
+	s := newStory().with(losesCounters).asks(0, 1).asks(0, 2)
 	for node := 1; node <= 3; node++ {
 		s.keeps(1, node, 1, "a", 100).fence(5)
 	}
@@ -147,9 +147,9 @@ func delayedAfterLoss(earlier bool) *story {
 	return s.holds(30, 2, "b", 100).fence(4)
 }
 
-func TestAStoreThatComparesFences(t *testing.T) {
+func TestAFencedStoreMustNotLoseUpdates(t *testing.T) {
 	two := func() *story {
-		return tell().with(outOfModel).asks(0, 1).asks(0, 2).holds(1, 1, "a", 100).fence(5).holds(2, 2, "b", 100).fence(6)
+		return newStory().with(outOfModel).asks(0, 1).asks(0, 2).holds(1, 1, "a", 100).fence(5).holds(2, 2, "b", 100).fence(6)
 	}
 	for _, test := range []struct {
 		story                string
@@ -174,7 +174,7 @@ func TestAStoreThatComparesFences(t *testing.T) {
 }
 
 func TestAWrongFenceNamesBothLocks(t *testing.T) {
-	s := tell().held(0, 1, "a", 5).held(20, 2, "b", 4)
+	s := newStory().held(0, 1, "a", 5).held(20, 2, "b", 4)
 	f := check.Fences(&s.History).Wrong.List[0]
 	require.Equal(t, []int{2, 1}, f.Clients)
 	require.Equal(t, []string{"b", "a"}, f.Tokens)
@@ -183,9 +183,9 @@ func TestAWrongFenceNamesBothLocks(t *testing.T) {
 
 // Fences that are too small because of a broken A5 are the damage that the plan is to show, and wrong ones
 // are a violation whatever the plan breaks.
-func TestWhatFencesMeanForTheVerdict(t *testing.T) {
-	broken := tell().with(outOfModel).with(losesCounters)
+func TestOnlyABrokenA5ExcusesASmallFencingToken(t *testing.T) {
+	broken := newStory().with(outOfModel).with(losesCounters)
 	require.Equal(t, check.UnsafeDetected, check.Judge(&broken.held(0, 1, "a", 5).forgets(15, 1).held(20, 2, "b", 4).ends(30, 0).History, history.Floors{}).Verdict)
-	wrong := tell().with(outOfModel).held(0, 1, "a", 5).held(20, 2, "b", 4).ends(30, 0)
+	wrong := newStory().with(outOfModel).held(0, 1, "a", 5).held(20, 2, "b", 4).ends(30, 0)
 	require.Equal(t, check.Violation, check.Judge(&wrong.History, history.Floors{}).Verdict)
 }

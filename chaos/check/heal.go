@@ -38,18 +38,18 @@ func (x *index) heals() (wrong Findings) {
 			if b := x.BeliefOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
 				continue
 			}
-			if n := agreed(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
+			if n := confirmations(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
 				wrong.add(keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n)))
 			}
 		}
 	}
-	x.notHealed(healed, &wrong)
+	x.missedRepairs(healed, &wrong)
 	wrong.sort()
 	return wrong
 }
 
-// agreed returns the number of nodes that have extended the key since the given time.
-func agreed(kept []*history.Event, since time.Duration) int {
+// confirmations returns the number of nodes that have extended the key since the given time.
+func confirmations(kept []*history.Event, since time.Duration) int {
 	nodes := map[int]bool{}
 	for _, e := range slices.Backward(kept) {
 		if e.At < since {
@@ -60,8 +60,8 @@ func agreed(kept []*history.Event, since time.Duration) int {
 	return len(nodes)
 }
 
-// notHealed finds nodes whose key should have been repaired.
-func (x *index) notHealed(healed map[place][]time.Duration, wrong *Findings) {
+// missedRepairs finds nodes whose key should have been repaired.
+func (x *index) missedRepairs(healed map[place][]time.Duration, wrong *Findings) {
 	if !x.Quick {
 		return
 	}

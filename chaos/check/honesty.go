@@ -153,7 +153,7 @@ func (x *index) count(s *Stats) {
 		s.Work.Follow(&x.Events[i])
 		s.Mix.Follow(&x.Events[i])
 	}
-	s.Work.Returns = x.returns()
+	s.Work.Returns = x.reusedNodes()
 	s.LossesWhileHeld = x.lossesWhileHeld()
 }
 

@@ -11,8 +11,8 @@ import (
 
 func longTTL(h *history.Header) { h.MaxTTL = ms(5000) }
 
-func TestWhatARunMustHaveSeen(t *testing.T) {
-	s := tell().
+func TestARunMustReachTheMinimumActivity(t *testing.T) {
+	s := newStory().
 		fault(0, "kill", 1, 0).fault(0, "pause", 2, 0).
 		asks(0, 1).seen(5, "kill", 1, 0).holds(10, 1, "a", 500).
 		asks(20, 2).releases(30, 1, "a").holds(40, 2, "b", 500).releases(50, 2, "b").
@@ -34,7 +34,7 @@ func TestWhatARunMustHaveSeen(t *testing.T) {
 	}, check.Honesty(&s.History, history.Floors{Grants: 4, Contended: 2, Faults: 2, Healed: 1}))
 }
 
-func TestClocksMustKeepTheirRatesInModel(t *testing.T) {
+func TestMeasuredClockDriftMustSatisfyA1(t *testing.T) {
 	slowClient := func(s *story, lag int) *story { return s.measures(0, 0, 1, 0).measures(1000, 0, 1, -lag) }
 	fastNode := func(s *story, lead int) *story { return s.measures(0, 2, 0, 500).measures(1000, 2, 0, 500+lead) }
 	real := func(h *history.Header) { h.Exact = false }
@@ -43,18 +43,18 @@ func TestClocksMustKeepTheirRatesInModel(t *testing.T) {
 		broken bool
 		s      *story
 	}{
-		{"far apart is not fast", false, fastNode(tell(), 0)},
-		{"a node that is fast", true, fastNode(tell(), 11)},
-		{"a node that is not too fast", false, fastNode(tell(), 10)},
-		{"a client that is slow", true, slowClient(tell(), 11)},
-		{"a client that is not too slow", false, slowClient(tell(), 10)},
-		{"both together", true, slowClient(fastNode(tell(), 6), 6).inOrder()},
-		{"both, little", false, slowClient(fastNode(tell(), 4), 5).inOrder()},
-		{"a node that is slow", false, fastNode(tell(), -900)},
-		{"a client that is fast", false, slowClient(tell(), -900)},
-		{"a node's clock that was set", true, tell().measures(5, 1, 0, 0).measures(5, 1, 0, 50)},
-		{"noise in real time", false, fastNode(tell().with(real), 50)},
-		{"no noise in real time", true, fastNode(tell().with(real), 70)},
+		{"far apart is not fast", false, fastNode(newStory(), 0)},
+		{"a node that is fast", true, fastNode(newStory(), 11)},
+		{"a node that is not too fast", false, fastNode(newStory(), 10)},
+		{"a client that is slow", true, slowClient(newStory(), 11)},
+		{"a client that is not too slow", false, slowClient(newStory(), 10)},
+		{"both together", true, slowClient(fastNode(newStory(), 6), 6).inOrder()},
+		{"both, little", false, slowClient(fastNode(newStory(), 4), 5).inOrder()},
+		{"a node that is slow", false, fastNode(newStory(), -900)},
+		{"a client that is fast", false, slowClient(newStory(), -900)},
+		{"a node's clock that was set", true, newStory().measures(5, 1, 0, 0).measures(5, 1, 0, 50)},
+		{"noise in real time", false, fastNode(newStory().with(real), 50)},
+		{"no noise in real time", true, fastNode(newStory().with(real), 70)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			missing := check.Honesty(&test.s.History, history.Floors{})

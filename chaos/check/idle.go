@@ -19,8 +19,8 @@ func (x *index) idle() (wrong Findings) {
 	if x.lacks(x.exact(), x.watched(), need{!x.Lossy, lossy}) {
 		return Findings{}
 	}
-	limit := x.pause()
-	spared := x.spared(0)
+	limit := x.maxIdle()
+	healthyNodes := x.healthyNodes(0)
 	keys := map[string][]history.Key{}
 	for _, k := range x.Keys() {
 		keys[k.Name] = append(keys[k.Name], k)
@@ -35,7 +35,7 @@ func (x *index) idle() (wrong Findings) {
 				}
 				// Around it keys are being deleted, and set.
 				within := history.Span{From: s.From + x.Timeout, To: s.To - x.Timeout}
-				nodes := slices.DeleteFunc(x.oldEnough(spared(c.Client, s), s, x.MinUptime), func(node int) bool {
+				nodes := slices.DeleteFunc(x.oldEnough(healthyNodes(c.Client, s), s, x.MinUptime), func(node int) bool {
 					return slices.ContainsFunc(keys[l.Name], func(k history.Key) bool { return k.Node == node && k.Meets(within) })
 				})
 				if len(nodes) >= x.Quorum {
@@ -48,8 +48,8 @@ func (x *index) idle() (wrong Findings) {
 	return wrong
 }
 
-// pause returns how long a waiter may stay idle while the lock is free.
-func (x *index) pause() time.Duration { return x.RetryMax + 2*x.Timeout }
+// maxIdle returns how long a waiter may stay idle while the lock is free.
+func (x *index) maxIdle() time.Duration { return x.RetryMax + 2*x.Timeout }
 
 // free returns the spans longer than limit during which a quorum of nodes had none of the keys. The
 // keys belong to one lock and are sorted by start time.

@@ -14,7 +14,7 @@ import (
 // freed begins a story in which client 1 holds the lock on three nodes and releases it after a second.
 // RetryMax and two NodeTimeouts are 600 ms.
 func freed() *story {
-	s := tell().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.RetryMax = 500 * time.Millisecond })
+	s := newStory().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.RetryMax = 500 * time.Millisecond })
 	s.asks(0, 1)
 	for node := 1; node <= 3; node++ {
 		s.keeps(5, node, 1, "a", 3000)
@@ -63,7 +63,7 @@ func TestAWaiterForAFreeLockGetsIt(t *testing.T) {
 
 // passed has client 1 wait while client 2 gets the lock so many times, by local handoffs.
 func passed(times int) *story {
-	s := tell().with(reliable).asks(1000, 1).asks(1001, 2)
+	s := newStory().with(reliable).asks(1000, 1).asks(1001, 2)
 	for i := range times {
 		token := string(rune('A' + i))
 		s.holds(1002+10*i, 2, token, 9000).asks(1003+10*i, 2).releases(1005+10*i, 2, token)
@@ -74,7 +74,7 @@ func passed(times int) *story {
 // looped has client 1 wait while a single caller of client 2 gets the lock so many times, beginning
 // at the given time.
 func looped(from, times int) *story {
-	s := tell().with(reliable).asks(1000, 1)
+	s := newStory().with(reliable).asks(1000, 1)
 	for i := range times {
 		at, token := from+5*i, string(rune('A'+i))
 		s.asks(at, 2).holds(at+1, 2, token, 9000).releases(at+2, 2, token)
@@ -93,7 +93,7 @@ func passedBehind(times int) *story {
 	return s
 }
 
-func TestHowOftenACallerThatQueuesMayBePassedOver(t *testing.T) {
+func TestAQueuedCallerMayBeOvertakenOnlyUpToALimit(t *testing.T) {
 	end := func(s *story) *story { return s.calm(5000) }
 	polls := passed(19)
 	polls.Events[0].Polls = true
@@ -122,11 +122,11 @@ func TestHowOftenACallerThatQueuesMayBePassedOver(t *testing.T) {
 	}
 }
 
-func TestWhatALockMayCost(t *testing.T) {
+func TestCommandsPerGrantAreLimited(t *testing.T) {
 	for _, test := range []struct {
 		commands, wrong int
 	}{{200 + 20, 0}, {200 + 25, 1}} {
-		s := tell().with(func(h *history.Header) { h.MaxCost = 2.2 })
+		s := newStory().with(func(h *history.Header) { h.MaxCost = 2.2 })
 		s.then(500, history.Event{Kind: history.Served, Count: 50}) // too early to count
 		s.then(1000, history.Event{Kind: history.Served, Count: 200})
 		s.asks(1100, 1).holds(1110, 1, "a", 9000).releases(1120, 1, "a").asks(1200, 1).holds(1210, 1, "b", 9000)

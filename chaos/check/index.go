@@ -47,10 +47,10 @@ func (x *index) sinceAcquire(e *history.Event) history.Span {
 }
 
 // lease returns how long a key of the longest TTL in use may live.
-func (x *index) lease() time.Duration { return x.grown(x.MaxTTL) }
+func (x *index) lease() time.Duration { return x.withDrift(x.MaxTTL) }
 
-// grown returns how long d takes on the slowest clock in model.
-func (x *index) grown(d time.Duration) time.Duration {
+// withDrift returns how long d takes on the slowest clock in model.
+func (x *index) withDrift(d time.Duration) time.Duration {
 	return d + time.Duration(float64(d)*x.Drift)
 }
 
@@ -76,19 +76,19 @@ func (x *index) calm(before time.Duration) func(client int, s history.Span) bool
 	}
 }
 
-// spared returns what returns the nodes on which no fault acted for a client during s, nor for that long
+// healthyNodes returns what returns the nodes on which no fault acted for a client during s, nor for that long
 // before: none if one acted on the client itself.
-func (x *index) spared(before time.Duration) func(client int, s history.Span) []int {
-	type way struct{ node, client int } // client 0: all of them
-	faults := overlays[way]{}
+func (x *index) healthyNodes(before time.Duration) func(client int, s history.Span) []int {
+	type link struct{ node, client int } // client 0: all of them
+	faults := overlays[link]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
-		faults.add(way{e.Node, e.Client}, e.Span)
+		faults.add(link{e.Node, e.Client}, e.Span)
 	}
 	faults.sort()
 	return func(client int, s history.Span) (nodes []int) {
 		s.From -= before
-		met := func(node, client int) bool { return faults[way{node, client}].Count(s) > 0 }
+		met := func(node, client int) bool { return faults[link{node, client}].Count(s) > 0 }
 		if met(0, client) || met(0, 0) {
 			return nil
 		}

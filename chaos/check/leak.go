@@ -27,11 +27,11 @@ func (x *index) leaks() (left Findings) {
 	if x.lacks(x.exact(), x.watched(), x.quick()) {
 		return Findings{}
 	}
-	dutyFor, spared := x.duties(), x.spared(x.LateBy+x.Clean)
+	dutyFor, healthyNodes := x.duties(), x.healthyNodes(x.LateBy+x.Clean)
 	for _, k := range x.Keys() {
 		d, ok := dutyFor(&k)
 		due := max(k.From, d.from) + leakTimeouts*x.Timeout
-		if !ok || d.client == 0 || k.To <= due || !slices.Contains(spared(d.client, history.Span{From: k.From, To: due}), k.Node) {
+		if !ok || d.client == 0 || k.To <= due || !slices.Contains(healthyNodes(d.client, history.Span{From: k.From, To: due}), k.Node) {
 			continue
 		}
 		left.add(Finding{

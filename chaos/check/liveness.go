@@ -87,7 +87,7 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 	if ttl == 0 || b.Extended {
 		ttl = x.MaxTTL // the history does not say what it was extended by
 	}
-	limit := max(b.To+x.grown(ttl), x.quorumVotesAt(s.From)) + x.Bound
+	limit := max(b.To+x.withDrift(ttl), x.quorumVotesAt(s.From)) + x.Bound
 	if !quiet(b.Client, history.Span{From: b.To, To: min(limit, s.To)}) {
 		return
 	}

@@ -18,7 +18,7 @@ func (x *index) looks(ends *ends) (wrong Findings) {
 		if e.Kind != history.Read && e.Kind != history.Write || e.Looked == 0 {
 			continue
 		}
-		end, passed := ends.passed(e, e.Looked, x.Margin)
+		end, passed := ends.hasExpired(e, e.Looked, x.Margin)
 		if !passed {
 			continue
 		}

@@ -13,8 +13,8 @@ func inRealTime(h *history.Header) { h.Exact = false }
 
 func margin(h *history.Header) { h.Margin = ms(50) }
 
-func TestALookAfterTheEndMustTellOfTheLoss(t *testing.T) {
-	held := func() *story { return tell().with(inRealTime).asks(0, 1).holds(10, 1, "a", 500) }
+func TestACheckAfterExpiryMustReportTheLoss(t *testing.T) {
+	held := func() *story { return newStory().with(inRealTime).asks(0, 1).holds(10, 1, "a", 500) }
 	for _, test := range []struct {
 		story string
 		wrong int
@@ -49,24 +49,24 @@ func TestALookAfterTheEndMustTellOfTheLoss(t *testing.T) {
 
 // Histories that the checks called "as promised" before they looked at results, at durations
 // and at what clients were told.
-func TestWhatTheChecksUsedToMiss(t *testing.T) {
+func TestJudgeFindsWrongResultsAndSlowCalls(t *testing.T) {
 	for _, test := range []struct {
 		story string
 		check string
 		s     *story
 	}{
-		{"Err is nil 69 ms after the end, and the holder writes beside the next", check.CheckLook, tell().with(inRealTime).
+		{"Err is nil 69 ms after the end, and the holder writes beside the next", check.CheckLook, newStory().with(inRealTime).
 			asks(0, 1).holds(10, 1, "a", 500).asks(20, 2).holds(510, 2, "b", 1400).
 			then(570, history.Event{Kind: history.Write, Client: 1, Name: "job", Token: "a", Version: 1, Until: ms(500), Looked: ms(569)}).
 			writes(600, 2, "b", 1400, 2, 0).releases(700, 2, "b")},
-		{"a lost lock is held again 40 ms later, beside another holder", check.CheckOverlap, tell().with(inRealTime).
+		{"a lost lock is held again 40 ms later, beside another holder", check.CheckOverlap, newStory().with(inRealTime).
 			asks(0, 1).holds(10, 1, "a", 500).asks(20, 2).loses(480, 1, "a").holds(510, 2, "b", 1400).
 			holds(520, 1, "a", 820).releases(820, 1, "a").releases(900, 2, "b")},
-		{"Release returns nil 100 ms after the end", check.CheckResult, tell().
+		{"Release returns nil 100 ms after the end", check.CheckResult, newStory().
 			asks(0, 1).holds(10, 1, "a", 500).loses(500, 1, "a").released(601, history.OK, 600)},
-		{"TryAcquire takes 9 s on a calm cluster", check.CheckDuration, tell().with(inRealTime).with(options).
+		{"TryAcquire takes 9 s on a calm cluster", check.CheckDuration, newStory().with(inRealTime).with(options).
 			tries(0, 1).fails(9000, 1, history.NoQuorum, 0)},
-		{"TryAcquire finds no quorum on a calm, free cluster", check.CheckResult, tell().with(options).
+		{"TryAcquire finds no quorum on a calm, free cluster", check.CheckResult, newStory().with(options).
 			tries(0, 1).fails(20, 1, history.NoQuorum, 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {

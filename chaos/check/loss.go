@@ -36,14 +36,14 @@ func (x *index) losses() Findings {
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
 		switch {
-		case x.disrupted.timers[b.Client].Meet(history.Span{From: b.Asked, To: b.To + instantly}):
+		case x.disrupted.timers[b.Client].Meet(history.Span{From: b.Asked, To: b.To + timerSlack}):
 		case b.Grant && b.Until <= b.From:
 			add(b, "had already expired when it was granted")
-		case b.Grant && !b.Extended && b.Until-b.From < x.Margin-instantly:
+		case b.Grant && !b.Extended && b.Until-b.From < x.Margin-timerSlack:
 			add(b, fmt.Sprintf("had %v left when it was granted, but counts as lost %v before it expires", b.Until-b.From, x.Margin))
-		case b.Ended == "" && b.Until+instantly < x.End && (!b.Closed || b.ClosedAt > b.Until+instantly):
+		case b.Ended == "" && b.Until+timerSlack < x.End && (!b.Closed || b.ClosedAt > b.Until+timerSlack):
 			add(b, fmt.Sprintf("expired at %v, and its holder was not notified", b.Until))
-		case b.Ended == history.Lost && b.To > b.Until-x.Margin+instantly:
+		case b.Ended == history.Lost && b.To > b.Until-x.Margin+timerSlack:
 			add(b, fmt.Sprintf("was reported lost %v before its expiry, want %v", b.Until-b.To, x.Margin))
 		case b.MovedBack > 0:
 			add(b, fmt.Sprintf("expired %v earlier after an extension", b.MovedBack))
@@ -70,8 +70,8 @@ func (x *index) keysByToken() map[string][]history.Key {
 	return by
 }
 
-// instantly is how late the timers of simulated clients may fire.
-const instantly = 100 * time.Microsecond
+// timerSlack is how late the timers of simulated clients may fire.
+const timerSlack = 100 * time.Microsecond
 
 // margin is how long before its expiry a lock may be reported as lost.
-func (x *index) margin() time.Duration { return x.grown(x.MaxTTL/10) + time.Millisecond }
+func (x *index) margin() time.Duration { return x.withDrift(x.MaxTTL/10) + time.Millisecond }

@@ -8,23 +8,23 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A memory tells which nodes remembered how far they had counted.
-type memory struct {
+// A counterHistory tells which nodes remembered how far they had counted.
+type counterHistory struct {
 	nodes, quorum int
 	shared        int               // how many nodes any two quorums have in common at least
 	losses        []history.Episode // of counters
-	learned       func() map[string][]lesson
+	values        func() map[string][]counterValue
 }
 
-// A lesson is a fence that a node had reached, as far as nodes were watched.
-type lesson struct {
+// A counterValue is a fence that a node had reached, as far as nodes were watched.
+type counterValue struct {
 	node  int
 	at    time.Duration
 	fence int64
 }
 
-func (x *index) memory() *memory {
-	m := &memory{nodes: x.Nodes, quorum: x.Quorum, shared: 2*x.Quorum - x.Nodes, learned: sync.OnceValue(x.lessons)}
+func (x *index) counterHistory() *counterHistory {
+	m := &counterHistory{nodes: x.Nodes, quorum: x.Quorum, shared: 2*x.Quorum - x.Nodes, values: sync.OnceValue(x.counterValues)}
 	for i := range x.Faults {
 		if e := x.Faults[i]; slices.Contains(x.Forget, e.Fault) {
 			m.losses = append(m.losses, e)
@@ -33,10 +33,10 @@ func (x *index) memory() *memory {
 	return m
 }
 
-// lessons returns what nodes had reached, by name. A node that gives a number has reached it. One that
+// counterValues returns what nodes had reached, by name. A node that gives a number has reached it. One that
 // extends a lock, or is given its key again, must know the lock's fence from then on.
-func (x *index) lessons() map[string][]lesson {
-	all := map[string][]lesson{}
+func (x *index) counterValues() map[string][]counterValue {
+	all := map[string][]counterValue{}
 	for i := range x.Events {
 		e := &x.Events[i]
 		if e.Kind != history.Kept {
@@ -47,14 +47,14 @@ func (x *index) lessons() map[string][]lesson {
 			fence = max(fence, b.Fence)
 		}
 		if fence > 0 {
-			all[e.Name] = append(all[e.Name], lesson{e.Node, e.At, fence})
+			all[e.Name] = append(all[e.Name], counterValue{e.Node, e.At, fence})
 		}
 	}
 	return all
 }
 
-// forgot returns how many nodes lost their counters during s.
-func (m *memory) forgot(s history.Span) int {
+// wipedNodes returns how many nodes lost their counters during s.
+func (m *counterHistory) wipedNodes(s history.Span) int {
 	var nodes []int
 	for i := range m.losses {
 		if e := &m.losses[i]; e.Meets(s) && !slices.Contains(nodes, e.Node) {
@@ -64,14 +64,14 @@ func (m *memory) forgot(s history.Span) int {
 	return len(nodes)
 }
 
-// lasted reports whether so many nodes had reached the fence of a when they gave b its number that
+// tokenSurvived reports whether so many nodes had reached the fence of a when they gave b its number that
 // every quorum has one of them.
-func (m *memory) lasted(a, b *numbered, rule string) bool {
+func (m *counterHistory) tokenSurvived(a, b *issuedToken, rule string) bool {
 	if m.shared <= 0 {
 		return false // A0 is broken
 	}
 	// A quorum had reached it when a was granted. These nodes may be those that forgot.
-	if m.forgot(history.Span{From: min(a.From, b.From), To: b.To}) < m.shared {
+	if m.wipedNodes(history.Span{From: min(a.From, b.From), To: b.To}) < m.shared {
 		return true
 	}
 	by := b.From
@@ -83,7 +83,7 @@ func (m *memory) lasted(a, b *numbered, rule string) bool {
 	}
 	var nodes []int
 	issued := m.issuedAt(b)
-	for _, l := range m.learned()[a.name] {
+	for _, l := range m.values()[a.name] {
 		if l.fence != a.fence && l.at > issued {
 			continue // a third client raised the counter while b, already numbered, was delayed
 		}
@@ -95,9 +95,9 @@ func (m *memory) lasted(a, b *numbered, rule string) bool {
 }
 
 // issuedAt returns when a quorum had issued b's fencing token, or else when b's call returned.
-func (m *memory) issuedAt(b *numbered) time.Duration {
+func (m *counterHistory) issuedAt(b *issuedToken) time.Duration {
 	nodes := map[int]bool{}
-	for _, l := range m.learned()[b.name] {
+	for _, l := range m.values()[b.name] {
 		if l.fence != b.fence || l.at < b.From {
 			continue
 		}
@@ -109,6 +109,6 @@ func (m *memory) issuedAt(b *numbered) time.Duration {
 }
 
 // lost reports whether the node lost its counters during s.
-func (m *memory) lost(node int, s history.Span) bool {
+func (m *counterHistory) lost(node int, s history.Span) bool {
 	return slices.ContainsFunc(m.losses, func(e history.Episode) bool { return e.Node == node && e.Meets(s) })
 }

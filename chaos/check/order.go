@@ -33,7 +33,7 @@ func (x *index) turns() (wrong Findings) {
 	if x.lacks(x.exact(), x.reliable()) {
 		return Findings{}
 	}
-	calm := x.undisturbed(3 * x.pause()) // a client that died in its turn may hold up the others of its queue for so long
+	calm := x.undisturbed(3 * x.maxIdle()) // a client that died in its turn may hold up the others of its queue for so long
 	for _, l := range x.Locks {
 		mixed := slices.ContainsFunc(l.Calls, func(i int) bool { return x.Calls[i].Try || x.Calls[i].Polls })
 		for _, i := range l.Calls {

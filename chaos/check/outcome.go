@@ -76,7 +76,7 @@ func (x *index) activity(floors history.Floors, missing []string) Outcome {
 	switch {
 	case len(missing) > 0:
 		return Outcome{name, Inconclusive, strings.Join(missing, "; ")}
-	case Stalled(&x.Header) && x.Noise >= freeze:
+	case Stalled(&x.Header) && x.Noise >= maxStall:
 		return Outcome{name, Inconclusive, "the machine stalled for " + words.Length(x.Noise)}
 	case floors == history.Floors{}:
 		return Outcome{name, Skipped, unlimited}

@@ -22,7 +22,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 		detail string // a regular expression
 	}{
 		{quiet(), "mutual exclusion", check.Passed, "^$"},
-		{tell().asks(0, 1), "mutual exclusion", check.Skipped, "^no grants$"},
+		{newStory().asks(0, 1), "mutual exclusion", check.Skipped, "^no grants$"},
 		{broken(), "mutual exclusion", check.Failed, "^client-1 .* overlapped"},
 		{broken().with(stalled), "mutual exclusion", check.Failed, "^client-1 .* overlapped"},
 		{broken().with(outOfModel), "mutual exclusion", check.Failed, "^expected, .* overlapped"},
@@ -41,7 +41,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 		{stuck(broken()).with(outOfModel), "recovery", check.Inconclusive, "^excused by a broken assumption"},
 		{broken().with(outOfModel).deletes(210, 1, "b", "a"), "key ownership", check.Failed, "^node 1 deleted"},
 		{quiet(), "minimum activity", check.Passed, "^$"},
-		{tell().asks(0, 1), "minimum activity", check.Inconclusive, "too few grants"},
+		{newStory().asks(0, 1), "minimum activity", check.Inconclusive, "too few grants"},
 		{quiet().with(stalled), "minimum activity", check.Inconclusive, "stalled for 600 ms"},
 	} {
 		checks := check.Judge(&test.s.History, history.Floors{Grants: 2}).Checks
@@ -54,7 +54,7 @@ func TestAnOutcomeSaysWhetherItsCheckRanAndWhatExcusesItsFindings(t *testing.T) 
 
 func TestNoCheckPassesOnAnEmptyHistory(t *testing.T) {
 	for _, exact := range []bool{false, true} {
-		s := tell().with(func(h *history.Header) {
+		s := newStory().with(func(h *history.Header) {
 			h.Exact, h.Watched, h.Quick, h.Reliable, h.Prompt, h.MaxWait, h.MaxCost = exact, exact, true, true, true, ms(1), 1
 		})
 		checks := check.Judge(&s.History, history.Floors{}).Checks

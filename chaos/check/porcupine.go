@@ -81,9 +81,9 @@ func (x *index) opinion() Opinion {
 	return o
 }
 
-// dissent returns a finding if porcupine and the overlap check disagree, which is a bug in one of
+// disagreement returns a finding if porcupine and the overlap check disagree, which is a bug in one of
 // them.
-func (o *Opinion) dissent(overlaps Findings) (f Findings) {
+func (o *Opinion) disagreement(overlaps Findings) (f Findings) {
 	if o.Result != Unknown && (o.Result == Illegal) != (overlaps.Count > 0) {
 		f.add(Finding{Check: CheckPorcupine, Text: fmt.Sprintf("the linearizability check finds the history %s, but there are %d overlaps: one of the two checks is wrong",
 			o.Result, overlaps.Count)})

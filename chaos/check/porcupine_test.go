@@ -12,7 +12,7 @@ import (
 )
 
 func TestPorcupineOrdersWaitersThatOverlapInTime(t *testing.T) {
-	s := tell()
+	s := newStory()
 	const waiters = 200
 	for i := range waiters {
 		s.asks(i, i+1)
@@ -29,7 +29,7 @@ func TestPorcupineOrdersWaitersThatOverlapInTime(t *testing.T) {
 }
 
 func TestPorcupineFindsAnOverlapInTheMiddleOfALongHistory(t *testing.T) {
-	s := tell()
+	s := newStory()
 	for i := range 5000 {
 		token, until := fmt.Sprint("token-", i), 10*i+9
 		if i == 2500 {
@@ -48,7 +48,7 @@ func TestPorcupineFindsAnOverlapInTheMiddleOfALongHistory(t *testing.T) {
 // Wherever a history is cut, an overlap is in one piece.
 func TestPorcupineDoesNotCutThroughAnOverlap(t *testing.T) {
 	for at := range 70 {
-		s := tell()
+		s := newStory()
 		for i := range 71 {
 			until := 10*i + 9
 			if i == at {
@@ -61,8 +61,8 @@ func TestPorcupineDoesNotCutThroughAnOverlap(t *testing.T) {
 }
 
 // Beliefs that all overlap cannot be cut: one segment, as long as the history.
-func TestPorcupineIsBoundedOnWhatCannotBeCut(t *testing.T) {
-	s := tell()
+func TestPorcupineFinishesOnAHistoryThatCannotBeSplit(t *testing.T) {
+	s := newStory()
 	for i := range 20000 {
 		s.asks(0, i+1)
 	}
@@ -75,7 +75,7 @@ func TestPorcupineIsBoundedOnWhatCannotBeCut(t *testing.T) {
 }
 
 func TestDrawShowsTheSurroundingsOfAnOverlap(t *testing.T) {
-	s := tell()
+	s := newStory()
 	for i := range 5000 {
 		token, until := fmt.Sprint("t", i, "."), 10*i+9
 		if i == 2500 {
@@ -93,11 +93,11 @@ func TestDrawShowsTheSurroundingsOfAnOverlap(t *testing.T) {
 	require.Less(t, page.Len(), 1<<20)
 }
 
-func TestDrawShowsTheBeginningOfAGoodHistoryAndNothingOfNone(t *testing.T) {
+func TestDrawHandlesCorrectAndEmptyHistories(t *testing.T) {
 	var page strings.Builder
 	require.NoError(t, check.Draw(&quiet().History, &page))
 	require.True(t, strings.Contains(page.String(), "held by client-1 (token a)"), "the page lacks %q", "held by client-1 (token a)")
 	page.Reset()
-	require.NoError(t, check.Draw(&tell().History, &page))
+	require.NoError(t, check.Draw(&newStory().History, &page))
 	require.True(t, strings.Contains(page.String(), "<html"), "the page lacks %q", "<html")
 }

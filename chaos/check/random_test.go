@@ -15,8 +15,8 @@ import (
 
 const tick = 100 * time.Millisecond
 
-// A teller makes up small histories, in which anything may happen at any time.
-type teller struct {
+// A generator makes up small histories, in which anything may happen at any time.
+type generator struct {
 	*rand.Rand
 	h        *history.History
 	now      time.Duration
@@ -26,13 +26,13 @@ type teller struct {
 	calm     bool
 }
 
-func (r *teller) one(of ...string) string      { return of[r.IntN(len(of))] }
-func (r *teller) chance(percent int) bool      { return r.IntN(100) < percent }
-func (r *teller) ticks(most int) time.Duration { return time.Duration(r.IntN(most+1)) * tick }
+func (r *generator) one(of ...string) string      { return of[r.IntN(len(of))] }
+func (r *generator) chance(percent int) bool      { return r.IntN(100) < percent }
+func (r *generator) ticks(most int) time.Duration { return time.Duration(r.IntN(most+1)) * tick }
 
 // random tells a history. The same seed tells the same one.
 func random(seed uint64) *history.History {
-	r := &teller{Rand: rand.New(rand.NewPCG(seed, 1)), versions: map[string]int{}}
+	r := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), versions: map[string]int{}}
 	r.h = &history.History{Header: history.Header{
 		Format: history.Format, Class: history.Class(r.one(string(history.InModel), string(history.Slack), string(history.OutOfModel))), Clients: 3, Nodes: 3, Quorum: 2,
 		Drift: float64(r.IntN(2)) / 5, MaxTTL: tick * 5, Bound: r.ticks(4), Timeout: r.ticks(2), Clean: r.ticks(2) + time.Second,
@@ -56,7 +56,7 @@ func random(seed uint64) *history.History {
 	return r.h
 }
 
-func (r *teller) event(faulty bool) (e history.Event, ok bool) {
+func (r *generator) event(faulty bool) (e history.Event, ok bool) {
 	e.Client, e.Node, e.Name = 1+r.IntN(3), 1+r.IntN(3), r.one("job", "job", "job", "else")
 	switch kind := r.IntN(100); {
 	case r.calm && kind < 40:
@@ -141,7 +141,7 @@ func (r *teller) event(faulty bool) (e history.Event, ok bool) {
 }
 
 // recent draws an index, mostly one of the last.
-func (r *teller) recent(n int) int {
+func (r *generator) recent(n int) int {
 	if r.chance(75) {
 		return n - 1 - r.IntN(min(n, 3))
 	}
@@ -156,9 +156,9 @@ func listed(f check.Findings) (all []string) {
 	return all
 }
 
-// TestCheckersAgreeWithTheirObviousVersions compares on random histories, and
+// TestChecksAgreeWithTheReferenceImplementations compares on random histories, and
 // requires that enough of them are good and bad for each checker.
-func TestCheckersAgreeWithTheirObviousVersions(t *testing.T) {
+func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 	count := uint64(6000)
 	if testing.Short() {
 		count = 2000
@@ -166,7 +166,7 @@ func TestCheckersAgreeWithTheirObviousVersions(t *testing.T) {
 	good, bad := map[string]int{}, map[string]int{}
 	for seed := range count {
 		h := random(seed)
-		want := slow{h}
+		want := reference{h}
 		agree := func(check string, fast, slow []string) {
 			slices.Sort(fast)
 			slices.Sort(slow)
@@ -207,7 +207,7 @@ func TestCheckersAgreeWithTheirObviousVersions(t *testing.T) {
 			good["together"]++
 		}
 
-		orphans, foreign, withoutTTL := want.dirt()
+		orphans, foreign, withoutTTL := want.hygiene()
 		dirt := check.Hygiene(h)
 		agree("orphans", listed(dirt.Orphans), orphans)
 		number("foreign keys deleted", dirt.Foreign.Count, len(foreign))

@@ -9,9 +9,9 @@ import (
 
 // The obvious versions of what judges results, looks and durations.
 
-// over reports whether the lock that e is about had ended for certain at a time, given how much of
+// hasExpired reports whether the lock that e is about had ended for certain at a time, given how much of
 // it may be left, and when.
-func (h slow) over(e history.Event, at, left time.Duration) (end time.Duration, ok bool) {
+func (h reference) hasExpired(e history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	first, latest := -1, time.Duration(0)
 	for i, o := range h.Events {
 		if o.Kind == history.Holds && o.Client == e.Client && o.Token == e.Token {
@@ -39,16 +39,16 @@ func (h slow) over(e history.Event, at, left time.Duration) (end time.Duration, 
 	return latest, !h.extendedSince(e, first, at)
 }
 
-func (h slow) extendedSince(e history.Event, first int, at time.Duration) bool {
+func (h reference) extendedSince(e history.Event, first int, at time.Duration) bool {
 	return slices.ContainsFunc(h.Events[first:], func(o history.Event) bool {
 		return o.Kind == history.Extended && o.Class == history.OK && o.Client == e.Client && o.Token == e.Token && o.At >= at
 	})
 }
 
-func (h slow) looks() (all []string) {
+func (h reference) looks() (all []string) {
 	for _, e := range h.Events {
 		if (e.Kind == history.Read || e.Kind == history.Write) && e.Looked > 0 {
-			if end, over := h.over(e, e.Looked, h.Margin); over {
+			if end, over := h.hasExpired(e, e.Looked, h.Margin); over {
 				all = append(all, found(e.Name, min(end, e.Looked), e.Looked))
 			}
 		}
@@ -56,7 +56,7 @@ func (h slow) looks() (all []string) {
 	return all
 }
 
-func (h slow) lies() (all []string) {
+func (h reference) lies() (all []string) {
 	beliefs, _ := h.beliefs()
 	for _, e := range h.Events {
 		if e.Kind != history.Released || e.Class != history.OK || e.Called == 0 {
@@ -68,7 +68,7 @@ func (h slow) lies() (all []string) {
 				first = min(first, o.Called)
 			}
 		}
-		if _, over := h.over(e, first, 0); over {
+		if _, over := h.hasExpired(e, first, 0); over {
 			all = append(all, found(e.Name, e.Called, e.At))
 			continue
 		}
@@ -104,7 +104,7 @@ func (h slow) lies() (all []string) {
 }
 
 // had reports whether the node had a token's key at some time between both.
-func (h slow) had(node int, name, token string, from, to time.Duration) bool {
+func (h reference) had(node int, name, token string, from, to time.Duration) bool {
 	for i, e := range h.Events {
 		if e.Kind != history.Kept || e.Node != node || e.Name != name || e.Token != token {
 			continue
@@ -127,14 +127,14 @@ func (h slow) had(node int, name, token string, from, to time.Duration) bool {
 }
 
 // stopped reports whether a fault touched the client.
-func (h slow) stopped(client int, from, to time.Duration) bool {
-	return slices.ContainsFunc(h.faults(), func(f act) bool {
+func (h reference) stopped(client int, from, to time.Duration) bool {
+	return slices.ContainsFunc(h.faults(), func(f faultSpan) bool {
 		return f.node == 0 && f.client == client && f.from <= to && f.to >= from
 	})
 }
 
 // called returns when the call began that e reports the result of.
-func (h slow) called(e history.Event) time.Duration {
+func (h reference) called(e history.Event) time.Duration {
 	for _, c := range h.calls() {
 		if c.number == e.Call && c.client == e.Client {
 			return c.begin
@@ -143,14 +143,14 @@ func (h slow) called(e history.Event) time.Duration {
 	return e.Called
 }
 
-// spared reports whether no fault touched the node, as the client sees it, nor the client.
-func (h slow) spared(node, client int, from, to time.Duration) bool {
-	return !slices.ContainsFunc(h.faults(), func(f act) bool {
+// isHealthy reports whether no fault touched the node, as the client sees it, nor the client.
+func (h reference) isHealthy(node, client int, from, to time.Duration) bool {
+	return !slices.ContainsFunc(h.faults(), func(f faultSpan) bool {
 		return (f.node == 0 || f.node == node) && (f.client == 0 || f.client == client) && f.from <= to && f.to >= from
 	})
 }
 
-func (h slow) outages() (all []string) {
+func (h reference) outages() (all []string) {
 	beliefs, _ := h.beliefs()
 	for _, e := range h.Events {
 		if e.Class != history.NoQuorum || !h.Quick {
@@ -165,7 +165,7 @@ func (h slow) outages() (all []string) {
 		from, before := h.called(e), max(2*h.Timeout, h.Clean-h.Timeout-time.Second)+time.Millisecond
 		spared, able := 0, 0
 		for node := 1; node <= h.Nodes; node++ {
-			if !h.spared(node, e.Client, from-before, e.At) {
+			if !h.isHealthy(node, e.Client, from-before, e.At) {
 				continue
 			}
 			spared++
@@ -173,7 +173,7 @@ func (h slow) outages() (all []string) {
 			switch {
 			case e.Kind == history.Failed,
 				e.Kind == history.Extended && had(e.Called) && had(e.At),
-				e.Kind == history.Released && (had(e.Called) || asked >= 0 && h.spared(node, e.Client, asked-before, e.At)):
+				e.Kind == history.Released && (had(e.Called) || asked >= 0 && h.isHealthy(node, e.Client, asked-before, e.At)):
 				able++
 			}
 		}
@@ -184,15 +184,15 @@ func (h slow) outages() (all []string) {
 	return all
 }
 
-func (h slow) durations() (all []string) {
+func (h reference) durations() (all []string) {
 	judge := func(name string, client int, from, to, limit time.Duration) {
-		if to-from > h.more(limit)+time.Millisecond && !h.stopped(client, from, to) {
+		if to-from > h.withDrift(limit)+time.Millisecond && !h.stopped(client, from, to) {
 			all = append(all, found(name, from, to))
 		}
 	}
 	connecting := func(client int, from, to time.Duration) time.Duration {
 		before := from - time.Second - 2*h.Timeout
-		if _, any := h.trouble(before, to); any || h.stopped(client, before, to) || !h.Reliable {
+		if _, any := h.nodeFaultsUntil(before, to); any || h.stopped(client, before, to) || !h.Reliable {
 			return h.Connect
 		}
 		return 0
@@ -227,7 +227,7 @@ func (h slow) durations() (all []string) {
 	return all
 }
 
-func (h slow) releaseLimit(release *history.Event) time.Duration {
+func (h reference) releaseLimit(release *history.Event) time.Duration {
 	command := h.Timeout
 	for _, e := range h.Events {
 		if e.Kind == history.Fault && e.Fault == "no-script" && e.At <= release.At {

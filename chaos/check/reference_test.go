@@ -12,24 +12,26 @@ import (
 // judged they look at the whole history again. They share no code with the real
 // ones. What they find is written as "name from-to".
 
-type slow struct{ *history.History }
+type reference struct{ *history.History }
 
 func found(name string, from, to time.Duration) string {
 	return fmt.Sprintf("%s %v-%v", name, from, to)
 }
 
-func (h slow) end() time.Duration {
+func (h reference) end() time.Duration {
 	if len(h.Events) == 0 {
 		return 0
 	}
 	return h.Events[len(h.Events)-1].At
 }
 
-func (h slow) lease() time.Duration { return h.more(h.MaxTTL) }
+func (h reference) lease() time.Duration { return h.withDrift(h.MaxTTL) }
 
-func (h slow) more(d time.Duration) time.Duration { return d + time.Duration(float64(d)*h.Drift) }
+func (h reference) withDrift(d time.Duration) time.Duration {
+	return d + time.Duration(float64(d)*h.Drift)
+}
 
-func (h slow) names() []string {
+func (h reference) names() []string {
 	var names []string
 	for _, e := range h.Events {
 		names = append(names, e.Name)
@@ -38,7 +40,7 @@ func (h slow) names() []string {
 	return slices.Compact(names)
 }
 
-type belief struct {
+type holdInterval struct {
 	name, token     string
 	client          int
 	asked, from, to time.Duration
@@ -51,7 +53,7 @@ type belief struct {
 
 // beliefs returns the beliefs in the order of their beginning, and how many of
 // them were revivals.
-func (h slow) beliefs() (all []belief, revivals int) {
+func (h reference) beliefs() (all []holdInterval, revivals int) {
 	seen := map[string]bool{}
 	for i, e := range h.Events {
 		id := fmt.Sprint(e.Client, "/", e.Token)
@@ -73,7 +75,7 @@ func (h slow) beliefs() (all []belief, revivals int) {
 				case over || later.At > b.to:
 					revivals++
 					done()
-					b = belief{name: e.Name, token: e.Token, client: e.Client, asked: later.At, from: later.At, to: max(later.Until, later.At), event: i + 1 + j, ttl: h.first(i).ttl}
+					b = holdInterval{name: e.Name, token: e.Token, client: e.Client, asked: later.At, from: later.At, to: max(later.Until, later.At), event: i + 1 + j, ttl: h.first(i).ttl}
 					over = false
 				default:
 					b.to, b.extended = max(later.Until, later.At), true
@@ -93,14 +95,14 @@ func (h slow) beliefs() (all []belief, revivals int) {
 		}
 		done()
 	}
-	slices.SortStableFunc(all, func(a, b belief) int { return a.event - b.event })
+	slices.SortStableFunc(all, func(a, b holdInterval) int { return a.event - b.event })
 	return all, revivals
 }
 
 // first returns the belief that event i begins, as announced there.
-func (h slow) first(i int) belief {
+func (h reference) first(i int) holdInterval {
 	e := h.Events[i]
-	b := belief{event: i, name: e.Name, token: e.Token, client: e.Client, asked: e.At, from: e.At, to: max(e.Until, e.At)}
+	b := holdInterval{event: i, name: e.Name, token: e.Token, client: e.Client, asked: e.At, from: e.At, to: max(e.Until, e.At)}
 	for _, c := range h.calls() {
 		if c.number == e.Call {
 			b.ttl = c.ttl
@@ -121,7 +123,7 @@ type acquisition struct {
 	class, holder        string
 }
 
-func (h slow) calls() (all []acquisition) {
+func (h reference) calls() (all []acquisition) {
 	lives := map[int]int{}
 	for i, e := range h.Events {
 		if e.Kind == history.Crash {
@@ -153,7 +155,7 @@ func (h slow) calls() (all []acquisition) {
 	return all
 }
 
-func (h slow) overlaps() (all []string) {
+func (h reference) overlaps() (all []string) {
 	beliefs, _ := h.beliefs()
 	for i, a := range beliefs {
 		for _, b := range beliefs[:i] {
@@ -166,7 +168,7 @@ func (h slow) overlaps() (all []string) {
 }
 
 // store returns the violations, and how many updates were lost and writes stale.
-func (h slow) store() (all []string, lost, stale int) {
+func (h reference) store() (all []string, lost, stale int) {
 	beliefs, _ := h.beliefs()
 	state := func(w history.Event) (granted, inTime bool) {
 		for _, b := range beliefs {
@@ -210,20 +212,20 @@ func (h slow) store() (all []string, lost, stale int) {
 	return all, lost, stale
 }
 
-type act struct {
+type faultSpan struct {
 	from, to     time.Duration
 	node, client int
 	fault        string
 	seen         bool
 }
 
-func (h slow) faults() (all []act) {
+func (h reference) faults() (all []faultSpan) {
 	healing := map[int]bool{} // Heal events that are used
 	for i, e := range h.Events {
 		if e.Kind != history.Fault {
 			continue
 		}
-		a := act{from: e.At, to: h.end(), node: e.Node, client: e.Client, fault: e.Fault}
+		a := faultSpan{from: e.At, to: h.end(), node: e.Node, client: e.Client, fault: e.Fault}
 		again := false
 		over := false
 		for j, later := range h.Events[i+1:] {
@@ -246,9 +248,9 @@ func (h slow) faults() (all []act) {
 	return all
 }
 
-// trouble reports whether a fault of nodes touches [from, to], and how long
+// nodeFaultsUntil reports whether a fault of nodes touches [from, to], and how long
 // faults go on from there without a gap.
-func (h slow) trouble(from, to time.Duration) (until time.Duration, any bool) {
+func (h reference) nodeFaultsUntil(from, to time.Duration) (until time.Duration, any bool) {
 	until = -1
 	for again := true; again; {
 		again = false
@@ -264,7 +266,7 @@ func (h slow) trouble(from, to time.Duration) (until time.Duration, any bool) {
 	return until, any
 }
 
-func (h slow) last(kind history.Kind) time.Duration {
+func (h reference) last(kind history.Kind) time.Duration {
 	last := time.Duration(-1)
 	for _, e := range h.Events {
 		if e.Kind == kind {
@@ -276,7 +278,7 @@ func (h slow) last(kind history.Kind) time.Duration {
 
 // stuck looks at every piece of time between two moments at which anything
 // happens.
-func (h slow) stuck(tick time.Duration) (all []string) {
+func (h reference) stuck(tick time.Duration) (all []string) {
 	beliefs, _ := h.beliefs()
 	healed := h.last(history.Healed)
 	for _, name := range h.names() {
@@ -299,16 +301,16 @@ func (h slow) stuck(tick time.Duration) (all []string) {
 			return before >= 0 && after >= 0 && after-before <= h.Bound
 		}
 		held := func(t time.Duration) bool {
-			return slices.ContainsFunc(beliefs, func(b belief) bool { return b.name == name && b.from <= t && b.to > t })
+			return slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.name == name && b.from <= t && b.to > t })
 		}
 		begins := func(t time.Duration) bool {
-			return slices.ContainsFunc(beliefs, func(b belief) bool { return b.name == name && b.from == t })
+			return slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.name == name && b.from == t })
 		}
 		judge := func(from, to time.Duration) {
 			if healed >= 0 && to > healed && to-max(from, healed) > h.lease()+time.Second+h.Bound {
 				all = append(all, found(name, max(from, healed), to))
 			}
-			var after *belief
+			var after *holdInterval
 			for i, b := range beliefs {
 				if b.name == name && b.from <= from && (after == nil || b.to > after.to || b.to == after.to && (b.crashed || !after.crashed)) {
 					after = &beliefs[i]
@@ -321,7 +323,7 @@ func (h slow) stuck(tick time.Duration) (all []string) {
 			if ttl == 0 || after.extended {
 				ttl = h.MaxTTL
 			}
-			limit := max(after.to+h.more(ttl), from) + h.Bound
+			limit := max(after.to+h.withDrift(ttl), from) + h.Bound
 			if to <= limit {
 				return
 			}
@@ -354,7 +356,7 @@ type key struct {
 	from, to time.Duration
 }
 
-func (h slow) keys() (all []key) {
+func (h reference) keys() (all []key) {
 	if !h.Watched {
 		return nil
 	}
@@ -363,7 +365,7 @@ func (h slow) keys() (all []key) {
 		if e.Kind != history.Kept {
 			continue
 		}
-		k := key{e.Name, e.Client, e.At, e.At + h.more(e.Until-e.At)}
+		k := key{e.Name, e.Client, e.At, e.At + h.withDrift(e.Until-e.At)}
 		if e.Until == 0 {
 			k.to = h.end()
 		}
@@ -388,16 +390,16 @@ func (h slow) keys() (all []key) {
 	return all
 }
 
-// after returns until when keys of what was done from, to may be left.
-func (h slow) after(from, to time.Duration) time.Duration {
-	if until, any := h.trouble(from, to); any {
+// keysEnd returns until when keys of what was done from, to may be left.
+func (h reference) keysEnd(from, to time.Duration) time.Duration {
+	if until, any := h.nodeFaultsUntil(from, to); any {
 		to = max(to, until)
 	}
 	return to + h.lease() + h.Timeout
 }
 
 // skips returns the calls with wrong holders, and the groups that got nothing.
-func (h slow) skips() (all, groups []string) {
+func (h reference) skips() (all, groups []string) {
 	beliefs, _ := h.beliefs()
 	calls := h.calls()
 	for i, c := range calls {
@@ -408,7 +410,7 @@ func (h slow) skips() (all, groups []string) {
 	return all, h.together(calls, beliefs)
 }
 
-func (h slow) holderIsRight(i int, calls []acquisition, beliefs []belief) bool {
+func (h reference) holderIsRight(i int, calls []acquisition, beliefs []holdInterval) bool {
 	c := calls[i]
 	var holder int
 	if _, err := fmt.Sscanf(c.holder, "client-%d", &holder); err != nil || holder > h.Clients {
@@ -420,7 +422,7 @@ func (h slow) holderIsRight(i int, calls []acquisition, beliefs []belief) bool {
 			if holder != c.client {
 				return true
 			}
-			if _, recent := h.trouble(c.begin-h.lease()-h.Timeout, c.end); !h.Reliable || recent {
+			if _, recent := h.nodeFaultsUntil(c.begin-h.lease()-h.Timeout, c.end); !h.Reliable || recent {
 				return true
 			}
 		}
@@ -432,7 +434,7 @@ func (h slow) holderIsRight(i int, calls []acquisition, beliefs []belief) bool {
 		until := other.end
 		if holder != c.client {
 			if !h.Watched {
-				until = h.after(other.begin, other.end)
+				until = h.keysEnd(other.begin, other.end)
 			}
 			if meets(other.begin, until) {
 				return true
@@ -442,7 +444,7 @@ func (h slow) holderIsRight(i int, calls []acquisition, beliefs []belief) bool {
 		if j != i && meets(other.begin, other.end) {
 			return true
 		}
-		if other.life < c.life && meets(other.begin, h.after(other.begin, other.end)) {
+		if other.life < c.life && meets(other.begin, h.keysEnd(other.begin, other.end)) {
 			return true
 		}
 	}
@@ -452,26 +454,26 @@ func (h slow) holderIsRight(i int, calls []acquisition, beliefs []belief) bool {
 		}
 		end := max(b.to, b.released)
 		if holder == c.client {
-			if meets(b.from, h.after(b.asked, end)) {
+			if meets(b.from, h.keysEnd(b.asked, end)) {
 				return true
 			}
 			continue
 		}
 		if !h.Watched {
-			end = h.after(b.asked, end)
+			end = h.keysEnd(b.asked, end)
 		}
 		if meets(b.asked, end) {
 			return true
 		}
 	}
 	if holder == c.client && !h.Watched {
-		_, recent := h.trouble(c.begin-h.lease()-h.Timeout, c.end)
+		_, recent := h.nodeFaultsUntil(c.begin-h.lease()-h.Timeout, c.end)
 		return !h.Reliable || recent
 	}
 	return false
 }
 
-func (h slow) together(calls []acquisition, beliefs []belief) (all []string) {
+func (h reference) together(calls []acquisition, beliefs []holdInterval) (all []string) {
 	if !h.Reliable {
 		return nil
 	}
@@ -493,7 +495,7 @@ func (h slow) together(calls []acquisition, beliefs []belief) (all []string) {
 			for _, c := range group {
 				to = max(to, c.end)
 			}
-			if len(group) > 1 && h.nobodyElse(name, from, to, group, calls, beliefs) && h.allWentWithout(group) {
+			if len(group) > 1 && h.nobodyElse(name, from, to, group, calls, beliefs) && h.allFailed(group) {
 				all = append(all, found(name, from, to))
 			}
 		}
@@ -501,9 +503,9 @@ func (h slow) together(calls []acquisition, beliefs []belief) (all []string) {
 	return all
 }
 
-// allWentWithout reports whether all calls of the group failed, for no other
+// allFailed reports whether all calls of the group failed, for no other
 // reason than each other.
-func (h slow) allWentWithout(group []acquisition) bool {
+func (h reference) allFailed(group []acquisition) bool {
 	for _, c := range group {
 		noQuorum := h.Exact && c.class == history.NoQuorum
 		if !c.try || !c.failed || (c.class != history.IsHeld && !noQuorum) || h.hadQuorumTooLate(c) {
@@ -519,7 +521,7 @@ func (h slow) allWentWithout(group []acquisition) bool {
 }
 
 // hadQuorumTooLate reports whether one token of the call was set on a quorum of nodes.
-func (h slow) hadQuorumTooLate(c acquisition) bool {
+func (h reference) hadQuorumTooLate(c acquisition) bool {
 	if h.Quick || !h.Watched || c.class != history.NoQuorum {
 		return false
 	}
@@ -537,8 +539,8 @@ func (h slow) hadQuorumTooLate(c acquisition) bool {
 	return false
 }
 
-func (h slow) nobodyElse(name string, from, to time.Duration, group, calls []acquisition, beliefs []belief) bool {
-	if _, any := h.trouble(from, to); any {
+func (h reference) nobodyElse(name string, from, to time.Duration, group, calls []acquisition, beliefs []holdInterval) bool {
+	if _, any := h.nodeFaultsUntil(from, to); any {
 		return false
 	}
 	for _, c := range calls {
@@ -547,7 +549,7 @@ func (h slow) nobodyElse(name string, from, to time.Duration, group, calls []acq
 		}
 		until := c.end
 		if !h.Watched {
-			until = h.after(c.begin, c.end)
+			until = h.keysEnd(c.begin, c.end)
 		}
 		if c.begin < from && until >= from {
 			return false
@@ -559,7 +561,7 @@ func (h slow) nobodyElse(name string, from, to time.Duration, group, calls []acq
 	for _, b := range beliefs {
 		until := max(b.to, b.released)
 		if !h.Watched {
-			until = h.after(b.asked, until)
+			until = h.keysEnd(b.asked, until)
 		}
 		if b.name == name && b.asked < from && until >= from {
 			return false
@@ -573,8 +575,8 @@ func (h slow) nobodyElse(name string, from, to time.Duration, group, calls []acq
 	return true
 }
 
-// dirt returns what hygiene finds.
-func (h slow) dirt() (orphans, foreign, withoutTTL []string) {
+// hygiene returns what hygiene finds.
+func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
 	beliefs, _ := h.beliefs()
 	calm := h.last(history.Calm)
 	trouble := h.last(history.Crash)
@@ -591,7 +593,7 @@ func (h slow) dirt() (orphans, foreign, withoutTTL []string) {
 		case (e.Kind == history.Kept || e.Kind == history.Found) && e.Until == 0:
 			withoutTTL = append(withoutTTL, found(e.Name, e.At, e.At))
 		case e.Kind == history.Found && calm >= 0 && e.At >= calm:
-			held := slices.ContainsFunc(beliefs, func(b belief) bool { return b.token == e.Token && b.to >= e.At })
+			held := slices.ContainsFunc(beliefs, func(b holdInterval) bool { return b.token == e.Token && b.to >= e.At })
 			gone := max(calm, trouble) + h.lease()
 			for _, k := range h.Events[:i] {
 				if k.Kind == history.Kept && k.Node == e.Node && k.Name == e.Name && k.Token == e.Token {
@@ -610,7 +612,7 @@ func (h slow) dirt() (orphans, foreign, withoutTTL []string) {
 	return orphans, foreign, withoutTTL
 }
 
-func (h slow) contended() (count int) {
+func (h reference) contended() (count int) {
 	beliefs, _ := h.beliefs()
 	for _, c := range h.calls() {
 		with := false

@@ -24,7 +24,7 @@ type renewal struct {
 // exceeds reports whether the extension e exceeds the client's limit.
 func (r *renewal) exceeds(e *history.Event) bool {
 	r.times++
-	return r.Count > 0 && r.times > r.Count || r.Until > 0 && e.Until > r.Until+instantly
+	return r.Count > 0 && r.times > r.Count || r.Until > 0 && e.Until > r.Until+timerSlack
 }
 
 func (x *index) renewals() (wrong Findings) {

@@ -11,7 +11,7 @@ import (
 
 // renewed is about a lock that is kept alive until then, and as often, at most.
 func renewed(until, count int) *story {
-	s := tell().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900)
+	s := newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900)
 	return s.then(10, history.Event{Kind: history.Renews, Client: 1, Name: "job", Token: "a", Until: ms(until), Count: count})
 }
 
@@ -30,7 +30,7 @@ func TestALockIsKeptAliveAsItsClientAsked(t *testing.T) {
 		{"lost after a fault", 0, renewed(0, 0).fault(100, "kill", 1, 0).heals(200, "kill", 1, 0).loses(850, 1, "a")},
 		{"lost long after a fault", 1, renewed(0, 0).fault(100, "kill", 1, 0).heals(200, "kill", 1, 0).holds(1200, 1, "a", 2100).loses(2050, 1, "a")},
 		{"lost on a bad network", 0, renewed(0, 0).with(func(h *history.Header) { h.Reliable = false }).loses(850, 1, "a")},
-		{"a lock that is not kept alive", 0, tell().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900).loses(850, 1, "a")},
+		{"a lock that is not kept alive", 0, newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900).loses(850, 1, "a")},
 		{"in real time", 0, renewed(0, 0).with(func(h *history.Header) { h.Exact = false }).loses(850, 1, "a")},
 	} {
 		t.Run(test.story, func(t *testing.T) {

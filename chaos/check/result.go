@@ -27,10 +27,10 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 			continue
 		}
 		why, called := "", ends.firstRelease(e)
-		if end, passed := ends.passed(e, called, 0); passed {
+		if end, passed := ends.hasExpired(e, called, 0); passed {
 			why = fmt.Sprintf("it had expired at %v", end)
 		} else if b := x.BeliefOf(e); keys != nil && b != nil {
-			_, expired := ends.passed(e, e.At, 0)
+			_, expired := ends.hasExpired(e, e.At, 0)
 			masked := expired && x.LossWindow > 0 && x.Class != history.OutOfModel
 			if had := x.mayHave(keys[e.Token], b, history.Span{From: called, To: e.At}, masked); had < x.Quorum {
 				why = fmt.Sprintf("at most %d of %d nodes could still have had its key", had, x.Nodes)
@@ -75,7 +75,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 	for i := range x.Events {
 		e := &x.Events[i]
 		called := ends.firstRelease(e)
-		if e.Kind != history.Released || e.Class != history.IsLost || e.Called == 0 || !ends.ahead(e, called) {
+		if e.Kind != history.Released || e.Class != history.IsLost || e.Called == 0 || !ends.expiresAfter(e, called) {
 			continue
 		}
 		b := x.BeliefOf(e)
@@ -110,7 +110,7 @@ func (x *index) outages() (wrong Findings) {
 		return Findings{}
 	}
 	connecting := x.Clean - x.Timeout - time.Second // more than 0 where clients have to connect again after a fault
-	spared := x.spared(max(2*x.Timeout, connecting) + time.Millisecond)
+	healthyNodes := x.healthyNodes(max(2*x.Timeout, connecting) + time.Millisecond)
 	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Events {
 		e := &x.Events[i]
@@ -122,7 +122,7 @@ func (x *index) outages() (wrong Findings) {
 		if c != nil {
 			called.From, what = c.From, "requested"
 		}
-		nodes := spared(e.Client, called)
+		nodes := healthyNodes(e.Client, called)
 		switch {
 		case c != nil:
 			nodes = x.oldEnough(nodes, called, x.MinUptime)
@@ -130,7 +130,7 @@ func (x *index) outages() (wrong Findings) {
 			nodes = x.oldEnough(nodes, called, x.minUptimeToExtend())
 		}
 		if c == nil && len(nodes) >= x.Quorum && len(nodes) < x.Nodes {
-			nodes = x.confirming(e, nodes, keys()[e.Token], spared)
+			nodes = x.confirming(e, nodes, keys()[e.Token], healthyNodes)
 		}
 		if len(nodes) < x.Quorum || (c != nil && c.Ticket != "" || e.Holder != "") && len(nodes) < x.Nodes {
 			continue
@@ -146,10 +146,10 @@ func (x *index) outages() (wrong Findings) {
 // at the start of the call and, for an extension, at its end. A node without the key also confirms
 // a release, unless it had a fault since the lock was requested, in which case the key may still be
 // in flight.
-func (x *index) confirming(e *history.Event, nodes []int, keys []history.Key, spared func(client int, s history.Span) []int) (able []int) {
+func (x *index) confirming(e *history.Event, nodes []int, keys []history.Key, healthyNodes func(client int, s history.Span) []int) (able []int) {
 	var always []int
 	if b := x.BeliefOf(e); e.Kind == history.Released && b != nil {
-		always = spared(e.Client, history.Span{From: b.Asked, To: e.At})
+		always = healthyNodes(e.Client, history.Span{From: b.Asked, To: e.At})
 	}
 	for _, node := range nodes {
 		had := func(at time.Duration) bool {

@@ -16,7 +16,7 @@ func options(h *history.Header) {
 
 // keptBy has nodes 1 to n keep the key of token a until 1000, and client 1 hold it.
 func keptBy(n int) *story {
-	s := tell().with(watched).with(options).asks(0, 1)
+	s := newStory().with(watched).with(options).asks(0, 1)
 	for node := 1; node <= n; node++ {
 		s.keeps(5, node, 1, "a", 1000)
 	}
@@ -79,26 +79,26 @@ func TestAReleaseInTimeIsNoLoss(t *testing.T) {
 
 // down begins a history in which the first nodes are down.
 func down(nodes int) *story {
-	s := tell().with(options)
+	s := newStory().with(options)
 	for node := 1; node <= nodes; node++ {
 		s.fault(1, "kill", node, 0)
 	}
 	return s
 }
 
-func TestThereIsAQuorumWhereAQuorumOfNodesAnswers(t *testing.T) {
+func TestNoQuorumIsWrongWhileAQuorumIsHealthy(t *testing.T) {
 	for _, test := range []struct {
 		story string
 		wrong int
 		s     *story
 	}{
-		{"free", 1, tell().with(options).tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
+		{"free", 1, newStory().with(options).tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
 		{"held", 1, keptBy(5).tries(20, 2).fails(25, 2, history.NoQuorum, 0)},
 		{"held, which it says", 0, keptBy(5).tries(20, 2).fails(25, 2, history.IsHeld, 1)},
 		{"an extension", 1, keptBy(5).extends(25, history.NoQuorum, 20)},
 		{"a release", 1, keptBy(5).releases(20, 1, "a").released(25, history.NoQuorum, 20)},
-		{"a slow network", 0, tell().tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
-		{"a busy machine", 0, tell().with(options).with(inRealTime).tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
+		{"a slow network", 0, newStory().tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
+		{"a busy machine", 0, newStory().with(options).with(inRealTime).tries(0, 1).fails(5, 1, history.NoQuorum, 0)},
 		{"a minority is down", 1, down(2).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
 		{"a majority is down", 0, down(3).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
 		{"a majority cannot be reached by another", 1, down(2).fault(1, "partition", 3, 2).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
@@ -113,8 +113,8 @@ func TestThereIsAQuorumWhereAQuorumOfNodesAnswers(t *testing.T) {
 			releases(20, 1, "a").deletes(22, 3, "a", "a").released(25, history.NoQuorum, 20)},
 		{"a release where the key may still be on its way", 0, keptBy(4).fault(2, "pause", 5, 0).heals(8, "pause", 5, 0).
 			fault(300, "kill", 1, 0).fault(300, "kill", 2, 0).releases(320, 1, "a").released(325, history.NoQuorum, 320)},
-		{"the client was stopped", 0, tell().with(options).fault(1, "pause-client", 0, 1).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
-		{"another was", 1, tell().with(options).fault(1, "pause-client", 0, 2).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
+		{"the client was stopped", 0, newStory().with(options).fault(1, "pause-client", 0, 1).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
+		{"another was", 1, newStory().with(options).fault(1, "pause-client", 0, 2).tries(2, 1).fails(5, 1, history.NoQuorum, 0)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.wrong, check.Outages(&test.s.History).Count, "%v", test.s)

@@ -11,7 +11,7 @@ import (
 
 // waitingForASet returns a story in which client 1 has asked for a set that includes the lock.
 func waitingForASet() *story {
-	s := tell().with(func(h *history.Header) {
+	s := newStory().with(func(h *history.Header) {
 		h.Watched, h.Reliable, h.Quick, h.MaxWait = true, true, true, ms(5000)
 	}).asks(0, 1)
 	s.Events[0].Set = 1
@@ -52,11 +52,11 @@ func TestEveryCallReturnsWithinMaxWaitOfTheHealing(t *testing.T) {
 		"granted late":    {waitingForASet().healed(1000).holds(6001, 1, "a", 7000), 1},
 		"timed out":       {waitingForASet().healed(1000).failsHolding(6001, 0), 1},
 		"never returned":  {waitingForASet().healed(1000).ends(6001, 0), 1},
-		"no limit":        {tell().asks(0, 1).healed(1000).ends(6001, 0), 0},
+		"no limit":        {newStory().asks(0, 1).healed(1000).ends(6001, 0), 0},
 	})
 }
 
-func TestARunWithTooFewTransfersOrSetsProvesNothing(t *testing.T) {
+func TestARunWithTooFewTransfersOrSetsIsInconclusive(t *testing.T) {
 	s := detached().presents(30, 2).resumes(40, 2, "b")
 	floors := history.Floors{Mix: history.Mix{Transfers: 1, Doubles: 1, Sets: 1, SetWaits: 1}}
 	require.Equal(t, []string{"too few lock sets (0, need 1)", "too few waits holding part of a set (0, need 1)"}, check.Honesty(&s.History, floors))

@@ -64,7 +64,7 @@ func (x *index) skip() Skips {
 				why = "an unnamed client holds it"
 			case !known:
 				why = fmt.Sprintf("%q holds it, but that owner is not part of this run", c.Holder)
-			case holder == c.Client && !m.excuses(x, i, nodeFaults):
+			case holder == c.Client && !m.mayBeOwnHolder(x, i, nodeFaults):
 				why = "it holds the lock itself, but it neither held the lock nor had another call in progress"
 			case holder != c.Client && !m.had(holder, c.Span):
 				why = fmt.Sprintf("%s holds it, but that client cannot have held it during the call", c.Holder)
@@ -76,7 +76,7 @@ func (x *index) skip() Skips {
 				Text: fmt.Sprintf("%s was refused %q because %s", history.Owner(c.Client), n.Name, why),
 			})
 		}
-		x.together(n, m, nodeFaults, &s)
+		x.checkContenders(n, m, nodeFaults, &s)
 	}
 	s.Wrong.sort()
 	return s

@@ -7,9 +7,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// freeze is the shortest stall after which a run cannot pass. Locks expire and whole faults go
+// maxStall is the shortest stall after which a run cannot pass. Locks expire and whole faults go
 // by during such a stall, so the run did not carry out its plan.
-const freeze = 500 * time.Millisecond
+const maxStall = 500 * time.Millisecond
 
 // Stalled reports whether a real-time run stalled for a NodeTimeout or longer, which makes
 // healthy nodes time out. A time limit that such a run missed proves nothing.
@@ -17,7 +17,7 @@ func Stalled(h *history.Header) bool { return !h.Exact && h.Noise > 0 && h.Noise
 
 // discountStall revises the verdict of a stalled run that has no safety violation.
 func (r *Report) discountStall(stall time.Duration) {
-	if r.Verdict.OK() && stall < freeze {
+	if r.Verdict.OK() && stall < maxStall {
 		return
 	}
 	r.Verdict, r.Why = ProvedNothing, fmt.Sprintf("the machine stalled for %v (%s)", stall.Round(time.Millisecond), r.Why)

@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// together finds groups of clients that raced for a free lock and all failed.
-func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s *Skips) {
+// checkContenders finds groups of clients that raced for a free lock and all failed.
+func (x *index) checkContenders(n *history.Lock, m *claims, nodeFaults history.Spans, s *Skips) {
 	if !x.Reliable {
 		return
 	}
@@ -32,7 +32,7 @@ func (x *index) together(n *history.Lock, m *claims, nodeFaults history.Spans, s
 		isFaulty := nodeFaults.Meet(during) || len(x.oldEnough(x.allNodes(), during, x.MinUptime)) < x.Nodes
 		if contenders := n.Calls[at:group]; busy < first.From && alone && !isFaulty && x.comparable(contenders, faultsOf) {
 			s.Groups++
-			x.oneHolds(n, contenders, end, s)
+			x.requireOneGrant(n, contenders, end, s)
 		}
 		at = group
 	}
@@ -59,9 +59,9 @@ func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 	return true
 }
 
-// oneHolds requires that one of the calls was granted, or had a quorum and was too slow. Several
+// requireOneGrant requires that one of the calls was granted, or had a quorum and was too slow. Several
 // may be granted one after the other; Overlaps checks that they do not hold the lock at the same time.
-func (x *index) oneHolds(n *history.Lock, calls []int, end time.Duration, s *Skips) {
+func (x *index) requireOneGrant(n *history.Lock, calls []int, end time.Duration, s *Skips) {
 	var clients []int
 	for _, i := range calls {
 		if x.Calls[i].Outcome == history.Granted || x.wasTooSlow(&x.Calls[i]) {

@@ -48,7 +48,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		d.Writes++
 		b := x.BeliefOf(e)
 		if b == nil || b.Name != n.Name {
-			d.Violations.add(writing(e, nil, "wrote to %q with a token that it was never granted"))
+			d.Violations.add(writeFinding(e, nil, "wrote to %q with a token that it was never granted"))
 		}
 		inTime[i] = i
 		if x.Late(e) > 0 {
@@ -61,7 +61,7 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		before := e.Version - 1
 		if i > 0 && x.Events[n.Writes[i-1]].Version != before {
 			// The store itself is inconsistent, so further findings would be meaningless.
-			d.Violations.add(writing(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version)))
+			d.Violations.add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, which does not follow the previous version", e.Version)))
 			continue
 		}
 		if e.Based == before {
@@ -74,18 +74,18 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 		first := max(i-(before-e.Based), 0) // the first write that was overwritten
 		switch {
 		case e.Based > before || before-e.Based > i:
-			d.Violations.add(writing(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which is not in the history", e.Version, e.Based)))
+			d.Violations.add(writeFinding(e, nil, fmt.Sprintf("wrote version %d of %%q, based on %d, which is not in the history", e.Version, e.Based)))
 		case inTime[i-1] >= first:
 			other := &x.Events[n.Writes[inTime[i-1]]]
-			d.Violations.add(writing(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and overwrote version %d of %s, both with a valid lock",
+			d.Violations.add(writeFinding(e, other, fmt.Sprintf("wrote version %d of %%q, based on %d, and overwrote version %d of %s, both with a valid lock",
 				e.Version, e.Based, other.Version, history.Owner(other.Client))))
 		}
 	}
 }
 
-// writing returns the finding for a write and the write that it overwrote. text is a format with a
+// writeFinding returns the finding for a write and the write that it overwrote. text is a format with a
 // verb for the name.
-func writing(e, other *history.Event, text string) Finding {
+func writeFinding(e, other *history.Event, text string) Finding {
 	f := Finding{
 		Check: CheckStore, Name: e.Name, From: e.At, To: e.At,
 		Clients: []int{e.Client}, Tokens: []string{e.Token},

@@ -21,8 +21,8 @@ type story struct {
 
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// tell begins a story of five nodes in simulated time and in model.
-func tell() *story {
+// newStory begins a story of five nodes in simulated time and in model.
+func newStory() *story {
 	return &story{
 		name: "job", calls: map[int]int{},
 		History: history.History{Header: history.Header{
@@ -38,8 +38,8 @@ func (s *story) with(change func(*history.Header)) *story {
 	return s
 }
 
-// elsewhere makes the following lines be about another lock.
-func (s *story) elsewhere() *story {
+// otherLock makes the following lines be about another lock.
+func (s *story) otherLock() *story {
 	s.name = "else"
 	return s
 }
@@ -121,8 +121,8 @@ func (s *story) misses(at, node, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Missing, Node: node, Client: client, Name: s.name, Token: token})
 }
 
-// gives has a client send a node its key again.
-func (s *story) gives(at, node, client int, token string) *story {
+// repairs has a client send a node its key again.
+func (s *story) repairs(at, node, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Prolongs, Node: node, Client: client, Name: s.name, Token: token, Text: history.AHeal})
 }
 

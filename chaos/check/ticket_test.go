@@ -11,7 +11,7 @@ import (
 
 // detached returns a story in which client 1 holds token a on node 1 until 1 s, and has detached it at 20 ms.
 func detached() *story {
-	return tell().with(func(h *history.Header) { h.Watched, h.Reliable, h.Prompt, h.Quick = true, true, true, true }).
+	return newStory().with(func(h *history.Header) { h.Watched, h.Reliable, h.Prompt, h.Quick = true, true, true, true }).
 		asks(0, 1).keeps(1, 1, 1, "a", 1000).holds(2, 1, "a", 990).
 		then(10, history.Event{Kind: history.Release, Client: 1, Name: "job", Token: "a", Ticket: "a"}).
 		then(20, history.Event{Kind: history.Detached, Client: 1, Name: "job", Token: "a", Count: 2})

@@ -29,23 +29,23 @@ func (x *index) undone() (left Findings) {
 	if x.lacks(x.watched(), x.reliable(), need{x.Prompt, lossy}, need{x.Calm >= 0, unfinished}) {
 		return Findings{}
 	}
-	type fate struct {
+	type lockEnd struct {
 		over time.Duration
 		held bool // and never released
 	}
-	fates := map[string]fate{}
+	lockEnds := map[string]lockEnd{}
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
-		f := fates[b.Token]
+		f := lockEnds[b.Token]
 		f.over, f.held = max(f.over, b.To, b.Released), f.held || b.Released == 0
-		fates[b.Token] = f
+		lockEnds[b.Token] = f
 	}
 	nodeFaults, limit := x.nodeFaults(), x.Timeout+x.Clean
 	dutyFor, delayedUntil := x.duties(), x.delayedUntil()
 	for _, k := range x.Keys() {
-		f, known := fates[k.Token] // known: the responsible process was running at f.over
+		f, known := lockEnds[k.Token] // known: the responsible process was running at f.over
 		if d, ok := dutyFor(&k); ok {
-			f, k.Client, known = fate{over: d.from, held: d.client == 0}, d.client, d.detached > 0
+			f, k.Client, known = lockEnd{over: d.from, held: d.client == 0}, d.client, d.detached > 0
 		}
 		if f.held {
 			continue

@@ -11,7 +11,7 @@ import (
 
 // prompt makes a story in which clients can know of all that they leave.
 func prompt() *story {
-	return tell().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.Prompt = true })
+	return newStory().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.Prompt = true })
 }
 
 // delayed makes a story in which client 1 extends its key during a call that fails at 1,500 ms.
@@ -22,7 +22,7 @@ func delayed(lossWindow int) *story {
 }
 
 // NodeTimeout is 50 ms, so a key must be gone 1.1 s after its holder has given it up.
-func TestWhatAClientMustDelete(t *testing.T) {
+func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 	for _, test := range []struct {
 		story string
 		left  int
@@ -60,7 +60,7 @@ func TestWhatAClientMustDelete(t *testing.T) {
 	}
 }
 
-func TestAnOwnOrphanIsNoExcuseWhereTheClientKnowsOfIt(t *testing.T) {
+func TestAClientMustNotReportItsOwnOrphanAsAHolder(t *testing.T) {
 	about := func(s *story) int {
 		s.fault(50, "late-deliver", 1, 0).heals(90, "late-deliver", 1, 0).
 			keeps(100, 1, 1, "x", 3100).asks(200, 1).fails(210, 1, history.IsHeld, 1)

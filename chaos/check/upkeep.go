@@ -36,7 +36,7 @@ func (x *index) upkeep() (wrong Findings) {
 		if b := x.BeliefOf(u.Event); b != nil && b.TTL > 0 {
 			ttl = max(b.TTL, u.ttl)
 		}
-		limit := x.grown(ttl/3) + time.Millisecond
+		limit := x.withDrift(ttl/3) + time.Millisecond
 		slices.SortFunc(u.extensions, func(a, b history.Span) int { return cmp.Compare(a.From, b.From) }) // some waited for others
 		idle := history.Span{From: u.At}
 		for _, next := range append(u.extensions, history.Span{From: u.ended}) {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
-	alive := func() *story { return tell().asksFor(5, 1, 900).holds(10, 1, "a", 890).renews(10, 1, "a") }
+	alive := func() *story { return newStory().asksFor(5, 1, 900).holds(10, 1, "a", 890).renews(10, 1, "a") }
 	for _, test := range []struct {
 		story string
 		wrong int
@@ -25,7 +25,7 @@ func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
 		{"tried again", 0, alive().extends(360, history.NoQuorum, 310).extends(500, history.NoQuorum, 450).loses(800, 1, "a")},
 		{"under way at the end", 0, alive().releases(400, 1, "a").extends(401, history.WasDone, 310)},
 		{"under way at the end, with others that waited for it", 0, alive().releases(400, 1, "a").extends(401, history.WasDone, 399).extends(402, history.WasDone, 310)},
-		{"not kept alive", 0, tell().asksFor(0, 2, 900).holds(10, 2, "a", 890).loses(800, 2, "a")},
+		{"not kept alive", 0, newStory().asksFor(0, 2, 900).holds(10, 2, "a", 890).loses(800, 2, "a")},
 		{"its client was stopped", 0, alive().fault(20, "pause-client", 0, 1).loses(800, 1, "a")},
 		{"in real time", 0, alive().with(inRealTime).loses(800, 1, "a")},
 	} {
@@ -35,7 +35,7 @@ func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
 	}
 }
 
-func TestANodeThatLostTheKeyIsGivenItAgain(t *testing.T) {
+func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 	// extended has nodes 1 to n agree to an extension, and node 5 miss the key.
 	extended := func(n int) *story {
 		s := keptBy(4).misses(203, 5, 1, "a")
@@ -49,13 +49,13 @@ func TestANodeThatLostTheKeyIsGivenItAgain(t *testing.T) {
 		wrong int
 		s     *story
 	}{
-		{"it is", 0, extended(4).extends(206, history.OK, 200).gives(207, 5, 1, "a")},
+		{"it is", 0, extended(4).extends(206, history.OK, 200).repairs(207, 5, 1, "a")},
 		{"it is not", 1, extended(4).extends(206, history.OK, 200)},
-		{"much later", 1, extended(4).extends(206, history.OK, 200).gives(330, 5, 1, "a")},
+		{"much later", 1, extended(4).extends(206, history.OK, 200).repairs(330, 5, 1, "a")},
 		{"the extension failed", 0, extended(2).extends(206, history.NoQuorum, 200)},
 		{"released meanwhile", 0, extended(4).extends(206, history.OK, 200).releases(207, 1, "a")},
 		{"a fault", 0, extended(4).extends(206, history.OK, 200).fault(210, "kill", 5, 0)},
-		{"before a quorum has agreed", 1, extended(2).gives(205, 5, 1, "a").extends(206, history.NoQuorum, 200)},
+		{"before a quorum has agreed", 1, extended(2).repairs(205, 5, 1, "a").extends(206, history.NoQuorum, 200)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.wrong, check.Heals(&test.s.History).Count, "%v", test.s)
@@ -66,7 +66,7 @@ func TestANodeThatLostTheKeyIsGivenItAgain(t *testing.T) {
 func TestANodeThatAnswersIsUsed(t *testing.T) {
 	// granted has client 1 get the lock on nodes 1 to n, again and again.
 	granted := func(n, times int, before func(*story, int)) *story {
-		s := tell().with(watched).with(options)
+		s := newStory().with(watched).with(options)
 		for i := range times {
 			at, token := 2000+100*i, string(rune('a'+i))
 			before(s, at)

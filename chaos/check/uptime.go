@@ -16,7 +16,7 @@ func (x *index) minUptimeToExtend() time.Duration { return min(time.Second, x.Re
 // reportsAt returns the time by which the process that began with start certainly reports at
 // least the given uptime.
 func (x *index) reportsAt(start *history.Event, uptime time.Duration) time.Duration {
-	return start.At + x.grown(uptime+uptimeError)
+	return start.At + x.withDrift(uptime+uptimeError)
 }
 
 // oldEnough removes the nodes that may report less than the given uptime at some time during s.

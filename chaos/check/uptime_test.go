@@ -56,9 +56,9 @@ func TestRecoveryAfterHealingWaitsForAQuorumOfOldNodes(t *testing.T) {
 	require.Equal(t, 1, stuck(4572, 1, 2))
 }
 
-func TestARunProvesNothingWithoutDataLossesUnderAHolder(t *testing.T) {
+func TestARunWithoutDataLossDuringAHoldIsInconclusive(t *testing.T) {
 	missing := func(fault string, at int) []string {
-		s := tell().with(func(h *history.Header) { h.Forget = []string{"restart-forget"} })
+		s := newStory().with(func(h *history.Header) { h.Forget = []string{"restart-forget"} })
 		s.asks(0, 1).holds(10, 1, "a", 900).fault(at, fault, 1, 0).heals(at+10, fault, 1, 0)
 		return check.Honesty(&s.ends(3000, 0).History, history.Floors{LossesWhileHeld: 1})
 	}

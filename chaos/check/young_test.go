@@ -11,7 +11,7 @@ import (
 
 // guarded begins a story whose clients have a restart guard of 1 s, on a quick, reliable network.
 func guarded() *story {
-	return tell().with(func(h *history.Header) {
+	return newStory().with(func(h *history.Header) {
 		h.RestartGuard, h.MinUptime, h.RetryMax = ms(1000), ms(1012), ms(500)
 		h.Watched, h.Reliable, h.Quick = true, true, true
 	})

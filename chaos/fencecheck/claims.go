@@ -42,7 +42,7 @@ func (r *Run) broken(s *state, a int, fence uint8) (broken claims) {
 		if s.attempts[a].after.has(b) && fence <= other.fence {
 			broken |= order
 		}
-		if fence == other.fence && (!r.excuses(distinct) || s.haveWitness(a, b)) {
+		if fence == other.fence && (!r.isConditional(distinct) || s.shareIssuer(a, b)) {
 			broken |= distinct
 		}
 		if other.phase == over && fence <= other.fence {
@@ -55,8 +55,8 @@ func (r *Run) broken(s *state, a int, fence uint8) (broken claims) {
 	return broken & r.claims()
 }
 
-// haveWitness reports whether a node gave both fences and did not forget in between.
-func (s *state) haveWitness(a, b int) bool {
+// shareIssuer reports whether a node gave both fences and did not forget in between.
+func (s *state) shareIssuer(a, b int) bool {
 	for n := range s.nodes {
 		if age := &s.nodes[n].age; age[a] > 0 && age[a] == age[b] {
 			return true
@@ -65,14 +65,14 @@ func (s *state) haveWitness(a, b int) bool {
 	return false
 }
 
-// remember notes, as the attempt begins, which fences Theorem 1 says that it must exceed.
-func (r *Run) remember(s *state, a int) {
+// recordEarlierTokens notes, as the attempt begins, which fences Theorem 1 says that it must exceed.
+func (r *Run) recordEarlierTokens(s *state, a int) {
 	for b := range r.Attempts {
 		if s.attempts[b].fence > 0 {
 			s.attempts[a].after.add(b)
 		}
 	}
-	if !r.excuses(order) {
+	if !r.isConditional(order) {
 		return
 	}
 	for n := range r.Nodes {
@@ -83,11 +83,11 @@ func (r *Run) remember(s *state, a int) {
 			}
 		}
 	}
-	r.excuse(s, a)
+	r.exemptLostTokens(s, a)
 }
 
-// excuse drops the fences that too few nodes have kept since the attempt began.
-func (r *Run) excuse(s *state, a int) {
+// exemptLostTokens drops the fences that too few nodes have kept since the attempt began.
+func (r *Run) exemptLostTokens(s *state, a int) {
 	at := &s.attempts[a]
 	for b := range r.Attempts {
 		if !at.after.has(b) || at.floor > s.attempts[b].fence {

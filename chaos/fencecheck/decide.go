@@ -6,10 +6,10 @@ import "slices"
 func (x *expansion) decide(a int) {
 	switch x.from.attempts[a].phase {
 	case asking:
-		x.first(a)
+		x.endFirstRound(a)
 		x.giveUp(a)
 	case settling:
-		x.second(a)
+		x.endSecondRound(a)
 		x.giveUp(a)
 	case held:
 		x.hold(a)
@@ -18,8 +18,8 @@ func (x *expansion) decide(a int) {
 	}
 }
 
-// first ends the first round. The client may have heard any quorum of the nodes that set its key.
-func (x *expansion) first(a int) {
+// endFirstRound ends the first round. The client may have heard any quorum of the nodes that set its key.
+func (x *expansion) endFirstRound(a int) {
 	for _, v := range x.votes(a, first) {
 		switch enough := v.atMost >= x.quorum(); {
 		case x.Fence == greatest && enough:
@@ -39,8 +39,8 @@ func (x *expansion) first(a int) {
 	}
 }
 
-// second ends the second round.
-func (x *expansion) second(a int) {
+// endSecondRound ends the second round.
+func (x *expansion) endSecondRound(a int) {
 	for _, v := range x.votes(a, second) {
 		if x.Fence == agreed && v.same >= x.agree() {
 			x.grant(a, v.number, second)
@@ -94,15 +94,15 @@ func (x *expansion) raised(a int) (count int) {
 
 // settle begins the second round.
 func (x *expansion) settle(a int, above uint8) {
-	e := x.to(settles, a, 0)
+	e := x.addEdge(settles, a, 0)
 	e.number = above
 	e.state.attempts[a].phase, e.state.attempts[a].above = settling, above
-	x.burn(&e.state, a)
+	x.markObsolete(&e.state, a)
 }
 
 // grant gives the client its lock.
 func (x *expansion) grant(a int, fence uint8, round int) {
-	e := x.to(grants, a, 0)
+	e := x.addEdge(grants, a, 0)
 	e.number = fence
 	for n := range x.Nodes {
 		if node := &e.state.nodes[n]; node.given[round][a] != fence {
@@ -127,7 +127,7 @@ func (x *expansion) close(e *edge) {
 	for n := range x.Nodes {
 		e.state.nodes[n].kept[e.attempt] = 0
 	}
-	x.burn(&e.state, int(e.attempt))
+	x.markObsolete(&e.state, int(e.attempt))
 	if e.broken == 0 && !slices.ContainsFunc(e.state.attempts[:x.Attempts], attempt.isOpen) {
 		x.drop()
 	}
@@ -135,10 +135,10 @@ func (x *expansion) close(e *edge) {
 
 // giveUp ends an attempt without a lock. Where that changes nothing, the attempt just stays open.
 func (x *expansion) giveUp(a int) {
-	if !x.ends() {
+	if !x.endMatters() {
 		return
 	}
-	e := x.to(givesUp, a, 0)
+	e := x.addEdge(givesUp, a, 0)
 	e.state.attempts[a].phase = over
 	for n := range x.Nodes {
 		e.state.nodes[n].age[a] = 0
@@ -148,8 +148,8 @@ func (x *expansion) giveUp(a int) {
 
 // hold lets a holder release its lock, and extend and heal it.
 func (x *expansion) hold(a int) {
-	if x.ends() {
-		x.to(releases, a, 0).state.attempts[a].phase = over
+	if x.endMatters() {
+		x.addEdge(releases, a, 0).state.attempts[a].phase = over
 	}
 	if !x.Renewed {
 		return
@@ -168,7 +168,7 @@ func (x *expansion) extend(a, n int) {
 	if x.from.nodes[n].confirmed {
 		return
 	}
-	e := x.to(extends, a, n)
+	e := x.addEdge(extends, a, n)
 	node := &e.state.nodes[n]
 	node.confirmed = true
 	if !x.ExtendOnly {
@@ -179,7 +179,7 @@ func (x *expansion) extend(a, n int) {
 
 // heal sets the key on a node that lacks it.
 func (x *expansion) heal(a, n int) {
-	e := x.to(heals, a, n)
+	e := x.addEdge(heals, a, n)
 	node := &e.state.nodes[n]
 	node.key, node.confirmed = uint8(a+1), true
 	if !x.HealOnly {

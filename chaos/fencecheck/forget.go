@@ -5,7 +5,7 @@ func (x *expansion) forget(n int) {
 	if x.from.left.forgets == 0 || x.When >= withinSlack && !x.hasSlack(n) {
 		return
 	}
-	e := x.to(forgets, 0, n)
+	e := x.addEdge(forgets, 0, n)
 	e.state.left.forgets--
 	e.state.left.restoreDue = x.Restored
 	node := &e.state.nodes[n]
@@ -13,22 +13,22 @@ func (x *expansion) forget(n int) {
 	if !x.Expires {
 		node.key, node.confirmed = 0, false
 	}
-	x.doubt(&e.state, n)
+	x.recordDataLoss(&e.state, n)
 	if x.When == betweenAttempts && !x.isCalm(&e.state) {
 		x.drop()
 	}
 }
 
-// doubt notes what can no longer be claimed now that the node has forgotten.
-func (x *expansion) doubt(s *state, n int) {
+// recordDataLoss notes what can no longer be claimed now that the node has forgotten.
+func (x *expansion) recordDataLoss(s *state, n int) {
 	node := &s.nodes[n]
 	node.kept = [maxAttempts]set{}
 	for a := range x.Attempts {
 		if node.age[a] > 0 {
 			node.age[a]++
 		}
-		if x.excuses(order) {
-			x.excuse(s, a)
+		if x.isConditional(order) {
+			x.exemptLostTokens(s, a)
 		}
 	}
 }

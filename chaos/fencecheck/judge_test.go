@@ -20,7 +20,7 @@ func judge(r *Run, w walk) (broken claims) {
 		if granted < began && fence <= e.number && (always || w.isKept(r, e.number, began, b)) {
 			broken |= order
 		}
-		if fence == e.number && (always || w.haveWitness(r, e.attempt, b, fence)) {
+		if fence == e.number && (always || w.shareIssuer(r, e.attempt, b, fence)) {
 			broken |= distinct
 		}
 		released := w.find(granted, func(f edge) bool { return f.kind == releases && f.attempt == e.attempt })
@@ -59,9 +59,9 @@ func (w walk) isKept(r *Run, fence uint8, began int, attempt uint8) bool {
 	return keepers >= r.Nodes-r.quorum()+1
 }
 
-// haveWitness reports whether Theorem 2 applies: a node gave the fence to both attempts, and has not
+// shareIssuer reports whether Theorem 2 applies: a node gave the fence to both attempts, and has not
 // forgotten in between.
-func (w walk) haveWitness(r *Run, a, b, fence uint8) bool {
+func (w walk) shareIssuer(r *Run, a, b, fence uint8) bool {
 	for n := range r.Nodes {
 		i, j := w.given(uint8(n), a, fence), w.given(uint8(n), b, fence)
 		if i < 0 || j < 0 {

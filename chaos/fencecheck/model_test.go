@@ -32,12 +32,12 @@ func TestTheAlgorithmHoldsInEveryOrderOfEvents(t *testing.T) {
 		{Name: "right clocks", Setting: Setting{Nodes: 3, Attempts: 2, Forgets: 3, Clocks: right}, Claims: order, Regardless: true},
 	} {
 		found := searched(t, r)
-		require.Zero(t, found.broken, "%s: %s", r.Name, written(found.trace))
+		require.Zero(t, found.broken, "%s: %s", r.Name, formatTrace(found.trace))
 		require.True(t, found.exhaustive, r.Name)
 	}
 }
 
-func TestEveryWeakerVariantIsRefutedByATraceThatDoesIt(t *testing.T) {
+func TestEveryWeakerVariantHasAReplayableCounterexample(t *testing.T) {
 	for _, g := range Catalog() {
 		for _, r := range g.Runs {
 			if !g.Refuted {
@@ -48,7 +48,7 @@ func TestEveryWeakerVariantIsRefutedByATraceThatDoesIt(t *testing.T) {
 			confirmed := slices.ContainsFunc(replay(&r, found.trace), func(w walk) bool {
 				return w[len(w)-1].broken == found.broken && judge(&r, w) == found.broken
 			})
-			require.True(t, confirmed, "%s: %s", r.Name, written(found.trace))
+			require.True(t, confirmed, "%s: %s", r.Name, formatTrace(found.trace))
 		}
 	}
 }
@@ -74,12 +74,12 @@ func replay(r *Run, steps []step) []walk {
 
 func TestAShortestTraceIsReadable(t *testing.T) {
 	found := searched(t, Run{Setting: threeLeased, Rules: Rules{Fence: greatest}})
-	require.Equal(t, "n1:A=1  A aborts  n1:B=2  n2:B=1  B granted 2  B releases  n2:C=2  n3:C=1  C granted 2", written(found.trace))
+	require.Equal(t, "n1:A=1  A aborts  n1:B=2  n2:B=1  B granted 2  B releases  n2:C=2  n3:C=1  C granted 2", formatTrace(found.trace))
 }
 
 // What the model notes for the theorems must say the same as the theorems themselves, in runs that hold and
 // in those that do not.
-func TestTheModelJudgesAsTheTheoremsSay(t *testing.T) {
+func TestTheModelAgreesWithTheTheorems(t *testing.T) {
 	const walks, steps = 150, 60
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[claims]int{}
@@ -122,7 +122,7 @@ func (w walk) String() string {
 	for _, e := range w[1:] {
 		steps = append(steps, e.step)
 	}
-	return written(steps)
+	return formatTrace(steps)
 }
 
 // The slow, obvious search: whole states in one map, with their nodes in order.

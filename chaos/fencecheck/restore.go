@@ -5,7 +5,7 @@ func (a *attempt) isRestore() bool { return a.phase != idle && a.floor == 0 }
 
 // restore begins a call of RaiseFence, by a client that has read the greatest fence in the store.
 func (x *expansion) restore(a int) {
-	e := x.to(restores, a, 0)
+	e := x.addEdge(restores, a, 0)
 	e.number = x.from.greatestFence()
 	e.state.attempts[a] = attempt{phase: restoring, above: e.number}
 	e.state.left.restoreDue = false
@@ -20,7 +20,7 @@ func (x *expansion) restored(a int) {
 	if x.raised(a) < need {
 		return
 	}
-	e := x.to(restored, a, 0)
+	e := x.addEdge(restored, a, 0)
 	e.number = x.from.attempts[a].above
 	e.state.attempts[a].phase, e.state.attempts[a].fence = over, e.number
 	x.close(e)

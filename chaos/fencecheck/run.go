@@ -133,13 +133,15 @@ func (r *Run) claims() claims {
 	return order | distinct
 }
 
-// ends reports whether the end of an attempt or a hold makes a difference.
-func (r *Run) ends() bool {
+// endMatters reports whether the end of an attempt or a hold makes a difference.
+func (r *Run) endMatters() bool {
 	return r.Leased || r.When == betweenAttempts || r.claims()&(succession|exclusion) != 0
 }
 
-// excuses reports whether the claim, order or distinct, is made only where enough nodes remember.
-func (r *Run) excuses(c claims) bool { return r.Forgets > 0 && !r.Regardless && r.claims()&c != 0 }
+// isConditional reports whether the claim, order or distinct, is made only where enough nodes remember.
+func (r *Run) isConditional(c claims) bool {
+	return r.Forgets > 0 && !r.Regardless && r.claims()&c != 0
+}
 
 // start returns the state in which nothing has happened.
 func (r *Run) start() state {

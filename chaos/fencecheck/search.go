@@ -18,16 +18,16 @@ type result struct {
 	took       time.Duration
 }
 
-// A print stands for a state in little memory: two states of a run with ten million have the same one with
+// A fingerprint stands for a state in little memory: two states of a run with ten million have the same one with
 // a probability of about 0.000003.
-type print uint64
+type fingerprint uint64
 
 // A search goes through the states of a run, breadth first, so that the first trace that breaks a claim is
 // a shortest one. The order, and so the trace, does not depend on processors or hashes.
 type search struct {
 	*Run
 	seed  maphash.Seed
-	found [shards]map[print]print // every state, and the one that it was reached from
+	found [shards]map[fingerprint]fingerprint // every state, and the one that it was reached from
 
 	workers [parts]worker
 	layer   [][]state // those that are the same number of steps away, in blocks
@@ -50,8 +50,8 @@ type worker struct {
 // reached is a state that a step has led to.
 type reached struct {
 	edge
-	print, from print
-	isNew       bool
+	fingerprint, from fingerprint
+	isNew             bool
 }
 
 // newSearch prepares a search that has seen the start.
@@ -59,28 +59,28 @@ func newSearch(r *Run) *search {
 	start := r.start()
 	s := &search{Run: r, seed: maphash.MakeSeed(), layer: [][]state{{start}}}
 	for i := range s.found {
-		s.found[i] = map[print]print{}
+		s.found[i] = map[fingerprint]fingerprint{}
 	}
 	for i := range s.workers {
 		s.workers[i].Run = r
 	}
-	first := s.print(&start)
+	first := s.fingerprint(&start)
 	s.found[first%shards][first] = first
 	return s
 }
 
-// print returns the same for states that differ only in the order of the nodes, which are alike.
-func (s *search) print(at *state) print {
-	sum := maphash.Comparable(s.seed, rest{at.attempts, at.left})
+// fingerprint returns the same for states that differ only in the order of the nodes, which are alike.
+func (s *search) fingerprint(at *state) fingerprint {
+	sum := maphash.Comparable(s.seed, nonNodeState{at.attempts, at.left})
 	for n := range s.Nodes {
 		h := maphash.Comparable(s.seed, at.nodes[n])
 		sum += h
 	}
-	return print(sum)
+	return fingerprint(sum)
 }
 
-// rest is a state without the nodes.
-type rest struct {
+// nonNodeState is a state without the nodes.
+type nonNodeState struct {
 	attempts [maxAttempts]attempt
 	left     budget
 }
@@ -135,7 +135,7 @@ func (s *search) advance(part []state) (found int, broken *reached) {
 	each(parts, func(i int) {
 		s.expand(&s.workers[i], part[min(i*size, len(part)):min((i+1)*size, len(part))])
 	})
-	each(shards, s.sift)
+	each(shards, s.markNew)
 	for i := range s.workers {
 		for j := range s.workers[i].reached {
 			switch to := &s.workers[i].reached[j]; {
@@ -154,24 +154,24 @@ func (s *search) advance(part []state) (found int, broken *reached) {
 func (s *search) expand(w *worker, part []state) {
 	w.reached = w.reached[:0]
 	for i := range part {
-		from := s.print(&part[i])
+		from := s.fingerprint(&part[i])
 		for _, e := range w.expand(&part[i]) {
-			w.reached = append(w.reached, reached{edge: e, from: from, print: s.print(&e.state)})
+			w.reached = append(w.reached, reached{edge: e, from: from, fingerprint: s.fingerprint(&e.state)})
 		}
 	}
 }
 
-// sift marks the states of a shard that are new.
-func (s *search) sift(shard int) {
+// markNew marks the states of a shard that are new.
+func (s *search) markNew(shard int) {
 	known := s.found[shard]
 	for i := range s.workers {
 		for j := range s.workers[i].reached {
 			to := &s.workers[i].reached[j]
-			if to.print%shards != print(shard) || to.broken != 0 {
+			if to.fingerprint%shards != fingerprint(shard) || to.broken != 0 {
 				continue
 			}
-			if _, ok := known[to.print]; !ok {
-				known[to.print], to.isNew = to.from, true
+			if _, ok := known[to.fingerprint]; !ok {
+				known[to.fingerprint], to.isNew = to.from, true
 			}
 		}
 	}
@@ -187,20 +187,20 @@ func each(n int, f func(i int)) {
 }
 
 // path returns steps from the start to the state.
-func (s *search) path(to print) (steps []step) {
-	prints := []print{to}
+func (s *search) path(to fingerprint) (steps []step) {
+	fingerprints := []fingerprint{to}
 	for {
 		from := s.found[to%shards][to]
 		if from == to {
 			break
 		}
-		prints, to = append(prints, from), from
+		fingerprints, to = append(fingerprints, from), from
 	}
 	x := expansion{Run: s.Run}
 	at := s.start()
-	for _, want := range slices.Backward(prints[:len(prints)-1]) {
+	for _, want := range slices.Backward(fingerprints[:len(fingerprints)-1]) {
 		for _, e := range x.expand(&at) {
-			if s.print(&e.state) == want {
+			if s.fingerprint(&e.state) == want {
 				steps, at = append(steps, e.step), e.state
 				break
 			}

@@ -67,7 +67,7 @@ func TestLargeRunsAreRunWhenAskedFor(t *testing.T) {
 	require.Equal(t, 1, count("-run", "forget-twice"))
 }
 
-func TestRunsAreToldApart(t *testing.T) {
+func TestRunsHaveUniqueNamesAndValidSettings(t *testing.T) {
 	seen := map[string]bool{}
 	for _, g := range Catalog() {
 		for _, r := range g.Runs {

@@ -42,8 +42,8 @@ const (
 	rounds
 )
 
-// burnt stands in for a number that can no longer decide anything.
-const burnt = 0xff
+// obsoleteToken stands in for a number that can no longer decide anything.
+const obsoleteToken = 0xff
 
 // An attempt is a client's try to lock the name.
 type attempt struct {

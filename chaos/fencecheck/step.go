@@ -55,7 +55,7 @@ func (x *expansion) expand(s *state) []edge {
 			break
 		}
 		for n := range x.Nodes {
-			x.carryOut(a, n)
+			x.deliver(a, n)
 		}
 		x.decide(a)
 	}
@@ -69,8 +69,8 @@ func (x *expansion) expand(s *state) []edge {
 	return x.edges
 }
 
-// to adds an edge to a copy of the state, which the caller changes. It is valid until the next call.
-func (x *expansion) to(kind kind, a, n int) *edge {
+// addEdge adds an edge to a copy of the state, which the caller changes. It is valid until the next call.
+func (x *expansion) addEdge(kind kind, a, n int) *edge {
 	x.edges = append(x.edges, edge{step: step{kind: kind, attempt: uint8(a), node: uint8(n)}, state: *x.from})
 	return &x.edges[len(x.edges)-1]
 }
@@ -98,10 +98,10 @@ func (x *expansion) begin(a int) {
 			continue
 		}
 		for _, floor := range x.floors() {
-			e := x.to(sets, a, n)
+			e := x.addEdge(sets, a, n)
 			e.state.attempts[a] = attempt{phase: asking, floor: floor}
-			x.remember(&e.state, a)
-			x.give(e, first)
+			x.recordEarlierTokens(&e.state, a)
+			x.execute(e, first)
 		}
 	}
 }
@@ -121,8 +121,8 @@ func (s *state) greatestFence() uint8 {
 	return slices.MaxFunc(s.attempts[:], func(a, b attempt) int { return cmp.Compare(a.fence, b.fence) }).fence
 }
 
-// carryOut carries out the attempt's commands on the node, which may come at any time after they were sent.
-func (x *expansion) carryOut(a, n int) {
+// deliver carries out the attempt's commands on the node, which may come at any time after they were sent.
+func (x *expansion) deliver(a, n int) {
 	if x.from.attempts[a].isRestore() {
 		x.command(raises, a, n, second)
 		return
@@ -147,13 +147,13 @@ func (x *expansion) command(kind kind, a, n, round int) {
 	if doubled && x.from.left.doubled == 0 {
 		return
 	}
-	e := x.to(kind, a, n)
+	e := x.addEdge(kind, a, n)
 	if !doubled {
-		x.give(e, round)
+		x.execute(e, round)
 		return
 	}
 	e.state.left.doubled--
-	x.give(e, round)
+	x.execute(e, round)
 	if after := &e.state.nodes[n]; after.given[round][a] != before.given[round][a] {
 		unheard := *e
 		unheard.state.nodes[n].given[round][a] = before.given[round][a]
@@ -162,8 +162,8 @@ func (x *expansion) command(kind kind, a, n, round int) {
 	}
 }
 
-// give has the edge's node carry out the attempt's command of the round.
-func (x *expansion) give(e *edge, round int) {
+// execute has the edge's node carry out the attempt's command of the round.
+func (x *expansion) execute(e *edge, round int) {
 	at, node := &e.state.attempts[e.attempt], &e.state.nodes[e.node]
 	switch e.kind {
 	case sets:
@@ -177,11 +177,11 @@ func (x *expansion) give(e *edge, round int) {
 	node.counter = max(node.counter, e.number)
 	given := &node.given[round][e.attempt]
 	if !x.matters(at.phase, round) {
-		*given = burnt
+		*given = obsoleteToken
 		return
 	}
 	*given = e.number
-	if x.excuses(distinct) {
+	if x.isConditional(distinct) {
 		node.age[e.attempt] = 1
 	}
 }
@@ -207,12 +207,12 @@ func (r *Run) matters(p phase, round int) bool {
 	return false
 }
 
-// burn forgets numbers that no longer matter, so that states that differ in nothing else are one.
-func (x *expansion) burn(s *state, a int) {
+// markObsolete forgets numbers that no longer matter, so that states that differ in nothing else are one.
+func (x *expansion) markObsolete(s *state, a int) {
 	for n := range x.Nodes {
 		for round := range rounds {
 			if given := &s.nodes[n].given[round][a]; *given > 0 && !x.matters(s.attempts[a].phase, round) {
-				*given = burnt
+				*given = obsoleteToken
 			}
 		}
 	}
@@ -224,7 +224,7 @@ func (x *expansion) count(n int) {
 		return
 	}
 	for _, floor := range x.floors() {
-		e := x.to(counts, 0, n)
+		e := x.addEdge(counts, 0, n)
 		e.state.left.others--
 		node := &e.state.nodes[n]
 		node.counter = x.next(node.counter, floor)

@@ -88,7 +88,7 @@ func (s *settings) print(r *Run, found *result, refuted bool) bool {
 	fmt.Fprintf(s.out, line, r.Name, words.Thousands(found.states), text)
 	fmt.Fprintf(s.out, "    %v\n", r.Setting)
 	if found.broken != 0 {
-		fmt.Fprintf(s.out, "    %s\n", written(found.trace))
+		fmt.Fprintf(s.out, "    %s\n", formatTrace(found.trace))
 	}
 	return asExpected
 }

@@ -19,8 +19,8 @@ Notation (docs/guarantees.md defines the assumptions A2 and A5):
   wipe         a node loses all its data
 `
 
-// written formats a trace on one line.
-func written(steps []step) string {
+// formatTrace formats a trace on one line.
+func formatTrace(steps []step) string {
 	words := make([]string, len(steps))
 	for i, s := range steps {
 		words[i] = s.String()

@@ -81,7 +81,7 @@ func TestAPlanThatASimulationCannotDoIsRefused(t *testing.T) {
 	}
 }
 
-func TestPlansOfConnectionsNeedConnections(t *testing.T) {
+func TestConnectionPlansNeedTheWireBackend(t *testing.T) {
 	for _, name := range []string{"idle", "connections", "high-rtt"} {
 		for _, schedules := range []string{"0", "5"} {
 			status, out := chaos(t, "-backend", "sim", "-plan", name, "-schedules", schedules)

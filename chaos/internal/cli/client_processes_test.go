@@ -16,13 +16,13 @@ import (
 // than their lock is valid. What they write when they wake is late, for nothing
 // stands between the look before it and the write; but no look afterwards finds
 // the lock valid.
-func TestSoakStoppedProcessWritesLateOnceAndThenKnowsOfItsLoss(t *testing.T) {
+func TestSoakAStoppedProcessDetectsItsLossAfterOneStaleWrite(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "long-pause", "-out", folder)
 	require.NotEqual(t, exitCannotRun, status, out)
-	late, stopped := guarded(t, readHistory(t, folder)) // must hold in an inconclusive run too
+	late, stopped := requireNoUseAfterExpiry(t, readHistory(t, folder)) // must hold in an inconclusive run too
 	requirePass(t, status, out)
 	require.Contains(t, out, "Plan long-pause, seed 1 (assumption broken): expected violation\n")
 	require.Positive(t, stopped, "locks whose end passed while their holder was stopped")
@@ -30,10 +30,10 @@ func TestSoakStoppedProcessWritesLateOnceAndThenKnowsOfItsLoss(t *testing.T) {
 	t.Logf("%d locks ended while their holder was stopped, %d late writes\n%s", stopped, late, out)
 }
 
-// guarded requires of every lock whose end passed while its holder was stopped
+// requireNoUseAfterExpiry requires of every lock whose end passed while its holder was stopped
 // that nothing was read under it afterwards, and that nothing was written but
 // what had been looked after before.
-func guarded(t *testing.T, h *history.History) (late, stopped int) {
+func requireNoUseAfterExpiry(t *testing.T, h *history.History) (late, stopped int) {
 	type holding struct {
 		client int
 		token  string
@@ -72,7 +72,7 @@ func guarded(t *testing.T, h *history.History) (late, stopped int) {
 
 // Everything counts that a process has written before it is killed, and it believes in nothing
 // afterwards.
-func TestSoakKilledProcessesLeaveNothingThatIsNotExplained(t *testing.T) {
+func TestSoakKilledClientProcessesCauseNoViolation(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "crash", "-out", filepath.Join(t.TempDir(), "report"))

@@ -13,7 +13,7 @@ import (
 
 // A plan that is to keep its pace fails where a minority that is down stops the
 // granting; others may.
-func TestGrantingThatAMinorityStopsIsAViolation(t *testing.T) {
+func TestAMinorityFaultThatStopsGrantsIsAViolation(t *testing.T) {
 	h := &history.History{Header: history.Header{Class: history.InModel, Nodes: 5, Quorum: 3, Clients: 1, MaxTTL: time.Second, Bound: time.Minute}}
 	add := func(at time.Duration, e history.Event) {
 		e.At = at

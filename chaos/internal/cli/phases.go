@@ -73,7 +73,7 @@ func (m defaultMode) run(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	attack, broken := plan.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.breaker(can)
+	attack, broken := plan.Attack(m.seed, m.nodes, m.clients, m.duration, m.faults, can), m.unsafePlan(can)
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
 	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
 		return outcome{}, err
@@ -148,9 +148,9 @@ func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
 	return wire.runPlan(ctx, &p, m.seed, m.folder+"/"+p.Name)
 }
 
-// breaker returns the plan for phase 2: one that breaks an assumption with faults that the backend
+// unsafePlan returns the plan for phase 2: one that breaks an assumption with faults that the backend
 // supports.
-func (m defaultMode) breaker(can func(string) bool) (p plan.Plan) {
+func (m defaultMode) unsafePlan(can func(string) bool) (p plan.Plan) {
 	for _, name := range []string{"clock-jump", "restart-forget", "client-slow"} {
 		maker, _ := plan.Named(name)
 		p = maker.Make(m.seed, m.nodes)

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-func TestSoakJobsBetweenSilencesRunOnce(t *testing.T) {
+func TestSoakJobsBetweenIdlePeriodsRunOnce(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	const jobs = 20

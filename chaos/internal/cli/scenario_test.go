@@ -183,7 +183,7 @@ func readJUnit(t *testing.T, path string) junitSuite {
 }
 
 // The command never grants the lock, so the verdict is the same on a machine of any speed.
-func TestAListRunsEveryScenarioAndKeepsItsTextAsText(t *testing.T) {
+func TestAListRunsEveryScenarioAndEscapesItsText(t *testing.T) {
 	t.Parallel()
 	const brief = "nodes: 1\nttl: 100ms\nduration: 100ms\nrecovery: 100ms\nfaults: []\n"
 	folder, second := t.TempDir(), filepath.Join(t.TempDir(), "second.yaml")

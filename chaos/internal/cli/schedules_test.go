@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
-func TestSimulatedSchedulesAreAsPromised(t *testing.T) {
+func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {
 	t.Parallel()
 	count := "2000"
 	if testing.Short() || testbed.Race {

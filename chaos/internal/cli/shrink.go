@@ -19,7 +19,7 @@ const shrinkTries = 200
 // time, and writes it to a file for -replay.
 func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.Result) (path string, err error) {
 	smallest, tries := p, 0
-	still := func(q *plan.Plan) bool {
+	reproduces := func(q *plan.Plan) bool {
 		if tries++; tries > shrinkTries || q.Validate() != nil {
 			return false
 		}
@@ -35,11 +35,11 @@ func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.
 		}
 		return shows
 	}
-	for again := true; again && ctx.Err() == nil; {
-		again = false
+	for shrunk := true; shrunk && ctx.Err() == nil; {
+		shrunk = false
 		for _, q := range smaller(smallest) {
-			if still(q) {
-				smallest, again = q, true
+			if reproduces(q) {
+				smallest, shrunk = q, true
 				break
 			}
 		}

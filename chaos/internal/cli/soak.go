@@ -106,7 +106,7 @@ func (m *soakMode) judge(r traffic.Round) error {
 		line.Clients = line.Clients.Most(c)
 	}
 	growth := check.Outcome{Name: "resource growth", Status: check.Passed}
-	if grown := m.grown(&line); grown != "" {
+	if grown := m.resourceGrowth(&line); grown != "" {
 		line.Verdict, line.Exit = grown, exitFail
 		o, why = outcome{status: exitFail, reason: grown}, grown
 		run.Verdict, growth.Status, growth.Detail = string(check.Violation), check.Failed, grown
@@ -136,9 +136,9 @@ func (m *soakMode) judge(r traffic.Round) error {
 	return nil
 }
 
-// grown describes a leak, or returns "". It compares idle memory, and the goroutines of client
+// resourceGrowth describes a leak, or returns "". It compares idle memory, and the goroutines of client
 // processes, with the warm-up rounds. Package check covers this process's goroutines.
-func (m *soakMode) grown(r *report.SoakRound) string {
+func (m *soakMode) resourceGrowth(r *report.SoakRound) string {
 	if r.Round <= warmRounds {
 		m.ownUse, m.clientUse = m.ownUse.Most(r.Own), m.clientUse.Most(r.Clients)
 		return ""

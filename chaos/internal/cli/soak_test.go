@@ -62,10 +62,10 @@ func TestGrowingResourceUseInASoakIsAViolation(t *testing.T) {
 	}
 	const mb = 1 << 20
 	k := &soakMode{}
-	require.Empty(t, k.grown(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
-	require.Empty(t, k.grown(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
-	require.Empty(t, k.grown(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))
-	require.Contains(t, k.grown(line(4, history.Use{Heap: 22 * mb}, history.Use{})), "idle heap grew from 9437184 to 23068672 bytes")
-	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Heap: 10 * mb})), "a client's idle heap grew")
-	require.Contains(t, k.grown(line(4, history.Use{}, history.Use{Goroutines: 29})), "a client's idle goroutines grew from 12 to 29")
+	require.Empty(t, k.resourceGrowth(line(1, history.Use{Goroutines: 150, Heap: 9 * mb}, history.Use{Goroutines: 12, Heap: mb})))
+	require.Empty(t, k.resourceGrowth(line(2, history.Use{Goroutines: 150, Heap: 8 * mb}, history.Use{Goroutines: 7, Heap: mb})))
+	require.Empty(t, k.resourceGrowth(line(3, history.Use{Goroutines: 150, Heap: 10 * mb}, history.Use{Goroutines: 14, Heap: 2 * mb})))
+	require.Contains(t, k.resourceGrowth(line(4, history.Use{Heap: 22 * mb}, history.Use{})), "idle heap grew from 9437184 to 23068672 bytes")
+	require.Contains(t, k.resourceGrowth(line(4, history.Use{}, history.Use{Heap: 10 * mb})), "a client's idle heap grew")
+	require.Contains(t, k.resourceGrowth(line(4, history.Use{}, history.Use{Goroutines: 29})), "a client's idle goroutines grew from 12 to 29")
 }
