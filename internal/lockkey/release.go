@@ -15,11 +15,10 @@ import (
 // A key that is missing after validTo has expired, and does not count as lost.
 func (k *Key) Retire(validTo time.Duration) {
 	t := &k.tracker
-	t.mu.Lock()
-	t.validTo = validTo
-	actions := t.state.Retire(make([]roundstate.Action, 0, 4), validTo != 0)
-	t.mu.Unlock()
-	roundstate.Run(actions)
+	t.step(func(out []roundstate.Action) []roundstate.Action {
+		t.validTo = validTo
+		return t.state.Retire(out, validTo != 0)
+	})
 }
 
 // A Release is a round that deletes a held key.

@@ -59,11 +59,11 @@ func awaitVerdict(ctx, stop context.Context, r *round) Finding {
 	f := Finding{Err: r.wait(ctx, stop), round: r}
 	r.tracker.mu.Lock()
 	defer r.tracker.mu.Unlock()
-	switch {
+	switch won, lost := r.state.Outcome(); {
 	case f.Err != nil:
-	case r.state.Lost():
+	case lost:
 		f.Verdict = Lost
-	case r.state.Won():
+	case won:
 		f.Verdict = Held
 	}
 	return f

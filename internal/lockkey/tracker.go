@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/ledger"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
@@ -32,7 +31,7 @@ type tracker struct {
 
 func (t *tracker) init(ctx context.Context, env *Env, key string, value token.Value, timeout, life time.Duration) {
 	t.ctx, t.env, t.key, t.value, t.timeout, t.life = ctx, env, key, value, timeout, life
-	t.state = roundstate.NewToken(len(env.Nodes.Members), ledger.Entry{})
+	t.state = roundstate.NewToken(len(env.Nodes.Members))
 }
 
 // step applies an event with the mutex held, and then runs its actions.

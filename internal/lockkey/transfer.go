@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/ledger"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/roundstate"
 	"github.com/quorumlock/redlock/internal/token"
@@ -30,7 +29,7 @@ func (k *Key) Detach() (life time.Duration) {
 func Adopt(spec *Spec, value token.Value, life time.Duration) *Key {
 	k := &Key{nameLength: uint16(len(spec.Name))}
 	k.tracker.init(spec.Context, spec.Env, spec.Key, value, spec.NodeTimeout, life)
-	k.tracker.state = roundstate.NewToken(len(k.nodes().Members), ledger.Adopted())
+	k.tracker.state.Adopt()
 	return k
 }
 

@@ -21,7 +21,6 @@ const (
 func (r *Round) count(a Answer) {
 	bit := nodeset.Bit(a.Node)
 	r.awaited &^= bit
-	r.tally.Add(a.Node, a.Ballot)
 	switch a.Ballot {
 	case quorum.Yes:
 		r.yes |= bit
@@ -50,16 +49,18 @@ func (r *Round) advance(out []Action) []Action {
 
 // isSettled reports whether the result is the same whatever the awaited nodes answer.
 func (r *Round) isSettled() bool {
+	mayWin := (r.yes | r.awaited).Len() >= r.Need
 	switch r.Goal {
 	case Vote:
 		wantsMore := !r.quorumSuffices && r.yes.Len() < r.Want && (r.yes|r.awaited).Len() >= r.Want
-		lacksEssential := r.Won() && r.awaited&r.Essential != 0
-		return r.tally.Decision() != quorum.Open && !wantsMore && !lacksEssential
+		lacksEssential := r.awaited&r.Essential != 0
+		return !mayWin || r.Won() && !wantsMore && !lacksEssential
 	case Check:
 		// This can take longer than a vote. After one failure and one denial among three nodes,
 		// the third reply still tells a lost key from an outage.
-		mayWin, mayLose := (r.yes|r.awaited).Len() >= r.Need, (r.no|r.awaited).Len() > r.spare()
-		return r.Won() || r.Lost() || !mayWin && !mayLose
+		won, lost := r.Outcome()
+		mayLose := (r.no | r.awaited).Len() > len(r.token.slots)-r.Need
+		return won || lost || !mayWin && !mayLose
 	case Release:
 		return r.deleted.Len() >= r.Need // any other answer leaves open whether the lock was lost
 	default:
@@ -69,10 +70,11 @@ func (r *Round) isSettled() bool {
 
 // turnToSuspects runs once, when only suspects have yet to answer.
 func (r *Round) turnToSuspects(out []Action) []Action {
-	matter := !r.Won() && r.support()+r.Suspects.Len() >= r.Need
+	confirmed, _ := r.support()
+	needed := confirmed < r.Need && confirmed+r.Suspects.Len() >= r.Need
 	r.onlySuspects = true
 	switch {
-	case !r.Fallback || !matter:
+	case !r.Fallback || !needed:
 		return r.decide(out)
 	case r.contended && r.Op == node.OpAcquire:
 		return append(out, r.action(Contend, 0))
@@ -89,28 +91,25 @@ func (r *Round) decide(out []Action) []Action {
 	return append(out, r.action(Decide, 0))
 }
 
-func (r *Round) spare() int { return len(r.token.slots) - r.Need }
-
-// support returns how many nodes count toward the quorum.
-func (r *Round) support() int {
+// support returns how many nodes count toward the quorum, and how many may have held the key.
+func (r *Round) support() (confirmed, possible int) {
 	if r.Goal == Release {
-		confirmed, _ := r.token.census()
-		return confirmed
+		return r.token.census()
 	}
-	return r.tally.Yes()
+	return r.yes.Len(), len(r.token.slots) - r.no.Len()
+}
+
+// Outcome reports whether the round is won, and whether so many nodes lacked the key that no quorum
+// can have held it. A release can be both won and lost: the key is gone, but it was gone too early.
+func (r *Round) Outcome() (won, lost bool) {
+	confirmed, possible := r.support()
+	return confirmed >= r.Need, possible < r.Need
 }
 
 // Won reports whether a quorum has said yes, or has confirmed a release.
-func (r *Round) Won() bool { return r.support() >= r.Need }
-
-// Lost reports whether so many nodes lacked the key that no quorum can have held it. A release
-// can be both lost and won: the key is gone, but it was gone too early.
-func (r *Round) Lost() bool {
-	if r.Goal == Release {
-		_, possible := r.token.census()
-		return possible < r.Need
-	}
-	return r.no.Len() > r.spare()
+func (r *Round) Won() bool {
+	won, _ := r.Outcome()
+	return won
 }
 
 // Yes returns the nodes whose yes was counted.

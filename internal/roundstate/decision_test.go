@@ -55,8 +55,9 @@ func exploreVotes(t *testing.T, plan Plan, visit func(w *world, c *call, settled
 			w.start(c)
 			w.explore(func(try func(func())) {
 				possible := verdicts(c.Goal, w.votes)
-				w.check(c.Won() == (possible == won), "a round is won by a majority")
-				w.check(c.Goal != Check || c.Lost() == (possible == lost), "a key is lost if a majority denies it")
+				isWon, isLost := c.Outcome()
+				w.check(isWon == (possible == won), "a round is won by a majority")
+				w.check(c.Goal != Check || isLost == (possible == lost), "a key is lost if a majority denies it")
 				visit(w, c, possible == won || possible == lost || possible == neither, try)
 				for i, p := range c.phases {
 					for _, vote := range map[phase][]node.Vote{sent: possibleVotes, withdrawn: {node.VoteNotSent}}[p] {

@@ -38,7 +38,6 @@ type Round struct {
 	decided        bool
 
 	// These fields do not change after the decision.
-	tally     quorum.Tally
 	awaited   nodeset.Mask
 	yes, no   nodeset.Mask
 	deleted   nodeset.Mask // held the key until this round's delete
@@ -64,10 +63,6 @@ type Receipt struct {
 // Start submits the round's requests to t.
 func (r *Round) Start(out []Action, t *Token) []Action {
 	r.token, r.pending, r.awaited = t, r.Nodes, r.Nodes&^r.Ignored
-	r.tally = quorum.NewTally(len(t.slots), r.Need)
-	for i := range (nodeset.All(len(t.slots)) &^ r.awaited).Indexes {
-		r.tally.Doubt(i)
-	}
 	for i := range (r.Nodes &^ r.Deferred).Indexes {
 		out = t.submit(out, r, i, false)
 	}

@@ -23,9 +23,14 @@ type slot struct {
 	next    *Round // its request waits for current
 }
 
-// NewToken returns a token that starts with the given entry on every node.
-func NewToken(nodes int, entry ledger.Entry) Token {
-	return Token{slots: slices.Repeat([]slot{{Entry: entry}}, nodes)}
+// NewToken returns a token that no node has received.
+func NewToken(nodes int) Token { return Token{slots: make([]slot, nodes)} }
+
+// Adopt records that another process may have set a new token's key on any node.
+func (t *Token) Adopt() {
+	for i := range t.slots {
+		t.slots[i].Entry = ledger.Adopted()
+	}
 }
 
 // Close stops all setting and extending. It returns false if the token was already closed.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/quorumlock/redlock/internal/ledger"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/quorum"
@@ -88,8 +87,9 @@ func (w *world) checkDeletion(c *call) {
 	}
 	w.check(w.keys&^c.Pending()&^w.cleaning == 0, "a key awaits its delete or the cleanup")
 	if c.Goal == Release {
-		w.check(!c.Lost(), "a lock whose keys were intact is not lost")
-		w.check(!c.Won() || nodes-w.keys.Len() >= majority, "a confirmed release has freed a majority")
+		won, lost := c.Outcome()
+		w.check(!lost, "a lock whose keys were intact is not lost")
+		w.check(!won || nodes-w.keys.Len() >= majority, "a confirmed release has freed a majority")
 	}
 }
 
@@ -104,7 +104,7 @@ func TestTheMostUrgentAndThenTheNewestRequestWaitsForABusyNode(t *testing.T) {
 		{node.OpHeal, node.OpExtend, false},
 		{node.OpHeal, node.OpRelease, true},
 	} {
-		token := NewToken(1, ledger.Entry{})
+		token := NewToken(1)
 		start := func(op node.Op) *Round {
 			r := &Round{Plan: Plan{Op: op, Goal: Collect, Need: 1, Nodes: 1, Required: 1}}
 			r.Start(nil, &token)
