@@ -59,21 +59,21 @@ func (v *Intervals) holds(e *Event) {
 	b := v.latest(holdingOf(e))
 	switch {
 	case b == nil:
-		v.believe(e, nil)
+		v.beginBelief(e, nil)
 	case e.Call != 0 && b.Call != 0 && e.Call != b.Call || e.Name != b.Name:
 		v.revive(e, b, "was granted twice, but each attempt must use a new token")
-		v.believe(e, nil)
+		v.beginBelief(e, nil)
 	case b.Closed:
 		if e.At <= b.ClosedAt {
 			return // another goroutine recorded it at the same instant
 		}
 		v.revive(e, b, fmt.Sprintf("was held again after %q", b.Ended))
-		v.believe(e, b)
+		v.beginBelief(e, b)
 	case e.At > b.To:
 		if e.At-b.To > v.grace() {
 			v.revive(e, b, RevivedAfterExpiry)
 		}
-		v.believe(e, b)
+		v.beginBelief(e, b)
 	default:
 		if back := b.Until - e.Until; back > time.Microsecond { // more than rounding
 			b.MovedBack = max(b.MovedBack, back)
@@ -97,7 +97,7 @@ func (v *Intervals) revive(e *Event, b *Belief, text string) {
 }
 
 // believe begins a belief that was granted, or that revives the former one.
-func (v *Intervals) believe(e *Event, former *Belief) {
+func (v *Intervals) beginBelief(e *Event, former *Belief) {
 	b := Belief{
 		Span: Span{e.At, max(e.At, e.Until)}, Holding: holdingOf(e), Name: e.Name, Call: e.Call,
 		Grant: former == nil, Asked: e.At, Until: e.Until, Fence: e.Fence, Wall: e.Wall,
@@ -113,7 +113,7 @@ func (v *Intervals) believe(e *Event, former *Belief) {
 	}
 	i := len(v.Beliefs)
 	v.byHolding[b.Holding] = append(v.byHolding[b.Holding], i)
-	v.believing[e.Client] = append(v.believing[e.Client], i)
+	v.beliefsByClient[e.Client] = append(v.beliefsByClient[e.Client], i)
 	l := v.lock(e.Name)
 	l.Beliefs = append(l.Beliefs, i)
 	v.Beliefs = append(v.Beliefs, b)

@@ -35,7 +35,7 @@ const (
 func (v *Intervals) begin(e *Event) {
 	l, i := v.lock(e.Name), len(v.Calls)
 	v.byCall[e.Call] = i
-	v.asking[e.Client] = append(v.asking[e.Client], i)
+	v.callsByClient[e.Client] = append(v.callsByClient[e.Client], i)
 	l.Calls = append(l.Calls, i)
 	v.Calls = append(v.Calls, Call{
 		Span: Span{From: e.At}, Number: e.Call, Client: e.Client, Incarnation: v.Crashes[e.Client],

@@ -62,7 +62,7 @@ func (v *Intervals) endFaults(at time.Duration) {
 }
 
 // see notes what confirmed the latest episode of a fault.
-func (v *Intervals) see(e *Event) {
+func (v *Intervals) confirmFault(e *Event) {
 	t := targetOf(e)
 	if t.node != 0 && t.client == 0 {
 		t.client = anyClient

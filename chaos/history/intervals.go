@@ -25,12 +25,12 @@ type Intervals struct {
 	Calm    time.Duration // the last Calm event; -1: none
 	Crashes map[int]int   // how many, by client
 
-	byName    map[string]*Lock
-	byCall    map[int]int
-	byHolding map[Holding][]int // beliefs
-	believing map[int][]int     // by client: beliefs since its last crash
-	asking    map[int][]int     // by client: calls since its last crash
-	faults    openFaults
+	byName          map[string]*Lock
+	byCall          map[int]int
+	byHolding       map[Holding][]int // beliefs
+	beliefsByClient map[int][]int     // by client: beliefs since its last crash
+	callsByClient   map[int][]int     // by client: calls since its last crash
+	faults          openFaults
 }
 
 // A Lock is what concerns one name.
@@ -47,7 +47,7 @@ func (h *History) Intervals() *Intervals {
 	v := &Intervals{
 		History: h, Events: h.Events, Healed: -1, Calm: -1, Crashes: map[int]int{},
 		byName: map[string]*Lock{}, byCall: map[int]int{}, byHolding: map[Holding][]int{},
-		believing: map[int][]int{}, asking: map[int][]int{},
+		beliefsByClient: map[int][]int{}, callsByClient: map[int][]int{},
 		faults: openFaults{open: map[target][]int{}, latest: map[target]int{}},
 	}
 	byTime := func(a, b Event) int { return cmp.Compare(a.At, b.At) }
@@ -103,7 +103,7 @@ func (v *Intervals) add(i int, e *Event) {
 	case Heal:
 		v.endFault(e)
 	case Seen:
-		v.see(e)
+		v.confirmFault(e)
 	case Healed:
 		v.Healed = e.At
 		v.endFaults(e.At)
@@ -115,16 +115,16 @@ func (v *Intervals) add(i int, e *Event) {
 // crash ends all that the client does. Each belief and each call is ended by one
 // crash at most, so that all crashes together take linear time.
 func (v *Intervals) crash(e *Event) {
-	for _, b := range v.believing[e.Client] {
+	for _, b := range v.beliefsByClient[e.Client] {
 		v.Beliefs[b].close(e.At, Crash)
 	}
-	for _, i := range v.asking[e.Client] {
+	for _, i := range v.callsByClient[e.Client] {
 		if c := &v.Calls[i]; c.Outcome == Pending {
 			c.Outcome, c.To = Crashed, e.At
 		}
 	}
-	delete(v.believing, e.Client)
-	delete(v.asking, e.Client)
+	delete(v.beliefsByClient, e.Client)
+	delete(v.callsByClient, e.Client)
 	v.Crashes[e.Client]++
 }
 

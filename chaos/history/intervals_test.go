@@ -17,7 +17,7 @@ func intervals(events ...history.Event) *history.Intervals {
 
 func span(from, to time.Duration) history.Span { return history.Span{From: from, To: to} }
 
-func TestABeliefEndsWithItsFirstReason(t *testing.T) {
+func TestABeliefEndsAtTheFirstReleaseLossCrashOrExpiry(t *testing.T) {
 	const end = 100
 	for _, test := range []struct {
 		what  string
@@ -65,7 +65,7 @@ func TestATokenThatIsHeldAgainIsARevival(t *testing.T) {
 	require.Equal(t, span(20, 30), v.Revivals[0].Span)
 }
 
-func TestACallEndsWithItsResultItsClientOrTheHistory(t *testing.T) {
+func TestACallEndsWithItsResultACrashOrTheEndOfTheHistory(t *testing.T) {
 	v := intervals(
 		history.Event{At: 1, Kind: history.Begin, Call: 1, Client: 1, Name: "job"},
 		history.Event{At: 2, Kind: history.Begin, Call: 2, Client: 2, Name: "job"},
@@ -118,7 +118,7 @@ func TestAKeyLastsUntilItIsDeletedReplacedOrExpired(t *testing.T) {
 	}, v.Keys())
 }
 
-func TestAWriteIsLateAfterItsOwnEndOrThatOfTheBelief(t *testing.T) {
+func TestAWriteIsLateAfterItsDeadlineOrTheEndOfTheHold(t *testing.T) {
 	write := func(at, until time.Duration) history.Event {
 		return history.Event{At: at, Kind: history.Write, Client: 1, Name: "job", Token: "a", Until: until}
 	}

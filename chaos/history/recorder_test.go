@@ -15,7 +15,7 @@ func clocked() (r *history.Recorder, now *time.Duration) {
 	return history.NewRecorder(func() time.Duration { return *now }), now
 }
 
-func TestWhatOtherProcessesSawComesWhereItBelongs(t *testing.T) {
+func TestEventsFromOtherProcessesAreSortedByTime(t *testing.T) {
 	r, now := clocked()
 	for at, kind := range []history.Kind{history.Begin, history.Fault, history.Heal} {
 		*now = time.Duration(10 * at)
@@ -31,7 +31,7 @@ func TestWhatOtherProcessesSawComesWhereItBelongs(t *testing.T) {
 	require.Equal(t, 1, r.Counts()[history.Holds])
 }
 
-func TestPartThatIsCutOutIsARunOfItsOwn(t *testing.T) {
+func TestCutShiftsTimesAndClearsTheRecorder(t *testing.T) {
 	r, now := clocked()
 	*now = 100
 	r.Add(history.Event{Kind: history.Holds, Until: 250})

@@ -302,9 +302,9 @@ func slack(seed uint64, nodes int) Plan {
 	p.Floors.Attempts, p.Floors.Grants, p.Floors.Renewals, p.Floors.Heals = 30, 1, 3, 3
 	// Use the same nodes each time. A repair can fail repeatedly while a contender briefly occupies
 	// the node, so data loss on further nodes would break A2.
-	forgetful := p.minority(chance.Dice(seed).ForText(p.Name))
+	flushed := p.minority(chance.Dice(seed).ForText(p.Name))
 	for at := 500 * time.Millisecond; at < p.Length; at += 600 * time.Millisecond {
-		p.Steps = append(p.Steps, Step{Fault: Flush, At: at, Nodes: forgetful, IfHeld: true})
+		p.Steps = append(p.Steps, Step{Fault: Flush, At: at, Nodes: flushed, IfHeld: true})
 	}
 	return p
 }

@@ -143,7 +143,7 @@ var Faults = []Fault{
 	{Name: HangUp, On: Messages, Late: OnTime, Drawn: ByName, Proxy: hangUps, About: "every second request is executed, but its connection closes before the reply"},
 	{Name: CutReply, On: Messages, Late: OnTime, Drawn: ByAttack, Proxy: cutReplies, About: "requests are executed, but connections close in the middle of the reply"},
 	{Name: HoldUp, On: Messages, Late: LateFor, Drawn: ByAttack, Proxy: plain(proxy.Hold), About: "traffic stalls and then arrives in a burst, as TCP does after packet loss"},
-	{Name: Forget, On: Messages, Uses: UsesBy, Late: OnTime, Drawn: ByName, Proxy: forgetful, About: "idle connections are silently dropped, as by a NAT"},
+	{Name: Forget, On: Messages, Uses: UsesBy, Late: OnTime, Drawn: ByName, Proxy: dropIdleConns, About: "idle connections are silently dropped, as by a NAT"},
 	{Name: DiskFull, On: Servers, Late: OnTime, Drawn: ByAttack, About: "the node cannot write to disk and rejects writes (MISCONF)"},
 	{Name: Flush, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, Forgets: true, About: "the node loses its keys (FLUSHALL, eviction, failover)"},
 	{Name: Evict, On: Servers, Instant: true, Late: OnTime, Drawn: ByName, About: "the node evicts all lock keys and keeps keys without a TTL (volatile-* policy)"},
@@ -182,7 +182,7 @@ func hangUps(*Step) proxy.Fault {
 
 func cutReplies(*Step) proxy.Fault { return proxy.Fault{Kind: proxy.EOFAfterApply, Size: 2} }
 
-func forgetful(s *Step) proxy.Fault { return proxy.Fault{Kind: proxy.Forget, Min: s.By} }
+func dropIdleConns(s *Step) proxy.Fault { return proxy.Fault{Kind: proxy.Forget, Min: s.By} }
 
 // Find returns the fault called name.
 func Find(name string) (Fault, bool) {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-func TestEveryFaultSaysAllAboutItself(t *testing.T) {
+func TestEveryFaultIsFullyDescribed(t *testing.T) {
 	names := map[string]bool{}
 	for _, f := range plan.Faults {
 		require.NotEmpty(t, f.Name)

@@ -43,7 +43,7 @@ func inTurns(seed uint64, nodes int) Plan {
 		}
 		away := p.minority(d)
 		p.Steps = append(p.Steps, Step{Fault: Partition, At: at, For: long, Nodes: away})
-		others := p.minorityBeside(d.For(1), away)
+		others := p.minorityExcluding(d.For(1), away)
 		at += long + 2*rest/3
 		for range 4 {
 			p.Steps = append(p.Steps, Step{Fault: Kill, At: at, For: moment, Nodes: others})
@@ -54,8 +54,8 @@ func inTurns(seed uint64, nodes int) Plan {
 	return p
 }
 
-// minorityBeside draws a minority that has none of nodes.
-func (p *Plan) minorityBeside(d chance.Dice, nodes []int) []int {
+// minorityExcluding draws a minority that has none of nodes.
+func (p *Plan) minorityExcluding(d chance.Dice, nodes []int) []int {
 	others := slices.DeleteFunc(upTo(p.Nodes), func(n int) bool { return slices.Contains(nodes, n) })
 	drawn := some(d, len(others), p.Nodes-p.Quorum())
 	for i, n := range drawn {

@@ -188,9 +188,9 @@ func (p *Plan) IsPrompt() bool {
 			most = max(most, s.For)
 		}
 	}
-	const others = 200 * time.Millisecond // for a connection, and for deleting the keys
-	hasMarks := p.Traffic.Options > 0     // of MinHold, which a client may meet like the key of another
-	return !hasMarks && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
+	const others = 200 * time.Millisecond  // for a connection, and for deleting the keys
+	leavesMarkers := p.Traffic.Options > 0 // of MinHold, which a client may meet like the key of another
+	return !leavesMarkers && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
 }
 
 // LateBy returns how long after the end of a fault a request that it delayed may arrive.

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-func TestWhenEveryMessageArrivesWithinATTL(t *testing.T) {
+func TestAPlanIsPromptOnlyIfMessagesArriveOnceAndWithinATTL(t *testing.T) {
 	for _, test := range []struct {
 		what   string
 		change func(p *plan.Plan)

@@ -31,7 +31,7 @@ func attacks(episodes []history.Episode, grants []grant, asked time.Duration) []
 
 // beside is how long before a fault and after its end grants are counted. In a shorter time there
 // would be too few, in a longer one there would be other faults.
-const beside = 500 * time.Millisecond
+const rateWindow = 500 * time.Millisecond
 
 func attack(fault string, episodes []history.Episode, times []time.Duration, asked time.Duration) Attack {
 	a := Attack{Fault: fault, Where: where(episodes), Struck: len(episodes)}
@@ -47,8 +47,8 @@ func attack(fault string, episodes []history.Episode, times []time.Duration, ask
 			recovery = append(recovery, times[next]-e.To)
 		}
 		during = append(during, e.Span)
-		before = append(before, history.Span{From: max(0, e.From-beside), To: e.From})
-		after = append(after, history.Span{From: e.To, To: min(e.To+beside, asked)})
+		before = append(before, history.Span{From: max(0, e.From-rateWindow), To: e.From})
+		after = append(after, history.Span{From: e.To, To: min(e.To+rateWindow, asked)})
 	}
 	slices.Sort(recovery)
 	a.Recovered = len(recovery)

@@ -10,16 +10,16 @@ import (
 
 // clocks returns the clocks that were measured, those of nodes first.
 func clocks(h *history.History) []Clock {
-	type whose struct{ node, client int }
-	at := map[whose]int{}
+	type owner struct{ node, client int }
+	at := map[owner]int{}
 	var all []Clock
-	var order []whose
+	var order []owner
 	for i := range h.Events {
 		e := &h.Events[i]
 		if e.Kind != history.Offset {
 			continue
 		}
-		w, offset := whose{e.Node, e.Client}, millis(e.Offset)
+		w, offset := owner{e.Node, e.Client}, millis(e.Offset)
 		j, ok := at[w]
 		if !ok {
 			j = len(all)
@@ -34,7 +34,7 @@ func clocks(h *history.History) []Clock {
 		c.Measured++
 		c.LowMS, c.HighMS, c.LastMS = min(c.LowMS, offset), max(c.HighMS, offset), offset
 	}
-	slices.SortFunc(order, func(a, b whose) int {
+	slices.SortFunc(order, func(a, b owner) int {
 		return cmp.Or(cmp.Compare(a.client, b.client), cmp.Compare(a.node, b.node))
 	})
 	sorted := make([]Clock, len(all))

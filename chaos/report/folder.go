@@ -27,7 +27,7 @@ const (
 )
 
 // part is the suffix of a file that is being written.
-const part = ".part"
+const partSuffix = ".part"
 
 // ErrNotOurs means that a folder has files that are not from a report.
 var ErrNotOurs = errors.New("it contains files that are not part of a chaos report; empty it or choose another folder")
@@ -42,7 +42,7 @@ func OpenFolder(path string) (*Folder, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, fmt.Errorf("report: %w", err)
 	}
-	if err := ours(path); err != nil {
+	if err := checkFolder(path); err != nil {
 		return nil, fmt.Errorf("report: %s: %w", path, err)
 	}
 	return &Folder{path}, nil
@@ -69,7 +69,7 @@ func (f *Folder) Write(run Run, pictures Pictures) (Summary, error) {
 }
 
 func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
-	if err := ours(f.path); err != nil {
+	if err := checkFolder(f.path); err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
 	}
 	// The earlier page and summary must not seem to describe the new files.
@@ -120,13 +120,13 @@ func (f *Folder) remove(name string) error {
 // file writes to another name first, so that a file under its own name is always complete.
 func (f *Folder) file(name string, write func(io.Writer) error) (err error) {
 	path := filepath.Join(f.path, name)
-	file, err := os.Create(path + part)
+	file, err := os.Create(path + partSuffix)
 	if err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil {
-			_ = os.Remove(path + part) // the error that matters is known
+			_ = os.Remove(path + partSuffix) // the error that matters is known
 		}
 	}()
 	out := bufio.NewWriter(file)
@@ -134,11 +134,11 @@ func (f *Folder) file(name string, write func(io.Writer) error) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	return os.Rename(path+part, path)
+	return os.Rename(path+partSuffix, path)
 }
 
 // ours returns nil for a folder that is empty or has a report, complete or not.
-func ours(path string) error {
+func checkFolder(path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func ours(path string) error {
 		if filepath.Ext(e.Name()) == ".xml" { // such as the file of -junit; no report replaces it
 			continue
 		}
-		name := strings.TrimSuffix(e.Name(), part)
+		name := strings.TrimSuffix(e.Name(), partSuffix)
 		switch name {
 		case SummaryFile, HistoryFile, TimelineFile, PorcupineFile, RoundsFile, StderrFile, IndexFile:
 		default:
@@ -162,21 +162,21 @@ func ours(path string) error {
 		}
 	}
 	// Other programs may use such names, too.
-	if err := ourIndex(path); err != nil {
+	if err := checkIndex(path); err != nil {
 		return err
 	}
 	switch {
 	case whole[SummaryFile]:
-		return ourSummary(filepath.Join(path, SummaryFile))
+		return checkSummary(filepath.Join(path, SummaryFile))
 	case whole[HistoryFile]:
-		return ourHistory(filepath.Join(path, HistoryFile))
+		return checkHistory(filepath.Join(path, HistoryFile))
 	case len(whole) > 0: // history.jsonl comes first
 		return ErrNotOurs
 	}
 	return nil
 }
 
-func ourSummary(path string) error {
+func checkSummary(path string) error {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func ourSummary(path string) error {
 	return nil
 }
 
-func ourHistory(path string) error {
+func checkHistory(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err

@@ -117,7 +117,7 @@ func TestAFolderWithOtherFilesIsLeftAlone(t *testing.T) {
 	require.ErrorIs(t, err, report.ErrNotOurs)
 }
 
-func TestAFolderThatBecameSomebodyElsesMeanwhileIsLeftAlone(t *testing.T) {
+func TestWriteRefusesAFolderThatGainedOtherFilesAfterOpen(t *testing.T) {
 	path := t.TempDir()
 	folder, err := report.OpenFolder(path)
 	require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestAFolderThatBecameSomebodyElsesMeanwhileIsLeftAlone(t *testing.T) {
 	assert.Equal(t, []string{"timeline.svg"}, files(t, path))
 }
 
-func TestAFolderThatIsAFile(t *testing.T) {
+func TestOpenFolderRejectsAFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out")
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	_, err := report.OpenFolder(path)

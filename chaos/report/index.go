@@ -43,8 +43,8 @@ type Section struct {
 // verdict for the exit status, and shows the sections. An index.html that is not from a report is
 // refused with ErrNotOurs.
 func WriteIndex(path string, exit int, reason string, sections []Section) error {
-	err := cmp.Or(os.MkdirAll(path, 0o777), ourIndex(path))
-	if summary := filepath.Join(path, SummaryFile); err == nil && ourSummary(summary) == nil {
+	err := cmp.Or(os.MkdirAll(path, 0o777), checkIndex(path))
+	if summary := filepath.Join(path, SummaryFile); err == nil && checkSummary(summary) == nil {
 		err = os.Remove(summary) // it would seem to describe this run
 	}
 	if err == nil {
@@ -56,8 +56,8 @@ func WriteIndex(path string, exit int, reason string, sections []Section) error 
 	return nil
 }
 
-// ourIndex returns nil if the folder has no page, or the page of a report.
-func ourIndex(path string) error {
+// checkIndex returns nil if the folder has no page, or the page of a report.
+func checkIndex(path string) error {
 	content, err := os.ReadFile(filepath.Join(path, IndexFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

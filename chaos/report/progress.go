@@ -25,7 +25,7 @@ type Status struct {
 }
 
 // quietly is the interval between progress lines if the output is not a terminal.
-const quietly = 10 * time.Second
+const plainInterval = 10 * time.Second
 
 // Terminal reports whether f is a terminal, on which a line can be replaced.
 func Terminal(f *os.File) bool {
@@ -52,7 +52,7 @@ func Progress(w io.Writer, live bool, read func() Status) (stop func()) {
 			_, _ = fmt.Fprint(w, "\r\x1b[K"+line)
 		}
 	}
-	every := quietly
+	every := plainInterval
 	if live {
 		every = time.Second
 	}

@@ -28,7 +28,7 @@ func TestProgressOnATerminalIsOneLineThatIsReplaced(t *testing.T) {
 	})
 }
 
-func TestProgressElsewhereIsPlainLines(t *testing.T) {
+func TestProgressWithoutATerminalPrintsPlainLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		began := time.Now()

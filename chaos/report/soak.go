@@ -117,7 +117,7 @@ func megabytes(bytes uint64) string { return fmt.Sprintf("%.1f MB", float64(byte
 
 // AppendRound appends a line to the folder's rounds.jsonl, which round 1 creates anew.
 func (f *Folder) AppendRound(r SoakRound) (err error) {
-	if err := ours(f.path); err != nil {
+	if err := checkFolder(f.path); err != nil {
 		return fmt.Errorf("report: %s: %w", f.path, err)
 	}
 	how := os.O_APPEND

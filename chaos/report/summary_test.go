@@ -61,7 +61,7 @@ func TestPhasesOfARunWithoutFaults(t *testing.T) {
 	assert.Empty(t, sum.Attacks)
 }
 
-func TestExtensionsAreNoGrants(t *testing.T) {
+func TestExtensionsAreNotCountedAsGrants(t *testing.T) {
 	s := sample.NewScript(history.Header{})
 	token := s.Session(1, "job", 0, 1*ms, 90*ms, 200*ms, 1)
 	s.Add(60*ms, history.Event{Kind: history.Holds, Client: 1, Name: "job", Token: token, Until: 150 * ms})
@@ -96,7 +96,7 @@ Plan node-clock-jump, seed 7 (assumption broken): expected violation
 `, out.String())
 }
 
-func TestManyFindingsArePrintedShort(t *testing.T) {
+func TestOnlyTheFirstFindingsArePrinted(t *testing.T) {
 	run := sample.Calm()
 	for range 12_345 {
 		run.Marks = append(run.Marks, report.Mark{Kind: report.Note, Text: "bad\nthing"})
@@ -130,14 +130,14 @@ A1 broken: a node's clock is set  a|b        9         3        1        2  expe
 `, page.String())
 }
 
-func TestWritesThatTheHistoryTellsOfAreCountedOnce(t *testing.T) {
+func TestStaleWritesAndLostUpdatesAreCountedOnce(t *testing.T) {
 	sum := report.Summarize(sample.Stalled())
 	assert.Equal(t, 1, sum.Counts.StaleWrites)
 	assert.Equal(t, 1, sum.Counts.LostUpdates, "found by a checker, too")
 	assert.Equal(t, "195 ms after its lock expired", sum.Findings[0].Text)
 }
 
-func TestFindingsThatAreCountedOnly(t *testing.T) {
+func TestCountsIncludeFindingsWithoutMarks(t *testing.T) {
 	run := sample.Kleppmann()
 	run.Found = map[report.MarkKind]int{report.Overlap: 4711}
 	assert.Equal(t, 4711, report.Summarize(run).Counts.Overlaps)

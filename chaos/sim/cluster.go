@@ -25,13 +25,13 @@ type Cluster struct {
 	clocks *cluster.ClientClocks
 	events *eventQueue // of the network
 
-	mu      sync.Mutex   // guards what follows, and the state of servers and links
-	network plan.Network // Plan.Network; HealNetwork clears its faults
-	servers []*server
-	links   []*link
-	served  int           // commands
-	told    time.Duration // true time at which that was recorded last
-	leaving []bool        // by client: what is queued on its links is about to be sent
+	mu           sync.Mutex   // guards what follows, and the state of servers and links
+	network      plan.Network // Plan.Network; HealNetwork clears its faults
+	servers      []*server
+	links        []*link
+	served       int           // commands
+	servedAt     time.Duration // true time at which that was recorded last
+	flushPending []bool        // by client: what is queued on its links is about to be sent
 
 	early map[string]bool // the tokens that made an early attempt; false if an ordinary attempt followed
 }
@@ -40,7 +40,7 @@ type Cluster struct {
 func New(s cluster.Setup) *Cluster {
 	c := &Cluster{
 		Setup: s, dice: chance.Dice(s.Seed).ForText("network"), clocks: cluster.NewClientClocks(s, bubble{}),
-		events: newEventQueue(), network: s.Plan.Network, leaving: make([]bool, s.Plan.Clients), early: map[string]bool{},
+		events: newEventQueue(), network: s.Plan.Network, flushPending: make([]bool, s.Plan.Clients), early: map[string]bool{},
 	}
 	for i := range s.Plan.Nodes {
 		c.servers = append(c.servers, newServer(c, i+1))
@@ -79,7 +79,7 @@ func Can(fault string) error {
 	switch f, _ := plan.Find(fault); {
 	case fault == plan.Cut:
 		return cluster.ErrNoNetwork
-	case fault == plan.NoScript, f.On == plan.Messages && !slices.Contains(carried, f.Kind()):
+	case fault == plan.NoScript, f.On == plan.Messages && !slices.Contains(supportedKinds, f.Kind()):
 		return fmt.Errorf("%s: %w: it needs real connections; use -backend wire", fault, cluster.ErrCannot)
 	}
 	return nil
@@ -101,8 +101,8 @@ func CanRun(p *plan.Plan) error {
 // countLocked counts a command, and records now and then how many there were.
 func (c *Cluster) countLocked() {
 	c.served++
-	if now := c.Log.Now(); now-c.told >= 100*time.Millisecond {
-		c.told = now
+	if now := c.Log.Now(); now-c.servedAt >= 100*time.Millisecond {
+		c.servedAt = now
 		c.Log.Add(history.Event{Kind: history.Served, Count: c.served})
 	}
 }

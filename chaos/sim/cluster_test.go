@@ -56,7 +56,7 @@ func ask(n node.Node, op node.Op, value string, ttl time.Duration) node.Answer {
 // value returns a value as clients make it.
 func value(client int) string { return fmt.Sprintf("%040d/%s", client, history.Owner(client)) }
 
-func TestASimulationSaysWhichFaultItCannotDo(t *testing.T) {
+func TestCanAndBeginAgreeOnUnsupportedFaults(t *testing.T) {
 	c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1})
 	for _, f := range plan.Faults {
 		if f.On.OfClients() && f.Name != plan.ClientClockJump && f.Name != plan.ClientClockRate {
@@ -69,7 +69,7 @@ func TestASimulationSaysWhichFaultItCannotDo(t *testing.T) {
 	require.ErrorIs(t, c.Can(plan.Cut), cluster.ErrCannot)
 }
 
-func TestEveryFaultDoesWhatItSays(t *testing.T) {
+func TestEveryFaultHasItsDocumentedEffect(t *testing.T) {
 	for fault, want := range map[string]struct {
 		step   plan.Step
 		during node.Vote // of an acquisition while it acts
@@ -129,7 +129,7 @@ func TestADuplicatedRequestHasItsOwnAnswer(t *testing.T) {
 	})
 }
 
-func TestForgettingAndClocksEndKeysAndSaySo(t *testing.T) {
+func TestDataLossAndClockFaultsRemoveKeysAndAreRecorded(t *testing.T) {
 	for _, step := range []plan.Step{
 		{Fault: plan.Flush}, {Fault: plan.ClockJump, By: time.Hour},
 		{Fault: plan.RestartForget}, {Fault: plan.ClockRate, Rate: 1e6},
@@ -166,7 +166,7 @@ func lastKept(log *history.Recorder) (last history.Event) {
 }
 
 // Messages of one connection keep their order, whatever their delays.
-func TestNothingOvertakesOnAConnection(t *testing.T) {
+func TestAConnectionDeliversMessagesInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1, Network: plan.Network{Delay: plan.Span{Min: ms / 10, Max: 10 * ms}}})
 		nodes, _ := c.Client(1)
@@ -186,7 +186,7 @@ func TestNothingOvertakesOnAConnection(t *testing.T) {
 }
 
 // Members that a plan gives a client are all that it knows.
-func TestAClientHasItsMembersOnly(t *testing.T) {
+func TestAClientGetsOnlyItsConfiguredNodes(t *testing.T) {
 	c, _ := newCluster(t, &plan.Plan{Nodes: 5, Clients: 2, Members: [][]int{{1, 2}, nil}})
 	one, _ := c.Client(1)
 	two, _ := c.Client(2)

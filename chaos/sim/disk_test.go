@@ -76,6 +76,6 @@ func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error
 	require.Equal(t, "yes", send(node.OpRelease, one, 0))
 }
 
-func TestABackendWithoutADiskSaysSo(t *testing.T) {
+func TestTheURLBackendRejectsDiskFull(t *testing.T) {
 	require.True(t, errors.Is(cluster.CanURLs(plan.DiskFull), cluster.ErrCannot))
 }

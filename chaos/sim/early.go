@@ -10,7 +10,7 @@ import (
 // trackEarlyLocked records whether a swap on the token's queue node belongs to an early attempt,
 // which is the case if an announced hold ended the token's latest poll.
 func (l *link) trackEarlyLocked(r *node.Request) {
-	poll := l.server.asked[r.Value]
+	poll := l.server.polls[r.Value]
 	if r.Op != node.OpSwap || poll == nil {
 		return
 	}

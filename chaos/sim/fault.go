@@ -24,9 +24,9 @@ func (c *Cluster) Begin(s *plan.Step, target int) (end func(), err error) {
 		return nil, err
 	}
 	server := c.servers[target-1]
-	c.change(func() { server.unseen[s.Fault] = true })
+	c.change(func() { server.unconfirmed[s.Fault] = true })
 	if fault.On == plan.Messages {
-		return server.disturb(s, fault.Proxy(s)), nil
+		return server.addRule(s, fault.Proxy(s)), nil
 	}
 	return server.begin(s)
 }
@@ -39,7 +39,7 @@ func (s *server) begin(step *plan.Step) (end func(), err error) {
 		s.kill(fault)
 		return func() {
 			if fault != plan.Kill {
-				s.forget(fault)
+				s.flush(fault)
 			}
 			s.sim.change(s.startLocked)
 		}, nil
@@ -47,11 +47,11 @@ func (s *server) begin(step *plan.Step) (end func(), err error) {
 		s.kill(fault)
 		taken := s.sim.Log.Now() - step.By
 		return func() {
-			s.forget(fault)
+			s.flush(fault)
 			s.sim.change(func() { s.restoreLocked(taken); s.startLocked() })
 		}, nil
 	case plan.Flush:
-		s.forget(fault)
+		s.flush(fault)
 		return nothing, nil
 	case plan.Evict, plan.LoseFences:
 		s.lose(fault)
@@ -79,8 +79,8 @@ func (s *server) kill(fault string) {
 	c.mu.Lock()
 	s.down, s.paused, s.held = fault, false, nil
 	links := slices.Clone(c.links)
-	if slices.ContainsFunc(links, func(l *link) bool { return l.server == s && len(l.flying) > 0 }) {
-		s.showLocked(fault)
+	if slices.ContainsFunc(links, func(l *link) bool { return l.server == s && len(l.inFlight) > 0 }) {
+		s.recordEffectLocked(fault)
 	}
 	c.mu.Unlock()
 	for _, l := range links {
@@ -91,25 +91,25 @@ func (s *server) kill(fault string) {
 }
 
 // forget removes the server's keys.
-func (s *server) forget(fault string) {
+func (s *server) flush(fault string) {
 	had := s.store.Len()
 	s.store.Forget()
 	s.sim.change(s.snapshotLocked)
 	if s.store.Len() < had {
-		s.sim.change(func() { s.showLocked(fault) })
+		s.sim.change(func() { s.recordEffectLocked(fault) })
 	}
-	s.announce(fault)
+	s.recordExpiries(fault)
 }
 
 // lose removes those keys of the server that the fault is about.
 func (s *server) lose(fault string) {
 	for _, key := range s.sim.Plan.LostKeys(fault) {
 		if s.store.Delete(key) {
-			s.sim.change(func() { s.showLocked(fault) })
+			s.sim.change(func() { s.recordEffectLocked(fault) })
 		}
 	}
 	s.sim.change(s.snapshotLocked)
-	s.announce(fault)
+	s.recordExpiries(fault)
 }
 
 // resume executes what arrived while the server was paused.
@@ -130,9 +130,9 @@ func (s *server) setClock(fault string, set func()) {
 	before := s.measure()
 	set()
 	moved := s.measure() != before
-	s.announce(fault)
+	s.recordExpiries(fault)
 	if moved && fault != "" {
-		s.sim.change(func() { s.showLocked(fault) })
+		s.sim.change(func() { s.recordEffectLocked(fault) })
 	}
 }
 
@@ -143,7 +143,7 @@ func (s *server) setRate(rate float64) (end func()) {
 	set(rate)
 	return func() {
 		if cluster.HasStrayed(s.clock.Offset()-before, s.sim.Log.Now()-began, own, rate) {
-			s.sim.change(func() { s.showLocked(plan.ClockRate) })
+			s.sim.change(func() { s.recordEffectLocked(plan.ClockRate) })
 		}
 		set(own)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Package cluster has the same test of real-time clusters, which can do the rest.
-func TestEveryFaultThatASimulationCanDoBeginsAndEnds(t *testing.T) {
+func TestEverySupportedFaultBeginsAndEnds(t *testing.T) {
 	maker, _ := plan.Named("calm")
 	for _, f := range plan.Faults {
 		if sim.Can(f.Name) != nil {

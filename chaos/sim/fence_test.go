@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-func TestTheStoreFindsFencesThatAreTooSmallAndRaiseFenceHealsThem(t *testing.T) {
+func TestTheStoreRejectsLowFencingTokensUntilRaiseFence(t *testing.T) {
 	maker, _ := plan.Named("lost-fences")
 	p := maker.Make(1, 5)
 	var h *history.History

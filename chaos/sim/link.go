@@ -31,13 +31,13 @@ type link struct {
 	number int
 
 	// guarded by sim.mu
-	closed bool
-	uptime bool // replies report the server's run ID and uptime
-	queue  []queued
-	flying []*message   // sent on conn and not answered
-	conn   *connection  // the current one
-	ear    *ear         // nil until the link is to queue for a key, and after its end
-	sent   map[sent]int // how often
+	closed   bool
+	uptime   bool // replies report the server's run ID and uptime
+	queue    []queued
+	inFlight []*message    // sent on conn and not answered
+	conn     *connection   // the current one
+	sub      *subscription // nil until the link is to queue for a key, and after its end
+	sent     map[sent]int  // how often
 }
 
 // sent identifies the messages of one kind about one token.
@@ -51,13 +51,13 @@ type connection struct {
 	sim *Cluster
 
 	// guarded by sim.mu
-	arriving []*message    // on their way to the server, in order
-	toServer time.Duration // true time of the latest arrival there
-	toClient time.Duration // true time of the latest arrival here
-	timed    bool          // expire is in the event queue
-	latest   time.Duration // true time of the latest request, or of its beginning
-	deaf     bool          // requests are lost
-	mute     bool          // replies are lost
+	arriving      []*message    // on their way to the server, in order
+	toServer      time.Duration // true time of the latest arrival there
+	toClient      time.Duration // true time of the latest arrival here
+	timed         bool          // expire is in the event queue
+	latest        time.Duration // true time of the latest request, or of its beginning
+	dropsRequests bool          // requests are lost
+	dropsReplies  bool          // replies are lost
 }
 
 func (c *Cluster) newConnection() *connection { return &connection{sim: c, latest: c.Log.Now()} }
@@ -117,7 +117,7 @@ func (l *link) Send(r *node.Request) {
 		refused = redlock.ErrClosed
 	case l.server.down != "":
 		refused = errRefused
-		l.server.showLocked(l.server.down)
+		l.server.recordEffectLocked(l.server.down)
 	default:
 		l.queue = append(l.queue, queued{r, l.sim.Log.Now(), l.sim.dice.ForText(r.Value)})
 		l.flushLocked()
@@ -134,10 +134,10 @@ func (l *link) Send(r *node.Request) {
 // the same order in every run.
 func (l *link) flushLocked() {
 	c := l.sim
-	if c.leaving[l.client-1] || len(l.flying) > 0 || len(l.queue) == 0 {
+	if c.flushPending[l.client-1] || len(l.inFlight) > 0 || len(l.queue) == 0 {
 		return
 	}
-	c.leaving[l.client-1] = true
+	c.flushPending[l.client-1] = true
 	moment := c.dice.For(uint64(l.client), uint64(c.Log.Now())).In(jitter.Ends())
 	c.events.after(moment, func() { c.sendQueues(l.client) })
 }
@@ -146,9 +146,9 @@ func (l *link) flushLocked() {
 func (c *Cluster) sendQueues(client int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.leaving[client-1] = false
+	c.flushPending[client-1] = false
 	for _, l := range c.links {
-		if l.client == client && len(l.flying) == 0 {
+		if l.client == client && len(l.inFlight) == 0 {
 			l.sendQueueLocked()
 		}
 	}
@@ -171,15 +171,15 @@ func (l *link) sendQueueLocked() {
 // is queued was not sent.
 func (l *link) breakWith(err error) {
 	l.sim.mu.Lock()
-	flying, queue := l.flying, l.queue
-	l.flying, l.queue = nil, nil
+	inFlight, queue := l.inFlight, l.queue
+	l.inFlight, l.queue = nil, nil
 	l.conn = l.sim.newConnection()
-	ear, gone := l.ear, l.closed || l.server.down != ""
+	sub, gone := l.sub, l.closed || l.server.down != ""
 	l.sim.mu.Unlock()
 	if gone {
-		l.endEar(ear, err)
+		l.endSubscription(sub, err)
 	}
-	for i, m := range flying { // a nanosecond apart: they belong to several callers
+	for i, m := range inFlight { // a nanosecond apart: they belong to several callers
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteUnknown, Err: err})
 		})
@@ -212,13 +212,13 @@ func (l *link) endConn(conn *connection, err error) {
 func (l *link) expire(conn *connection) {
 	l.sim.mu.Lock()
 	now, next := l.sim.Log.Now(), time.Duration(math.MaxInt64)
-	for _, m := range l.flying {
+	for _, m := range l.inFlight {
 		next = min(next, m.limit)
 	}
-	overdue := len(l.flying) > 0 && next <= now
+	overdue := len(l.inFlight) > 0 && next <= now
 	switch {
 	case l.conn != conn || overdue:
-	case len(l.flying) == 0:
+	case len(l.inFlight) == 0:
 		conn.timed = false
 	default:
 		l.sim.events.after(next-now, func() { l.expire(conn) })

@@ -15,24 +15,24 @@ import (
 
 // A message is a request that was sent, and later its reply.
 type message struct {
-	link    *link
-	request *node.Request
-	command node.Command // a copy: the request is over before the last copy arrives
-	dice    chance.Dice
-	conn    *connection
-	limit   time.Duration // true time at which the answer is overdue
-	answer  node.Answer   // on its way back
-	ear     *ear          // of an OpQueue: on which the server tells its turn
-	turn    bool          // not a reply, but a notification for an OpQueue
-	told    *message      // of an OpQueue: its turn, if that came before its reply
+	link           *link
+	request        *node.Request
+	command        node.Command // a copy: the request is over before the last copy arrives
+	dice           chance.Dice
+	conn           *connection
+	limit          time.Duration // true time at which the answer is overdue
+	answer         node.Answer   // on its way back
+	sub            *subscription // of an OpQueue: on which the server tells its turn
+	isNotification bool          // not a reply, but a notification for an OpQueue
+	grant          *message      // of an OpQueue: its turn, if that came before its reply
 
 	hold   time.Duration // of an announcement, and of the OpQueue that it has reached
 	waits  int           // counts the calls of endWaitLocked
 	isNext bool          // the OpQueue was answered with Next
 
-	twice   bool          // the network duplicates it
-	fate    *rule         // the fault of requests that acts on it; nil: none
-	silence time.Duration // of its connection, before it
+	twice bool          // the network duplicates it
+	fault *rule         // the fault of requests that acts on it; nil: none
+	idle  time.Duration // of its connection, before it
 
 	// When it was on its way, to see whether faults that make it later do so.
 	sent     time.Duration // true time
@@ -53,11 +53,11 @@ func (l *link) sendLocked(r *node.Request) {
 		dice:    l.sim.dice.For(uint64(l.client), uint64(l.server.number), uint64(r.Op), uint64(l.sent[kind])).ForText(r.Value),
 	}
 	if r.Op == node.OpQueue {
-		m.ear = l.listenLocked()
+		m.sub = l.subscribeLocked()
 	}
-	l.flying = append(l.flying, m)
+	l.inFlight = append(l.inFlight, m)
 	now := l.sim.Log.Now()
-	m.sent, m.silence, l.conn.latest = now, now-l.conn.latest, now
+	m.sent, m.idle, l.conn.latest = now, now-l.conn.latest, now
 	// A little later than the client's own timeout, which the client has to keep,
 	// and each at a time of its own.
 	m.limit = now + r.Timeout + m.jitter("timeout")
@@ -65,7 +65,7 @@ func (l *link) sendLocked(r *node.Request) {
 		m.conn.timed = true
 		l.sim.events.after(m.limit-now, func() { l.expire(m.conn) })
 	}
-	m.flyLocked()
+	m.transmitLocked()
 }
 
 // prolonging says how requests make a key last longer.
@@ -89,8 +89,8 @@ func (l *link) recordProlonging(r *node.Request) {
 	}
 }
 
-// flyLocked draws what the network by itself does to the message on its way to the server.
-func (m *message) flyLocked() {
+// transmitLocked draws what the network by itself does to the message on its way to the server.
+func (m *message) transmitLocked() {
 	network := &m.link.sim.network
 	way := m.diceFor("there").In(network.Delay.Ends())
 	if m.diceFor("delayed").Chance(network.Delayed) {
@@ -99,7 +99,7 @@ func (m *message) flyLocked() {
 	m.twice = m.diceFor("duplicate").Chance(network.Duplicate)
 	switch {
 	case !m.diceFor("drop").Chance(network.DropRequest):
-		m.passLocked(way)
+		m.applyNetworkFaultsLocked(way)
 	case m.twice:
 		m.copyLocked(way)
 	}
@@ -109,38 +109,38 @@ func (m *message) flyLocked() {
 // request itself, or the reply would tell of what the copy did.
 func (m *message) copyLocked(way time.Duration) {
 	again := way + m.diceFor("copy").In(m.link.sim.Plan.Network.Late.Ends()) + m.jitter("copy")
-	m.link.sim.events.after(again+time.Nanosecond, m.arriveAgain)
+	m.link.sim.events.after(again+time.Nanosecond, m.arriveCopy)
 }
 
-// passLocked does what faults do to the message on its way to the server, which takes as long as
+// applyNetworkFaultsLocked does what faults do to the message on its way to the server, which takes as long as
 // way without them. TCP delivers nothing after a gap: what follows a lost request is lost as well.
-func (m *message) passLocked(way time.Duration) {
+func (m *message) applyNetworkFaultsLocked(way time.Duration) {
 	e := m.networkLocked(proxy.ToServer)
 	switch {
-	case e.lost || m.conn.deaf:
-		m.conn.deaf = true
+	case e.lost || m.conn.dropsRequests:
+		m.conn.dropsRequests = true
 	case e.hold != nil:
-		e.hold.held = append(e.hold.held, func() { m.passLocked(way) })
+		e.hold.held = append(e.hold.held, func() { m.applyNetworkFaultsLocked(way) })
 	default:
-		m.late, m.fate = e.late, m.fateLocked()
-		m.meetLocked(way)
+		m.late, m.fault = e.late, m.requestFaultLocked()
+		m.applyRequestFaultLocked(way)
 	}
 }
 
-// meetLocked does to the request what its fate says, as far as that happens before its arrival.
-func (m *message) meetLocked(way time.Duration) {
+// applyRequestFaultLocked does to the request what its fate says, as far as that happens before its arrival.
+func (m *message) applyRequestFaultLocked(way time.Duration) {
 	l := m.link
 	switch m.kind() {
 	case proxy.DropRequest:
-		l.server.showLocked(m.fate.name)
-		m.conn.deaf = true
+		l.server.recordEffectLocked(m.fault.name)
+		m.conn.dropsRequests = true
 		return
 	case proxy.Reset:
-		l.server.showLocked(m.fate.name)
+		l.server.recordEffectLocked(m.fault.name)
 		l.sim.events.after(way, func() { l.endConn(m.conn, errReset) })
 		return
 	case proxy.LateDeliver:
-		m.late.addLocked(m, m.fate)
+		m.late.addLocked(m, m.fault)
 	}
 	way += m.late.sum
 	now := l.sim.Log.Now()
@@ -153,17 +153,17 @@ func (m *message) meetLocked(way time.Duration) {
 	}
 	if m.kind() == proxy.Duplicate {
 		var later delay
-		later.addLocked(m, m.fate)
+		later.addLocked(m, m.fault)
 		m.copyLocked(way + later.sum)
 	}
 }
 
 // kind returns what the fault of requests that acts on the message does; "" if none does.
 func (m *message) kind() proxy.Kind {
-	if m.fate == nil {
+	if m.fault == nil {
 		return ""
 	}
-	return m.fate.Kind
+	return m.fault.Kind
 }
 
 // diceFor returns the message's dice for one purpose.
@@ -178,7 +178,7 @@ func (c *connection) arrive() {
 	c.sim.mu.Lock()
 	m := c.arriving[0]
 	c.arriving = c.arriving[1:]
-	m.late.showLocked(m.link.server, c.sim.Log.Now()-m.sent)
+	m.late.recordEffectLocked(m.link.server, c.sim.Log.Now()-m.sent)
 	lost := m.arriveLocked(false)
 	c.sim.mu.Unlock()
 	if lost {
@@ -186,12 +186,12 @@ func (c *connection) arrive() {
 	}
 }
 
-// arriveAgain is the arrival of a copy, which gets no reply.
-func (m *message) arriveAgain() {
+// arriveCopy is the arrival of a copy, which gets no reply.
+func (m *message) arriveCopy() {
 	m.link.sim.mu.Lock()
 	defer m.link.sim.mu.Unlock()
 	if m.kind() == proxy.Duplicate {
-		m.link.server.showLocked(m.fate.name)
+		m.link.server.recordEffectLocked(m.fault.name)
 	}
 	m.arriveLocked(true)
 }
@@ -201,10 +201,10 @@ func (m *message) arriveLocked(isCopy bool) (lost bool) {
 	s := m.link.server
 	switch {
 	case s.down != "":
-		s.showLocked(s.down)
+		s.recordEffectLocked(s.down)
 		return true
 	case s.paused:
-		s.showLocked(plan.Pause)
+		s.recordEffectLocked(plan.Pause)
 		s.held = append(s.held, func() { m.executeLocked(isCopy) })
 	default:
 		m.executeLocked(isCopy)
@@ -217,8 +217,8 @@ func (m *message) executeLocked(isCopy bool) {
 	l, s := m.link, m.link.server
 	var answer node.Answer
 	if m.kind() == proxy.ErrorReply { // instead
-		s.showLocked(m.fate.name)
-		answer = node.Answer{Vote: node.VoteError, Err: errors.New(m.fate.Reply + " simulated")}
+		s.recordEffectLocked(m.fault.name)
+		answer = node.Answer{Vote: node.VoteError, Err: errors.New(m.fault.Reply + " simulated")}
 	} else {
 		answer = s.execute(m)
 	}
@@ -231,11 +231,11 @@ func (m *message) executeLocked(isCopy bool) {
 	}
 	switch m.kind() {
 	case proxy.DropReply:
-		s.showLocked(m.fate.name)
-		m.conn.mute = true
+		s.recordEffectLocked(m.fault.name)
+		m.conn.dropsReplies = true
 	case proxy.EOFAfterApply: // whether a part of the reply comes before makes no difference here
-		s.showLocked(m.fate.name)
-		m.conn.deaf = true
+		s.recordEffectLocked(m.fault.name)
+		m.conn.dropsRequests = true
 		l.sim.events.after(m.diceFor("back").In(l.sim.Plan.Network.Delay.Ends()), func() { l.endConn(m.conn, io.EOF) })
 	default:
 		m.returnLocked()
@@ -246,8 +246,8 @@ func (m *message) executeLocked(isCopy bool) {
 func (m *message) returnLocked() {
 	e := m.networkLocked(proxy.ToClient)
 	switch {
-	case e.lost || m.conn.mute:
-		m.conn.mute = true
+	case e.lost || m.conn.dropsReplies:
+		m.conn.dropsReplies = true
 		return
 	case e.hold != nil:
 		e.hold.held = append(e.hold.held, m.returnLocked)
@@ -264,16 +264,16 @@ func (m *message) returnLocked() {
 func (m *message) reply() {
 	l := m.link
 	l.sim.mu.Lock()
-	m.slow.showLocked(l.server, l.sim.Log.Now()-m.answered)
+	m.slow.recordEffectLocked(l.server, l.sim.Log.Now()-m.answered)
 	if l.conn != m.conn {
 		l.sim.mu.Unlock()
-		if m.turn {
-			m.hear()
+		if m.isNotification {
+			m.receiveNotification()
 		}
 		return
 	}
-	if i := slices.Index(l.flying, m); i >= 0 {
-		l.flying = append(l.flying[:i:i], l.flying[i+1:]...)
+	if i := slices.Index(l.inFlight, m); i >= 0 {
+		l.inFlight = append(l.inFlight[:i:i], l.inFlight[i+1:]...)
 	}
 	l.flushLocked()
 	l.sim.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 
 // A pause of a client that holds nothing harms nobody: a plan of such pauses would show nothing
 // of A4, on a seed here and there. A few holders are just about to release.
-func TestPausesStrikeHolders(t *testing.T) {
+func TestClientPausesTargetHolders(t *testing.T) {
 	for _, test := range []struct {
 		plan string
 		late func(pauses int) (least, most int) // writes

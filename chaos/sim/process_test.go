@@ -51,7 +51,7 @@ func TestEveryRestartResetsTheUptimeWhichIsAtMostASecondTooLow(t *testing.T) {
 	}
 }
 
-func TestTheUptimeIsThatOfTheExecutionAndNotOfTheReply(t *testing.T) {
+func TestUptimeIsReadWhenTheCommandExecutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1})
 		end, err := c.Begin(&plan.Step{Fault: plan.Slow, By: 40 * ms}, 1)

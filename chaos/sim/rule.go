@@ -19,13 +19,13 @@ type rule struct {
 }
 
 // carried are the kinds of faults that the simulation can carry out: those of whole messages.
-var carried = []proxy.Kind{
+var supportedKinds = []proxy.Kind{
 	proxy.Latency, proxy.Blackhole, proxy.Forget, proxy.Hold,
 	proxy.DropRequest, proxy.DropReply, proxy.EOFAfterApply, proxy.Reset, proxy.LateDeliver, proxy.Duplicate, proxy.ErrorReply,
 }
 
 // disturb makes a fault of messages act on the server's links until end is called.
-func (s *server) disturb(step *plan.Step, fault proxy.Fault) (end func()) {
+func (s *server) addRule(step *plan.Step, fault proxy.Fault) (end func()) {
 	r := &rule{Fault: fault, name: step.Fault, clients: step.Clients, passed: map[*connection]int{}}
 	s.sim.change(func() { s.rules = append(s.rules, r) })
 	return func() {
@@ -63,13 +63,13 @@ func (d *delay) addLocked(m *message, r *rule) {
 	d.by = append(d.by, r.name)
 }
 
-// showLocked records that the faults have had their effect, if the way took as long as they say.
-func (d *delay) showLocked(s *server, took time.Duration) {
+// recordEffectLocked records that the faults have had their effect, if the way took as long as they say.
+func (d *delay) recordEffectLocked(s *server, took time.Duration) {
 	if took < d.sum {
 		return
 	}
 	for _, fault := range d.by {
-		s.showLocked(fault)
+		s.recordEffectLocked(fault)
 	}
 }
 
@@ -90,20 +90,20 @@ func (m *message) networkLocked(to proxy.Direction) (e effect) {
 		switch {
 		case r.Kind == proxy.Latency:
 			e.late.addLocked(m, r)
-		case r.Kind == proxy.Blackhole, r.Kind == proxy.Forget && to == proxy.ToServer && m.silence >= r.Min:
+		case r.Kind == proxy.Blackhole, r.Kind == proxy.Forget && to == proxy.ToServer && m.idle >= r.Min:
 			e.lost = true
-			s.showLocked(r.name)
+			s.recordEffectLocked(r.name)
 		case r.Kind == proxy.Hold:
 			e.hold = r
-			s.showLocked(r.name)
+			s.recordEffectLocked(r.name)
 		}
 	}
 	return e
 }
 
-// fateLocked returns the fault of requests that acts on the message; nil if none does. Of several
+// requestFaultLocked returns the fault of requests that acts on the message; nil if none does. Of several
 // it is the first.
-func (m *message) fateLocked() *rule {
+func (m *message) requestFaultLocked() *rule {
 	for _, r := range m.link.server.rules {
 		if r.Kind.OfCommands() && r.concerns(m.link.client) && r.acts(m.conn) {
 			return r

@@ -26,14 +26,14 @@ type server struct {
 	rate   float64
 
 	// guarded by sim.mu
-	down   string              // the fault that took it down
-	paused bool                // it does not execute commands
-	full   bool                // its disk: it changes nothing
-	held   []func()            // commands that arrived while it was paused, in order
-	rules  []*rule             // faults of messages that act now
-	kept   map[string]string   // by key: the value that was set last
-	asked  map[string]*message // by value: who wanted to queue it last
-	unseen map[string]bool     // faults that act and have not shown an effect yet
+	down        string              // the fault that took it down
+	paused      bool                // it does not execute commands
+	full        bool                // its disk: it changes nothing
+	held        []func()            // commands that arrived while it was paused, in order
+	rules       []*rule             // faults of messages that act now
+	kept        map[string]string   // by key: the value that was set last
+	polls       map[string]*message // by value: who wanted to queue it last
+	unconfirmed map[string]bool     // faults that act and have not shown an effect yet
 
 	process   serverProcess // the current one, or the last while the server is down
 	snapshots *snapshots    // nil unless the plan restarts nodes from snapshots
@@ -42,7 +42,7 @@ type server struct {
 func newServer(c *Cluster, number int) *server {
 	s := &server{
 		sim: c, number: number, clock: clock.NewSkewed(bubble{}), rate: c.Plan.NodeRate(number),
-		kept: map[string]string{}, asked: map[string]*message{}, unseen: map[string]bool{},
+		kept: map[string]string{}, polls: map[string]*message{}, unconfirmed: map[string]bool{},
 	}
 	s.process.started = -longRunning
 	if slices.Contains(c.Plan.Faults(), plan.RestartStale) {
@@ -84,7 +84,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 	s.announceHoldLocked(&c)
 	if s.full {
 		if s.writes(&c) {
-			s.showLocked(plan.DiskFull)
+			s.recordEffectLocked(plan.DiskFull)
 			return node.Answer{Vote: node.VoteError, Err: errDiskFull}
 		}
 		c.Pass = false // the queue stays as it is
@@ -112,7 +112,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 		s.recordKept(c.Key, answer.Fence, s.sim.prolongs(&c))
 	}
 	if answer.Passed || answer.Vote == node.VoteQueued && answer.Value != s.kept[c.Key] {
-		s.tellLocked(s.recordKept(c.Key, 0, ""), 0)
+		s.notifyLocked(s.recordKept(c.Key, 0, ""), 0)
 	}
 	s.snapshots.track(&c)
 	s.snapshotLocked()
@@ -144,7 +144,7 @@ func (s *server) until(ttl time.Duration) time.Duration {
 
 // announce records when the server's keys expire now, after a change of its clock
 // or its data. Keys expire lazily, so the step back of a strobe can revive an expired key.
-func (s *server) announce(fault string) {
+func (s *server) recordExpiries(fault string) {
 	s.sim.mu.Lock()
 	defer s.sim.mu.Unlock()
 	now := s.sim.Log.Now()
@@ -160,10 +160,10 @@ func (s *server) announce(fault string) {
 	}
 }
 
-// showLocked records, once per fault, that the fault had an effect.
-func (s *server) showLocked(fault string) {
-	if s.unseen[fault] {
-		delete(s.unseen, fault)
+// recordEffectLocked records, once per fault, that the fault had an effect.
+func (s *server) recordEffectLocked(fault string) {
+	if s.unconfirmed[fault] {
+		delete(s.unconfirmed, fault)
 		s.sim.Log.Add(history.Event{Kind: history.Seen, Node: s.number, Fault: fault})
 	}
 }

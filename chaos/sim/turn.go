@@ -11,7 +11,7 @@ import (
 )
 
 // An ear is the connection on which a server tells a link whose turn it is: see [node.OpQueue].
-type ear struct {
+type subscription struct {
 	*connection
 	server node.Node // its end there, to the server's store: a value waits for its turn as long as that is open
 
@@ -20,19 +20,19 @@ type ear struct {
 	ended  bool       // the server has noticed its end
 }
 
-// listenLocked returns the link's ear. It lasts until a fault ends it, or the link does.
-func (l *link) listenLocked() *ear {
-	if l.ear == nil {
-		l.ear = &ear{connection: l.sim.newConnection(), server: l.server.store.Conn()}
+// subscribeLocked returns the link's ear. It lasts until a fault ends it, or the link does.
+func (l *link) subscribeLocked() *subscription {
+	if l.sub == nil {
+		l.sub = &subscription{connection: l.sim.newConnection(), server: l.server.store.Conn()}
 	}
-	return l.ear
+	return l.sub
 }
 
 // enqueue has the store execute an OpQueue. If that has to wait, Left is for how long, and the
 // store does not answer it again: its turn is told on the link's ear.
 func (s *server) enqueue(m *message) (answer node.Answer) {
-	c, conn := &m.command, m.ear.server
-	if m.ear.ended {
+	c, conn := &m.command, m.sub.server
+	if m.sub.ended {
 		conn = s.store.Conn()
 		defer conn.Close()
 	}
@@ -48,7 +48,7 @@ func (s *server) enqueue(m *message) (answer node.Answer) {
 		ahead := max(slices.Index(s.store.Waiting(c.Key), c.Value), 0)
 		answer.Value, answer.Position, answer.Left = value, ahead+1, c.Patience(value, left, ahead)
 	}
-	s.asked[c.Value] = m
+	s.polls[c.Value] = m
 	return answer
 }
 
@@ -60,36 +60,36 @@ func (s *server) announceHoldLocked(c *node.Command) {
 	}
 	value, _, _ := s.store.Get(c.Key)
 	if waiting := s.store.Waiting(c.Key); value == c.Value && len(waiting) > 0 {
-		s.tellLocked(waiting[0], c.Hold)
+		s.notifyLocked(waiting[0], c.Hold)
 	}
 }
 
-// tellLocked notifies the waiter with this value: of a grant if hold is zero, and otherwise of the
+// notifyLocked notifies the waiter with this value: of a grant if hold is zero, and otherwise of the
 // hold that the current holder expects.
-func (s *server) tellLocked(value string, hold time.Duration) {
-	asked := s.asked[value]
-	if asked == nil || asked.ear.ended {
+func (s *server) notifyLocked(value string, hold time.Duration) {
+	poll := s.polls[value]
+	if poll == nil || poll.sub.ended {
 		return
 	}
 	m := &message{
-		link: asked.link, command: asked.command, conn: asked.ear.connection, ear: asked.ear, turn: true,
-		dice: asked.dice.ForText("turn"), answer: asked.link.withUptimeLocked(node.Answer{Vote: node.VoteYes}),
+		link: poll.link, command: poll.command, conn: poll.sub.connection, sub: poll.sub, isNotification: true,
+		dice: poll.dice.ForText("turn"), answer: poll.link.withUptimeLocked(node.Answer{Vote: node.VoteYes}),
 	}
 	if hold > 0 {
 		m.dice, m.hold = m.dice.For(uint64(hold)), hold
 	}
-	m.fate = m.fateLocked()
+	m.fault = m.requestFaultLocked()
 	switch m.kind() {
 	case proxy.DropRequest, proxy.DropReply:
-		s.showLocked(m.fate.name)
-		m.conn.mute = true
+		s.recordEffectLocked(m.fault.name)
+		m.conn.dropsReplies = true
 	case proxy.Reset, proxy.EOFAfterApply:
-		s.showLocked(m.fate.name)
-		s.sim.events.after(m.diceFor("cut").In(s.sim.Plan.Network.Delay.Ends()), func() { m.link.endEar(m.ear, errReset) })
+		s.recordEffectLocked(m.fault.name)
+		s.sim.events.after(m.diceFor("cut").In(s.sim.Plan.Network.Delay.Ends()), func() { m.link.endSubscription(m.sub, errReset) })
 		return
 	case proxy.Duplicate, proxy.LateDeliver:
 		var later delay
-		later.addLocked(m, m.fate)
+		later.addLocked(m, m.fault)
 		again := *m
 		s.sim.events.after(later.sum, func() { s.sim.change(again.returnLocked) })
 		if m.kind() == proxy.LateDeliver {
@@ -97,14 +97,14 @@ func (s *server) tellLocked(value string, hold time.Duration) {
 		}
 	}
 	m.returnLocked()
-	if m.conn.mute { // the client asks the server now and then whether it is there
-		s.sim.events.after(m.diceFor("silence").In(time.Second, 2*time.Second), func() { m.link.endEar(m.ear, node.ErrTimeout) })
+	if m.conn.dropsReplies { // the client asks the server now and then whether it is there
+		s.sim.events.after(m.diceFor("silence").In(time.Second, 2*time.Second), func() { m.link.endSubscription(m.sub, node.ErrTimeout) })
 	}
 }
 
 // hear handles the arrival of a notification. It may overtake the poll's reply, or arrive after the
 // poll has ended.
-func (m *message) hear() {
+func (m *message) receiveNotification() {
 	l, value := m.link, m.command.Value
 	l.sim.mu.Lock()
 	is := func(other *message) bool {
@@ -112,21 +112,21 @@ func (m *message) hear() {
 	}
 	if m.hold > 0 {
 		defer l.sim.mu.Unlock()
-		if i := slices.IndexFunc(m.ear.parked, is); i >= 0 {
-			m.ear.parked[i].hold = m.hold
-			m.ear.parked[i].endWaitLocked(m.hold)
-		} else if i := slices.IndexFunc(l.flying, is); i >= 0 {
-			l.flying[i].hold = m.hold
+		if i := slices.IndexFunc(m.sub.parked, is); i >= 0 {
+			m.sub.parked[i].hold = m.hold
+			m.sub.parked[i].endWaitLocked(m.hold)
+		} else if i := slices.IndexFunc(l.inFlight, is); i >= 0 {
+			l.inFlight[i].hold = m.hold
 		}
 		return
 	}
-	if i := slices.IndexFunc(l.flying, is); i >= 0 {
-		l.flying[i].told = m
+	if i := slices.IndexFunc(l.inFlight, is); i >= 0 {
+		l.inFlight[i].grant = m
 	}
 	var request *node.Request
-	if i := slices.IndexFunc(m.ear.parked, is); i >= 0 {
-		request = m.ear.parked[i].request
-		m.ear.parked = slices.Delete(m.ear.parked, i, i+1)
+	if i := slices.IndexFunc(m.sub.parked, is); i >= 0 {
+		request = m.sub.parked[i].request
+		m.sub.parked = slices.Delete(m.sub.parked, i, i+1)
 	}
 	l.sim.mu.Unlock()
 	if request != nil {
@@ -142,13 +142,13 @@ func (m *message) park() {
 	answer, over := m.answer, true
 	answer.Left = 0
 	switch {
-	case m.told != nil:
-		answer = m.told.answer
-	case l.ear != m.ear:
+	case m.grant != nil:
+		answer = m.grant.answer
+	case l.sub != m.sub:
 		answer.Err = errReset
 	default:
 		over = false
-		m.ear.parked = append(m.ear.parked, m)
+		m.sub.parked = append(m.sub.parked, m)
 		m.endWaitLocked(cmp.Or(m.hold, m.answer.Left))
 	}
 	l.sim.mu.Unlock()
@@ -167,7 +167,7 @@ func (m *message) endWaitLocked(wait time.Duration) {
 		sim.mu.Lock()
 		isLatest := waits == m.waits
 		if isLatest {
-			m.ear.parked = slices.DeleteFunc(m.ear.parked, func(other *message) bool { return other == m })
+			m.sub.parked = slices.DeleteFunc(m.sub.parked, func(other *message) bool { return other == m })
 			m.isNext = answer.Next && !m.request.IsAnswered()
 		}
 		sim.mu.Unlock()
@@ -177,15 +177,15 @@ func (m *message) endWaitLocked(wait time.Duration) {
 	})
 }
 
-// endEar gives up e, if it is still the link's ear. Its requests are answered: they may miss
+// endSubscription gives up e, if it is still the link's ear. Its requests are answered: they may miss
 // their turn.
-func (l *link) endEar(e *ear, err error) {
+func (l *link) endSubscription(e *subscription, err error) {
 	l.sim.mu.Lock()
 	defer l.sim.mu.Unlock()
-	if e == nil || l.ear != e {
+	if e == nil || l.sub != e {
 		return
 	}
-	l.ear = nil
+	l.sub = nil
 	for i, m := range e.parked { // a nanosecond apart: they belong to several callers
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteQueued, Value: m.answer.Value, Err: err, RunID: m.answer.RunID, Uptime: m.answer.Uptime})
@@ -197,7 +197,7 @@ func (l *link) endEar(e *ear, err error) {
 
 // hangUpLocked has the server notice the end of an ear: at once if it is down, else when it hears
 // of it, which TCP tries again and again.
-func (l *link) hangUpLocked(e *ear, dice chance.Dice) {
+func (l *link) hangUpLocked(e *subscription, dice chance.Dice) {
 	m := &message{link: l, conn: e.connection, dice: dice}
 	way, then := dice.In(l.sim.Plan.Network.Delay.Ends()), func() { e.ended = true; _ = e.server.Close() }
 	switch met := m.networkLocked(proxy.ToServer); {

@@ -14,7 +14,7 @@ import (
 
 // The lock's own connections, go-redis and the scripts, in simulated time. That a bubble ends
 // also shows that none of them leaves a goroutine.
-func TestEveryFaultShowsOnRealConnections(t *testing.T) {
+func TestEveryFaultTakesEffectOnRealConnections(t *testing.T) {
 	logging.Disable()
 	maker, _ := plan.Named("calm")
 	for _, f := range plan.Faults {

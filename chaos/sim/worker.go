@@ -144,15 +144,15 @@ func work(string) (status int) {
 
 func (j *Job) run(t *testing.T) {
 	out := json.NewEncoder(os.Stdout)
-	say := func(r Result) {
+	emit := func(r Result) {
 		if err := out.Encode(r); err != nil {
 			os.Exit(2) // the program that started this one has ended
 		}
 	}
-	carryOut := Run
+	runPlan := Run
 	if j.Wire {
 		logging.Disable() // go-redis would log the effects of faults
-		carryOut = RunWire
+		runPlan = RunWire
 	}
 	for i := range j.Count {
 		seed := j.First + uint64(i)*max(j.Stride, 1)
@@ -160,9 +160,9 @@ func (j *Job) run(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		say(Result{Seed: seed, Begun: true})
+		emit(Result{Seed: seed, Begun: true})
 		var h *history.History
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { h = carryOut(t, p, seed) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { h = runPlan(t, p, seed) })
 		if h == nil {
 			return
 		}
@@ -170,7 +170,7 @@ func (j *Job) run(t *testing.T) {
 		if j.Hash {
 			result.Hash = h.Hash()
 		}
-		say(result)
+		emit(result)
 		if i == j.Count-1 && j.Write != "" {
 			if err := write(h, j.Write); err != nil {
 				t.Fatal(err)

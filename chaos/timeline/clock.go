@@ -8,7 +8,7 @@ import (
 )
 
 // noticeable is the smallest offset of a clock that is drawn.
-const noticeable = time.Millisecond
+const minOffset = time.Millisecond
 
 // A step is a clock's offset between two measurements.
 type step struct {
@@ -30,7 +30,7 @@ func (p *painter) shifts(clock []reading) (steps []step, low, high time.Duration
 			low, high = min(low, r.offset), max(high, r.offset)
 		}
 	}
-	if max(-low, high) < noticeable {
+	if max(-low, high) < minOffset {
 		return nil, 0, 0
 	}
 	for i := range steps {
@@ -55,7 +55,7 @@ func (p *painter) clock(steps []step, low, high time.Duration, y float64) {
 		left, right := p.clip(s.Span)
 		points = append(points, point{left, at(s.offset)}, point{right, at(s.offset)})
 		label := words.Signed(s.offset)
-		w := wide(label, smallSize, false)
+		w := textWidth(label, smallSize, false)
 		if !s.changed || s.Length() == 0 || left+4 <= busy || left+4+w >= p.axis.right {
 			continue
 		}

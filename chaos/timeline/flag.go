@@ -93,7 +93,7 @@ func (p *painter) place(flags []flag) int {
 	for i := range flags {
 		f := &flags[i]
 		left, right := p.axis.x(f.From), p.axis.x(f.To)
-		need := wide(f.label, smallSize, false)
+		need := textWidth(f.label, smallSize, false)
 		f.instant = f.instant || right-left < 4 // too short for a bar
 		f.inside = !f.instant && right-left >= need+8
 		end := right + 4

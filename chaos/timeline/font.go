@@ -22,7 +22,7 @@ const fallbackRoom = 0.125
 
 // wide returns the width to reserve for t. The rendered text is usually narrower, so centered
 // and right-aligned text must use canvas.anchored instead of subtracting this width.
-func wide(t string, size float64, bold bool) float64 {
+func textWidth(t string, size float64, bold bool) float64 {
 	f := font.Font{Typeface: "Liberation", Variant: "Sans"}
 	if bold {
 		f.Weight = xfont.WeightBold
@@ -35,12 +35,12 @@ func wide(t string, size float64, bold bool) float64 {
 // fitting truncates t to width. It returns "" if fewer than four characters fit.
 func fitting(t string, width, size float64, bold bool) string {
 	t = words.Clean(t)
-	if wide(t, size, bold) <= width {
+	if textWidth(t, size, bold) <= width {
 		return t
 	}
 	r := []rune(t)
 	for n := len(r) - 1; n >= 4; n-- {
-		if s := strings.TrimRight(string(r[:n]), " ") + "..."; wide(s, size, bold) <= width {
+		if s := strings.TrimRight(string(r[:n]), " ") + "..."; textWidth(s, size, bold) <= width {
 			return s
 		}
 	}
@@ -56,7 +56,7 @@ func wrapped(t string, width, size float64, bold bool) []string {
 		if current != "" {
 			longer = current + " " + word
 		}
-		if current != "" && wide(longer, size, bold) > width {
+		if current != "" && textWidth(longer, size, bold) > width {
 			lines = append(lines, current)
 			longer = word
 		}

@@ -38,11 +38,11 @@ func (p *painter) line(class, text string, size float64, bold bool, colour color
 }
 
 // seen summarizes the run's result.
-func (p *painter) seen() string {
+func (p *painter) summary() string {
 	run, t := &p.run, p.t
 	m := run.First(report.Overlap, t.name)
 	if m == nil {
-		return p.calm()
+		return p.summaryWithoutOverlap()
 	}
 	s := fmt.Sprintf("Lock %s was held concurrently by %s for %s, starting at %s",
 		words.Quoted(m.Name), holders(m.Clients), words.Length(m.To-m.From), words.About(m.From, t.end))
@@ -53,7 +53,7 @@ func (p *painter) seen() string {
 }
 
 // calm returns the summary of a run in which the lock had no overlap.
-func (p *painter) calm() string {
+func (p *painter) summaryWithoutOverlap() string {
 	run, t := &p.run, p.t
 	grants, faults := 0, 0
 	for _, all := range []map[int]*track{t.clients, t.nodes} {

@@ -195,7 +195,7 @@ func (p *painter) key(b *bar, y float64) {
 		return
 	}
 	for _, label := range []string{history.Owner(b.owner), fmt.Sprint(b.owner)} {
-		if w := wide(label, smallSize, false); w+6 <= right-left {
+		if w := textWidth(label, smallSize, false); w+6 <= right-left {
 			p.lanes.text("owner", left+4, y+13, label, smallSize, false, inkOn(faded(colour, 0.75)))
 			return
 		}

@@ -52,7 +52,7 @@ var signs = []sign{
 		p.front.line("sign", ink, 1.5, point{x, y + 13}, point{x + 13, y + 13}, point{x + 13, y + 5}, point{x + 26, y + 5})
 	}},
 	{"overlap", "overlap: two holders at the same time", func(p *painter, x, y float64) {
-		p.front.box("sign", x, y+1, 26, 16, sheer(red, 0.84), red, "")
+		p.front.box("sign", x, y+1, 26, 16, translucent(red, 0.84), red, "")
 	}},
 }
 
@@ -64,7 +64,7 @@ func (p *painter) legend() {
 	for _, s := range signs {
 		if p.used[s.class] {
 			used = append(used, s)
-			widest = max(widest, wide(s.meaning, textSize, false))
+			widest = max(widest, textWidth(s.meaning, textSize, false))
 		}
 	}
 	const width = pictureWidth - 2*margin

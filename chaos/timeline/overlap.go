@@ -44,7 +44,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 	unnamed := 0
 	for _, m := range all {
 		label := fitting(p.overlapWords(m), p.axis.right-p.axis.left-12, textSize, true)
-		w := wide(label, textSize, true) + 12
+		w := textWidth(label, textSize, true) + 12
 		left, right := p.clip(m.Span())
 		x := min(max((left+right-w)/2, p.axis.left), p.axis.right-w)
 		row := slices.IndexFunc(ends, func(e float64) bool { return e+4 <= x })
@@ -76,7 +76,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 func (p *painter) band(m *report.Mark, top float64) {
 	left, right := p.clip(m.Span())
 	bottom := p.y - axisHeight
-	p.back.box("overlap", left, top-4, max(2, right-left), bottom-top+4, sheer(red, 0.84), none, p.overlapWords(m))
+	p.back.box("overlap", left, top-4, max(2, right-left), bottom-top+4, translucent(red, 0.84), none, p.overlapWords(m))
 	for _, x := range []float64{left, max(right, left+2)} {
 		p.back.line("overlap", red, 1, point{x, top - 4}, point{x, bottom})
 	}

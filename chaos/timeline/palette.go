@@ -74,7 +74,7 @@ func dark(c color.NRGBA) color.NRGBA {
 }
 
 // sheer returns c, through which share of what is below is seen.
-func sheer(c color.NRGBA, share float64) color.NRGBA {
+func translucent(c color.NRGBA, share float64) color.NRGBA {
 	c.A = uint8(255 * (1 - share))
 	return c
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/timeline"
 )
 
-func TestWhateverAHistoryHoldsItsReportIsSound(t *testing.T) {
+func TestRandomHistoriesProduceValidReports(t *testing.T) {
 	for seed := range uint64(150) {
 		t.Logf("seed %d", seed)
 		survive(t, sample.Anything(seed))

@@ -27,7 +27,7 @@ const (
 	labelWidth   = 128.0 // the column of lane names
 	axisHeight   = 44.0  // below the lanes
 	titleSize    = 17.0
-	sayingSize   = 14.0
+	summarySize  = 14.0
 	textSize     = 12.0
 	smallSize    = 11.0
 )
@@ -56,8 +56,8 @@ type painter struct {
 func Write(w io.Writer, run report.Run) error {
 	run = run.Complete()
 	v := run.History.Intervals()
-	name, names := interesting(&run)
-	t := follow(v, name)
+	name, names := chooseLock(&run)
+	t := newTracks(v, name)
 	p := &painter{
 		back: newCanvas(), lanes: newCanvas(), front: newCanvas(),
 		run: run, v: v, t: t, names: names, used: map[string]bool{},
@@ -65,7 +65,7 @@ func Write(w io.Writer, run report.Run) error {
 	p.colours()
 	p.y = margin
 	p.line("title", p.title(), titleSize, true, ink)
-	p.line("seen", p.seen(), sayingSize, false, ink)
+	p.line("seen", p.summary(), summarySize, false, ink)
 	closeUp := t.window(&run)
 	p.paint("whole-run", cut{Span: history.Span{To: t.end}, unlabelled: closeUp.why != ""})
 	if closeUp.why != "" {
@@ -112,7 +112,7 @@ func (p *painter) write(w io.Writer) error {
 	out := svgo.New(&all)
 	out.Start(pictureWidth, height, fmt.Sprintf(`viewBox="0 0 %.0f %.0f"`, pictureWidth, height),
 		`role="img"`, `font-family="Liberation Sans, Arial, Helvetica, sans-serif"`)
-	out.Title(words.Clean(p.title() + ". " + p.seen()))
+	out.Title(words.Clean(p.title() + ". " + p.summary()))
 	out.Rect(0, 0, pictureWidth, height, `fill="#ffffff"`)
 	for _, layer := range []*canvas{p.back, p.lanes, p.front} {
 		all.Write(layer.svg.Bytes())
@@ -157,7 +157,7 @@ func (p *painter) section(name, reading string) {
 		return
 	}
 	// The grid and the bands of overlaps pass behind the text.
-	p.lanes.box("reading", p.axis.left-2, p.y-17, p.axis.right-p.axis.left+4, 16, sheer(white, 0.3), none, "")
+	p.lanes.box("reading", p.axis.left-2, p.y-17, p.axis.right-p.axis.left+4, 16, translucent(white, 0.3), none, "")
 	p.lanes.text("reading", p.axis.left, p.y-5, reading, textSize, false, quiet)
 }
 
@@ -194,7 +194,7 @@ func (p *painter) grid(top float64) {
 		x := p.axis.x(t.at)
 		p.back.line("grid", hairline, 1, point{x, top + 22}, point{x, bottom})
 		p.front.line("tick", ink, 1, point{x, bottom}, point{x, bottom + 5})
-		w := wide(t.label, textSize, false)
+		w := textWidth(t.label, textSize, false)
 		if x-w/2 < last+8 || x+w/2 > p.axis.right+margin {
 			continue
 		}

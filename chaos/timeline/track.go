@@ -66,7 +66,7 @@ type tracks struct {
 const lanes = 1000
 
 // follow makes the tracks for the lock called name.
-func follow(v *history.Intervals, name string) *tracks {
+func newTracks(v *history.Intervals, name string) *tracks {
 	t := &tracks{v: v, name: name, clients: map[int]*track{}, nodes: map[int]*track{}, end: v.End}
 	for i := range min(v.Clients, lanes) {
 		t.client(i + 1)

@@ -15,7 +15,7 @@ const crowded = 60
 
 // interesting returns the name of the lock that the picture is about: that of
 // the first overlap, else of the first other finding, else the busiest.
-func interesting(run *report.Run) (name string, of int) {
+func chooseLock(run *report.Run) (name string, of int) {
 	grants := map[string]int{}
 	for i := range run.History.Events {
 		switch e := &run.History.Events[i]; e.Kind {
@@ -52,11 +52,11 @@ func (t *tracks) window(run *report.Run) cut {
 	whole := history.Span{From: 0, To: max(t.end, 1)}
 	for _, kind := range []report.MarkKind{report.Overlap, report.LostUpdate, report.StaleWrite} {
 		if m := run.First(kind, t.name); m != nil {
-			return t.around(whole, t.story(m), m.From, "around the first "+string(kind))
+			return t.around(whole, t.contextOf(m), m.From, "around the first "+string(kind))
 		}
 	}
 	if m := run.First(report.Note, ""); m != nil && m.To > 0 { // a finding about the whole run has no time
-		return t.around(whole, t.story(m), m.From, "around the first finding")
+		return t.around(whole, t.contextOf(m), m.From, "around the first finding")
 	}
 	return cut{Span: whole}
 }
@@ -72,7 +72,7 @@ func rounded(s, w history.Span) history.Span {
 
 // story returns the finding m with what led to it: the acquisitions and beliefs
 // of its clients, and the last fault before it if that is near.
-func (t *tracks) story(m *report.Mark) history.Span {
+func (t *tracks) contextOf(m *report.Mark) history.Span {
 	s := m.Span()
 	at := history.Span{From: m.From, To: m.From}
 	for _, number := range m.Clients {

@@ -71,7 +71,7 @@ func (r *run) begin(s *plan.Step, target int) (end func(), err error) {
 		return func() {}, r.replace(target, s.Fault, incarnation.Close)
 	case plan.PauseClient:
 		defer r.lockClient(target)()
-		return r.living(target).Pause()
+		return r.current(target).Pause()
 	}
 	end, err = r.cluster.Begin(s, target)
 	if err != nil || (s.Fault != plan.ClientClockJump && s.Fault != plan.ClientClockRate) {
@@ -79,7 +79,7 @@ func (r *run) begin(s *plan.Step, target int) (end func(), err error) {
 	}
 	announce := func(c work.ClockChange) error {
 		defer r.lockClient(target)()
-		return r.living(target).ClockChanged(c)
+		return r.current(target).ClockChanged(c)
 	}
 	setBack := end
 	return func() {

@@ -27,7 +27,7 @@ func (s *inspected) Begin(*plan.Step, int) (end func(), err error) {
 }
 
 // A step that uses up what A2 allows acts only if it does not take more.
-func TestAStepForAHeldLockStrikesOnlyWhenTheOtherNodesHaveIt(t *testing.T) {
+func TestAnIfHeldStepRunsOnlyIfAllOtherNodesHaveTheKey(t *testing.T) {
 	found := func(token string, nodes ...int) (events []history.Event) {
 		for _, n := range nodes {
 			events = append(events, history.Event{Kind: history.Found, Name: plan.NameOf(1), Token: token, Node: n})

@@ -10,7 +10,7 @@ import (
 
 // healed finds out when a run has gone on for long enough after the healing: every name was
 // granted since then, and the run had enough traffic to prove something.
-type healed struct {
+type recoveryTracker struct {
 	floors history.Floors
 	enough chan struct{} // closed when it is
 
@@ -23,50 +23,50 @@ type healed struct {
 	isOver     bool               // enough is closed; guarded by mu
 }
 
-func newHealed(f history.Floors) *healed {
-	return &healed{floors: f, enough: make(chan struct{})}
+func newRecoveryTracker(f history.Floors) *recoveryTracker {
+	return &recoveryTracker{floors: f, enough: make(chan struct{})}
 }
 
-func (h *healed) begin(names []string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.missing = map[string]bool{}
+func (t *recoveryTracker) begin(names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.missing = map[string]bool{}
 	for _, name := range names {
-		h.missing[name] = true
+		t.missing[name] = true
 	}
 }
 
 // Follow implements [work.Progress].
-func (h *healed) Follow(e *history.Event) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.contention.Follow(e)
-	h.work.Follow(e)
-	h.mix.Follow(e)
+func (t *recoveryTracker) Follow(e *history.Event) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.contention.Follow(e)
+	t.work.Follow(e)
+	t.mix.Follow(e)
 }
 
 // Granted implements [work.Progress].
-func (h *healed) Granted(name string, attempts int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.grants++
-	if h.missing == nil || h.isOver {
+func (t *recoveryTracker) Granted(name string, attempts int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.grants++
+	if t.missing == nil || t.isOver {
 		return
 	}
-	delete(h.missing, name)
-	if len(h.missing) == 0 && h.grants >= h.floors.Grants && attempts >= h.floors.Attempts && h.contention.Calls >= h.floors.Contended &&
-		h.work.Extensions >= h.floors.Extensions && h.work.Renewals >= h.floors.Renewals && h.mix.Reaches(h.floors.Mix) {
-		close(h.enough)
-		h.isOver = true
+	delete(t.missing, name)
+	if len(t.missing) == 0 && t.grants >= t.floors.Grants && attempts >= t.floors.Attempts && t.contention.Calls >= t.floors.Contended &&
+		t.work.Extensions >= t.floors.Extensions && t.work.Renewals >= t.floors.Renewals && t.mix.Reaches(t.floors.Mix) {
+		close(t.enough)
+		t.isOver = true
 	}
 }
 
 // wait returns when it is enough, or at the limit: then the checks see what is missing.
-func (h *healed) wait(ctx context.Context, limit time.Duration) error {
+func (t *recoveryTracker) wait(ctx context.Context, limit time.Duration) error {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
-	case <-h.enough:
+	case <-t.enough:
 		return nil
 	case <-timer.C:
 		return nil

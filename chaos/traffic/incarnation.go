@@ -50,7 +50,7 @@ func (r *run) lockClient(client int) (unlock func()) {
 }
 
 // living returns the client's current incarnation.
-func (r *run) living(client int) incarnation {
+func (r *run) current(client int) incarnation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.clients[client-1]
@@ -59,7 +59,7 @@ func (r *run) living(client int) incarnation {
 // replace ends the client, which the fault does, and starts its next incarnation.
 func (r *run) replace(client int, fault string, end func(incarnation) error) error {
 	defer r.lockClient(client)()
-	old := r.living(client)
+	old := r.current(client)
 	if err := end(old); err != nil {
 		return err
 	}

@@ -31,8 +31,8 @@ type run struct {
 	simulated bool
 	starter   *apart.Starter // of clients that are processes of their own; nil: they are in this program
 	failed    func(error)
-	healed    *healed      // of this round
-	stalls    *stall.Meter // nil in simulated time
+	tracker   *recoveryTracker // of this round
+	stalls    *stall.Meter     // nil in simulated time
 
 	clientLocks []chan struct{} // by client: full while a fault begins to act on it
 
@@ -65,7 +65,7 @@ func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.Hist
 	r.stalls.Stop()
 	left := 0
 	if !s.Simulated { // a bubble fails by itself if a goroutine is left
-		left = settled(goroutines)
+		left = extraGoroutines(goroutines)
 	}
 	s.Log.Add(history.Event{Kind: history.End, Count: left})
 	return &history.History{Header: header, Events: s.Log.Events()}, err
@@ -120,8 +120,8 @@ var errOver = errors.New("the run is over")
 
 // round makes the plan the next one.
 func (r *run) round(p *plan.Plan, seed uint64) {
-	r.healed = newHealed(p.Floors)
-	r.Progress = r.healed
+	r.tracker = newRecoveryTracker(p.Floors)
+	r.Progress = r.tracker
 	r.Begin(p, seed)
 }
 
@@ -147,9 +147,9 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 		}
 	}
 	r.Log.Add(history.Event{Kind: history.Healed})
-	r.healed.begin(r.Plan.LockNames())
+	r.tracker.begin(r.Plan.LockNames())
 	if err == nil {
-		err = r.healed.wait(ctx, r.healedLimit())
+		err = r.tracker.wait(ctx, r.healedLimit())
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func (r *run) stop(then func(incarnation)) {
 
 // settled returns how many goroutines there are more than before, once those that are
 // about to end had the time to.
-func settled(before int) (more int) {
+func extraGoroutines(before int) (more int) {
 	for range 200 {
 		if more = runtime.NumGoroutine() - before; more <= 0 {
 			return 0

@@ -63,7 +63,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		} else {
 			// Each client may have two connections more, to nodes on which it has waited for a
 			// lock. One takes the proxy five goroutines.
-			left = max(0, settled(usual+2*5*s.Plan.Clients))
+			left = max(0, extraGoroutines(usual+2*5*s.Plan.Clients))
 		}
 		s.Log.Add(history.Event{Kind: history.End, Count: left})
 		round.History = &history.History{Header: r.header(), Events: s.Log.Cut(began)}

@@ -15,7 +15,7 @@ import (
 
 // What a process said in full before it was killed counts, with its own times;
 // what was cut off does not.
-func TestWhatAKilledProcessSaidInFullCounts(t *testing.T) {
+func TestOnlyCompleteLinesFromAKilledProcessAreRecorded(t *testing.T) {
 	log := history.NewRecorder(func() time.Duration { return 100 })
 	cells := &cells{log: log}
 	s := &Starter{
@@ -27,12 +27,12 @@ func TestWhatAKilledProcessSaidInFullCounts(t *testing.T) {
 	out, stdout, err := os.Pipe()
 	require.NoError(t, err)
 	p := newProcess(s, 2)
-	p.in, p.orders.to = in, in
+	p.in, p.requests.to = in, in
 	p.expectEnd()
 	said := lineWriter{to: stdout}
 	require.NoError(t, said.write(message{Attempts: 3, Event: &history.Event{At: 40, Kind: history.Begin, Name: "job-1", Call: 6}}))
 	require.NoError(t, said.write(message{Attempts: 4, Event: &history.Event{At: 50, Kind: history.Holds, Name: "job-1", Token: "t", Call: 6, Until: 90}}))
-	require.NoError(t, said.write(message{Attempts: 4, Ask: &question{Number: 1, Access: history.Event{Kind: history.Write, Name: "job-1", Token: "t", Until: 90}}}))
+	require.NoError(t, said.write(message{Attempts: 4, Ask: &storeRequest{Number: 1, Access: history.Event{Kind: history.Write, Name: "job-1", Token: "t", Until: 90}}}))
 	cut, err := json.Marshal(message{Event: &history.Event{At: 60, Kind: history.Release, Token: "t"}})
 	require.NoError(t, err)
 	_, err = stdout.Write(cut) // without an end of line
@@ -61,7 +61,7 @@ func (c *cells) Access(e history.Event) history.Event {
 	return e
 }
 
-func TestCallsOfClientsAndOfTheirProcessesAreNumberedApart(t *testing.T) {
+func TestCallNumbersAreUniqueAcrossClientsAndIncarnations(t *testing.T) {
 	seen := map[int]bool{}
 	for client := 1; client <= 4; client++ {
 		used := 0

@@ -45,17 +45,17 @@ type child struct {
 
 // serve carries out orders until the one to leave.
 func serve(in io.Reader, out io.Writer) error {
-	orders := json.NewDecoder(bufio.NewReader(in))
+	requests := json.NewDecoder(bufio.NewReader(in))
 	c := &child{}
-	if err := orders.Decode(&c.hello); err != nil {
+	if err := requests.Decode(&c.hello); err != nil {
 		return fmt.Errorf("hello: %w", err)
 	}
 	if err := c.start(out); err != nil {
 		return err
 	}
 	for {
-		var o order
-		if err := orders.Decode(&o); err != nil {
+		var o request
+		if err := requests.Decode(&o); err != nil {
 			return fmt.Errorf("orders: %w", err)
 		}
 		if o.Leave {
@@ -64,7 +64,7 @@ func serve(in io.Reader, out io.Writer) error {
 			}
 			return nil
 		}
-		c.obey(&o)
+		c.handle(&o)
 	}
 }
 
@@ -84,7 +84,7 @@ func (c *child) start(out io.Writer) error {
 	c.run = &work.Run{Cluster: c.cluster, Options: work.Options(), Gates: make([]work.Gate, h.Clients), Progress: noProgress{}}
 	c.log = &childLog{
 		now: now, attempts: &c.run.Attempts, lineWriter: lineWriter{to: out},
-		client: h.Client, clients: h.Clients, calls: h.Calls, asked: map[int]chan history.Event{},
+		client: h.Client, clients: h.Clients, calls: h.Calls, pending: map[int]chan history.Event{},
 	}
 	c.run.Log, c.run.Store = c.log, c.log
 	c.gate().Caught = func() { c.log.send(message{Caught: true}) }
@@ -93,7 +93,7 @@ func (c *child) start(out io.Writer) error {
 
 func (c *child) gate() *work.Gate { return &c.run.Gates[c.hello.Client-1] }
 
-func (c *child) obey(o *order) {
+func (c *child) handle(o *request) {
 	switch {
 	case o.Answer != nil:
 		c.log.answer(o.Number, *o.Answer)

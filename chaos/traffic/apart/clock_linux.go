@@ -47,12 +47,12 @@ func originOf(now func() time.Duration) (clockOrigin, error) {
 		}
 	}
 	if best > 100*time.Microsecond {
-		return 0, fmt.Errorf("apart: %w: the fastest attempt took %v", errNotTogether, best)
+		return 0, fmt.Errorf("apart: %w: the fastest attempt took %v", errClockReadTooSlow, best)
 	}
 	return origin, nil
 }
 
-var errNotTogether = errors.New("could not read two clocks at the same time")
+var errClockReadTooSlow = errors.New("could not read two clocks at the same time")
 
 // clockSince returns a clock that reads zero at the origin.
 func clockSince(origin clockOrigin) (func() time.Duration, error) {

@@ -51,10 +51,10 @@ func (p *Process) handle(m *message) {
 	case m.Ask != nil:
 		m.Ask.Access.Client = p.number
 		answer := p.run.Store.Access(m.Ask.Access)
-		_ = p.orders.write(order{Number: m.Ask.Number, Answer: &answer}) // a process that cannot be answered has ended
+		_ = p.requests.write(request{Number: m.Ask.Number, Answer: &answer}) // a process that cannot be answered has ended
 	case m.Caught:
 		select {
-		case p.caught <- struct{}{}:
+		case p.atGate <- struct{}{}:
 		default:
 		}
 	case m.Done != 0:

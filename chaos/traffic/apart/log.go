@@ -19,10 +19,10 @@ type childLog struct {
 
 	lineWriter
 
-	questions sync.Mutex
-	calls     int                        // guarded by questions
-	number    int                        // guarded by questions
-	asked     map[int]chan history.Event // guarded by questions
+	stateMu sync.Mutex
+	calls   int                        // guarded by questions
+	number  int                        // guarded by questions
+	pending map[int]chan history.Event // guarded by questions
 }
 
 func (l *childLog) send(m message) {
@@ -52,8 +52,8 @@ func (l *childLog) record(e *history.Event) error {
 
 // NextCall implements [work.Journal]: each of n clients takes every n-th number.
 func (l *childLog) NextCall() int {
-	l.questions.Lock()
-	defer l.questions.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.calls += l.clients - (l.calls-l.client+l.clients)%l.clients
 	return l.calls
 }
@@ -61,20 +61,20 @@ func (l *childLog) NextCall() int {
 // Access implements [work.Store]. It returns when the store has answered.
 func (l *childLog) Access(e history.Event) history.Event {
 	answer := make(chan history.Event, 1)
-	l.questions.Lock()
+	l.stateMu.Lock()
 	l.number++
-	q := question{Number: l.number, Access: e}
-	l.asked[q.Number] = answer
-	l.questions.Unlock()
+	q := storeRequest{Number: l.number, Access: e}
+	l.pending[q.Number] = answer
+	l.stateMu.Unlock()
 	l.send(message{Ask: &q})
 	return <-answer
 }
 
 func (l *childLog) answer(number int, e history.Event) {
-	l.questions.Lock()
-	answer := l.asked[number]
-	delete(l.asked, number)
-	l.questions.Unlock()
+	l.stateMu.Lock()
+	answer := l.pending[number]
+	delete(l.pending, number)
+	l.stateMu.Unlock()
 	if answer != nil {
 		answer <- e
 	}

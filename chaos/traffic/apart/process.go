@@ -36,29 +36,29 @@ import (
 // The store is in the program that runs the plan. A write that the process had asked for
 // before it was killed is carried out: it was under way.
 type Process struct {
-	starter *Starter
-	run     *work.Run
-	number  int
-	child   *osprocess.Child
-	in      *os.File   // its standard input
-	orders  lineWriter // to in
-	errs    osprocess.Tail
-	ended   chan struct{} // closed when everything that it wrote was read
-	caught  chan struct{} // has an element when a worker that is about to write waits at the gate
+	starter  *Starter
+	run      *work.Run
+	number   int
+	child    *osprocess.Child
+	in       *os.File   // its standard input
+	requests lineWriter // to in
+	errs     osprocess.Tail
+	ended    chan struct{} // closed when everything that it wrote was read
+	atGate   chan struct{} // has an element when a worker that is about to write waits at the gate
 
-	mu       sync.Mutex
-	ending   bool                  // it is expected to end; guarded by mu
-	orderNo  int                   // guarded by mu
-	waiting  map[int]chan struct{} // orders that are not confirmed; guarded by mu
-	attempts int64                 // as reported last; guarded by mu
-	calls    int                   // numbers of calls that are used up; guarded by mu
-	held     map[string]bool       // tokens; guarded by mu
-	use      history.Use           // at the end of the last round; guarded by mu
+	mu          sync.Mutex
+	ending      bool                  // it is expected to end; guarded by mu
+	lastRequest int                   // guarded by mu
+	waiting     map[int]chan struct{} // orders that are not confirmed; guarded by mu
+	attempts    int64                 // as reported last; guarded by mu
+	calls       int                   // numbers of calls that are used up; guarded by mu
+	held        map[string]bool       // tokens; guarded by mu
+	use         history.Use           // at the end of the last round; guarded by mu
 }
 
 func newProcess(s *Starter, number int) *Process {
 	return &Process{
-		starter: s, run: s.run, number: number, ended: make(chan struct{}), caught: make(chan struct{}, 1),
+		starter: s, run: s.run, number: number, ended: make(chan struct{}), atGate: make(chan struct{}, 1),
 		waiting: map[int]chan struct{}{}, held: map[string]bool{}, errs: osprocess.Tail{Size: 16 << 10},
 	}
 }
@@ -79,7 +79,7 @@ func (p *Process) spawn() error {
 	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, &p.errs
 	cmd.WaitDelay = time.Second
-	p.in, p.orders.to = in, in
+	p.in, p.requests.to = in, in
 	p.child, err = osprocess.StartChild(cmd)
 	err = errors.Join(err, stdin.Close(), stdout.Close())
 	if err != nil {
@@ -90,14 +90,14 @@ func (p *Process) spawn() error {
 }
 
 // order sends a request and waits until the process has completed it.
-func (p *Process) order(o order) error {
+func (p *Process) call(o request) error {
 	done := make(chan struct{})
 	p.mu.Lock()
-	p.orderNo++
-	o.Number = p.orderNo
+	p.lastRequest++
+	o.Number = p.lastRequest
 	p.waiting[o.Number] = done
 	p.mu.Unlock()
-	if err := p.orders.write(o); err != nil {
+	if err := p.requests.write(o); err != nil {
 		return fmt.Errorf("apart: request to %s: %w", history.Owner(p.number), err)
 	}
 	select {
@@ -110,7 +110,7 @@ func (p *Process) order(o order) error {
 
 // Begin makes the workers begin a round.
 func (p *Process) Begin() error {
-	return p.order(order{Begin: &round{Plan: p.run.Plan, Seed: p.run.Seed}})
+	return p.call(request{Begin: &round{Plan: p.run.Plan, Seed: p.run.Seed}})
 }
 
 // Rest ends the round in the process and returns when its workers have ended.
@@ -119,13 +119,13 @@ func (p *Process) Rest() {
 		<-p.ended
 		return
 	}
-	p.starter.failed(p.order(order{End: true}))
+	p.starter.failed(p.call(request{End: true}))
 }
 
 // Leave shuts the process down.
 func (p *Process) Leave() {
 	p.expectEnd()
-	_ = p.orders.write(order{Leave: true}) // a process that does not read it is killed
+	_ = p.requests.write(request{Leave: true}) // a process that does not read it is killed
 	select {
 	case <-p.child.Ended():
 	case <-time.After(3 * time.Second):
@@ -152,8 +152,8 @@ func (p *Process) Close() error {
 	return nil
 }
 
-// caughtWithin is how long a pause waits for a worker that is about to write.
-const caughtWithin = 200 * time.Millisecond
+// gateTimeout is how long a pause waits for a worker that is about to write.
+const gateTimeout = 200 * time.Millisecond
 
 // Pause stops the process.
 //
@@ -163,15 +163,15 @@ const caughtWithin = 200 * time.Millisecond
 // checking the lock again.
 func (p *Process) Pause() (resume func(), err error) {
 	select {
-	case <-p.caught: // by another pause
+	case <-p.atGate: // by another pause
 	default:
 	}
-	if err := p.order(order{Shut: true}); err != nil {
+	if err := p.call(request{Shut: true}); err != nil {
 		return nil, err
 	}
 	select {
-	case <-p.caught:
-	case <-time.After(caughtWithin):
+	case <-p.atGate:
+	case <-time.After(gateTimeout):
 	}
 	if err := p.child.Pause(); err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func (p *Process) Pause() (resume func(), err error) {
 	log := p.run.Log
 	log.Add(history.Event{Kind: history.Stall, Client: p.number})
 	log.Add(history.Event{Kind: history.Seen, Client: p.number, Fault: plan.PauseClient, Text: "the kernel says that it is stopped"})
-	if err := p.orders.write(order{Open: true}); err != nil { // it reads this when it wakes
+	if err := p.requests.write(request{Open: true}); err != nil { // it reads this when it wakes
 		return nil, err
 	}
 	return func() {
@@ -191,7 +191,7 @@ func (p *Process) Pause() (resume func(), err error) {
 }
 
 // ClockChanged changes the process's clock.
-func (p *Process) ClockChanged(c work.ClockChange) error { return p.order(order{Clock: &c}) }
+func (p *Process) ClockChanged(c work.ClockChange) error { return p.call(request{Clock: &c}) }
 
 // Use returns what the process used at the end of the last round.
 func (p *Process) Use() history.Use {

@@ -43,7 +43,7 @@ func (s *Starter) Start(number, incarnation int, before *Process) (*Process, err
 	if err := p.spawn(); err != nil {
 		return nil, err
 	}
-	return p, p.orders.write(hello{
+	return p, p.requests.write(hello{
 		Client: number, Incarnation: incarnation, Origin: s.origin, Calls: p.calls, Clients: s.run.Plan.Clients,
 		Rate: s.cluster.ClientRate(number), Wall: s.run.Plan.ClientWall(number), Contacts: s.cluster.Contacts(number),
 	})

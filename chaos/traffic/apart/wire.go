@@ -31,7 +31,7 @@ type hello struct {
 
 // An order is each line after it. One of its fields is set; Number is that of the order
 // to be confirmed, or of the question that Answer answers.
-type order struct {
+type request struct {
 	Number int               `json:"number,omitempty"`
 	Answer *history.Event    `json:"answer,omitempty"`
 	Begin  *round            `json:"begin,omitempty"`
@@ -52,14 +52,14 @@ type round struct {
 type message struct {
 	Attempts int64          `json:"attempts,omitempty"`
 	Event    *history.Event `json:"event,omitempty"` // with its time
-	Ask      *question      `json:"ask,omitempty"`
+	Ask      *storeRequest  `json:"ask,omitempty"`
 	Done     int            `json:"done,omitempty"`   // the order of that Number was carried out
 	Caught   bool           `json:"caught,omitempty"` // a worker that is about to write waits at the gate
 	Use      *history.Use   `json:"use,omitempty"`    // with Done of End
 }
 
 // A question is for the store, which all processes share.
-type question struct {
+type storeRequest struct {
 	Number int           `json:"number"`
 	Access history.Event `json:"access"` // see work.Store
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // An ask is one call for a lock: its arguments.
-type ask struct {
+type callArgs struct {
 	call    int
 	name    string
 	ttl     time.Duration
@@ -27,7 +27,7 @@ type ask struct {
 }
 
 // ask draws the arguments of a call, and records that it begins.
-func (c *Client) ask(dice chance.Dice) *ask {
+func (c *Client) beginCall(dice chance.Dice) *callArgs {
 	a := c.draw(dice, dice.ForText("try").Chance(c.run.Plan.Traffic.Try))
 	a.call = c.run.Log.NextCall()
 	c.begin(a)
@@ -35,7 +35,7 @@ func (c *Client) ask(dice chance.Dice) *ask {
 }
 
 // begin records that the call begins.
-func (c *Client) begin(a *ask) {
+func (c *Client) begin(a *callArgs) {
 	c.record(history.Event{
 		Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(a.options), Until: a.ends,
 		Ticket: a.ticket, Set: a.set,
@@ -43,9 +43,9 @@ func (c *Client) begin(a *ask) {
 }
 
 // draw draws the arguments of a call.
-func (c *Client) draw(dice chance.Dice, try bool) *ask {
+func (c *Client) draw(dice chance.Dice, try bool) *callArgs {
 	p := c.run.Plan
-	a := &ask{
+	a := &callArgs{
 		name: plan.NameOf(dice.ForText("name").Int(p.Names) + 1),
 		ttl:  p.TTLs[dice.ForText("ttl").Int(len(p.TTLs))],
 		try:  try,
@@ -95,10 +95,10 @@ func polls(options []redlock.CallOption) bool {
 }
 
 // refused records that the call has failed.
-func (c *Client) refused(a *ask, err error) { c.record(c.failure(a, err)) }
+func (c *Client) refused(a *callArgs, err error) { c.record(c.failure(a, err)) }
 
 // failure returns the Failed event of the call.
-func (c *Client) failure(a *ask, err error) history.Event {
+func (c *Client) failure(a *callArgs, err error) history.Event {
 	class, holder := classOf(err)
 	if q := (*redlock.QuorumError)(nil); class == history.IsHeld && errors.As(err, &q) && len(q.Nodes) == 0 {
 		holder = history.Owner(c.number) + c.run.Plan.Owner // another caller of this client: no node was asked

@@ -54,7 +54,7 @@ func NewClient(r *Run, number, incarnation int) *Client {
 		c.handoff = &handoffPause{quorum: len(nodes)/2 + 1, now: r.Log.Now}
 		nodes = c.handoff.wrap(nodes)
 	}
-	c.clock = stoppedClock{own, c.gate(), c.dice().ForText("timers")}
+	c.clock = pausableClock{own, c.gate(), c.dice().ForText("timers")}
 	options := r.Options
 	options.Clock, options.KeyPrefix, options.Fencing = c.clock, r.Plan.KeyPrefix, r.Plan.Fencing
 	options.Owner = history.Owner(number) + r.Plan.Owner
@@ -124,7 +124,7 @@ func (c *Client) ClockChanged(ClockChange) error {
 // Close closes the client while its workers ask for locks and hold them. For the history
 // that is a crash: nothing is released.
 func (c *Client) Close() error {
-	held := c.die()
+	held := c.markDead()
 	err := c.client.Close()
 	for _, h := range held {
 		if h.lock.Err() == nil {
@@ -136,7 +136,7 @@ func (c *Client) Close() error {
 }
 
 // die records that the client has ended, and returns the locks that it held.
-func (c *Client) die() (held []*heldLock) {
+func (c *Client) markDead() (held []*heldLock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dead = true
@@ -146,7 +146,7 @@ func (c *Client) die() (held []*heldLock) {
 
 // Crash ends the client without releasing anything.
 func (c *Client) Crash() error {
-	c.die()
+	c.markDead()
 	// Connections first: a goroutine that notices the end before others must not send
 	// anything.
 	for _, n := range c.nodes {

@@ -11,7 +11,7 @@ import (
 
 // do has the library acquire a lock, call for the work under it, and release it.
 func (c *Client) do(dice chance.Dice) {
-	a := c.ask(dice)
+	a := c.beginCall(dice)
 	defer a.end()
 	run := c.client.Do
 	if a.try {
@@ -30,7 +30,7 @@ func (c *Client) do(dice chance.Dice) {
 		c.update(h, dice, dice.ForText("hold").In(c.run.Plan.Traffic.Hold.Ends()), false)
 		c.raise(h)
 		c.checkLoss(h)
-		c.giveUp(h, history.Release)
+		c.endHold(h, history.Release)
 		return nil
 	}, a.options...)
 	if h == nil {
@@ -38,9 +38,9 @@ func (c *Client) do(dice chance.Dice) {
 		c.refused(a, err)
 		return
 	}
-	c.setOver(h)
+	c.markEnded(h)
 	class, _ := classOf(err)
-	time.Sleep(dice.ForText("released").In(instant.Ends())) // as releaseOnce does
+	time.Sleep(dice.ForText("released").In(jitter.Ends())) // as releaseOnce does
 	c.record(history.Event{Kind: history.Released, Name: a.name, Token: h.lock.Token(), Class: class})
 }
 

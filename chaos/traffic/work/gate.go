@@ -6,16 +6,16 @@ import "sync"
 type Gate struct {
 	Caught func() // called when a worker is stopped between its look at the lock and its write; may be nil
 
-	mu     sync.Mutex
-	opened chan struct{} // closed when the gate opens; nil: it is open; guarded by mu
-	stops  func()        // to be called when the first one is stopped; nil: nobody is told; guarded by mu
+	mu      sync.Mutex
+	opened  chan struct{} // closed when the gate opens; nil: it is open; guarded by mu
+	onBlock func()        // to be called when the first one is stopped; nil: nobody is told; guarded by mu
 }
 
 // Shut stops them from now on. When the first is stopped it calls stops, unless that is nil.
-func (g *Gate) Shut(stops func()) {
+func (g *Gate) Shut(onBlock func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.stops = stops
+	g.onBlock = onBlock
 	if g.opened == nil {
 		g.opened = make(chan struct{})
 	}
@@ -34,16 +34,16 @@ func (g *Gate) Open() {
 // pass returns when the gate is open, and whether it had to wait.
 func (g *Gate) pass() (waited bool) {
 	g.mu.Lock()
-	opened, stops := g.opened, g.stops
+	opened, onBlock := g.opened, g.onBlock
 	if opened != nil {
-		g.stops = nil
+		g.onBlock = nil
 	}
 	g.mu.Unlock()
 	if opened == nil {
 		return false
 	}
-	if stops != nil {
-		stops()
+	if onBlock != nil {
+		onBlock()
 	}
 	<-opened
 	return true

@@ -13,16 +13,16 @@ import (
 
 // A heldLock is a lock that its client believes to hold.
 type heldLock struct {
-	lock  *redlock.Lock
-	call  int
-	until time.Duration // true time
-	began int64         // the client's time of day when the attempt did that got it
-	over  bool          // it was lost, or its release has returned
-	have  int64         // the greater fence for which the store has refused it; 0: it has not
+	lock       *redlock.Lock
+	call       int
+	until      time.Duration // true time
+	began      int64         // the client's time of day when the attempt did that got it
+	over       bool          // it was lost, or its release has returned
+	rejectedBy int64         // the greater fence for which the store has refused it; 0: it has not
 }
 
 // A look is what a client's look at its lock has shown.
-type look struct {
+type validity struct {
 	at   time.Duration // true time, no later than the look
 	took time.Duration // until after the look
 	left time.Duration // how long the lock is still valid, as its client sees it
@@ -31,7 +31,7 @@ type look struct {
 // granted records a lock that was acquired.
 func (c *Client) granted(lock *redlock.Lock, call int) *heldLock {
 	h := &heldLock{lock: lock, call: call}
-	seen := c.look(h)
+	seen := c.readValidity(h)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h.began = c.began[lock.Token()]
@@ -44,7 +44,7 @@ func (c *Client) granted(lock *redlock.Lock, call int) *heldLock {
 
 // look looks at how long h is still valid. The process may be stopped between two readings
 // of a clock; then it looks again, unless that happens all the time.
-func (c *Client) look(h *heldLock) (l look) {
+func (c *Client) readValidity(h *heldLock) (l validity) {
 	const quick = time.Millisecond
 	for range 10 {
 		l.at = c.run.Log.Now()
@@ -57,7 +57,7 @@ func (c *Client) look(h *heldLock) (l look) {
 }
 
 // announceLocked records until when the client believes in h, as it has seen.
-func (c *Client) announceLocked(h *heldLock, seen look) {
+func (c *Client) announceLocked(h *heldLock, seen validity) {
 	h.until = c.deadlineOf(seen)
 	c.recordLocked(history.Event{
 		Kind: history.Holds, Name: h.lock.Name(), Token: h.lock.Token(), Call: h.call, Until: h.until, Within: seen.took,
@@ -84,11 +84,11 @@ func (c *Client) extended(_ context.Context, i redlock.ExtendedInfo) {
 		}
 	case held != nil:
 		// It may have less time left by now. If it has none, its loss will say so.
-		if seen := c.look(held); seen.left > 0 {
+		if seen := c.readValidity(held); seen.left > 0 {
 			c.announce(held, seen)
 		}
 	case isOver && latest.lock.Err() == nil: // it is held again, which must not be
-		seen := c.look(latest)
+		seen := c.readValidity(latest)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.announceLocked(latest, seen)
@@ -98,14 +98,14 @@ func (c *Client) extended(_ context.Context, i redlock.ExtendedInfo) {
 // announceIfLater records the deadline of h if it is later than the recorded one. A failed
 // extension must not move the deadline, so the checks have to see it if one does.
 func (c *Client) announceIfLater(h *heldLock) {
-	seen := c.look(h)
+	seen := c.readValidity(h)
 	if seen.left > 0 && c.deadlineOf(seen) > c.untilOf(h)+time.Millisecond {
 		c.announce(h, seen)
 	}
 }
 
 // deadlineOf converts the remaining validity to a deadline in true time.
-func (c *Client) deadlineOf(seen look) time.Duration {
+func (c *Client) deadlineOf(seen validity) time.Duration {
 	return seen.at + time.Duration(float64(seen.left)/c.run.Cluster.ClientRate(c.number))
 }
 
@@ -116,12 +116,12 @@ func (c *Client) announceAll() {
 	c.mu.Unlock()
 	slices.SortFunc(held, func(a, b *heldLock) int { return cmp.Compare(a.call, b.call) })
 	for _, h := range held {
-		c.announce(h, c.look(h))
+		c.announce(h, c.readValidity(h))
 	}
 }
 
 // announce records again until when the client believes in h, if it still does.
-func (c *Client) announce(h *heldLock, seen look) {
+func (c *Client) announce(h *heldLock, seen validity) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.holds[h.lock.Token()] == h {
@@ -136,18 +136,18 @@ func (c *Client) untilOf(h *heldLock) time.Duration {
 	return h.until
 }
 
-// setOver notes that h must never be held again.
-func (c *Client) setOver(h *heldLock) {
+// markEnded notes that h must never be held again.
+func (c *Client) markEnded(h *heldLock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h.over = true
 }
 
-// giveUp records that the client does not believe in h any more.
-func (c *Client) giveUp(h *heldLock, kind history.Kind) { c.giveUpWith(h, history.Event{Kind: kind}) }
+// endHold records that the client does not believe in h any more.
+func (c *Client) endHold(h *heldLock, kind history.Kind) { c.endHoldWith(h, history.Event{Kind: kind}) }
 
-// giveUpWith is like giveUp, but completes and records e.
-func (c *Client) giveUpWith(h *heldLock, e history.Event) {
+// endHoldWith is like endHold, but completes and records e.
+func (c *Client) endHoldWith(h *heldLock, e history.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	token := h.lock.Token()

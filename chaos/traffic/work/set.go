@@ -15,9 +15,9 @@ import (
 
 // A setCall is one call for several names. Trace hooks find it in their context.
 type setCall struct {
-	*ask             // the arguments that all names share
-	members []ask    // one for each name
-	names   []string // as passed to the library: in random order, sometimes with a duplicate
+	*callArgs            // the arguments that all names share
+	members   []callArgs // one for each name
+	names     []string   // as passed to the library: in random order, sometimes with a duplicate
 
 	held    atomic.Int32 // locks that the library has acquired for the call and not ended
 	waited  atomic.Bool  // WaitsHolding is recorded
@@ -53,10 +53,10 @@ func (c *Client) setTrace() *redlock.Trace {
 	}
 }
 
-// askSet draws a call for two or more names, and records that it begins.
-func (c *Client) askSet(dice chance.Dice) *setCall {
+// beginSetCall draws a call for two or more names, and records that it begins.
+func (c *Client) beginSetCall(dice chance.Dice) *setCall {
 	p := c.run.Plan
-	s := &setCall{ask: c.draw(dice, dice.ForText("try").Chance(p.Traffic.Try)), names: p.LockNames()}
+	s := &setCall{callArgs: c.draw(dice, dice.ForText("try").Chance(p.Traffic.Try)), names: p.LockNames()}
 	s.ctx = context.WithValue(s.ctx, setCallKey{}, s)
 	order := dice.ForText("order")
 	slices.SortFunc(s.names, func(a, b string) int { return cmp.Compare(order.ForText(a), order.ForText(b)) })
@@ -64,8 +64,8 @@ func (c *Client) askSet(dice chance.Dice) *setCall {
 	for _, name := range s.names {
 		s.name, s.call = name, c.run.Log.NextCall()
 		s.set = cmp.Or(s.set, s.call)
-		s.members = append(s.members, *s.ask)
-		c.begin(s.ask)
+		s.members = append(s.members, *s.callArgs)
+		c.begin(s.callArgs)
 	}
 	if dice.ForText("duplicate").Chance(0.1) {
 		s.names = append(s.names, s.names[0])
@@ -75,7 +75,7 @@ func (c *Client) askSet(dice chance.Dice) *setCall {
 
 // workOnSet acquires several names, works under them and releases them.
 func (c *Client) workOnSet(dice chance.Dice) {
-	s := c.askSet(dice)
+	s := c.beginSetCall(dice)
 	defer s.end()
 	var held []*heldLock
 	var err error
@@ -105,9 +105,9 @@ func (c *Client) workOnSet(dice chance.Dice) {
 		c.refusedSet(s, err)
 		return
 	}
-	time.Sleep(dice.ForText("released").In(instant.Ends())) // as releaseOnce does
+	time.Sleep(dice.ForText("released").In(jitter.Ends())) // as releaseOnce does
 	for _, h := range held {
-		c.setOver(h)
+		c.markEnded(h)
 		c.record(history.Event{Kind: history.Released, Name: h.lock.Name(), Token: h.lock.Token()})
 	}
 }
@@ -144,7 +144,7 @@ func (c *Client) holdSet(s *setCall, set *redlock.LockSet, dice chance.Dice, kep
 		c.checkLoss(h)
 	}
 	for _, h := range held { // after checkLoss, which blocks while the client is paused
-		c.giveUp(h, history.Release)
+		c.endHold(h, history.Release)
 	}
 	return held
 }

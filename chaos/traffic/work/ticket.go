@@ -57,12 +57,12 @@ var receiverCounts = []int{0, 1, 1, 1, 1, 1, 2, 2, 2, 2}
 // reports false if the lock was not held.
 func (c *Client) detach(h *heldLock, dice chance.Dice) bool {
 	c.checkLoss(h)
-	c.giveUpWith(h, history.Event{Kind: history.Release, Ticket: h.lock.Token()})
+	c.endHoldWith(h, history.Event{Kind: history.Release, Ticket: h.lock.Token()})
 	text, err := h.lock.Detach()
 	if err != nil {
 		return false
 	}
-	c.setOver(h)
+	c.markEnded(h)
 	t := ticket{text, h.lock.Name(), h.lock.Token()}
 	sent := 0
 	for i := range uint64(receiverCounts[dice.ForText("receivers").Int(len(receiverCounts))]) {

@@ -16,7 +16,7 @@ import (
 
 // instant separates what would otherwise happen at the same instant: then simulated
 // time has one thing to do at a time, in the same order in every run.
-var instant = plan.Span{Min: 1, Max: time.Microsecond}
+var jitter = plan.Span{Min: 1, Max: time.Microsecond}
 
 // work asks for locks and works under them until the end of the round.
 func (c *Client) work(worker int) {
@@ -35,8 +35,8 @@ func (c *Client) work(worker int) {
 			return
 		}
 	}
-	apart := time.Duration((worker-1)*c.run.Plan.Clients+c.number-1) * 2 * instant.Max // also after the instant before the first call
-	if !c.sleep(late + apart + dice.ForText("start").In(instant.Ends())) {
+	offset := time.Duration((worker-1)*c.run.Plan.Clients+c.number-1) * 2 * jitter.Max // also after the instant before the first call
+	if !c.sleep(late + offset + dice.ForText("start").In(jitter.Ends())) {
 		return
 	}
 	for i := uint64(1); !c.run.Over.Load(); i++ {
@@ -44,7 +44,7 @@ func (c *Client) work(worker int) {
 		if beat := traffic.Beat; beat > 0 && !c.sleep(beat-c.run.Log.Now()%beat) {
 			return
 		}
-		if !c.sleep(once.ForText("think").In(traffic.Think.Ends()) + once.ForText("instant").In(instant.Ends())) {
+		if !c.sleep(once.ForText("think").In(traffic.Think.Ends()) + once.ForText("instant").In(jitter.Ends())) {
 			return
 		}
 		c.gate().pass()
@@ -71,7 +71,7 @@ func (c *Client) sleep(d time.Duration) bool { return wait.For(c.ctx, d) == nil 
 
 // acquire makes one acquisition. It returns nil if that failed.
 func (c *Client) acquire(dice chance.Dice) *heldLock {
-	a := c.ask(dice)
+	a := c.beginCall(dice)
 	defer a.end()
 	acquire := c.client.Acquire
 	if a.try {
@@ -98,7 +98,7 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	defer second.Wait()
 	hasSecond := dice.ForText("second").Chance(traffic.Second)
 	if hasSecond {
-		second.Go(func() { c.assist(h, dice.ForText("assist")) })
+		second.Go(func() { c.extendAndRelease(h, dice.ForText("assist")) })
 	}
 	length := dice.ForText("hold").In(traffic.Hold.Ends())
 	keepsAlive := dice.ForText("alive").Chance(traffic.KeepAlive)
@@ -119,7 +119,7 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	if dice.ForText("detach").Chance(traffic.Detach) && c.detach(h, dice.ForText("ticket")) {
 		return
 	}
-	c.giveUp(h, history.Release)
+	c.endHold(h, history.Release)
 	c.release(h)
 }
 
@@ -135,8 +135,8 @@ func (c *Client) releaseOnce(h *heldLock) (class string) {
 	called := c.run.Log.Now()
 	class, _ = classOf(h.lock.Release(context.WithoutCancel(c.ctx)))
 	// The next caller of this client may have got the lock at the same instant.
-	time.Sleep(c.dice().ForText("released").For(uint64(called)).In(instant.Ends()))
-	c.setOver(h)
+	time.Sleep(c.dice().ForText("released").For(uint64(called)).In(jitter.Ends()))
+	c.markEnded(h)
 	c.record(history.Event{Kind: history.Released, Name: h.lock.Name(), Token: h.lock.Token(), Called: called, Class: class})
 	return class
 }
@@ -169,9 +169,9 @@ func (c *Client) keepAlive(h *heldLock, k redlock.KeepAliveOptions) {
 
 // assist is a second goroutine at work on the lock: it extends the lock by hand, whatever
 // the first one does, and releases it as well.
-func (c *Client) assist(h *heldLock, dice chance.Dice) {
+func (c *Client) extendAndRelease(h *heldLock, dice chance.Dice) {
 	for i := range uint64(2) {
-		if !c.sleep(dice.For(i).In(c.run.Plan.Traffic.Hold.Ends())/2 + dice.For(i).ForText("instant").In(instant.Ends())) {
+		if !c.sleep(dice.For(i).In(c.run.Plan.Traffic.Hold.Ends())/2 + dice.For(i).ForText("instant").In(jitter.Ends())) {
 			return
 		}
 		c.extend(h, dice.For(i))
@@ -181,7 +181,7 @@ func (c *Client) assist(h *heldLock, dice chance.Dice) {
 	case <-c.ctx.Done():
 		return
 	}
-	if c.sleep(dice.ForText("release").In(instant.Ends())) {
+	if c.sleep(dice.ForText("release").In(jitter.Ends())) {
 		c.checkLoss(h)
 		c.release(h)
 	}
@@ -202,9 +202,9 @@ func (c *Client) abandon(h *heldLock) {
 // the first.
 func (c *Client) checkLoss(h *heldLock) {
 	if errors.Is(h.lock.Err(), redlock.ErrLost) {
-		c.setOver(h)
+		c.markEnded(h)
 		c.gate().pass()
-		c.giveUp(h, history.Lost)
+		c.endHold(h, history.Lost)
 	}
 }
 
@@ -217,7 +217,7 @@ func (c *Client) update(h *heldLock, dice chance.Dice, length time.Duration, ext
 			return
 		}
 		version := c.access(h, history.Event{Kind: history.Read, Looked: looked})
-		if !c.sleep(length/count + dice.ForText("step").For(uint64(i)).In(instant.Ends())) {
+		if !c.sleep(length/count + dice.ForText("step").For(uint64(i)).In(jitter.Ends())) {
 			return
 		}
 		if extend && i == 0 {
@@ -246,17 +246,17 @@ func (c *Client) update(h *heldLock, dice chance.Dice, length time.Duration, ext
 func (c *Client) access(h *heldLock, e history.Event) (version int) {
 	e.Client, e.Name, e.Token, e.Fence = c.number, h.lock.Name(), h.lock.Token(), h.lock.Fence()
 	e = c.run.Store.Access(e)
-	h.have = max(h.have, e.Have)
+	h.rejectedBy = max(h.rejectedBy, e.Have)
 	return e.Version
 }
 
 // raise does what is to be done if the store has refused a lock that is not lost, before its
 // release: the next locks get greater fences.
 func (c *Client) raise(h *heldLock) {
-	if h.have == 0 || h.lock.Err() != nil {
+	if h.rejectedBy == 0 || h.lock.Err() != nil {
 		return
 	}
 	called := c.run.Log.Now()
-	class, _ := classOf(c.client.RaiseFence(c.ctx, h.lock.Name(), h.have))
-	c.record(history.Event{Kind: history.Raised, Name: h.lock.Name(), Fence: h.have, Called: called, Class: class})
+	class, _ := classOf(c.client.RaiseFence(c.ctx, h.lock.Name(), h.rejectedBy))
+	c.record(history.Event{Kind: history.Raised, Name: h.lock.Name(), Fence: h.rejectedBy, Called: called, Class: class})
 }
