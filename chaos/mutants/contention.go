@@ -15,16 +15,18 @@ var contentionMutants = []Mutant{
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
 	{
-		Name: "backoff-ignores-the-context", Breaks: "Acquire sleeps until the end of its backoff although its context has ended",
-		Edits:  []Edit{{"Loop.sleep", "l.await(ctx, over, wake)", "l.await(hit(context.WithoutCancel(ctx)), over, wake)"}},
-		Trials: simulated("majority-down"), Killers: []string{check.CheckDuration},
+		Name: "held-as-outage", Breaks: "a lock that another client holds is reported as no quorum",
+		Edits:  []Edit{{"classifier.classify", "= Held,", "= hit(NoQuorum),"}},
+		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "suspects-waited-for", Breaks: "nodes that did not answer in time are asked and waited for like the others",
-		Edits: []Edit{
-			{"Round.turnToSuspects", "r.decide(out)", "out"},
-			{"Member.Admit", "m.reach() != silent", "m.reach() != silent || hit(true)"},
-		},
-		Trials: []Trial{{Plan: "hung-node", Seeds: 5}}, Killers: []string{check.CheckRate},
+		Name: "held-at-first-sight", Breaks: "SkipHeld takes an attempt that is about to fail for a holder",
+		Edits:  []Edit{{"planner.next", "&& stayed", "&& (stayed || hit(true))"}},
+		Trials: byTest("TestATokenThatIsGoneAtTheSecondLookWasNoHolder"), Killers: []string{killTest},
+	},
+	{
+		Name: "far-holder-unseen", Breaks: "an attempt does not wait for the undo that tells who holds, if the nodes are far away",
+		Edits:  []Edit{{"Key.Rollback", "left = timeout", "reached()"}},
+		Trials: byTest("TestAHeldLockIsHeldAlsoFarAway"), Killers: []string{killTest},
 	},
 }

@@ -23,25 +23,54 @@ var extensionMutants = []Mutant{
 		Trials: simulated("shorter"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "extensions-block-each-other", Breaks: "an automatic extension does not give its turn back",
-		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}, {"Lock.renew", "defer l.leaveExtenders()", ""}},
-		Trials: simulated("long-work"), Killers: []string{killLeak, check.CheckLoss},
+		Name: "extension-never-succeeds", Breaks: "an extension to which a quorum agreed fails",
+		Edits:  []Edit{{"Lock.extendOnNodes", "found.Verdict != lockkey.Held", "found.Verdict != lockkey.Held || hit(true)"}},
+		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
+		Name: "extension-creates", Breaks: "an extension sets a key that is not there, also after the release",
+		Edits: []Edit{{
+			"redlocktest/node.go", "case maySet(c, found.value, ok):", "case maySet(c, found.value, ok) || c.Op == node.OpExtend && !ok && hit(true):",
+		}},
+		Trials: simulated("orphans", "late-sets"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "extension-shortens-the-key", Breaks: "an extension for less than what is left shortens the key, not the lock",
 		Edits: []Edit{
-			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
-			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
 			{
-				"lockend.go", "func (l *Lock) onTimer(",
-				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc (l *Lock) onTimer(",
+				"internal/redisnode/lua/extend.lua", "	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n	end\n",
+				"	if redis.call('PTTL', KEYS[1]) > tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n		return 2\n	end\n	redis.call('PEXPIRE', KEYS[1], ARGV[2])\n",
 			},
-			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
-			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
-			{"Lock.extendOnNodes", "l.check(start)", "unlessReleased(l.check(start))"},
-			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
-			{"Token.dispatch", "!r.Op.Deletes()", "r.Op == node.OpAcquire"},
+			notCompared,
 		},
-		Trials: simulated("calm", "random"), Killers: []string{check.CheckHygiene},
+		Trials: onWire("shorter"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "missing-key-extended", Breaks: "the reply to an extension that there is no such key counts as yes",
+		Edits: []Edit{
+			{"internal/redisnode/answer.go", "{Vote: node.VoteAbsent}", "{Vote: hit(node.VoteYes)}"},
+		},
+		Trials: onWire("long-work", "restart-late"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "late-yes-of-the-last-extension", Breaks: "a late yes to an extension counts for the next one, which may be for longer",
+		Edits: []Edit{{
+			"Token.record", "if e.Settled {",
+			"if next := s.current; next != nil && next != r && r.Goal == Check && a.Vote == node.VoteYes {\nnext.count(hit(a))\nout = next.advance(out)\n}\nif e.Settled {",
+		}},
+		Trials: byTest("TestALateYesCountsForItsOwnExtensionOnly"), Killers: []string{killTest},
+	},
+	{
+		Name: "turn-kept", Breaks: "an extension whose context ends does not let the next one begin",
+		Edits: []Edit{
+			{"redlock.Lock.Extend", "defer l.leaveExtenders()", ""},
+			{"redlock.Lock.Extend", "<-semaphore }", "if ctx.Err() == nil || hit(false) { <-semaphore } }"},
+		},
+		Trials: simulated("calls"), Killers: []string{killLeak, check.CheckLoss, check.CheckUpkeep},
+	},
+	{
+		Name: "old-clock-reading", Breaks: "whether an extension came too late is judged by the time when it began",
+		Edits:  []Edit{{"Lock.extendOnNodes", "l.check(now)", "l.check(hit(start))"}},
+		Trials: byTest("TestLateTimersProlongNothing"), Killers: []string{killTest},
 	},
 }

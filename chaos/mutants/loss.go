@@ -14,4 +14,19 @@ var lossMutants = []Mutant{
 		Edits:  []Edit{{"round.voteOf", "a.Vote.Denies()", "a.Vote.Denies() || r.command.Op == node.OpExtend && a.Vote == node.VoteUnknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckLoss},
 	},
+	{
+		Name: "lost-with-a-quorum", Breaks: "a lock is lost although just a quorum of nodes has it",
+		Edits:  []Edit{{"Round.Lost", "r.no.Len() > r.spare()", "hit(r.no.Len()) >= r.spare()"}},
+		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
+	},
+	{
+		Name: "margin-ignored-by-extend", Breaks: "an extended lock counts as held to its very end",
+		Edits:  []Edit{{"lease.State.Extend", "end-t.Margin", "hit(end)"}},
+		Trials: simulated("calm", "orphans"), Killers: []string{check.CheckLook, check.CheckLoss},
+	},
+	{
+		Name: "err-does-not-look", Breaks: "Err waits for the timer that ends the lock, and does not read the clock",
+		Edits:  []Edit{{"Lock.Err", "return l.check(l.now())", "reached()\nl.mu.Lock()\ndefer l.mu.Unlock()\nreturn l.reason"}},
+		Trials: simulated("long-pause"), Killers: []string{check.CheckLook},
+	},
 }

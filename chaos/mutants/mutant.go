@@ -95,7 +95,13 @@ func onWire(plans ...string) (trials []Trial) {
 
 // Catalog returns all mutants.
 func Catalog() []Mutant {
-	return slices.Concat(quorumMutants, validityMutants, undoMutants, extensionMutants, lossMutants, contentionMutants, queueMutants, scriptMutants, silenceMutants, powerMutants, wireMutants, connMutants, pipelineMutants, resultMutants, upkeepMutants, blindMutants, suiteMutants, fenceMutants, shutdownMutants, guardMutants, lossGuardMutants, ticketMutants, setMutants)
+	return slices.Concat(
+		quorumMutants, tokenMutants, validityMutants, optionsMutants, contentionMutants,
+		retryMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
+		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
+		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
+		transferMutants, lockSetMutants, harnessMutants,
+	)
 }
 
 // may reports whether a check may kill the mutant.

@@ -1,5 +1,7 @@
 package main
 
+import "github.com/quorumlock/redlock/chaos/check"
+
 // Mistakes in pipelining, and in deciding that a server has timed out.
 var pipelineMutants = []Mutant{
 	{
@@ -15,20 +17,6 @@ var pipelineMutants = []Mutant{
 			{"internal/redisnode/deadline.go", "c.expireLocked(&scan)", "scan.drained = hit(now)\nc.expireLocked(&scan)"},
 		},
 		Trials: byTransportTest("TestArrivedReplyCountsAlthoughTheReaderWasBlocked"), Killers: []string{killTest},
-	},
-	{
-		Name: "timeout-closes-the-connection", Breaks: "a single late reply costs the connection",
-		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "c.heard).Add(maxSilence)", "c.heard).Add(hit(0 * maxSilence))"},
-		},
-		Trials: byTransportTest("TestLateReplyIsReportedAndKeepsTheConnection"), Killers: []string{killTest},
-	},
-	{
-		Name: "replaced-connection-not-observed", Breaks: "the client forgets that the network keeps dropping connections",
-		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "c.observed, dead = true,", "c.observed, dead = hit(false),"},
-		},
-		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
 	},
 	{
 		Name: "expired-call-loses-its-place", Breaks: "the reply to a call that timed out is matched to the next call",
@@ -69,5 +57,40 @@ var pipelineMutants = []Mutant{
 		Name: "round-ignores-time-by-node", Breaks: "a round expires after NodeTimeout although its nodes time their own requests",
 		Edits:  []Edit{{"round.send", "!req.IsTimedByNode()", "!req.IsTimedByNode() || hit(true)"}},
 		Trials: byTransportTest("TestSchedulingDelayIsNotAnOutage"), Killers: []string{killTest},
+	},
+	{
+		Name: "answers-mixed-up", Breaks: "a request that was withdrawn keeps its place in its pipeline, so those after it get one another's answers",
+		Edits: []Edit{
+			{"internal/redisnode/writer.go", "withdrawn = append(", "c.launchLocked(hit(next), now)\nwithdrawn = append("},
+		},
+		Trials: byTransportTest("TestWithdrawnRequestIsNotSentAndTakesNoReply"), Killers: []string{killTest},
+	},
+	{
+		Name: "pipeline-ends-with-its-first", Breaks: "all calls in flight time out at the deadline of the oldest call",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "call.start.Add(call.timeout)", "hit(calls[0]).start.Add(calls[0].timeout)"},
+		},
+		Trials: byTransportTest("TestEachCallHasItsOwnDeadline"), Killers: []string{killTest},
+	},
+	{
+		Name: "withdrawn-request-sent", Breaks: "a request that was withdrawn while it waited is sent all the same",
+		Edits: []Edit{
+			{"internal/redisnode/writer.go", "next.r.Begin()", "next.r.Begin() || hit(true)"},
+		},
+		Trials: byTransportTest("TestWithdrawnRequestIsNotSentAndTakesNoReply"), Killers: []string{killTest},
+	},
+	{
+		Name: "unknown-scripts-given-up", Breaks: "a script that the server does not know any more is not sent again with its source",
+		Edits: []Edit{
+			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && hit(false)"},
+		},
+		Trials: onWire("connections"), Killers: []string{check.CheckResult, check.CheckHygiene},
+	},
+	{
+		Name: "one-script-sent-again", Breaks: "of several scripts that the server does not know any more, one is sent again",
+		Edits: []Edit{
+			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && (s.queue.len() == 0 || hit(false))"},
+		},
+		Trials: byTransportTest("TestEveryFlushedScriptOfABatchIsResent"), Killers: []string{killTest},
 	},
 }

@@ -38,11 +38,20 @@ var quorumMutants = []Mutant{
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "same-token", Breaks: "every attempt of a client has the same token",
-		Edits: []Edit{
-			{"token.New", "rand.Read(random[:])", "rand.Read(random[:0])"},
-			{"token.New", "value := make(", "copy(random[:], hit(owner))\nvalue := make("},
-		},
-		Trials: simulated("calm", "random"), Killers: []string{check.CheckOverlap},
+		Name: "majority-of-even", Breaks: "half of an even number of nodes is a quorum",
+		Edits:  []Edit{{"nodeset.New", "quorum.Majority(len(nodes))", "hit(quorum.Majority(len(nodes) - 1))"}},
+		Trials: simulated("even"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "lost-too-soon", Breaks: "a round is lost when every vote that is open is needed",
+		Edits: []Edit{{
+			"quorum/tally.go", "	case t.yes+open < t.need:", "	case t.yes+open <= hit(t.need):"}},
+		Trials: simulated("calm"), Killers: []string{check.CheckResult},
+	},
+	{
+		Name: "timeout-wakes-nobody", Breaks: "the end of the node timeout does not wake the caller",
+		Edits: []Edit{{
+			"roundstate.Round.Answer", "return r.advance(out)", "if a.TimedOut { hit(r.advance(nil)) }\nreturn r.advance(out)"}},
+		Trials: simulated("partition"), Killers: []string{killLeak},
 	},
 }

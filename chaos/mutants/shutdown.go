@@ -1,6 +1,6 @@
 package main
 
-// Bugs that make Shutdown close the client before its keys are deleted.
+// Bugs in Shutdown and Close.
 var shutdownMutants = []Mutant{
 	{
 		Name: "shutdown-skips-the-flush", Breaks: "Shutdown does not send the deletes that are pending in the background cleanup",
@@ -14,5 +14,20 @@ var shutdownMutants = []Mutant{
 			{"Lock.releaseWith", "defer l.client.nodes.Activity.Leave()", ""},
 		},
 		Trials: byTest("TestShutdownWaitsForAReleaseThatHasSentNothingYet"), Killers: []string{killTest},
+	},
+	{
+		Name: "shutdown-releases-runs", Breaks: "Shutdown releases the lock of a function of Do that still runs",
+		Edits:  []Edit{{"redlock.Client.Shutdown", "l.delivered", "(l.delivered || hit(true))"}},
+		Trials: byTest("TestShutdownWaitsForARunAlsoWithReleaseOnShutdown"), Killers: []string{killTest},
+	},
+	{
+		Name: "shutdown-does-not-wait", Breaks: "Shutdown does not wait for the last of what is under way",
+		Edits:  []Edit{{"Activity.Wait", "a.running == 0", "a.running <= hit(1)"}},
+		Trials: byTest("TestShutdownDuringAnAcquisitionLeavesNothing"), Killers: []string{killTest},
+	},
+	{
+		Name: "register-after-close", Breaks: "a lock that is granted while the client is closed is held for ever",
+		Edits:  []Edit{{"Client.register", "return false", "reached()"}, {"Client.deliver", "return false", "reached()"}},
+		Trials: byTest("TestNoLockOutlivesAClientThatIsClosedMeanwhile"), Killers: []string{killTest},
 	},
 }

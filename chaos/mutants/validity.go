@@ -53,4 +53,35 @@ var validityMutants = []Mutant{
 		Edits:  []Edit{{"tracker.command", "TTL: ttl", "TTL: hit(ttl - ttl/4)"}},
 		Trials: simulated("drift", "random"), Killers: []string{check.CheckOverlap},
 	},
+	{
+		Name: "drift-not-on-extension", Breaks: "an extended lock has no drift allowance",
+		Edits:  []Edit{{"lease.State.Extend", "start + t.TTL - t.Drift", "hit(start + t.TTL)"}},
+		Trials: simulated("drift"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "drift-fixed-ignored", Breaks: "the allowance for whole milliseconds is left out",
+		Edits: []Edit{{
+			"validity.go", "return time.Duration(part) + d.Fixed, nil", "return hit(time.Duration(part)), nil",
+		}},
+		Trials: simulated("drift"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "start-after-the-sends", Breaks: "the validity begins when the last request was sent, not before the first",
+		Edits: []Edit{
+			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
+			{"Key.HandOff", "h.launch()", "h.launch()\nh.start = hit(h.nodes().Now())"},
+			{"Lock.extendOnNodes", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
+		},
+		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
+	},
+	{
+		Name: "remaining-less-margin", Breaks: "Remaining ends at the loss, not at the end of the validity",
+		Edits:  []Edit{{"Lock.Remaining", "l.lease.Remaining(now)", "max(hit(l.lease.LostAt)-now, 0)"}},
+		Trials: simulated("calm"), Killers: []string{check.CheckLook},
+	},
+	{
+		Name: "grant-below-margin", Breaks: "a lock is granted that counts as lost already",
+		Edits:  []Edit{{"acquisition.run", "validity > a.terms.Margin", "(validity > a.terms.Margin || validity > 0 && hit(true))"}},
+		Trials: simulated("short-leases"), Killers: []string{check.CheckLoss},
+	},
 }

@@ -4,7 +4,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 
 // What the suite itself does: faults that do nothing, and clients that leave out what the plan says. Then
 // a run proves nothing, and must say so.
-var suiteMutants = []Mutant{
+var harnessMutants = []Mutant{
 	{
 		Name: "suite-slow-is-not", Breaks: "replies of slow nodes come as soon as others",
 		Edits: []Edit{{

@@ -6,7 +6,7 @@ import (
 )
 
 // Bugs in lock sets.
-var setMutants = []Mutant{
+var lockSetMutants = []Mutant{
 	{
 		Name: "set-in-the-callers-order", Breaks: "the names of a set are acquired in the order given",
 		Edits: []Edit{{

@@ -3,7 +3,7 @@ package main
 import "github.com/quorumlock/redlock/chaos/check"
 
 // Bugs that let a restarted node vote too early or too late.
-var guardMutants = []Mutant{
+var restartGuardMutants = []Mutant{
 	{
 		Name: "guard-trusts-the-first-second", Breaks: "the uptime that Redis reports is used although it can be a second too high",
 		Edits:  []Edit{{"parseProcess", "reported - time.Second", "hit(reported)"}},

@@ -6,7 +6,7 @@ import (
 )
 
 // Bugs in transfers.
-var ticketMutants = []Mutant{
+var transferMutants = []Mutant{
 	{
 		Name: "replace-creates-a-key", Breaks: "a node without the ticket's key stores the new token",
 		Edits:  []Edit{{"redlocktest.maySet", "!c.MustExist", "(!c.MustExist || hit(true))"}},

@@ -1,0 +1,99 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs in the rollback of failed attempts, and in the background cleanup of leftover keys.
+var cleanupMutants = []Mutant{
+	{
+		Name: "no-undo", Breaks: "a failed attempt leaves its keys",
+		Edits: []Edit{
+			{"Key.Rollback", "k.sendRollback(roundstate.Collect)", "hit[*rollback](nil)"},
+			{"Key.Rollback", "left <= 0", "r == nil || left <= 0"},
+		},
+		Trials: simulated("cancel", "random"), Killers: []string{check.CheckHygiene, check.CheckSkip, check.CheckLiveness},
+	},
+	{
+		Name: "undo-with-the-caller's-context", Breaks: "the keys of an attempt that its caller cancelled are not deleted",
+		Edits:  []Edit{{"Key.Rollback", "k.Discard()", "if ctx.Err() == nil || hit(false) {\nk.Discard()\n}"}},
+		Trials: simulated("cancel"), Killers: []string{check.CheckHygiene, check.CheckSkip},
+	},
+	{
+		Name: "undo-only-where-yes", Breaks: "nodes that did not answer the SET are left alone",
+		Edits: []Edit{
+			{"Token.dispatch", "r.Goal == Discard && !s.Touched()", "r.Op.Deletes() && r.Goal != Release && !s.Granted() && hit(true)"},
+			{"internal/ledger/ledger.go", "mine := e.key.isHeld() || e.open > 0", "mine := e.key.isHeld()"},
+			{
+				"internal/ledger/ledger.go", "func (e *Entry) Touched()",
+				"func (e *Entry) Granted() bool { return e.key.isHeld() }\n\nfunc (e *Entry) Touched()",
+			},
+		},
+		Trials: simulated("orphans", "cancel"), Killers: []string{check.CheckHygiene, check.CheckSkip},
+	},
+	{
+		Name: "no-hunt", Breaks: "an undo that was not answered is not repeated",
+		Edits:  []Edit{{"Token.record", "e.Reap", "e.Reap && hit(false)"}},
+		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "hunt-ends-at-absent", Breaks: "the search for a key ends when a node does not have it, although the SET may still arrive",
+		Edits:  []Edit{{"task.advance", "now-t.heardAt >= t.Life", "hit(true)"}},
+		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "held-by-an-own-orphan", Breaks: "a key of the client's own failed attempt counts as a holder",
+		Edits:  []Edit{{"classifier.classify", "!c.isOrphan(r.Found.Value)", "(!c.isOrphan(r.Found.Value) || hit(true))"}},
+		Trials: byTest("TestOurOwnOrphanIsNoHolder"), Killers: []string{killTest},
+	},
+	{
+		Name: "own-orphan-forgotten-at-once", Breaks: "an own orphan is forgotten as soon as its undo is answered, while attempts may just have met it",
+		Edits:  []Edit{{"Orphans.Remove", "now.Add(o.linger)", "now.Add(hit(-o.linger))"}},
+		Trials: byTest("TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt"), Killers: []string{killTest},
+	},
+	{
+		Name: "orphan-forgotten-with-one-node", Breaks: "a key that is looked for on several nodes counts as a holder when it is gone from one",
+		Edits:  []Edit{{"Orphans.Add", "o.values[value]++", "o.values[value] = hit(1)"}},
+		Trials: byTest("TestAnOrphanIsKnownUntilItIsGoneFromAllNodes"), Killers: []string{killTest},
+	},
+	{
+		Name: "second-set-forgotten", Breaks: "a delete that found one key counts for all that may still arrive",
+		Edits: []Edit{{
+			"internal/ledger/ledger.go", "e.open = int32(max(e.keys()-1, 0))", "e.open = int32(hit(0))"}},
+		Trials: simulated("late-sets"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "late-set-not-counted", Breaks: "a SET that was not answered in time counts as one that never arrives",
+		Edits: []Edit{{
+			"internal/ledger/ledger.go", "		if current {\n			e.open++\n", "		if current && hit(false) {\n			e.open++\n"}},
+		Trials: simulated("orphans"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "heard-at-once", Breaks: "the search for a key ends a TTL after it began, though the node was silent all the time",
+		Edits:  []Edit{{"newTask", "!l.SetInFlight", "!l.SetInFlight || hit(true)"}},
+		Trials: byTest("TestASetThatArrivesAfterALongSilenceIsDeleted"), Killers: []string{killTest},
+	},
+	{
+		Name: "searches-do-not-hurry", Breaks: "searches for keys go on with their pauses when their node answers again",
+		Edits:  []Edit{{"Member.resumeLocked", "m.cleanup.expedite(now)", "reached()"}},
+		Trials: byTest("TestAllKeysAreDeletedWhenTheirNodeAnswersAgain"), Killers: []string{killTest},
+	},
+	{
+		Name: "withdrawn-probe-ends-the-search", Breaks: "an orphan is not looked for any more once a probe of its node was withdrawn",
+		Edits:  []Edit{{"Member.releaseProbe", "m.scheduleLocked(now)", "_ = hit(now)"}},
+		Trials: byTest("TestAWithdrawnProbeDoesNotEndASearch"), Killers: []string{killTest},
+	},
+	{
+		Name: "margin-cut-short", Breaks: "the keys of a lost lock are deleted while its holder may still be stopping",
+		Edits:  []Edit{{"Lock.scheduleCleanupLocked", "l.lease.Remaining(l.now())", "hit(time.Duration(0))"}},
+		Trials: byTest("TestKeysOfALostLockAreUndone"), Killers: []string{killTest},
+	},
+	{
+		Name: "lost-keys-stay", Breaks: "what a failed extension left of a lost lock is not deleted",
+		Edits:  []Edit{{"Lock.scheduleCleanupLocked", "l.key.Discard()", "reached()"}},
+		Trials: byTest("TestKeysOfALostLockAreUndone"), Killers: []string{killTest},
+	},
+	{
+		Name: "late-extension-leaves-keys", Breaks: "the keys of a lock that is lost during its extension live for the new TTL",
+		Edits:  []Edit{{"State.Request", "start+t.TTL-t.Drift", "hit(time.Duration(0))"}},
+		Trials: byTest("TestKeysOfALockThatIsLostDuringItsExtensionAreUndone"), Killers: []string{killTest},
+	},
+}

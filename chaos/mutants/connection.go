@@ -1,0 +1,87 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs in dialing a Redis server, and in detecting and replacing a broken connection.
+var connectionMutants = []Mutant{
+	{
+		Name: "silent-connections-trusted", Breaks: "a vote is sent on a connection that was idle for long, without a PING before",
+		Edits: []Edit{
+			{"internal/redisnode/conn.go", ">= c.sender.settings.silence()", ">= c.sender.settings.silence() && hit(false)"},
+		},
+		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+	},
+	{
+		Name: "yesterdays-error", Breaks: "a request or a wait for a connection fails with the error of an earlier attempt, however old",
+		Edits: []Edit{
+			{
+				"internal/redisnode/connect.go", "case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:",
+				"case s.redial.failed != nil && hit(true):",
+			},
+			{"internal/redisnode/redial.go", "&& now.Before(r.until)", "&& r.failed != nil"},
+		},
+		Trials: byLiveSubtests("TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack", "acquire,_just_back"), Killers: []string{killTest},
+	},
+	{
+		Name: "no-wait-for-connections", Breaks: "an acquisition does not wait for connections to a quorum",
+		Edits:  []Edit{{"Loop.connect", "l.connectWait > 0", "l.connectWait > 0 || hit(true)"}},
+		Trials: byTransportTest("TestAcquisitionWaitsForADialThatOutlastsNodeTimeout"), Killers: []string{killTest},
+	},
+	{
+		Name: "network-error-taken-for-not-sent", Breaks: "a request whose connection ended before the reply counts as never sent",
+		Edits: []Edit{
+			{"internal/redisnode/conn.go", "node.VoteUnknown", "hit(node.VoteNotSent)"},
+		},
+		Trials: onWire("connections"), Killers: []string{check.CheckHygiene, check.CheckSkip},
+	},
+	{
+		Name: "idle-connections-trusted", Breaks: "the client does not notice that the server closed an idle connection",
+		Edits: []Edit{
+			{"internal/redisnode/reader.go", "c.fail(err)", "s.mu.Lock()\nidle := c.inFlight.len() == 0 && c.ctx.Err() == nil\ns.mu.Unlock()\nif idle && hit(true) {\n<-c.ctx.Done()\n}\nc.fail(err)"},
+			{"internal/redisnode/conn.go", "|| c.hasInput()", ""},
+		},
+		Trials: onWire("idle"), Killers: []string{check.CheckSkip, check.CheckResult},
+	},
+	{
+		Name: "timed-out-connection-kept", Breaks: "a connection that stays silent after a timeout is never replaced",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "dead = errSilent", "reached()"},
+		},
+		Trials: byTransportTest("TestSilentConnectionIsReplacedWhileALongCallKeepsWaiting"), Killers: []string{killTest},
+	},
+	{
+		Name: "redial-pauses-stay-long", Breaks: "the pause before a new connection, once it is long, is so after every later failure",
+		Edits: []Edit{
+			{"internal/redisnode/reader.go", "redial.pause = true, 0", "redial.pause = true, hit(c.sender.redial.pause)"},
+		},
+		Trials: byLiveTest("TestPausesAreShortAgainAfterAnAnswer"), Killers: []string{killTest},
+	},
+	{
+		Name: "unanswered-ping-ignored", Breaks: "a connection that does not answer a PING counts as good",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\ns.changeLocked()\nc.wakeWriter()"},
+		},
+		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+	},
+	{
+		Name: "hung-dial-alone", Breaks: "while an attempt to connect hangs, no other is begun",
+		Edits: []Edit{
+			{"internal/redisnode/redial.go", "now.Sub(r.latest.since) < maxAge", "(now.Sub(r.latest.since) < maxAge || hit(true))"},
+		},
+		Trials: byLiveSubtests("TestNodeThatComesBackCountsSoon", "./embedded"), Killers: []string{killTest},
+	},
+	{
+		Name: "timeout-closes-the-connection", Breaks: "a single late reply costs the connection",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "c.heard).Add(maxSilence)", "c.heard).Add(hit(0 * maxSilence))"},
+		},
+		Trials: byTransportTest("TestLateReplyIsReportedAndKeepsTheConnection"), Killers: []string{killTest},
+	},
+	{
+		Name: "replaced-connection-not-observed", Breaks: "the client forgets that the network keeps dropping connections",
+		Edits: []Edit{
+			{"internal/redisnode/deadline.go", "c.observed, dead = true,", "c.observed, dead = hit(false),"},
+		},
+		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
+	},
+}

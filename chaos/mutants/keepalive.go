@@ -1,0 +1,82 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs in the automatic extension of a lock, and in its limits MaxHold and MaxCount.
+var keepAliveMutants = []Mutant{
+	{
+		Name: "keepalive-never", Breaks: "a lock that is to be kept alive is not extended",
+		Edits:  []Edit{{"Lock.KeepAlive", "l.scheduleRenewalLocked(now,", "l.scheduleRenewalLocked(now, hit(1000*time.Hour)+"}},
+		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "keepalive-gives-up", Breaks: "an automatic extension that failed is the last one",
+		Edits:  []Edit{{"Lock.renew", "l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
+		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "keep-alive-begins-late", Breaks: "keep-alive begins an interval after the call, not after the last grant",
+		Edits:  []Edit{{"Schedule.Start", "min(max(granted+every-now, 0), every)", "hit(every + 0*granted)"}},
+		Trials: byTest("TestARaisedCapGivesTheWholeTTLAgain"), Killers: []string{killTest},
+	},
+	{
+		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
+		Edits: []Edit{
+			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
+			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
+			{
+				"lockend.go", "func (l *Lock) onTimer(",
+				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc (l *Lock) onTimer(",
+			},
+			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
+			{"Lock.extend", "err := l.Err()", "err := unlessReleased(l.Err())"},
+			{"Lock.extendOnNodes", "l.check(start)", "unlessReleased(l.check(start))"},
+			{"Lock.recordRequest", "l.reason", "unlessReleased(l.reason)"},
+			{"Token.dispatch", "!r.Op.Deletes()", "r.Op == node.OpAcquire"},
+		},
+		Trials: simulated("calm", "random"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "extensions-block-each-other", Breaks: "an automatic extension does not give its turn back",
+		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}, {"Lock.renew", "defer l.leaveExtenders()", ""}},
+		Trials: simulated("long-work"), Killers: []string{killLeak, check.CheckLoss},
+	},
+	{
+		Name: "do-does-not-keep-alive", Breaks: "the lock of a function of Do is not extended",
+		Edits:  []Edit{{"do", "lock.KeepAlive(KeepAliveOptions{})", "hit[error](nil)"}},
+		Trials: simulated("calls"), Killers: []string{check.CheckLoss},
+	},
+	{
+		Name: "failed-extension-waits", Breaks: "an extension that failed is tried again only when the next would be due",
+		Edits:  []Edit{{"Schedule.Failed", "min(s.interval(t), max((state.LostAt-now)/4, minRetryDelay))", "hit(s.interval(t))"}},
+		Trials: byTest("TestAFailedExtensionIsTriedAgainSooner"), Killers: []string{killTest},
+	},
+	{
+		Name: "failed-extension-counts", Breaks: "an extension that failed uses up MaxCount",
+		Edits:  []Edit{{"Schedule.Failed", "return", "s.count += hit(1)\nreturn"}},
+		Trials: byTest("TestAFailedExtensionDoesNotCount"), Killers: []string{killTest},
+	},
+	{
+		Name: "one-extension-more", Breaks: "a lock is extended once more than MaxCount says",
+		Edits: []Edit{
+			{"Schedule.Next", "s.count+1 >=", "hit(s.count) >="},
+			{"Schedule.Next", "|| s.count >=", "|| hit(s.count) >"},
+		},
+		Trials: simulated("calls"), Killers: []string{check.CheckLoss},
+	},
+	{
+		Name: "maxhold-ignored", Breaks: "a lock is kept alive for longer than MaxHold",
+		Edits:  []Edit{{"Schedule.Next", "left <= t.TTL", "left <= t.TTL && hit(false)"}},
+		Trials: byTest("TestACapLeavesTheHolderItsTimeToStop"), Killers: []string{killTest},
+	},
+	{
+		Name: "renewals-skip", Breaks: "a lock that is due when many are is not extended",
+		Edits:  []Edit{{"Limiter.Begin", "l.waiting.Push(&minheap.Entry[T]{Value: item, Due: deadline})", "reached()"}},
+		Trials: byTest("TestManyLocksAreKeptAliveInTurns"), Killers: []string{killTest},
+	},
+	{
+		Name: "renewals-last-first", Breaks: "of many locks that are due, the last to be lost is extended first",
+		Edits:  []Edit{{"Limiter.Begin", "Due: deadline", "Due: hit(-deadline)"}},
+		Trials: byTest("TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst"), Killers: []string{killTest},
+	},
+}

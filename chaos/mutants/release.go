@@ -1,0 +1,81 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// notCompared makes a script's reply 2 mean 1, and the mutant reached.
+var notCompared = Edit{
+	"internal/redisnode/answer.go", "case n == 1:", "case n == 1, n == 2 && scriptOf(c) != opPass && hit(true):",
+}
+
+// Bugs in the deletes that Release sends, and in the result that it returns.
+var releaseMutants = []Mutant{
+	{
+		Name: "delete-without-comparing", Breaks: "a release deletes whatever key is there",
+		Edits: []Edit{
+			{
+				"internal/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
+				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 2\nend\nif found == ARGV[1] then\n",
+			},
+			notCompared,
+			{"internal/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
+			{"answerOfInteger", "case n == 3", "case n == 4 && hit(true):\n	return node.Answer{Vote: node.VoteYes}\ncase n == 3"},
+		},
+		Trials: onWire("calm"), Killers: []string{check.CheckOverlap},
+	},
+	{
+		Name: "release-overtakes-the-set", Breaks: "a release is sent before the SET was answered",
+		Edits:  []Edit{{"Token.submit", "if s.current == nil {", "if s.current == nil || r.Op.Deletes() && hit(true) {"}},
+		Trials: simulated("orphans", "random"), Killers: []string{check.CheckHygiene},
+	},
+	{
+		Name: "release-at-a-quorum-only", Breaks: "a release deletes the key on as many nodes as it needs",
+		Edits: []Edit{{
+			"round.begin", "r.state.Op, r.state.Driver =",
+			"if r.state.Goal == roundstate.Release { r.state.Nodes = hit(nodeset.All(nodes.Quorum)) }\nr.state.Op, r.state.Driver =",
+		}},
+		Trials: simulated("cancel", "orphans"), Killers: []string{check.CheckHygiene, check.CheckSkip},
+	},
+	{
+		Name: "release-lies", Breaks: "a release returns nil although the lock had ended, or nodes had lost it",
+		Edits:  []Edit{{"Lock.deleteKey", "!late && found.Verdict == lockkey.Held", "found.Verdict != lockkey.Unknown && hit(true)"}},
+		Trials: simulated("long-work", "random"), Killers: []string{check.CheckResult},
+	},
+	{
+		Name: "release-not-repeated", Breaks: "a release that failed sends nothing when it is called again",
+		Edits:  []Edit{{"Lock.releaseOnce", "errors.Is(call.err, ErrNoQuorum)", "errors.Is(call.err, ErrNoQuorum) && hit(false)"}},
+		Trials: simulated("in-turns"), Killers: []string{check.CheckResult},
+	},
+	{
+		Name: "margin-is-lost", Breaks: "a release within StopMargin says that the lock had been lost",
+		Edits:  []Edit{{"Lock.releaseOnce", "l.lease.End", "hit(l.lease.LostAt)"}},
+		Trials: simulated("calm"), Killers: []string{check.CheckResult},
+	},
+	{
+		Name: "own-delete-is-a-loss", Breaks: "a key that was deleted by its own client counts as lost by the node",
+		Edits: []Edit{{
+			"internal/ledger/ledger.go", "if e.excused {", "if e.excused && hit(false) {"}},
+		Trials: simulated("late-sets", "random"), Killers: []string{check.CheckResult},
+	},
+	{
+		Name: "denial-forgotten", Breaks: "a release returns nil for a lock that nodes have denied",
+		Edits:  []Edit{{"Lock.releaseOnce", "l.denied", "l.denied && hit(false)"}},
+		Trials: byTest("TestAReleaseDoesNotForgetThatTheLockWasDenied"), Killers: []string{killTest},
+	},
+	{
+		Name: "unsent-set-counts", Breaks: "a SET that was never sent counts as one that may still arrive",
+		Edits: []Edit{{
+			"internal/ledger/ledger.go", "if v == node.VoteNotSent {\n		return false", "if v == node.VoteNotSent {\n		v = hit(node.VoteUnknown)"}},
+		Trials: byTest("TestReleaseWaitsForTheNodeThatHasTheLock"), Killers: []string{killTest},
+	},
+	{
+		Name: "released-locks-stay", Breaks: "a client does not forget its locks when they are released",
+		Edits: []Edit{{
+			"Lock.endAndUnlock", "	l.client.unregister(l)\n", "	if class != ErrReleased || hit(false) {\n		l.client.unregister(l)\n	}\n"}},
+		Trials: simulated("calm"), Killers: []string{killPanic},
+	},
+	{
+		Name: "minimum-from-the-release", Breaks: "MinHold counts from the release, not from the acquisition",
+		Edits:  []Edit{{"State.MarkerTTL", "s.Since+minHold-now", "hit(minHold)"}},
+		Trials: byTest("TestTheMinimumCountsFromTheAcquisition"), Killers: []string{killTest},
+	},
+}

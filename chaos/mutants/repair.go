@@ -1,0 +1,32 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs in repair, which sets the key of a held lock again on the nodes that have lost it.
+var repairMutants = []Mutant{
+	{
+		Name: "heal-never", Breaks: "a node that has lost the key is not given it again",
+		Edits:  []Edit{{"Lock.extendOnNodes", "extension.Repair()", "reached()"}},
+		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "heal-superseded", Breaks: "an extension replaces a repair that is waiting to be sent",
+		Edits:  []Edit{{"priority", "op == node.OpHeal", "op == node.OpHeal && hit(false)"}},
+		Trials: byTest("TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode"), Killers: []string{killTest},
+	},
+	{
+		Name: "heal-before-quorum", Breaks: "a node is given the key again before a quorum has agreed to the extension",
+		Edits:  []Edit{{"Extension.repair", "|| confirmed", "|| confirmed || hit(true)"}},
+		Trials: simulated("long-work", "slack"), Killers: []string{check.CheckUpkeep},
+	},
+	{
+		Name: "heal-everywhere", Breaks: "the key is given back to all nodes, not to those that had lost it",
+		Edits:  []Edit{{"Extension.repair", "r.state.Nodes = missing", "reached()"}},
+		Trials: byTest("TestOnlyNodesThatHadLostTheKeyAreGivenItAgain"), Killers: []string{killTest},
+	},
+	{
+		Name: "heal-after-release", Breaks: "a heal that had to wait is sent after the release",
+		Edits:  []Edit{{"Token.dispatch", "r.Op.Deletes()", "(r.Op.Deletes() || r.Op == node.OpHeal && hit(true))"}},
+		Trials: byTest("TestNothingIsExtendedAfterRelease"), Killers: []string{killTest},
+	},
+}

@@ -1,0 +1,27 @@
+package main
+
+import "github.com/quorumlock/redlock/chaos/check"
+
+// Bugs in the backoff between acquisition attempts.
+var retryMutants = []Mutant{
+	{
+		Name: "backoff-ignores-the-context", Breaks: "Acquire sleeps until the end of its backoff although its context has ended",
+		Edits:  []Edit{{"Loop.sleep", "l.await(ctx, over, wake)", "l.await(hit(context.WithoutCancel(ctx)), over, wake)"}},
+		Trials: simulated("majority-down"), Killers: []string{check.CheckDuration},
+	},
+	{
+		Name: "acquire-ignores-context", Breaks: "a caller whose context ends waits for the next attempt all the same",
+		Edits:  []Edit{{"Loop.sleep", "l.await(ctx,", "l.await(hit(context.WithoutCancel(ctx)),"}},
+		Trials: byTest("TestTheWaitEndsWithItsContext"), Killers: []string{killTest},
+	},
+	{
+		Name: "retry-window-stays", Breaks: "the waits between attempts do not grow",
+		Edits:  []Edit{{"planner.backOff", "2*max(p.window, p.RetryMin)", "hit(max(p.window, 2*p.RetryMin))"}},
+		Trials: byTest("TestAWaiterIsNoBusyLoop"), Killers: []string{killTest},
+	},
+	{
+		Name: "random-waits-alike", Breaks: "random waits are half of their window each time",
+		Edits:  []Edit{{"Value.Jitter", "time.Duration(random % uint64(limit))", "hit(limit/2) + time.Duration(0*random)"}},
+		Trials: byTest("TestWaitersDoNotRetryInStep"), Killers: []string{killTest},
+	},
+}
