@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/quote"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/retry"
+	"github.com/quorumlock/redlock/node"
 )
 
 // Limits on arguments and options.
@@ -236,3 +240,153 @@ func (o *Options) retryPolicy(wait bool) retry.Policy {
 
 // key returns the key of a lock on the nodes.
 func (o *Options) key(name string) string { return o.KeyPrefix + name }
+
+// A CallOption changes the options for one call. A call that changes ConnectTimeout,
+// TCPKeepAlive, RestartGuard, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
+type CallOption func(*Options)
+
+// with returns the options of a call, o itself if it changes none.
+func (o *Options) with(call []CallOption) (*Options, error) {
+	if len(call) == 0 {
+		return o, nil
+	}
+	c := *o
+	c.Clock, c.Trace = nil, nil
+	drift := *o.Drift
+	c.Drift = &drift
+	for _, change := range call {
+		if change != nil {
+			change(&c)
+		}
+	}
+	if err := o.checkShared(&c); err != nil {
+		return nil, err
+	}
+	c.Clock, c.Trace = o.Clock, o.Trace
+	c, err := c.complete()
+	return &c, err
+}
+
+// checkShared returns an error if the options c of a call change what all calls of the
+// client share.
+func (o *Options) checkShared(c *Options) error {
+	changed := ""
+	switch {
+	case c.ConnectTimeout != o.ConnectTimeout:
+		changed = "ConnectTimeout"
+	case c.TCPKeepAlive != o.TCPKeepAlive:
+		changed = "TCPKeepAlive"
+	case c.RestartGuard != o.RestartGuard:
+		changed = "RestartGuard"
+	case c.KeyPrefix != o.KeyPrefix:
+		changed = "KeyPrefix"
+	case c.Fencing != o.Fencing:
+		changed = "Fencing"
+	case c.Clock != nil:
+		changed = "Clock"
+	case c.Trace != nil:
+		changed = "Trace"
+	default:
+		return nil
+	}
+	return fmt.Errorf("redlock: %w: Options.%s is changed for one call, want it the same for all calls of a client", ErrInvalid, changed)
+}
+
+// SkipHeld makes [Client.Acquire] and [Client.Do] return [ErrHeld] once another owner certainly
+// holds the lock. They still wait for unavailable nodes. Use it for a job that several servers
+// start at once, and that one of them must run even after a brief outage.
+//
+// To rule out an attempt that is about to fail, the call checks again after 1 to 1.5 times
+// NodeTimeout, and acquires the lock if it has become free. A job that can be that short
+// needs [HoldAtLeast] to avoid running twice. Each check counts toward Options.Attempts.
+//
+// If nodes have failed and fewer than a quorum show the holder's value, that value may be left
+// over from an earlier run. The call then waits until a quorum shows it, it is extended, or it
+// expires. If the wait ends first, the error wraps [ErrNoQuorum]. A minimum-hold marker needs no
+// quorum.
+//
+// While Options.LossGuard delays the call, the other callers skip the job. WaitLimit therefore does
+// not end that delay, and the delay counts toward MinHold.
+func SkipHeld() CallOption { return func(o *Options) { o.SkipHeld = true } }
+
+// HoldAtLeast sets Options.MinHold for one call.
+func HoldAtLeast(d time.Duration) CallOption { return func(o *Options) { o.MinHold = d } }
+
+// WaitAtMost sets Options.WaitLimit for one call. WaitAtMost(0) means no limit; to avoid
+// waiting, use [Client.TryAcquire] or [Client.TryDo].
+func WaitAtMost(d time.Duration) CallOption { return func(o *Options) { o.WaitLimit = d } }
+
+// Validate reports the first invalid field, with an error that wraps [ErrInvalid].
+func (o *Options) Validate() error {
+	_, err := o.complete()
+	return err
+}
+
+func (o *Options) check() error {
+	for _, d := range []struct {
+		field string
+		value time.Duration
+	}{
+		{"NodeTimeout", o.NodeTimeout}, {"ConnectTimeout", o.ConnectTimeout}, {"TCPKeepAlive", o.TCPKeepAlive},
+		{"StopMargin", o.StopMargin}, {"MinHold", o.MinHold}, {"RetryMin", o.RetryMin}, {"RetryMax", o.RetryMax},
+		{"RestartGuard", o.RestartGuard}, {"LossGuard", o.LossGuard},
+	} {
+		if d.value > MaxTTL { // sums of durations must not overflow
+			return invalidOption(d.field, d.value, fmt.Sprintf("at most %v", MaxTTL))
+		}
+	}
+	switch {
+	case o.NodeTimeout < time.Millisecond:
+		return invalidOption("NodeTimeout", o.NodeTimeout, "at least 1ms")
+	case o.ConnectTimeout < o.NodeTimeout:
+		return invalidOption("ConnectTimeout", o.ConnectTimeout, fmt.Sprintf("at least NodeTimeout, which is %v", o.NodeTimeout))
+	case o.StopMargin < 0:
+		return invalidOption("StopMargin", o.StopMargin, "at least 0")
+	case o.MinHold < 0:
+		return invalidOption("MinHold", o.MinHold, "at least 0")
+	case o.RestartGuard != 0 && o.RestartGuard < time.Millisecond:
+		return invalidOption("RestartGuard", o.RestartGuard, "at least 1ms, or 0")
+	case o.LossGuard != 0 && o.LossGuard < time.Millisecond:
+		return invalidOption("LossGuard", o.LossGuard, "at least 1ms, or 0")
+	case o.RetryMin < time.Millisecond:
+		return invalidOption("RetryMin", o.RetryMin, "at least 1ms")
+	case o.retryMax() < o.RetryMin:
+		return invalidOption("RetryMax", o.RetryMax, fmt.Sprintf("at least RetryMin, which is %v", o.RetryMin))
+	case o.WaitLimit < 0:
+		return invalidOption("WaitLimit", o.WaitLimit, "at least 0")
+	case o.Attempts < 0:
+		return invalidOption("Attempts", o.Attempts, "at least 0")
+	case len(o.KeyPrefix) > MaxName:
+		return invalidOption("KeyPrefix", quote.Name(o.KeyPrefix), fmt.Sprintf("at most %d bytes", MaxName))
+	case len(o.Owner) > MaxOwner:
+		return invalidOption("Owner", quote.Name(o.Owner), fmt.Sprintf("at most %d bytes", MaxOwner))
+	case !quote.Printable(o.Owner):
+		return invalidOption("Owner", quote.Name(o.Owner), "printable UTF-8 text")
+	}
+	if err := o.Drift.Validate(); err != nil {
+		return fmt.Errorf("redlock: %w", err)
+	}
+	if guard := max(o.RestartGuard, o.LossGuard); guard > 0 {
+		if _, err := o.Drift.For(guard); err != nil {
+			return fmt.Errorf("redlock: Options.RestartGuard or Options.LossGuard: %w", err)
+		}
+	}
+	return o.KeepAlive.check()
+}
+
+func invalidOption(field string, value any, rule string) error {
+	return fmt.Errorf("redlock: %w: Options.%s is %v, want %s", ErrInvalid, field, value, rule)
+}
+
+func (o *Options) checkName(name string) error {
+	if o.Fencing && name == lockkey.CountersName {
+		return fmt.Errorf("redlock: %w: name %q is reserved when Options.Fencing is set", ErrInvalid, name)
+	}
+	if strings.HasSuffix(name, node.QueueSuffix) {
+		return fmt.Errorf("redlock: %w: name %s ends in %q, which is reserved for queues", ErrInvalid, quote.Name(name), node.QueueSuffix)
+	}
+	if name == "" || len(name) > MaxName {
+		return fmt.Errorf("redlock: %w: name of %d bytes, want 1 to %d", ErrInvalid, len(name), MaxName)
+	}
+	return nil
+}

@@ -1,0 +1,281 @@
+package redlock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
+	"github.com/quorumlock/redlock/internal/quote"
+	"github.com/quorumlock/redlock/internal/redisnode"
+	"github.com/quorumlock/redlock/internal/token"
+	"github.com/quorumlock/redlock/node"
+)
+
+// A LookResult is the result of [Client.Look].
+type LookResult struct {
+	Name     string
+	Need     int          // the quorum
+	Holdings []Holding    // the distinct values, most common first
+	Nodes    []NodeResult // VoteForeign means that the node has a value, VoteAbsent that it has none
+}
+
+// A Holding is a value that nodes store under a lock's key.
+type Holding struct {
+	Owner    string   // the holder's Options.Owner, safe to print; "" if another library wrote the value
+	Token    string   // the holder's Lock.Token; "" if another library wrote the value
+	Value    string   // the first 256 bytes of the raw value
+	Finished bool     // the value is a MinHold marker, which nobody holds
+	Own      bool     // this client holds the lock, or is deleting the value
+	Nodes    []string // the nodes that store the value
+
+	// Left is the time until fewer than a quorum of nodes store the value. If that is already
+	// so, it is the time until the last copy expires. It is negative if there is no expiry.
+	Left time.Duration
+}
+
+// Holder returns the value that a quorum of nodes stores, if there is one. It may also be a
+// marker, or belong to a holder that has crashed.
+func (r *LookResult) Holder() (Holding, bool) {
+	if len(r.Holdings) > 0 && len(r.Holdings[0].Nodes) >= r.Need {
+		return r.Holdings[0], true
+	}
+	return Holding{}, false
+}
+
+// Look reports what each node stores under the named lock's key, without changing anything.
+// It is meant for diagnostics: the result may be outdated by the time Look returns.
+//
+// Look waits until every node has answered or timed out. The error wraps [ErrNoQuorum] if
+// fewer than a quorum answered, [ErrInvalid], [ErrClosed], or the error and cause of ctx.
+func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
+	if err := c.checkName(name); err != nil {
+		return nil, err
+	}
+	replies, err := c.readAll(ctx, name, c.opts.NodeTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return c.lookResult(name, replies), nil
+}
+
+// readAll reads the named lock's key on all nodes. It fails unless a quorum answers.
+func (c *Client) readAll(ctx context.Context, name string, timeout time.Duration) (nodeset.Complete, error) {
+	connectWait, err := c.connectFor(ctx, node.OpLook, name)
+	if err != nil {
+		return nil, err
+	}
+	replies, err := lockkey.Inspect(ctx, &c.keys, c.opts.key(name), 0, timeout)
+	if err != nil {
+		return nil, c.interruptedError(ctx, node.OpLook, name, err)
+	}
+	if replies.Answered() < c.nodes.Quorum {
+		return nil, c.noQuorumError(node.OpLook, name, replies, connectWait)
+	}
+	return replies, nil
+}
+
+func (c *Client) lookResult(name string, replies nodeset.Complete) *LookResult {
+	return &LookResult{Name: name, Need: c.nodes.Quorum, Holdings: c.holdings(replies), Nodes: nodeResults(replies)}
+}
+
+// holdings groups replies by value.
+func (c *Client) holdings(replies nodeset.Complete) []Holding {
+	var all []Holding
+	ttls := map[string][]time.Duration{}
+	for _, r := range replies {
+		if !r.Found.Known {
+			continue
+		}
+		value := string(r.Found.Value)
+		i := slices.IndexFunc(all, func(h Holding) bool { return h.Value == value })
+		if i < 0 {
+			i = len(all)
+			all = append(all, c.newHolding(r.Found.Value))
+		}
+		all[i].Nodes = append(all[i].Nodes, r.Node)
+		ttls[value] = append(ttls[value], r.Left)
+	}
+	for i := range all {
+		all[i].Left = timeLeft(ttls[all[i].Value], c.nodes.Quorum)
+	}
+	slices.SortStableFunc(all, func(a, b Holding) int { return cmp.Compare(len(b.Nodes), len(a.Nodes)) })
+	return all
+}
+
+func (c *Client) newHolding(value token.Value) Holding {
+	h := Holding{Value: string(value)}
+	if !value.Valid() {
+		return h
+	}
+	owner, marker := value.Owner()
+	h.Token, h.Owner, h.Finished = value.Token(), quote.IfNeeded(owner, MaxOwner+len(node.MarkSuffix)), marker
+	h.Own = c.nodes.Orphans.Has(value) || c.holds(h.Token)
+	return h
+}
+
+// timeLeft computes Holding.Left from the TTLs of a value's copies, which it reorders.
+func timeLeft(ttls []time.Duration, quorum int) time.Duration {
+	const never = math.MaxInt64
+	for i, ttl := range ttls {
+		if ttl < 0 {
+			ttls[i] = never
+		}
+	}
+	slices.Sort(ttls)
+	left := ttls[len(ttls)-1]
+	if len(ttls) >= quorum {
+		left = ttls[len(ttls)-quorum]
+	}
+	if left == never {
+		return -1
+	}
+	return left
+}
+
+// NodeState is the state of a node, as one client sees it.
+type NodeState uint8
+
+// The states of a node.
+const (
+	NodeUp        NodeState = iota + 1 // no problem is known
+	NodeFaulty                         // it replies to some commands with an error, or its credentials cannot be renewed
+	NodeSuspect                        // its last request timed out
+	NodeDown                           // a dial or login failed, or it closed the connection
+	NodeRestarted                      // it has not been up for Options.RestartGuard, and does not vote yet
+)
+
+func (s NodeState) String() string {
+	switch s {
+	case NodeUp:
+		return "up"
+	case NodeFaulty:
+		return "faulty"
+	case NodeSuspect:
+		return "suspect"
+	case NodeDown:
+		return "down"
+	case NodeRestarted:
+		return "restarted"
+	default:
+		return "unknown"
+	}
+}
+
+// NodeHealth describes a node, based on the client's commands and attempts to connect. The
+// client sends no health checks, so an unused node is up, and the state of an idle node may be
+// outdated. For a readiness check, use [Client.Ping].
+type NodeHealth struct {
+	Node      string // the address, without a password
+	State     NodeState
+	Since     time.Time     // when State began; zero if the node has always been up
+	Connected bool          // a command can be sent without dialing
+	Err       error         // the latest error, which remains after recovery
+	ErrAt     time.Time     // when Err occurred
+	Latency   time.Duration // of the latest reply, or 0
+	VotesAt   time.Time     // when a restarted node votes again, or zero; see Options.RestartGuard
+}
+
+func (h NodeHealth) String() string {
+	s := h.Node + ": " + h.State.String()
+	switch {
+	case h.State == NodeRestarted:
+		s += ": votes again at " + h.VotesAt.Format(time.RFC3339)
+	case h.Err != nil && h.State != NodeUp:
+		s += ": " + quote.IfNeeded(h.Err.Error(), quote.MaxError)
+	}
+	return s
+}
+
+// Health returns the state of each node, in the configured order. It sends nothing.
+func (c *Client) Health() []NodeHealth {
+	if !c.valid() {
+		return nil
+	}
+	all := make([]NodeHealth, len(c.nodes.Members))
+	for i, m := range c.nodes.Members {
+		all[i] = nodeHealth(m.Status())
+	}
+	return all
+}
+
+func nodeHealth(s nodeset.Status) NodeHealth {
+	return NodeHealth{
+		Node: s.Node, State: NodeState(s.State), Since: s.Since, Connected: s.Connected,
+		Err: s.Err, ErrAt: s.ErrAt, Latency: s.Latency, VotesAt: s.VotesAt,
+	}
+}
+
+// pingPrefix and a random token form the name of the key that Ping sets.
+const pingPrefix = "redlock:ping:"
+
+// Ping reports whether a quorum of nodes can vote now. Use it as a readiness check.
+//
+// Ping connects if necessary, and asks the nodes to vote on a key of its own, which expires
+// after about a second. It returns as soon as a quorum has agreed. A node that is read-only,
+// out of memory or within Options.RestartGuard does not count. The replies update
+// [Client.Health], but [Trace] reports no acquisition. Ping succeeds with a bare quorum, although
+// Options.LossGuard then delays every acquisition.
+//
+// If too many nodes hang, Ping waits up to Options.ConnectTimeout for connections. Give ctx a
+// deadline to get an answer sooner.
+//
+// The error wraps [ErrNoQuorum], [ErrClosed], or the error and cause of ctx.
+func (c *Client) Ping(ctx context.Context) error {
+	if !c.valid() {
+		return errInvalidClient
+	}
+	err := c.ping(ctx)
+	if failure := new(QuorumError); errors.As(err, &failure) {
+		failure.Op = "ping"
+	}
+	return err
+}
+
+func (c *Client) ping(ctx context.Context) error {
+	connectWait, err := c.connectFor(ctx, node.OpAcquire, "")
+	if err != nil {
+		return err
+	}
+	// The key must outlast the rounds that fencing and the restart guard can add. It needs no
+	// rollback, because no other call uses its name.
+	ttl := time.Second + 4*c.opts.NodeTimeout.Truncate(time.Millisecond)
+	untraced := lockkey.Hooks{Passed: c.keys.Hooks.Passed, Occupied: c.keys.Hooks.Occupied}
+	votes := lockkey.New(&lockkey.Spec{
+		Env:     &lockkey.Env{Nodes: c.nodes, Counters: c.keys.Counters, Hooks: untraced},
+		Context: ctx, Key: c.opts.key(pingPrefix + token.New("").Token()), Owner: c.opts.Owner,
+		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.opts.NodeTimeout,
+	}).Set(ctx)
+	switch {
+	case votes.Err != nil:
+		return c.interruptedError(ctx, node.OpAcquire, "", votes.Err)
+	case !votes.Won:
+		return c.noQuorumError(node.OpAcquire, "", votes.Replies(), connectWait)
+	default:
+		return nil
+	}
+}
+
+// Fingerprint returns a short digest of the key prefix and of the nodes' addresses and database
+// numbers, in any order. "redlock doctor" prints the same value. Log it at startup and compare it
+// across processes: clients with different fingerprints may not exclude each other.
+//
+// Fingerprint does no I/O and ignores credentials. It compares addresses as they are written, so
+// two names for one server differ. A Sentinel group contributes its name (see [New]) instead of
+// an address, and a custom or wrapped node contributes only its name. The result is "" for a nil
+// or zero Client.
+func (c *Client) Fingerprint() string {
+	if !c.valid() {
+		return ""
+	}
+	locations := make([]string, len(c.nodes.Members))
+	for i, m := range c.nodes.Members {
+		locations[i] = m.Location()
+	}
+	return redisnode.Fingerprint(c.opts.KeyPrefix, locations)
+}
