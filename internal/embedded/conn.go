@@ -131,20 +131,20 @@ func readCommand(r *bufio.Reader) ([]string, error) {
 	return command, nil
 }
 
-// carryOut carries out what was received. When its client is gone, what it had
+// execute carries out what was received. When its client is gone, what it had
 // sent counts all the same.
-func (c *conn) carryOut() {
+func (c *conn) execute() {
 	defer close(c.done)
 	for command := range c.waiting {
-		if more := c.node.carryOut(c, command); !more {
+		if more := c.node.execute(c, command); !more {
 			return
 		}
 	}
 }
 
-// carryOut waits while n hangs, then carries out the command. It reports whether
+// execute waits while n hangs, then carries out the command. It reports whether
 // there may be another: not after QUIT, nor if c was cut, with nothing done.
-func (n *Node) carryOut(c *conn, command []string) bool {
+func (n *Node) execute(c *conn, command []string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for n.hung != nil {
@@ -172,7 +172,7 @@ func (n *Node) carryOut(c *conn, command []string) bool {
 		n.dispatchLocked(c, command)
 		n.process.commands += n.redis.CommandCount() - before
 	}
-	n.compareLocked(command)
+	n.notifyWatcherLocked(command)
 	c.peer.Flush()
 	return !c.peer.Closed()
 }

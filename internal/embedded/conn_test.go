@@ -30,7 +30,7 @@ func TestPipelineIsAnsweredInOrder(t *testing.T) {
 	})
 }
 
-func TestServerClosesAfterWhatIsNoCommand(t *testing.T) {
+func TestServerClosesTheConnectionAfterAMalformedCommand(t *testing.T) {
 	for _, bytes := range []string{"GET k\r\n", "*0\r\n", "*1\r\n:7\r\n", "*1\r\n$x\r\n"} {
 		inBubble(t, func(t *testing.T, node *embedded.Node, _ *redis.Client) {
 			c, err := node.Dial(t.Context())

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-func TestDownNodeRefusesAndUpNodeRemembers(t *testing.T) {
+func TestADownNodeRefusesConnectionsAndKeepsItsKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		ctx := t.Context()
 		require.True(t, lock(t, client, "long", "a", time.Minute))

@@ -48,7 +48,7 @@ type Node struct {
 	closed  bool                 // guarded by mu
 	hung    chan struct{}        // guarded by mu: nil, or closed by Resume
 	watch   func(Change)         // guarded by mu; see Watch
-	kept    map[string]kept      // guarded by mu: by key, what watch knows of
+	watched map[string]keyState  // guarded by mu: by key, what watch knows of
 	report  func(string, bool)   // guarded by mu; see OnUnsupported
 	caller  *server.Peer         // guarded by mu: whose command is running, if report is set
 	served  sync.WaitGroup       // goroutines of connections
@@ -132,7 +132,7 @@ func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	c := newConn(n, ours)
 	n.conns[c] = struct{}{}
 	n.served.Go(c.receive)
-	n.served.Go(c.carryOut)
+	n.served.Go(c.execute)
 	n.served.Go(c.send)
 	return theirs, nil
 }

@@ -117,7 +117,7 @@ func TestTimeCommandFollowsTheNodesClock(t *testing.T) {
 	})
 }
 
-func TestClockMovesTheEndOfKeys(t *testing.T) {
+func TestChangingTheClockChangesWhenKeysExpire(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		skew  func(node *embedded.Node)
@@ -145,7 +145,7 @@ func TestClockMovesTheEndOfKeys(t *testing.T) {
 	}
 }
 
-func TestNodesAreApart(t *testing.T) {
+func TestNodesAreIndependent(t *testing.T) {
 	nodes, stop := embedded.Start(5)
 	defer stop()
 	addresses := map[string]bool{}

@@ -20,7 +20,7 @@ type Change struct {
 const forever time.Duration = -1
 
 // A kept string is one that the watcher knows of.
-type kept struct {
+type keyState struct {
 	value string
 	end   time.Duration // on the node's clock; forever: none
 }
@@ -29,7 +29,7 @@ type kept struct {
 func (n *Node) Watch(f func(Change)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.watch, n.kept = f, map[string]kept{}
+	n.watch, n.watched = f, map[string]keyState{}
 }
 
 // Review has the watcher told again of every string that it knows of: when each expires is
@@ -38,54 +38,54 @@ func (n *Node) Review() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.tickLocked()
-	for _, key := range slices.Sorted(maps.Keys(n.kept)) {
-		known := n.kept[key]
-		now, ok := n.keptLocked(key)
+	for _, key := range slices.Sorted(maps.Keys(n.watched)) {
+		known := n.watched[key]
+		now, ok := n.stateLocked(key)
 		if !ok {
-			delete(n.kept, key)
+			delete(n.watched, key)
 			n.watch(Change{Key: key, Value: known.value})
 			continue
 		}
-		n.kept[key] = now
+		n.watched[key] = now
 		n.watch(Change{Key: key, Value: now.value, Left: now.left(n.last)})
 	}
 }
 
-// compareLocked tells the watcher what the command changed.
-func (n *Node) compareLocked(command []string) {
+// notifyWatcherLocked tells the watcher what the command changed.
+func (n *Node) notifyWatcherLocked(command []string) {
 	if n.watch == nil {
 		return
 	}
-	for key, known := range n.kept {
-		if _, ok := n.keptLocked(key); ok {
+	for key, known := range n.watched {
+		if _, ok := n.stateLocked(key); ok {
 			continue
 		}
-		delete(n.kept, key)
+		delete(n.watched, key)
 		if known.end == forever || known.end > n.last {
 			n.watch(Change{Key: key, Value: known.value, Command: command})
 		}
 	}
 	for _, key := range n.redis.DB(0).Keys() {
-		if now, ok := n.keptLocked(key); ok && now != n.kept[key] {
-			n.kept[key] = now
+		if now, ok := n.stateLocked(key); ok && now != n.watched[key] {
+			n.watched[key] = now
 			n.watch(Change{Key: key, Value: now.value, Left: now.left(n.last), Command: command})
 		}
 	}
 }
 
-func (n *Node) keptLocked(key string) (kept, bool) {
+func (n *Node) stateLocked(key string) (keyState, bool) {
 	db := n.redis.DB(0)
 	value, err := db.Get(key)
 	if err != nil {
-		return kept{}, false
+		return keyState{}, false
 	}
 	if ttl := db.TTL(key); ttl > 0 {
-		return kept{value, n.last + ttl}, true
+		return keyState{value, n.last + ttl}, true
 	}
-	return kept{value, forever}, true
+	return keyState{value, forever}, true
 }
 
-func (k kept) left(now time.Duration) time.Duration {
+func (k keyState) left(now time.Duration) time.Duration {
 	if k.end == forever {
 		return forever
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-func TestWatcherIsToldOfWhatCommandsChange(t *testing.T) {
+func TestWatchReportsTheChangesThatCommandsMake(t *testing.T) {
 	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		ctx := t.Context()
 		var told []embedded.Change
@@ -44,7 +44,7 @@ func TestWatcherIsToldOfWhatCommandsChange(t *testing.T) {
 	})
 }
 
-func TestReviewTellsWhatAClockOrALossOfDataChanged(t *testing.T) {
+func TestReviewReportsClockChangesAndLostKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T, node *embedded.Node, client *redis.Client) {
 		var told []embedded.Change
 		node.Watch(func(c embedded.Change) { told = append(told, c) })

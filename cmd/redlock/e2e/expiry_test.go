@@ -32,14 +32,14 @@ func TestJobOfALockThatIsTakenAwayIsEnded(t *testing.T) {
 	masters := start(t)
 	c := masters.expiringScript(t, exitOnTerm, "run").start()
 	c.awaitJob(t)
-	masters.takeAway(t)
+	masters.overwriteLock(t)
 
 	t.Parallel()
 	assert.Equal(t, 76, c.end())
 	assert.Equal(t, "runs\nasked\n", c.output())
 }
 
-func TestAJobWhoseTimeIsUpIsAskedOnceToEnd(t *testing.T) {
+func TestAnOverdueJobGetsSIGTERMOnlyOnce(t *testing.T) {
 	masters := start(t)
 	c := masters.expiringScript(t, "trap 'echo asked' TERM; echo runs; while :; do sleep 1; done", "run").start()
 	c.awaitJob(t)
@@ -51,11 +51,11 @@ func TestAJobWhoseTimeIsUpIsAskedOnceToEnd(t *testing.T) {
 }
 
 // Another client may hold the lock by then, and its job decides what is recorded.
-func TestALostLockIsNoFailureToRecord(t *testing.T) {
+func TestALostLockIsNotRecordedAsAFailure(t *testing.T) {
 	masters := start(t)
 	c := masters.expiringScript(t, "echo runs; exec sleep 600", "once", "-keep", "1h", "-keep-failed").start()
 	c.awaitJob(t)
-	masters.takeAway(t)
+	masters.overwriteLock(t)
 
 	t.Parallel()
 	assert.Equal(t, 76, c.end())

@@ -172,8 +172,8 @@ func (f fleet) holds(t *testing.T, key string) (n int) {
 	return n
 }
 
-// takeAway overwrites the key "lock" on every node.
-func (f fleet) takeAway(t *testing.T) {
+// overwriteLock overwrites the key "lock" on every node.
+func (f fleet) overwriteLock(t *testing.T) {
 	t.Helper()
 	for _, s := range f {
 		_, err := s.Do("SET", "lock", "another")

@@ -125,7 +125,7 @@ func TestAnInterruptedJobThatExitsZeroIsReported(t *testing.T) {
 
 func TestASignalDuringTheWaitIsNotTheStatusOfAHeldLock(t *testing.T) {
 	masters := start(t)
-	masters.takeAway(t)
+	masters.overwriteLock(t)
 	c := masters.command(t, "once", "-keep", "1h", "-wait", "forever", "-held-exit", "0", "lock", "true").start()
 	eventually(t, "it waits", func() bool { return scripts(t, masters[0])+scripts(t, masters[1])+scripts(t, masters[2]) > 0 })
 	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))

@@ -58,7 +58,7 @@ func TestAJobSurvivesAChangeOfThePassword(t *testing.T) {
 func TestAWaiterSurvivesAPasswordFileThatChangesAfterTheServers(t *testing.T) {
 	masters := fleet(process.Nodes(t, 1, process.Config{}))
 	requirePassword(t, masters, "first")
-	masters.takeAway(t)
+	masters.overwriteLock(t)
 	file := writeFile(t, "first")
 	c := masters.commandAsLockUser(t, "run", "-password-file", file, "-wait", "forever", "lock", "true").start()
 	eventually(t, "the command waits", func() bool {
@@ -81,7 +81,7 @@ func TestAWaiterSurvivesAPasswordFileThatChangesAfterTheServers(t *testing.T) {
 func TestANodeThatRefusedTheFirstLoginIsUsedOnceItAccepts(t *testing.T) {
 	masters := start(t)
 	requirePassword(t, masters[:2], "right")
-	masters[:1].takeAway(t)
+	masters[:1].overwriteLock(t)
 	c := masters.commandAsLockUser(t, "run", "-password-file", writeFile(t, "right"), "-wait", "forever", "lock", "true").start()
 	eventually(t, "the command reports the node", func() bool { return strings.Contains(c.errors(), "WRONGPASS") })
 	requirePassword(t, masters[2:], "right")

@@ -34,7 +34,7 @@ func TestExitStatusIsThatOfTheJob(t *testing.T) {
 	masters.assertReleased(t)
 }
 
-func TestOneOfTwoRuns(t *testing.T) {
+func TestOnlyOneOfTwoInvocationsRunsTheJob(t *testing.T) {
 	masters := start(t)
 	first := masters.command(t, "run", "-v", "-owner", "server-1", "lock", "sh", "-c", "echo runs; read line; echo $line")
 	in, line, err := os.Pipe()
@@ -62,7 +62,7 @@ func TestOneOfTwoRuns(t *testing.T) {
 	assert.Equal(t, "waited\n", third.output())
 }
 
-func TestArgumentsAndFilesAreTheJobs(t *testing.T) {
+func TestArgumentsAndOpenFilesArePassedToTheJob(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "--", "sh", "-c", `printf "%s\n" "$@" >&7; env | grep ^REDLOCK_ | grep -v "^REDLOCK_\(CI_RUN\|REQUIRE\|SERVERS\|SOAK\)=" | cut -d= -f1 | sort; ls -l /proc/self/fd/1`, "-v", "-nodes", "\xff", "--", "-h")
 	name := filepath.Join(t.TempDir(), "seven")
@@ -89,7 +89,7 @@ func TestArgumentsAndFilesAreTheJobs(t *testing.T) {
 }
 
 // The masters have forgotten the lock, and the job is over before the first extension.
-func TestLossThatTheReleaseFindsOut(t *testing.T) {
+func TestALossDetectedAtReleaseIsReported(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "echo runs; read line")
 	in, line, err := os.Pipe()
@@ -133,7 +133,7 @@ func allow(t *testing.T, sign string, masters fleet) {
 	}
 }
 
-func TestMastersThatAreAwayOrRefuse(t *testing.T) {
+func TestUnreachableAndDenyingNodesGiveDifferentStatuses(t *testing.T) {
 	masters := start(t)
 	refused := masters.command(t, "run", "lock", "echo", "runs")
 	allow(t, "-", masters[:2])
@@ -183,7 +183,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-func TestWhatAShellThatDiesOfASignalHasStarted(t *testing.T) {
+func TestASignalAlsoEndsTheChildrenOfAShell(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", `
 		(trap 'sleep 0.2; echo cleaned up; exit' TERM; echo runs; while :; do sleep 0.01; done) &
@@ -243,7 +243,7 @@ func TestFullDiskDoesNotChangeTheStatus(t *testing.T) {
 }
 
 // Who reads what redlock logs may have stopped, as a terminal does after Ctrl-S.
-func TestLogThatNobodyReadsCostsNothing(t *testing.T) {
+func TestABlockedLogDoesNotStopExtensions(t *testing.T) {
 	masters := start(t)
 	over := filepath.Join(t.TempDir(), "over")
 	c := masters.expiringScript(t, "echo runs; until [ -e "+over+" ]; do sleep .1; done; echo done", "run", "-v")

@@ -20,7 +20,7 @@ func TestSoakJobOfALockThatIsTakenAwayIsEndedAtOnce(t *testing.T) {
 	timing, began := soak.Begin(t), time.Now()
 	c := masters.command(t, "run", "-ttl", "9s", "-node-timeout", "200ms", "lock", "sh", "-c", exitOnTerm).start()
 	c.awaitJob(timing)
-	masters.takeAway(t)
+	masters.overwriteLock(t)
 	assert.Equal(t, 76, c.end())
 	assert.Less(timing, time.Since(began), 6*time.Second)
 }

@@ -114,7 +114,7 @@ func TestShellWithJobControl(t *testing.T) {
 
 // The terminal sends the job what somebody types, in the foreground alone. The rest is for redlock
 // to pass on.
-func TestSignalsOfOthersReachAJobThatHasATerminal(t *testing.T) {
+func TestSignalsFromOtherProcessesReachAJobOnATerminal(t *testing.T) {
 	masters := start(t)
 	job := []string{"run", "lock", "sh", "-c", "trap 'exit 5' INT; trap 'exit 6' HUP; echo runs; while :; do sleep 0.01; done"}
 	c := masters.command(t, job...)

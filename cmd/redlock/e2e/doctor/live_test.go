@@ -266,7 +266,7 @@ func TestAMissingRightIsNamed(t *testing.T) {
 	}
 }
 
-func TestAServerThatForgetsIsNamedWhileItIsYoungAndAfterwards(t *testing.T) {
+func TestAServerWithoutPersistenceIsReportedWhateverItsUptime(t *testing.T) {
 	t.Parallel()
 	f := start(t, process.Config{})
 	f.yields(t, 78, "fail restart append-only")
@@ -278,7 +278,7 @@ func TestAServerThatForgetsIsNamedWhileItIsYoungAndAfterwards(t *testing.T) {
 	f.yields(t, 0, "note persistence loses")
 }
 
-func TestAServerOfAClusterIsNoNode(t *testing.T) {
+func TestAClusterMemberIsRejectedAsANode(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

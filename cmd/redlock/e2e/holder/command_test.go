@@ -166,7 +166,7 @@ func TestInspectShowsTheHolderAndWhoWaits(t *testing.T) {
 
 // However short the watch that somebody asks for, it lasts until a holder that lives would have
 // extended the lock.
-func TestUnlockTellsAHolderThatLivesFromOneThatIsGone(t *testing.T) {
+func TestUnlockDistinguishesALiveHolderFromADeadOne(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
 	forced := []string{"unlock", name, "-yes", "-reason", "a test", "-watch", "1ms", "-delay", "1s", "-token"}
@@ -209,7 +209,7 @@ func TestUnlockNeedsTheWholeValueAndAConfirmation(t *testing.T) {
 	assert.Contains(t, errs, "another program wrote this value")
 }
 
-func TestUnlockOfWhatIsGoneOrSoonFreeChangesNothing(t *testing.T) {
+func TestUnlockOfAMissingOrExpiringLockChangesNothing(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
 	value := f.crashed(35 * time.Second)
@@ -327,7 +327,7 @@ func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	cancel()
 }
 
-func TestInspectWatchTellsWhoLives(t *testing.T) {
+func TestInspectWatchShowsWhichHoldersAreAlive(t *testing.T) {
 	f := newFleet(t, 3)
 	lock, _ := f.hold()
 	require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 200 * time.Millisecond}))
@@ -340,7 +340,7 @@ func TestInspectWatchTellsWhoLives(t *testing.T) {
 	assert.NotRegexp(t, "1h0m0s|59m59s", out, "the time left counts from the end of the watch")
 }
 
-func TestUnlockLetsTheNextInAfterTheDelay(t *testing.T) {
+func TestUnlockPassesTheLockToAWaiterAfterTheDelay(t *testing.T) {
 	f := newFleet(t, 5)
 	value := f.crashed(time.Hour)
 	got := make(chan time.Time, 1)

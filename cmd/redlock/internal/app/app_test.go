@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
 
-func TestWhatIsNoCommandIsAUsageError(t *testing.T) {
+func TestAnUnknownCommandIsAUsageError(t *testing.T) {
 	status, _, errs := apptest.Run("frobnicate")
 	assert.Equal(t, 64, status)
 	assert.Contains(t, errs, "frobnicate")

@@ -39,8 +39,8 @@ func moved(from, to reading) time.Duration {
 // Limits of what clocks may do against each other.
 const (
 	driftFactor = 0.01   // what the lock allows for
-	crystal     = 500e-6 // what NTP corrects at most
-	apart       = time.Second
+	maxSlew     = 500e-6 // what NTP corrects at most
+	maxOffset   = time.Second
 )
 
 // step returns the largest jump between consecutive readings, or 0 if a constant rate explains
@@ -89,8 +89,8 @@ func rate(readings []reading) (least, most float64) {
 	return least, most
 }
 
-// isJudged reports whether the readings tell if a clock is as even as the lock assumes.
-func isJudged(readings []reading) bool {
+// isRateConclusive reports whether the readings tell if a clock is as even as the lock assumes.
+func isRateConclusive(readings []reading) bool {
 	least, most := rate(readings)
 	return least > driftFactor || most < -driftFactor || -driftFactor <= least && most <= driftFactor
 }
@@ -109,7 +109,7 @@ func offset(_ *fleet, known []*master) []finding {
 		return nil
 	}
 	d := ahead.clock[0].least - behind.clock[0].most
-	if d <= apart {
+	if d <= maxOffset {
 		return nil
 	}
 	return []finding{{Level: warn, Nodes: []string{behind.name, ahead.name},
@@ -129,11 +129,11 @@ func uneven(_ *fleet, m *master) (level, text string) {
 	switch {
 	case step(m.clock) != 0:
 		return "", ""
-	case !isJudged(m.clock):
+	case !isRateConclusive(m.clock):
 		return unknown, "replies are too slow to measure the clock rate in this time: use a longer -watch"
 	case least > driftFactor || most < -driftFactor:
 		return fail, text + ", more than the 1% drift that the lock allows"
-	case least > crystal || most < -crystal:
+	case least > maxSlew || most < -maxSlew:
 		return warn, text
 	default:
 		return "", ""
@@ -161,7 +161,7 @@ func (r *reader) readClock(ctx context.Context) {
 		right, now = "+info", func() (time.Time, error) { return infoTime(ctx, conn) }
 	}
 	start := time.Now()
-	for i := 0; i < readings || time.Since(start) < patience*r.watch && !isJudged(r.clock); i++ {
+	for i := 0; i < readings || time.Since(start) < maxWatchFactor*r.watch && !isRateConclusive(r.clock); i++ {
 		if wait.For(ctx, time.Until(start.Add(r.watch*time.Duration(i)/(readings-1)))) != nil {
 			r.unread["clock"] = gap{right, ctx.Err()}
 			return
@@ -175,5 +175,5 @@ func (r *reader) readClock(ctx context.Context) {
 		heard, ahead := time.Since(start), theirs.Sub(start.Round(0))
 		r.clock = append(r.clock, reading{at: heard, least: ahead - heard, most: ahead - sent + time.Microsecond})
 	}
-	r.facts["clock"] = told
+	r.facts["clock"] = collected
 }

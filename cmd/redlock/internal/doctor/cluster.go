@@ -33,7 +33,7 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 		return readers{r}
 	}
 	members := slices.Collect(maps.Values(locks.Slots.Servers()))
-	strangers := slices.DeleteFunc(slices.Clone(a.Seeds), func(seed string) bool {
+	foreignSeeds := slices.DeleteFunc(slices.Clone(a.Seeds), func(seed string) bool {
 		ids := r.membersAt(ctx, a, seed)
 		return ids == nil || intersect(ids, members)
 	})
@@ -41,7 +41,7 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 	for _, addr := range addrs {
 		shard := newReader(s, a.Server(addr), r.index)
 		shard.name, shard.cluster = name+" shard "+addr, name
-		shard.members, shard.strangers = members, strangers
+		shard.members, shard.foreignSeeds = members, foreignSeeds
 		shard.nodeLocks, shard.nodeReads = locks, reads
 		if i := slices.IndexFunc(reads.Slots, func(owned redis.ClusterSlot) bool { return owned.Nodes[0].Addr == addr }); i >= 0 {
 			shard.probe = cluster.CounterKey(shard.probe, uint16(reads.Slots[i].End)) // the suffix selects the slot
@@ -62,7 +62,7 @@ func (r *reader) membersAt(ctx context.Context, a nodelist.Address, addr string)
 // reads which Cluster that is.
 func (r *reader) readCluster(ctx context.Context) {
 	if !isShard(r.master) {
-		r.facts["migrating"], r.facts["config "+fullCoverage] = told, told
+		r.facts["migrating"], r.facts["config "+fullCoverage] = collected, collected
 		if r.facts["redis_mode"] == "cluster" {
 			r.members = r.membersAt(ctx, nodelist.Address{Options: r.options}, r.options.Addr)
 		}
@@ -96,9 +96,9 @@ func membership(f *fleet, _ []*master) (found []finding) {
 					Text: "both addresses reach the same Cluster, which must have only one vote"})
 			}
 		}
-		if len(a.strangers) > 0 {
+		if len(a.foreignSeeds) > 0 {
 			found = append(found, finding{Level: fail, Nodes: []string{a.nodeName()},
-				Text: "the address has seeds of another Cluster: " + display.Text(strings.Join(a.strangers, ", "))})
+				Text: "the address has seeds of another Cluster: " + display.Text(strings.Join(a.foreignSeeds, ", "))})
 		}
 	}
 	return found

@@ -96,11 +96,11 @@ func (s *settings) validate(args []string) error {
 
 // verdict returns the exit status as an error with no message, because the report is already printed.
 func verdict(f *fleet, found []finding) error {
-	grave := func(x finding) bool { return x.Level == fail || x.Level == unknown }
+	isSevere := func(x finding) bool { return x.Level == fail || x.Level == unknown }
 	switch {
 	case f.reachable() < f.quorum():
 		return &exit.Error{Code: exit.NoQuorum, Err: errors.New("")}
-	case slices.ContainsFunc(found, grave):
+	case slices.ContainsFunc(found, isSevere):
 		return &exit.Error{Code: exit.Finding, Err: errors.New("")}
 	default:
 		return nil

@@ -46,10 +46,10 @@ type master struct {
 	ips  []string
 	down string // why there is no connection
 
-	index     int      // of its node in the list of addresses
-	cluster   string   // the name of its node, if the address has cluster=true
-	members   []string // the server IDs of the Cluster to which the server belongs
-	strangers []string // the seeds of its node that belong to another Cluster
+	index        int      // of its node in the list of addresses
+	cluster      string   // the name of its node, if the address has cluster=true
+	members      []string // the server IDs of the Cluster to which the server belongs
+	foreignSeeds []string // the seeds of its node that belong to another Cluster
 
 	passwords []string // removed from error replies
 
@@ -68,10 +68,10 @@ type master struct {
 	votesAt  time.Time     // zero unless the restart guard keeps the node from voting
 	uptime   time.Duration // as reported to the lock user; negative if the clock was set back
 
-	rounds  []time.Duration // of writes, in order of length
-	slowest command
-	clock   []reading
-	endless []string // keys that never expire
+	writeTimes []time.Duration // of writes, in order of length
+	slowest    command
+	clock      []reading
+	endless    []string // keys that never expire
 }
 
 // number returns a fact as a number, 0 if it is none.
@@ -82,8 +82,8 @@ func (m *master) number(fact string) int64 {
 
 // percentile returns the write that took longer than a part p of all.
 func (m *master) percentile(p float64) time.Duration {
-	if len(m.rounds) == 0 {
+	if len(m.writeTimes) == 0 {
 		return 0
 	}
-	return m.rounds[int(math.Ceil(p*float64(len(m.rounds))))-1]
+	return m.writeTimes[int(math.Ceil(p*float64(len(m.writeTimes))))-1]
 }

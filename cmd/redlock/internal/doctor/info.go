@@ -60,7 +60,7 @@ func (r *reader) readRuns(ctx context.Context) {
 		}
 		r.addRun(id)
 	}
-	r.facts["runs"] = told
+	r.facts["runs"] = collected
 }
 
 // readConfig reads settings that INFO does not report.

@@ -23,12 +23,12 @@ func healthy(n int) *fleet {
 				"run_id": run, "role": "master", "connected_slaves": "0", "redis_mode": "standalone",
 				"maxmemory_policy": "noeviction", "maxmemory": "1000", "used_memory": "100", "evicted_keys": "0",
 				"uptime_in_seconds": "86400", "aof_enabled": "1", "config appendfsync": "always", "config no-appendfsync-on-rewrite": "no",
-				"redis_version": "7.0.15", "latest_fork_usec": "200", "latencystats": told, "counters": "0", "clock": told, "power": told, "keys": told,
-				"runs": told, "probes": told, "rights": told, "door": told, "writes": told,
+				"redis_version": "7.0.15", "latest_fork_usec": "200", "latencystats": collected, "counters": "0", "clock": collected, "power": collected, "keys": collected,
+				"runs": collected, "probes": collected, "rights": collected, "door": collected, "writes": collected,
 			},
-			unread: map[string]gap{},
-			rounds: []time.Duration{time.Millisecond},
-			clock:  []reading{{0, -time.Millisecond, time.Millisecond}, {2 * time.Second, -time.Millisecond, time.Millisecond}},
+			unread:     map[string]gap{},
+			writeTimes: []time.Duration{time.Millisecond},
+			clock:      []reading{{0, -time.Millisecond, time.Millisecond}, {2 * time.Second, -time.Millisecond, time.Millisecond}},
 		})
 	}
 	return f
@@ -40,14 +40,14 @@ type reply string
 func (r reply) Error() string { return string(r) }
 func (reply) RedisError()     {}
 
-func TestFactsThatAreFineYieldNothing(t *testing.T) {
+func TestHealthyFactsYieldNoFindings(t *testing.T) {
 	for _, n := range []int{3, 5, 7} {
 		assert.Empty(t, judge(healthy(n)))
 	}
 }
 
 // Without any one fact, each check that needs it is named, and none that passes for it.
-func TestAnUnknownFactIsNeverFine(t *testing.T) {
+func TestAnUnreadFactIsAlwaysReported(t *testing.T) {
 	for fact := range healthy(1).masters[0].facts {
 		f := healthy(3)
 		delete(f.masters[1].facts, fact)
@@ -71,7 +71,7 @@ func TestAnUnknownFactIsNeverFine(t *testing.T) {
 func TestFactsAreJudged(t *testing.T) {
 	slow := func(f *fleet, n int) {
 		for _, m := range f.masters[:n] {
-			m.rounds = []time.Duration{time.Millisecond, time.Second}
+			m.writeTimes = []time.Duration{time.Millisecond, time.Second}
 		}
 	}
 	for _, c := range []struct {
@@ -116,10 +116,10 @@ func TestFactsAreJudged(t *testing.T) {
 		}, "unknown rate"},
 		{"a majority is nearly slow", 5, func(f *fleet) {
 			for _, m := range f.masters[:3] {
-				m.rounds = []time.Duration{30 * time.Millisecond}
+				m.writeTimes = []time.Duration{30 * time.Millisecond}
 			}
 		}, "warn latency"},
-		{"a minority is nearly slow", 5, func(f *fleet) { f.masters[0].rounds = []time.Duration{30 * time.Millisecond} }, ""},
+		{"a minority is nearly slow", 5, func(f *fleet) { f.masters[0].writeTimes = []time.Duration{30 * time.Millisecond} }, ""},
 		{"it stood still to save", 3, func(f *fleet) { f.masters[0].facts["latest_fork_usec"] = "90000" }, "warn slow"},
 		{"its disk is slow", 3, func(f *fleet) { f.masters[0].facts["aof_delayed_fsync"] = "3" }, "warn slow"},
 		{"a server is old", 3, func(f *fleet) { f.masters[0].facts["redis_version"] = "5.0.14" }, "warn version"},
@@ -180,10 +180,10 @@ func TestTheRateAndTheStepsOfAClock(t *testing.T) {
 	}
 	assert.Zero(t, step(nil))
 	assert.Zero(t, step(slices.Delete(read(even(0.1)), 5, 17)), "fast, and not read for a while")
-	assert.False(t, isJudged(nil))
-	assert.True(t, isJudged(read(even(0))))
-	assert.False(t, isJudged(read(even(0.01))), "it may be within what the lock allows, or not")
-	assert.True(t, isJudged(read(even(0.05))))
+	assert.False(t, isRateConclusive(nil))
+	assert.True(t, isRateConclusive(read(even(0))))
+	assert.False(t, isRateConclusive(read(even(0.01))), "it may be within what the lock allows, or not")
+	assert.True(t, isRateConclusive(read(even(0.05))))
 }
 
 func TestFindingsNameSectionsOfTheRunbook(t *testing.T) {

@@ -24,15 +24,15 @@ import (
 )
 
 const (
-	probeLife    = 30 * time.Second // of the keys that doctor writes and deletes
-	connections  = 8                // a balancer sends some of them elsewhere
-	writes       = 200
-	writing      = 2 * time.Second // at most
-	readings     = 20              // of a clock, while it is watched
-	patience     = 10              // how many times longer it is watched if answers are slow
-	fences       = "redlock:fences"
-	fullCoverage = "cluster-require-full-coverage"
-	told         = "told" // the value of a fact that is kept elsewhere
+	probeTTL       = 30 * time.Second // of the keys that doctor writes and deletes
+	connections    = 8                // a balancer sends some of them elsewhere
+	writes         = 200
+	maxWriteTime   = 2 * time.Second // at most
+	readings       = 20              // of a clock, while it is watched
+	maxWatchFactor = 10              // how many times longer it is watched if answers are slow
+	fences         = "redlock:fences"
+	fullCoverage   = "cluster-require-full-coverage"
+	collected      = "told" // the value of a fact that is kept elsewhere
 )
 
 // A reader reads the facts of one master.
@@ -81,13 +81,13 @@ func Writes(ctx context.Context, m *masters.Settings, nodes []nodelist.Address) 
 	slowest := make([]*reader, len(nodes))
 	for _, r := range readers {
 		// A master without writes has failed, and so counts as the slowest.
-		if other := slowest[r.index]; other == nil || r.rounds == nil || other.rounds != nil && r.percentile(0.5) > other.percentile(0.5) {
+		if other := slowest[r.index]; other == nil || r.writeTimes == nil || other.writeTimes != nil && r.percentile(0.5) > other.percentile(0.5) {
 			slowest[r.index] = r
 		}
 	}
 	var took [][]time.Duration
 	for _, r := range slowest {
-		took = append(took, r.rounds)
+		took = append(took, r.writeTimes)
 	}
 	return took
 }
@@ -178,7 +178,7 @@ func (r *reader) connect(ctx context.Context) {
 	if r.readOnly {
 		return
 	}
-	err = r.locks.Do(ctx, "SET", r.probe, r.name, "NX", "PX", probeLife.Milliseconds()).Err()
+	err = r.locks.Do(ctx, "SET", r.probe, r.name, "NX", "PX", probeTTL.Milliseconds()).Err()
 	if err != nil && !isDenial(err) && !isRedirect(err) {
 		r.refused = r.errorText(err)
 	}
@@ -207,7 +207,7 @@ func (r *reader) end(ctx context.Context) {
 
 // read takes a bounded time: what a master that hangs does not tell stays unknown.
 func (r *reader) read(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, patience*r.watch+writing+2*r.timeout)
+	ctx, cancel := context.WithTimeout(ctx, maxWatchFactor*r.watch+maxWriteTime+2*r.timeout)
 	defer cancel()
 	r.readInfo(ctx)
 	if r.guard > 0 {
@@ -223,7 +223,7 @@ func (r *reader) read(ctx context.Context) {
 	}
 	r.readPower(ctx)
 	r.readRuns(ctx)
-	r.readDoor(ctx)
+	r.readAnonymousAccess(ctx)
 	r.readKeys(ctx)
 	if !r.readOnly {
 		r.readWrites(ctx)
@@ -244,15 +244,15 @@ func (r *reader) readCounters(ctx context.Context) {
 func (r *reader) readProbes(ctx context.Context) {
 	for probe, of := range r.others {
 		err := r.locks.Get(ctx, probe).Err()
-		if r.know("probes", "+get", err) && err == nil && probe != r.probe {
+		if r.markKnown("probes", "+get", err) && err == nil && probe != r.probe {
 			r.seen = append(r.seen, of)
 		}
 	}
 	slices.Sort(r.seen)
 }
 
-// know marks a fact as known if the server offers the command and replied, even with an error.
-func (r *reader) know(fact, right string, err error) bool {
+// markKnown marks a fact as known if the server offers the command and replied, even with an error.
+func (r *reader) markKnown(fact, right string, err error) bool {
 	if err != nil && !isReply(err) || isDisabled(err) {
 		r.unread[fact] = gap{right, err}
 	}
@@ -260,14 +260,14 @@ func (r *reader) know(fact, right string, err error) bool {
 		delete(r.facts, fact)
 		return false
 	}
-	r.facts[fact] = told
+	r.facts[fact] = collected
 	return true
 }
 
-// readDoor tries to read a key without a password.
-func (r *reader) readDoor(ctx context.Context) {
+// readAnonymousAccess tries to read a key without a password.
+func (r *reader) readAnonymousAccess(ctx context.Context) {
 	if t := r.options.TLSConfig; t != nil && len(t.Certificates) > 0 {
-		r.facts["door"] = told // it takes a certificate
+		r.facts["door"] = collected // it takes a certificate
 		return
 	}
 	o := *r.options
@@ -275,7 +275,7 @@ func (r *reader) readDoor(ctx context.Context) {
 	anybody := r.client(&o)
 	defer anybody.Close()
 	err := anybody.Get(ctx, r.probe).Err()
-	r.open = r.know("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil) || isRedirect(err))
+	r.open = r.markKnown("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil) || isRedirect(err))
 }
 
 // maxEndless is how many keys are named.
@@ -283,7 +283,7 @@ const maxEndless = 5
 
 func (r *reader) readKeys(ctx context.Context) {
 	if !r.scan {
-		r.facts["keys"] = told
+		r.facts["keys"] = collected
 		return
 	}
 	keys := r.reads.Scan(ctx, 0, keyscan.Escape(r.prefix)+"*", 1000).Iterator()
@@ -302,5 +302,5 @@ func (r *reader) readKeys(ctx context.Context) {
 		r.unread["keys"] = gap{"+scan", err}
 		return
 	}
-	r.facts["keys"] = told
+	r.facts["keys"] = collected
 }

@@ -88,7 +88,7 @@ func (m *master) used() map[string]string {
 	facts := map[string]string{"redis_version": m.facts["redis_version"]}
 	for _, c := range checks {
 		for _, fact := range c.facts() {
-			if value, ok := m.facts[fact]; ok && value != told {
+			if value, ok := m.facts[fact]; ok && value != collected {
 				facts[fact] = value
 			}
 		}

@@ -18,7 +18,7 @@ func isGuarded(f *fleet) bool   { return f.guard > 0 }
 func isUnguarded(f *fleet) bool { return f.guard == 0 }
 
 func restart(f *fleet, m *master) (level, text string) {
-	if !isForgetful(m) || !isYoung(f, m) {
+	if !lacksAOF(m) || !isYoung(f, m) {
 		return "", ""
 	}
 	up := time.Duration(m.number("uptime_in_seconds")) * time.Second
@@ -32,14 +32,14 @@ func negativeUptime(up time.Duration) string {
 	return fmt.Sprintf("the node has a negative uptime of %v, because its clock was set back after it started", up)
 }
 
-func isForgetful(m *master) bool { return m.facts["aof_enabled"] == "0" }
+func lacksAOF(m *master) bool { return m.facts["aof_enabled"] == "0" }
 
 func isYoung(f *fleet, m *master) bool {
 	return m.has("uptime_in_seconds") && time.Duration(m.number("uptime_in_seconds"))*time.Second < f.ttl
 }
 
 func persistence(f *fleet, m *master) (level, text string) {
-	if !isForgetful(m) || isYoung(f, m) {
+	if !lacksAOF(m) || isYoung(f, m) {
 		return "", ""
 	}
 	return note, fmt.Sprintf("appendonly is off, so the node loses its locks on restart and must then stay down for %v", f.ttl)
@@ -47,7 +47,7 @@ func persistence(f *fleet, m *master) (level, text string) {
 
 func fsync(_ *fleet, m *master) (level, text string) {
 	switch {
-	case isForgetful(m):
+	case lacksAOF(m):
 		return "", ""
 	case m.has("config appendfsync") && m.facts["config appendfsync"] != "always":
 		return warn, "appendfsync is " + display.Text(m.facts["config appendfsync"]) + ": a power failure loses recent locks"
@@ -60,7 +60,7 @@ func fsync(_ *fleet, m *master) (level, text string) {
 
 // records reports the data that outlives a TTL, which the restart guard does not protect.
 func records(_ *fleet, m *master) (level, text string) {
-	if !isForgetful(m) {
+	if !lacksAOF(m) {
 		return "", ""
 	}
 	return note, "appendonly is off, so a restart loses the records of redlock once and the markers of MinHold"
@@ -73,7 +73,7 @@ func (r *reader) readUptime(ctx context.Context) {
 		r.unread["uptime"] = gap{"+info|server", err}
 		return
 	}
-	r.facts["uptime"] = told
+	r.facts["uptime"] = collected
 	info := redisnode.ParseInfo(text)
 	seconds, invalid := strconv.ParseInt(info["uptime_in_seconds"], 10, 32)
 	switch {

@@ -12,7 +12,7 @@ import (
 func guard(f *fleet) *fleet {
 	f.guard = f.ttl
 	for _, m := range f.masters {
-		m.facts["uptime"] = told
+		m.facts["uptime"] = collected
 	}
 	return f
 }

@@ -63,7 +63,7 @@ func (r *reader) note(right, use string, err error) {
 	if isDisabled(err) {
 		r.disabled[commandName(right)], err = use, nil
 	}
-	if !r.know("rights", right, err) || !isDenial(err) {
+	if !r.markKnown("rights", right, err) || !isDenial(err) {
 		return
 	}
 	switch text := err.Error(); {
@@ -181,5 +181,5 @@ func (r *reader) readPower(ctx context.Context) {
 			r.power = append(r.power, strings.TrimSuffix(command, " maxmemory 0"))
 		}
 	}
-	r.facts["power"] = told
+	r.facts["power"] = collected
 }

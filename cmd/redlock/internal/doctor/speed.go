@@ -46,7 +46,7 @@ func (r *reader) readCommands(ctx context.Context) {
 		r.record("latencystats", "", "+info", err)
 		return
 	}
-	r.facts["latencystats"] = told
+	r.facts["latencystats"] = collected
 	for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); {
 		name, percentiles, _ := strings.Cut(strings.TrimPrefix(lines.Text(), "latency_percentiles_usec_"), ":")
 		_, most, _ := strings.Cut(percentiles, "p99.9=")
@@ -75,13 +75,13 @@ func slow(f *fleet, m *master) (level, text string) {
 func (r *reader) readWrites(ctx context.Context) {
 	conn := r.locks.Conn()
 	defer conn.Close()
-	for begun := time.Now(); len(r.rounds) < writes && time.Since(begun) < writing; {
+	for begun := time.Now(); len(r.writeTimes) < writes && time.Since(begun) < maxWriteTime; {
 		start := time.Now()
-		err := conn.Do(ctx, "SET", r.probe, r.name, "XX", "PX", probeLife.Milliseconds()).Err()
-		if !r.know("writes", "+set", err) {
+		err := conn.Do(ctx, "SET", r.probe, r.name, "XX", "PX", probeTTL.Milliseconds()).Err()
+		if !r.markKnown("writes", "+set", err) {
 			break
 		}
-		r.rounds = append(r.rounds, time.Since(start))
+		r.writeTimes = append(r.writeTimes, time.Since(start))
 	}
-	slices.Sort(r.rounds)
+	slices.Sort(r.writeTimes)
 }

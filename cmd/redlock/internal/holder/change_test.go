@@ -125,7 +125,7 @@ func set(t *testing.T, s *embedded.Node, value string) {
 	assert.NoError(t, client.Set(t.Context(), "n", value, time.Minute).Err())
 }
 
-func TestUnlockTouchesTheValueThatItWasGivenAlone(t *testing.T) {
+func TestUnlockChangesOnlyTheGivenValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, at := range []moment{asked, looked, writing} {
 			values, outcome, err := unlockOn(t, "n\n", at)
@@ -140,7 +140,7 @@ func TestUnlockTouchesTheValueThatItWasGivenAlone(t *testing.T) {
 	})
 }
 
-func TestUnlockOfWhatIsNotConfirmedChangesNothing(t *testing.T) {
+func TestAnUnconfirmedUnlockChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, typed := range []string{"", "\n", "no\n", "y\n"} {
 			values, _, err := unlockOn(t, typed, never)

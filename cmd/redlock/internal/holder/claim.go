@@ -86,7 +86,7 @@ func (c *claim) watch(ctx context.Context, d time.Duration) (extended bool, err 
 	for until := time.Now().Add(d); ; {
 		extended = c.look() || extended
 		left := time.Until(until)
-		if extended || left <= 0 || len(c.lefts()) == 0 {
+		if extended || left <= 0 || len(c.ttls()) == 0 {
 			return extended, nil
 		}
 		if err := wait.For(ctx, min(left, pause)); err != nil {
@@ -98,22 +98,22 @@ func (c *claim) watch(ctx context.Context, d time.Duration) (extended bool, err 
 // forever is the life of a key without an expiry.
 const forever = time.Duration(1<<63 - 1)
 
-// lefts returns how long the nodes will keep the value that had it at the last look, the
+// ttls returns how long the nodes will keep the value that had it at the last look, the
 // longest first.
-func (c *claim) lefts() []time.Duration {
-	var lefts []time.Duration
+func (c *claim) ttls() []time.Duration {
+	var ttls []time.Duration
 	for _, r := range c.replies {
 		switch {
 		case r.Vote != node.VoteForeign || r.Value != c.value:
 		case r.Left < 0:
-			lefts = append(lefts, forever)
+			ttls = append(ttls, forever)
 		default:
-			lefts = append(lefts, r.Left)
+			ttls = append(ttls, r.Left)
 		}
 	}
-	slices.Sort(lefts)
-	slices.Reverse(lefts)
-	return lefts
+	slices.Sort(ttls)
+	slices.Reverse(ttls)
+	return ttls
 }
 
 // take atomically replaces the value with a mark that expires after delay, on each node that

@@ -86,8 +86,8 @@ func count(replies []reply, v node.Vote) (n int) {
 	return n
 }
 
-// enough returns an error if fewer nodes than a quorum replied to a request for op.
-func (g *group) enough(op, name string, replies []reply) error {
+// requireQuorum returns an error if fewer nodes than a quorum replied to a request for op.
+func (g *group) requireQuorum(op, name string, replies []reply) error {
 	failed := &redlock.QuorumError{Op: op, Name: name, Need: g.quorum(), Class: redlock.ErrNoQuorum}
 	answered := 0
 	for _, r := range replies {

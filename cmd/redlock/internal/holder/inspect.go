@@ -140,7 +140,7 @@ func (i *inspection) watchLock(ctx context.Context, g *group, l *lock) {
 	c := newClaim(g, i.Prefix+l.Name, l.Value)
 	extended, err := c.watch(ctx, i.watch)
 	if err == nil && !extended { // without a quorum, an extension could have gone unseen
-		err = g.enough("watch", l.Name, c.replies)
+		err = g.requireQuorum("watch", l.Name, c.replies)
 	}
 	if err != nil {
 		l.Error, l.err = err.Error(), err

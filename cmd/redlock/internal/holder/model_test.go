@@ -90,13 +90,13 @@ func (w *world) links() ([]node.Node, *atomic.Bool) {
 func (w *world) client(owner string) (*redlock.Client, *atomic.Bool) {
 	links, cut := w.links()
 	// As redlock run: the job is told as long before the lease ends as it may take to stop.
-	client, err := redlock.NewFrom(links, &redlock.Options{Owner: owner, Fencing: true, StopMargin: toStop})
+	client, err := redlock.NewFrom(links, &redlock.Options{Owner: owner, Fencing: true, StopMargin: stopTime})
 	require.NoError(w, err)
 	return client, cut
 }
 
-// toStop is how long a job runs on when it is told to stop.
-const toStop = 5 * time.Second
+// stopTime is how long a job runs on when it is told to stop.
+const stopTime = 5 * time.Second
 
 // hold acquires the lock and runs the holder's job. It returns when the job has met its fate.
 func (w *world) hold() (value string, end func()) {
@@ -113,7 +113,7 @@ func (w *world) hold() (value string, end func()) {
 	}
 	go func() {
 		<-lock.Done()
-		time.Sleep(toStop)
+		time.Sleep(stopTime)
 		w.stopped.Store(true)
 	}()
 	// An extension, and what heals the node, may meet the take-over on their way.
@@ -152,8 +152,8 @@ func (w *world) want(ctx context.Context, client *redlock.Client, hold time.Dura
 	}
 }
 
-// wanted reports whether two jobs may still run at once, or nobody has had the lock yet.
-func (w *world) wanted() bool {
+// shouldContinue reports whether two jobs may still run at once, or nobody has had the lock yet.
+func (w *world) shouldContinue() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.first.IsZero() || !w.stopped.Load()
@@ -188,7 +188,7 @@ func (w *world) takeOver(delay time.Duration) (began time.Time) {
 	began = time.Now()
 	links, _ := w.links()
 	w.delay = unlockNow(w.T, links, value, delay)
-	for w.wanted() {
+	for w.shouldContinue() {
 		time.Sleep(time.Second)
 	}
 	cancel()
@@ -214,11 +214,11 @@ func worlds(t *testing.T, seeds uint64, holder fate, delay func(*world) time.Dur
 	return both
 }
 
-func byItself(*world) time.Duration { return 0 }
+func defaultDelay(*world) time.Duration { return 0 }
 
 func TestTakeOverOfAHolderThatExtendsOrIsDeadAddsNoOverlap(t *testing.T) {
 	for _, holder := range []fate{lives, dead} {
-		worlds(t, 12, holder, byItself, func(t *testing.T, w *world, began time.Time) {
+		worlds(t, 12, holder, defaultDelay, func(t *testing.T, w *world, began time.Time) {
 			assert.Empty(t, w.both)
 			assert.Less(t, w.first.Sub(began), w.delay+2*time.Second, "nothing is left that keeps others out")
 		})
@@ -235,13 +235,13 @@ func TestTakeOverForTheTimeLeftNeverAddsOverlap(t *testing.T) {
 
 func TestTakeOverOfAHolderOutOfReachMayAddOverlap(t *testing.T) {
 	for _, holder := range []fate{cutOff, idle} {
-		assert.NotZero(t, worlds(t, 4, holder, byItself, func(t *testing.T, w *world, began time.Time) {
+		assert.NotZero(t, worlds(t, 4, holder, defaultDelay, func(t *testing.T, w *world, began time.Time) {
 			assert.Greater(t, w.first.Sub(began), w.delay*99/100, "not in the delay")
 		}))
 	}
 }
 
-func TestTheNextGetsTheLockWhenTheDelayIsOver(t *testing.T) {
+func TestTheNextWaiterGetsTheLockWhenTheDelayIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := clock.NewSkewed(nil)
 		slow.SetRate(0.98) // so that the marks would end later
@@ -284,7 +284,7 @@ func TestTheShortestWatchSeesAnExtensionAtTheDefaultInterval(t *testing.T) {
 			c := newClaim(&group{nodes: []node.Node{n.Conn()}, timeout: time.Second}, "n", lock.Token()+"/holder")
 			defer c.close()
 			c.look()
-			extended, err := c.watch(t.Context(), watchFor(c.lefts()))
+			extended, err := c.watch(t.Context(), watchFor(c.ttls()))
 			require.NoError(t, err)
 			assert.True(t, extended, "watching from %v after the acquisition", age)
 			require.NoError(t, lock.Release(t.Context()))

@@ -20,7 +20,7 @@ const fastPath = "If you are certain that the holder is dead, rerun with these f
 
 // announceWatch says how long the unlock will take and how to avoid the wait.
 func (u *unlocking) announceWatch(c *claim, watch time.Duration) {
-	longest := c.lefts()[0]
+	longest := c.ttls()[0]
 	if longest != forever {
 		longest -= watch
 	}
@@ -30,8 +30,8 @@ func (u *unlocking) announceWatch(c *claim, watch time.Duration) {
 
 // warn describes the change that is about to be made, and its risk.
 func (u *unlocking) warn(c *claim, delay time.Duration) {
-	lefts := c.lefts()
-	where := fmt.Sprintf("%d of %d nodes", len(lefts), len(c.nodes))
+	ttls := c.ttls()
+	where := fmt.Sprintf("%d of %d nodes", len(ttls), len(c.nodes))
 	switch {
 	case isForcedMark(c.value):
 		fmt.Fprintf(u.errs, "An earlier unlock of %s left its marker on %s.\n", c.owner(), where)
@@ -41,9 +41,9 @@ func (u *unlocking) warn(c *claim, delay time.Duration) {
 		fmt.Fprintf(u.errs, "%s is recorded on %s. The job can run again only if no record remains under this name.\n", c.owner(), where)
 		return
 	}
-	fmt.Fprintf(u.errs, "Other clients can acquire the lock in %v; without this unlock, %s.\n", short(delay), expiry(lefts[0]))
+	fmt.Fprintf(u.errs, "Other clients can acquire the lock in %v; without this unlock, %s.\n", short(delay), expiry(ttls[0]))
 	condition := "the holder is alive"
-	if c.hasHolder() && lefts[0] != forever && delay >= delayFor(lefts[0]) {
+	if c.hasHolder() && ttls[0] != forever && delay >= delayFor(ttls[0]) {
 		condition += " but cannot reach the nodes or does not extend its lock"
 	}
 	fmt.Fprintf(u.errs, "TWO JOBS MAY RUN from then on if %s.\n", condition)

@@ -46,7 +46,7 @@ func (i *inspection) periodRecords(ctx context.Context, servers servers, locks [
 	if len(locks) == 1 {
 		job = keyscan.Escape(locks[0].Name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(i.NodeTimeout, patience))
+	ctx, cancel := context.WithTimeout(ctx, max(i.NodeTimeout, minReadTimeout))
 	defer cancel()
 	names, err := servers.names(ctx, i.Prefix, record.Name(job, "*"))
 	i.warnIf(err, "cannot search for the period records of once; inspect 'NAME#done:ID' shows one")

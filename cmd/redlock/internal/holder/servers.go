@@ -23,8 +23,8 @@ import (
 // servers are the masters, for commands that the lock itself has no use for.
 type servers []*keyscan.Node
 
-// patience is how long a server may take for what no lock depends on.
-const patience = time.Second
+// minReadTimeout is how long a server may take for what no lock depends on.
+const minReadTimeout = time.Second
 
 func newServers(ctx context.Context, s *masters.Settings) (servers, error) {
 	options, err := s.Nodes()
@@ -33,7 +33,7 @@ func newServers(ctx context.Context, s *masters.Settings) (servers, error) {
 	}
 	all := make(servers, len(options))
 	parallel.Each(options, func(i int, o nodelist.Address) {
-		o.ReadTimeout = max(s.NodeTimeout, patience)
+		o.ReadTimeout = max(s.NodeTimeout, minReadTimeout)
 		o.DialTimeout = min(s.ConnectTimeout(), o.ReadTimeout)
 		o.MaxRetries, o.DisableIdentity = -1, true
 		all[i] = keyscan.Open(ctx, o, redis.NewClient)

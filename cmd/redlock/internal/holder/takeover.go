@@ -22,7 +22,7 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 	}
 	var delay time.Duration
 	if c.hasHolder() || isForcedMark(c.value) && u.delay > 0 {
-		delay = u.delayOf(c.lefts()[0])
+		delay = u.delayOf(c.ttls()[0])
 	}
 	u.warn(c, delay)
 	if err := u.confirm(r.Name); err != nil {
@@ -31,7 +31,7 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 	if c.look() && !u.evenIfAlive { // the confirmation may have taken a long time
 		return alive(c, r)
 	}
-	if len(c.lefts()) == 0 && c.enough("unlock", r.Name, c.replies) == nil {
+	if len(c.ttls()) == 0 && c.requireQuorum("unlock", r.Name, c.replies) == nil {
 		u.report(r, c.replies)
 		return u.gone(c, r)
 	}
@@ -60,12 +60,12 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 // an error if the lock must not or cannot be freed.
 func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
 	c.look()
-	if len(c.lefts()) == 0 && c.count(c.mark()) > 0 {
+	if len(c.ttls()) == 0 && c.count(c.mark()) > 0 {
 		c.value = c.mark() // an earlier unlock has replaced the value
 	}
 	watched := c.hasHolder() && !u.evenIfAlive
-	if watched && len(c.lefts()) > 0 && c.enough("unlock", r.Name, c.replies) == nil {
-		watch := max(u.watch, watchFor(c.lefts()))
+	if watched && len(c.ttls()) > 0 && c.requireQuorum("unlock", r.Name, c.replies) == nil {
+		watch := max(u.watch, watchFor(c.ttls()))
 		u.announceWatch(c, watch)
 		extended, err := c.watch(ctx, watch)
 		if err != nil {
@@ -78,11 +78,11 @@ func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
 	if err := needQuorum(c, r, c.replies); err != nil {
 		return err
 	}
-	lefts := c.lefts()
-	if len(lefts) == 0 {
+	ttls := c.ttls()
+	if len(ttls) == 0 {
 		return u.gone(c, r)
 	}
-	left := lefts[min(c.quorum(), len(lefts))-1]
+	left := ttls[min(c.quorum(), len(ttls))-1]
 	switch {
 	// Repeating the command that set a forced mark must not cut its default delay short.
 	case isForcedMark(c.value) && (!u.evenIfAlive || u.delay == 0 && u.value != c.value):
@@ -91,7 +91,7 @@ func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
 	case isMark(c.value) && !u.evenIfAlive:
 		r.Outcome = outcomeSoonFree
 		return exit.Errorf(exit.Held, "%s released the lock, but its minimum hold time still blocks it; %s. Wait, or add -even-if-alive", c.owner(), expiry(left))
-	case watched && left <= u.delayOf(lefts[0]):
+	case watched && left <= u.delayOf(ttls[0]):
 		r.Outcome = outcomeSoonFree
 		return exit.Errorf(exit.Held, "the lock expires in %v, before the delay would end; wait for it to expire", short(left))
 	}
@@ -196,7 +196,7 @@ func verify(c *claim, r *result) error {
 }
 
 func needQuorum(c *claim, r *result, replies []reply) error {
-	err := c.enough("unlock", r.Name, replies)
+	err := c.requireQuorum("unlock", r.Name, replies)
 	if err != nil {
 		r.Outcome = outcomeNoQuorum
 	}

@@ -5,22 +5,22 @@ import "time"
 // watchFor returns how long to watch for an extension of keys with the given TTLs, longest
 // first. A keep-alive extends the lock after at most a third of the TTL, so the next extension
 // comes within a third of the remaining time.
-func watchFor(lefts []time.Duration) time.Duration {
-	if len(lefts) == 0 || lefts[0] == forever {
+func watchFor(ttls []time.Duration) time.Duration {
+	if len(ttls) == 0 || ttls[0] == forever {
 		return 0
 	}
-	return lefts[0]/3 + time.Second
+	return ttls[0]/3 + time.Second
 }
 
 // delayFor returns how long to block a lock whose longest remaining TTL is given. A keep-alive
 // extends the lock while at least two thirds of the TTL remain, so a live holder notices the
 // loss within half of the remaining time. It then needs time to stop.
 func delayFor(longest time.Duration) time.Duration {
-	const least, toStop = 15 * time.Second, 6 * time.Second
+	const least, stopTime = 15 * time.Second, 6 * time.Second
 	if longest == forever {
 		return least
 	}
-	return max(least, (longest/2 + toStop).Round(time.Millisecond))
+	return max(least, (longest/2 + stopTime).Round(time.Millisecond))
 }
 
 // delayOf returns -delay, or the default for the given remaining TTL.

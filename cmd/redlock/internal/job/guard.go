@@ -15,12 +15,12 @@ import (
 
 // A Guard is a process that runs one command. Make it with NewGuard.
 type Guard struct {
-	pid     int
-	socket  int
-	conn    *os.File // wraps socket
-	exited  chan struct{}
-	reports chan report // closed when the guard is gone
-	before  []int       // children that this process had already
+	pid         int
+	socket      int
+	conn        *os.File // wraps socket
+	exited      chan struct{}
+	reports     chan report // closed when the guard is gone
+	oldChildren []int       // children that this process had already
 
 	mu     sync.Mutex
 	orders *gob.Encoder
@@ -61,7 +61,7 @@ func NewGuard() (*Guard, error) {
 	syscall.CloseOnExec(ends[0])
 	adoptOrphans()
 	conn := os.NewFile(uintptr(ends[0]), "guard")
-	g := &Guard{socket: ends[0], conn: conn, exited: make(chan struct{}), reports: make(chan report), before: children(os.Getpid()), orders: gob.NewEncoder(conn)}
+	g := &Guard{socket: ends[0], conn: conn, exited: make(chan struct{}), reports: make(chan report), oldChildren: children(os.Getpid()), orders: gob.NewEncoder(conn)}
 	// Its end keeps the number that it has: files of the caller's, which are for the command,
 	// may have the next ones.
 	g.pid, err = syscall.ForkExec(program, []string{guardName, strconv.Itoa(ends[1])}, &syscall.ProcAttr{
@@ -74,7 +74,7 @@ func NewGuard() (*Guard, error) {
 		_ = conn.Close()
 		return nil, fmt.Errorf("guard: %w", err)
 	}
-	comeFirst()                                         // not before: the command would inherit it
+	raisePriority()                                     // not before: the command would inherit it
 	exited := sync.OnceFunc(func() { close(g.exited) }) // process IDs are reused
 	go reap(func(pid int, _ syscall.WaitStatus) {
 		if pid == g.pid {
@@ -88,7 +88,7 @@ func NewGuard() (*Guard, error) {
 // Start runs the command and returns the id of its process. The error is a *[StartError],
 // [ErrLate] or [ErrNoGuard].
 func (g *Guard) Start(c Command) (pid int, err error) {
-	g.tell(order{Start: &c, Until: c.Until})
+	g.send(order{Start: &c, Until: c.Until})
 	r, ok := <-g.reports
 	switch {
 	case !ok:
@@ -103,18 +103,18 @@ func (g *Guard) Start(c Command) (pid int, err error) {
 }
 
 // Extend moves the deadline of the command.
-func (g *Guard) Extend(until time.Duration) { g.tell(order{Until: until}) }
+func (g *Guard) Extend(until time.Duration) { g.send(order{Until: until}) }
 
 // Signal sends the command a signal. One that asks it to end is for all processes of its
 // group, and the command is over when these are: a shell that dies of SIGTERM leaves what it
 // has started to itself.
-func (g *Guard) Signal(s syscall.Signal) { g.tell(order{Signal: s}) }
+func (g *Guard) Signal(s syscall.Signal) { g.send(order{Signal: s}) }
 
 // Stop ends the command: with its grace, if the deadline leaves as much.
 func (g *Guard) Stop() {
-	left := g.tell(order{Stop: true}) - Now()
+	left := g.send(order{Stop: true}) - Now()
 	// Somebody may have stopped the guard. Without it the rest is for Wait to do.
-	time.AfterFunc(left+lookEvery, func() { _ = syscall.Kill(g.pid, syscall.SIGKILL) })
+	time.AfterFunc(left+pollInterval, func() { _ = syscall.Kill(g.pid, syscall.SIGKILL) })
 }
 
 // Wait returns when the command is over. With [ErrNoGuard] the result has only what is left.
@@ -137,8 +137,8 @@ func (g *Guard) Close() {
 	}
 }
 
-// tell gives the guard an order, and returns the deadline.
-func (g *Guard) tell(o order) (until time.Duration) {
+// send gives the guard an order, and returns the deadline.
+func (g *Guard) send(o order) (until time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if o.Until > 0 {
@@ -151,8 +151,8 @@ func (g *Guard) tell(o order) (until time.Duration) {
 // killAll kills what the guard has left behind, which this process has inherited, and returns
 // what cannot be killed.
 func (g *Guard) killAll() (left []Process) {
-	for end := Now() + giveUp; Now() < end; time.Sleep(killEvery) {
-		if left = descendants(0, g.before); len(left) == 0 {
+	for end := Now() + killTimeout; Now() < end; time.Sleep(killInterval) {
+		if left = descendants(0, g.oldChildren); len(left) == 0 {
 			break
 		}
 		signalAll(left, syscall.SIGKILL, syscall.Getpgrp())

@@ -55,10 +55,10 @@ type Reason string
 
 // The reasons.
 const (
-	ByItself Reason = ""         // it was not
-	Overdue  Reason = "overdue"  // nobody put the deadline off
-	Told     Reason = "told"     // Guard.Stop
-	Orphaned Reason = "orphaned" // the program is gone
+	ByItself  Reason = ""         // it was not
+	Overdue   Reason = "overdue"  // nobody put the deadline off
+	Requested Reason = "told"     // Guard.Stop
+	Orphaned  Reason = "orphaned" // the program is gone
 )
 
 // A Result says how a command ended.

@@ -21,16 +21,16 @@ import (
 const guardName = "job-guard"
 
 const (
-	// lookEvery bounds how late the guard is after a suspend, during which timers stand still.
-	lookEvery = 50 * time.Millisecond
+	// pollInterval bounds how late the guard is after a suspend, during which timers stand still.
+	pollInterval = 50 * time.Millisecond
 
-	// killEvery is the pause between two looks for processes that were started while the
+	// killInterval is the pause between two looks for processes that were started while the
 	// others were killed.
-	killEvery = 5 * time.Millisecond
+	killInterval = 5 * time.Millisecond
 
-	// giveUp is for how long processes are killed that do not end: another user's, or those
+	// killTimeout is for how long processes are killed that do not end: another user's, or those
 	// that are stuck in the kernel.
-	giveUp = 10 * time.Second
+	killTimeout = 10 * time.Second
 )
 
 // Main makes this process a guard, and does not return, if NewGuard has started it. A program
@@ -46,18 +46,18 @@ func Main() {
 	// The kernel kills the command when the thread that has started it ends: this one lasts
 	// for as long as the process.
 	runtime.LockOSThread()
-	outlive()
+	catchSignals()
 	syscall.CloseOnExec(fd)
-	rename(guardName)
+	setProcessName(guardName)
 	adoptOrphans()
 	watch(os.NewFile(uintptr(fd), "program"))
 	os.Exit(0)
 }
 
-// outlive makes the guard survive signals that are sent to everything at once, as systemd
+// catchSignals makes the guard survive signals that are sent to everything at once, as systemd
 // does. They are caught, not ignored: the command would inherit that. It does inherit what the
 // caller has ignored.
-func outlive() {
+func catchSignals() {
 	caught := make(chan os.Signal, 1) // nobody reads it
 	for _, s := range []os.Signal{
 		syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE,
@@ -95,11 +95,11 @@ func watch(program *os.File) {
 // A run is a command under the eyes of its guard.
 type run struct {
 	Command
-	pid    int
-	ended  bool          // the command's own process has
-	asked  bool          // to end, by a signal that was passed on
-	killAt time.Duration // 0: it is not being ended
-	result Result
+	pid         int
+	ended       bool          // the command's own process has
+	terminating bool          // to end, by a signal that was passed on
+	killAt      time.Duration // 0: it is not being ended
+	result      Result
 }
 
 func (r *run) start() (err error) {
@@ -114,59 +114,59 @@ func (r *run) start() (err error) {
 	// Not before, since the command would inherit it: a word to the terminal must not stop
 	// the guard.
 	signal.Ignore(syscall.SIGTTOU)
-	comeFirst() // nor is the command to have this
+	raisePriority() // nor is the command to have this
 	return err
 }
 
 // watch returns when the command is over.
 func (r *run) watch(orders <-chan order) {
-	ended, nothing := make(chan syscall.WaitStatus, 1), make(chan struct{})
+	ended, noChildren := make(chan syscall.WaitStatus, 1), make(chan struct{})
 	go func() {
-		defer close(nothing) // is left
+		defer close(noChildren) // is left
 		reap(func(pid int, s syscall.WaitStatus) {
 			if pid == r.pid {
 				ended <- s
 			}
 		})
 	}()
-	for !r.isOver() {
+	for !r.step() {
 		select {
 		case o, ok := <-orders:
 			if !ok {
 				orders = nil
 				r.stop(Orphaned)
 			}
-			r.obey(o)
+			r.apply(o)
 		case s := <-ended:
 			r.ended, r.result.Status = true, s
-		case <-nothing:
+		case <-noChildren:
 			if !r.ended {
 				r.result.Status = <-ended
 			}
-			r.lookAtClock()
+			r.checkDeadline()
 			return
-		case <-time.After(r.pause()):
+		case <-time.After(r.nextPoll()):
 		}
 	}
 	r.result.Left = r.processes()
 }
 
-func (r *run) obey(o order) {
+func (r *run) apply(o order) {
 	if o.Until > 0 {
 		r.Until = o.Until
 	}
 	if o.Stop {
-		r.stop(Told)
+		r.stop(Requested)
 	}
 	if o.Signal != 0 {
-		r.pass(o.Signal)
+		r.forward(o.Signal)
 	}
 }
 
-func (r *run) pass(s syscall.Signal) {
+func (r *run) forward(s syscall.Signal) {
 	switch s {
 	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP:
-		r.asked = true
+		r.terminating = true
 		signalAll(r.members(), s, r.Group)
 	default:
 		if !r.ended {
@@ -187,41 +187,41 @@ func (r *run) stop(why Reason) {
 	signalAll(all, syscall.SIGCONT, r.Group) // a stopped process gets the other only then
 }
 
-// lookAtClock ends the command if its time is up.
-func (r *run) lookAtClock() (now time.Duration) {
+// checkDeadline ends the command if its time is up.
+func (r *run) checkDeadline() (now time.Duration) {
 	if now = Now(); now >= r.Until-r.Grace {
 		r.stop(Overdue)
 	}
 	return now
 }
 
-// isOver does what is due, and reports whether the guard's work is done although some
+// step does what is due, and reports whether the guard's work is done although some
 // processes may be left.
-func (r *run) isOver() bool {
-	switch now := r.lookAtClock(); {
+func (r *run) step() bool {
+	switch now := r.checkDeadline(); {
 	case r.killAt > 0 && now >= r.killAt:
 		signalAll(r.processes(), syscall.SIGKILL, r.Group)
-		return now >= r.killAt+giveUp
+		return now >= r.killAt+killTimeout
 	case r.killAt > 0 || !r.ended || r.Leftovers == Await:
 		return false
 	case r.Leftovers == Kill:
 		r.stop(ByItself)
 		return false
 	default:
-		return !r.asked || len(r.members()) == 0
+		return !r.terminating || len(r.members()) == 0
 	}
 }
 
-// pause returns how long the guard may wait until it looks again.
-func (r *run) pause() time.Duration {
+// nextPoll returns how long the guard may wait until it looks again.
+func (r *run) nextPoll() time.Duration {
 	now := Now()
 	switch {
 	case r.killAt == 0:
-		return min(lookEvery, r.Until-r.Grace-now)
+		return min(pollInterval, r.Until-r.Grace-now)
 	case now < r.killAt:
-		return min(lookEvery, r.killAt-now)
+		return min(pollInterval, r.killAt-now)
 	default:
-		return killEvery
+		return killInterval
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestAGuardLooksAgainWhenSomethingIsDue(t *testing.T) {
+func TestAGuardWakesInTimeForTheNextSignal(t *testing.T) {
 	soon, late := 20*time.Millisecond, time.Hour
 	for what, c := range map[string]struct {
 		r    run
@@ -17,10 +17,10 @@ func TestAGuardLooksAgainWhenSomethingIsDue(t *testing.T) {
 	}{
 		"the command is to be asked to end": {run{Command: Command{Until: Now() + late + soon, Grace: late}}, soon},
 		"the command is to be killed":       {run{killAt: Now() + soon}, soon},
-		"nothing is due for long":           {run{Command: Command{Until: Now() + late}}, lookEvery},
-		"more processes may have come":      {run{killAt: Now()}, killEvery},
+		"nothing is due for long":           {run{Command: Command{Until: Now() + late}}, pollInterval},
+		"more processes may have come":      {run{killAt: Now()}, killInterval},
 	} {
-		assert.LessOrEqual(t, c.r.pause(), c.want, what)
+		assert.LessOrEqual(t, c.r.nextPoll(), c.want, what)
 	}
 }
 

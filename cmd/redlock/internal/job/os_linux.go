@@ -34,13 +34,13 @@ func adoptOrphans() {
 	_, _, _ = syscall.Syscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0)
 }
 
-// rename changes what ps and pkill call this process.
-func rename(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
+// setProcessName changes what ps and pkill call this process.
+func setProcessName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
 
-// comeFirst gives this process its time also on a machine that is too busy, where the system
+// raisePriority gives this process its time also on a machine that is too busy, where the system
 // allows that, as it does for root. Each thread has a priority of its own, and hands it on to
 // those that it starts.
-func comeFirst() {
+func raisePriority() {
 	// A thread started during a scan can inherit the old priority, so scan until none is new.
 	for seen := 0; ; {
 		threads, _ := os.ReadDir("/proc/self/task")
@@ -63,12 +63,12 @@ func attributes(group int) *syscall.SysProcAttr {
 
 // descendants returns the processes that come from this one, but for some children and
 // theirs.
-func descendants(_ int, but []int) (all []Process) {
+func descendants(_ int, except []int) (all []Process) {
 	// A process that ends during the look leaves its children to this one, which must look
 	// again then, or it would miss them.
 	for range 10 {
 		first := children(os.Getpid())
-		all = lookFrom(slices.DeleteFunc(slices.Clone(first), func(pid int) bool { return slices.Contains(but, pid) }))
+		all = processTrees(slices.DeleteFunc(slices.Clone(first), func(pid int) bool { return slices.Contains(except, pid) }))
 		if slices.Equal(first, children(os.Getpid())) {
 			break
 		}
@@ -76,8 +76,8 @@ func descendants(_ int, but []int) (all []Process) {
 	return all
 }
 
-// lookFrom returns those of the processes that have not ended, and what comes from them.
-func lookFrom(pids []int) (all []Process) {
+// processTrees returns those of the processes that have not ended, and what comes from them.
+func processTrees(pids []int) (all []Process) {
 	for len(pids) > 0 {
 		pid := pids[0]
 		pids = append(pids[1:], children(pid)...)

@@ -15,9 +15,9 @@ func Now() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
 func adoptOrphans() {}
 
-func rename(string) {}
+func setProcessName(string) {}
 
-func comeFirst() { _ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, -20) }
+func raisePriority() { _ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, -20) }
 
 func attributes(group int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pgid: group}

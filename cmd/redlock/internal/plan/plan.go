@@ -44,12 +44,12 @@ func (u User) ShortestTTL() time.Duration {
 // begins just before an extension, and one more must get through after it.
 func (u User) Survives(ttl time.Duration) time.Duration {
 	w := u.Workload(ttl, 0)
-	return w.Terms().Window() - w.Every() - again*u.NodeTimeout
+	return w.Terms().Window() - w.Every() - recoveryTimeouts*u.NodeTimeout
 }
 
-// again is how many node timeouts an extension takes after an outage: up to a quarter of what
+// recoveryTimeouts is how many node timeouts an extension takes after an outage: up to a quarter of what
 // is left passes before it is tried, and connections have to be made.
-const again = 3
+const recoveryTimeouts = 3
 
 // timeoutsPerTTL is the shortest recommended TTL, in node timeouts.
 const timeoutsPerTTL = 10

@@ -50,7 +50,7 @@ func (s *settings) action(ctx context.Context, c *cli.Command) error {
 	signals := listen(cancel)
 	err = newKeeper(v, signals).hold(ctx)
 	v.report(err)
-	signals.dieOf(err)
+	signals.reraise(err)
 	if s.masters.Log == "json" && err != nil && err.Error() != "" {
 		v.log.Error(err.Error())
 		return &exit.Error{Code: exit.CodeOf(err), Err: errSilent}

@@ -23,15 +23,15 @@ type keeper struct {
 	guard   *job.Guard
 	until   atomic.Int64 // the job's deadline, on the clock of job.Now
 
-	extended  chan struct{} // the lock may have a new end
-	troubles  chan error    // of extensions: the first that failed, nil when one succeeded after that
-	inTrouble atomic.Bool
+	extended         chan struct{} // the lock may have a new end
+	extensionErrs    chan error    // of extensions: the first that failed, nil when one succeeded after that
+	extensionFailing atomic.Bool
 
 	releaseErr error
 }
 
 func newKeeper(v *invocation, s *signals) *keeper {
-	return &keeper{invocation: v, signals: s, extended: make(chan struct{}, 1), troubles: make(chan error, 16)}
+	return &keeper{invocation: v, signals: s, extended: make(chan struct{}, 1), extensionErrs: make(chan error, 16)}
 }
 
 // hold acquires the lock, runs the job and releases the lock.
@@ -71,7 +71,7 @@ func (k *keeper) hold(ctx context.Context) error {
 // execute runs the job, and returns when no process that needs the lock is left.
 func (k *keeper) execute(path string) (started bool, err error) {
 	k.setEnvironment()
-	k.putOff()
+	k.updateDeadline()
 	err = k.signals.start(k.guard, job.Command{
 		Path: path, Args: k.job, Env: os.Environ(),
 		Until: time.Duration(k.until.Load()), Grace: k.grace, Leftovers: k.leftovers,
@@ -80,7 +80,7 @@ func (k *keeper) execute(path string) (started bool, err error) {
 		return false, startError(err)
 	}
 	go k.watch()
-	go k.logTroubles() // in its own goroutine, because writing the log can block
+	go k.logExtensions() // in its own goroutine, because writing the log can block
 	timedOut := atomic.Bool{}
 	if k.timeout > 0 {
 		defer time.AfterFunc(k.timeout, func() { timedOut.Store(true); k.guard.Stop() }).Stop()
@@ -90,14 +90,14 @@ func (k *keeper) execute(path string) (started bool, err error) {
 	return true, k.judge(result, err, timedOut.Load())
 }
 
-// logTroubles logs the longest outage that the lock survives, and then each time that
+// logExtensions logs the longest outage that the lock survives, and then each time that
 // extensions start to fail or recover.
-func (k *keeper) logTroubles() {
+func (k *keeper) logExtensions() {
 	survives := k.user().Survives(k.ttl)
 	k.log.Info("the job survives an outage of all nodes", "of", max(0, survives).Truncate(100*time.Millisecond), "ttl", k.ttl)
-	for trouble := range k.troubles {
-		if trouble != nil {
-			k.log.Warn("cannot extend the lock; retrying", "lock", k.name, "remaining", k.lock.Remaining(), "err", trouble)
+	for err := range k.extensionErrs {
+		if err != nil {
+			k.log.Warn("cannot extend the lock; retrying", "lock", k.name, "remaining", k.lock.Remaining(), "err", err)
 		} else {
 			k.log.Warn("the lock is being extended again", "lock", k.name)
 		}
@@ -109,7 +109,7 @@ func (k *keeper) watch() {
 	for {
 		select {
 		case <-k.extended:
-			k.putOff()
+			k.updateDeadline()
 			k.guard.Extend(time.Duration(k.until.Load()))
 		case <-k.lock.Done():
 			if errors.Is(k.lock.Err(), redlock.ErrLost) {
@@ -120,8 +120,8 @@ func (k *keeper) watch() {
 	}
 }
 
-// putOff sets the job's deadline by what is left of the lock.
-func (k *keeper) putOff() {
+// updateDeadline sets the job's deadline by what is left of the lock.
+func (k *keeper) updateDeadline() {
 	now := job.Now() // first: after a pause in between the deadline is early, not late
 	if left := k.lock.Remaining(); left > 0 {
 		k.until.Store(int64(now + left - k.user().Slack()))
@@ -139,9 +139,9 @@ func (k *keeper) noteExtension(_ context.Context, i redlock.ExtendedInfo) {
 		default:
 		}
 	}
-	if k.inTrouble.Swap(i.Err != nil) != (i.Err != nil) {
+	if k.extensionFailing.Swap(i.Err != nil) != (i.Err != nil) {
 		select {
-		case k.troubles <- i.Err:
+		case k.extensionErrs <- i.Err:
 		default:
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-func TestAReleaseDuringAnExtensionIsNoTrouble(t *testing.T) {
+func TestAReleaseDuringAnExtensionIsNotLoggedAsAFailure(t *testing.T) {
 	k := newKeeper(&invocation{}, nil)
 	k.noteExtension(context.Background(), redlock.ExtendedInfo{Err: redlock.ErrReleased})
-	assert.Empty(t, k.troubles)
+	assert.Empty(t, k.extensionErrs)
 	k.noteExtension(context.Background(), redlock.ExtendedInfo{Err: redlock.ErrNoQuorum})
-	assert.Len(t, k.troubles, 1)
+	assert.Len(t, k.extensionErrs, 1)
 }

@@ -128,10 +128,10 @@ func (s *signals) last() syscall.Signal {
 	return s.got[len(s.got)-1]
 }
 
-// dieOf ends this process by a signal, if err says that the job has died of it or was not
+// reraise ends this process by a signal, if err says that the job has died of it or was not
 // started, and it was sent here as well: so a shell's loop stops at Ctrl-C, and systemd sees a
 // service that it has stopped. To others the exit status is the same.
-func (s *signals) dieOf(err error) {
+func (s *signals) reraise(err error) {
 	var by *signalError
 	if !errors.As(err, &by) || os.Getpid() == 1 { // which the kernel sends none
 		return

@@ -28,7 +28,7 @@ func (k *keeper) judge(result job.Result, err error, timedOut bool) error {
 		status = k.outcome.ended(result.Status)
 	}
 	switch {
-	case result.Stopped == job.Told && timedOut:
+	case result.Stopped == job.Requested && timedOut:
 		return exit.Errorf(exit.TimedOut, "the job was stopped, because it exceeded -timeout %v", k.timeout)
 	case result.Stopped != job.ByItself, err != nil && k.lock.Err() != nil:
 		return k.lostError()

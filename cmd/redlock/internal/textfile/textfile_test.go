@@ -22,7 +22,7 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-func TestALinkStaysOneAndItsFileIsReplaced(t *testing.T) {
+func TestWriteKeepsASymlinkAndReplacesItsTarget(t *testing.T) {
 	folder := t.TempDir()
 	file, link := filepath.Join(folder, "file"), filepath.Join(folder, "link")
 	require.NoError(t, os.WriteFile(file, []byte("what was longer before"), 0o600))
@@ -35,7 +35,7 @@ func TestALinkStaysOneAndItsFileIsReplaced(t *testing.T) {
 }
 
 // As root, a -result of /dev/null would otherwise leave the machine without one.
-func TestWhatIsNoFileIsWrittenToAndStays(t *testing.T) {
+func TestWriteDoesNotReplaceASpecialFile(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	said := make(chan string)
@@ -50,7 +50,7 @@ func TestWhatIsNoFileIsWrittenToAndStays(t *testing.T) {
 	assert.Equal(t, os.ModeNamedPipe, info.Mode().Type())
 }
 
-func TestUpdatesAtOneMomentAreAllKept(t *testing.T) {
+func TestConcurrentUpdatesAreAllKept(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	const updates = 50
 	var all sync.WaitGroup
