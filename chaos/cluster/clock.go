@@ -97,9 +97,9 @@ type ClientClocks struct {
 	rates []float64 // guarded by mu
 }
 
-// inBubble is how far clients' times of day are ahead of that of a testing/synctest bubble. It
+// bubbleOffset is how far clients' times of day are ahead of that of a testing/synctest bubble. It
 // begins at the first moment that the lock takes for right, and some have to be behind.
-const inBubble = 20 * 365 * 24 * time.Hour
+const bubbleOffset = 20 * 365 * 24 * time.Hour
 
 // NewClientClocks returns clocks that run at the plan's rates against base.
 func NewClientClocks(s Setup, base clock.Clock) *ClientClocks {
@@ -109,7 +109,7 @@ func NewClientClocks(s Setup, base clock.Clock) *ClientClocks {
 		skewed.SetRate(rate)
 		skewed.StepWall(s.Plan.ClientWall(i + 1))
 		if s.Simulated {
-			skewed.StepWall(inBubble)
+			skewed.StepWall(bubbleOffset)
 		}
 		c.clocks, c.rates = append(c.clocks, skewed), append(c.rates, rate)
 	}

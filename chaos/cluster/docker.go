@@ -54,27 +54,27 @@ func (n *dockerServer) begin(engine *docker.Engine, image string) (err error) {
 		return err
 	}
 	config := docker.Config{Image: image, AppendOnly: true}
-	if n.control, n.missing = skew.New(n.folder.Path()); n.missing == nil {
+	if n.control, n.unavailable = skew.New(n.folder.Path()); n.unavailable == nil {
 		library, control := n.control.Files()
 		config.Files = map[string]string{libraryInside: library, controlInside: control}
 		config.Env = []string{"LD_PRELOAD=" + libraryInside, "REDLOCK_SKEW=" + controlInside}
 	}
 	n.Container, err = engine.Start(context.Background(), config)
 	if err != nil {
-		if n.missing == nil && !errors.Is(err, docker.ErrUnavailable) {
+		if n.unavailable == nil && !errors.Is(err, docker.ErrUnavailable) {
 			err = fmt.Errorf("%w\n(clock faults need an image with glibc, not Alpine)", err)
 		}
 		return err
 	}
-	if n.missing == nil {
-		n.missing = n.proveClock()
+	if n.unavailable == nil {
+		n.unavailable = n.checkClock()
 	}
 	return nil
 }
 
-// proveClock returns nil if the server's clock can be skewed. A statically linked server does not
+// checkClock returns nil if the server's clock can be skewed. A statically linked server does not
 // load the library.
-func (n *dockerServer) proveClock() error {
+func (n *dockerServer) checkClock() error {
 	n.control.Jump(time.Hour)
 	defer n.control.Jump(-time.Hour)
 	offset, err := n.offset()
@@ -122,7 +122,7 @@ func (n *dockerServer) remove(keys []string) error {
 	return err
 }
 
-func (n *dockerServer) unload() error {
+func (n *dockerServer) flushScripts() error {
 	_, err := process.Do(n.Addr(), "SCRIPT", "FLUSH")
 	return err
 }

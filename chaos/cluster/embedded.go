@@ -55,7 +55,7 @@ func (e *embeddedServer) start(keep bool) error {
 func (e *embeddedServer) pause() error               { e.Hang(); e.paused = true; return nil }
 func (e *embeddedServer) resume() error              { e.Resume(); e.paused = false; return nil }
 func (e *embeddedServer) flush() error               { e.Forget(); return nil }
-func (e *embeddedServer) unload() error              { e.Unload(); return nil }
+func (e *embeddedServer) flushScripts() error        { e.Unload(); return nil }
 func (e *embeddedServer) remove(keys []string) error { e.Delete(keys...); return nil }
 
 //nolint:unparam // it implements fillable

@@ -32,13 +32,13 @@ func (c *proxied) Begin(s *plan.Step, target int) (end func(), err error) {
 	case plan.ClientClocks:
 		return c.clocks.Begin(s, target), nil
 	case plan.Messages:
-		return c.disturb(s, target, fault.Proxy(s)), nil
+		return c.addProxyFault(s, target, fault.Proxy(s)), nil
 	case plan.ServerClocks:
 		return c.setClock(s, target)
 	case plan.Servers:
 		busy := c.busy[target-1]
 		busy <- struct{}{}
-		end, err = c.disrupt(s, target)
+		end, err = c.beginServerFault(s, target)
 		if err != nil {
 			<-busy
 			return nil, err
@@ -49,8 +49,8 @@ func (c *proxied) Begin(s *plan.Step, target int) (end func(), err error) {
 	return nil, fmt.Errorf("%s: %w", s.Fault, ErrCannot)
 }
 
-// disrupt changes the state of a server.
-func (c *proxied) disrupt(s *plan.Step, node int) (end func(), err error) {
+// beginServerFault changes the state of a server.
+func (c *proxied) beginServerFault(s *plan.Step, node int) (end func(), err error) {
 	server := c.servers[node-1]
 	switch s.Fault {
 	case plan.Kill, plan.RestartForget, plan.RestartLate:
@@ -85,7 +85,7 @@ func (c *proxied) disrupt(s *plan.Step, node int) (end func(), err error) {
 		}
 		return func() {}, nil
 	case plan.NoScript:
-		if err := server.unload(); err != nil {
+		if err := server.flushScripts(); err != nil {
 			return nil, err
 		}
 		c.seen(history.Event{Node: node, Fault: s.Fault}, "it says so")
@@ -106,9 +106,9 @@ func (c *proxied) report(err error) {
 	}
 }
 
-// disturb adds the fault to the connections between a node and the step's
+// addProxyFault adds the fault to the connections between a node and the step's
 // clients, all if it names none.
-func (c *proxied) disturb(s *plan.Step, node int, fault proxy.Fault) (end func()) {
+func (c *proxied) addProxyFault(s *plan.Step, node int, fault proxy.Fault) (end func()) {
 	var proxies []*proxy.Proxy
 	for i := range c.proxies {
 		proxies = append(proxies, c.proxies[i][node-1])

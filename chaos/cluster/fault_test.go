@@ -12,23 +12,23 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A machine is a server that can do everything, as a container can.
-type machine struct {
+// A detachableServer is a server that can do everything, as a container can.
+type detachableServer struct {
 	embeddedServer
 	isOff bool
 }
 
 //nolint:unparam // they implement detachable
-func (m *machine) cut() error { m.isOff = true; return nil }
+func (m *detachableServer) cut() error { m.isOff = true; return nil }
 
 //nolint:unparam // they implement detachable
-func (m *machine) join() error { m.isOff = false; return nil }
+func (m *detachableServer) join() error { m.isOff = false; return nil }
 
 //nolint:unparam // they implement detachable
-func (m *machine) isCut() (bool, error) { return m.isOff, nil }
+func (m *detachableServer) isCut() (bool, error) { return m.isOff, nil }
 
 // Ending and stopping clients is for package traffic.
-func TestEveryFaultOfTheTableCanBeMade(t *testing.T) {
+func TestEveryKnownFaultCanBeInjected(t *testing.T) {
 	for _, f := range plan.Faults {
 		if f.On == plan.Clients {
 			continue
@@ -41,7 +41,7 @@ func TestEveryFaultOfTheTableCanBeMade(t *testing.T) {
 				c, err := NewEmbedded(Setup{Plan: p, Log: log, Simulated: true})
 				require.NoError(t, err)
 				servers := c.(*proxied).servers
-				servers[0] = &machine{embeddedServer: *servers[0].(*embeddedServer)}
+				servers[0] = &detachableServer{embeddedServer: *servers[0].(*embeddedServer)}
 				t.Cleanup(func() { require.NoError(t, c.Close()) })
 				if f.Name == plan.RestartStale { // package sim tests it
 					require.ErrorIs(t, c.Can(f.Name), ErrCannot)

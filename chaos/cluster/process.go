@@ -68,7 +68,7 @@ func startServer(binary string, secure bool) (_ *processServer, err error) {
 		}
 		config.TLS = n.authority
 	}
-	if n.control, n.missing = skew.New(folder.Path()); n.missing == nil {
+	if n.control, n.unavailable = skew.New(folder.Path()); n.unavailable == nil {
 		config.Env = n.control.Env()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -122,7 +122,7 @@ func (n *processServer) remove(keys []string) error {
 	return err
 }
 
-func (n *processServer) unload() error {
+func (n *processServer) flushScripts() error {
 	_, err := n.Do("SCRIPT", "FLUSH")
 	return err
 }

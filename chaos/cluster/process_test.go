@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-func TestClientsOfProcessesSpeakTLSAndBothProtocols(t *testing.T) {
+func TestProcessBackendClientsUseTLSAndBothProtocols(t *testing.T) {
 	process.Need(t)
 	start := time.Now()
 	log := history.NewRecorder(func() time.Duration { return time.Since(start) })

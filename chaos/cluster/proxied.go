@@ -26,7 +26,7 @@ type server interface {
 	resume() error
 	flush() error
 	remove(keys []string) error
-	unload() error               // the scripts
+	flushScripts() error         // the scripts
 	jump(by time.Duration) error // of the clock
 	rate(r float64) error        // of the clock, against true time
 

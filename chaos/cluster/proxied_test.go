@@ -11,42 +11,42 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A wound is a server whose clock obeys, or does not, and whose offset is never
+// A fakeClockServer is a server whose clock obeys, or does not, and whose offset is never
 // measured twice alike.
-type wound struct {
+type fakeClockServer struct {
 	server
 	obeys bool
 
 	at    time.Duration
-	looks time.Duration
+	noise time.Duration
 	pace  float64
 	since time.Time
 }
 
-func (w *wound) jump(by time.Duration) error {
+func (w *fakeClockServer) jump(by time.Duration) error {
 	if w.obeys {
 		w.at += by
 	}
 	return nil
 }
 
-func (w *wound) rate(r float64) error {
+func (w *fakeClockServer) rate(r float64) error {
 	if w.obeys {
 		w.at, w.pace, w.since = w.at+w.strayed(), r, time.Now()
 	}
 	return nil
 }
 
-func (w *wound) strayed() time.Duration {
+func (w *fakeClockServer) strayed() time.Duration {
 	if w.pace == 0 {
 		return 0
 	}
 	return time.Duration((w.pace - 1) * float64(time.Since(w.since)))
 }
 
-func (w *wound) offset() (time.Duration, error) {
-	w.looks += 20 * time.Microsecond
-	return w.at + w.strayed() + w.looks, nil
+func (w *fakeClockServer) offset() (time.Duration, error) {
+	w.noise += 20 * time.Microsecond
+	return w.at + w.strayed() + w.noise, nil
 }
 
 func TestAClockIsSeenToMoveOnlyIfItMoved(t *testing.T) { synctest.Test(t, testClockIsSeenToMove) }
@@ -61,7 +61,7 @@ func testClockIsSeenToMove(t *testing.T) {
 		for _, obeys := range []bool{true, false} {
 			start := time.Now()
 			log := history.NewRecorder(func() time.Duration { return time.Since(start) })
-			c := &proxied{Setup: Setup{Plan: &plan.Plan{Nodes: 1}, Log: log}, servers: []server{&wound{obeys: obeys}}}
+			c := &proxied{Setup: Setup{Plan: &plan.Plan{Nodes: 1}, Log: log}, servers: []server{&fakeClockServer{obeys: obeys}}}
 			end, err := c.setClock(&s, 1)
 			require.NoError(t, err)
 			time.Sleep(20 * time.Millisecond)

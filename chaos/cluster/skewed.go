@@ -10,28 +10,28 @@ import (
 
 // A skewedClock is the clock of a server that loads package skew's library.
 type skewedClock struct {
-	control *skew.Control // nil: none
-	missing error         // why it cannot be set
+	control     *skew.Control // nil: none
+	unavailable error         // why it cannot be set
 }
 
 func (s *skewedClock) can(fault string) error {
-	if f, _ := plan.Find(fault); f.On == plan.ServerClocks && s.missing != nil {
-		return fmt.Errorf("%s: %w: %w", fault, ErrCannot, s.missing)
+	if f, _ := plan.Find(fault); f.On == plan.ServerClocks && s.unavailable != nil {
+		return fmt.Errorf("%s: %w: %w", fault, ErrCannot, s.unavailable)
 	}
 	return nil
 }
 
 func (s *skewedClock) jump(by time.Duration) error {
-	if s.missing != nil {
-		return fmt.Errorf("%w: %w", ErrCannot, s.missing)
+	if s.unavailable != nil {
+		return fmt.Errorf("%w: %w", ErrCannot, s.unavailable)
 	}
 	s.control.Jump(by)
 	return nil
 }
 
 func (s *skewedClock) rate(r float64) error {
-	if s.missing != nil {
-		return fmt.Errorf("%w: %w", ErrCannot, s.missing)
+	if s.unavailable != nil {
+		return fmt.Errorf("%w: %w", ErrCannot, s.unavailable)
 	}
 	s.control.Rate(r)
 	return nil

@@ -38,12 +38,12 @@ func NewURLs(s Setup, urls []string) (_ Cluster, err error) {
 	if s.Plan.Nodes > len(masters) {
 		return nil, fmt.Errorf("the plan needs %d nodes, got %d URLs", s.Plan.Nodes, len(masters))
 	}
-	if err := tryOut(masters[:s.Plan.Nodes], s.Plan.KeyPrefix); err != nil {
+	if err := preflight(masters[:s.Plan.Nodes], s.Plan.KeyPrefix); err != nil {
 		return nil, err
 	}
 	var servers []server
 	for _, m := range masters[:s.Plan.Nodes] {
-		servers = append(servers, &urlServer{Master: m, looks: redis.NewClient(m.clear())})
+		servers = append(servers, &urlServer{Master: m, direct: redis.NewClient(m.directOptions())})
 	}
 	return newProxied(s, servers)
 }
@@ -121,9 +121,9 @@ func (m Master) dial(ctx context.Context) (net.Conn, error) {
 	return secure.DialContext(ctx, network, m.options.Addr)
 }
 
-// clear returns options without the pool sizes and timeouts of the URL, for a client that sends
+// directOptions returns options without the pool sizes and timeouts of the URL, for a client that sends
 // no commands of its own.
-func (m Master) clear() *redis.Options {
+func (m Master) directOptions() *redis.Options {
 	o := m.options
 	return &redis.Options{
 		Addr: o.Addr, Username: o.Username, Password: o.Password, DB: o.DB, Protocol: cmp.Or(o.Protocol, 2),
@@ -133,17 +133,17 @@ func (m Master) clear() *redis.Options {
 	}
 }
 
-// patience is the clients' NodeTimeout, which is the default.
-const patience = 50 * time.Millisecond
+// clientNodeTimeout is the clients' NodeTimeout, which is the default.
+const clientNodeTimeout = 50 * time.Millisecond
 
-// tryOut acquires and releases a lock on each server separately, to report in advance a server that
+// preflight acquires and releases a lock on each server separately, to report in advance a server that
 // is down or too slow, or whose user lacks a permission. It holds all of these locks at once, so it
 // also detects two URLs that lead to the same data.
-func tryOut(masters []Master, prefix string) error {
+func preflight(masters []Master, prefix string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	for i, m := range masters {
-		client, err := redlock.New([]*redis.Options{m.clear()}, &redlock.Options{
+		client, err := redlock.New([]*redis.Options{m.directOptions()}, &redlock.Options{
 			KeyPrefix: prefix, Owner: "try-out",
 			NodeTimeout: 5 * time.Second, // the first answer may be slow
 		})
@@ -162,10 +162,10 @@ func tryOut(masters []Master, prefix string) error {
 		if err := lock.Extend(ctx, 10*time.Second); err != nil {
 			return fmt.Errorf("server %d (%v): %w", i+1, m, err)
 		}
-		server := &urlServer{Master: m, looks: redis.NewClient(m.clear())}
+		server := &urlServer{Master: m, direct: redis.NewClient(m.directOptions())}
 		var ttl, fastest time.Duration
 		var ok bool
-		for tries := 0; tries < 5 && err == nil && (tries == 0 || fastest > patience); tries++ {
+		for tries := 0; tries < 5 && err == nil && (tries == 0 || fastest > clientNodeTimeout); tries++ {
 			start := time.Now()
 			_, ttl, ok, err = server.get(prefix + "hello")
 			fastest = time.Since(start) / 2 // GET and PTTL
@@ -174,8 +174,8 @@ func tryOut(masters []Master, prefix string) error {
 		if err != nil || !ok || ttl <= 0 {
 			return fmt.Errorf("server %d (%v): reading the test key with GET and PTTL: found %v with TTL %v: %w", i+1, m, ok, ttl, cmp.Or(err, errors.New("want the test lock's key")))
 		}
-		if fastest > patience {
-			return fmt.Errorf("server %d (%v) takes %v to answer, more than the clients' timeout of %v: run chaos on your clients' machine or network", i+1, m, fastest, patience)
+		if fastest > clientNodeTimeout {
+			return fmt.Errorf("server %d (%v) takes %v to answer, more than the clients' timeout of %v: run chaos on your clients' machine or network", i+1, m, fastest, clientNodeTimeout)
 		}
 	}
 	return nil
@@ -183,7 +183,7 @@ func tryOut(masters []Master, prefix string) error {
 
 type urlServer struct {
 	Master
-	looks *redis.Client // not through the proxies
+	direct *redis.Client // not through the proxies
 }
 
 // contact implements [guarded].
@@ -212,7 +212,7 @@ func (u *urlServer) pause() error             { return errNotOurs }
 func (u *urlServer) resume() error            { return errNotOurs }
 func (u *urlServer) flush() error             { return errNotOurs }
 func (u *urlServer) remove([]string) error    { return errNotOurs }
-func (u *urlServer) unload() error            { return errNotOurs }
+func (u *urlServer) flushScripts() error      { return errNotOurs }
 func (u *urlServer) jump(time.Duration) error { return errNotOurs }
 func (u *urlServer) rate(float64) error       { return errNotOurs }
 func (u *urlServer) isDown() (bool, error)    { return false, errNotOurs }
@@ -224,14 +224,14 @@ func (u *urlServer) offset() (time.Duration, error) { return 0, errNotOurs }
 func (u *urlServer) get(key string) (value string, ttl time.Duration, ok bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	value, err = u.looks.Get(ctx, key).Result()
+	value, err = u.direct.Get(ctx, key).Result()
 	if errors.Is(err, redis.Nil) {
 		return "", 0, false, nil
 	}
 	if err != nil {
 		return "", 0, false, err
 	}
-	switch ttl, err = u.looks.PTTL(ctx, key).Result(); ttl {
+	switch ttl, err = u.direct.PTTL(ctx, key).Result(); ttl {
 	case -2: // it has expired meanwhile
 		return "", 0, false, err
 	default:
@@ -239,4 +239,4 @@ func (u *urlServer) get(key string) (value string, ttl time.Duration, ok bool, e
 	}
 }
 
-func (u *urlServer) close() error { return u.looks.Close() }
+func (u *urlServer) close() error { return u.direct.Close() }

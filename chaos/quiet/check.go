@@ -15,14 +15,14 @@ func Check(h *History) (wrong []string) {
 	jobs := map[key][]*Call{}
 	for i := range h.Calls {
 		c := &h.Calls[i]
-		well := h.healthy(c)
-		if (c.Outcome == NoQuorum || c.Outcome == Failed) && well {
+		hadQuorum := h.healthy(c)
+		if (c.Outcome == NoQuorum || c.Outcome == Failed) && hadQuorum {
 			wrong = append(wrong, fmt.Sprintf("%s, %s, server %d: %s failed although a quorum of nodes was up: %s", c.Group, c.Job, c.Server, c.Op, c.Err))
 		}
 		if c.Op != "job" {
 			continue
 		}
-		if !well {
+		if !hadQuorum {
 			continue // without a quorum anything may happen
 		}
 		k := key{c.Group, c.Job}

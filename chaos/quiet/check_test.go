@@ -56,7 +56,7 @@ func TestCheckFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestNothingIsPromisedWhileAQuorumIsAway(t *testing.T) {
+func TestCallsMayFailWhileAMajorityIsDown(t *testing.T) {
 	h := good()
 	h.Calls[0].Outcome, h.Calls[1].Outcome = quiet.NoQuorum, quiet.NoQuorum
 	for _, to := range []time.Duration{0, 10 * time.Second, time.Minute} {
@@ -65,7 +65,7 @@ func TestNothingIsPromisedWhileAQuorumIsAway(t *testing.T) {
 	}
 }
 
-func TestFloorsNameWhatWasNotMet(t *testing.T) {
+func TestFloorsListsUnmetMinimumCounts(t *testing.T) {
 	h := good()
 	assert.Contains(t, quiet.Floors(h, 2), "too few jobs (1, need 2)")
 	h.Closed, h.Forgotten, h.Restarts, h.Blackouts, h.Short = 20, 20, 2, 1, 1

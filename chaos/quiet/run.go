@@ -18,15 +18,15 @@ import (
 
 // Times of a soak.
 const (
-	// beyond is how much longer a silence is than the idle timeouts of servers and proxies.
-	beyond = 1200 * time.Millisecond
-	// spread is how much a silence varies.
-	spread = 400 * time.Millisecond
-	// lead is how long before the next job nodes that were away are started again.
-	lead = 500 * time.Millisecond
-	// wait limits the work of a job, which lasts until the other servers know that it is
+	// idleMargin is how much longer a silence is than the idle timeouts of servers and proxies.
+	idleMargin = 1200 * time.Millisecond
+	// idleJitter is how much a silence varies.
+	idleJitter = 400 * time.Millisecond
+	// restartLead is how long before the next job nodes that were away are started again.
+	restartLead = 500 * time.Millisecond
+	// maxJobTime limits the work of a job, which lasts until the other servers know that it is
 	// running: if it ended earlier, another server might rightly run it again.
-	wait = 10 * time.Second
+	maxJobTime = 10 * time.Second
 	// roundTrip is the round trip time of the groups that are far away.
 	roundTrip = 26 * time.Millisecond
 
@@ -34,8 +34,8 @@ const (
 	longTTL = time.Hour
 )
 
-// groupsMost limits the groups that run side by side, with three servers and three clients each.
-const groupsMost = 12
+// maxGroups limits the groups that run side by side, with three servers and three clients each.
+const maxGroups = 12
 
 // Settings of a soak.
 type Settings struct {
@@ -60,7 +60,7 @@ func (s *Settings) idle() time.Duration {
 type soak struct {
 	settings Settings
 	started  time.Time
-	through  atomic.Int64 // jobs
+	jobsDone atomic.Int64 // jobs
 
 	mu      sync.Mutex
 	history History // guarded by mu
@@ -79,7 +79,7 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		return nil, err
 	}
 	k := &soak{settings: s, started: time.Now(), history: History{Servers: groupServers, Nodes: groupNodes}}
-	count := min(groupsMost, max(4, s.Jobs/8))
+	count := min(maxGroups, max(4, s.Jobs/8))
 	groups := make([]*group, 0, count)
 	defer func() {
 		for _, g := range groups {
@@ -114,7 +114,7 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		if i < s.Jobs%count {
 			jobs++
 		}
-		all.Go(func() { failed[i] = k.play(ctx, g, jobs, rand.New(rand.NewPCG(s.Seed, uint64(i)))) }) //nolint:gosec // not a secret
+		all.Go(func() { failed[i] = k.runGroup(ctx, g, jobs, rand.New(rand.NewPCG(s.Seed, uint64(i)))) }) //nolint:gosec // not a secret
 	}
 	all.Wait()
 	k.history.Stall = stalls.Take()
@@ -130,43 +130,43 @@ func (k *soak) record(change func(h *History)) {
 	change(&k.history)
 }
 
-// play runs the group's jobs, with silences between them.
-func (k *soak) play(ctx context.Context, g *group, jobs int, dice *rand.Rand) error {
+// runGroup runs the group's jobs, with silences between them.
+func (k *soak) runGroup(ctx context.Context, g *group, jobs int, dice *rand.Rand) error {
 	var long *redlock.Lock // held by the first server, over silences
 	for job := range jobs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		back, err := k.disturb(g, job, dice)
+		restore, err := k.idlePeriod(g, job, dice)
 		if err != nil {
 			return err
 		}
 		switch job % 4 { // the first command after the silence
 		case 1:
-			long = k.first(g, job, "extend", long, func() error { return long.Extend(ctx, longTTL) })
+			long = k.callLongLock(g, job, "extend", long, func() error { return long.Extend(ctx, longTTL) })
 		case 3:
-			if k.first(g, job, "release", long, func() error { return long.Release(ctx) }) != nil {
+			if k.callLongLock(g, job, "release", long, func() error { return long.Release(ctx) }) != nil {
 				long = nil
 			}
 		}
 		k.job(ctx, g, fmt.Sprint("job ", job), dice)
-		if back != nil {
-			if err := back(); err != nil {
+		if restore != nil {
+			if err := restore(); err != nil {
 				return err
 			}
 		} else if long == nil {
-			long = k.hold(ctx, g, job)
+			long = k.acquireLongLock(ctx, g, job)
 		}
-		if n := k.through.Add(1); k.settings.Progress != nil {
+		if n := k.jobsDone.Add(1); k.settings.Progress != nil {
 			k.settings.Progress(int(n))
 		}
 	}
 	return nil
 }
 
-// hold acquires a long lock while all nodes are up. It returns nil if a node has not got the key:
+// acquireLongLock acquires a long lock while all nodes are up. It returns nil if a node has not got the key:
 // a lock on a bare quorum may be lost when one node is down later.
-func (k *soak) hold(ctx context.Context, g *group, job int) *redlock.Lock {
+func (k *soak) acquireLongLock(ctx context.Context, g *group, job int) *redlock.Lock {
 	name := fmt.Sprint("long ", job)
 	l, err := g.clients[0].TryAcquire(ctx, name, longTTL)
 	if err != nil {
@@ -182,8 +182,8 @@ func (k *soak) hold(ctx context.Context, g *group, job int) *redlock.Lock {
 	return l
 }
 
-// first records a call for the long lock, if there is one, and returns the lock.
-func (k *soak) first(g *group, job int, op string, long *redlock.Lock, do func() error) *redlock.Lock {
+// callLongLock records a call for the long lock, if there is one, and returns the lock.
+func (k *soak) callLongLock(g *group, job int, op string, long *redlock.Lock, do func() error) *redlock.Lock {
 	if long == nil {
 		return nil
 	}
@@ -211,7 +211,7 @@ func (k *soak) job(ctx context.Context, g *group, name string, dice *rand.Rand) 
 			c := Call{Group: g.name, Job: name, Op: "job", Server: i + 1, From: k.now()}
 			err := client.TryDo(ctx, name, jobTTL, func(context.Context, *redlock.Lock) error {
 				c.Begun, c.Outcome = k.now(), Ran
-				limit := time.After(wait)
+				limit := time.After(maxJobTime)
 				for range groupServers - 1 {
 					select {
 					case <-refused:
@@ -245,15 +245,15 @@ func (k *soak) job(ctx context.Context, g *group, name string, dice *rand.Rand) 
 	all.Wait()
 }
 
-// disturb waits for a silence in which something may happen to the nodes. It returns a function to
+// idlePeriod waits for a silence in which something may happen to the nodes. It returns a function to
 // be called after the job, or nil if all nodes are up.
-func (k *soak) disturb(g *group, job int, dice *rand.Rand) (after func() error, err error) {
-	long := k.settings.idle() + beyond + time.Duration(dice.Int64N(int64(spread)))
+func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() error, err error) {
+	long := k.settings.idle() + idleMargin + time.Duration(dice.Int64N(int64(idleJitter)))
 	started := time.Now()
 	one := dice.IntN(groupNodes)
 	switch dice.IntN(10) {
 	case 0, 1: // a restart
-		if err := k.away(g, one, func() error { return nil }); err != nil {
+		if err := k.restartNode(g, one, func() error { return nil }); err != nil {
 			return nil, err
 		}
 		k.record(func(h *History) { h.Restarts++ })
@@ -263,11 +263,11 @@ func (k *soak) disturb(g *group, job int, dice *rand.Rand) (after func() error, 
 		failed := make([]error, groupNodes)
 		for i := range *servers {
 			down.Go(func() {
-				failed[i] = k.away(g, i, func() error {
+				failed[i] = k.restartNode(g, i, func() error {
 					if job > 0 && i == 0 { // one client tries meanwhile, and gets an error
 						_, _ = g.clients[dice.IntN(groupServers)].TryAcquire(context.Background(), "during", jobTTL) // it fails
 					}
-					time.Sleep(time.Until(started.Add(long - lead)))
+					time.Sleep(time.Until(started.Add(long - restartLead)))
 					return nil
 				})
 			})
@@ -282,10 +282,10 @@ func (k *soak) disturb(g *group, job int, dice *rand.Rand) (after func() error, 
 		if err := n.server.Kill(); err != nil {
 			return nil, err
 		}
-		o := k.outage(g, one)
+		o := k.beginOutage(g, one)
 		after = func() error {
 			err := n.server.Restart(true)
-			k.back(o)
+			k.endOutage(o)
 			return err
 		}
 		k.record(func(h *History) { h.Short++ })
@@ -294,10 +294,10 @@ func (k *soak) disturb(g *group, job int, dice *rand.Rand) (after func() error, 
 		if err := n.server.Pause(); err != nil {
 			return nil, err
 		}
-		o := k.outage(g, one)
+		o := k.beginOutage(g, one)
 		after = func() error {
 			err := n.server.Resume()
-			k.back(o)
+			k.endOutage(o)
 			return err
 		}
 		k.record(func(h *History) { h.Short++ })
@@ -306,20 +306,20 @@ func (k *soak) disturb(g *group, job int, dice *rand.Rand) (after func() error, 
 	return after, nil
 }
 
-// away kills a node, does something, and starts it again with its keys.
-func (k *soak) away(g *group, i int, do func() error) error {
+// restartNode kills a node, does something, and starts it again with its keys.
+func (k *soak) restartNode(g *group, i int, do func() error) error {
 	if err := g.nodes[i].server.Kill(); err != nil {
 		return err
 	}
-	o := k.outage(g, i)
+	o := k.beginOutage(g, i)
 	err := do()
 	err = errors.Join(err, g.nodes[i].server.Restart(true))
-	k.back(o)
+	k.endOutage(o)
 	return err
 }
 
-// outage records the beginning of an outage and returns its number, for back.
-func (k *soak) outage(g *group, i int) (number int) {
+// beginOutage records the beginning of an outage and returns its number, for back.
+func (k *soak) beginOutage(g *group, i int) (number int) {
 	k.record(func(h *History) {
 		number = len(h.Outages)
 		h.Outages = append(h.Outages, Outage{Group: g.name, Node: i, From: k.now()})
@@ -327,6 +327,6 @@ func (k *soak) outage(g *group, i int) (number int) {
 	return number
 }
 
-func (k *soak) back(number int) {
+func (k *soak) endOutage(number int) {
 	k.record(func(h *History) { h.Outages[number].To = k.now() })
 }

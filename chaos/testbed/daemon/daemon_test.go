@@ -117,7 +117,7 @@ func TestNoServerOutlivesAKilledProgram(t *testing.T) {
 	}
 }
 
-func TestAContextThatEndsEndsTheStart(t *testing.T) {
+func TestACancelledContextAbortsStart(t *testing.T) {
 	for name, kind := range servers {
 		t.Run(name, func(t *testing.T) {
 			kind.need(t)

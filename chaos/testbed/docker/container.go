@@ -119,7 +119,7 @@ func (c *Container) readyLocked(ctx context.Context) error {
 			return fmt.Errorf("docker: %s ended with status %d:\n%s", c.config.Image, it.State.ExitCode, c.log(ctx))
 		}
 		if err == nil {
-			err = c.greetLocked(it)
+			err = c.identifyLocked(it)
 		}
 		if err == nil {
 			return nil
@@ -132,8 +132,8 @@ func (c *Container) readyLocked(ctx context.Context) error {
 	}
 }
 
-// greetLocked asks the server for its run_id.
-func (c *Container) greetLocked(it *api.Container) error {
+// identifyLocked asks the server for its run_id.
+func (c *Container) identifyLocked(it *api.Container) error {
 	bindings := it.NetworkSettings.Ports[serverPort]
 	if len(bindings) == 0 {
 		return errors.New("no port is published")

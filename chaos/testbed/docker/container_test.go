@@ -22,13 +22,13 @@ func open(t *testing.T) (e *docker.Engine, image string) {
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.NoError(t, e.Close())
-		require.Empty(t, left(t, e.Run()))
+		require.Empty(t, resourcesOf(t, e.Run()))
 	})
 	return e, image
 }
 
-// left returns the containers and networks of a run.
-func left(t *testing.T, run string) (names []string) {
+// resourcesOf returns the containers and networks of a run.
+func resourcesOf(t *testing.T, run string) (names []string) {
 	t.Helper()
 	client, err := api.NewClientFromEnv()
 	require.NoError(t, err)

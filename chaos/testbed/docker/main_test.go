@@ -24,13 +24,13 @@ const helperEnv = "REDLOCK_DOCKER_HELPER"
 
 func TestMain(m *testing.M) {
 	if image := os.Getenv(helperEnv); image != "" {
-		help(image)
+		runHelper(image)
 	}
 	m.Run()
 }
 
-// help prints the engine's run, waits until its standard input ends, and panics.
-func help(image string) {
+// runHelper prints the engine's run, waits until its standard input ends, and panics.
+func runHelper(image string) {
 	e, err := docker.Open()
 	if err == nil {
 		_, err = e.Start(context.Background(), docker.Config{Image: image})
@@ -46,7 +46,7 @@ func help(image string) {
 
 func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 	image := docker.Need(t)
-	foreign := stranger(t, image)
+	foreign := startUnrelated(t, image)
 	for _, how := range []string{"panics", "is killed", "is interrupted"} {
 		t.Run(how, func(t *testing.T) {
 			self, err := os.Executable()
@@ -61,7 +61,7 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 			run, err := bufio.NewReader(stdout).ReadString('\n')
 			require.NoError(t, err)
 			run = strings.TrimSpace(run)
-			require.Len(t, left(t, run), 2, "a container and a network of %q", run)
+			require.Len(t, resourcesOf(t, run), 2, "a container and a network of %q", run)
 
 			switch how {
 			case "panics":
@@ -72,7 +72,7 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 				require.NoError(t, helper.Process.Signal(syscall.SIGINT))
 			}
 			_ = helper.Wait()
-			require.Eventually(t, func() bool { return len(left(t, run)) == 0 }, time.Minute, 50*time.Millisecond)
+			require.Eventually(t, func() bool { return len(resourcesOf(t, run)) == 0 }, time.Minute, 50*time.Millisecond)
 		})
 	}
 	client, err := api.NewClientFromEnv()
@@ -82,8 +82,8 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 	require.True(t, it.State.Running)
 }
 
-// stranger returns a container that is none of ours.
-func stranger(t *testing.T, image string) (id string) {
+// startUnrelated returns a container that is none of ours.
+func startUnrelated(t *testing.T, image string) (id string) {
 	t.Helper()
 	client, err := api.NewClientFromEnv()
 	require.NoError(t, err)

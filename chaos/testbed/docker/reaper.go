@@ -67,8 +67,8 @@ const (
 // reap waits for the end of its parent and removes what there is of the run, also
 // what requests that were under way make of it.
 func reap(run string) (status int) {
-	parting, _ := io.ReadAll(os.Stdin)
-	if len(parting) > 0 {
+	input, _ := io.ReadAll(os.Stdin)
+	if len(input) > 0 {
 		return 0
 	}
 	pool, err := connect()

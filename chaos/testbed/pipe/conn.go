@@ -30,20 +30,20 @@ func New(addr string) (client, server *Conn) {
 // Read implements [net.Conn].
 func (c *Conn) Read(b []byte) (int, error) {
 	n, err := c.in.read(b)
-	return n, c.explain("read", err)
+	return n, c.wrapError("read", err)
 }
 
 // Write implements [net.Conn]. It never waits. To what the other end does not read any more
 // it answers with a reset, as TCP does.
 func (c *Conn) Write(b []byte) (int, error) {
 	if c.closed.Load() {
-		return 0, c.explain("write", net.ErrClosed)
+		return 0, c.wrapError("write", net.ErrClosed)
 	}
-	heard, err := c.out.write(b)
+	delivered, err := c.out.write(b)
 	if err != nil {
-		return 0, c.explain("write", err)
+		return 0, c.wrapError("write", err)
 	}
-	if !heard {
+	if !delivered {
 		c.in.end(syscall.ECONNRESET)
 	}
 	return len(b), nil
@@ -94,7 +94,7 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-func (c *Conn) explain(op string, err error) error {
+func (c *Conn) wrapError(op string, err error) error {
 	if err == nil || errors.Is(err, io.EOF) { // as package net returns it
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/pipe"
 )
 
-func TestWhatWasWrittenArrivesBeforeTheEnd(t *testing.T) {
+func TestWrittenDataArrivesBeforeEOF(t *testing.T) {
 	client, server := pipe.New("server")
 	write(t, client, "one")
 	write(t, client, "two") // nobody reads meanwhile

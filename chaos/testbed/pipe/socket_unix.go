@@ -10,7 +10,7 @@ import (
 
 // A program that peeks at a socket asks the kernel. Two real sockets answer for all
 // connections: one on which nothing has arrived, and one whose other end is closed.
-var sockets = sync.OnceValues(func() (quiet, over int) {
+var sockets = sync.OnceValues(func() (quiet, readable int) {
 	pair := func() [2]int {
 		fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 		if err != nil {
@@ -33,11 +33,11 @@ type socket struct{ in *stream }
 
 // Control implements [syscall.RawConn].
 func (s socket) Control(f func(fd uintptr)) error {
-	quiet, over := sockets()
+	quiet, readable := sockets()
 	if s.in.isQuiet() {
 		f(uintptr(quiet))
 	} else {
-		f(uintptr(over))
+		f(uintptr(readable))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ type stream struct {
 
 	// guarded by mu
 	data          []byte    // written and not read
-	over          error     // what the reader gets after data: io.EOF, or a reset; nil: there may be more
+	endErr        error     // what the reader gets after data: io.EOF, or a reset; nil: there may be more
 	closed        bool      // by the reader
 	readDeadline  time.Time // zero: none
 	writeDeadline time.Time // zero: none
@@ -41,8 +41,8 @@ func (s *stream) read(b []byte) (int, error) {
 			n := copy(b, s.data)
 			s.data = s.data[n:]
 			return n, nil
-		case s.over != nil:
-			return 0, s.over
+		case s.endErr != nil:
+			return 0, s.endErr
 		}
 		s.waitLocked()
 	}
@@ -63,11 +63,11 @@ func (s *stream) wake() {
 }
 
 // write reports false if the reader has closed its end and will never see b.
-func (s *stream) write(b []byte) (heard bool, err error) {
+func (s *stream) write(b []byte) (delivered bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.over != nil: // the writer said so itself
+	case s.endErr != nil: // the writer said so itself
 		return false, net.ErrClosed
 	case isPast(s.writeDeadline):
 		return false, os.ErrDeadlineExceeded
@@ -83,10 +83,10 @@ func (s *stream) write(b []byte) (heard bool, err error) {
 func (s *stream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.over != nil {
+	if s.endErr != nil {
 		return
 	}
-	s.over = err
+	s.endErr = err
 	if !errors.Is(err, io.EOF) {
 		s.data = nil
 	}
@@ -107,7 +107,7 @@ func (s *stream) close() (unread bool) {
 func (s *stream) isQuiet() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.closed && len(s.data) == 0 && s.over == nil
+	return !s.closed && len(s.data) == 0 && s.endErr == nil
 }
 
 func (s *stream) setReadDeadline(t time.Time) {

@@ -7,29 +7,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A listener is a test that hears how another would end.
-type listener struct {
+// A recordingT is a test that hears how another would end.
+type recordingT struct {
 	testing.TB
 	skipped, failed string
 }
 
-func (l *listener) Skipf(format string, args ...any)  { l.skipped = fmt.Sprintf(format, args...) }
-func (l *listener) Fatalf(format string, args ...any) { l.failed = fmt.Sprintf(format, args...) }
+func (l *recordingT) Skipf(format string, args ...any)  { l.skipped = fmt.Sprintf(format, args...) }
+func (l *recordingT) Fatalf(format string, args ...any) { l.failed = fmt.Sprintf(format, args...) }
 
-func TestWhereItIsMissingTestsSayWhatToInstall(t *testing.T) {
+func TestAMissingServerIsReportedWithInstallAdvice(t *testing.T) {
 	defer func(was string) { Folders = was }(Folders)
 	Folders = t.TempDir()
 	t.Setenv("PATH", t.TempDir())
 	const advice = "install PostgreSQL; Debian: apt install postgresql"
 
 	t.Setenv("REDLOCK_REQUIRE", "")
-	l := &listener{TB: t}
+	l := &recordingT{TB: t}
 	Need(l)
 	require.Contains(t, l.skipped, advice)
 	require.Empty(t, l.failed)
 
 	t.Setenv("REDLOCK_REQUIRE", "docker,postgres")
-	l = &listener{TB: t}
+	l = &recordingT{TB: t}
 	Need(l)
 	require.Contains(t, l.failed, advice)
 	require.Empty(t, l.skipped)

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-func TestChildIsStoppedAndContinuedAndWhatItSaidOutlivesIt(t *testing.T) {
+func TestChildPausesAndResumesAndItsOutputSurvivesItsExit(t *testing.T) {
 	process.Need(t)
 	in, answers, err := os.Pipe()
 	require.NoError(t, err)

@@ -37,7 +37,7 @@ func Look(addr, key string) (value string, ttl time.Duration, ok bool, err error
 	if found, _ := reply.([]any); len(found) == 2 {
 		value, isString := found[0].(string)
 		if ms, isInteger := found[1].(int64); isString && isInteger {
-			return value, lifetime(ms), true, nil
+			return value, durationFromPTTL(ms), true, nil
 		}
 	}
 	return "", 0, false, fmt.Errorf("process: %s answered with %v, want a value and its TTL", addr, reply)
@@ -53,11 +53,11 @@ func (s *Server) Dbsize() (int, error) {
 // PTTL returns how long key in database 0 will live, [NoExpiry] or [NoKey].
 func (s *Server) PTTL(key string) (time.Duration, error) {
 	ms, err := s.integer("PTTL", key)
-	return lifetime(ms), err
+	return durationFromPTTL(ms), err
 }
 
-// lifetime returns what PTTL said.
-func lifetime(ms int64) time.Duration {
+// durationFromPTTL returns what PTTL said.
+func durationFromPTTL(ms int64) time.Duration {
 	if ms < 0 {
 		return time.Duration(ms)
 	}
@@ -76,9 +76,9 @@ func (s *Server) integer(args ...string) (int64, error) {
 	return n, nil
 }
 
-// answers returns nil if the server at addr carries out commands, or refuses
+// ping returns nil if the server at addr carries out commands, or refuses
 // them for want of a password, which Config.Args may have set.
-func answers(addr string) error {
+func ping(addr string) error {
 	_, err := Do(addr, "PING") // refused while data is being loaded
 	var failure ReplyError
 	if errors.As(err, &failure) && failure.Code() == "NOAUTH" {

@@ -175,7 +175,7 @@ func TestMonitorShowsCommandsAndWhatScriptsCall(t *testing.T) {
 	require.Equal(t, commands, kept)
 }
 
-func TestMonitorOfAKilledServerSaysThatItMayLack(t *testing.T) {
+func TestMonitorOfAKilledServerReturnsAnError(t *testing.T) {
 	s := start(t, process.Config{})
 	monitor, err := s.Monitor()
 	require.NoError(t, err)
@@ -187,7 +187,7 @@ func TestMonitorOfAKilledServerSaysThatItMayLack(t *testing.T) {
 }
 
 // A server may answer a command before its monitors have the line.
-func TestMonitorWaitsForWhatWasAnswered(t *testing.T) {
+func TestMonitorWaitsForCommandsThatWereAlreadyAnswered(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()

@@ -25,14 +25,14 @@ const hangGuard = time.Minute
 
 func TestMain(m *testing.M) {
 	if how := os.Getenv(helperEnv); how != "" {
-		help(how)
+		runHelper(how)
 	}
 	m.Run()
 }
 
-// help prints the server's pid, waits until its standard input
+// runHelper prints the server's pid, waits until its standard input
 // ends, and ends.
-func help(how string) {
+func runHelper(how string) {
 	s, err := process.Start(context.Background(), process.Config{})
 	if err == nil && how == "killed while the server is paused" {
 		err = s.Pause()

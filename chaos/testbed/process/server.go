@@ -41,12 +41,12 @@ var ErrNotRunning = errors.New("process: the server is not running")
 // A Server is a server at one address with one data folder, over all its
 // restarts. Its methods are safe for concurrent use. Use [Start] or [Nodes].
 type Server struct {
-	config Config
-	ports  []*port.Reservation // in clear, and with TLS
-	dir    string
-	own    *scratch.Folder // dir, if it is a temporary one
-	log    Tail
-	child  atomic.Pointer[Child] // the latest
+	config  Config
+	ports   []*port.Reservation // in clear, and with TLS
+	dir     string
+	tempDir *scratch.Folder // dir, if it is a temporary one
+	log     Tail
+	child   atomic.Pointer[Child] // the latest
 
 	mu      sync.Mutex // held by what changes the state, while it waits for the process
 	stopped bool       // guarded by mu: Stop was called
@@ -86,9 +86,9 @@ func (s *Server) prepare() error {
 	if s.dir != "" {
 		return nil
 	}
-	own, err := scratch.New()
+	tempDir, err := scratch.New()
 	if err == nil {
-		s.own, s.dir = own, own.Path()
+		s.tempDir, s.dir = tempDir, tempDir.Path()
 	}
 	return err
 }
@@ -122,7 +122,7 @@ func (s *Server) ready(ctx context.Context, child *Child) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		err := answers(s.Addr())
+		err := ping(s.Addr())
 		if err == nil && child.alive() {
 			return nil
 		}
@@ -206,16 +206,16 @@ func (s *Server) Restart(keep bool) error {
 		return err
 	}
 	if !keep {
-		if err := forget(s.dir); err != nil {
+		if err := removeData(s.dir); err != nil {
 			return err
 		}
 	}
 	return s.launch(context.Background())
 }
 
-// forget deletes what servers keep in their folder, and nothing else: it may be
+// removeData deletes what servers keep in their folder, and nothing else: it may be
 // the caller's.
-func forget(dir string) error {
+func removeData(dir string) error {
 	for _, name := range []string{"appendonlydir", "appendonly.aof", "dump.rdb"} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("process: forget: %w", err)
@@ -240,8 +240,8 @@ func (s *Server) stop(grace time.Duration) error {
 	for _, p := range s.ports {
 		p.Release()
 	}
-	if s.own != nil {
-		err = errors.Join(err, s.own.Remove())
+	if s.tempDir != nil {
+		err = errors.Join(err, s.tempDir.Remove())
 	}
 	return err
 }

@@ -53,7 +53,7 @@ func TestStoppedServerLeavesNoProcessAndNoFolder(t *testing.T) {
 	require.NoError(t, s.Kill())
 }
 
-func TestStopKillsAServerThatDoesNotListen(t *testing.T) {
+func TestStopKillsAServerThatIgnoresSIGTERM(t *testing.T) {
 	s := start(t, process.Config{})
 	c, err := net.Dial("tcp", s.Addr())
 	require.NoError(t, err)
@@ -137,7 +137,7 @@ func TestKilledServerRefusesUntilItsRestartAtTheSameAddress(t *testing.T) {
 	}
 }
 
-func TestRestartKeepsOrForgets(t *testing.T) {
+func TestRestartKeepsOrDeletesData(t *testing.T) {
 	for _, test := range []struct {
 		name       string
 		appendOnly bool
@@ -160,7 +160,7 @@ func TestRestartKeepsOrForgets(t *testing.T) {
 	}
 }
 
-func TestForgettingLeavesTheCallersFilesAlone(t *testing.T) {
+func TestRestartWithoutDataKeepsTheCallersFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "mine")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
@@ -172,7 +172,7 @@ func TestForgettingLeavesTheCallersFilesAlone(t *testing.T) {
 	require.FileExists(t, file)
 }
 
-func TestServerOutlivesTheThreadThatAskedForIt(t *testing.T) {
+func TestServerOutlivesTheThreadThatStartedIt(t *testing.T) {
 	s := start(t, process.Config{})
 	done := make(chan error)
 	go func() {

@@ -55,7 +55,7 @@ func TestMachineWithoutAServerSkipsUnlessItIsRequired(t *testing.T) {
 	}
 }
 
-func TestNodesAreApartAndEndWithTheTest(t *testing.T) {
+func TestNodesAreIndependentAndStopWithTheTest(t *testing.T) {
 	process.Need(t)
 	var servers []*process.Server
 	t.Run("test", func(t *testing.T) {

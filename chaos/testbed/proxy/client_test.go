@@ -63,11 +63,11 @@ func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 			p.Heal()
 			require.Eventually(t, func() bool { // Cut may be about to close its connection
 				return client.Set(t.Context(), "other", "v", time.Minute).Err() == nil
-			}, soon, time.Millisecond)
+			}, hangGuard, time.Millisecond)
 			if test.later {
 				eventually(t, "v", server, "GET", key)
 			} else {
-				now(t, nil, server, "GET", key)
+				requireReply(t, nil, server, "GET", key)
 			}
 		}
 		t.Run(fmt.Sprint(test.fault.Kind, test.fault.Direction), func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 				inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) { check(t, server, p, wait) })
 				return
 			}
-			check(t, server, before(t, server.Addr()), soon)
+			check(t, server, startProxy(t, server.Addr()), hangGuard)
 		})
 	}
 }

@@ -15,16 +15,16 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-func TestDropRequestLosesItAndWhatFollows(t *testing.T) {
+func TestDropRequestAlsoDropsLaterRequests(t *testing.T) {
 	inBubble(t, func(t *testing.T, server backend, p *proxy.Proxy) {
 		p.Add(proxy.Fault{Kind: proxy.DropRequest, Commands: []string{"SET"}, Count: 1})
 		w := dial(t, p)
 		w.send("INCR n", "SET k v", "INCR n")
 		w.expect(":1\n")
 		w.silent()
-		now(t, "1", server, "GET", "n")
-		now(t, nil, server, "GET", "k")
-		acted(t, p, proxy.DropRequest, 1)
+		requireReply(t, "1", server, "GET", "n")
+		requireReply(t, nil, server, "GET", "k")
+		requireCounts(t, p, proxy.DropRequest, 1)
 		w = dial(t, p)
 		w.send("SET k v")
 		w.expect("+OK\n")
@@ -38,9 +38,9 @@ func TestDropReplyHasTheRequestCarriedOut(t *testing.T) {
 		w.send("INCR n", "SET k v", "INCR n")
 		w.expect(":1\n")
 		eventually(t, "2", server, "GET", "n")
-		now(t, "v", server, "GET", "k")
+		requireReply(t, "v", server, "GET", "k")
 		w.silent()
-		acted(t, p, proxy.DropReply, 1)
+		requireCounts(t, p, proxy.DropReply, 1)
 
 		// The same fault, as go-redis sees it.
 		p.Heal()
@@ -50,7 +50,7 @@ func TestDropReplyHasTheRequestCarriedOut(t *testing.T) {
 		ok, err := connect(t, o).SetNX(t.Context(), "lock", "token", time.Minute).Result()
 		require.NoError(t, err)
 		require.False(t, ok, "repeated: it answers that somebody else has it")
-		now(t, "token", server, "GET", "lock")
+		requireReply(t, "token", server, "GET", "lock")
 	})
 }
 
@@ -61,24 +61,24 @@ func TestEOFAfterApplyClosesInsteadOfReplying(t *testing.T) {
 	w.send("INCR n", "EVAL return{redis.call('INCR','n')} 0", "INCR n")
 	w.expect(":1\n")
 	w.eof()
-	now(t, "2", server, "GET", "n")
-	acted(t, p, proxy.EOFAfterApply, 1)
+	requireReply(t, "2", server, "GET", "n")
+	requireCounts(t, p, proxy.EOFAfterApply, 1)
 
 	p.Add(proxy.Fault{Kind: proxy.EOFAfterApply, Commands: []string{"SET"}})
 	require.ErrorContains(t, connect(t, options(p.Addr())).Set(t.Context(), "k", "v", 0).Err(), "EOF")
-	now(t, "v", server, "GET", "k")
+	requireReply(t, "v", server, "GET", "k")
 }
 
 func TestEOFAfterApplyMayCutTheReply(t *testing.T) {
 	server, p := start(t)
 	for size, part := range map[int]string{1: "$", 6: "$5\nva", 100: "$5\nvalue\r"} {
-		now(t, "OK", server, "SET", "k", "value")
+		requireReply(t, "OK", server, "SET", "k", "value")
 		remove := p.Add(proxy.Fault{Kind: proxy.EOFAfterApply, Size: size})
 		w := dial(t, p)
 		w.send("GETDEL k", "INCR n")
 		w.expect(part)
 		w.eof()
-		now(t, int64(0), server, "DBSIZE")
+		requireReply(t, int64(0), server, "DBSIZE")
 		remove()
 	}
 }
@@ -95,10 +95,10 @@ func TestEOFAfterApplyWaitsForAServerThatHangs(t *testing.T) {
 	require.Empty(t, p.Counts())
 	require.NoError(t, server.Resume())
 	w.eof()
-	now(t, "v", server, "GET", "k")
+	requireReply(t, "v", server, "GET", "k")
 }
 
-func TestCutLetsSoManyCommandsThrough(t *testing.T) {
+func TestCutClosesAfterTheConfiguredNumberOfCommands(t *testing.T) {
 	server, p := start(t)
 	p.Add(proxy.Fault{Kind: proxy.Cut, After: 2, Count: 1, PerConn: true})
 	for i := range 3 {
@@ -107,9 +107,9 @@ func TestCutLetsSoManyCommandsThrough(t *testing.T) {
 		n := 3 * i
 		w.expect("+OK\n:" + itoa(n+1) + "\n:" + itoa(n+2) + "\n:" + itoa(n+3) + "\n")
 		w.eof()
-		now(t, itoa(n+3), server, "GET", "n")
+		requireReply(t, itoa(n+3), server, "GET", "n")
 	}
-	acted(t, p, proxy.Cut, 3)
+	requireCounts(t, p, proxy.Cut, 3)
 }
 
 func TestResetOfACommand(t *testing.T) {
@@ -120,8 +120,8 @@ func TestResetOfACommand(t *testing.T) {
 	w.expect(":1\n")
 	w.send("SET k v", "SET k v", "SET k v") // of which only the first exists
 	w.reset()
-	now(t, nil, server, "GET", "k")
-	acted(t, p, proxy.Reset, 1)
+	requireReply(t, nil, server, "GET", "k")
+	requireCounts(t, p, proxy.Reset, 1)
 }
 
 func TestDuplicateIsCarriedOutTwiceAndAnsweredOnce(t *testing.T) {
@@ -131,7 +131,7 @@ func TestDuplicateIsCarriedOutTwiceAndAnsweredOnce(t *testing.T) {
 		w.send("INCR n", "GET n", "INCR n")
 		w.expect(":1\n$1\n2\n:3\n")
 		eventually(t, "4", server, "GET", "n")
-		acted(t, p, proxy.Duplicate, 2)
+		requireCounts(t, p, proxy.Duplicate, 2)
 
 		remove()
 		p.Add(proxy.Fault{Kind: proxy.Duplicate, Commands: []string{"SETNX"}, Min: late})
@@ -155,15 +155,15 @@ func TestLateDeliverStallsTheConnectionOfAClientThatStays(t *testing.T) {
 		w := dial(t, p)
 		w.send("INCR n", "SET k v", "INCR n")
 		w.expect(":1\n")
-		now(t, nil, server, "GET", "k")
+		requireReply(t, nil, server, "GET", "k")
 		require.Equal(t, 1, p.Kept())
 		other := dial(t, p)
 		other.send("INCR m")
 		other.expect(":1\n")
-		require.Equal(t, late, within(t, func() { w.expect("+OK\n:2\n") }))
+		require.Equal(t, late, timed(t, func() { w.expect("+OK\n:2\n") }))
 		synctest.Wait()
 		require.Zero(t, p.Kept())
-		acted(t, p, proxy.LateDeliver, 1)
+		requireCounts(t, p, proxy.LateDeliver, 1)
 	})
 }
 
@@ -192,19 +192,19 @@ func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
 			w := dial(t, p)
 			w.send("HELLO 3 AUTH default wrong", "AUTH secret", "SELECT 1", "SELECT 5", "GET k", "SET k v")
 			w.expect("-WRONGPASS invalid username-password pair or user is disabled.\n+OK\n+OK\n+OK\n$-1\n")
-			require.Eventually(t, func() bool { return p.Kept() == 1 }, soon, time.Millisecond)
+			require.Eventually(t, func() bool { return p.Kept() == 1 }, hangGuard, time.Millisecond)
 			test.end(t, p, w)
 
 			look := dial(t, p)
 			look.send("AUTH secret", "SELECT 5", "DEL k")
 			look.expect("+OK\n+OK\n:0\n")
 			release()
-			require.Eventually(t, func() bool { return p.Kept() == 0 }, soon, time.Millisecond)
+			require.Eventually(t, func() bool { return p.Kept() == 0 }, hangGuard, time.Millisecond)
 			require.Eventually(t, func() bool {
 				look.send("EXISTS k")
 				reply, err := look.r.ReadString('\n')
 				return err == nil && reply == ":1\r\n"
-			}, soon, time.Millisecond)
+			}, hangGuard, time.Millisecond)
 		})
 	}
 }
@@ -216,15 +216,15 @@ func TestLateDeliverToAServerThatWasRestarted(t *testing.T) {
 	w := dial(t, p)
 	w.send("PING", "SET k v")
 	w.expect("+PONG\n")
-	require.Eventually(t, func() bool { return p.Kept() == 1 }, soon, time.Millisecond)
+	require.Eventually(t, func() bool { return p.Kept() == 1 }, hangGuard, time.Millisecond)
 	require.NoError(t, server.Restart(false))
 	w.eof()
-	now(t, nil, server, "GET", "k")
+	requireReply(t, nil, server, "GET", "k")
 	release()
 	eventually(t, "v", server, "GET", "k")
 }
 
-func TestErrorRepliesTakeTheirTurnAndReachNobody(t *testing.T) {
+func TestErrorRepliesKeepTheirOrderAndSkipTheServer(t *testing.T) {
 	server, p := start(t)
 	for _, code := range []string{"LOADING", "OOM", "READONLY", "NOSCRIPT", "BUSY", "MISCONF", "NOPERM", "CLUSTERDOWN", "MOVED", "ERR my own words"} {
 		remove := p.Add(proxy.Fault{Kind: proxy.ErrorReply, Commands: []string{"SET"}, Reply: code})
@@ -234,13 +234,13 @@ func TestErrorRepliesTakeTheirTurnAndReachNobody(t *testing.T) {
 		require.Contains(t, err.Error(), " ", "words for people")
 		remove()
 	}
-	now(t, nil, server, "GET", "k")
+	requireReply(t, nil, server, "GET", "k")
 
 	p.Add(proxy.Fault{Kind: proxy.ErrorReply, Commands: []string{"SET"}, Reply: "ERR no"})
 	w := dial(t, p)
 	w.send("SET k v", "INCR n", "SET k v", "SET k v", "INCR n", "SET k v")
 	w.expect("-ERR no\n:1\n-ERR no\n-ERR no\n:2\n-ERR no\n")
-	acted(t, p, proxy.ErrorReply, 14)
+	requireCounts(t, p, proxy.ErrorReply, 14)
 }
 
 func TestHandshakesAreSparedUnlessNamed(t *testing.T) {
@@ -250,7 +250,7 @@ func TestHandshakesAreSparedUnlessNamed(t *testing.T) {
 	client := connect(t, o)
 	remove := p.Add(proxy.Fault{Kind: proxy.ErrorReply, Reply: "LOADING"})
 	require.ErrorContains(t, client.Ping(t.Context()).Err(), "LOADING")
-	acted(t, p, proxy.ErrorReply, 1)
+	requireCounts(t, p, proxy.ErrorReply, 1)
 	remove()
 	require.NoError(t, client.Ping(t.Context()).Err())
 
@@ -282,6 +282,6 @@ func TestMatchSelectsAScriptByItsHashAndArguments(t *testing.T) {
 	require.ErrorContains(t, set.EvalSha(t.Context(), client, []string{"b"}, 1).Err(), "BUSY")
 	require.ErrorIs(t, get.EvalSha(t.Context(), client, []string{"b"}).Err(), redis.Nil)
 	require.NoError(t, client.Set(t.Context(), "b", "b", 0).Err())
-	now(t, "1", server, "GET", "a")
-	acted(t, p, proxy.ErrorReply, 1)
+	requireReply(t, "1", server, "GET", "a")
+	requireCounts(t, p, proxy.ErrorReply, 1)
 }

@@ -157,7 +157,7 @@ func (f *Fault) Validate() error {
 	case f.Min < 0 || f.Max != 0 && f.Max < f.Min:
 		wrong = fmt.Sprintf("with delays from %v to %v", f.Min, f.Max)
 	default:
-		wrong = f.lacks()
+		wrong = f.missingField()
 	}
 	if wrong != "" {
 		return fmt.Errorf("proxy: fault %q %s", f.Kind, wrong)
@@ -165,8 +165,8 @@ func (f *Fault) Validate() error {
 	return nil
 }
 
-// lacks says what the fault's kind needs and f does not have.
-func (f *Fault) lacks() string {
+// missingField says what the fault's kind needs and f does not have.
+func (f *Fault) missingField() string {
 	switch {
 	case (f.Kind == Latency || f.Kind == LateDeliver || f.Kind == Forget) && f.Min == 0 && f.Max == 0:
 		return "without a delay"
@@ -180,8 +180,8 @@ func (f *Fault) lacks() string {
 	return ""
 }
 
-// lines are what Redis 7 says with an error.
-var lines = map[string]string{
+// errorLines are what Redis 7 says with an error.
+var errorLines = map[string]string{
 	"LOADING":     "LOADING Redis is loading the dataset in memory",
 	"OOM":         "OOM command not allowed when used memory > 'maxmemory'.",
 	"READONLY":    "READONLY You can't write against a read only replica.",
@@ -196,7 +196,7 @@ var lines = map[string]string{
 // errorReply returns the bytes of the fault's Reply.
 func (f *Fault) errorReply() []byte {
 	line := f.Reply
-	if full, ok := lines[line]; ok {
+	if full, ok := errorLines[line]; ok {
 		line = full
 	}
 	return []byte("-" + line + "\r\n")

@@ -35,8 +35,8 @@ type parcel struct {
 	raw []byte
 	effect
 
-	late   bool       // must be delivered whatever becomes of its connection
-	before []*request // what a connection of its own has to begin with
+	late  bool       // must be delivered whatever becomes of its connection
+	setup []*request // what a connection of its own has to begin with
 }
 
 // wait returns when the parcel may be delivered, or false when done is closed.
@@ -72,11 +72,11 @@ type lane struct {
 	filled chan struct{} // tells the writer
 	freed  chan struct{} // tells the reader
 
-	mu      sync.Mutex
-	parcels []parcel // guarded by mu
-	size    int      // guarded by mu
-	told    bool     // guarded by mu: the writer knows of all parcels
-	closed  bool     // guarded by mu
+	mu       sync.Mutex
+	parcels  []parcel // guarded by mu
+	size     int      // guarded by mu
+	notified bool     // guarded by mu: the writer knows of all parcels
+	closed   bool     // guarded by mu
 }
 
 func newLane() *lane {
@@ -90,11 +90,11 @@ func signal(c chan struct{}) {
 	}
 }
 
-// room waits until the lane can take more. It is asked before reading, so that
+// waitForRoom waits until the lane can take more. It is asked before reading, so that
 // put never blocks.
-func (l *lane) room(done <-chan struct{}) bool {
+func (l *lane) waitForRoom(done <-chan struct{}) bool {
 	for {
-		if l.ample() {
+		if l.hasRoom() {
 			return true
 		}
 		l.wake()
@@ -106,7 +106,7 @@ func (l *lane) room(done <-chan struct{}) bool {
 	}
 }
 
-func (l *lane) ample() bool {
+func (l *lane) hasRoom() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.size <= laneSize
@@ -122,7 +122,7 @@ func (l *lane) put(p parcel) bool {
 	}
 	l.parcels = append(l.parcels, p)
 	l.size += len(p.raw) + overhead
-	l.told = false
+	l.notified = false
 	return true
 }
 
@@ -130,8 +130,8 @@ func (l *lane) put(p parcel) bool {
 func (l *lane) wake() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.told {
-		l.told = true
+	if !l.notified {
+		l.notified = true
 		signal(l.filled)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"net"
 )
 
-// rescue delivers a request over a connection of its own if it has to be
+// deliverLate delivers a request over a connection of its own if it has to be
 // delivered. It is called from goroutines that Close waits for.
-func (p *Proxy) rescue(out parcel) {
+func (p *Proxy) deliverLate(out parcel) {
 	if !out.late {
 		return
 	}
@@ -24,7 +24,7 @@ func (p *Proxy) rescue(out parcel) {
 		defer conn.Close()
 		defer context.AfterFunc(p.ctx, func() { _ = conn.Close() })()
 		var requests [][]byte
-		for _, q := range out.before {
+		for _, q := range out.setup {
 			requests = append(requests, q.raw)
 		}
 		deliverTo(conn, append(requests, out.raw))

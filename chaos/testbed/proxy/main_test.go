@@ -36,9 +36,9 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	soon  = time.Minute            // only guards against a hang
-	quiet = 50 * time.Millisecond  // for nothing to happen
-	late  = 400 * time.Millisecond // the delay of late deliveries
+	hangGuard = time.Minute            // only guards against a hang
+	quiet     = 50 * time.Millisecond  // for nothing to happen
+	late      = 400 * time.Millisecond // the delay of late deliveries
 )
 
 // start returns a server and a proxy in front of it.
@@ -47,10 +47,10 @@ func start(t *testing.T, args ...string) (*process.Server, *proxy.Proxy) {
 	t.Parallel()
 	args = append(args, "--hz", "100") // how often it looks whether it is to stop
 	server := process.Nodes(t, 1, process.Config{Args: args})[0]
-	return server, before(t, server.Addr())
+	return server, startProxy(t, server.Addr())
 }
 
-func before(t testing.TB, addr string) *proxy.Proxy {
+func startProxy(t testing.TB, addr string) *proxy.Proxy {
 	t.Helper()
 	p, err := proxy.Start(addr, 1)
 	require.NoError(t, err)
@@ -62,7 +62,7 @@ func before(t testing.TB, addr string) *proxy.Proxy {
 func options(addr string) *redis.Options {
 	return &redis.Options{
 		Addr: addr, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
-		ContextTimeoutEnabled: true, DialTimeout: soon, ReadTimeout: soon, WriteTimeout: soon,
+		ContextTimeoutEnabled: true, DialTimeout: hangGuard, ReadTimeout: hangGuard, WriteTimeout: hangGuard,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 }
@@ -115,7 +115,7 @@ func encode(commands ...string) string {
 func (w *wire) expect(want string) {
 	w.t.Helper()
 	want = strings.ReplaceAll(want, "\n", "\r\n")
-	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(soon)))
+	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(hangGuard)))
 	got := make([]byte, len(want))
 	n, err := io.ReadFull(w.r, got)
 	require.Equal(w.t, want, string(got[:n]), "%v", err)
@@ -132,7 +132,7 @@ func (w *wire) silent() {
 // eof expects the orderly end of the connection.
 func (w *wire) eof() {
 	w.t.Helper()
-	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(soon)))
+	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(hangGuard)))
 	_, err := w.r.ReadByte()
 	require.Equal(w.t, io.EOF, err)
 }
@@ -140,7 +140,7 @@ func (w *wire) eof() {
 // reset expects the end of the connection by RST.
 func (w *wire) reset() {
 	w.t.Helper()
-	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(soon)))
+	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(hangGuard)))
 	_, err := w.r.ReadByte()
 	require.ErrorIs(w.t, err, syscall.ECONNRESET)
 }
@@ -153,30 +153,30 @@ func eventually(t *testing.T, want any, server backend, command ...string) {
 	require.Eventually(t, func() bool {
 		reply, err = server.Do(command...)
 		return err == nil && reply == want
-	}, soon, time.Millisecond, "%v: %v %v", command, reply, err)
+	}, hangGuard, time.Millisecond, "%v: %v %v", command, reply, err)
 }
 
-// now is what a server says over a direct connection.
-func now(t *testing.T, want any, server backend, command ...string) {
+// requireReply is what a server says over a direct connection.
+func requireReply(t *testing.T, want any, server backend, command ...string) {
 	t.Helper()
 	reply, err := server.Do(command...)
 	require.NoError(t, err)
 	require.Equal(t, want, reply)
 }
 
-// acted is what the proxy has done, and nothing else.
-func acted(t *testing.T, p *proxy.Proxy, kind proxy.Kind, n int) {
+// requireCounts is what the proxy has done, and nothing else.
+func requireCounts(t *testing.T, p *proxy.Proxy, kind proxy.Kind, n int) {
 	t.Helper()
 	require.Equal(t, map[proxy.Kind]int{kind: n}, p.Counts())
 }
 
-// within calls f and returns how long it took, or fails the test if it was not
+// timed calls f and returns how long it took, or fails the test if it was not
 // soon.
-func within(t *testing.T, f func()) time.Duration {
+func timed(t *testing.T, f func()) time.Duration {
 	t.Helper()
 	began := time.Now()
 	f()
 	took := time.Since(began)
-	require.LessOrEqual(t, took, soon)
+	require.LessOrEqual(t, took, hangGuard)
 	return took
 }

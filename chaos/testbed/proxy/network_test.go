@@ -25,7 +25,7 @@ func TestLatencyDelaysAndDoesNotSerialize(t *testing.T) {
 		w.send("PING")
 		w.expect("+PONG\n")
 		remove := p.Add(proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: d})
-		took := within(t, func() {
+		took := timed(t, func() {
 			w.send(strings.Split(strings.Repeat("INCR n,", 50)+"GET n", ",")...)
 			for i := range 50 {
 				w.expect(":" + itoa(i+1) + "\n")
@@ -33,20 +33,20 @@ func TestLatencyDelaysAndDoesNotSerialize(t *testing.T) {
 			w.expect("$2\n50\n")
 		})
 		require.Equal(t, d, took)
-		acted(t, p, proxy.Latency, 51)
+		requireCounts(t, p, proxy.Latency, 51)
 
 		remove()
 		remove()
 		p.Add(proxy.Fault{Kind: proxy.Latency, Min: d / 2, Commands: []string{"get"}})
-		took = within(t, func() {
+		took = timed(t, func() {
 			w.send("GET n")
 			w.expect("$2\n50\n")
 		})
 		require.Equal(t, d, took)
-		acted(t, p, proxy.Latency, 53)
+		requireCounts(t, p, proxy.Latency, 53)
 		w.send("INCR n")
 		w.expect(":51\n")
-		acted(t, p, proxy.Latency, 53)
+		requireCounts(t, p, proxy.Latency, 53)
 	})
 }
 
@@ -57,30 +57,30 @@ func TestLatencyOfRequestsIsAppliedThoughTheClientHasGone(t *testing.T) {
 		w.send("SET k v")
 		require.NoError(t, w.Close())
 		time.Sleep(late - time.Nanosecond)
-		now(t, nil, server, "GET", "k")
+		requireReply(t, nil, server, "GET", "k")
 		time.Sleep(time.Nanosecond)
-		now(t, "v", server, "GET", "k")
+		requireReply(t, "v", server, "GET", "k")
 	})
 }
 
-func TestBandwidthIsThatOfEachDirection(t *testing.T) {
+func TestBandwidthLimitsEachDirection(t *testing.T) {
 	const rate = 1 << 20
 	_, p := start(t)
 	p.Add(proxy.Fault{Kind: proxy.Bandwidth, Rate: 10 * rate})
 	p.Add(proxy.Fault{Kind: proxy.Bandwidth, Rate: rate})
 	w := dial(t, p)
 	value := strings.Repeat("v", rate/5)
-	took := within(t, func() {
+	took := timed(t, func() {
 		w.send("SET k " + value)
 		w.expect("+OK\n")
 	})
 	require.GreaterOrEqual(t, took, 190*time.Millisecond)
-	took = within(t, func() {
+	took = timed(t, func() {
 		w.send("GET k")
 		w.expect("$" + itoa(len(value)) + "\n" + value + "\n")
 	})
 	require.GreaterOrEqual(t, took, 190*time.Millisecond)
-	acted(t, p, proxy.Bandwidth, 8)
+	requireCounts(t, p, proxy.Bandwidth, 8)
 }
 
 func TestSliceDribblesReplies(t *testing.T) {
@@ -97,7 +97,7 @@ func TestSliceDribblesReplies(t *testing.T) {
 			got += string(b[:n])
 		}
 		require.Equal(t, 9, pieces)
-		acted(t, p, proxy.Slice, 1)
+		requireCounts(t, p, proxy.Slice, 1)
 
 		p.Heal()
 		p.Add(proxy.Fault{Kind: proxy.Slice, Size: 3})
@@ -124,9 +124,9 @@ func TestBlackholeSwallowsEverything(t *testing.T) {
 		remove()
 		w.send("SET k v") // after a gap TCP delivers nothing
 		w.silent()
-		now(t, nil, server, "GET", "k")
+		requireReply(t, nil, server, "GET", "k")
 		require.NoError(t, client.Ping(t.Context()).Err())
-		acted(t, p, proxy.Blackhole, 2)
+		requireCounts(t, p, proxy.Blackhole, 2)
 	})
 }
 
@@ -148,13 +148,13 @@ func TestBlackholeInOneDirection(t *testing.T) {
 	require.Eventually(t, func() bool {
 		reply, err := server.Do("CLIENT", "LIST")
 		return err == nil && strings.Contains(reply.(string), "cmd=blpop")
-	}, soon, time.Millisecond)
+	}, hangGuard, time.Millisecond)
 	p.Add(proxy.Fault{Kind: proxy.Blackhole, Direction: proxy.ToServer})
 	w.send("SET k v")
-	now(t, int64(1), server, "RPUSH", "list", "x")
+	requireReply(t, int64(1), server, "RPUSH", "list", "x")
 	w.expect("*2\n$4\nlist\n$1\nx\n") // what was on its way
 	w.silent()
-	now(t, nil, server, "GET", "k")
+	requireReply(t, nil, server, "GET", "k")
 }
 
 func TestHoldDeliversWhenItIsRemoved(t *testing.T) {
@@ -171,7 +171,7 @@ func TestHoldDeliversWhenItIsRemoved(t *testing.T) {
 	fresh.send("INCR n")
 	require.NoError(t, fresh.Close())
 	stays.silent()
-	now(t, nil, server, "GET", "n")
+	requireReply(t, nil, server, "GET", "n")
 
 	remove()
 	eventually(t, "4", server, "GET", "n")
@@ -193,7 +193,7 @@ func TestHoldOfRepliesHidesTheEndOfTheServer(t *testing.T) {
 	p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToClient})
 	w.send("SET k v")
 	eventually(t, "v", server, "GET", "k")
-	now(t, "v", server, "GET", "k") // by now it has sent the reply to SET, too
+	requireReply(t, "v", server, "GET", "k") // by now it has sent the reply to SET, too
 	require.NoError(t, server.Kill())
 	w.silent()
 	p.Heal()
@@ -215,7 +215,7 @@ func TestRefuseClosesThePortAndKeepsIt(t *testing.T) {
 	}
 	refused()
 	require.ErrorIs(t, bind(t, p.Addr()), syscall.EADDRINUSE)
-	acted(t, p, proxy.Refuse, 1)
+	requireCounts(t, p, proxy.Refuse, 1)
 
 	w.send("PING") // the open connection goes on
 	w.expect("+PONG\n")
@@ -249,11 +249,11 @@ func TestSeverResetsBothSides(t *testing.T) {
 	p.Sever()
 	a.reset()
 	b.reset()
-	acted(t, p, proxy.Reset, 2)
+	requireCounts(t, p, proxy.Reset, 2)
 	require.Eventually(t, func() bool {
 		reply, err := server.Do("CLIENT", "LIST")
 		return err == nil && strings.Count(reply.(string), "\n") == 1
-	}, soon, time.Millisecond)
+	}, hangGuard, time.Millisecond)
 }
 
 // keepPort keeps other processes off the proxy's port even after the proxy is closed.
@@ -282,8 +282,8 @@ func TestCloseEndsConnectionsThatWait(t *testing.T) {
 	gone.send("INCR n")
 	require.NoError(t, gone.Close())
 	require.NoError(t, server.Pause())
-	require.Eventually(t, func() bool { return p.Kept() == 2 }, soon, time.Millisecond)
-	within(t, func() { require.NoError(t, p.Close()) })
+	require.Eventually(t, func() bool { return p.Kept() == 2 }, hangGuard, time.Millisecond)
+	timed(t, func() { require.NoError(t, p.Close()) })
 	require.NoError(t, p.Close())
 	require.Zero(t, p.Kept())
 	_, err := net.Dial("tcp", p.Addr())
@@ -291,7 +291,7 @@ func TestCloseEndsConnectionsThatWait(t *testing.T) {
 	p.Heal()
 }
 
-func TestWhatWaitsIsBounded(t *testing.T) {
+func TestQueuedBytesAreBounded(t *testing.T) {
 	const n, size = 64, 1 << 20 // more than a lane and the buffers of sockets hold
 	_, p := start(t)
 	p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer})
@@ -306,10 +306,10 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 			sent.Add(1)
 		}
 	}()
-	require.Eventually(t, func() bool { return sent.Load() >= 16 }, soon, time.Millisecond)
+	require.Eventually(t, func() bool { return sent.Load() >= 16 }, hangGuard, time.Millisecond)
 	time.Sleep(quiet)
 	require.Less(t, sent.Load(), int64(n))
 	p.Heal()
-	require.Eventually(t, func() bool { return sent.Load() == n }, soon, time.Millisecond)
+	require.Eventually(t, func() bool { return sent.Load() == n }, hangGuard, time.Millisecond)
 	w.expect("$1048576\nvvv")
 }

@@ -199,7 +199,7 @@ func (p *Proxy) Sever() {
 func (p *Proxy) Silence() {
 	for _, s := range p.snapshot() {
 		s.mu.Lock()
-		s.silenced, s.mute = true, true
+		s.silenced, s.dropReplies = true, true
 		s.mu.Unlock()
 	}
 }

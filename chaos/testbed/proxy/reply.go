@@ -12,12 +12,12 @@ func (s *session) expect(next slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slots = append(s.slots, next)
-	s.settleLocked()
+	s.sendInjectedLocked()
 }
 
-// settleLocked sends replies that do not come from the server and whose turn it
+// sendInjectedLocked sends replies that do not come from the server and whose turn it
 // is.
-func (s *session) settleLocked() {
+func (s *session) sendInjectedLocked() {
 	for len(s.slots) > 0 && s.slots[0].raw != nil {
 		s.answerLocked(s.nextLocked(), nil)
 	}
@@ -33,34 +33,34 @@ func (s *session) nextLocked() slot {
 // reply takes one reply from the server.
 func (s *session) reply(raw []byte) {
 	if raw[0] == '>' { // unasked
-		s.tell(raw)
+		s.forwardUnsolicited(raw)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.slots) == 0 { // streams
-		s.tellLocked(raw)
+		s.forwardUnsolicitedLocked(raw)
 		return
 	}
 	s.answerLocked(s.nextLocked(), raw)
-	s.settleLocked()
+	s.sendInjectedLocked()
 }
 
-// tell passes on what belongs to no request.
-func (s *session) tell(raw []byte) {
+// forwardUnsolicited passes on what belongs to no request.
+func (s *session) forwardUnsolicited(raw []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tellLocked(raw)
+	s.forwardUnsolicitedLocked(raw)
 }
 
-func (s *session) tellLocked(raw []byte) {
+func (s *session) forwardUnsolicitedLocked(raw []byte) {
 	s.toClientLocked(&message{conn: s.number}, parcel{raw: raw})
 }
 
 // answerLocked does with a reply what the fault of its request says.
 func (s *session) answerLocked(to slot, raw []byte) {
 	switch {
-	case s.mute && to.rule != nil && to.rule.Kind != DropReply: // nothing to act on
+	case s.dropReplies && to.rule != nil && to.rule.Kind != DropReply: // nothing to act on
 	case to.rule == nil:
 		s.toClientLocked(to.message, parcel{raw: raw})
 	case to.rule.Kind == ErrorReply:
@@ -68,7 +68,7 @@ func (s *session) answerLocked(to slot, raw []byte) {
 	case to.rule.Kind == Duplicate: // the second reply
 	case to.rule.Kind == DropReply:
 		s.proxy.count(DropReply)
-		s.mute = true
+		s.dropReplies = true
 	case to.rule.Kind == EOFAfterApply:
 		s.proxy.count(EOFAfterApply)
 		if part := min(to.rule.Size, len(raw)-1); part > 0 {
@@ -83,7 +83,7 @@ func (s *session) answerLocked(to slot, raw []byte) {
 	switch {
 	case to.rule != nil:
 		to.report(raw, to.rule.Kind)
-	case s.mute:
+	case s.dropReplies:
 		to.report(raw, DropReply)
 	default:
 		to.report(raw, "")
@@ -93,16 +93,16 @@ func (s *session) answerLocked(to slot, raw []byte) {
 // closeLocked ends the connection to the client, behind all that was sent.
 func (s *session) closeLocked(m *message) {
 	s.toClientLocked(&message{conn: m.conn, number: m.number, event: true}, parcel{operation: finish})
-	s.mute = true
+	s.dropReplies = true
 }
 
 // toClientLocked puts into the client's lane what the network does not lose.
 func (s *session) toClientLocked(m *message, p parcel) {
-	if s.mute {
+	if s.dropReplies {
 		return
 	}
 	if p.effect = s.proxy.network(m, ToClient); p.lost {
-		s.mute = true
+		s.dropReplies = true
 		return
 	}
 	s.toClient.put(p)

@@ -13,7 +13,7 @@ import (
 func (s *session) readRequests() {
 	begin := &message{conn: s.number, event: true}
 	if e := s.proxy.network(begin, ToServer); e.lost {
-		s.deaf = true
+		s.dropRequests = true
 	} else {
 		s.toServer.put(parcel{operation: connect, effect: e})
 	}
@@ -26,7 +26,7 @@ func (s *session) readRequests() {
 		s.passRequests(r)
 		return
 	}
-	for s.toServer.room(s.done) {
+	for s.toServer.waitForRoom(s.done) {
 		q, err := readRequest(r)
 		if err == nil {
 			s.request(q)
@@ -53,7 +53,7 @@ func (s *session) passRequests(r *bufio.Reader) {
 func (s *session) clientEnded() {
 	s.mu.Lock()
 	s.clientGone = true
-	over := s.serverGone && s.mute || s.hungUp
+	over := s.serverGone && s.dropReplies || s.hungUp
 	s.mu.Unlock()
 	s.toServer.put(parcel{operation: finish}) // unless the server has ended it
 	if over {
@@ -66,7 +66,7 @@ func (s *session) clientEnded() {
 func (s *session) request(q *request) {
 	s.mu.Lock()
 	over := s.hungUp || s.ended
-	s.deaf = s.deaf || s.silenced
+	s.dropRequests = s.dropRequests || s.silenced
 	s.mu.Unlock()
 	if over {
 		s.end(false)
@@ -74,11 +74,11 @@ func (s *session) request(q *request) {
 	}
 	s.requests++
 	now := time.Now()
-	m := &message{conn: s.number, number: s.requests, request: q, silence: now.Sub(s.latest)}
+	m := &message{conn: s.number, number: s.requests, request: q, idle: now.Sub(s.latest)}
 	if observe := s.proxy.observer.Load(); observe != nil && len(q.ends) > 0 {
 		m.done = (*observe)(q.args())
 	}
-	if s.deaf {
+	if s.dropRequests {
 		m.report(nil, DropRequest)
 		return
 	}
@@ -88,18 +88,18 @@ func (s *session) request(q *request) {
 	switch {
 	case out.lost:
 		m.report(nil, DropRequest)
-		s.deaf = true
+		s.dropRequests = true
 	case s.streams || len(q.ends) == 0:
 		s.toServer.put(out)
 	default:
-		r, dice := s.proxy.fate(m)
+		r, dice := s.proxy.commandFault(m)
 		if r == nil {
 			s.forward(m, out, nil)
 		} else {
-			s.meet(r, dice, m, out)
+			s.applyCommandFault(r, dice, m, out)
 		}
 		if q.isAny(handshake[:3]) { // HELLO, AUTH, SELECT
-			s.prepares(q)
+			s.recordSetup(q)
 		}
 	}
 }
@@ -108,19 +108,19 @@ func (s *session) request(q *request) {
 func (s *session) forward(m *message, out parcel, r *rule) {
 	s.expect(slot{message: m, rule: r})
 	if !s.toServer.put(out) {
-		s.proxy.rescue(out)
+		s.proxy.deliverLate(out)
 	}
 }
 
-// meet does to a request what the fault says.
-func (s *session) meet(r *rule, dice chance.Dice, m *message, out parcel) {
+// applyCommandFault does to a request what the fault says.
+func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out parcel) {
 	if r.Kind == DropRequest || r.Kind == Reset || r.Kind == ErrorReply {
 		m.report(nil, r.Kind)
 	}
 	switch r.Kind {
 	case DropRequest:
 		s.proxy.count(r.Kind)
-		s.deaf = true
+		s.dropRequests = true
 	case Reset:
 		s.proxy.count(r.Kind) // before the client can see it
 		s.end(true)
@@ -129,40 +129,40 @@ func (s *session) meet(r *rule, dice chance.Dice, m *message, out parcel) {
 		s.expect(slot{message: m, rule: r, raw: r.errorReply()})
 	case LateDeliver:
 		s.proxy.count(r.Kind)
-		s.forward(m, s.keep(out, r.delay(dice)), nil)
+		s.forward(m, s.makeLate(out, r.delay(dice)), nil)
 	case Duplicate:
 		s.proxy.count(r.Kind)
 		s.forward(m, out, nil)
 		if d := r.delay(dice); d > 0 {
-			s.proxy.rescue(s.keep(out, d))
+			s.proxy.deliverLate(s.makeLate(out, d))
 		} else {
 			s.forward(m, out, r)
 		}
 	case EOFAfterApply, Cut:
 		// Whether the server would carry out what follows in a pipeline would
 		// be a matter of luck.
-		s.deaf = true
+		s.dropRequests = true
 		s.forward(m, out, r)
 	case DropReply:
 		s.forward(m, out, r)
 	}
 }
 
-// keep returns the request as one that is delivered d later, whatever becomes of
+// makeLate returns the request as one that is delivered d later, whatever becomes of
 // its connection.
-func (s *session) keep(out parcel, d time.Duration) parcel {
+func (s *session) makeLate(out parcel, d time.Duration) parcel {
 	s.proxy.kept.Add(1)
 	if out.due.IsZero() {
 		out.due = time.Now()
 	}
 	out.due = out.due.Add(d)
-	out.late, out.before = true, s.before
+	out.late, out.setup = true, s.setup
 	return out
 }
 
-// prepares notes a request that prepares the connection, instead of an earlier one
+// recordSetup notes a request that prepares the connection, instead of an earlier one
 // of its name. Those that were noted before are not changed.
-func (s *session) prepares(q *request) {
-	s.before = slices.DeleteFunc(slices.Clone(s.before), func(b *request) bool { return b.name == q.name })
-	s.before = append(s.before, q)
+func (s *session) recordSetup(q *request) {
+	s.setup = slices.DeleteFunc(slices.Clone(s.setup), func(b *request) bool { return b.name == q.name })
+	s.setup = append(s.setup, q)
 }

@@ -92,7 +92,7 @@ func readRequest(r *bufio.Reader) (*request, error) {
 		}
 		q.ends = append(q.ends, [2]int{begin, begin + size})
 	}
-	q.named()
+	q.setName()
 	return q, nil
 }
 
@@ -110,10 +110,10 @@ func (q *request) inline() {
 		}
 		q.ends = append(q.ends, [2]int{begin, i})
 	}
-	q.named()
+	q.setName()
 }
 
-func (q *request) named() {
+func (q *request) setName() {
 	if len(q.ends) > 0 {
 		q.name = strings.ToUpper(string(q.raw[q.ends[0][0]:q.ends[0][1]]))
 	}

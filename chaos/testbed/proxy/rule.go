@@ -14,7 +14,7 @@ type message struct {
 	request *request // nil for what has none: see event
 	event   bool     // the beginning or the end of a connection
 
-	silence time.Duration // since the request before
+	idle time.Duration // since the request before
 
 	done func(reply []byte, fault Kind) // of the proxy's observer; may be nil
 }
@@ -43,7 +43,7 @@ type tally struct{ seen, hits int }
 // acts reports whether the rule acts on the message, and counts it. The draw is
 // for the rule's further choices.
 func (r *rule) acts(m *message, d Direction) (chance.Dice, bool) {
-	if !r.concerns(m) {
+	if !r.matches(m) {
 		return 0, false
 	}
 	dice := r.seed.For(m.conn, m.number)
@@ -64,8 +64,8 @@ func (r *rule) acts(m *message, d Direction) (chance.Dice, bool) {
 	return dice.For(2), true
 }
 
-func (r *rule) concerns(m *message) bool {
-	if r.Kind == Forget && m.silence < r.Min {
+func (r *rule) matches(m *message) bool {
+	if r.Kind == Forget && m.idle < r.Min {
 		return false
 	}
 	if m.request == nil {
@@ -153,8 +153,8 @@ func (r *rule) affect(e *effect, dice chance.Dice) {
 	}
 }
 
-// fate returns the fault of commands that acts on a request, or nil.
-func (p *Proxy) fate(m *message) (*rule, chance.Dice) {
+// commandFault returns the fault of commands that acts on a request, or nil.
+func (p *Proxy) commandFault(m *message) (*rule, chance.Dice) {
 	for _, r := range *p.rules.Load() {
 		if !r.Kind.OfCommands() {
 			continue

@@ -64,7 +64,7 @@ func TestDelaysAreDrawnFromTheirRangeAndTheSeed(t *testing.T) {
 		w := dial(t, p)
 		var shortest, longest time.Duration = math.MaxInt64, 0
 		for range 50 {
-			took := within(t, func() {
+			took := timed(t, func() {
 				w.send("PING")
 				w.expect("+PONG\n")
 			})
@@ -77,7 +77,7 @@ func TestDelaysAreDrawnFromTheirRangeAndTheSeed(t *testing.T) {
 	})
 }
 
-func TestFaultsThatMakeNoSenseAreRefusedByName(t *testing.T) {
+func TestInvalidFaultsAreRejectedWithAReason(t *testing.T) {
 	p := proxy.New(nil, 1) // never dials
 	defer p.Close()
 	for _, test := range []struct {
@@ -107,7 +107,7 @@ func TestFaultsThatMakeNoSenseAreRefusedByName(t *testing.T) {
 	}
 }
 
-func TestFaultsAreData(t *testing.T) {
+func TestFaultsSurviveAJSONRoundTrip(t *testing.T) {
 	f := proxy.Fault{Kind: proxy.Latency, Commands: []string{"SET"}, Min: time.Second, Match: func([]string) bool { return true }}
 	b, err := json.Marshal(f)
 	require.NoError(t, err)

@@ -14,43 +14,43 @@ import (
 // A session is one connection of a client and the one to the server that belongs
 // to it. Four goroutines serve it: a reader and a writer for each direction.
 type session struct {
-	proxy    *Proxy
-	number   uint64
-	client   net.Conn
-	toServer *lane
-	toClient *lane
-	done     chan struct{} // closed when the session has ended
-	cut      chan struct{} // closed when nothing can be sent to the server any more
-	ending   sync.WaitGroup
+	proxy      *Proxy
+	number     uint64
+	client     net.Conn
+	toServer   *lane
+	toClient   *lane
+	done       chan struct{} // closed when the session has ended
+	serverDone chan struct{} // closed when nothing can be sent to the server any more
+	ending     sync.WaitGroup
 
 	// Of the reader of requests only.
-	requests uint64
-	latest   time.Time  // when the latest request came, or the connection
-	streams  bool       // replies are not matched to requests any more
-	deaf     bool       // what the client sends is lost
-	before   []*request // the requests that prepared the connection
+	requests     uint64
+	latest       time.Time  // when the latest request came, or the connection
+	streams      bool       // replies are not matched to requests any more
+	dropRequests bool       // what the client sends is lost
+	setup        []*request // the requests that prepared the connection
 
-	mu         sync.Mutex
-	upstream   net.Conn // guarded by mu; nil before it is connected
-	slots      []slot   // guarded by mu: replies to come, in order
-	mute       bool     // guarded by mu: what the server sends is lost
-	silenced   bool     // guarded by mu: what the client sends is lost, by Proxy.Silence
-	hungUp     bool     // guarded by mu: the client was told that nothing follows
-	clientGone bool     // guarded by mu
-	serverGone bool     // guarded by mu
-	ended      bool     // guarded by mu
+	mu          sync.Mutex
+	upstream    net.Conn // guarded by mu; nil before it is connected
+	slots       []slot   // guarded by mu: replies to come, in order
+	dropReplies bool     // guarded by mu: what the server sends is lost
+	silenced    bool     // guarded by mu: what the client sends is lost, by Proxy.Silence
+	hungUp      bool     // guarded by mu: the client was told that nothing follows
+	clientGone  bool     // guarded by mu
+	serverGone  bool     // guarded by mu
+	ended       bool     // guarded by mu
 }
 
 func newSession(p *Proxy, number uint64, client net.Conn) *session {
 	return &session{
-		proxy:    p,
-		number:   number,
-		client:   client,
-		toServer: newLane(),
-		toClient: newLane(),
-		done:     make(chan struct{}),
-		cut:      make(chan struct{}),
-		latest:   time.Now(),
+		proxy:      p,
+		number:     number,
+		client:     client,
+		toServer:   newLane(),
+		toClient:   newLane(),
+		done:       make(chan struct{}),
+		serverDone: make(chan struct{}),
+		latest:     time.Now(),
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *session) end(reset bool) bool {
 	}
 	s.ended = true
 	close(s.done)
-	s.cutLocked()
+	s.stopRequestsLocked()
 	for _, conn := range []net.Conn{s.client, s.upstream} {
 		if secure, ok := conn.(*tls.Conn); ok { // whose Close may wait to say goodbye
 			conn = secure.NetConn()
@@ -92,11 +92,11 @@ func (s *session) end(reset bool) bool {
 // client's connection.
 func (s *session) connectedLocked() bool { return !s.clientGone && !s.hungUp && !s.ended }
 
-// cutLocked stops the writer of requests.
-func (s *session) cutLocked() {
+// stopRequestsLocked stops the writer of requests.
+func (s *session) stopRequestsLocked() {
 	if !s.serverGone {
 		s.serverGone = true
-		close(s.cut)
+		close(s.serverDone)
 	}
 }
 
@@ -106,7 +106,7 @@ func (s *session) writeRequests() {
 	// ends the connection may lose it.
 	defer func() {
 		for _, p := range s.toServer.close() {
-			s.proxy.rescue(p)
+			s.proxy.deliverLate(p)
 		}
 	}()
 	var w *writer
@@ -114,7 +114,7 @@ func (s *session) writeRequests() {
 		if w != nil && w.w.Buffered() > 0 && !s.toServer.ready() {
 			_ = w.w.Flush() // the reader of replies sees what is wrong
 		}
-		p, ok := s.toServer.take(s.cut)
+		p, ok := s.toServer.take(s.serverDone)
 		if !ok {
 			return
 		}
@@ -145,7 +145,7 @@ func (s *session) write(w *writer, p parcel) {
 		return // the reader of replies sees what is wrong
 	}
 	if err = errors.Join(err, w.w.Flush()); err != nil {
-		s.proxy.rescue(p)
+		s.proxy.deliverLate(p)
 		return
 	}
 	s.proxy.kept.Add(-1)
@@ -165,7 +165,7 @@ func (s *session) connect() *writer {
 	}
 	s.upstream = conn
 	s.ending.Go(func() { s.readReplies(conn) })
-	return s.newWriter(conn, s.cut)
+	return s.newWriter(conn, s.serverDone)
 }
 
 // writeReplies carries replies to the client.
@@ -241,18 +241,18 @@ func (s *session) readReplies(conn net.Conn) {
 		s.serverEnded(err)
 		return
 	case encrypted:
-		s.serverEnded(pass(r, s.toClient, s.done, s.tell))
+		s.serverEnded(pass(r, s.toClient, s.done, s.forwardUnsolicited))
 		return
 	}
-	for s.toClient.room(s.done) {
+	for s.toClient.waitForRoom(s.done) {
 		raw, err := readReply(r, nil, 0)
 		if err == nil {
 			s.reply(raw)
 			continue
 		}
 		if errors.Is(err, errMalformed) {
-			s.tell(raw)
-			err = pass(r, s.toClient, s.done, s.tell)
+			s.forwardUnsolicited(raw)
+			err = pass(r, s.toClient, s.done, s.forwardUnsolicited)
 		}
 		s.serverEnded(err)
 		return
@@ -270,7 +270,7 @@ func startsWithTLS(r *bufio.Reader) (bool, error) {
 // pass takes bytes as they come until there are no more.
 func pass(r *bufio.Reader, l *lane, done <-chan struct{}, take func([]byte)) error {
 	raw := make([]byte, bufferSize)
-	for l.room(done) {
+	for l.waitForRoom(done) {
 		n, err := r.Read(raw)
 		if n > 0 {
 			take(bytes.Clone(raw[:n]))
@@ -288,13 +288,13 @@ func (s *session) serverEnded(err error) {
 	if s.connectedLocked() {
 		s.proxy.serverCloses.Add(1)
 	}
-	s.cutLocked()
+	s.stopRequestsLocked()
 	op := finish
 	if errors.Is(err, syscall.ECONNRESET) {
 		op = abort
 	}
 	s.toClientLocked(&message{conn: s.number, event: true}, parcel{operation: op})
-	over := s.mute && s.clientGone
+	over := s.dropReplies && s.clientGone
 	s.mu.Unlock()
 	s.toClient.wake()
 	if over {

@@ -44,7 +44,7 @@ func TestProxyBetweenPartiesThatSpeakTLS(t *testing.T) {
 	w := dialTLS()
 	remove := p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"set"}})
 	w.send("SET k v")
-	require.Eventually(t, func() bool { return p.Counts()[proxy.DropReply] == 1 }, soon, time.Millisecond)
+	require.Eventually(t, func() bool { return p.Counts()[proxy.DropReply] == 1 }, hangGuard, time.Millisecond)
 	w.silent()
 	remove()
 
@@ -61,7 +61,7 @@ func TestSoakSeverIsPromptWithTLS(t *testing.T) {
 	p, dialTLS := startTLS(t)
 	w := dialTLS()
 	timing := soak.Begin(t)
-	took := within(t, func() {
+	took := timed(t, func() {
 		p.Sever()
 		w.reset()
 	})

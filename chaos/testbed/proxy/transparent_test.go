@@ -72,7 +72,7 @@ func TestClientsDoNotNoticeAProxyWithoutFaults(t *testing.T) {
 	require.Empty(t, p.Counts())
 }
 
-func TestRequestsMayBeTornAnywhere(t *testing.T) {
+func TestRequestsMayBeSplitAtAnyByte(t *testing.T) {
 	_, p := start(t)
 	w := dial(t, p)
 	for _, b := range []byte(encode("SET k v", "GET k", "ECHO \r")) {
@@ -125,7 +125,7 @@ func TestStreamsArePassedOn(t *testing.T) {
 
 	monitor, err := process.NewMonitor(p.Addr())
 	require.NoError(t, err)
-	now(t, "1", server, "GET", "a")
+	requireReply(t, "1", server, "GET", "a")
 	commands, err := monitor.Commands()
 	require.NoError(t, err)
 	require.Equal(t, []string{"GET", "a"}, commands[0].Args)
@@ -139,7 +139,7 @@ func TestStreamsArePassedOn(t *testing.T) {
 	require.Empty(t, p.Counts())
 }
 
-func TestWhatIsNoCommandIsForTheServerToRefuse(t *testing.T) {
+func TestMalformedRequestsAreForwardedToTheServer(t *testing.T) {
 	_, p := start(t)
 	for bytes, want := range map[string]string{
 		"*1\r\n:7\r\n":            "-ERR Protocol error: expected '$', got ':'\n",
@@ -167,7 +167,7 @@ func TestTheEndOfEitherSideReachesTheOther(t *testing.T) {
 	require.Eventually(t, func() bool {
 		reply, err := server.Do("CLIENT", "LIST")
 		return err == nil && strings.Count(reply.(string), "\n") == 1 // which asks
-	}, soon, 1e6)
+	}, hangGuard, 1e6)
 
 	// Replies still come to a client that has only said that it sends no more.
 	w = dial(t, p)
@@ -190,7 +190,7 @@ func TestTheEndOfEitherSideReachesTheOther(t *testing.T) {
 	w.expect("+PONG\n")
 	require.NoError(t, server.Pause())
 	w.send("PING")
-	require.Eventually(t, func() bool { return hasUnreadBytes(server.Addr()) }, soon, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return hasUnreadBytes(server.Addr()) }, hangGuard, 10*time.Millisecond)
 	w.silent()
 	require.NoError(t, server.Kill())
 	w.reset()
@@ -235,7 +235,7 @@ func TestAReaderThatComesLateLosesNothing(t *testing.T) {
 	}
 }
 
-func TestAnyServerThatCanBeDialled(t *testing.T) {
+func TestProxyWorksWithACustomDialer(t *testing.T) {
 	nodes, stop := embedded.Start(1)
 	defer stop()
 	p, err := proxy.StartDialer(nodes[0].Dial, 1)
@@ -259,7 +259,7 @@ func dialAddr(t *testing.T, addr string) *wire {
 // What a proxy costs: the difference of the two is one round trip's.
 func BenchmarkRoundTrip(b *testing.B) {
 	server := process.Nodes(b, 1, process.Config{})[0]
-	p := before(b, server.Addr())
+	p := startProxy(b, server.Addr())
 	for _, through := range []struct{ name, addr string }{{"direct", server.Addr()}, {"proxy", p.Addr()}} {
 		for _, parallel := range []int{1, 64} {
 			b.Run(fmt.Sprintf("%s/%d", through.name, parallel), func(b *testing.B) {

@@ -49,7 +49,7 @@ func owner(t *testing.T) (path string, kill func()) {
 	return strings.TrimSpace(line), kill
 }
 
-func TestWhatAKilledProcessLeftIsRemovedAndNothingElse(t *testing.T) {
+func TestSweepRemovesOnlyTheFoldersOfDeadProcesses(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs flock")
 	}

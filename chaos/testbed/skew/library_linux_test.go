@@ -116,7 +116,7 @@ int main(void) {
 
 // Two settings alternate. The rate of one with the offset of the other would make
 // a clock that is some hundred seconds ahead.
-func TestNoReadingSeesHalfOfAChangeAndTheMonotonicClockIsLeftAlone(t *testing.T) {
+func TestChangesAreAtomicAndDoNotAffectTheMonotonicClock(t *testing.T) {
 	t.Parallel()
 	c := newControl(t)
 	program := filepath.Join(t.TempDir(), "watch")

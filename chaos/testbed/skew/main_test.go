@@ -21,7 +21,7 @@ const helperEnv = "REDLOCK_SKEW_HELPER"
 // TestMain fails if a strobe is left running.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(helperEnv); dir != "" {
-		help(dir)
+		runHelper(dir)
 	}
 	code := m.Run()
 	var stacks bytes.Buffer
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func help(dir string) {
+func runHelper(dir string) {
 	c, err := skew.New(dir)
 	if err != nil {
 		fmt.Print(err)
@@ -47,8 +47,8 @@ func help(dir string) {
 	os.Exit(0)
 }
 
-// soon guards against a hang while waiting for an event.
-const soon = time.Minute
+// hangGuard guards against a hang while waiting for an event.
+const hangGuard = time.Minute
 
 func newControl(t *testing.T) *skew.Control {
 	t.Helper()
@@ -66,9 +66,9 @@ func start(t *testing.T) (*process.Server, *skew.Control) {
 	return process.Nodes(t, 1, process.Config{Env: c.Env()})[0], c
 }
 
-// ahead expects that the server's clock is ahead by as much as it is meant to,
+// requireOffset expects that the server's clock is ahead by as much as it is meant to,
 // give or take what the measurement leaves open.
-func ahead(t *testing.T, server *process.Server, c *skew.Control) {
+func requireOffset(t *testing.T, server *process.Server, c *skew.Control) {
 	t.Helper()
 	low := c.Offset()
 	offset, plusMinus, err := skew.Offset(server.Addr())

@@ -62,10 +62,10 @@ type Control struct {
 	mu   sync.Mutex
 	page *page // guarded by mu; nil when closed
 	// As the library has them: the wall clock's, not a monotonic time.
-	offset time.Duration // guarded by mu: at anchor
-	anchor time.Time     // guarded by mu
-	rate   float64       // guarded by mu
-	swing  time.Duration // guarded by mu: what a strobe adds
+	offset       time.Duration // guarded by mu: at anchor
+	anchor       time.Time     // guarded by mu
+	rate         float64       // guarded by mu
+	strobeOffset time.Duration // guarded by mu: what a strobe adds
 }
 
 // New returns a control whose file is in the folder. The caller must call Close.
@@ -142,7 +142,7 @@ func (c *Control) Reset() {
 func (c *Control) Offset() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.offsetLocked(wall()) + c.swing
+	return c.offsetLocked(wall()) + c.strobeOffset
 }
 
 func (c *Control) offsetLocked(now time.Time) time.Duration {
@@ -180,7 +180,7 @@ func (c *Control) storeLocked() {
 	}
 	n := atomic.LoadUint64(&c.page.current) + 1
 	s := &c.page.settings[n%2]
-	atomic.StoreInt64(&s.offset, int64(c.offset+c.swing))
+	atomic.StoreInt64(&s.offset, int64(c.offset+c.strobeOffset))
 	atomic.StoreInt64(&s.anchor, c.anchor.UnixNano())
 	atomic.StoreUint64(&s.rate, math.Float64bits(c.rate))
 	atomic.StoreUint64(&c.page.current, n)
@@ -211,8 +211,8 @@ func (c *Control) String() string {
 	if c.rate != 1 {
 		fmt.Fprintf(&b, " at %vx", c.rate)
 	}
-	if c.swing != 0 {
-		fmt.Fprintf(&b, " and %v", c.swing)
+	if c.strobeOffset != 0 {
+		fmt.Fprintf(&b, " and %v", c.strobeOffset)
 	}
 	return b.String()
 }

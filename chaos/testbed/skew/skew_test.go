@@ -17,11 +17,11 @@ func TestClockIsRightUntilItIsMoved(t *testing.T) {
 	t.Parallel()
 	server, c := start(t)
 	require.Zero(t, c.Offset())
-	ahead(t, server, c)
+	requireOffset(t, server, c)
 	require.Equal(t, "0s", c.String())
 }
 
-func TestJumpMovesTimeAndWhatIsLeftOfKeysAtOnce(t *testing.T) {
+func TestJumpChangesTheTimeAndKeyTTLsAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, jump := range []time.Duration{20 * time.Second, -20 * time.Second, time.Millisecond, -24 * time.Hour} {
 		server, c := start(t)
@@ -29,13 +29,13 @@ func TestJumpMovesTimeAndWhatIsLeftOfKeysAtOnce(t *testing.T) {
 		set(t, server, time.Minute)
 		c.Jump(jump)
 		require.Equal(t, jump, c.Offset())
-		ahead(t, server, c)
+		requireOffset(t, server, c)
 		left := pttl(t, server)
 		require.LessOrEqual(t, left, time.Minute-jump+time.Millisecond)
 		require.GreaterOrEqual(t, left, time.Minute-jump-time.Since(began)-2*time.Millisecond)
 		c.Jump(-jump)
 		require.Zero(t, c.Offset())
-		ahead(t, server, c)
+		requireOffset(t, server, c)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestRateChangesTheSpeedWithoutAJump(t *testing.T) {
 		times[3] = time.Now()
 		gone := time.Minute - pttl(t, server)
 		times[4] = time.Now()
-		ahead(t, server, c)
+		requireOffset(t, server, c)
 
 		least := rate * float64(times[3].Sub(times[2]))
 		most := float64(times[2].Sub(times[0])) + rate*float64(times[4].Sub(times[1]))
@@ -63,7 +63,7 @@ func TestRateChangesTheSpeedWithoutAJump(t *testing.T) {
 		c.Rate(1)
 		drift := c.Offset()
 		require.GreaterOrEqual(t, (drift - time.Hour).Abs(), time.Duration(math.Abs(rate-1)*float64(200*time.Millisecond)))
-		ahead(t, server, c)
+		requireOffset(t, server, c)
 		require.Equal(t, drift, c.Offset())
 	}
 }
@@ -112,7 +112,7 @@ func TestStoppedClockExpiresNothing(t *testing.T) {
 	require.Equal(t, 100*time.Millisecond, pttl(t, server))
 	c.Reset()
 	require.Equal(t, process.NoKey, pttl(t, server))
-	ahead(t, server, c)
+	requireOffset(t, server, c)
 }
 
 // The server's event loop runs on CLOCK_MONOTONIC.
@@ -131,7 +131,7 @@ func TestServerStaysResponsiveWhateverItsClockDoes(t *testing.T) {
 			_, err := server.Do("PING")
 			require.NoError(t, err)
 		}
-		require.Less(t, time.Since(began), soon)
+		require.Less(t, time.Since(began), hangGuard)
 	}
 }
 
@@ -151,24 +151,24 @@ func TestStrobeGoesToAndFroAndEndsWhereItBegan(t *testing.T) {
 		require.InDelta(t, time.Minute, offset, float64(plusMinus+slack))
 		seen[away]++
 		return seen[true] > 3 && seen[false] > 3
-	}, soon, time.Millisecond)
+	}, hangGuard, time.Millisecond)
 	c.Jump(time.Minute)
 	stop()
 	stop()
 	require.Equal(t, 2*time.Minute, c.Offset())
-	ahead(t, server, c)
+	requireOffset(t, server, c)
 
 	c.Strobe(time.Hour, time.Millisecond)
 	stop() // of one that has ended: does nothing to this one
-	require.Eventually(t, func() bool { return c.Offset() > time.Hour }, soon, 100*time.Microsecond)
+	require.Eventually(t, func() bool { return c.Offset() > time.Hour }, hangGuard, 100*time.Microsecond)
 	c.Strobe(-time.Hour, time.Millisecond)
-	require.Eventually(t, func() bool { return c.Offset() < 0 }, soon, 100*time.Microsecond)
+	require.Eventually(t, func() bool { return c.Offset() < 0 }, hangGuard, 100*time.Microsecond)
 	c.Reset()
 	require.Zero(t, c.Offset())
-	ahead(t, server, c)
+	requireOffset(t, server, c)
 }
 
-func TestClocksOfSeveralServersAreApart(t *testing.T) {
+func TestClocksOfSeveralServersAreIndependent(t *testing.T) {
 	t.Parallel()
 	var servers []*process.Server
 	var controls []*skew.Control
@@ -179,14 +179,14 @@ func TestClocksOfSeveralServersAreApart(t *testing.T) {
 	controls[1].Jump(20 * time.Second)
 	controls[2].Set(-20*time.Second, 2)
 	for i := range servers {
-		ahead(t, servers[i], controls[i])
+		requireOffset(t, servers[i], controls[i])
 	}
 	// A restarted server has the clock of its control, from its first command.
 	require.NoError(t, servers[1].Restart(false))
-	ahead(t, servers[1], controls[1])
+	requireOffset(t, servers[1], controls[1])
 }
 
-func TestMisuseIsNamed(t *testing.T) {
+func TestInvalidArgumentsPanic(t *testing.T) {
 	t.Parallel()
 	c := newControl(t)
 	for _, rate := range []float64{-1, math.NaN(), math.Inf(1)} {

@@ -45,7 +45,7 @@ func (c *Control) endStrobeLocked() {
 }
 
 func (s *strobe) run(c *Control, amplitude, period time.Duration) {
-	defer c.setSwing(0)
+	defer c.setStrobeOffset(0)
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	for away := true; ; away = !away {
@@ -55,18 +55,18 @@ func (s *strobe) run(c *Control, amplitude, period time.Duration) {
 			return
 		}
 		if away {
-			c.setSwing(amplitude)
+			c.setStrobeOffset(amplitude)
 		} else {
-			c.setSwing(0)
+			c.setStrobeOffset(0)
 		}
 	}
 }
 
-func (c *Control) setSwing(d time.Duration) {
+func (c *Control) setStrobeOffset(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if d != c.swing {
-		c.swing = d
+	if d != c.strobeOffset {
+		c.strobeOffset = d
 		c.storeLocked()
 	}
 }
