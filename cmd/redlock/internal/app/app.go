@@ -40,7 +40,7 @@ func commands() []*cli.Command {
 }
 
 func init() {
-	logging.Disable() // our own errors include those of the nodes
+	logging.Disable() // go-redis need not log: the command reports node errors itself
 }
 
 const help = `Runs jobs under a distributed lock, and inspects the Redis nodes that store
@@ -127,7 +127,7 @@ func Run(args []string, in io.Reader, out, errs io.Writer) int {
 		err = checkNoJobIgnored(root, args, err)
 	}
 	if err != nil && err.Error() != "" {
-		// The library's errors have the same prefix.
+		// Library errors also start with "redlock: ", which should appear only once.
 		fmt.Fprintln(errs, strings.Replace("redlock: "+err.Error(), ": redlock: ", ": ", 1))
 	}
 	return int(exit.CodeOf(err))
@@ -154,7 +154,7 @@ func rootAction(ctx context.Context, c *cli.Command) error {
 	case c.Bool("version"), c.Bool("v"):
 		return printVersion(ctx, c)
 	default:
-		// A container whose arguments are missing must not look like a job that succeeded.
+		// Fail, so that a container started without arguments does not look like a successful job.
 		return errors.Join(cli.ShowRootCommandHelp(c), exit.Errorf(exit.Usage, "no command given"))
 	}
 }

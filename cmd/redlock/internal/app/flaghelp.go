@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// usageWidth is what the longest flag name leaves of 80 columns.
+	// usageWidth is the width of a flag's description: 80 columns minus the longest flag name.
 	usageWidth = 50
 
 	// usageBreak continues a flag's description in the same column of the help page.
@@ -16,7 +16,7 @@ const (
 
 func init() {
 	flagText := cli.FlagStringer
-	cli.FlagStringer = func(f cli.Flag) string { // with one hyphen, as in all examples
+	cli.FlagStringer = func(f cli.Flag) string { // show flags with one hyphen, as the examples do
 		names, usage, _ := strings.Cut(flagText(f), "\t")
 		return strings.ReplaceAll(names, "--", "-") + "\t" + wrapUsage(usage)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
-// man returns the command that prints the manual page. It is made of the same texts as help.
+// man returns the command that prints the manual page, which is generated from the help texts.
 func man() *cli.Command {
 	return &cli.Command{
 		Name:  "man",
@@ -29,7 +29,7 @@ func man() *cli.Command {
 	}
 }
 
-// manual returns the page in the language of man(7).
+// manual returns the manual page in man(7) format.
 func manual(root *cli.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ".TH REDLOCK 1 \"\" \"redlock %s\"\n.nh\n.ad l\n", escape(root.Version))
@@ -47,7 +47,7 @@ func manual(root *cli.Command) string {
 	return b.String()
 }
 
-// writeFlags writes the flags of some categories, as help shows them.
+// writeFlags writes the help text of the flags in the wanted categories.
 func writeFlags(b *strings.Builder, c *cli.Command, wanted func(category string) bool) {
 	for _, f := range c.VisibleFlags() {
 		if in, ok := f.(cli.CategorizableFlag); !ok || !wanted(in.GetCategory()) || f.Names()[0] == "help" {
@@ -58,7 +58,7 @@ func writeFlags(b *strings.Builder, c *cli.Command, wanted func(category string)
 	}
 }
 
-// paragraphs returns a text of help, in which lines that are set in stay as they are.
+// paragraphs converts a help text to man(7) paragraphs. Indented blocks keep their formatting.
 func paragraphs(text string) string {
 	var b strings.Builder
 	for _, block := range strings.Split(text, "\n\n") {
@@ -78,7 +78,7 @@ func paragraphs(text string) string {
 	return b.String()
 }
 
-// escape returns text that means nothing to man.
+// escape escapes the characters that are special in man(7) format.
 func escape(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "\n.", "\n\\&.", "\n'", "\n\\&'").Replace(text)
 	if strings.HasPrefix(text, ".") || strings.HasPrefix(text, "'") {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
 
-// withHints returns a handler that rewrites the errors of package cli to say what to type,
-// and then calls next, if there is one.
+// withHints returns a handler that adds suggestions to the usage errors of package cli, and then
+// calls next unless it is nil.
 func withHints(next cli.OnUsageErrorFunc) cli.OnUsageErrorFunc {
 	return func(ctx context.Context, c *cli.Command, err error, isSubcommand bool) error {
 		if !hasStatus(err) {
@@ -99,7 +99,7 @@ func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
 	case hasStatus(err):
 		return err
 	case ignored && args[len(args)-1] == completionFlag:
-		return exit.Errorf(exit.Usage, "") // zsh would show a message on every Tab
+		return exit.Errorf(exit.Usage, "") // no message, because zsh would print it on every Tab
 	case ignored:
 		return exit.Errorf(exit.Usage, "the job was not run, because the command line asks for help")
 	case err != nil:
@@ -109,7 +109,7 @@ func checkNoJobIgnored(root *cli.Command, args []string, err error) error {
 	}
 }
 
-// completionFlag ends the command lines that shell completion runs.
+// completionFlag is the last argument when a shell asks for completions.
 const completionFlag = "--generate-shell-completion"
 
 func namesJob(root *cli.Command, args []string) bool {

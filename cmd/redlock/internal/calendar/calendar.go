@@ -25,7 +25,7 @@ const Category = "schedule"
 func Flags(c *period.Calendar) []cli.Flag {
 	c.Zone = time.UTC
 	return []cli.Flag{
-		// -period has no variable, because it would change the meaning of -keep in nested jobs.
+		// -period has no environment variable, because nested -keep jobs would inherit it.
 		input.Var(&c.Length, parseLength, input.Spec{Name: "period", Usage: "`length` of the period: minute, hour, day, week, month or a duration", Category: Category}),
 		input.Var(&c.Zone, parseZone, input.Spec{Name: "tz", Env: "REDLOCK_TZ", Usage: "IANA time `zone` of the periods", Default: "UTC", Category: Category}),
 		input.Var(&c.Offset, parseOffset, input.Spec{Name: "offset", Env: "REDLOCK_OFFSET", Usage: "shift the start of every period by this `duration`, such as 2h or -1d", Category: Category}),
@@ -57,7 +57,7 @@ func String(c period.Calendar) string {
 	return flags
 }
 
-// The errors of the following functions continue a sentence whose subject is the rejected text.
+// The parsers' errors are printed after the rejected text, as in `"x" is not a period`.
 
 var namedLengths = map[string]period.Length{
 	"minute": period.Hour / 60, "minutely": period.Hour / 60, "midnight": period.Day,
@@ -91,8 +91,8 @@ func parseOffset(text string) (time.Duration, error) {
 	return d, err
 }
 
-// ParseSince parses a period's ID, which stands for its start, or a fixed time. A time without a UTC
-// offset is in the zone of c.
+// ParseSince parses a period's ID, which stands for its start, or a fixed time. A time without a
+// UTC offset is in the zone of c.
 func ParseSince(c period.Calendar, text string) (time.Time, error) {
 	text = strings.ToUpper(strings.Replace(text, " ", "T", 1))
 	if p, err := c.Named(text); err == nil && p.ID == text {
@@ -133,7 +133,7 @@ var (
 // cannot list the zones.
 func zoneSpellings(name string) []string {
 	words := zoneWord.FindAllString(strings.ToLower(name), -1)
-	if len(words) > 9 { // America/North_Dakota/New_Salem has the most
+	if len(words) > 9 { // no zone has more parts than America/North_Dakota/New_Salem
 		return nil
 	}
 	spellings := []string{""}

@@ -21,7 +21,8 @@ func Text(s string) string {
 	return s
 }
 
-// credentials is greedy, because a malformed password may contain any character.
+// credentials matches a URL's user and password. It is greedy, because a malformed password may
+// contain any character.
 var credentials = regexp.MustCompile(`(?s)(\w+://).*@|[^\s:]*:.*@`)
 
 // Redact hides anything in s that looks like the credentials of a URL.

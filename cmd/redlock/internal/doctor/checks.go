@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
-// checks are all of them. A name is part of what -json prints: keep it.
+// checks lists every check. The IDs appear in the output of -json and must not change.
 var checks = []check{
 	{id: "reach", see: "Errors and alerts", all: reach, fix: "Start the node, or fix the cause that the error names."},
 	{id: "twins", assumption: "A0", see: "Changing the set of nodes", needs: []string{"run_id"}, all: twins,
@@ -99,7 +99,7 @@ func twins(f *fleet, known []*master) []finding {
 	var found []finding
 	for i, a := range known {
 		for _, b := range known[:i] {
-			if isTwin(a, b) && (!isShard(a) || !isShard(b)) { // membership compares Clusters
+			if isTwin(a, b) && (!isShard(a) || !isShard(b)) { // the membership check compares Clusters
 				found = append(found, finding{Level: fail, Nodes: []string{b.name, a.name},
 					Text: fmt.Sprintf("both addresses reach the same server (run_id %s): at most %d of the %d nodes are independent",
 						display.Text(fmt.Sprintf("%.8s", a.facts["run_id"])), f.size()-1, f.size())})
@@ -109,7 +109,7 @@ func twins(f *fleet, known []*master) []finding {
 	return found
 }
 
-// shared finds data that servers share, by the probes of others.
+// shared reports a server that shares data with another node, because it has that node's probe key.
 func shared(f *fleet, m *master) (level, text string) {
 	if m.facts["role"] == "slave" {
 		return "", ""
@@ -191,7 +191,7 @@ func role(_ *fleet, m *master) (level, text string) {
 	}
 }
 
-// oldest is the first major version that the lock is tested with.
+// oldest is the oldest major version of Redis that the library is tested with.
 const oldest = 6
 
 func version(_ *fleet, m *master) (level, text string) {
@@ -253,7 +253,7 @@ func endless(_ *fleet, m *master) (level, text string) {
 	return fail, fmt.Sprintf("keys without an expiry permanently block the locks of the same name: %q", m.endless)
 }
 
-// counters compares how many counters for fences the masters have.
+// counters reports masters that have far fewer fencing counters than another master.
 func counters(_ *fleet, known []*master) []finding {
 	known = slices.DeleteFunc(known, isShard) // a shard has only some of its node's counters
 	var most int64

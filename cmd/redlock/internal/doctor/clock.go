@@ -13,18 +13,19 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// A reading says how far a master's clock was ahead of ours: from least to most, since the
-// answer was on its way for an unknown part of the round trip.
+// A reading is one measurement of how far a master's clock is ahead of the local clock. The offset
+// is a range from least to most, because the server read its clock at an unknown point of the round
+// trip.
 type reading struct {
-	at          time.Duration // on our clock
+	at          time.Duration // the local time at which the reply arrived
 	least, most time.Duration
 }
 
 // sent returns the local time at which the request was sent.
 func (r reading) sent() time.Duration { return r.at - (r.most - r.least) }
 
-// moved returns by how much the clock has moved against ours from one reading to the next,
-// as far as that is certain: 0 if it may have stood still.
+// moved returns the smallest change in the clock offset that is consistent with both readings. It
+// returns 0 if their ranges overlap.
 func moved(from, to reading) time.Duration {
 	switch {
 	case to.least > from.most:
@@ -36,10 +37,10 @@ func moved(from, to reading) time.Duration {
 	}
 }
 
-// Limits of what clocks may do against each other.
+// Thresholds for the differences between clocks.
 const (
-	driftFactor = 0.01   // what the lock allows for
-	maxSlew     = 500e-6 // what NTP corrects at most
+	driftFactor = 0.01   // the rate error that the lock tolerates
+	maxSlew     = 500e-6 // the largest rate error that NTP corrects
 	maxOffset   = time.Second
 )
 
@@ -73,8 +74,9 @@ func maxDrift(readings []reading) float64 {
 	return bound
 }
 
-// rate returns by which part a clock is faster than ours, at least and at most; below 0 it is
-// slower. It goes by the two readings that tell the most: far apart, with quick answers.
+// rate returns bounds on how much faster the server's clock runs than the local clock, as a
+// fraction that is negative for a slower clock. It uses the pair of readings with the tightest
+// bounds.
 func rate(readings []reading) (least, most float64) {
 	least, most = math.Inf(-1), math.Inf(1)
 	for i, from := range readings {
@@ -89,7 +91,8 @@ func rate(readings []reading) (least, most float64) {
 	return least, most
 }
 
-// isRateConclusive reports whether the readings tell if a clock is as even as the lock assumes.
+// isRateConclusive reports whether the readings prove the rate error to be either within or beyond
+// driftFactor.
 func isRateConclusive(readings []reading) bool {
 	least, most := rate(readings)
 	return least > driftFactor || most < -driftFactor || -driftFactor <= least && most <= driftFactor

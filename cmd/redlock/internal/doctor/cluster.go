@@ -17,7 +17,8 @@ import (
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
-// perMaster returns a reader for each master at a. That is r, unless a is a reachable Cluster.
+// perMaster returns a reader for each master of the Cluster at a. If a is a single server or an
+// unreachable Cluster, it returns only r.
 func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address) (shards readers) {
 	if !a.IsCluster() {
 		return readers{r}
@@ -58,8 +59,8 @@ func (r *reader) membersAt(ctx context.Context, a nodelist.Address, addr string)
 	return slices.Collect(maps.Values(slots.Servers()))
 }
 
-// readCluster reads the Cluster settings of a shard. For a plain address of a Cluster's server, it
-// reads which Cluster that is.
+// readCluster reads the Cluster settings of a shard. If the server is a Cluster member but was
+// listed without cluster=true, it reads the IDs of that Cluster's servers instead.
 func (r *reader) readCluster(ctx context.Context) {
 	if !isShard(r.master) {
 		r.facts["migrating"], r.facts["config "+fullCoverage] = collected, collected
@@ -86,7 +87,7 @@ func sameNode(a, b *master) bool   { return isShard(a) && a.index == b.index }
 // perNode returns the first master of each node. The masters of a Cluster must be adjacent.
 func perNode(all []*master) []*master { return slices.CompactFunc(slices.Clone(all), sameNode) }
 
-// membership finds nodes that belong to the same Cluster, and addresses that reach several Clusters.
+// membership finds nodes that share a Cluster, and addresses that reach several Clusters.
 func membership(f *fleet, _ []*master) (found []finding) {
 	nodes := perNode(f.masters)
 	for i, a := range nodes {

@@ -94,7 +94,7 @@ func (s *settings) validate(args []string) error {
 	}
 }
 
-// verdict returns the exit status as an error with no message, because the report is already printed.
+// verdict returns the exit status as an error. It has no message, as the report is already printed.
 func verdict(f *fleet, found []finding) error {
 	isSevere := func(x finding) bool { return x.Level == fail || x.Level == unknown }
 	switch {

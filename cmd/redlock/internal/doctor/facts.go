@@ -1,5 +1,5 @@
-// Package doctor finds out whether Redis masters are what the lock assumes of them. It first
-// reads facts and then judges them, without asking again.
+// Package doctor checks whether Redis masters meet the assumptions of the lock. It first reads
+// facts from every server, and then evaluates the checks without further requests.
 package doctor
 
 import (
@@ -11,21 +11,21 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// A fleet is all that is known of the masters and of how they are used.
+// A fleet holds the facts about all masters, and the settings of the clients that use them.
 type fleet struct {
 	masters     []*master
 	prefix      string
-	ttl         time.Duration // the longest in use
+	ttl         time.Duration // the longest TTL that any client uses
 	guard       time.Duration // the restart guard, or 0
-	lossGuard   time.Duration // or 0
+	lossGuard   time.Duration // the loss guard, or 0
 	nodeTimeout time.Duration
-	exposed     string // how others can learn the passwords
+	exposed     string // how other local users can read the passwords, or ""
 	readOnly    bool   // checks that write are skipped
 
 	incomplete record.Copies // a record that lacks copies, if one was found
 }
 
-// size and reachable count nodes, so they count a Cluster once.
+// size returns the number of nodes. Like reachable, it counts a Cluster as one node.
 func (f *fleet) size() int      { return len(perNode(f.masters)) }
 func (f *fleet) reachable() int { return len(perNode(f.answering())) }
 func (f *fleet) quorum() int    { return f.size()/2 + 1 }
@@ -35,52 +35,52 @@ func (f *fleet) count(matches func(*master) bool) int {
 	return len(perNode(slices.DeleteFunc(slices.Clone(f.masters), func(m *master) bool { return !matches(m) })))
 }
 
-// answering are the masters that could be connected to.
+// answering returns the masters that are reachable.
 func (f *fleet) answering() []*master {
 	return slices.DeleteFunc(slices.Clone(f.masters), func(m *master) bool { return m.down != "" })
 }
 
-// A master is what was read of one.
+// A master holds the facts read from one server.
 type master struct {
 	name string
 	ips  []string
-	down string // why there is no connection
+	down string // the connection error, or "" if the server is reachable
 
-	index        int      // of its node in the list of addresses
+	index        int      // the position of its node in the address list
 	cluster      string   // the name of its node, if the address has cluster=true
 	members      []string // the server IDs of the Cluster to which the server belongs
-	foreignSeeds []string // the seeds of its node that belong to another Cluster
+	foreignSeeds []string // seed addresses of this node that belong to a different Cluster
 
 	passwords []string // removed from error replies
 
-	facts  map[string]string // INFO's and CONFIG GET's by name, and our own
+	facts  map[string]string // INFO fields, CONFIG GET parameters and doctor's own measurements
 	unread map[string]gap    // facts that could not be read
 
-	refused  string            // what it said to SET, if that has nothing to do with rights
-	denied   map[string]string // rights to lock that are missing, and what they are for
-	disabled map[string]string // commands that the server does not offer, and what they are for
-	seen     []string          // other masters whose probe was found here
-	runs     []string          // the run_id of several connections
-	open     bool              // it lets in users without a password
-	power    []string          // what the locks' user may do and no lock needs
+	refused  string            // the error from SET, unless it was an ACL denial or a redirect
+	denied   map[string]string // missing ACL rules, each with the feature that needs it
+	disabled map[string]string // disabled commands, each with the feature that needs it
+	seen     []string          // other masters whose probe key exists on this server
+	runs     []string          // the distinct run_id values seen on several connections
+	open     bool              // the server accepts clients without a password
+	power    []string          // dangerous commands that the lock user may run
 
 	noUptime string        // why the lock user cannot read the uptime
 	votesAt  time.Time     // zero unless the restart guard keeps the node from voting
 	uptime   time.Duration // as reported to the lock user; negative if the clock was set back
 
-	writeTimes []time.Duration // of writes, in order of length
+	writeTimes []time.Duration // the measured write latencies, sorted
 	slowest    command
 	clock      []reading
 	endless    []string // keys that never expire
 }
 
-// number returns a fact as a number, 0 if it is none.
+// number returns a fact as an integer, or 0 if the fact is missing or not an integer.
 func (m *master) number(fact string) int64 {
 	n, _ := strconv.ParseInt(m.facts[fact], 10, 64)
 	return n
 }
 
-// percentile returns the write that took longer than a part p of all.
+// percentile returns the p-quantile of the write latency, or 0 if no write was measured.
 func (m *master) percentile(p float64) time.Duration {
 	if len(m.writeTimes) == 0 {
 		return 0

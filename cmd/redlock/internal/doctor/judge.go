@@ -2,9 +2,9 @@ package doctor
 
 import "slices"
 
-// Levels of findings, the gravest first.
+// The levels of findings, most severe first.
 const (
-	fail    = "fail"    // two may hold one lock, or none can be had
+	fail    = "fail"    // two clients can hold one lock, or no client can acquire a lock
 	unknown = "unknown" // a check could not run, for a reason that the user can fix
 	warn    = "warn"    // one more fault causes a failure, or the server hides a setting
 	note    = "note"
@@ -12,21 +12,22 @@ const (
 
 var levels = []string{fail, unknown, warn, note}
 
-// A finding is something that is not as it should be.
+// A finding is a problem that a check has detected.
 type finding struct {
 	ID         string   `json:"id"`
 	Level      string   `json:"level"`
-	Assumption string   `json:"assumption,omitempty"` // of docs/guarantees.md
+	Assumption string   `json:"assumption,omitempty"` // the violated assumption in docs/guarantees.md
 	Nodes      []string `json:"nodes"`
 	Text       string   `json:"text"`
 	Fix        string   `json:"fix"`
 	See        string   `json:"see"` // the section of docs/runbook.md
 
-	Checks []string `json:"checks,omitempty"` // unread and hidden: the incomplete checks
-	Hidden []string `json:"hidden,omitempty"` // hidden: what the server withholds
+	Checks []string `json:"checks,omitempty"` // for IDs "unread" and "hidden": the incomplete checks
+	Hidden []string `json:"hidden,omitempty"` // for ID "hidden": the facts that the server withholds
 }
 
-// A check judges the facts that it needs of one master, or of all that have them.
+// A check turns facts into findings, using one of two functions: "each" is called per master, and
+// "all" is called once. Both receive only the masters whose needed facts were read.
 type check struct {
 	id, assumption string
 	see            string
@@ -57,7 +58,7 @@ func (f *fleet) skipped() []string {
 	return ids
 }
 
-// judge returns the findings, the gravest first.
+// judge runs the enabled checks and returns their findings, most severe first.
 func judge(f *fleet) []finding {
 	var found []finding
 	for _, c := range f.enabled() {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// healthy returns facts of n masters that nothing is wrong with.
+// healthy returns the facts of n correctly configured masters.
 func healthy(n int) *fleet {
 	f := &fleet{prefix: "locks:", ttl: time.Minute, nodeTimeout: 50 * time.Millisecond}
 	for i := range n {
@@ -34,7 +34,7 @@ func healthy(n int) *fleet {
 	return f
 }
 
-// A reply is an error that a server replied.
+// A reply is a Redis error reply.
 type reply string
 
 func (r reply) Error() string { return string(r) }
@@ -46,7 +46,7 @@ func TestHealthyFactsYieldNoFindings(t *testing.T) {
 	}
 }
 
-// Without any one fact, each check that needs it is named, and none that passes for it.
+// If any one fact is missing, a finding of level unknown names every check that uses the fact.
 func TestAnUnreadFactIsAlwaysReported(t *testing.T) {
 	for fact := range healthy(1).masters[0].facts {
 		f := healthy(3)
@@ -67,7 +67,7 @@ func TestAnUnreadFactIsAlwaysReported(t *testing.T) {
 	}
 }
 
-// What servers cannot be made to show, or only slowly.
+// These cases are impossible or slow to reproduce on real servers.
 func TestFactsAreJudged(t *testing.T) {
 	slow := func(f *fleet, n int) {
 		for _, m := range f.masters[:n] {
@@ -138,7 +138,7 @@ func TestFactsAreJudged(t *testing.T) {
 	}
 }
 
-// A clock is judged by what is certain, however long answers take.
+// The clock checks report only errors that the round-trip time cannot explain.
 func TestTheRateAndTheStepsOfAClock(t *testing.T) {
 	const rtt = 20 * time.Millisecond
 	read := func(ahead func(time.Duration) time.Duration) (readings []reading) {

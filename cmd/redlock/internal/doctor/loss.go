@@ -16,8 +16,8 @@ func losesKeys(m *master) bool {
 	return evicts || m.number("connected_slaves") > 0
 }
 
-// loss gives advice for nodes that can lose keys. The role and eviction checks keep their levels,
-// because the loss guard masks only one node at a time.
+// loss gives advice for nodes that can lose keys. A loss guard does not downgrade the findings of
+// the role and eviction checks, because it protects against only one such node at a time.
 func loss(f *fleet, known []*master) []finding {
 	x := finding{
 		Level: note, Nodes: names(slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return !losesKeys(m) })),
@@ -39,7 +39,8 @@ func loss(f *fleet, known []*master) []finding {
 	return []finding{x}
 }
 
-// delayed reports that the reachable nodes are a quorum, but too few for the loss guard to grant at once.
+// delayed reports a fleet that has a quorum, but so few reachable nodes that the loss guard delays
+// every lock.
 func delayed(f *fleet, known []*master) []finding {
 	n, up := f.size(), len(perNode(known))
 	if f.lossGuard == 0 || up < f.quorum() || n-up <= cost.DownWithoutDelay(n) {

@@ -24,15 +24,15 @@ import (
 )
 
 const (
-	probeTTL       = 30 * time.Second // of the keys that doctor writes and deletes
-	connections    = 8                // a balancer sends some of them elsewhere
+	probeTTL       = 30 * time.Second // the TTL of the probe keys, which doctor also deletes
+	connections    = 8                // how many connections to open to detect a load balancer
 	writes         = 200
-	maxWriteTime   = 2 * time.Second // at most
-	readings       = 20              // of a clock, while it is watched
-	maxWatchFactor = 10              // how many times longer it is watched if answers are slow
+	maxWriteTime   = 2 * time.Second // the time limit for measuring write latency
+	readings       = 20              // clock readings per -watch interval
+	maxWatchFactor = 10              // if replies are slow, -watch is extended up to this factor
 	fences         = "redlock:fences"
 	fullCoverage   = "cluster-require-full-coverage"
-	collected      = "told" // the value of a fact that is kept elsewhere
+	collected      = "told" // placeholder value for a fact whose data is stored elsewhere
 )
 
 // A reader reads the facts of one master.
@@ -46,12 +46,12 @@ type reader struct {
 	readOnly bool
 	user     string // the value of -doctor-user
 
-	options              *redis.Options // of the user that locks
+	options              *redis.Options // the connection options of the lock user
 	locks                *redis.Client
-	reads                *redis.Client // of the user that may read more
-	probe                string        // our key on this master
+	reads                *redis.Client // logs in as -doctor-user if set; otherwise the same as locks
+	probe                string        // the test key that doctor writes to this master
 	others               map[string]string
-	nodeLocks, nodeReads *keyscan.Node // like locks and reads, for all masters of the node
+	nodeLocks, nodeReads *keyscan.Node // like locks and reads, but routed to the right Cluster shard
 }
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
@@ -71,8 +71,8 @@ func read(ctx context.Context, s *settings, nodes []nodelist.Address) *fleet {
 	return f
 }
 
-// Writes returns how long writes took on each node, sorted, or nil for a node that does not answer.
-// For a Cluster, it returns the writes of the master with the highest median.
+// Writes measures write latencies and returns them sorted, per node. The slice is nil for a node
+// that does not reply. For a Cluster, it has the latencies of the master with the highest median.
 func Writes(ctx context.Context, m *masters.Settings, nodes []nodelist.Address) [][]time.Duration {
 	readers := newReaders(ctx, &settings{masters: m}, nodes)
 	readers.all(ctx, (*reader).connect)
@@ -145,7 +145,7 @@ func probeID() string {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(id[:])
 }
 
-// all does something to all masters that answer, at the same time.
+// all runs the function concurrently for every reachable master.
 func (all readers) all(ctx context.Context, do func(*reader, context.Context)) {
 	parallel.Each(all, func(_ int, r *reader) {
 		if r.down == "" {
@@ -154,7 +154,7 @@ func (all readers) all(ctx context.Context, do func(*reader, context.Context)) {
 	})
 }
 
-// client returns a client that repeats nothing.
+// client returns a client with retries disabled.
 func (r *reader) client(opt *redis.Options) *redis.Client {
 	o := *opt
 	o.MaxRetries, o.DialerRetries, o.DialerRetryTimeout, o.ContextTimeoutEnabled = -1, 1, 1, true
@@ -189,7 +189,7 @@ func addresses(ctx context.Context, opt *redis.Options) []string {
 	if err != nil {
 		return nil
 	}
-	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // connecting tells more of an error
+	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // connect reports a DNS failure
 	return ips
 }
 
@@ -205,7 +205,8 @@ func (r *reader) end(ctx context.Context) {
 	_ = r.reads.Close()
 }
 
-// read takes a bounded time: what a master that hangs does not tell stays unknown.
+// read collects the facts of one master within a time limit. If the master hangs, the remaining
+// facts stay unknown.
 func (r *reader) read(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxWatchFactor*r.watch+maxWriteTime+2*r.timeout)
 	defer cancel()
@@ -240,7 +241,7 @@ func (r *reader) readCounters(ctx context.Context) {
 	r.facts["counters"] = strconv.FormatInt(n, 10)
 }
 
-// readProbes looks for what was written to other masters.
+// readProbes checks whether this master has the probe keys that were written to other masters.
 func (r *reader) readProbes(ctx context.Context) {
 	for probe, of := range r.others {
 		err := r.locks.Get(ctx, probe).Err()
@@ -267,7 +268,7 @@ func (r *reader) markKnown(fact, right string, err error) bool {
 // readAnonymousAccess tries to read a key without a password.
 func (r *reader) readAnonymousAccess(ctx context.Context) {
 	if t := r.options.TLSConfig; t != nil && len(t.Certificates) > 0 {
-		r.facts["door"] = collected // it takes a certificate
+		r.facts["door"] = collected // clients authenticate with a certificate
 		return
 	}
 	o := *r.options
@@ -278,7 +279,7 @@ func (r *reader) readAnonymousAccess(ctx context.Context) {
 	r.open = r.markKnown("door", "+get", err) && (err == nil || errors.Is(err, redis.Nil) || isRedirect(err))
 }
 
-// maxEndless is how many keys are named.
+// maxEndless limits how many keys without an expiry are reported per master.
 const maxEndless = 5
 
 func (r *reader) readKeys(ctx context.Context) {

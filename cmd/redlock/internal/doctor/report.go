@@ -38,7 +38,8 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 	return err
 }
 
-// fingerprint is the same for clients that share their locks (A0).
+// fingerprint returns a digest of the prefix and the nodes. Clients that share locks must have the
+// same fingerprint (assumption A0 in docs/guarantees.md).
 func (f *fleet) fingerprint() string {
 	var locations []string
 	for _, m := range perNode(f.masters) {
@@ -47,7 +48,7 @@ func (f *fleet) fingerprint() string {
 	return redisnode.Fingerprint(f.prefix, locations)
 }
 
-// A document is what -json prints.
+// A document is the output of -json.
 type document struct {
 	Version     int       `json:"v"`
 	Fingerprint string    `json:"fingerprint"`

@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
-// useGuard completes the fix for a node that can lose locks in a restart.
+// useGuard is the advice to enable the restart guard, which several findings share.
 const useGuard = "set -restart-guard (Options.RestartGuard) to the longest TTL on every client"
 
 func isGuarded(f *fleet) bool   { return f.guard > 0 }
@@ -58,7 +58,8 @@ func fsync(_ *fleet, m *master) (level, text string) {
 	}
 }
 
-// records reports the data that outlives a TTL, which the restart guard does not protect.
+// records reports a node on which a restart loses the records of "redlock once" and the MinHold
+// marks. Both outlive the TTL, so the restart guard does not protect them.
 func records(_ *fleet, m *master) (level, text string) {
 	if !lacksAOF(m) {
 		return "", ""
@@ -87,7 +88,7 @@ func (r *reader) readUptime(ctx context.Context) {
 		r.uptime = time.Duration(seconds) * time.Second
 		up := r.uptime
 		if up != 0 {
-			up -= time.Second // the field can be one second too high
+			up -= time.Second // uptime_in_seconds can be up to one second too high
 		}
 		if wait := cost.GuardWindow(r.guard) - up; wait > 0 {
 			r.votesAt = time.Now().Add(wait)
@@ -102,8 +103,8 @@ func mayGuard(_ *fleet, m *master) (level, text string) {
 	return fail, "clients with the restart guard cannot use the node: " + m.noUptime
 }
 
-// young reports the nodes that do not vote yet. They need no repair, so the finding is a
-// warning only if they leave no quorum, or if a negative uptime prolongs the wait.
+// young reports the nodes that the restart guard excludes from voting. That ends by itself, so the
+// finding is a warning only if no quorum remains, or if a negative uptime prolongs the wait.
 func young(f *fleet, known []*master) []finding {
 	level, outage := note, ""
 	if f.reachable()-f.youngNodes() < f.quorum() {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
-// What rights are for.
+// The features that need permissions, as findings name them.
 const (
 	toLock  = "locking"
 	toQueue = "queueing"
@@ -19,7 +19,8 @@ const (
 	toFence = "fencing"
 )
 
-// rights are tried with commands that change nothing, or only the probe. KEY stands for it.
+// rights lists each ACL rule with a command that tests it. The commands change nothing but the
+// probe key, for which KEY is a placeholder.
 var rights = []struct{ right, use, command string }{
 	{"+set", toLock, "SET KEY x XX PX 30000"},
 	{"+get", toLock, "GET KEY"},
@@ -36,7 +37,7 @@ var rights = []struct{ right, use, command string }{
 	{"+publish", toQueue, "PUBLISH " + channel + " x"},
 	{"+pubsub|numsub", toSkip, "PUBSUB NUMSUB " + channel},
 	{"+hget", toFence, "HGET KEY:none x"},
-	{"+hset", toFence, "HSET KEY:none x x x"}, // an error in any case: a value is missing
+	{"+hset", toFence, "HSET KEY:none x x x"}, // the odd argument count makes HSET fail without writing
 }
 
 const channel = "redlock:wake:doctor"
@@ -77,7 +78,7 @@ func (r *reader) note(right, use string, err error) {
 	}
 }
 
-// neededFor returns the sorted keys of missing that a use needs, separated by sep.
+// neededFor returns the keys of missing whose value is use, sorted and joined by sep.
 func neededFor(use string, missing map[string]string, sep string) string {
 	var names []string
 	for name, of := range missing {
@@ -89,7 +90,7 @@ func neededFor(use string, missing map[string]string, sep string) string {
 	return strings.Join(names, sep)
 }
 
-// lacking returns the missing permissions for a use.
+// lacking returns the missing permissions for a feature such as toLock.
 func (m *master) lacking(use string) string { return neededFor(use, m.denied, " ") }
 
 // disabledCommands reports commands that the library needs and no ACL rule can enable.
@@ -171,7 +172,7 @@ func (r *reader) readPower(ctx context.Context) {
 		switch {
 		case redis.HasErrorPrefix(err, "Command '") && strings.HasSuffix(err.Error(), "not found"):
 			// The server has removed the command, so no user can run it.
-		case redis.HasErrorPrefix(err, "User '"): // authenticated outside the server's ACL
+		case redis.HasErrorPrefix(err, "User '"): // the server's ACL has no such user, as with external authentication
 			r.unread["power"] = gap{"+acl|dryrun", errOmitted}
 			return
 		case err != nil:

@@ -13,7 +13,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
-// latency judges writes against the node timeout: by the slowest that a quorum needs.
+// latency compares each master's p99 write latency with the node timeout. The check fails only if
+// the fast nodes are too few for a quorum.
 func latency(f *fleet, known []*master) []finding {
 	slowerThan := func(limit time.Duration) []*master {
 		return slices.DeleteFunc(slices.Clone(known), func(m *master) bool { return m.percentile(0.99) <= limit })
@@ -33,7 +34,7 @@ func latency(f *fleet, known []*master) []finding {
 	}
 }
 
-// A command is one that a server has had, and how long it took, but for one in a thousand.
+// A command is the name of a Redis command and its p99.9 latency on one server.
 type command struct {
 	name string
 	took time.Duration
@@ -50,13 +51,13 @@ func (r *reader) readCommands(ctx context.Context) {
 	for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); {
 		name, percentiles, _ := strings.Cut(strings.TrimPrefix(lines.Text(), "latency_percentiles_usec_"), ":")
 		_, most, _ := strings.Cut(percentiles, "p99.9=")
-		micros, _ := strconv.ParseFloat(most, 64) // 0 for another line
+		micros, _ := strconv.ParseFloat(most, 64) // 0 for a line without percentiles
 		c := command{name, time.Duration(micros * float64(time.Microsecond))}
 		r.slowest = slices.MaxFunc([]command{r.slowest, c}, func(a, b command) int { return cmp.Compare(a.took, b.took) })
 	}
 }
 
-// slow finds what keeps a server from answering now and then: it does one thing at a time.
+// slow reports slow commands, forks and fsyncs, which block all clients of a Redis server.
 func slow(f *fleet, m *master) (level, text string) {
 	fork := time.Duration(m.number("latest_fork_usec")) * time.Microsecond
 	switch stalls := m.number("aof_delayed_fsync"); {
@@ -71,7 +72,7 @@ func slow(f *fleet, m *master) (level, text string) {
 	}
 }
 
-// readWrites measures what a lock waits for, the disk included.
+// readWrites measures the latency of SET, which includes any fsync that a lock would wait for.
 func (r *reader) readWrites(ctx context.Context) {
 	conn := r.locks.Conn()
 	defer conn.Close()

@@ -1,5 +1,4 @@
-// Package exit has the exit statuses of the command. Where sysexits.h has a number for the
-// case it is that one.
+// Package exit defines the command's exit statuses, which follow sysexits.h where possible.
 package exit
 
 import (
@@ -11,36 +10,36 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Code is an exit status. All others are those of a job that ran.
+// A Code is an exit status. Values not listed below are passed through from the job.
 type Code int
 
 // The exit statuses.
 const (
 	OK              Code = 0
-	Unhealthy       Code = 1   // status: a job is failing, or there is none
-	Usage           Code = 64  // flags or arguments that cannot be used; nothing was done
-	RecordedFailure Code = 65  // once: the job was skipped, because it is recorded as failed
-	AlreadyDone     Code = 65  // skip: the job has succeeded in that period
-	NoQuorum        Code = 69  // too many nodes failed or were late
-	Internal        Code = 70  // a fault of the command itself
-	CannotFork      Code = 71  // the system started no process
-	NotRecorded     Code = 73  // once: the job succeeded, and too few nodes have the record of that; status: -metrics-file cannot be written
-	Held            Code = 75  // another has the lock
+	Unhealthy       Code = 1   // redlock status: a job is failing, or no job was found
+	Usage           Code = 64  // invalid flags or arguments; nothing was done
+	RecordedFailure Code = 65  // redlock once: the job was skipped, because it is recorded as failed
+	AlreadyDone     Code = 65  // redlock skip: the job has already succeeded in that period
+	NoQuorum        Code = 69  // too many nodes failed or timed out
+	Internal        Code = 70  // an unexpected error in redlock itself
+	CannotFork      Code = 71  // the system could not create a process
+	NotRecorded     Code = 73  // redlock once could not record a success, or status could not write -metrics-file
+	Held            Code = 75  // another client holds the lock
 	Lost            Code = 76  // the lock was lost before the job had ended
-	NoRights        Code = 77  // so many nodes refuse the user that no quorum is left
-	Finding         Code = 78  // doctor: a check has failed
+	NoRights        Code = 77  // authentication or ACL errors prevent a quorum
+	Finding         Code = 78  // redlock doctor: a check has failed
 	TimedOut        Code = 124 // the job ran for longer than -timeout
 	NoExec          Code = 126 // the job cannot be executed
-	NotFound        Code = 127 // there is no such job
+	NotFound        Code = 127 // the job's program does not exist
 )
 
-// An Error is an error that says with which status the command ends.
+// An Error is an error with an exit status.
 type Error struct {
 	Code Code
 	Err  error
 }
 
-// Errorf returns an Error with the text of fmt.Errorf.
+// Errorf returns an [Error] with status c and a message formatted by fmt.Errorf.
 func Errorf(c Code, format string, a ...any) error { return &Error{c, fmt.Errorf(format, a...)} }
 
 func (e *Error) Error() string { return e.Err.Error() }
@@ -48,8 +47,8 @@ func (e *Error) Error() string { return e.Err.Error() }
 // Unwrap returns the error without its status.
 func (e *Error) Unwrap() error { return e.Err }
 
-// CodeOf returns the status for the result of a command: that of an Error, or else what the
-// class of the lock's error stands for.
+// CodeOf returns the exit status for err: the Code of an [Error], or else the status that
+// corresponds to the library's sentinel error.
 func CodeOf(err error) Code {
 	var own *Error
 	switch {
@@ -70,7 +69,7 @@ func CodeOf(err error) Code {
 	}
 }
 
-// codeOfOutage tells servers that refuse the user from those that are away.
+// codeOfOutage returns NoRights if denied access alone prevents a quorum, and otherwise NoQuorum.
 func codeOfOutage(err error) Code {
 	var failed *redlock.QuorumError
 	if !errors.As(err, &failed) {
@@ -82,7 +81,7 @@ func codeOfOutage(err error) Code {
 			refused++
 		}
 	}
-	if refused > 0 && refused > len(failed.Nodes)-failed.Need { // no node is named if the wait was too short for an attempt
+	if refused > 0 && refused > len(failed.Nodes)-failed.Need { // Nodes is empty if the wait ended before any attempt
 		return NoRights
 	}
 	return NoQuorum

@@ -21,17 +21,17 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A moment is when another client gets the lock.
+// A moment is the point during an unlock at which another client acquires the lock.
 type moment int
 
 const (
 	never   moment = iota
-	asked          // while somebody is asked to confirm
-	looked         // when the last look has been answered
+	asked          // while the user is asked to confirm
+	looked         // after the last read has been answered
 	writing        // just before the first write arrives
 )
 
-// changing is a node on which another gets the lock at that moment.
+// changing is a node that calls change, which gives another client the lock, at a given moment.
 type changing struct {
 	node.Node
 	at     moment
@@ -49,7 +49,7 @@ func (c changing) Send(r *node.Request) {
 	c.Node.Send(r)
 }
 
-// changed calls change before it hands on an answer.
+// changed is a receiver that calls change before it delivers a reply.
 type changed struct {
 	node.Receiver
 	change func()
@@ -60,7 +60,7 @@ func (c changed) Answered(r *node.Request, a node.Answer) {
 	c.Receiver.Answered(r, a)
 }
 
-// A typist calls typed when somebody is asked to type, and types the text.
+// A typist is a standard input that calls typed whenever it is read.
 type typist struct {
 	io.Reader
 	typed func()
@@ -76,8 +76,8 @@ const (
 	later = "232b23fb7b0be9def3a87d0a925e5212f3bead8d/server-2:4711"
 )
 
-// unlockOn runs an unlock on embedded servers that have the lock of a holder that is gone, which
-// another gets at that moment, and returns what they have in the end.
+// unlockOn unlocks a dead holder's lock on embedded servers, while another client acquires the lock
+// at the given moment. It returns the final value on each server.
 func unlockOn(t *testing.T, typed string, at moment) (values []string, outcome string, err error) {
 	t.Helper()
 	servers, stop := embedded.Start(3)
@@ -118,7 +118,7 @@ func connect(t *testing.T, s *embedded.Node) node.Node {
 	return n
 }
 
-// set gives the key a short TTL, because unlock polls it for a third of that time.
+// set stores the lock with a short TTL, because unlock watches for a third of the TTL.
 func set(t *testing.T, s *embedded.Node, value string) {
 	client := redis.NewClient(s.Options())
 	defer client.Close()

@@ -10,13 +10,13 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A claim is a value that nodes keep under the key of a lock: its holder's, if that lives.
+// A claim tracks one value of a lock's key on all nodes. The value's holder may be alive or dead.
 type claim struct {
 	*group
 	key, value string
 
-	replies []reply          // to the last look
-	found   map[string]reply // by node: the last that had the value
+	replies []reply          // the replies to the latest read
+	found   map[string]reply // each node's latest reply that contained the value
 }
 
 func newClaim(g *group, key, value string) *claim {
@@ -42,8 +42,8 @@ func (c *claim) count(value string) (n int) {
 	return n
 }
 
-// blocker returns the most common value in the last replies, and whether the lock is unavailable:
-// there is a value and fewer than a quorum of nodes are empty, or the value is a record.
+// blocker returns the most common value in the last replies, and whether that value blocks the
+// lock. A record always blocks; any other value blocks if fewer than a quorum of nodes are empty.
 func (c *claim) blocker() (value string, blocked bool) {
 	most := 0
 	for _, r := range c.replies {
@@ -54,8 +54,8 @@ func (c *claim) blocker() (value string, blocked bool) {
 	return value, most > 0 && (count(c.replies, node.VoteAbsent) < c.quorum() || isRecord(value))
 }
 
-// look asks where the value is, and reports whether somebody has extended its life since the
-// last look.
+// look reads the key on every node, and reports whether the value's TTL has been extended since the
+// previous read.
 func (c *claim) look() (extended bool) {
 	c.replies = c.ask(&node.Command{Op: node.OpLook, Key: c.key})
 	for _, r := range c.replies {
@@ -69,8 +69,8 @@ func (c *claim) look() (extended bool) {
 	return extended
 }
 
-// endsLaterThan reports whether the key lives longer than it was going to, whenever the node
-// looked, and though its clock does not run quite as ours.
+// endsLaterThan reports whether r proves that the key expires later than it did in the earlier
+// reply. It allows for the round-trip times and for clock drift.
 func (r reply) endsLaterThan(before reply) bool {
 	if r.Left < 0 || before.Left < 0 {
 		return r.Left >= 0 && before.Left < 0
@@ -79,8 +79,8 @@ func (r reply) endsLaterThan(before reply) bool {
 	return r.sent.Add(r.Left).After(before.received.Add(before.Left + drift))
 }
 
-// watch looks for so long, and reports whether somebody extends the value's life. It returns
-// early if so, or if the value is gone.
+// watch polls the key for d, and reports whether the value's TTL was extended. It returns early
+// after an extension, or if no node has the value.
 func (c *claim) watch(ctx context.Context, d time.Duration) (extended bool, err error) {
 	const pause = 500 * time.Millisecond
 	for until := time.Now().Add(d); ; {
@@ -95,11 +95,10 @@ func (c *claim) watch(ctx context.Context, d time.Duration) (extended bool, err 
 	}
 }
 
-// forever is the life of a key without an expiry.
+// forever represents the TTL of a key without an expiry.
 const forever = time.Duration(1<<63 - 1)
 
-// ttls returns how long the nodes will keep the value that had it at the last look, the
-// longest first.
+// ttls returns the value's remaining TTL on each node that had it at the last read, longest first.
 func (c *claim) ttls() []time.Duration {
 	var ttls []time.Duration
 	for _, r := range c.replies {
@@ -135,14 +134,15 @@ func (c *claim) free(value string) []reply {
 	return c.askWithRetries(&node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true})
 }
 
-// pass ends a take-over whose replies are given when its delay is over: the next gets the lock.
+// pass waits for the delay and then deletes the mark, which passes the lock to the next waiter.
+// replies are the results of take.
 func (c *claim) pass(ctx context.Context, delay time.Duration, replies []reply) error {
 	if err := wait.For(ctx, delay); err != nil {
 		return err
 	}
 	c.free(c.mark())
 	if count(replies, node.VoteYes) >= c.quorum() {
-		c.free(c.value) // where a node was down, or was given it again meanwhile
+		c.free(c.value) // a node may have missed the swap, or had the value restored since
 	}
 	return nil
 }

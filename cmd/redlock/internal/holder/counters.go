@@ -69,7 +69,7 @@ func (c counters) readSlots(ctx context.Context, n *keyscan.Node) error {
 	for _, key := range keys {
 		replies[cluster.Slot(key)] = pipe.HGetAll(ctx, key)
 	}
-	_, _ = pipe.Exec(ctx) // each command has its error
+	_, _ = pipe.Exec(ctx) // the errors are checked per command below
 	for slot, reply := range replies {
 		c.values[slot] = parseFence(reply.Val()["0"])
 		err = cmp.Or(err, reply.Err())
@@ -77,7 +77,7 @@ func (c counters) readSlots(ctx context.Context, n *keyscan.Node) error {
 	return err
 }
 
-// raises returns the commands that bring c up to the counters of all nodes.
+// raises returns the commands that raise each counter of c to its highest value on any node.
 func (c counters) raises(all []counters) (raises []*node.Command) {
 	highest, top := map[uint16]int64{}, int64(0)
 	for _, other := range all {
@@ -85,7 +85,8 @@ func (c counters) raises(all []counters) (raises []*node.Command) {
 			highest[i], top = max(highest[i], value), max(top, value)
 		}
 	}
-	// A slot and a stripe count for different locks, so only the highest counter bounds them all.
+	// Slots and stripes partition the lock names differently. If the nodes use both layouts, the
+	// only safe value for every counter is the highest of all counters.
 	if slices.ContainsFunc(all, func(other counters) bool { return other.bySlot != c.bySlot }) {
 		clear(highest)
 		for i := range c.count() {

@@ -11,14 +11,15 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A group is the masters, asked one by one: a client of the lock touches only what is its own.
+// A group sends raw commands to every node. A lock client cannot be used for that, because it
+// changes only its own locks.
 type group struct {
 	nodes   []node.Node
-	timeout time.Duration   // for each answer
-	client  *redlock.Client // on the same nodes, for records and attempts
+	timeout time.Duration   // the timeout of each request
+	client  *redlock.Client // uses the same nodes, to access records and attempts
 }
 
-// newGroup connects to the masters. One that cannot be reached says so in its answers.
+// newGroup connects to the nodes. An unreachable node causes no error here; its requests fail.
 func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
 	nodes, err := s.Open(false)
 	if err != nil {
@@ -35,14 +36,14 @@ func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
 	return g, nil
 }
 
-func (g *group) close() { _ = g.client.Close() } // nothing is under way
+func (g *group) close() { _ = g.client.Close() } // no request is in flight
 
 func (g *group) quorum() int { return len(g.nodes)/2 + 1 }
 
 // only returns a group that has only n.
 func (g *group) only(n node.Node) *group { return &group{nodes: []node.Node{n}, timeout: g.timeout} }
 
-// A reply is what one node answered, and when.
+// A reply is one node's answer, with the times at which the request was sent and answered.
 type reply struct {
 	node.Answer
 	node           string
@@ -86,7 +87,7 @@ func count(replies []reply, v node.Vote) (n int) {
 	return n
 }
 
-// requireQuorum returns an error if fewer nodes than a quorum replied to a request for op.
+// requireQuorum returns an error if fewer than a quorum of nodes replied without an error.
 func (g *group) requireQuorum(op, name string, replies []reply) error {
 	failed := &redlock.QuorumError{Op: op, Name: name, Need: g.quorum(), Class: redlock.ErrNoQuorum}
 	answered := 0

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/internal/period"
 )
 
-// A health says whether a job needs a person.
+// A health says whether a scheduled job needs an operator's attention.
 type health string
 
 const (
@@ -19,7 +19,7 @@ const (
 	unknownHealth health = "unknown"
 )
 
-// A verdict is the health of a job, with the period that decides it and what is wrong.
+// A verdict is a job's health, the period that determines it, and a description of any problem.
 type verdict struct {
 	health  health
 	entry   history.Entry
@@ -42,7 +42,7 @@ func judge(c period.Calendar, entries []history.Entry, now time.Time, within tim
 		if i := slices.IndexFunc(entries, func(e history.Entry) bool { return e.Period.ID == p.ID }); i >= 0 {
 			return entries[i]
 		}
-		return history.Entry{} // it was never due
+		return history.Entry{} // the period was never due
 	}
 	current, previous := find(c.At(now)), find(c.Before(c.At(now)))
 	switch {
@@ -75,8 +75,9 @@ func isFailure(e history.Entry) bool {
 	return e.State == history.Failed || e.State == history.Interrupted || e.State == history.Missed
 }
 
-// judgeRecords returns the verdict on a job without a schedule, which only older clients have run. If
-// its latest record names the current or the previous day, week or month, the job still runs.
+// judgeRecords returns the verdict on a job without a stored schedule, which older clients do not
+// write. The job counts as healthy if its latest record is for the current or the previous day,
+// week or month.
 func judgeRecords(entries []history.Entry, now time.Time, within time.Duration) verdict {
 	if len(entries) == 0 {
 		return verdict{health: unhealthy, problem: neverRan}

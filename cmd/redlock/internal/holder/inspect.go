@@ -93,7 +93,7 @@ func (i *inspection) run(ctx context.Context, names []string, out, errs io.Write
 // warnAboutRestarted logs the nodes that may have lost the key of a held lock.
 func (i *inspection) warnAboutRestarted(nodes []redlock.NodeHealth) {
 	log, err := i.Logger()
-	if err != nil { // -v with -q, which inspect treats as -q
+	if err != nil { // -v and -q are both set; inspect then acts as with -q
 		return
 	}
 	for _, h := range nodes {
@@ -103,7 +103,7 @@ func (i *inspection) warnAboutRestarted(nodes []redlock.NodeHealth) {
 	}
 }
 
-// lookAll looks at the locks, some at a time.
+// lookAll reads the state of the named locks, with limited concurrency.
 func lookAll(ctx context.Context, client *redlock.Client, names []string) []*lock {
 	locks := make([]*lock, len(names))
 	parallel.Limited(names, 32, func(i int, name string) {
@@ -113,7 +113,7 @@ func lookAll(ctx context.Context, client *redlock.Client, names []string) []*loc
 	return locks
 }
 
-// watchAll finds out whether the holders extend their locks, if that is asked for.
+// watchAll checks whether the holders extend their locks, if -watch is set.
 func (i *inspection) watchAll(ctx context.Context, locks []*lock) error {
 	if i.watch <= 0 {
 		return nil
@@ -162,7 +162,7 @@ func (i *inspection) print(out, errs io.Writer, locks []*lock) error {
 	}{1, locks})
 }
 
-// status returns the errors of the reads or, with -q, whether any lock is blocked.
+// status returns any read errors. With -q, it also returns exit status Held if a lock is blocked.
 func (i *inspection) status(locks []*lock) error {
 	var failed []error
 	for _, l := range locks {
@@ -177,7 +177,7 @@ func (i *inspection) status(locks []*lock) error {
 	return nil
 }
 
-// isLock reports whether a key can be a lock's: beside them are queues and fences.
+// isLock reports whether name can be a lock, rather than a waiter queue or the fencing counters.
 func isLock(name string) bool {
 	return !strings.HasSuffix(name, node.QueueSuffix) && name != "redlock:fences"
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/quorumlock/redlock/internal/history"
 )
 
-// A jobReport is the status of one job, and how -json shows it.
+// A jobReport is the status of one job, in the format of -json.
 type jobReport struct {
 	Name     string         `json:"name"`
 	Health   health         `json:"health"`
 	Problem  string         `json:"problem,omitempty"`
-	Schedule string         `json:"schedule,omitempty"` // as flags of once
+	Schedule string         `json:"schedule,omitempty"` // formatted as flags of redlock once
 	Periods  []periodReport `json:"periods"`
 
 	decisive periodReport // the period on which Health is based
@@ -37,7 +37,7 @@ type periodReport struct {
 	Reason   string        `json:"reason,omitempty"`
 	Final    bool          `json:"recorded_failure,omitempty"`
 
-	note string // for the table
+	note string // the NOTE column of the table
 }
 
 func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
@@ -81,7 +81,7 @@ func newPeriodReport(e history.Entry, zone *time.Location) periodReport {
 
 func (r *periodReport) addNote(text string) { r.note = strings.TrimPrefix(r.note+"; "+text, "; ") }
 
-// stamp returns "" for the zero time.
+// stamp formats t as RFC 3339 in the given zone. It returns "" for the zero time.
 func stamp(t time.Time, zone *time.Location) string {
 	if t.IsZero() {
 		return ""

@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// A job is a name for which the nodes may store periods.
+// A job is a scheduled job, with the periods for which the nodes have keys.
 type job struct {
 	history.Job
 	records, attempts []string // period IDs, sorted
@@ -51,10 +51,10 @@ func (s servers) findJobs(ctx context.Context, prefix string, names []string) (m
 // latestAttempt returns the attempt that started last, which has the job's current schedule. It
 // returns the zero Attempt if there is none.
 //
-// IDs of one format sort by time, so it normally suffices to read the future IDs and the newest past
-// ID of each format. After a change to a longer period, however, the current ID sorts before newer
-// IDs of the old schedule. latestAttempt therefore also reads the oldest attempt and every attempt
-// without a record, and accepts those only if their period is longer.
+// IDs of one format sort by time, so it normally suffices to read the future IDs and the newest
+// past ID of each format. After a change to a longer period, however, the current ID sorts before
+// newer IDs of the old schedule. latestAttempt therefore also reads the oldest attempt and every
+// attempt without a record, and accepts those only if their period is longer.
 func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err error) {
 	seenPast := map[period.Length]bool{}
 	for i, id := range slices.Backward(j.attempts) {
@@ -84,8 +84,8 @@ func calendarOf(a record.Attempt) (period.Calendar, error) {
 	return c, nil
 }
 
-// recent returns the future periods that have a record and the last n periods, newest first. Without
-// a schedule, it returns the last n records.
+// recent returns the future periods that have a record and the last n periods, newest first.
+// Without a schedule, it returns the last n records.
 func (j *job) recent(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
 	var recorded []period.Period
 	if j.Calendar.Length == 0 {

@@ -10,7 +10,7 @@ import (
 
 const forced = "redlock_forced_unlocks_total"
 
-// countForced adds one to the counter in the file, which it makes if there is none.
+// countForced increments the counter of forced unlocks in the file, creating the file if needed.
 func countForced(file string) error {
 	return textfile.Update(file, func(old string) (string, error) {
 		count := uint64(0)

@@ -23,7 +23,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A link is a client's way to a node: it takes time, and can be cut.
+// A link is a client's connection to a node. It adds latency and can be cut.
 type link struct {
 	node.Node
 	latency time.Duration
@@ -41,44 +41,44 @@ func (l link) Send(r *node.Request) {
 	})
 }
 
-// A world is a lock with a holder whose lock is taken over, and with others that want it.
+// A world is one simulation of a forced unlock, with a holder and competing clients.
 type world struct {
 	*testing.T
 	*rand.Rand
 	nodes   []*redlocktest.Node
 	holder  fate
 	ttl     time.Duration
-	stopped atomic.Bool // the holder's job
+	stopped atomic.Bool // the holder's job has stopped
 
 	mu    sync.Mutex
 	fence int64
-	delay time.Duration // in which nobody may get the lock
-	first time.Time     // when the first other got it
-	both  []string      // others that got it while the holder's job ran
+	delay time.Duration // how long the unlock blocks all clients
+	first time.Time     // when a competing client first acquired the lock
+	both  []string      // clients that acquired the lock while the holder's job ran
 }
 
-// A fate is what becomes of a holder before its lock is taken over.
+// A fate is the state of the holder when its lock is forcibly unlocked.
 type fate string
 
 const (
-	lives  fate = "lives"           // and extends its lock
-	dead   fate = "is dead"         // its keys are left
+	lives  fate = "lives"           // it keeps extending its lock
+	dead   fate = "is dead"         // its keys remain until they expire
 	cutOff fate = "is cut off"      // its job runs until the lease ends
-	idle   fate = "extends no lock" // so does this one's
+	idle   fate = "extends no lock" // it has no keep-alive; its job runs until the lease ends
 )
 
 func newWorld(t *testing.T, seed uint64, holder fate) *world {
 	w := &world{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), holder: holder}
 	for i := range 3 + 2*w.IntN(2) {
 		c := clock.NewSkewed(nil)
-		c.SetRate(0.98 + 0.03*w.Float64()) // as fast as the lock's drift allows, or slow
+		c.SetRate(0.98 + 0.03*w.Float64()) // from 2% slow up to the 1% fast that the lock tolerates
 		w.nodes = append(w.nodes, redlocktest.NewNode(fmt.Sprintf("node-%d", i+1), c))
 	}
 	w.ttl = time.Duration(30+w.IntN(60)) * time.Second
 	return w
 }
 
-// links returns new connections to the nodes, and what cuts them.
+// links returns new connections to the nodes, and a flag that cuts them when set.
 func (w *world) links() ([]node.Node, *atomic.Bool) {
 	links, cut := make([]node.Node, len(w.nodes)), new(atomic.Bool)
 	for i, n := range w.nodes {
@@ -89,19 +89,19 @@ func (w *world) links() ([]node.Node, *atomic.Bool) {
 
 func (w *world) client(owner string) (*redlock.Client, *atomic.Bool) {
 	links, cut := w.links()
-	// As redlock run: the job is told as long before the lease ends as it may take to stop.
+	// As in redlock run, StopMargin gives the job time to stop before the lease ends.
 	client, err := redlock.NewFrom(links, &redlock.Options{Owner: owner, Fencing: true, StopMargin: stopTime})
 	require.NoError(w, err)
 	return client, cut
 }
 
-// stopTime is how long a job runs on when it is told to stop.
+// stopTime is how long a job keeps running after it is told to stop.
 const stopTime = 5 * time.Second
 
-// hold acquires the lock and runs the holder's job. It returns when the job has met its fate.
+// hold acquires the lock, starts the holder's job, and then puts the holder in the state w.holder.
 func (w *world) hold() (value string, end func()) {
 	client, cut := w.client("holder")
-	w.nodes[0].Down() // it is healed when it is up again
+	w.nodes[0].Down() // an extension repairs the key after the node is back up
 	lock, err := client.TryAcquire(w.Context(), "n", w.ttl)
 	require.NoError(w, err)
 	w.fence = lock.Fence()
@@ -116,7 +116,7 @@ func (w *world) hold() (value string, end func()) {
 		time.Sleep(stopTime)
 		w.stopped.Store(true)
 	}()
-	// An extension, and what heals the node, may meet the take-over on their way.
+	// Time the unlock so that it can race with an extension and with the repair of the key.
 	time.Sleep(time.Duration(1+w.IntN(2))*w.ttl/3 - 50*time.Millisecond)
 	w.nodes[0].Up()
 	time.Sleep(time.Duration(w.IntN(120)) * time.Millisecond)
@@ -129,7 +129,7 @@ func (w *world) hold() (value string, end func()) {
 	return lock.Token() + "/holder", func() { _ = client.Close() }
 }
 
-// want acquires the lock again and again, until ctx ends.
+// want acquires and releases the lock repeatedly, until ctx ends.
 func (w *world) want(ctx context.Context, client *redlock.Client, hold time.Duration) {
 	for {
 		lock, err := client.Acquire(ctx, "n", 15*time.Second)
@@ -152,15 +152,15 @@ func (w *world) want(ctx context.Context, client *redlock.Client, hold time.Dura
 	}
 }
 
-// shouldContinue reports whether two jobs may still run at once, or nobody has had the lock yet.
+// shouldContinue reports whether the holder's job still runs, or no competitor has had the lock.
 func (w *world) shouldContinue() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.first.IsZero() || !w.stopped.Load()
 }
 
-// unlockNow takes the lock over without a look whether its holder lives, for the delay, 0 for
-// the command's own, which it returns.
+// unlockNow forces an unlock without checking whether the holder is alive, and returns the delay
+// that was used. A delay of 0 selects the command's default.
 func unlockNow(t *testing.T, nodes []node.Node, value string, delay time.Duration) time.Duration {
 	u := &unlocking{value: value, delay: delay, yes: true, evenIfAlive: true, out: io.Discard, errs: io.Discard}
 	g := &group{nodes: nodes, timeout: 50 * time.Millisecond}
@@ -171,8 +171,7 @@ func unlockNow(t *testing.T, nodes []node.Node, value string, delay time.Duratio
 	return time.Duration(r.DelayMS) * time.Millisecond
 }
 
-// takeOver runs a world in which the holder's lock is taken over, as unlockNow does, and
-// returns when that began.
+// takeOver runs the simulation, and returns the time at which the forced unlock began.
 func (w *world) takeOver(delay time.Duration) (began time.Time) {
 	value, end := w.hold()
 	defer end()
@@ -196,7 +195,7 @@ func (w *world) takeOver(delay time.Duration) (began time.Time) {
 	return began
 }
 
-// worlds runs many worlds, and returns how many had two jobs at the same time.
+// worlds runs one simulation per seed, and returns how many of them had overlapping jobs.
 func worlds(t *testing.T, seeds uint64, holder fate, delay func(*world) time.Duration, judge func(t *testing.T, w *world, began time.Time)) (both int) {
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
@@ -244,7 +243,7 @@ func TestTakeOverOfAHolderOutOfReachMayAddOverlap(t *testing.T) {
 func TestTheNextWaiterGetsTheLockWhenTheDelayIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := clock.NewSkewed(nil)
-		slow.SetRate(0.98) // so that the marks would end later
+		slow.SetRate(0.98) // the marks expire late, so only their deletion frees the lock on time
 		var nodes []*redlocktest.Node
 		var conns []node.Node
 		for i := range 3 {

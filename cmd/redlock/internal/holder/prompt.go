@@ -10,10 +10,10 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 )
 
-// fastFlags skip both waits. With -even-if-alive alone, the delay is still half of the TTL.
+// fastFlags skip the watch and shorten the delay, which is otherwise half of the remaining TTL.
 const fastFlags = "-even-if-alive -delay 1s"
 
-// fastPath offers fastFlags and states their risk.
+// fastPath is the message that suggests fastFlags and states their risk.
 const fastPath = "If you are certain that the holder is dead, rerun with these flags to finish in 1s:\n" +
 	"    " + fastFlags + "\n" +
 	"Risk: if the holder is alive, two jobs can run concurrently until it notices."

@@ -29,7 +29,7 @@ func (i *inspection) addRecords(ctx context.Context, client *redlock.Client, ser
 			names, jobs = append(names, name), append(jobs, l)
 		}
 	}
-	var failure error // the first, because the others usually have the same cause
+	var failure error // only the first error is logged; the others usually have the same cause
 	for n, r := range lookAll(ctx, client, names) {
 		failure = cmp.Or(failure, r.err)
 		if isRecord(r.Value) {
@@ -67,8 +67,8 @@ func latestRecords(names []string) map[string][]string {
 	return latest
 }
 
-// summarize returns the rows of the table, and a pointer to status if that can tell more. With
-// -all, the locks come first, and each job shows only its latest records unless -match asks for records.
+// summarize returns the rows of the table, and a hint if redlock status would show more. With -all,
+// the locks come first, and each job shows only its latest records unless -match contains "#".
 func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 	records := map[string]*lock{}
 	for _, l := range locks {
@@ -91,7 +91,7 @@ func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 	return rows, hint
 }
 
-// hint returns a line that points to status if l is the missing record of a period, and otherwise "".
+// hint returns a suggestion to run redlock status if l is a missing period record, or else "".
 func (l *lock) hint() string {
 	if job, _ := record.Split(l.Name); job != "" && l.State == free {
 		return "no such record: the name needs the period's exact ID, and a failed run may leave no record; see redlock status " + shellWord(job) + "\n"

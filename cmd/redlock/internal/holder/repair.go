@@ -35,8 +35,8 @@ type repair struct {
 	out, progress io.Writer
 
 	mu             sync.Mutex // guards out and the following fields
-	copied, raised []int      // by node
-	errs           []error    // the first of each node
+	copied, raised []int      // the records copied and the counters raised, per node
+	errs           []error    // the first error of each node
 	uncopyable     int        // records that lack copies and must not be copied
 }
 
@@ -69,7 +69,7 @@ func (r *repair) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.NodeTimeout = max(r.NodeTimeout, r.ConnectTimeout()) // no lock waits for these requests
+	r.NodeTimeout = max(r.NodeTimeout, r.ConnectTimeout()) // repair is not latency-sensitive
 	if r.group, err = newGroup(ctx, &r.Settings); err != nil {
 		return err
 	}

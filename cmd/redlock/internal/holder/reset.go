@@ -32,8 +32,8 @@ func resetAttempts(ctx context.Context, client *redlock.Client, name, value stri
 	return true, record.ResetAttempts(ctx, record.StoreOf(client), job, id, last)
 }
 
-// unlockAttempt handles a -token that is an attempt. The period has no record, so a host could
-// start the job; unlockAttempt therefore takes the job's lock.
+// unlockAttempt resets a period's attempt limit when -token is the value of an attempt. It holds
+// the job's lock meanwhile, because the period has no record and a host could start the job.
 func (u *unlocking) unlockAttempt(ctx context.Context, c *claim, r *result, log *slog.Logger) error {
 	if err := u.confirm(r.Name); err != nil {
 		return err

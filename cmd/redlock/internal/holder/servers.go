@@ -20,10 +20,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// servers are the masters, for commands that the lock itself has no use for.
+// servers are plain Redis clients for the nodes, for commands such as SCAN that locks do not use.
 type servers []*keyscan.Node
 
-// minReadTimeout is how long a server may take for what no lock depends on.
+// minReadTimeout is the minimum timeout for reads that no lock depends on.
 const minReadTimeout = time.Second
 
 func newServers(ctx context.Context, s *masters.Settings) (servers, error) {
@@ -43,12 +43,12 @@ func newServers(ctx context.Context, s *masters.Settings) (servers, error) {
 
 func (s servers) close() {
 	for _, c := range s {
-		_ = c.Close() // nothing is under way
+		_ = c.Close() // no request is in flight
 	}
 }
 
-// names returns the names of all locks that match, in order. It needs a quorum of servers:
-// each held lock is on one of them.
+// names returns the sorted names of the locks that match a glob pattern. It needs a quorum of
+// servers, because every held lock is on at least one server of any quorum.
 func (s servers) names(ctx context.Context, prefix, match string) ([]string, error) {
 	found, errs := keyscan.Names(ctx, s, prefix, match)
 	if err := s.checkQuorum("listing keys needs SCAN", errs); err != nil {
@@ -100,12 +100,12 @@ func (r reader) Read(ctx context.Context, name string) (nodeset.Complete, error)
 	return replies, r.checkQuorum("reading a key needs GET", errs)
 }
 
-// addWaiting adds how many clients wait for the locks, and who is next. They queue on one
-// server, which may change: the longest queue counts.
+// addWaiting sets each lock's waiter count and next waiter. Waiters queue on a single server, which
+// can change over time, so addWaiting uses the longest queue on any server.
 func (s servers) addWaiting(ctx context.Context, prefix string, locks []*lock) {
 	queues := make([][]*redis.StringSliceCmd, len(s))
 	parallel.Each(s, func(i int, c *keyscan.Node) {
-		_, _ = c.Pipelined(ctx, func(p redis.Pipeliner) error { // each command has its error
+		_, _ = c.Pipelined(ctx, func(p redis.Pipeliner) error { // a failed command counts as an empty queue
 			for _, l := range locks {
 				key := prefix + l.Name + node.QueueSuffix
 				if c.IsCluster() {

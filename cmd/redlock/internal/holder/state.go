@@ -13,47 +13,46 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// A lock is what is known of one lock, and how -json shows it.
+// A lock is the observed state of one lock, in the format of -json.
 type lock struct {
 	Name     string   `json:"name"`
 	State    state    `json:"state"`
-	Failed   bool     `json:"failed,omitempty"` // with done: the record is of a failed job
-	Holder   string   `json:"holder,omitempty"` // fit to be shown
+	Failed   bool     `json:"failed,omitempty"` // in state done: the record is of a failed job
+	Holder   string   `json:"holder,omitempty"` // the owner, safe to print
 	Value    string   `json:"value,omitempty"`
-	Nodes    []string `json:"nodes"`              // that have the value
-	Of       int      `json:"of"`                 // how many nodes there are
-	FreeInMS *int64   `json:"free_in_ms"`         // at the latest, unless it is extended; null: never
+	Nodes    []string `json:"nodes"`              // the nodes that have the value
+	Of       int      `json:"of"`                 // the total number of nodes
+	FreeInMS *int64   `json:"free_in_ms"`         // time until expiry unless extended; null means never
 	Extended *bool    `json:"extended,omitempty"` // with -watch: whether the holder extends it
-	Waiting  int      `json:"waiting"`            // clients
-	Next     string   `json:"next,omitempty"`     // the owner of the one that gets it next
+	Waiting  int      `json:"waiting"`            // the number of waiters
+	Next     string   `json:"next,omitempty"`     // the owner of the first waiter
 	Error    string   `json:"error,omitempty"`    // why the read or the watch failed
-	Records  []*lock  `json:"records,omitempty"`  // of once; see addRecords
+	Records  []*lock  `json:"records,omitempty"`  // records of redlock once; see addRecords
 
 	err  error
 	next string // Next, unquoted
 }
 
-// A state is what the nodes' answers mean.
+// A state summarizes the nodes' replies for one lock.
 type state string
 
 const (
 	free     state = "free"
 	held     state = "held"     // a quorum has one value
-	maybe    state = "maybe"    // with the nodes that do not answer it could be a quorum
+	maybe    state = "maybe"    // the nodes that did not reply could complete a quorum
 	split    state = "split"    // several values, none has a quorum
-	leftover state = "leftover" // too few nodes have the value: nobody holds
-	done     state = "done"     // a mark that nobody holds keeps others out
+	leftover state = "leftover" // too few nodes have the value for the lock to be held
+	done     state = "done"     // a record or a MinHold mark blocks the lock
 	foreign  state = "foreign"  // another program's value
-	stuck    state = "stuck"    // it has no expiry
+	stuck    state = "stuck"    // the key has no expiry
 	unknown  state = "unknown"
 
 	forcedOut state = "unlocking" // the mark of a forced unlock blocks the lock
 )
 
-// blocks reports whether an acquisition would be told that the lock is held.
+// blocks reports whether an acquisition in this state would find the lock held.
 func (s state) blocks() bool { return s != free && s != leftover && s != split && s != unknown }
 
-// stateOf returns what the nodes' answers mean.
 func stateOf(r *redlock.LookResult) state {
 	if len(r.Holdings) == 0 {
 		return free
@@ -72,9 +71,9 @@ func stateOf(r *redlock.LookResult) state {
 		return foreign
 	case isForcedMark(first.Value) && have+silent >= r.Need:
 		return forcedOut
-	case rec.Expired(time.Now()) && have < r.Need && len(r.Holdings) == 1: // a node applied the write late
+	case rec.Expired(time.Now()) && have < r.Need && len(r.Holdings) == 1: // an expired record that a node stored late
 		return leftover
-	case rec != "", isAttempt(first.Value), have >= r.Need && first.Finished: // one copy of a record counts
+	case rec != "", isAttempt(first.Value), have >= r.Need && first.Finished: // a record counts even on a single node
 		return done
 	case have >= r.Need:
 		return held
@@ -87,7 +86,7 @@ func stateOf(r *redlock.LookResult) state {
 	}
 }
 
-// newLock returns what the result of a look shows.
+// newLock converts the result of Client.Look to a lock.
 func newLock(name string, r *redlock.LookResult, err error) *lock {
 	l := &lock{Name: name, Nodes: []string{}, err: err}
 	if err != nil {
@@ -133,7 +132,7 @@ func (l *lock) age(elapsed time.Duration) {
 	}
 }
 
-// free returns when the lock is free at the latest, for people.
+// free formats the latest time at which the lock becomes free, for the table.
 func (l *lock) free(now time.Time) string {
 	switch {
 	case l.State == free || l.State == unknown:
@@ -149,7 +148,7 @@ func (l *lock) free(now time.Time) string {
 	return fmt.Sprintf("%v (%s)", short(left), at.Format(layout))
 }
 
-// short formats d with less precision the longer it is.
+// short formats d for display, rounding long durations more coarsely.
 func short(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -188,7 +187,7 @@ func (l *lock) alive() string {
 	}
 }
 
-// table prints the locks. watched: with whether their holders extend them.
+// table prints the locks as a table. If watched is set, it adds the EXTENDED column.
 func table(w io.Writer, locks []*lock, watched bool) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(watch string, cells ...string) {

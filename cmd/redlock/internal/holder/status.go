@@ -70,7 +70,7 @@ func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
 	parallel.Limited(sorted, 16, func(i int, name string) { reports[i] = s.check(ctx, jobs[name], len(names) > 0, scanErr) })
 
 	var errs []error
-	if s.metrics != "" && len(reports) > 0 { // otherwise keep the old file, so that it goes stale and alerts
+	if s.metrics != "" && len(reports) > 0 { // otherwise keep the old file, whose age triggers an alert
 		if err := textfile.Write(s.metrics, jobMetrics(reports, s.Prefix, time.Now())); err != nil {
 			errs = append(errs, exit.Errorf(exit.NotRecorded, "cannot write -metrics-file: %w", err))
 		}
@@ -78,7 +78,7 @@ func (s *status) run(ctx context.Context, names []string, out io.Writer) error {
 	if !s.Quiet {
 		errs = append(errs, printJobs(out, reports, s.json, len(names) > 0))
 	}
-	return errors.Join(append(errs, scanErr, problems(reports))...) // the first has the exit status
+	return errors.Join(append(errs, scanErr, problems(reports))...) // the first error sets the exit status
 }
 
 // check reads a job's last periods, unless the scan has failed.

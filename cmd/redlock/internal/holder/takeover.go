@@ -35,7 +35,7 @@ func (u *unlocking) unlock(ctx context.Context, c *claim, r *result, log *slog.L
 		u.report(r, c.replies)
 		return u.gone(c, r)
 	}
-	// Reset the limit before deleting the record, or a host could record the failure again.
+	// Reset the attempt limit first, or a host could recreate the deleted failure record.
 	if isRecord(c.value) {
 		if _, err := resetAttempts(ctx, c.client, r.Name, ""); err != nil {
 			log.Warn("cannot reset the attempt limit", "err", display.Text(err.Error()))
@@ -84,7 +84,7 @@ func (u *unlocking) survey(ctx context.Context, c *claim, r *result) error {
 	}
 	left := ttls[min(c.quorum(), len(ttls))-1]
 	switch {
-	// Repeating the command that set a forced mark must not cut its default delay short.
+	// Rerunning the same unlock command must not shorten the default delay of the first run.
 	case isForcedMark(c.value) && (!u.evenIfAlive || u.delay == 0 && u.value != c.value):
 		r.Outcome = outcomeSoonFree
 		return exit.Errorf(exit.Held, "an earlier unlock removed %s, and its marker still blocks the lock; %s.\n%s", c.owner(), expiry(left), fastPath)
@@ -108,7 +108,7 @@ func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.L
 	}
 	r.DelayMS = delay.Milliseconds()
 	taken := count(replies, node.VoteYes)
-	// The slog handlers leave DEL raw, and the JSON handler also C1 controls.
+	// Quote the texts, because slog does not escape DEL or, in JSON, C1 control characters.
 	log.Warn("forced unlock", "name", display.Text(r.Name), "value", display.Text(c.value),
 		"by", display.Text(r.By), "reason", display.Text(r.Reason), "delay", delay, "nodes", taken)
 	u.report(r, replies)
@@ -125,7 +125,7 @@ func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.L
 		return nil, u.gone(c, r)
 	}
 	r.Outcome = outcomeUnlocked
-	if u.metrics != "" && !isForcedMark(c.value) { // the unlock that set the mark was counted
+	if u.metrics != "" && !isForcedMark(c.value) { // the earlier unlock has already been counted
 		if err := countForced(u.metrics); err != nil {
 			log.Warn("cannot update -metrics-file", "err", display.Text(err.Error()))
 		}
@@ -133,7 +133,7 @@ func (u *unlocking) remove(c *claim, r *result, delay time.Duration, log *slog.L
 	return replies, nil
 }
 
-// gone handles a value that no node has. That is success, so that a script can repeat an unlock.
+// gone reports that no node has the value. It succeeds, so that scripts can retry an unlock.
 func (u *unlocking) gone(c *claim, r *result) error {
 	r.Outcome = outcomeGone
 	fmt.Fprintln(u.errs, "Nothing to unlock: no node has this value.")
@@ -163,7 +163,7 @@ func (u *unlocking) warnIfRecordRemains(c *claim, r *result) {
 // repair has restored. It leaves the last read in c.replies.
 func verifyDeleted(c *claim, r *result) error {
 	for retries := 3; ; retries-- {
-		time.Sleep(100 * time.Millisecond) // for a copy that is already on its way
+		time.Sleep(100 * time.Millisecond) // let any in-flight copy arrive
 		c.replies = c.askWithRetries(&node.Command{Op: node.OpLook, Key: c.key})
 		if err := needQuorum(c, r, c.replies); err != nil {
 			return fmt.Errorf("cannot verify that the record is deleted: %w", err)

@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// deadLock returns three nodes on which the lock "n" has the value gone for an hour.
+// deadLock returns three nodes that store a dead holder's lock "n" with a TTL of an hour.
 func deadLock(t *testing.T) ([]*redlocktest.Node, *group) {
 	nodes, g := redlocktest.Nodes(3), &group{timeout: time.Second}
 	for _, n := range nodes {

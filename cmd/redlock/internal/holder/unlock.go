@@ -34,9 +34,9 @@ type unlocking struct {
 	prefixSet    bool // -prefix was given, possibly empty
 
 	in       io.Reader
-	out      io.Writer // the result
-	errs     io.Writer // what people are told and asked meanwhile
-	terminal bool      // somebody can type on in
+	out      io.Writer // receives the result
+	errs     io.Writer // receives progress messages and prompts
+	terminal bool      // whether in is a terminal
 }
 
 // Unlock returns the command that frees a lock whose holder is gone.
@@ -69,7 +69,7 @@ func Unlock() *cli.Command {
 	}
 }
 
-// isTerminal reports whether somebody may type on r: it is no file and no pipe.
+// isTerminal reports whether r is a character device, rather than a file or a pipe.
 func isTerminal(r io.Reader) bool {
 	f, ok := r.(*os.File)
 	if !ok {
@@ -124,12 +124,12 @@ func (u *unlocking) validate(name string) error {
 	return nil
 }
 
-// by returns who unlocks.
+// by returns the operator's name for the log: -owner, or else user@host.
 func (u *unlocking) by() string {
 	if u.Owner != "" {
 		return u.Owner
 	}
-	host, _ := os.Hostname() // "" says as much
+	host, _ := os.Hostname() // an empty host name is acceptable
 	if who, err := user.Current(); err == nil {
 		return who.Username + "@" + host
 	}

@@ -22,7 +22,8 @@ const (
 	tokenLength = 40
 	forcedLabel = " (forced unlock)"
 
-	// maxValue includes the space that clients append to an owner that ends like a mark.
+	// maxValue is the longest valid value. It includes the space that a client appends to an owner
+	// ending in MarkSuffix, so that a held lock is not mistaken for a mark.
 	maxValue = tokenLength + 1 + redlock.MaxOwner + 1 + len(node.MarkSuffix)
 
 	// forcedSuffix ends in MarkSuffix, so clients that do not know the label still see a mark.

@@ -44,7 +44,7 @@ type Flag struct {
 
 	env      string
 	isSwitch bool     // it takes no value
-	verbatim bool     // white space in its variable counts as a value
+	verbatim bool     // a variable that contains only white space still counts as set
 	given    []string // the values on the command line
 	convert  func(from Source, values []string) error
 }

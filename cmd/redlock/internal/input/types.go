@@ -45,8 +45,8 @@ func String(to *string, s Spec) *Flag {
 // trailingComment matches a comment that systemd and docker --env-file leave in a value.
 var trailingComment = regexp.MustCompile(`\s#.*`)
 
-// Var returns a flag that stores the result of parse, which gets the value after [Clean].
-// An error from parse continues a sentence whose subject is the value: "has no unit".
+// Var returns a flag that stores the result of parse, which gets the value after [Clean]. An error
+// from parse is printed after the value, so it should read like "has no unit".
 func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
 		for _, value := range values {

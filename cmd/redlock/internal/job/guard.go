@@ -13,29 +13,29 @@ import (
 	"time"
 )
 
-// A Guard is a process that runs one command. Make it with NewGuard.
+// A Guard is a child process that runs one command and enforces its deadline. See [NewGuard].
 type Guard struct {
 	pid         int
 	socket      int
 	conn        *os.File // wraps socket
 	exited      chan struct{}
-	reports     chan report // closed when the guard is gone
-	oldChildren []int       // children that this process had already
+	reports     chan report // closed when the guard exits
+	oldChildren []int       // children that this process had before it started the guard
 
 	mu     sync.Mutex
 	orders *gob.Encoder
-	until  time.Duration // the deadline
+	until  time.Duration // the command's latest deadline
 }
 
-// An order is what a program tells its guard.
+// An order is a message from the program to its guard.
 type order struct {
 	Start  *Command
-	Until  time.Duration // the new deadline
+	Until  time.Duration // the new deadline, or 0 for no change
 	Signal syscall.Signal
 	Stop   bool
 }
 
-// A report is what a guard tells its program: first about the start, then about the end.
+// A report is a message from the guard, sent when the command starts and again when it ends.
 type report struct {
 	Pid    int
 	Errno  syscall.Errno
@@ -43,11 +43,11 @@ type report struct {
 	Result Result
 }
 
-// NewGuard starts the guard, which waits for a command: so the time that it takes can be
-// spent on something else. A program has one guard, starts no other processes, and calls
-// [Main] before all else. The caller must call Close.
+// NewGuard starts the guard process. The guard waits for [Guard.Start], so its startup can overlap
+// with other work. A program may have only one guard, must start no other processes, and must call
+// [Main] first. The caller must call Close.
 func NewGuard() (*Guard, error) {
-	if os.Args[0] == guardName { // else it would start guards without end
+	if os.Args[0] == guardName { // prevents each guard from starting another guard
 		return nil, errors.New("this program does not call job.Main")
 	}
 	program, err := os.Executable()
@@ -62,20 +62,20 @@ func NewGuard() (*Guard, error) {
 	adoptOrphans()
 	conn := os.NewFile(uintptr(ends[0]), "guard")
 	g := &Guard{socket: ends[0], conn: conn, exited: make(chan struct{}), reports: make(chan report), oldChildren: children(os.Getpid()), orders: gob.NewEncoder(conn)}
-	// Its end keeps the number that it has: files of the caller's, which are for the command,
-	// may have the next ones.
+	// The guard inherits its end of the socket under the same descriptor number. Moving it to
+	// descriptor 3 could overwrite a descriptor that the command should inherit.
 	g.pid, err = syscall.ForkExec(program, []string{guardName, strconv.Itoa(ends[1])}, &syscall.ProcAttr{
 		Env:   os.Environ(),
 		Files: []uintptr{0, 1, 2},
-		Sys:   &syscall.SysProcAttr{Setpgid: true}, // what stops our group does not stop the guard
+		Sys:   &syscall.SysProcAttr{Setpgid: true}, // signals to our group must not reach the guard
 	})
 	_ = syscall.Close(ends[1])
 	if err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("guard: %w", err)
 	}
-	raisePriority()                                     // not before: the command would inherit it
-	exited := sync.OnceFunc(func() { close(g.exited) }) // process IDs are reused
+	raisePriority()                                     // after the fork, so that the guard and the command do not inherit the priority
+	exited := sync.OnceFunc(func() { close(g.exited) }) // a later child may reuse the guard's PID
 	go reap(func(pid int, _ syscall.WaitStatus) {
 		if pid == g.pid {
 			exited()
@@ -85,8 +85,8 @@ func NewGuard() (*Guard, error) {
 	return g, nil
 }
 
-// Start runs the command and returns the id of its process. The error is a *[StartError],
-// [ErrLate] or [ErrNoGuard].
+// Start starts the command and returns its PID. The error is a *[StartError], [ErrLate] or
+// [ErrNoGuard].
 func (g *Guard) Start(c Command) (pid int, err error) {
 	g.send(order{Start: &c, Until: c.Until})
 	r, ok := <-g.reports
@@ -105,19 +105,21 @@ func (g *Guard) Start(c Command) (pid int, err error) {
 // Extend moves the deadline of the command.
 func (g *Guard) Extend(until time.Duration) { g.send(order{Until: until}) }
 
-// Signal sends the command a signal. One that asks it to end is for all processes of its
-// group, and the command is over when these are: a shell that dies of SIGTERM leaves what it
-// has started to itself.
+// Signal sends a signal to the command. A termination signal goes to the command's whole process
+// group, and Wait then waits for the group, because a shell that dies of SIGTERM leaves its
+// children running.
 func (g *Guard) Signal(s syscall.Signal) { g.send(order{Signal: s}) }
 
-// Stop ends the command: with its grace, if the deadline leaves as much.
+// Stop sends the command SIGTERM, and SIGKILL after the grace period or at the deadline, whichever
+// comes first.
 func (g *Guard) Stop() {
 	left := g.send(order{Stop: true}) - Now()
-	// Somebody may have stopped the guard. Without it the rest is for Wait to do.
+	// A guard that was paused by SIGSTOP cannot enforce the deadline. Kill the guard shortly after
+	// the deadline, so that Wait kills the command instead.
 	time.AfterFunc(left+pollInterval, func() { _ = syscall.Kill(g.pid, syscall.SIGKILL) })
 }
 
-// Wait returns when the command is over. With [ErrNoGuard] the result has only what is left.
+// Wait waits for the command to end. If the error is [ErrNoGuard], only Result.Left is set.
 func (g *Guard) Wait() (Result, error) {
 	r, ok := <-g.reports
 	if !ok {
@@ -137,19 +139,19 @@ func (g *Guard) Close() {
 	}
 }
 
-// send gives the guard an order, and returns the deadline.
+// send sends an order to the guard, and returns the command's current deadline.
 func (g *Guard) send(o order) (until time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if o.Until > 0 {
 		g.until = o.Until
 	}
-	_ = g.orders.Encode(o) // if the guard is gone, Wait tells
+	_ = g.orders.Encode(o) // if the guard has died, Wait reports that
 	return g.until
 }
 
-// killAll kills what the guard has left behind, which this process has inherited, and returns
-// what cannot be killed.
+// killAll kills the processes that this process has inherited from a dead guard, and returns the
+// processes that it could not kill.
 func (g *Guard) killAll() (left []Process) {
 	for end := Now() + killTimeout; Now() < end; time.Sleep(killInterval) {
 		if left = descendants(0, g.oldChildren); len(left) == 0 {
@@ -160,7 +162,7 @@ func (g *Guard) killAll() (left []Process) {
 	return left
 }
 
-// receive sends what comes from the other end, and closes the channel when that is gone.
+// receive decodes messages into the channel, and closes the channel on EOF or error.
 func receive[T any](from *os.File, to chan<- T) {
 	defer close(to)
 	for d := gob.NewDecoder(from); ; {
@@ -172,9 +174,9 @@ func receive[T any](from *os.File, to chan<- T) {
 	}
 }
 
-// signalAll sends processes a signal: those of a group all at once, so that none of them can
-// start another one meanwhile. Of the shared group, in which others are too, it signals only
-// the processes given.
+// signalAll sends s to the processes. It signals whole process groups, so that no member can escape
+// by forking. The group with ID shared may contain unrelated processes, so the listed members of
+// that group are signalled individually.
 func signalAll(all []Process, s syscall.Signal, shared int) {
 	done := map[int]bool{}
 	for _, p := range all {
@@ -188,7 +190,7 @@ func signalAll(all []Process, s syscall.Signal, shared int) {
 	}
 }
 
-// reap collects all children that end, until there are none.
+// reap waits for child processes and calls ended for each, until no child is left.
 func reap(ended func(pid int, s syscall.WaitStatus)) {
 	for {
 		var s syscall.WaitStatus

@@ -1,15 +1,14 @@
-// Package job runs a command that must be over by a deadline. A process of its own, the
-// guard, watches the deadline and is the command's parent, so that the command ends in time
-// also if the program that asked for it is stopped, killed or gets no processor:
+// Package job runs a command that must end by a deadline. A separate guard process starts the
+// command and enforces the deadline, so the command ends in time even if the calling program is
+// paused, killed or starved of CPU:
 //
 //	program ── guard ── command
 //
-// The program puts the deadline off while it may. If it does not, or is gone, the guard ends
-// the command and all processes that come from it, also those that have left its process
-// group and its session.
+// The program can extend the deadline. If the deadline approaches or the program dies, the guard
+// terminates the command and all its descendants, even in other process groups and sessions.
 //
-// That is so on Linux. Elsewhere only the command's process group is ended, and the deadline
-// follows the time of day.
+// On systems other than Linux, the guard terminates only the command's process group, and the
+// deadline follows the wall clock.
 package job
 
 import (
@@ -19,56 +18,54 @@ import (
 	"time"
 )
 
-// A Command is what to run, and how it ends.
+// A Command describes a process to run and how to terminate it.
 type Command struct {
-	Path string   // of the program
-	Args []string // its name first
+	Path string   // the executable
+	Args []string // the arguments, starting with the program name
 	Env  []string // as "KEY=value"
 
-	// Until is the deadline on the clock of [Now]: what still runs is killed then.
+	// Until is the deadline, on the clock of [Now]. Processes still running then are killed.
 	Until time.Duration
 
-	// Grace is the time between SIGTERM and SIGKILL. It lies before the deadline.
+	// Grace is the time between SIGTERM and SIGKILL. SIGTERM is sent this long before Until.
 	Grace time.Duration
 
-	// Leftovers says what becomes of processes that outlive the command's own.
+	// Leftovers is the policy for processes that outlive the command's main process.
 	Leftovers Leftovers
 
-	// Group is the process group to run in, which others may be in as well; 0 means one of
-	// its own.
+	// Group is the ID of an existing process group to join, or 0 to create a new group.
 	Group int
 }
 
-// Leftovers says what becomes of processes that are still there when the command's own has
-// ended by itself.
+// Leftovers is a policy for processes that remain after the command's main process has exited.
 type Leftovers string
 
-// What can become of them. At the deadline they are killed in any case.
+// The policies for leftover processes. While the guard waits for them, the deadline still applies.
 const (
-	Leave Leftovers = "warn" // they go on, and are in the Result
-	Await Leftovers = "wait" // the command is over when they are
-	Kill  Leftovers = "kill" // they are ended, with the same grace
+	Leave Leftovers = "warn" // leave them running, and list them in Result.Left
+	Await Leftovers = "wait" // wait for them to exit
+	Kill  Leftovers = "kill" // send them SIGTERM, and SIGKILL after the grace period
 )
 
-// A Reason says why a command was ended.
+// A Reason says why the guard stopped a command.
 type Reason string
 
-// The reasons.
+// The values of Result.Stopped.
 const (
-	ByItself  Reason = ""         // it was not
-	Overdue   Reason = "overdue"  // nobody put the deadline off
-	Requested Reason = "told"     // Guard.Stop
-	Orphaned  Reason = "orphaned" // the program is gone
+	ByItself  Reason = ""         // the command exited without being stopped
+	Overdue   Reason = "overdue"  // the deadline was not extended in time
+	Requested Reason = "told"     // the program called Guard.Stop
+	Orphaned  Reason = "orphaned" // the program died or closed the guard
 )
 
 // A Result says how a command ended.
 type Result struct {
-	Status  syscall.WaitStatus // of the command's own process
+	Status  syscall.WaitStatus // the wait status of the command's main process
 	Stopped Reason
-	Left    []Process // what still runs: left alone, or impossible to kill
+	Left    []Process // processes that were left running or could not be killed
 }
 
-// A Process is one that comes from a command.
+// A Process is a command's main process or one of its descendants.
 type Process struct {
 	Pid     int    `json:"pid"`
 	Command string `json:"cmd"`
@@ -76,14 +73,14 @@ type Process struct {
 	group int
 }
 
-// ErrNoGuard is the error of a command whose guard has died. What it had started is killed.
+// ErrNoGuard means that the guard process died. The command's processes are then killed.
 var ErrNoGuard = errors.New("the job's guard process died")
 
-// ErrLate is the error of a command that was not started, because the deadline did not leave
-// more than the grace.
+// ErrLate means that the command was not started, because no more than the grace period remained
+// before the deadline.
 var ErrLate = errors.New("the lock was about to expire, so the job was not started")
 
-// A StartError says why the system did not start a command.
+// A StartError reports that the operating system could not start a command.
 type StartError struct {
 	Path string
 	Err  syscall.Errno

@@ -16,25 +16,24 @@ import (
 	"time"
 )
 
-// guardName is what a guard's process is called. The program's name is not in it, so that
-// pkill with that name leaves somebody to end the command.
+// guardName is the guard's process name. It does not contain "redlock", so that the guard survives
+// "pkill redlock" and can terminate the command.
 const guardName = "job-guard"
 
 const (
-	// pollInterval bounds how late the guard is after a suspend, during which timers stand still.
+	// pollInterval bounds the guard's delay after a system suspend, which pauses Go's timers.
 	pollInterval = 50 * time.Millisecond
 
-	// killInterval is the pause between two looks for processes that were started while the
-	// others were killed.
+	// killInterval is the pause between rounds of SIGKILL, which catch newly forked processes.
 	killInterval = 5 * time.Millisecond
 
-	// killTimeout is for how long processes are killed that do not end: another user's, or those
-	// that are stuck in the kernel.
+	// killTimeout limits the retries for processes that survive SIGKILL, because they belong to
+	// another user or are stuck in the kernel.
 	killTimeout = 10 * time.Second
 )
 
-// Main makes this process a guard, and does not return, if NewGuard has started it. A program
-// that uses the package calls it before all else.
+// Main runs the guard and exits if this process was started by NewGuard, and otherwise returns at
+// once. A program that uses this package must call Main first.
 func Main() {
 	if len(os.Args) != 2 || os.Args[0] != guardName {
 		return
@@ -43,8 +42,8 @@ func Main() {
 	if err != nil {
 		os.Exit(2)
 	}
-	// The kernel kills the command when the thread that has started it ends: this one lasts
-	// for as long as the process.
+	// Pdeathsig kills the command when the thread that forked it exits. Stay on the main thread,
+	// which lives as long as the process.
 	runtime.LockOSThread()
 	catchSignals()
 	syscall.CloseOnExec(fd)
@@ -54,11 +53,11 @@ func Main() {
 	os.Exit(0)
 }
 
-// catchSignals makes the guard survive signals that are sent to everything at once, as systemd
-// does. They are caught, not ignored: the command would inherit that. It does inherit what the
-// caller has ignored.
+// catchSignals lets the guard survive signals that are sent to every process of a service, as
+// systemd does. It catches the signals instead of ignoring them, because the command would inherit
+// an ignored signal. Signals that were already ignored stay ignored.
 func catchSignals() {
-	caught := make(chan os.Signal, 1) // nobody reads it
+	caught := make(chan os.Signal, 1) // never read
 	for _, s := range []os.Signal{
 		syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE,
 		syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTSTP,
@@ -69,13 +68,13 @@ func catchSignals() {
 	}
 }
 
-// watch waits for a command and runs it until it is over.
+// watch waits for the order to start a command, supervises the command and reports its result.
 func watch(program *os.File) {
 	orders, reports := make(chan order), gob.NewEncoder(program)
 	go receive(program, orders)
 	first, ok := <-orders
 	if !ok || first.Start == nil {
-		return // there is nothing to do after all
+		return // the program exited without starting a command
 	}
 	r := &run{Command: *first.Start}
 	if err := r.start(); err != nil {
@@ -92,13 +91,13 @@ func watch(program *os.File) {
 	}
 }
 
-// A run is a command under the eyes of its guard.
+// A run is the guard's state for a running command.
 type run struct {
 	Command
 	pid         int
-	ended       bool          // the command's own process has
-	terminating bool          // to end, by a signal that was passed on
-	killAt      time.Duration // 0: it is not being ended
+	ended       bool          // the command's main process has exited
+	terminating bool          // a termination signal was forwarded to the command
+	killAt      time.Duration // when to send SIGKILL; 0 until stop is called
 	result      Result
 }
 
@@ -111,18 +110,18 @@ func (r *run) start() (err error) {
 		Files: []uintptr{0, 1, 2},
 		Sys:   attributes(r.Group),
 	})
-	// Not before, since the command would inherit it: a word to the terminal must not stop
-	// the guard.
+	// Ignore SIGTTOU, so that writing to the terminal cannot suspend the guard. This and the
+	// priority change come after the fork, because the command must inherit neither.
 	signal.Ignore(syscall.SIGTTOU)
-	raisePriority() // nor is the command to have this
+	raisePriority()
 	return err
 }
 
-// watch returns when the command is over.
+// watch applies orders and enforces the deadline until the command has ended.
 func (r *run) watch(orders <-chan order) {
 	ended, noChildren := make(chan syscall.WaitStatus, 1), make(chan struct{})
 	go func() {
-		defer close(noChildren) // is left
+		defer close(noChildren)
 		reap(func(pid int, s syscall.WaitStatus) {
 			if pid == r.pid {
 				ended <- s
@@ -175,7 +174,7 @@ func (r *run) forward(s syscall.Signal) {
 	}
 }
 
-// stop asks all processes to end, and sets the time at which they are killed.
+// stop sends SIGTERM to all processes of the command, and schedules SIGKILL.
 func (r *run) stop(why Reason) {
 	if r.killAt > 0 {
 		return
@@ -184,10 +183,10 @@ func (r *run) stop(why Reason) {
 	r.killAt = min(Now()+r.Grace, r.Until)
 	all := r.processes()
 	signalAll(all, syscall.SIGTERM, r.Group)
-	signalAll(all, syscall.SIGCONT, r.Group) // a stopped process gets the other only then
+	signalAll(all, syscall.SIGCONT, r.Group) // a paused process handles SIGTERM only after SIGCONT
 }
 
-// checkDeadline ends the command if its time is up.
+// checkDeadline stops the command if the grace period before the deadline has begun.
 func (r *run) checkDeadline() (now time.Duration) {
 	if now = Now(); now >= r.Until-r.Grace {
 		r.stop(Overdue)
@@ -195,8 +194,8 @@ func (r *run) checkDeadline() (now time.Duration) {
 	return now
 }
 
-// step does what is due, and reports whether the guard's work is done although some
-// processes may be left.
+// step sends the signals that are due, and reports whether the guard can exit even though some
+// processes may remain.
 func (r *run) step() bool {
 	switch now := r.checkDeadline(); {
 	case r.killAt > 0 && now >= r.killAt:
@@ -212,7 +211,7 @@ func (r *run) step() bool {
 	}
 }
 
-// nextPoll returns how long the guard may wait until it looks again.
+// nextPoll returns how long the guard may sleep before it calls step again.
 func (r *run) nextPoll() time.Duration {
 	now := Now()
 	switch {
@@ -225,16 +224,16 @@ func (r *run) nextPoll() time.Duration {
 	}
 }
 
-// processes returns all that come from the command.
+// processes returns the command's live processes, including all descendants.
 func (r *run) processes() []Process {
 	all := descendants(r.pid, nil)
-	if len(all) == 0 && !r.ended { // the system does not say
+	if len(all) == 0 && !r.ended { // the OS did not list them; fall back to the main process
 		return []Process{{Pid: r.pid, Command: r.Path, group: cmp.Or(r.Group, r.pid)}}
 	}
 	return all
 }
 
-// members returns the processes that are in the group of the command.
+// members returns the command's processes that are still in its process group.
 func (r *run) members() []Process {
 	group := cmp.Or(r.Group, r.pid)
 	return slices.DeleteFunc(r.processes(), func(p Process) bool { return p.group != group })

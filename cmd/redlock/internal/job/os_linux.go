@@ -12,17 +12,16 @@ import (
 	"unsafe"
 )
 
-// Numbers of clock_gettime(2) and prctl(2).
+// The values of CLOCK_BOOTTIME for clock_gettime(2) and PR_SET_CHILD_SUBREAPER for prctl(2).
 const (
 	clockBoottime     = 7
 	setChildSubreaper = 36
 )
 
-// Missing says what a guard does not do on this system.
+// Missing describes the guard's limitations on this operating system. Linux has none.
 const Missing = ""
 
-// Now returns the time since the machine was started, suspends included. All its processes
-// have the same.
+// Now returns the time since boot, including suspends. All processes share this clock.
 func Now() time.Duration {
 	var t syscall.Timespec
 	_, _, _ = syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)), 0)
@@ -34,12 +33,11 @@ func adoptOrphans() {
 	_, _, _ = syscall.Syscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0)
 }
 
-// setProcessName changes what ps and pkill call this process.
+// setProcessName sets the name that ps shows and pkill matches.
 func setProcessName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
 
-// raisePriority gives this process its time also on a machine that is too busy, where the system
-// allows that, as it does for root. Each thread has a priority of its own, and hands it on to
-// those that it starts.
+// raisePriority sets the highest scheduling priority, if permitted, so that this process gets CPU
+// time on an overloaded machine. Linux has a priority per thread, which new threads inherit.
 func raisePriority() {
 	// A thread started during a scan can inherit the old priority, so scan until none is new.
 	for seen := 0; ; {
@@ -55,17 +53,16 @@ func raisePriority() {
 	}
 }
 
-// attributes are those of a command in a process group. If the guard dies, the kernel kills
-// the command's own process.
+// attributes returns the attributes that start a command in the given process group. If the guard
+// dies, the kernel kills the command's main process.
 func attributes(group int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pgid: group, Pdeathsig: syscall.SIGKILL}
 }
 
-// descendants returns the processes that come from this one, but for some children and
-// theirs.
+// descendants returns this process's live descendants, omitting the subtrees rooted at except.
 func descendants(_ int, except []int) (all []Process) {
-	// A process that ends during the look leaves its children to this one, which must look
-	// again then, or it would miss them.
+	// If a process exits during the scan, this process adopts its children and the scan can miss
+	// them. Retry until the list of direct children is stable.
 	for range 10 {
 		first := children(os.Getpid())
 		all = processTrees(slices.DeleteFunc(slices.Clone(first), func(pid int) bool { return slices.Contains(except, pid) }))
@@ -76,7 +73,7 @@ func descendants(_ int, except []int) (all []Process) {
 	return all
 }
 
-// processTrees returns those of the processes that have not ended, and what comes from them.
+// processTrees returns the given processes and their descendants, omitting any that have exited.
 func processTrees(pids []int) (all []Process) {
 	for len(pids) > 0 {
 		pid := pids[0]
@@ -88,11 +85,11 @@ func processTrees(pids []int) (all []Process) {
 	return all
 }
 
-// processOf returns a process that has not ended.
+// processOf reads a process from /proc. It returns false if the process has exited.
 func processOf(pid int) (Process, bool) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	// "PID (NAME) STATE PARENT GROUP ...", and 15 fields later the number of threads. The
-	// first thread may end before the others: then it is a zombie.
+	// The format is "PID (NAME) STATE PARENT GROUP ...", and the thread count is 15 fields after
+	// GROUP. A zombie with several threads is still alive: only its main thread has exited.
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	if err != nil || len(fields) < 18 || fields[0] == "Z" && fields[17] <= "1" {
 		return Process{}, false

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Missing says what a guard does not do on this system.
+// Missing describes the guard's limitations on this operating system.
 const Missing = "processes that leave the job's process group are not stopped, the deadline follows the wall clock, and the job keeps running if both redlock and its guard are killed"
 
-// Now returns the time of day: no other clock of package time is that of all processes.
+// Now returns the wall clock, the only clock in package time that all processes share.
 func Now() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
 func adoptOrphans() {}
@@ -23,7 +23,7 @@ func attributes(group int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pgid: group}
 }
 
-// descendants returns the process, which stands for its group, while there is any of it.
+// descendants returns one Process that represents the group pid, or nil if that group is empty.
 func descendants(pid int, _ []int) []Process {
 	if pid == 0 || syscall.Kill(-pid, 0) != nil {
 		return nil

@@ -19,10 +19,10 @@ import (
 // that have a key, because a Cluster's client sends other commands to an arbitrary master.
 type Node struct {
 	redis.UniversalClient
-	Slots cluster.Map // nil for a server
+	Slots cluster.Map // nil unless the node is a Cluster
 	Err   error       // why a Cluster's slot map could not be read; every command then fails
 
-	dial func(addr string) *redis.Client // nil for a server
+	dial func(addr string) *redis.Client // nil unless the node is a Cluster
 }
 
 // Open returns a Node whose connections come from newClient. For a Cluster, it reads the slot map.
@@ -36,7 +36,7 @@ func Open(ctx context.Context, a nodelist.Address, newClient func(*redis.Options
 	n.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
 		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return n.Slots, n.Err },
 		NewClient: func(o *redis.Options) *redis.Client {
-			for addr := range n.Slots.Servers() { // go-redis removes a loopback host, which TLS needs
+			for addr := range n.Slots.Servers() { // restore the loopback host that go-redis strips; TLS needs it
 				if strings.HasPrefix(o.Addr, ":") && strings.HasSuffix(addr, o.Addr) {
 					return n.dial(addr)
 				}
@@ -93,7 +93,7 @@ func (n *Node) ScanAll(ctx context.Context, match, keyType string) (keys []strin
 	if !n.IsCluster() {
 		return scan(ctx, n, match, keyType)
 	}
-	// A key that migrates during the first pass is on its new master throughout the second.
+	// Scan twice, because one pass can miss a key that migrates between masters meanwhile.
 	for pass := 0; pass < 2 && err == nil; pass++ {
 		addrs, listErr := n.Masters(ctx)
 		found, scanErr := n.collect(addrs, func(c *redis.Client) ([]string, error) { return scan(ctx, c, match, keyType) })

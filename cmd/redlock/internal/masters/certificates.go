@@ -47,8 +47,8 @@ func (s *Settings) tlsConfigs() (configFor func(serverName string) *tls.Config, 
 	}, nil
 }
 
-// offer presents the current certificate if the server accepts its kind and issuer, as crypto/tls
-// does with Config.Certificates.
+// offer returns a GetClientCertificate callback. Like crypto/tls with Config.Certificates, it sends
+// the current certificate only if the server accepts its type and issuer.
 func offer(current func() tls.Certificate) func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if pair := current(); request.SupportsCertificate(&pair) == nil {
@@ -86,7 +86,7 @@ func (s *Settings) readRoots() (*x509.CertPool, error) {
 }
 
 func (s *Settings) readKeyPair() (tls.Certificate, error) {
-	cert, err := s.readSecret(&s.cert) // it may include the key
+	cert, err := s.readSecret(&s.cert) // the certificate file may also contain the key
 	if err != nil {
 		return tls.Certificate{}, err
 	}

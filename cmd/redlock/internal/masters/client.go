@@ -45,7 +45,7 @@ type Client struct {
 	*redlock.Client
 
 	checked   chan struct{} // closed when every node has connected or has been reported
-	checkTime time.Duration // how long Close waits for that
+	checkTime time.Duration // how long Close waits for checked
 	log       *slog.Logger
 	guarded   bool // the restart guard is on
 }
@@ -127,7 +127,7 @@ func (c *Client) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = c.Shutdown(ctx) // keys that remain expire
-	// A shard's failure can arrive after the quorum has decided, and Shutdown has waited for it.
+	// Check the shards after Shutdown, because a shard can fail after the quorum has replied.
 	for _, h := range c.Health() {
 		if hasFailedShard(h) && c.Quorum() > 1 { // otherwise the command has reported the failure
 			c.log.Warn(unusable, "node", h.Node, "err", h.Err)

@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/internal/duration"
 )
 
-// RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because unlock
-// acquires no lock and must work on restarted nodes.
+// RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because
+// unlock acquires no lock and must work on restarted nodes.
 func (s *Settings) RestartGuardFlag() cli.Flag {
 	return input.Var(&s.RestartGuard, parseGuard, input.Spec{
 		Name: "restart-guard", Env: "REDLOCK_RESTART_GUARD", Default: "off", Category: Category,

@@ -45,8 +45,8 @@ type Settings struct {
 // A setting is a flag whose values are interpreted together with those of other flags.
 type setting struct {
 	input.Source
-	values []string // cleaned; the last is not empty
-	raw    []string // as given
+	values []string // the values after input.Clean; nil if the last value is empty
+	raw    []string // the values as given
 }
 
 func (s *setting) flag(spec input.Spec) cli.Flag {

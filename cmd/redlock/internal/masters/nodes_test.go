@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// A reading is the result of one way to pass a node list.
+// A reading is the result of parsing a node list through one entry point.
 type reading struct {
 	nodes  string
 	logins []string // nil for Open, whose client does not reveal them
@@ -39,7 +39,8 @@ func describeOptions(nodes []*redis.Options, err error) reading {
 	return r
 }
 
-// readEverywhere passes text to the library and the command in every way. It opens no connection.
+// readEverywhere parses text with every entry point of the library and the command. It opens no
+// connection.
 func readEverywhere(t *testing.T, text string) map[string]reading {
 	t.Helper()
 	command := func(variable string, args ...string) reading {

@@ -12,7 +12,7 @@ import (
 // can be read only once. It is safe for concurrent use after sealed is set.
 type files struct {
 	streams map[string]string // text by file name
-	sealed  bool              // no further stream is opened, because that could block forever
+	sealed  bool              // once set, no new pipe or device is opened, as that could block forever
 }
 
 func (f *files) read(name string) (string, error) {

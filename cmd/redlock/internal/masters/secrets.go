@@ -24,8 +24,7 @@ func (s *Settings) readSecret(file *setting) (string, error) {
 	return text, nil
 }
 
-// followNodesFile makes a use the credentials that -nodes-file has for its address at the time of
-// each connection.
+// followNodesFile makes each new connection to the address reread its credentials from -nodes-file.
 func (s *Settings) followNodesFile(a nodelist.Address) {
 	current := reloading(s, a, func() (nodelist.Address, error) {
 		listed, err := s.readNodesFile()

@@ -19,10 +19,9 @@ import (
 	"github.com/quorumlock/redlock/internal/lease"
 )
 
-// step is what TTLs are rounded up to.
+// step is the multiple to which TTLs are rounded up.
 const step = 5 * time.Second
 
-// settings are the flags.
 type settings struct {
 	masters   masters.Settings
 	rtt, job  span
@@ -142,7 +141,7 @@ func (s *settings) checkTTL() error {
 	return s.masters.CheckTTL(s.ttl)
 }
 
-// measure sets rtt to what the slowest master of the quickest quorum takes.
+// measure sets rtt to the write latency of the slowest node in the fastest quorum.
 func (s *settings) measure(ctx context.Context) error {
 	nodes, err := s.masters.Nodes()
 	if err != nil {
@@ -158,7 +157,7 @@ func (s *settings) measure(ctx context.Context) error {
 	if len(usual) < quorum {
 		return exit.Errorf(exit.NoQuorum, "only %d of %d nodes could be measured, and a quorum is %d: run redlock doctor to find the cause, or pass -rtt", len(usual), len(nodes), quorum)
 	}
-	if s.masters.LossGuard > 0 { // a lock is delayed unless the extra vote also arrives in time
+	if s.masters.LossGuard > 0 { // the loss guard needs one more vote to grant without a delay
 		quorum = min(len(nodes)-cost.DownWithoutDelay(len(nodes)), len(usual))
 	}
 	slices.Sort(usual)

@@ -44,7 +44,7 @@ func TestThePlannedTTLSurvivesThePlannedOutage(t *testing.T) {
 	}
 }
 
-// hold returns a lock that is kept alive.
+// hold acquires a lock and starts its keep-alive.
 func hold(t *testing.T, nodes []*embedded.Node, timeout, ttl time.Duration) *redlock.Lock {
 	t.Helper()
 	var options []*redis.Options

@@ -1,4 +1,4 @@
-// Package plan works out the times of a lock from what it has to survive.
+// Package plan calculates a lock's TTL and timeouts from the outages that the lock must survive.
 package plan
 
 import (
@@ -8,17 +8,17 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
-// A User is what holds a lock: a program with the library, or redlock run.
+// A User describes the holder of a lock: either a Go program or redlock run.
 type User struct {
 	NodeTimeout time.Duration
-	Grace       time.Duration // redlock run: from TERM to KILL; 0 for a program
+	Grace       time.Duration // the time from SIGTERM to SIGKILL in redlock run; 0 for a Go program
 }
 
-// Slack returns what redlock run keeps back from the lease beside the grace, for the job to die
-// and the lock to be released.
+// Slack returns the time that redlock run reserves at the end of the lease, in addition to the
+// grace period, for killing the job and releasing the lock.
 func (u User) Slack() time.Duration { return 250*time.Millisecond + u.NodeTimeout }
 
-// DefaultGrace returns the grace of redlock run without -grace.
+// DefaultGrace returns the default of the -grace flag of redlock run.
 func DefaultGrace(ttl time.Duration) time.Duration { return min(longestDefaultGrace, ttl/4) }
 
 const longestDefaultGrace = 5 * time.Second
@@ -32,30 +32,30 @@ func (u User) Workload(ttl, job time.Duration) cost.Workload {
 	return w
 }
 
-// ShortestTTL returns the shortest TTL for which a job can be run: a third of it must be left
-// beside the grace, else the first extension that is late costs the job its life.
+// ShortestTTL returns the shortest TTL that redlock run accepts. A third of the TTL must remain
+// after the grace period, slack and drift, or a single late extension would stop the job.
 func (u User) ShortestTTL() time.Duration {
 	d := redlock.DefaultDrift()
 	least := float64(u.Grace+u.Slack()+d.Fixed) / (1 - d.Factor - 1./3)
 	return time.Duration(least).Truncate(10*time.Millisecond) + 10*time.Millisecond
 }
 
-// Survives returns how long all masters may be away without a lock being lost: the outage
-// begins just before an extension, and one more must get through after it.
+// Survives returns the longest outage of all nodes that a lock survives. It assumes that the outage
+// begins just before an extension is due, and leaves time for one extension afterwards.
 func (u User) Survives(ttl time.Duration) time.Duration {
 	w := u.Workload(ttl, 0)
 	return w.Terms().Window() - w.Every() - recoveryTimeouts*u.NodeTimeout
 }
 
-// recoveryTimeouts is how many node timeouts an extension takes after an outage: up to a quarter of what
-// is left passes before it is tried, and connections have to be made.
+// recoveryTimeouts is the number of node timeouts allowed for the first extension after an outage.
+// It covers reconnecting and the retry backoff, which is up to a quarter of the remaining time.
 const recoveryTimeouts = 3
 
 // timeoutsPerTTL is the shortest recommended TTL, in node timeouts.
 const timeoutsPerTTL = 10
 
-// LeastTTL returns the shortest TTL, a multiple of step, that survives an outage, or 0 if
-// none up to most does.
+// LeastTTL returns the shortest multiple of step that survives the outage as a TTL, or 0 if that
+// TTL would exceed most.
 func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	for ttl := step; ttl <= most; ttl += step {
 		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.NodeTimeout && (u.Grace == 0 || ttl >= u.ShortestTTL()) {
@@ -65,13 +65,13 @@ func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	return 0
 }
 
-// NodeTimeout returns the node timeout for what the slowest answer took that a quorum needs.
+// NodeTimeout returns the recommended node timeout, given the tail latency of a quorum.
 func NodeTimeout(slowest time.Duration) time.Duration {
 	return min(max(3*slowest, 5*time.Millisecond), time.Second).Round(time.Millisecond)
 }
 
-// Fixed returns a TTL for a job that is not extended, or 0 if its times differ too much for
-// one: a lock that is as long as the longest job blocks for as long after a crash.
+// Fixed returns a TTL for a job that does not extend its lock. It returns 0 if the job's duration
+// varies too much, because a TTL for the longest run would block the lock too long after a crash.
 func Fixed(usual, longest time.Duration) time.Duration {
 	if longest > 3*usual {
 		return 0

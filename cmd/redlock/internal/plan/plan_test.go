@@ -18,18 +18,18 @@ const (
 
 func TestOutageThatATTLSurvives(t *testing.T) {
 	for _, c := range []struct{ ttl, grace, want time.Duration }{
-		{15 * sec, 5 * sec, 4625 * ms}, // extended sooner than after a third
+		{15 * sec, 5 * sec, 4625 * ms}, // the grace period makes the interval shorter than TTL/3
 		{30 * sec, 5 * sec, 14250 * ms},
 		{60 * sec, 5 * sec, 33950 * ms},
 		{30 * sec, 0, 18550 * ms},
-		{3 * sec, 0, 1520 * ms}, // less margin
+		{3 * sec, 0, 1520 * ms}, // a short TTL has a smaller stop margin
 	} {
 		u := plan.User{NodeTimeout: 50 * ms, Grace: c.grace}
 		assert.InDelta(t, c.want, u.Survives(c.ttl), float64(5*ms), "%+v", c)
 	}
 }
 
-// The formula of the least TTL, solved, against the search for it.
+// The search in LeastTTL agrees with the closed-form solution.
 func TestLeastTTL(t *testing.T) {
 	for _, outage := range []time.Duration{10 * sec, 20 * sec, 40 * sec} {
 		u := plan.User{NodeTimeout: 50 * ms, Grace: 5 * sec}
@@ -52,7 +52,7 @@ func TestNodeTimeoutAndTTLWithoutExtension(t *testing.T) {
 	assert.Zero(t, plan.Fixed(time.Minute, 15*time.Minute))
 }
 
-// What the plan says of validity is what the library says.
+// The validity figures that plan relies on match the library's calculation.
 func TestValidityAfterAnAcquisition(t *testing.T) {
 	fixed := redlock.Drift{Fixed: 2 * ms}
 	for _, c := range []struct{ elapsed, want time.Duration }{{4 * ms, 9994 * ms}, {50 * ms, 9948 * ms}} {

@@ -74,7 +74,7 @@ func (p *plan) printFleets(t io.Writer) {
 	}
 	fmt.Fprintf(t, "\ncommands received/executed\tnodes\tper %s job\tper day\tper skip\tper 1m wait\n", short(p.settings.job.usual))
 	row := func(user string, nodes int, c *commands) {
-		fmt.Fprintf(t, "  %s\t%d", user, nodes) // indented, so that only the command line starts with "redlock"
+		fmt.Fprintf(t, "  %s\t%d", user, nodes) // indented, so that only the suggested command starts with "redlock"
 		for _, count := range []cost.Count{c.Job, c.Day, c.Skip, c.Wait} {
 			fmt.Fprintf(t, "\t%d/%d", count.Received, count.Executed)
 		}
@@ -100,7 +100,7 @@ func rounded(d time.Duration) time.Duration {
 	return d.Round(unit)
 }
 
-// short returns a duration without the zeros at its end.
+// short formats d without trailing zero units, such as "1m" instead of "1m0s".
 func short(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {

@@ -13,13 +13,13 @@ import (
 
 const minutesAYear = 365 * 24 * 60
 
-// A plan is what -json prints.
+// A plan is the result of redlock plan, and the output of -json.
 type plan struct {
 	Version     int      `json:"v"`
 	NodeTimeout millis   `json:"node_timeout_ms"`
 	Library     *timing  `json:"library"`
 	Run         *timing  `json:"run,omitempty"`            // nil if redlock run rejects -ttl
-	Fixed       millis   `json:"ttl_without_extension_ms"` // 0: extend
+	Fixed       millis   `json:"ttl_without_extension_ms"` // 0 if the job should extend its lock
 	Guard       millis   `json:"restart_guard_ms"`
 	GuardWait   millis   `json:"restart_wait_ms"` // the longest time for which a restarted node does not vote
 	LossGuard   millis   `json:"loss_guard_ms,omitempty"`
@@ -35,8 +35,8 @@ type timing struct {
 	TTL        millis `json:"ttl_ms"`
 	Survives   millis `json:"survives_outage_ms"`
 	Validity   millis `json:"validity_ms"`   // after an acquisition with the median latency
-	Extensions int    `json:"extensions"`    // of the median job
-	Longest    int    `json:"extensions_99"` // of the p99 job
+	Extensions int    `json:"extensions"`    // the extension count of the median job
+	Longest    int    `json:"extensions_99"` // the extension count of the p99 job
 
 	job cost.Workload // the median job
 }
@@ -45,7 +45,7 @@ type timing struct {
 type fleet struct {
 	Nodes    int       `json:"nodes"`
 	Down     float64   `json:"down_minutes_a_year"`
-	Commands int       `json:"commands"` // received for the library's median job, without PINGs
+	Commands int       `json:"commands"` // commands that the nodes receive for the library's median job, without PINGs
 	Daily    int       `json:"commands_a_day"`
 	Library  *commands `json:"library"`
 	Run      *commands `json:"run,omitempty"`
@@ -53,7 +53,7 @@ type fleet struct {
 	LossGuard *tolerance `json:"loss_guard,omitempty"`
 }
 
-// commands holds one user's command counts, summed over all nodes.
+// commands holds the command counts of one [User], summed over all nodes.
 type commands struct {
 	Job  cost.Count `json:"job"`
 	Day  cost.Count `json:"day"`
@@ -83,7 +83,7 @@ func (s *settings) plan() (p *plan, err error) {
 	p.Guard, p.GuardWait = millis(guard), millis(RestartWait(guard))
 	counts := []int{1, 3, 5}
 	if s.masters.LossGuard > 0 {
-		counts = []int{3, 4, 5} // one node cannot use the guard
+		counts = []int{3, 4, 5} // the loss guard needs more than one node
 	}
 	for _, n := range counts {
 		locking := p.Library.job.Predict(n).Holders.Locking().Received
@@ -122,7 +122,7 @@ func (s *settings) timing(u User) (*timing, error) {
 	}, err
 }
 
-// commands returns nil if t is nil.
+// commands returns the command counts for the given timing and node count, or nil if t is nil.
 func (s *settings) commands(t *timing, nodes int) *commands {
 	if t == nil {
 		return nil
@@ -130,7 +130,7 @@ func (s *settings) commands(t *timing, nodes int) *commands {
 	w := t.job
 	w.Interval, w.Contended = s.period, 1
 	job, skip := steadyJob(w, nodes)
-	w.Interval, w.Duration, w.Wait = time.Hour, time.Minute, true // a waiter that shares nothing with others
+	w.Interval, w.Duration, w.Wait = time.Hour, time.Minute, true // model a lone waiter that waits for one minute
 	_, wait := steadyJob(w, nodes)
 	day := cost.Count{Received: int(s.daily(job.Received)), Executed: int(s.daily(job.Executed))}
 	return &commands{Job: job, Day: day, Skip: skip, Wait: wait}

@@ -30,11 +30,11 @@ func (s *settings) newInvocation(c *cli.Command) (*invocation, error) {
 	return v, nil
 }
 
-// onUsageError reports an invalid flag in -result and -metrics-file, which would otherwise
-// still show the previous run. It cannot see those flags if they follow an unknown flag.
+// onUsageError writes a flag error to the -result and -metrics-file files, which would otherwise
+// still show the previous run. It cannot see those two flags if they follow an unknown flag.
 func (s *settings) onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	v, _ := s.newInvocation(c)
-	v.outcome.Name = display.Redact(v.outcome.Name) // it may be part of a node list
+	v.outcome.Name = display.Redact(v.outcome.Name) // it may be a misplaced node URL with a password
 	v.report(err)
 	return err
 }

@@ -20,23 +20,23 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A situation is what a host finds when it calls the daily job on January 2, 2026.
+// A situation is a scenario in which one host runs the daily job on January 2, 2026.
 type situation struct {
-	at       string           // when it calls; the default is 02:00:00
-	before   func(c *cluster) // is called a minute earlier
+	at       string           // the time of the call; the default is 02:00:00
+	before   func(c *cluster) // is called a minute before the call
 	during   func(c *cluster) // is called while its job runs
 	backfill string
 	skipHeld bool
 	guard    string // "loss" or "restart", for 5 minutes
 	fails    bool
-	limit    int    // on attempts
-	hourly   bool   // instead of daily
-	since    string // a time on January 2
+	limit    int    // the attempt limit, or 0
+	hourly   bool   // the job is hourly instead of daily
+	since    string // the value of -since, as a time on January 2
 
-	want   exit.Code     // or the corresponding error
+	want   exit.Code     // the exit status, or the equivalent of the Go error
 	ran    string        // the period that this host starts, or ""
-	took   time.Duration // at least, and less than 2 s more
-	saying string        // is part of the error
+	took   time.Duration // the call's duration, which may be up to 2 s longer
+	saying string        // a substring of the error or log
 }
 
 // In every situation, the host waits for at most this long.
@@ -91,7 +91,7 @@ func down(count int, d time.Duration) func(*cluster) {
 	}
 }
 
-// restartedWithData makes all nodes young, and keeps today's record.
+// restartedWithData restarts all nodes, which triggers the restart guard, but keeps today's record.
 func restartedWithData(c *cluster) {
 	const name = "settle#done:2026-01-02"
 	for _, n := range c.nodes {
@@ -262,7 +262,7 @@ func TestGoAndTheCommandDecideAlike(t *testing.T) {
 					if periods := c.periods(); r.ran && !s.fails {
 						assert.Equal(c.t, s.ran, periods[len(periods)-1])
 					}
-					time.Sleep(2 * time.Hour) // for the other hosts
+					time.Sleep(2 * time.Hour) // let the other hosts finish
 				})
 			})
 		}

@@ -21,8 +21,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A cluster runs once in fake time, on three in-memory nodes. Only the job's process is
-// simulated: flags, periods, locking and records are the command's own.
+// A cluster runs "redlock once" in fake time on three in-memory nodes. Only the job's process is
+// simulated; flags, periods, locking and records use the production code.
 type cluster struct {
 	t     *testing.T
 	nodes []*redlocktest.Node
@@ -90,7 +90,7 @@ func runOnce(ctx context.Context, args []string, log io.Writer, run func(context
 	return command.Run(ctx, args)
 }
 
-// once runs the command with the flags. Any goroutine may call it.
+// once runs "redlock once" with the flags. Any goroutine may call it.
 func (c *cluster) once(flags string, f fate) (r result) {
 	var log strings.Builder
 	args := strings.Fields("once -ttl 5m " + flags + " settle job")
@@ -147,7 +147,7 @@ func (c *cluster) job(client *redlock.Client, period string, f fate) error {
 	return nil
 }
 
-// start runs once in the background at the given time.
+// start runs "redlock once" in the background at the given time.
 func (c *cluster) start(at time.Time, flags string, f fate) <-chan result {
 	done := make(chan result, 1)
 	go func() {

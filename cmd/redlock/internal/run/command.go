@@ -20,12 +20,12 @@ import (
 
 // settings are the flags and arguments of both commands.
 type settings struct {
-	name string   // of the lock
+	name string   // the lock name
 	job  []string // the program and its arguments
 
 	masters         masters.Settings
 	ttl             time.Duration
-	wait            time.Duration // or jobrun.Forever
+	wait            time.Duration // may be jobrun.Forever
 	waitIsSet       bool
 	skipHeld        bool
 	grace           time.Duration
@@ -37,7 +37,7 @@ type settings struct {
 	result          string
 	metrics         string
 
-	schedule // zero for run
+	schedule // unused by redlock run
 }
 
 // Command returns the run command.

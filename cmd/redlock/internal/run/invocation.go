@@ -19,8 +19,8 @@ import (
 // An invocation passes the flags to package jobrun, and turns its outcome into an exit status. A
 // keeper manages the job's processes.
 //
-// Its error is nil, or has exit status 0, in only three cases: the job succeeded here, the job
-// is recorded as done, or the user asked for 0 (see -since, held and skip).
+// The exit status is 0 in only three cases: the job succeeded on this host, the job is recorded as
+// done, or the user asked for 0 (see -since and the methods held and skip).
 type invocation struct {
 	*settings
 	log     *slog.Logger
@@ -28,8 +28,8 @@ type invocation struct {
 	lock    *redlock.Lock // nil until the job starts
 	outcome outcome
 
-	// overdue means that this process was paused until after the job's deadline. The guard process
-	// knows whether the job ended in time, so an expired lock is no error.
+	// overdue means that this process was paused until after the job's deadline. An expired lock is
+	// then not an error by itself, because the guard reports whether the job ended in time.
 	overdue bool
 }
 
@@ -53,7 +53,7 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	}
 	started := false
 	call.Policy = v.policy()
-	// After the lock is lost, another host may be running the job, and its result counts.
+	// Do not record a failure after a lost lock, because another host may be running the job.
 	call.KeepFailure = func(err error) bool { return v.keepFailed && started && exit.CodeOf(err) != exit.Lost }
 	o := call.Run(ctx, v.task, func(_ context.Context, lock *redlock.Lock) (err error) {
 		v.lock, v.outcome.Token, v.outcome.Fence = lock, lock.Token(), lock.Fence()
@@ -94,7 +94,7 @@ func (v *invocation) policy() jobrun.Policy {
 	return p
 }
 
-// ran returns the error for the exit status of a job that was called.
+// ran converts the outcome of a job that ran to an error that carries the exit status.
 func (v *invocation) ran(o jobrun.Outcome) error {
 	err := o.JobErr
 	switch {
@@ -139,8 +139,8 @@ func (v *invocation) skip(o jobrun.Outcome) error {
 	return exit.Errorf(exit.RecordedFailure, "%s %q: %s", text, name, by)
 }
 
-// notice logs a routine event. It is a warning only at a terminal, because cron would mail it
-// every night.
+// notice logs a routine event, as a warning on a terminal and at info level otherwise. Under cron,
+// a warning would cause an email on every run.
 func (v *invocation) notice(text string, args ...any) {
 	level := slog.LevelInfo
 	if to, err := os.Stderr.Stat(); err == nil && to.Mode()&os.ModeCharDevice != 0 {

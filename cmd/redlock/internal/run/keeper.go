@@ -23,8 +23,8 @@ type keeper struct {
 	guard   *job.Guard
 	until   atomic.Int64 // the job's deadline, on the clock of job.Now
 
-	extended         chan struct{} // the lock may have a new end
-	extensionErrs    chan error    // of extensions: the first that failed, nil when one succeeded after that
+	extended         chan struct{} // signals that the lock was extended
+	extensionErrs    chan error    // receives an error when extensions start to fail, and nil on recovery
 	extensionFailing atomic.Bool
 
 	releaseErr error
@@ -43,7 +43,7 @@ func (k *keeper) hold(ctx context.Context) error {
 	if job.Missing != "" {
 		k.log.Info("on this system " + job.Missing)
 	}
-	// The guard starts while the nodes answer.
+	// Start the guard process now, so that its startup overlaps with the acquisition.
 	if k.guard, err = job.NewGuard(); err != nil {
 		return &exit.Error{Code: exit.CannotFork, Err: err}
 	}
@@ -104,7 +104,7 @@ func (k *keeper) logExtensions() {
 	}
 }
 
-// watch tells the guard of each new end of the lock, and of its loss.
+// watch extends the guard's deadline after each extension, and stops the job if the lock is lost.
 func (k *keeper) watch() {
 	for {
 		select {
@@ -120,9 +120,9 @@ func (k *keeper) watch() {
 	}
 }
 
-// updateDeadline sets the job's deadline by what is left of the lock.
+// updateDeadline sets the job's deadline from the lock's remaining validity.
 func (k *keeper) updateDeadline() {
-	now := job.Now() // first: after a pause in between the deadline is early, not late
+	now := job.Now() // read before Remaining, so that a pause can only make the deadline earlier
 	if left := k.lock.Remaining(); left > 0 {
 		k.until.Store(int64(now + left - k.user().Slack()))
 	}

@@ -13,27 +13,28 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
 )
 
-// The metrics that tell how old others are.
+// The timestamp metrics, whose previous values are read back from the file.
 const (
 	endedMetric = "redlock_run_ended_timestamp_seconds"
 	sinceMetric = "redlock_run_known_since_timestamp_seconds"
 )
 
-// keepMetrics is how long a file tells of a lock that nobody runs any more, such as one that has a
-// date in its name.
+// keepMetrics is how long the file keeps the metrics of an unused lock, such as a lock with a date
+// in its name.
 const keepMetrics = 30 * 24 * time.Hour
 
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-// metrics returns the metrics of this call. What old ones say of other locks, and of calls that
-// ended in another way, stays: so there is always the time of the last success.
+// metrics merges this invocation into old, the previous content of the metrics file. It keeps the
+// series of other locks and other outcomes, so the time of the last success is never overwritten by
+// a failure.
 func (o *outcome) metrics(old string) string {
 	lock := textfile.Label(o.Name)
 	known := sample.FindAllStringSubmatch(old, -1)
 	ended, since := map[string]float64{}, seconds(o.Began)
 	for _, line := range known {
-		value, _ := strconv.ParseFloat(line[4], 64) // 0 is long ago
+		value, _ := strconv.ParseFloat(line[4], 64) // an invalid timestamp becomes 0, which counts as very old
 		switch {
 		case line[1] == endedMetric:
 			ended[line[2]] = max(ended[line[2]], value)
@@ -42,7 +43,7 @@ func (o *outcome) metrics(old string) string {
 		}
 	}
 	ended[lock] = seconds(o.Ended)
-	least := math.NaN() // there was no lock
+	least := math.NaN() // NaN means that the lock was not acquired
 	if o.LeastRemaining > 0 {
 		least = float64(o.LeastRemaining) / 1000
 	}

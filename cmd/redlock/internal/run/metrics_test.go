@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// A file tells of all locks that were run within a month, and when each last ended well.
+// The file keeps the metrics of every lock used within 30 days, and the time of its last success.
 func TestMetricsOfOtherCallsStay(t *testing.T) {
 	file, day := "", time.Date(2026, 6, 1, 2, 0, 0, 0, time.UTC)
 	call := func(name, ended string) {

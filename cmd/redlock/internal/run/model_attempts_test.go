@@ -10,17 +10,17 @@ import (
 	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
-// A modelWrite is an interval in which a host had to store something about a period. Who must see it
-// follows from the faults alone, so a write that the host omits or botches excuses nothing. The zero
-// modelWrite reaches no node.
+// A modelWrite is an interval in which a host was required to write a period's record or attempt.
+// The model derives which reads must see the write from the injected faults alone, so it detects a
+// host that omits or corrupts the write. The zero modelWrite reaches no node.
 type modelWrite struct {
 	id       string
 	from, to time.Time
-	onQuorum bool // the host has acted on a quorum's confirmation
+	onQuorum bool // a quorum confirmed the write before the host continued
 }
 
-// keepers returns the nodes that must have w at t, because they were up for the write or for a
-// repair that had to find it, and have kept their keys since.
+// keepers returns the nodes that must store w at t. They were up during the write, or during a
+// repair that must have copied it, and have not lost their keys since.
 func (m *modelTruth) keepers(w modelWrite, t time.Time) (nodes []int) {
 	add := func(from, to time.Time) {
 		if m.reachable(from, to) {
@@ -41,7 +41,7 @@ func (m *modelTruth) keepers(w modelWrite, t time.Time) (nodes []int) {
 	return nodes
 }
 
-// reaches reports whether a successful read during the interval asks a node that keeps w.
+// reaches reports whether a successful read during the interval must query a node that stores w.
 func (m *modelTruth) reaches(w modelWrite, from, to time.Time) bool {
 	if w.onQuorum && !m.wiped(-1, w.from, to) && to.Sub(w.from) < m.retention-time.Second {
 		return true
@@ -55,7 +55,8 @@ func (m *modelTruth) sees(w modelWrite, from, to time.Time) bool {
 	return !w.to.After(from) && m.reaches(w, from, to)
 }
 
-// opening returns the write that precedes the job. With a limit, the job starts only after a quorum has it.
+// opening returns the write of the attempt before the job starts. With an attempt limit, the job
+// starts only after a quorum has stored that write.
 func (m *modelTruth) opening(a *modelAttempt) modelWrite {
 	if a.run == nil {
 		return modelWrite{}
@@ -63,7 +64,7 @@ func (m *modelTruth) opening(a *modelAttempt) modelWrite {
 	return modelWrite{a.id, modelLatest(a.decided, a.run.began.Add(-modelMoment)), a.run.began, m.maxAttempts > 0}
 }
 
-// closing returns the writes that follow the job.
+// closing returns the write of the result after the job ends.
 func (a *modelAttempt) closing() modelWrite {
 	if a.run == nil || a.call.crashed && a.call.crashedAt.Before(a.run.ended.Add(modelMoment)) {
 		return modelWrite{}
@@ -71,7 +72,7 @@ func (a *modelAttempt) closing() modelWrite {
 	return modelWrite{id: a.id, from: a.run.ended, to: a.run.ended.Add(modelMoment)}
 }
 
-// follows reports whether the host of a had to find the earlier attempt when it decided to start.
+// follows reports whether the host of attempt a must have seen the earlier attempt before starting.
 func (m *modelTruth) follows(a, earlier *modelAttempt) bool {
 	from := modelLatest(a.acquired, a.decided.Add(-modelMoment))
 	return a != earlier && m.sees(m.opening(earlier), from, a.decided)
@@ -91,8 +92,8 @@ func (m *modelTruth) mayBeReset(id string, from, to time.Time) bool {
 	return slices.ContainsFunc(m.operationsOn("unlock", id), func(o *modelOperation) bool { return !o.began.After(to) && !o.ended.Before(from) })
 }
 
-// wasReset reports whether an unlock within the interval must have taken full effect. A node that it
-// misses keeps the record, and a concurrent call may write the record again.
+// wasReset reports whether an unlock within the interval must have fully reset the period. That is
+// not certain if a node was unavailable, or if a concurrent call could rewrite the record.
 func (m *modelTruth) wasReset(id string, from, to time.Time) bool {
 	return slices.ContainsFunc(m.operationsOn("unlock", id), func(o *modelOperation) bool {
 		overlaps := func(c *modelCall) bool { return !c.began.After(o.ended) && !c.ended.Before(o.began) }
@@ -102,8 +103,8 @@ func (m *modelTruth) wasReset(id string, from, to time.Time) bool {
 	})
 }
 
-// leastCount returns how many starts the hosts had to count up to and including a. Only an unlock,
-// an expiry, a loss of data or, without a limit, an outage takes a start out of the count.
+// leastCount returns a lower bound on the period's attempt count, up to and including a. A start
+// goes uncounted only after an unlock, an expiry, a data loss or, if there is no limit, an outage.
 func (m *modelTruth) leastCount(a *modelAttempt) int {
 	if m.counts[a] == 0 {
 		m.counts[a] = 1
@@ -116,12 +117,12 @@ func (m *modelTruth) leastCount(a *modelAttempt) int {
 	return m.counts[a]
 }
 
-// mostCount is the upper bound. It includes the attempts that could not start.
+// mostCount returns an upper bound on the attempt count, including attempts that started no job.
 func (m *modelTruth) mostCount(a *modelAttempt) int {
 	return len(slices.DeleteFunc(m.attemptsOn(a.id, a.decided), func(b *modelAttempt) bool { return m.wasReset(a.id, b.decided, a.decided) }))
 }
 
-// mayBeLast reports whether a may have reached the limit.
+// mayBeLast reports whether attempt a may have reached the attempt limit.
 func (m *modelTruth) mayBeLast(a *modelAttempt) bool {
 	return m.maxAttempts > 0 && m.mostCount(a) >= m.maxAttempts
 }
@@ -130,7 +131,7 @@ func (m *modelTruth) mayBeAtLimit(id string, from, to time.Time) bool {
 	return slices.ContainsFunc(m.attemptsOn(id, to), func(a *modelAttempt) bool { return m.mayBeLast(a) && !m.wasReset(id, a.decided, from) })
 }
 
-// endsAtLimit reports whether the host of r has to record even a failure.
+// endsAtLimit reports whether r reached the attempt limit, so that even a failure must be recorded.
 func (m *modelTruth) endsAtLimit(r *modelRun) bool {
 	return m.maxAttempts > 0 && !r.lost && slices.ContainsFunc(m.attempts, func(a *modelAttempt) bool { return a.run == r && m.leastCount(a) >= m.maxAttempts })
 }
@@ -143,7 +144,8 @@ func (m *modelTruth) skips(id string, from, to time.Time) []*modelOperation {
 	})
 }
 
-// checkAttempt checks the attempt limit, and that only a mishap or a fault wastes an attempt.
+// checkAttempt checks that the attempt is within the limit, and that it started the job unless its
+// call was interrupted or a node failed.
 func (m *modelChecker) checkAttempt(a *modelAttempt) {
 	if n := m.leastCount(a); m.maxAttempts > 0 && n > m.maxAttempts {
 		m.failf(a.call, a.id, "made attempt %d despite a limit of %d", n, m.maxAttempts)
@@ -161,7 +163,7 @@ func (m *modelChecker) checkSkip(o *modelOperation) {
 			may, must = true, must || m.sees(a.closing(), o.acquired, o.ended) && !m.mayBeReset(o.id, r.ended, o.ended)
 		}
 	}
-	// If another record came first, the success has not replaced it.
+	// Skip may miss the success if an earlier skip or failure record kept it from being recorded.
 	must = must && len(m.skips(o.id, o.began, o.ended)) == 1 && !slices.ContainsFunc(m.attemptsOn(o.id, o.ended), func(a *modelAttempt) bool {
 		return a.run != nil && a.run.err != nil && (a.run.recordable() || m.mayBeLast(a))
 	})

@@ -48,7 +48,7 @@ func TestRandomSchedulesRunEachPeriodOnce(t *testing.T) {
 	t.Logf("states that History has reported: %v", seen)
 }
 
-// A modelChecker compares the results of the calls with the truth.
+// A modelChecker compares the results of the calls with the ground truth in a modelTruth.
 type modelChecker struct {
 	*modelTruth
 	violations []string
@@ -92,7 +92,7 @@ func (m *modelChecker) check() {
 	}
 }
 
-// checkAnswer checks that the result of c is true of p.
+// checkAnswer checks that the result of call c matches what really happened in period p.
 func (m *modelChecker) checkAnswer(c *modelCall, p period.Period) {
 	succeeded, failed := m.finished(c, p, false), m.finished(c, p, true)
 	leftToHolder := c.heldExit && c.run(p.ID) == nil && m.hasOtherHolder(c, p)
@@ -115,8 +115,8 @@ func (m *modelChecker) checkAnswer(c *modelCall, p period.Period) {
 	}
 }
 
-// checkCopies checks that every steady node has the record of p once c has written or read it. A
-// missing copy is then added to the truth, so that it does not excuse a second run.
+// checkCopies checks that every node without faults has the record of p once c has written or read
+// it. It then adds any missing copy to the model, so that checkStart still reports a second run.
 func (m *modelChecker) checkCopies(c *modelCall, p period.Period) {
 	var at time.Time
 	expires := p.Start.Add(m.retention - time.Second)
@@ -166,7 +166,8 @@ func (m *modelChecker) checkRecording(r *modelRun, p period.Period) {
 		return o != r && (a.id == p.ID && m.mayBeLast(a) && a.decided.Before(by) ||
 			o != nil && (o.id == p.ID || o.id == "" || p.ID == "") && o.recordable() && o.ended.Before(by))
 	})
-	// The next holder presumes that the last attempt has failed. Its success replaces that record.
+	// At the attempt limit, the next holder records the last attempt as failed. If that attempt
+	// then succeeds, its success replaces the failure record.
 	presumed := slices.ContainsFunc(m.copies[p.ID], func(k modelCopy) bool {
 		return k.stored.Before(r.ended) && strings.Contains(k.value, "/done "+c.name+" ")
 	})
@@ -188,7 +189,7 @@ func (m *modelChecker) checkStart(r *modelRun) {
 		m.failf(c, r.id, "ran a period that it had not selected, or had already run")
 		return
 	}
-	p, from := c.periods[i], modelLatest(r.acquired, r.began.Add(-modelMoment)) // its last read began later
+	p, from := c.periods[i], modelLatest(r.acquired, r.began.Add(-modelMoment)) // from is a lower bound on the start of the last read
 	if r.began.Before(p.Start) || i == len(c.periods)-1 && r.began.Before(c.notBefore) {
 		m.failf(c, r.id, "started too early, by %v", c.notBefore.Sub(r.began))
 	}
@@ -251,7 +252,7 @@ func (m *modelChecker) checkGivingUp(c *modelCall, p period.Period, at time.Time
 			from = began
 		}
 	}
-	// A key of c itself blocks c only if a fault has kept c from deleting that key.
+	// A key that c wrote itself counts as blocking only if a fault kept c from deleting it.
 	steady := m.steady(c.began, at)
 	blocks := func(h *modelHold) bool { return h.call != c.name || !slices.Contains(steady, h.node) }
 	free := slices.DeleteFunc(m.voters(from, at), func(n int) bool {
@@ -262,7 +263,7 @@ func (m *modelChecker) checkGivingUp(c *modelCall, p period.Period, at time.Time
 	}
 	samePeriod := m.held(from, at, func(h *modelHold) bool { return blocks(h) && (h.id == p.ID || c.keepOnly) })
 	otherWork := !samePeriod && len(m.voters(c.began, at)) >= m.quorum
-	if c.api != "CLI" { // Go assumes that a holder without a period runs the same period
+	if c.api != "CLI" { // package once assumes that a holder without a period runs the same period
 		samePeriod = samePeriod || m.held(from, at, func(h *modelHold) bool { return h.id == "" })
 	}
 	if _, most := m.waited(c, at); most+modelMoment < m.limit(c, otherWork) && (!c.skipHeld || !samePeriod) {
@@ -279,10 +280,10 @@ func (m *modelChecker) checkDuration(c *modelCall) {
 	limit := m.limit(c, c.split || m.held(c.began, c.ended, func(h *modelHold) bool { return h.id != last.ID }))
 	var connecting time.Duration
 	if !m.reachable(c.began, c.ended) && !c.acquired.IsZero() {
-		connecting = 3 * modelConnectTimeout // the retries of the read under the lock, its last try, and the release
+		connecting = 3 * modelConnectTimeout // one timeout each for the read's retries, its last try and the release
 	} else if !m.reachable(c.began, c.ended) && m.limit(c, false) == 0 {
 		connecting = modelConnectTimeout
-		if m.happened(-1, c.began, c.ended, "up", "restart") { // the read and the attempt may each meet an outage
+		if m.happened(-1, c.began, c.ended, "up", "restart") { // the record read and the acquisition may each time out
 			connecting *= 2
 		}
 	}
@@ -305,7 +306,7 @@ func (m *modelChecker) checkDuration(c *modelCall) {
 
 	if by = c.interrupted.Add(modelMoment); !c.interrupted.IsZero() {
 		if !c.acquired.IsZero() && !m.reachable(c.interrupted, by) {
-			by = by.Add(modelConnectTimeout) // for the release
+			by = by.Add(modelConnectTimeout) // the release may time out too
 		}
 		for _, r := range c.runs {
 			by = modelLatest(by, r.ended.Add(m.timeToRecord(r)))

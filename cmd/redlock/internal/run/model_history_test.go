@@ -17,18 +17,18 @@ import (
 // modelUnlisted is the state of a period that History omits.
 const modelUnlisted once.State = "unlisted"
 
-// A modelView is what one call of History could find out about one period.
+// A modelView computes which statuses one call of History may report for one period.
 type modelView struct {
 	*modelTruth
 	period.Period
-	from, to time.Time // of the call
+	from, to time.Time // the start and end of the History call
 }
 
 // A modelAnswer is a status that History may report.
 type modelAnswer struct {
 	state   once.State
-	attempt *modelAttempt   // that the status describes, or nil
-	skip    *modelOperation // likewise
+	attempt *modelAttempt   // the attempt that the status describes, or nil
+	skip    *modelOperation // the skip that the status describes, or nil
 }
 
 func (a modelAnswer) String() string {
@@ -38,7 +38,7 @@ func (a modelAnswer) String() string {
 	return string(a.state)
 }
 
-// checkHistory compares each period in the result of o, and each that it omits, with the truth.
+// checkHistory checks each period that the History call o lists or omits against the model.
 func (m *modelChecker) checkHistory(o *modelOperation) {
 	rest, p := o.history, m.calendar.At(o.began)
 	for range o.count {
@@ -60,8 +60,8 @@ func (m *modelChecker) checkHistory(o *modelOperation) {
 	}
 }
 
-// answers returns every status that is true at some time during the call, or that a fault has left
-// as the latest news on the nodes that answer. failed means that the call returned an error.
+// answers returns every acceptable status: any that was true during the call, and any stale status
+// that a fault has left on the reachable nodes. failed means that the call returned an error.
 func (v modelView) answers(failed bool) (all []modelAnswer) {
 	if !v.reachable(v.from, v.to) {
 		if all = append(all, modelAnswer{state: once.StateUnknown}); !v.happened(-1, v.from, v.to, "up", "restart", "down", "pause", "flush") {
@@ -85,8 +85,8 @@ func (v modelView) answers(failed bool) (all []modelAnswer) {
 	return all
 }
 
-// records returns the final results. There are several only if the period has run twice, or an
-// unlock has missed a node.
+// records returns the statuses that a record of the period may show. There are several only if the
+// period has run twice, or an unlock has missed a node.
 func (v modelView) records() (all []modelAnswer) {
 	skipped := false
 	for _, o := range v.skips(v.ID, v.from, v.to) {
@@ -103,8 +103,8 @@ func (v modelView) records() (all []modelAnswer) {
 		if ended && a.run.err == nil {
 			all = append(all, modelAnswer{state: once.StateDone, attempt: a})
 		}
-		// At the limit, the next holder presumes a failure. A late success replaces that record, and a
-		// skip replaces any failure.
+		// At the attempt limit, the next holder records the last attempt as failed. A late success
+		// replaces that record, and a skip replaces any failure.
 		presumed := v.mayBeLast(a) && v.held(a.decided, v.to, func(h *modelHold) bool { return h.from.After(a.decided) && !strings.HasPrefix(h.value, a.token) })
 		replaced := skipped && !a.decided.After(v.skips(v.ID, v.from, v.to)[0].acquired) || ended && a.run.err == nil && v.lasts(a.closing())
 		if !replaced && (presumed || ended && a.run.err != nil && (a.run.recordable() || v.mayBeLast(a))) {
@@ -132,7 +132,7 @@ func (v modelView) mustFindRecord() bool {
 		slices.ContainsFunc(v.attemptsOn(v.ID, v.to), func(a *modelAttempt) bool {
 			return a.run != nil && (a.run.recordable() || v.endsAtLimit(a.run)) && v.lasts(a.closing())
 		}) ||
-		slices.ContainsFunc(v.calls, func(c *modelCall) bool { // that has found the period at its limit
+		slices.ContainsFunc(v.calls, func(c *modelCall) bool { // a call that was refused at the attempt limit
 			reads := c.reads[v.ID]
 			refused := errors.Is(c.err, once.ErrRecordedFailure) || exit.CodeOf(c.err) == exit.RecordedFailure
 			return v.maxAttempts > 0 && refused && len(c.periods) == 1 && len(reads) > 0 && c.interrupted.IsZero() &&
@@ -140,17 +140,18 @@ func (v modelView) mustFindRecord() bool {
 		})
 }
 
-// mayHaveClosed reports whether the job has ended on a host that lived to tell.
+// mayHaveClosed reports whether the job has ended before any crash of its host, so that the host
+// may have stored the result.
 func (v modelView) mayHaveClosed(a *modelAttempt) bool {
 	return a.run != nil && !a.run.ended.After(v.to) && (!a.call.crashed || a.call.crashedAt.After(a.run.ended))
 }
 
-// isSuperseded reports whether the call must find a later attempt, whose host had to know of a.
+// isSuperseded reports whether History must see a later attempt that has replaced attempt a.
 func (v modelView) isSuperseded(a *modelAttempt) bool {
 	return slices.ContainsFunc(v.attemptsOn(v.ID, v.to), func(b *modelAttempt) bool { return v.follows(b, a) && v.sees(v.opening(b), v.from, v.to) })
 }
 
-// unrecorded returns the answers for a if the period has no record.
+// unrecorded returns the acceptable statuses for attempt a if the period has no record.
 func (v modelView) unrecorded(a *modelAttempt) (all []modelAnswer) {
 	add := func(ok bool, state once.State) {
 		if ok {
@@ -159,8 +160,8 @@ func (v modelView) unrecorded(a *modelAttempt) (all []modelAnswer) {
 	}
 	add(v.mayHaveClosed(a) && a.run.err != nil, once.StateFailed)
 
-	// A host stores its result before it releases the lock. The result is missing only after a crash
-	// or a fault, or if an unlock or a later holder has taken the attempt's next version.
+	// A host stores its result before it releases the lock. The result is missing only after a
+	// crash or a fault, or if an unlock or a later holder has updated the attempt first.
 	from, to := modelLatest(v.from, a.decided), v.to
 	if end := a.closing(); v.reaches(end, v.from, v.to) && !v.mayBeReset(v.ID, a.decided, end.to) {
 		if !end.to.After(v.from) {
@@ -169,15 +170,16 @@ func (v modelView) unrecorded(a *modelAttempt) (all []modelAnswer) {
 		from, to = slices.MinFunc([]time.Time{from, end.from}, time.Time.Compare), slices.MinFunc([]time.Time{to, end.from}, time.Time.Compare)
 	}
 	ever, always := v.keys(a, from, to)
-	add(ever >= v.quorum, once.StateRunning) // also after a crash, until the lock expires
+	add(ever >= v.quorum, once.StateRunning) // a crashed job looks running until its lock expires
 	add(v.nodes-always >= v.quorum, once.StateInterrupted)
-	if ever > 0 && always < v.nodes && len(v.steady(v.from, v.to)) < v.nodes { // the silent nodes decide whether it has the lock
+	if ever > 0 && always < v.nodes && len(v.steady(v.from, v.to)) < v.nodes { // the state depends on nodes that did not reply
 		all = append(all, modelAnswer{state: once.StateUnknown})
 	}
 	return all
 }
 
-// keys returns how many nodes had the lock of a at some time during the interval, and throughout.
+// keys returns how many nodes had the attempt's lock at any time in the interval, and how many had
+// it throughout.
 func (v modelView) keys(a *modelAttempt, from, to time.Time) (ever, always int) {
 	for n := range v.nodes {
 		own := func(h *modelHold) bool { return h.node == n && strings.HasPrefix(h.value, a.token) }
@@ -191,8 +193,8 @@ func (v modelView) keys(a *modelAttempt, from, to time.Time) (ever, always int) 
 	return ever, always
 }
 
-// mayLookUnstarted reports whether faults may hide every start, or a success may have lost its record
-// to an unlock or with a node's data.
+// mayLookUnstarted reports whether the period may look as if its job never started: either faults
+// hide every attempt, or an unlock or a data loss has removed the record of a success.
 func (v modelView) mayLookUnstarted() bool {
 	attempts := v.attemptsOn(v.ID, v.to)
 	return !slices.ContainsFunc(attempts, func(a *modelAttempt) bool { return v.sees(v.opening(a), v.from, v.to) }) ||
@@ -201,8 +203,9 @@ func (v modelView) mayLookUnstarted() bool {
 		})
 }
 
-// unstarted returns the states of a period that shows no start. It is listed if the job is known from
-// that period or, unless it began before Since, from an earlier period.
+// unstarted returns the acceptable states of a period without a visible start. History lists such a
+// period only if the job left a key in that period or an earlier period. Earlier periods do not
+// count for a period that began before Since.
 func (v modelView) unstarted(failed bool) (states []once.State) {
 	state, earliest := once.StateMissed, time.Time{}
 	if v.Start.Before(v.calendar.Since) {
@@ -220,14 +223,14 @@ func (v modelView) unstarted(failed bool) (states []once.State) {
 	if !must {
 		states = append(states, modelUnlisted)
 	}
-	if failed && !must { // an earlier period that is unknown decides whether this period was missed
+	if failed && !must { // an unreadable earlier period leaves it unknown whether this one was missed
 		states = append(states, once.StateUnknown)
 	}
 	return states
 }
 
-// isKnown reports whether the call may, and whether it must, find a trace of the job in a retained
-// period from earliest up to this period.
+// isKnown reports whether History may find, and whether it must find, a record or an attempt in an
+// unexpired period from earliest up to this period.
 func (v modelView) isKnown(earliest time.Time) (may, must bool) {
 	trace := func(p period.Period, at time.Time, w modelWrite) {
 		if modelWithin(p.Start, earliest, v.Start) && !v.tooOld(p, v.from) && !at.After(v.to) {
@@ -246,7 +249,7 @@ func (v modelView) isKnown(earliest time.Time) (may, must bool) {
 			trace(p, o.acquired, o.written())
 		}
 	}
-	for _, c := range v.calls { // a call before Since announces the first due period
+	for _, c := range v.calls { // a call before Since stores an attempt for the first due period
 		if n := len(c.notDue); n > 0 && c.notDue[n-1].End.After(c.began) {
 			first, w := v.calendar.FirstDue(), modelWrite{}
 			if !c.crashed {
@@ -275,14 +278,14 @@ func (v modelView) matches(got once.Status, want modelAnswer) bool {
 	ended := v.mayHaveClosed(a) && (got.State == once.StateDone || got.State == once.StateFailed)
 	presumed := got.State == once.StateFailed && v.mayBeLast(a) && (!ended || a.run.lost || !v.sees(a.closing(), v.from, v.to))
 	switch {
-	case ended && (got.Ended.Equal(a.run.ended.Truncate(time.Millisecond)) || got.Ended.Equal(a.run.ended.Truncate(time.Second))): // a record has whole seconds
+	case ended && (got.Ended.Equal(a.run.ended.Truncate(time.Millisecond)) || got.Ended.Equal(a.run.ended.Truncate(time.Second))): // records store times in whole seconds
 	case presumed && (got.Ended.IsZero() || modelWithin(got.Ended, a.decided.Truncate(time.Second), v.to)):
 	case got.Ended.IsZero() && (got.State == once.StateRunning || got.State == once.StateInterrupted):
-	case got.Ended.IsZero() && got.State == once.StateFailed && !v.sees(a.closing(), v.from, v.to): // only its record has arrived
+	case got.Ended.IsZero() && got.State == once.StateFailed && !v.sees(a.closing(), v.from, v.to): // only the failure record is visible, not the attempt's end
 	default:
 		return false
 	}
-	if got.Started.IsZero() { // a record lacks the start, which is lost if another entry has hidden the attempt
+	if got.Started.IsZero() { // only the attempt stores the start time, and it may have been replaced
 		others := v.attemptsOn(v.ID, v.to)
 		latest := !slices.ContainsFunc(others, func(b *modelAttempt) bool { return b != a && !v.follows(a, b) })
 		return got.Attempts <= len(others) && (a.id == "" || !latest || !v.sees(v.opening(a), v.from, v.to))

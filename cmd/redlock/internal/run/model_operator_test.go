@@ -18,10 +18,11 @@ import (
 type modelOperation struct {
 	modelCall
 	history     []once.Status
-	deletedFrom []int // the nodes from which unlock has deleted the record, as it ended
+	deletedFrom []int // the nodes from which unlock deleted the record
 }
 
-// operate makes an operator's call at its time. A skip's reason is the name of the call.
+// operate performs an operator's call at its planned time. A skip uses the call's name as its
+// reason.
 func (w *modelWorld) operate(p modelPlan) {
 	time.Sleep(time.Until(p.at))
 	ctx := context.Background()
@@ -45,7 +46,7 @@ func (w *modelWorld) operate(p modelPlan) {
 		w.repair(ctx, record.StoreOf(o.client))
 	}
 	w.note(func() { o.ended, o.err = time.Now(), err }, "%s returns: %.200s", o.name, fmt.Sprint(err))
-	_ = o.client.Shutdown(ctx) // it fails in an outage
+	_ = o.client.Shutdown(ctx) // Shutdown fails during an outage
 }
 
 // unlock takes the steps of "redlock unlock" for a period.
@@ -79,7 +80,7 @@ func (w *modelWorld) repair(ctx context.Context, store record.Store) {
 	for i := range time.Duration(3) {
 		id := w.calendar.At(w.origin.Add(i * w.length)).ID
 		for _, name := range []string{record.Name(modelLock, id), record.AttemptName(modelLock, id)} {
-			copies, _ := record.Read(ctx, store, name) // the command also copies what a minority has
+			copies, _ := record.Read(ctx, store, name) // like the command, repair even if the read had no quorum
 			copies.Repair(ctx, store)
 		}
 	}

@@ -21,10 +21,10 @@ type modelScenario struct {
 	nodes                   int
 	maxTTL                  time.Duration
 	lossGuard, restartGuard time.Duration
-	retryMax                time.Duration // if set, the clients poll at this interval, which keeps long waits cheap
+	retryMax                time.Duration // if set, the clients poll at this interval, which speeds up the simulation
 	hosts                   [][]modelPlan // each host makes its calls in order
 	faults                  []modelFault
-	maxAttempts             int         // on every host
+	maxAttempts             int         // the attempt limit of every host
 	operators               []modelPlan // the calls that do not run the job; they may overlap
 }
 
@@ -35,12 +35,13 @@ type modelPlan struct {
 	id                             string // the argument of DoFor, Done, -for, Skip or unlock
 	count                          int    // the argument of History
 	ttl, catchUp, skew, keep       time.Duration
-	wait                           time.Duration // or modelDefaultWait, or modelForever
+	wait                           time.Duration // a duration, modelDefaultWait or modelForever
 	keepOnly                       bool          // -keep without -period
 	skipHeld, heldExit, keepFailed bool
-	jobs                           []modelJob // repeated if the call runs more periods
+	jobs                           []modelJob // the behavior of successive jobs, reused cyclically
 
-	// The mishap occurs after the call's request number step, or else after the given time.
+	// mishap disrupts the call. The field step says after how many requests it occurs. If step is
+	// 0, the field after gives the delay instead.
 	mishap string // "", "cancel", "Shutdown", "crash" or "fault"
 	step   int
 	after  time.Duration
@@ -50,7 +51,7 @@ type modelPlan struct {
 const (
 	modelDefaultWait = time.Duration(-1)
 	modelForever     = 100_000 * time.Hour
-	modelOpening     = -1 // as a step: the mishap occurs while the call's first attempt is on its way to the nodes
+	modelOpening     = -1 // a value of step: the mishap occurs while the first attempt is being written
 )
 
 // A modelJob describes what the job does if it starts.
@@ -69,11 +70,11 @@ type modelFault struct {
 	lasts time.Duration
 }
 
-// A modelGenerator draws the parts of a scenario.
+// A modelGenerator generates a random scenario.
 type modelGenerator struct {
 	*rand.Rand
 	modelScenario
-	starts []time.Time // of the periods in which timers fire
+	starts []time.Time // the start times of the periods in which timers fire
 }
 
 func modelPick[T any](g *modelGenerator, choices ...T) T { return choices[g.IntN(len(choices))] }
@@ -96,7 +97,7 @@ func newModelScenario(seed uint64) modelScenario {
 	g.nodes, g.maxTTL = modelPick(g, 3, 3, 5), g.length/modelPick[time.Duration](g, 2, 4)
 	g.lossGuard, g.restartGuard = modelPick(g, 0, 0, g.maxTTL), modelPick(g, 0, 0, g.maxTTL)
 	if g.length > time.Minute {
-		g.retryMax, g.lossGuard = g.length/20, 0 // a delay polls every second, whatever RetryMax is
+		g.retryMax, g.lossGuard = g.length/20, 0 // no loss guard: its polling every second would slow the simulation
 	}
 	for i := range 3 {
 		g.starts = append(g.starts, g.origin.Add(time.Duration(i)*g.length))
@@ -104,12 +105,12 @@ func newModelScenario(seed uint64) modelScenario {
 	if g.oneIn(4) { // the timers fire again while the first records expire
 		expiry := g.origin.Add(g.retention)
 		g.starts = append(g.starts, expiry.Add(-g.length/4), expiry.Add(g.length))
-		if g.length <= time.Minute && !g.oneIn(4) { // an outage includes the expiry
+		if g.length <= time.Minute && !g.oneIn(4) { // all nodes are down when the records expire
 			g.faults = append(g.faults, modelFault{expiry.Add(-g.length / 2), "down", g.Perm(g.nodes), g.length/2 + g.upTo(g.length)})
 		}
 	}
 	g.addFaults()
-	migrating := g.oneIn(3)       // from -keep to -period
+	migrating := g.oneIn(3)       // the hosts are migrating from -keep to -period
 	if migrating && !g.oneIn(3) { // a paused node applies the first records late
 		g.faults = append(g.faults, modelFault{g.origin.Add(-g.length / 2), "pause", g.Perm(g.nodes)[:1], g.length + g.upTo(g.length)})
 	}
@@ -119,7 +120,7 @@ func newModelScenario(seed uint64) modelScenario {
 	if !migrating {
 		g.addControls()
 	}
-	if g.oneIn(4) { // one minority after another is down, and returns with stale keys
+	if g.oneIn(4) { // changing minorities go down and return with stale keys
 		for i := range time.Duration(12) {
 			g.faults = append(g.faults, modelFault{g.origin.Add(i * g.length / 4), "down", g.Perm(g.nodes)[:g.nodes/2], g.length/4 - time.Second})
 		}
@@ -209,7 +210,7 @@ func (g *modelGenerator) fault() modelFault {
 		nodes: g.Perm(g.nodes)[:modelPick(g, 1, 1, g.nodes/2, g.nodes/2+1, g.nodes)],
 		lasts: g.upTo(modelPick(g, time.Second, g.maxTTL, g.length, 2*g.length)),
 	}
-	if g.length > time.Minute { // without a quorum, a host retries a write twice per second for a TTL
+	if g.length > time.Minute { // shorten the fault, because hosts retry twice per second during an outage
 		f.lasts %= modelPick(g, time.Minute, time.Minute, time.Hour)
 	}
 	return f
@@ -236,7 +237,7 @@ func (g *modelGenerator) host(migrating bool) (plans []modelPlan) {
 	return plans
 }
 
-// call returns a call with the host's settings p, whose timer belongs to the period at start.
+// call returns a call with the host settings p, scheduled around the period that begins at start.
 func (g *modelGenerator) call(p modelPlan, start time.Time) modelPlan {
 	early := g.upTo(max(p.skew, time.Second) * 3 / 2)
 	p.at = start.Add(modelPick(g, 0, g.upTo(10*time.Millisecond), -early, -early, g.upTo(g.length), g.upTo(g.length), g.upTo(g.length)))

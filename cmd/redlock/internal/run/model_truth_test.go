@@ -18,20 +18,21 @@ import (
 )
 
 const (
-	// modelMoment covers a few rounds in which a paused node times out.
+	// modelMoment is the time tolerance of the checks. It covers a few rounds of requests in which
+	// a paused node times out.
 	modelMoment = 400 * time.Millisecond
 
-	modelConnectTimeout = 5 * time.Second // the default
+	modelConnectTimeout = 5 * time.Second // the default of Options.ConnectTimeout
 )
 
-// A modelTruth answers questions about a finished world, from its faults and the nodes' journals.
-// As in package record, the empty period ID stands for a run with only -keep.
+// A modelTruth is the ground truth of a finished simulation, derived from the injected faults and
+// the nodes' command logs. As in package record, the empty period ID means a run with only -keep.
 type modelTruth struct {
 	*modelWorld
 	quorum int
 	copies map[string][]modelCopy // by period ID
 	holds  []*modelHold
-	counts map[*modelAttempt]int // the results of leastCount
+	counts map[*modelAttempt]int // caches the results of leastCount
 }
 
 // A modelCopy is a record that a node has stored.
@@ -126,15 +127,16 @@ func (m *modelTruth) happened(n int, from, to time.Time, kinds ...string) bool {
 	return slices.ContainsFunc(events, func(e modelEvent) bool { return modelWithin(e.at, from, to) && slices.Contains(kinds, e.kind) })
 }
 
-// wiped reports whether node n lost its keys after from. A command at the instant of a restart comes
-// from a client that was waiting to connect, and so follows the restart.
+// wiped reports whether node n, or any node if n is negative, lost its keys during the interval. It
+// excludes the instant from, because a command at the instant of a restart was waiting to reconnect
+// and ran after the restart.
 func (m *modelTruth) wiped(n int, from, to time.Time) bool {
 	return m.happened(n, from.Add(1), to, "restart", "flush")
 }
 
 // voters returns the steady nodes that the restart guard did not exclude during the interval.
 func (m *modelTruth) voters(from, to time.Time) []int {
-	window := m.restartGuard + m.restartGuard/50 + 2*time.Second // with drift and the resolution of uptimes
+	window := m.restartGuard + m.restartGuard/50 + 2*time.Second // allows for drift and for uptimes in whole seconds
 	return slices.DeleteFunc(m.steady(from, to), func(n int) bool {
 		return m.restartGuard > 0 && m.happened(n, from.Add(-window), to, "restart")
 	})
@@ -147,10 +149,11 @@ func (m *modelTruth) held(from, to time.Time, match func(*modelHold) bool) bool 
 	})
 }
 
-// hasOtherHolder reports whether another call was running p, or had the lock for p, when c returned.
-// A call with the lock must be in progress, unless it has crashed or has left its key on a quorum.
+// hasOtherHolder reports whether another call was running p, or had the lock for p, when c
+// returned. A call with the lock must be in progress, unless it has crashed or has left its key on
+// a quorum.
 func (m *modelTruth) hasOtherHolder(c *modelCall, p period.Period) bool {
-	from := c.ended.Add(-modelMoment - min(m.retryMax, c.ended.Sub(c.notBefore))) // a waiter that polls reports its last attempt
+	from := c.ended.Add(-modelMoment - min(m.retryMax, c.ended.Sub(c.notBefore))) // a polling waiter's result can be one poll old
 	return slices.ContainsFunc(m.calls, func(o *modelCall) bool {
 		keys := 0
 		for n := range m.nodes {
@@ -164,7 +167,7 @@ func (m *modelTruth) hasOtherHolder(c *modelCall, p period.Period) bool {
 	})
 }
 
-// holders returns those of the nodes that stored a record before from, and still had it at to.
+// holders returns the given nodes that had the period's record throughout the interval.
 func (m *modelTruth) holders(nodes []int, id string, from, to time.Time) []int {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n int) bool {
 		return !slices.ContainsFunc(m.copies[id], func(c modelCopy) bool {
@@ -190,7 +193,7 @@ func (m *modelTruth) tooOld(p period.Period, t time.Time) bool {
 	return p.ID != "" && t.Sub(p.Start) > m.retention
 }
 
-// recordable reports whether the host of r has to record r.
+// recordable reports whether run r must be recorded: it succeeded, or -keep-failed applies.
 func (r *modelRun) recordable() bool {
 	return r.err == nil || r.call.keepFailed && exit.CodeOf(r.err) != exit.Lost
 }
@@ -228,8 +231,8 @@ func (m *modelTruth) finished(c *modelCall, p period.Period, failed bool) bool {
 	})
 }
 
-// keptLate reports whether a quorum of nodes had a -keep record at t that they had applied late.
-// Hosts cannot tell such a record from one whose writer has a slow clock.
+// keptLate reports whether, at t, a quorum of nodes had a -keep record that they had stored late
+// because of a pause. Hosts cannot distinguish that from a writer with a slow clock.
 func (m *modelTruth) keptLate(t time.Time) bool {
 	nodes := map[int]bool{}
 	for _, c := range m.copies[""] {
@@ -265,7 +268,7 @@ func (c *modelCall) run(id string) *modelRun {
 	return nil
 }
 
-// left returns a time at which c had finished with its period number i.
+// left returns a time by which c had finished with c.periods[i].
 func (c *modelCall) left(i int) time.Time {
 	for _, p := range c.periods[i+1:] {
 		if reads := c.reads[p.ID]; len(reads) > 0 {
@@ -295,7 +298,7 @@ func (c *modelCall) renewals() (times []time.Time) {
 // waited returns bounds on how much of its wait limit c had used just before t.
 func (m *modelTruth) waited(c *modelCall, t time.Time) (least, most time.Duration) {
 	since := c.notBefore
-	if len(c.periods) > 1 { // it may have waited for earlier periods before the last period began
+	if len(c.periods) > 1 { // c may have waited for earlier periods before the last period began
 		since = c.began
 	}
 	for _, renewed := range c.renewals() {
@@ -307,7 +310,7 @@ func (m *modelTruth) waited(c *modelCall, t time.Time) (least, most time.Duratio
 	for _, d := range c.delays {
 		if modelWithin(d.began, since, t) {
 			least -= d.ended.Sub(d.began) + modelMoment
-			if r := c.run(d.id); r != nil && r.acquired.Equal(d.ended) { // a delay that fails counts
+			if r := c.run(d.id); r != nil && r.acquired.Equal(d.ended) { // only a successful delay is exempt from the limit
 				most -= d.ended.Sub(d.began)
 			}
 		}

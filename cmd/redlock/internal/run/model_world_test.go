@@ -27,7 +27,7 @@ import (
 
 const (
 	modelLock    = "settle"
-	modelLatency = time.Millisecond // of every answer
+	modelLatency = time.Millisecond // the latency of every reply
 )
 
 // A modelWorld plays a scenario in simulated time, and records what happens.
@@ -37,7 +37,7 @@ type modelWorld struct {
 	servers []*redlocktest.Node
 	active  sync.WaitGroup
 
-	faultMu sync.Mutex     // is separate from mu, because a fault can make a client send requests
+	faultMu sync.Mutex     // separate from mu, because injecting a fault can make a client send requests
 	events  [][]modelEvent // by node
 
 	mu         sync.Mutex // guards the fields below, and those of the calls and runs
@@ -62,19 +62,19 @@ type modelCall struct {
 	trace  redlock.Trace
 	cancel context.CancelFunc
 
-	periods                 []period.Period // that it has to run
-	notDue                  []period.Period // that it has selected, but that began before Since
+	periods                 []period.Period // the periods that the call must run
+	notDue                  []period.Period // the selected periods that began before Since
 	began, notBefore, ended time.Time
-	interrupted             time.Time // by cancellation, Shutdown or a crash
+	interrupted             time.Time // when the call was canceled, shut down or crashed
 	crashed                 bool
 	crashedAt               time.Time
-	overtaken               *modelAttempt // by the mishap; see modelOpening
+	overtaken               *modelAttempt // the attempt whose write the mishap races with; see modelOpening
 	requests                int
-	reads                   map[string][]time.Time // of records, by period ID
+	reads                   map[string][]time.Time // the times at which the call read records, by period ID
 	target                  string                 // the period of its latest request for the lock
 	delays                  []modelDelay
 	acquired                time.Time // when it last got the lock
-	split                   bool      // contenders have split the votes of an attempt
+	split                   bool      // an acquisition failed with ErrSplit
 	runs                    []*modelRun
 	done                    bool // the result of Done
 	err                     error
@@ -93,7 +93,7 @@ type modelRun struct {
 	call                   *modelCall
 	id                     string
 	acquired, began, ended time.Time
-	lost                   bool // its lock had ended when it returned
+	lost                   bool // the lock had ended before the job returned
 	err                    error
 }
 
@@ -102,10 +102,10 @@ type modelAttempt struct {
 	call              *modelCall
 	id, token         string
 	acquired, decided time.Time
-	run               *modelRun // or nil if the job did not start
+	run               *modelRun // nil if the job did not start
 }
 
-// attemptLocked returns the attempt of c under the lock with the given token, which may be new.
+// attemptLocked returns the attempt with the given lock token, and creates it if necessary.
 func (w *modelWorld) attemptLocked(c *modelCall, id, token string) *modelAttempt {
 	if i := slices.IndexFunc(w.attempts, func(a *modelAttempt) bool { return a.token == token }); i >= 0 {
 		return w.attempts[i]
@@ -158,7 +158,7 @@ func (w *modelWorld) inject(f modelFault, after time.Duration) {
 			change(w.servers[n])
 		}
 	}
-	time.Sleep(after + modelLatency/2) // no request arrives at the same instant
+	time.Sleep(after + modelLatency/2) // the offset keeps faults from coinciding with requests
 	switch f.kind {
 	case "flush":
 		apply("flush", (*redlocktest.Node).Forget)
@@ -197,7 +197,7 @@ func (w *modelWorld) play(c *modelCall) {
 		err = w.callGo(ctx, c)
 	}
 	w.note(func() { c.ended, c.err, c.said = time.Now(), err, fmt.Sprint(err) }, "%s returns status %d: %.400s", c.name, exit.CodeOf(err), fmt.Sprint(err))
-	_ = c.client.Shutdown(context.Background()) // it fails after a crash and in an outage
+	_ = c.client.Shutdown(context.Background()) // Shutdown fails after a crash and during an outage
 }
 
 func (w *modelWorld) newJob(c *modelCall) (*once.Job, error) {
@@ -251,7 +251,7 @@ func (w *modelWorld) connect(c *modelCall) {
 			}
 		}, "")
 	}
-	c.trace.AcquireDone = func(ctx context.Context, i redlock.AcquireDoneInfo) { // an interrupted attempt is not traced
+	c.trace.AcquireDone = func(ctx context.Context, i redlock.AcquireDoneInfo) { // Trace.Attempt misses an interrupted attempt
 		c.trace.Attempt(ctx, redlock.AttemptInfo{Err: i.Err})
 	}
 	var conns []node.Node
@@ -284,7 +284,7 @@ func (m modelConn) Send(r *node.Request) {
 		} else if r.Key == modelLock && r.Op.Sets() {
 			_, c.target = modelHolder(r.Value)
 		} else if value := token.Value(r.Value); c.jobs != nil && r.Op.Sets() && record.ParseAttempt(value).Result == record.Open {
-			a := w.attemptLocked(c, c.target, value.Token()) // nothing else shows a decision that no start follows
+			a := w.attemptLocked(c, c.target, value.Token()) // track the attempt even if the job never starts
 			if c.step == modelOpening && c.overtaken == nil {
 				c.overtaken = a
 				w.active.Go(func() { w.cause(c, c.mishap, 0) })
@@ -306,7 +306,7 @@ func (m modelConn) Send(r *node.Request) {
 	}
 }
 
-// cause makes a mishap happen to c after the given time, unless c has returned by then.
+// cause applies a mishap to c after the given time, unless c has returned by then.
 func (w *modelWorld) cause(c *modelCall, mishap string, after time.Duration) {
 	time.Sleep(after)
 	var active bool
@@ -330,7 +330,7 @@ func (w *modelWorld) cause(c *modelCall, mishap string, after time.Duration) {
 	case "cancel":
 		c.cancel()
 	case "Shutdown":
-		_ = c.client.Shutdown(context.Background()) // it fails in an outage
+		_ = c.client.Shutdown(context.Background()) // Shutdown fails during an outage
 	case "crash":
 		_ = c.client.Close() // leaves the keys to expire
 	}

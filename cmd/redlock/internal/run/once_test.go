@@ -168,7 +168,7 @@ func TestTheWinnerRetriesReadingItsRecord(t *testing.T) {
 			c.nodes[2].Down()
 			c.nodes[1].Slow(10 * time.Millisecond)
 			go func() {
-				for c.nodes[0].Len() == 0 { // until it has voted
+				for c.nodes[0].Len() == 0 { // wait until node 0 has granted the lock
 					time.Sleep(time.Millisecond)
 				}
 				c.nodes[0].Slow(time.Second)
@@ -248,8 +248,8 @@ func TestAHostThatLosesTheLockBeforeItsJobWaitsAgain(t *testing.T) {
 func TestAStepInheritsOnlyAPeriodOfItsOwnCalendar(t *testing.T) {
 	for _, test := range []struct{ id, start, want string }{
 		{"2026-01-01", "2026-01-01T00:00:00Z", "2026-01-01"},
-		{"2026-01-01T23:00:00Z", "2026-01-01T23:00:00Z", "2026-01-02"}, // hourly
-		{"2025-12-31", "2025-12-31T00:00:00Z", "2026-01-02"},           // two days
+		{"2026-01-01T23:00:00Z", "2026-01-01T23:00:00Z", "2026-01-02"}, // the enclosing job is hourly
+		{"2025-12-31", "2025-12-31T00:00:00Z", "2026-01-02"},           // the enclosing period is two days long
 	} {
 		t.Setenv(periodVariable, test.id)
 		t.Setenv(startVariable, test.start)

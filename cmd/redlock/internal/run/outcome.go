@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
-// An outcome is what became of a call, as -result shows it.
+// An outcome is the result of an invocation, in the format of -result.
 type outcome struct {
 	Version         int           `json:"v"`
 	Name            string        `json:"name"`
@@ -41,7 +41,7 @@ type outcome struct {
 	extensions, least atomic.Int64
 }
 
-// A nodeOutcome is one node's part in a failure or a delay.
+// A nodeOutcome is one node's vote in a failed or delayed acquisition.
 type nodeOutcome struct {
 	Node  string  `json:"node"`
 	Vote  string  `json:"vote"`
@@ -51,7 +51,7 @@ type nodeOutcome struct {
 	VotesAt *time.Time `json:"votes_at,omitempty"` // set if the restart guard discarded the vote
 }
 
-// A delay is the loss guard's postponement of one attempt.
+// A delay describes how the loss guard delayed an acquisition.
 type delay struct {
 	Began   time.Time     `json:"began"`
 	Millis  int64         `json:"max_ms"`
@@ -65,7 +65,7 @@ func (o *outcome) delayed(d *jobrun.Delay) {
 	}
 }
 
-// refused notes why there is no lock.
+// refused records the holder and the nodes' votes from a failed acquisition.
 func (o *outcome) refused(err error) {
 	var failed *redlock.QuorumError
 	if !errors.As(err, &failed) {
@@ -88,7 +88,7 @@ func nodeOutcomes(results []redlock.NodeResult) (all []nodeOutcome) {
 	return all
 }
 
-// conclude notes how it ended.
+// conclude fills in the end time, the exit status and the other final fields.
 func (o *outcome) conclude(err error) {
 	o.Ended, o.Exit, o.Extensions = time.Now(), exit.CodeOf(err), o.extensions.Load()
 	o.LeastRemaining = time.Duration(o.least.Load()).Milliseconds()
@@ -131,11 +131,11 @@ func outcomeOf(err error) string {
 }
 
 func (o *outcome) json() string {
-	text, _ := json.MarshalIndent(o, "", "\t") // its fields can all be encoded
+	text, _ := json.MarshalIndent(o, "", "\t") // cannot fail for these field types
 	return string(text) + "\n"
 }
 
-// ended notes how the job's process ended, and returns the error that has its exit status.
+// ended records the job's wait status, and returns an error with the matching exit status, or nil.
 func (o *outcome) ended(s syscall.WaitStatus) error {
 	if s.Signaled() {
 		o.ChildSignal = s.Signal().String()

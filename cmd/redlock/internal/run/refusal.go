@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// refused returns the error for the exit status of a job that neither ran nor has a record.
+// refused returns the error, with its exit status, for a job that did not run and has no record.
 func (v *invocation) refused(ctx context.Context, o jobrun.Outcome) error {
 	err := o.Refusal
 	v.outcome.refused(err)
@@ -64,8 +64,8 @@ func (v *invocation) notRunStatus() exit.Code { return cmp.Or(exit.Code(v.heldEx
 
 // The variables that identify the locks of enclosing invocations.
 const (
-	tokenVariable       = "REDLOCK_TOKEN"        // the innermost
-	outerTokensVariable = "REDLOCK_OUTER_TOKENS" // the others, separated by spaces
+	tokenVariable       = "REDLOCK_TOKEN"        // the token of the innermost lock
+	outerTokensVariable = "REDLOCK_OUTER_TOKENS" // the tokens of the other locks, separated by spaces
 )
 
 func enclosingTokens() []string {
@@ -81,7 +81,7 @@ func (v *invocation) checkNesting(ctx context.Context) error {
 	}
 	result, err := v.client.Look(ctx, v.name)
 	if err != nil {
-		return nil // the acquisition reports an outage, or waits for it to end
+		return nil // let the acquisition handle the outage
 	}
 	found := result.Holdings
 	i := slices.IndexFunc(found, func(h redlock.Holding) bool { return slices.Contains(tokens, h.Token) })

@@ -22,9 +22,9 @@ func (v *invocation) noteNode(h redlock.NodeHealth) {
 	}
 }
 
-// explainRestarts rewrites an outage that only the restart guard causes, and returns any other
-// error unchanged. The library names at most three nodes and gives relative times, which mean
-// little in a mail from cron.
+// explainRestarts rewrites the error for an outage caused by the restart guard, and returns any
+// other error unchanged. The library's message names at most three nodes and uses relative times,
+// which are unhelpful in an email from cron.
 func (v *invocation) explainRestarts(err error) error {
 	var failed *redlock.QuorumError
 	if !errors.Is(err, redlock.ErrRestarted) || errors.Is(err, context.Canceled) || !errors.As(err, &failed) {

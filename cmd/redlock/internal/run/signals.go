@@ -16,19 +16,19 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 )
 
-// signals passes on to the job what this process is sent. Before the job runs, a signal that
-// asks for the end ends the wait for the lock.
+// signals forwards this process's signals to the job. Before the job starts, a termination signal
+// cancels the wait for the lock instead.
 type signals struct {
 	cancel   func()
-	terminal *os.File // ours, whose signals and input the job shares; nil: we have none
-	group    int      // our process group, if we have a terminal: then the job is in it; else 0
+	terminal *os.File // the controlling terminal, which the job shares; nil if there is none
+	group    int      // our process group, which the job joins if there is a terminal; otherwise 0
 
-	// interrupts holds the first termination signal. Reading it does not race with the
-	// goroutine that forwards signals, as reading got would.
+	// interrupts receives the first termination signal directly. Unlike the field got, it does not
+	// depend on the forwarding goroutine having run.
 	interrupts chan os.Signal
 
 	mu    sync.Mutex
-	guard *job.Guard // nil: the job does not run
+	guard *job.Guard // nil until the job starts
 	got   []syscall.Signal
 }
 
@@ -36,7 +36,7 @@ var (
 	ending = []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP}
 	others = []syscall.Signal{syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
 
-	// byTerminal are those that a terminal sends to all processes of its foreground group.
+	// byTerminal lists the signals that a terminal sends to its whole foreground process group.
 	byTerminal = []syscall.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGWINCH}
 )
 
@@ -48,14 +48,14 @@ func listen(cancel func()) *signals {
 	}
 	all := make(chan os.Signal, 16)
 	for _, sig := range slices.Concat(ending, others) {
-		if !signal.Ignored(sig) { // as nohup has it: the job inherits that
+		if !signal.Ignored(sig) { // an ignored signal, as under nohup, must stay ignored in the job
 			signal.Notify(all, sig)
 			if slices.Contains(ending, sig) {
 				signal.Notify(s.interrupts, sig)
 			}
 		}
 	}
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // who reads our log may be gone
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // survive if the log's reader exits
 	go func() {
 		for sig := range all {
 			s.pass(sig.(syscall.Signal))
@@ -64,9 +64,9 @@ func listen(cancel func()) *signals {
 	return s
 }
 
-// isShared reports whether the job has got the signal as well, from the terminal: only what is in
-// the foreground does. Where nobody can tell who has sent it, a second Ctrl-C would be the worse
-// mistake.
+// isShared reports whether the terminal has probably sent sig to the job too, because the job is in
+// the foreground group. The sender is unknown, and dropping a signal is safer than delivering
+// Ctrl-C twice.
 func (s *signals) isShared(sig syscall.Signal) bool {
 	if s.terminal == nil || !slices.Contains(byTerminal, sig) {
 		return false
@@ -92,7 +92,7 @@ func (s *signals) pass(sig syscall.Signal) {
 	}
 }
 
-// start starts the job, unless a signal has come before.
+// start starts the job, unless a termination signal has already arrived.
 func (s *signals) start(g *job.Guard, c job.Command) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +118,7 @@ func (s *signals) interruption() syscall.Signal {
 	}
 }
 
-// last returns the latest signal that asked for the end, or 0.
+// last returns the latest termination signal, or 0.
 func (s *signals) last() syscall.Signal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,12 +128,12 @@ func (s *signals) last() syscall.Signal {
 	return s.got[len(s.got)-1]
 }
 
-// reraise ends this process by a signal, if err says that the job has died of it or was not
-// started, and it was sent here as well: so a shell's loop stops at Ctrl-C, and systemd sees a
-// service that it has stopped. To others the exit status is the same.
+// reraise kills this process with the signal that ended the job or prevented its start, if this
+// process received that signal too. A shell loop then stops on Ctrl-C, and systemd sees a clean
+// stop. The status that a shell reports is unchanged.
 func (s *signals) reraise(err error) {
 	var by *signalError
-	if !errors.As(err, &by) || os.Getpid() == 1 { // which the kernel sends none
+	if !errors.As(err, &by) || os.Getpid() == 1 { // PID 1 cannot be killed by its own signal
 		return
 	}
 	s.mu.Lock()
@@ -141,16 +141,16 @@ func (s *signals) reraise(err error) {
 	if slices.Contains(s.got, by.signal) {
 		signal.Reset(by.signal)
 		_ = syscall.Kill(os.Getpid(), by.signal)
-		time.Sleep(time.Second) // it ends the process meanwhile
+		time.Sleep(time.Second) // wait for the signal to terminate the process
 	}
 }
 
-// A signalError is the error of a job that a signal has ended. The exit status tells it.
+// A signalError means that a signal ended the job. It has no message; the exit status suffices.
 type signalError struct{ signal syscall.Signal }
 
 func (*signalError) Error() string { return "" }
 
-// signalled returns the error with the exit status that a shell would have.
+// signalled returns an error with exit status 128 plus the signal number, as in a shell.
 func signalled(s syscall.Signal) error {
 	return &exit.Error{Code: exit.Code(128 + s), Err: &signalError{s}}
 }

@@ -15,11 +15,11 @@ import (
 func TestNoJobIsStartedAfterASignal(t *testing.T) {
 	cancelled := 0
 	s := &signals{cancel: func() { cancelled++ }}
-	s.pass(syscall.SIGUSR1) // asks for nothing
+	s.pass(syscall.SIGUSR1) // not a termination signal
 	assert.Zero(t, cancelled)
 	s.pass(syscall.SIGTERM)
 	assert.Equal(t, 1, cancelled)
 
-	err := s.start(nil, job.Command{}) // would need a guard
+	err := s.start(nil, job.Command{}) // the nil guard panics if the job is started
 	assert.Equal(t, exit.Code(128+15), exit.CodeOf(err))
 }

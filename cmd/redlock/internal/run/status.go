@@ -78,7 +78,7 @@ func startError(err error) error {
 func (k *keeper) lostError() error {
 	why := k.lock.Err()
 	if why == nil {
-		why = redlock.ErrLost // an extension came too late for the guard
+		why = redlock.ErrLost // the lock was extended, but only after the guard had stopped the job
 	}
 	return exit.Errorf(exit.Lost, "the job was stopped: %w", why)
 }

@@ -23,7 +23,7 @@ func cronTime(berlin *time.Location, day int) time.Time {
 	switch due.Format(time.DateOnly) {
 	case "2026-03-29": // the clock jumps from 02:00 to 03:00
 		return time.Date(2026, time.March, 29, 1, 0, 0, 0, time.UTC).In(berlin)
-	case "2026-10-25": // the first of two times
+	case "2026-10-25": // 02:30 occurs twice; cron uses the first
 		return time.Date(2026, time.October, 25, 0, 30, 0, 0, time.UTC).In(berlin)
 	default:
 		return due

@@ -1,4 +1,4 @@
-// Package textfile writes the files of the command that other programs read.
+// Package textfile writes the result and metrics files that other programs read.
 package textfile
 
 import (
@@ -19,8 +19,8 @@ var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "\uFFF
 // Label escapes the value of a metric's label.
 func Label(value string) string { return escaper.Replace(strings.ToValidUTF8(value, "\uFFFD")) }
 
-// Write puts a file in its place with all of its content, readable for all. What is no file, such
-// as /dev/stderr or a pipe, is written to.
+// Write atomically replaces the named file with a world-readable file that has the given content.
+// If name is a stream, such as /dev/stderr or a pipe, Write appends to it instead.
 func Write(name, content string) error {
 	if own := ownOutput(name); own != nil { // a second descriptor would have its own offset
 		_, err := own.WriteString(content)
@@ -41,7 +41,7 @@ func Write(name, content string) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // it is gone if all went well
+	defer os.Remove(f.Name()) // does nothing after a successful rename
 	_, err = f.WriteString(content)
 	err = errors.Join(err, f.Chmod(0o644), f.Close())
 	if err != nil {
@@ -50,8 +50,8 @@ func Write(name, content string) error {
 	return os.Rename(f.Name(), name)
 }
 
-// isStream reports whether name is there and no file that could be replaced: a device, a pipe, or
-// where this process writes its own output.
+// isStream reports whether name exists but must not be replaced, because it is a device, a pipe, or
+// this process's standard output or standard error.
 func isStream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && !info.Mode().IsRegular() || ownOutput(name) != nil
@@ -71,14 +71,14 @@ func ownOutput(name string) *os.File {
 	return nil
 }
 
-// Update replaces the content of a file, "" if there is none, by what change makes of it. Others
-// that update files of the same folder wait meanwhile.
+// Update replaces a file's content with the result of change, which gets "" for a missing file. It
+// locks the directory, so concurrent updates in that directory run one at a time.
 func Update(name string, change func(old string) (string, error)) error {
 	folder, err := os.Open(filepath.Dir(name))
 	if err != nil {
 		return err
 	}
-	defer folder.Close() // which gives the lock back
+	defer folder.Close() // also releases the lock
 	if err := lock(folder); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func TestWriteKeepsASymlinkAndReplacesItsTarget(t *testing.T) {
 	assert.Equal(t, os.ModeSymlink, info.Mode().Type())
 }
 
-// As root, a -result of /dev/null would otherwise leave the machine without one.
+// Otherwise, running as root with -result /dev/null would replace /dev/null with a regular file.
 func TestWriteDoesNotReplaceASpecialFile(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
