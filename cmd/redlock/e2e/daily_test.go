@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A daily runs daily jobs on three masters. The current period began 12 to 13 hours ago, so no
-// boundary falls into a test.
+// A daily is a fixture that runs daily jobs on three masters. The current period began 12 to 13
+// hours ago, so no test crosses a period boundary.
 type daily struct {
 	*testing.T
 	masters fleet
 	began   time.Time
-	env     []string // for every command
+	env     []string // extra environment variables for every command
 }
 
 func startDaily(t *testing.T) *daily {
@@ -78,8 +78,8 @@ func (d *daily) crash(flags, job string) {
 	d.masters.do(d.T, "PEXPIRE "+job+" 0")
 }
 
-// suggestedUnlock returns the command that "redlock unlock" prints for the current period of the job
-// named "job", with a confirmation.
+// suggestedUnlock returns the command that "redlock unlock" prints for the current period of the
+// job named "job", with a confirmation.
 func (d *daily) suggestedUnlock() *call {
 	d.Helper()
 	return d.printedCommand(d.run(64, "unlock", "job#done:"+d.id(0)).errors(), "-yes", "-reason", "a test")
@@ -117,7 +117,8 @@ func (j jobStatus) states() string {
 	return strings.Join(states, " ")
 }
 
-// status runs "redlock status -json", and returns the jobs by name and the content of -metrics-file.
+// status runs "redlock status -json", and returns the jobs by name and the content of
+// -metrics-file.
 func (d *daily) status(want int, line string) (jobs map[string]jobStatus, metrics string) {
 	d.Helper()
 	file := filepath.Join(d.TempDir(), "jobs.prom")

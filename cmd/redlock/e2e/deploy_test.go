@@ -20,7 +20,7 @@ import (
 
 const deploy = "../../../examples/deploy/"
 
-// setting returns what the first group of pattern matches in a shipped file. Comments do not count.
+// setting returns the first submatch of pattern in a deployment example, ignoring comment lines.
 func setting(t *testing.T, file, pattern string) string {
 	t.Helper()
 	match := regexp.MustCompile(`(?m)^\s*` + pattern).FindStringSubmatch(read(t, deploy+file))
@@ -31,8 +31,8 @@ func setting(t *testing.T, file, pattern string) string {
 // A scheduler is one deployment example, as read from its files.
 type scheduler struct {
 	args    []string
-	status  []string              // the arguments that write its metrics
-	retries func(status int) bool // whether it starts redlock again on the same day
+	status  []string              // the arguments of the example's redlock status command
+	retries func(status int) bool // reports whether the scheduler retries that day after the status
 }
 
 func schedulers(t *testing.T) map[string]scheduler {
@@ -80,7 +80,8 @@ func forEachScheduler(t *testing.T, test func(t *testing.T, d *deployment)) {
 	}
 }
 
-// command returns the example's command with extra flags. The job runs script before it settles.
+// command returns the example's command with extra flags. The job runs script, and then appends its
+// period to the ledger.
 func (d *deployment) command(script string, flags ...string) *call {
 	d.t.Helper()
 	last := len(d.args) - 1
@@ -109,7 +110,8 @@ func (d *deployment) hasWaiter() bool {
 	})
 }
 
-// expireIfOwner spares the key of a waiter that has already been granted the lock.
+// expireIfOwner expires the key only if its value contains ARGV[1], because a waiter may already
+// have been granted the lock.
 const expireIfOwner = `if string.find(redis.call('GET', KEYS[1]) or '', ARGV[1], 1, true) then redis.call('PEXPIRE', KEYS[1], 1) end`
 
 func TestDeploymentsRetryAfterACrash(t *testing.T) {
@@ -143,7 +145,7 @@ func TestDeploymentsRetryAfterAnEviction(t *testing.T) {
 	})
 }
 
-// -for stands in for the clock.
+// The test simulates runs at different times by passing -for.
 func TestDeploymentsRunTheNextDayAfterALateBoot(t *testing.T) {
 	forEachScheduler(t, func(t *testing.T, d *deployment) {
 		first := time.Now().UTC().AddDate(0, 0, -3).Truncate(24 * time.Hour)
@@ -166,7 +168,8 @@ func TestDeploymentsOnThreeHostsRunTheJobOnceEvenIfTheFirstRunFails(t *testing.T
 	})
 }
 
-// Flags are validated before the job is looked up, so status 127 means that the guard covers the TTL.
+// Flags are validated before the job is looked up, so status 127 means that the guard covers the
+// TTL.
 func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
 	all := schedulers(t)
 	for _, example := range []struct {
@@ -192,7 +195,7 @@ func TestUnitsOfSystemd(t *testing.T) {
 	folder := t.TempDir()
 	args := []string{"verify", "--man=no"}
 	for _, name := range []string{"settle.service", "settle.timer", "status.service", "status.timer"} {
-		unit := strings.Replace(read(t, deploy+name), "/usr/local/bin/redlock", "/bin/true", 1) // which is there
+		unit := strings.Replace(read(t, deploy+name), "/usr/local/bin/redlock", "/bin/true", 1) // systemd-analyze needs an existing program
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(unit), 0o600))
 		args = append(args, filepath.Join(folder, name))
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// expiring returns flags for a lock whose first extension is due after 10 s, which counts as
-// lost after 20 s without an extension, and whose keys expire after a minute.
+// expiring returns flags for a lock that is first extended after 10 s, counts as lost after 20 s
+// without an extension, and expires on the nodes after a minute.
 //
-// Tests that wait for these events call t.Parallel only after they have injected their fault,
-// so that the time passes while other tests run.
+// Tests that wait for these events call t.Parallel only after they have injected their fault, so
+// that the time passes while other tests run.
 func expiring(grace time.Duration) []string {
 	return []string{"-ttl", "1m", "-grace", grace.String(), "-node-timeout", (39*time.Second - grace).String()}
 }
@@ -50,7 +50,7 @@ func TestAnOverdueJobGetsSIGTERMOnlyOnce(t *testing.T) {
 	assert.Equal(t, "runs\nasked\n", c.output())
 }
 
-// Another client may hold the lock by then, and its job decides what is recorded.
+// After the loss, another client may hold the lock, and only that client's result may be recorded.
 func TestALostLockIsNotRecordedAsAFailure(t *testing.T) {
 	masters := start(t)
 	c := masters.expiringScript(t, "echo runs; exec sleep 600", "once", "-keep", "1h", "-keep-failed").start()
@@ -62,8 +62,8 @@ func TestALostLockIsNotRecordedAsAFailure(t *testing.T) {
 	assert.Zero(t, masters.holds(t, "lock#done"))
 }
 
-// A process of another user's outlives a redlock that may not kill it. That is said, and the
-// status is that of a lost lock.
+// If redlock lacks the permission to kill the job, it reports the surviving process and exits with
+// the status of a lost lock.
 func TestProcessThatCannotBeKilled(t *testing.T) {
 	other := []string{"setpriv", "--reuid=65534", "--clear-groups"}
 	masters := start(t)

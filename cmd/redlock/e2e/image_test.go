@@ -25,8 +25,8 @@ func TestTheImageCommandRunsItsJob(t *testing.T) {
 	assert.Equal(t, "runs\n", c.output())
 }
 
-// The test copies files into an empty root directory as the Dockerfile says. Its own CA stands
-// in for the public CAs of the CLI's image.
+// The test copies files into an empty root directory, following the Dockerfile. A test CA replaces
+// the image's public CAs.
 func TestTheImageTrustsPublicCAsAndKnowsTimeZones(t *testing.T) {
 	testbed.Need(t, "process", exec.Command("chroot", "/", "true").Run())
 	authority, err := process.NewAuthority(t.TempDir())

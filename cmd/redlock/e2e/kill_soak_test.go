@@ -58,14 +58,14 @@ func TestSoakJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
 	}
 }
 
-// measure starts a job that writes continuously, applies the fault, and returns the time from
-// the job's last write until the lock was free. A write after that always fails the test.
+// measure starts a job that writes continuously, applies the fault, and returns the time from the
+// job's last write until the lock was free. It fails the test if the job wrote any later.
 func (k killCase) measure(t *testing.T, masters fleet) (c *call, margin time.Duration) {
 	t.Helper()
 	lock, written := t.Name(), filepath.Join(t.TempDir(), "written")
 	nodeTimeout := "200ms"
 	if k.on == withoutPriority {
-		nodeTimeout = "500ms" // leaves more time to kill
+		nodeTimeout = "500ms" // a longer node timeout gives the guard more time to kill the job
 	}
 	c = masters.command(t, slices.Concat([]string{"run", "-ttl", "2s", "-node-timeout", nodeTimeout, lock}, k.wrapper, role(t, "write", written))...)
 	c.cmd.Env = append(c.cmd.Env, "written="+written)
@@ -85,8 +85,8 @@ func (k killCase) measure(t *testing.T, masters fleet) (c *call, margin time.Dur
 	return c, end.Sub(last.ModTime())
 }
 
-// write is a job that writes to a file all the time, whatever asks it to end. After a minute
-// it ends by itself, if nobody has killed it.
+// write is a job that writes to a file continuously and ignores termination signals. It exits after
+// a minute unless it is killed.
 func write(name string) int {
 	f, err := os.Create(name)
 	if err != nil {
@@ -102,9 +102,9 @@ func write(name string) int {
 	return 0
 }
 
-// freeAt returns the time at which a quorum of the three masters lets others have the lock. A
-// single one may have missed an extension. A key that does not run out but is deleted is seen
-// a little late.
+// freeAt reports when the lock's key is gone from two of the three masters. One master is not
+// enough, because it may have missed an extension. A deletion, unlike an expiry, is detected
+// slightly late.
 func freeAt(t *testing.T, masters fleet, lock string) <-chan time.Time {
 	at := make(chan time.Time, len(masters))
 	for _, s := range masters {
@@ -134,7 +134,7 @@ func freeAt(t *testing.T, masters fleet, lock string) <-chan time.Time {
 	return quorum
 }
 
-// A killTable has, for each kind of kill, how long before the others' turn the jobs died.
+// A killTable records, for each kill case, how long before the lock became free the jobs died.
 type killTable struct {
 	mu      sync.Mutex
 	margins map[string][]time.Duration
@@ -169,6 +169,6 @@ func (k *killTable) String() string {
 	if len(all) > 0 {
 		row("all", all)
 	}
-	_ = w.Flush() // to memory
+	_ = w.Flush() // writing to memory cannot fail
 	return b.String()
 }

@@ -80,7 +80,7 @@ func testKills(t *testing.T, places ...place) {
 			watchers.Go(watch)
 		}
 	}
-	t.Parallel() // see expiring
+	t.Parallel() // wait for the expiry in parallel with other tests; see func expiring
 }
 
 func TestJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
@@ -92,7 +92,7 @@ func TestJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
 		calls[name] = c
 		watchers.Go(watch)
 	}
-	t.Parallel() // see expiring
+	t.Parallel() // wait for the expiry in parallel with other tests; see func expiring
 	for name, c := range calls {
 		assert.Equal(t, 76, c.end(), name)
 	}
@@ -123,7 +123,7 @@ func (k killCase) inject(t *testing.T, masters fleet, lock string) (c *call, wat
 	return c, func() {
 		deadline := time.Now().Add(limit)
 		for pause := time.Millisecond; time.Now().Before(deadline); pause = min(2*pause, 250*time.Millisecond) {
-			held := masters.holds(t, lock) // read first, so that a delay cannot fake a violation
+			held := masters.holds(t, lock) // read before isDead, so that a delay cannot cause a false failure
 			if isDead() || !assert.Greater(t, held, len(masters)/2, "%s: the job outlived its lock", lock) {
 				return
 			}

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// limit only guards against hangs.
+// limit is a generous timeout that only guards against hangs.
 const limit = time.Minute
 
 // A fleet is three masters.
@@ -55,8 +55,8 @@ func (f fleet) urls() string {
 	return strings.Join(all, ",")
 }
 
-// command returns the command with its arguments, for these masters. What it prints goes to
-// files: a job may outlive it.
+// command prepares a redlock invocation for these masters. Its output goes to files rather than
+// pipes, because a job may outlive redlock.
 func (f fleet) command(t *testing.T, args ...string) *call {
 	t.Helper()
 	cmd, err := reexec.Command("redlock", "")
@@ -80,15 +80,15 @@ func (f fleet) command(t *testing.T, args ...string) *call {
 	return c
 }
 
-// A call is one of the command.
+// A call is one invocation of redlock.
 type call struct {
 	t         *testing.T
 	masters   fleet
 	cmd       *exec.Cmd
 	out, errs string
 	*process.Child
-	terminal  *terminal // nil: it has none
-	contained bool      // it is not our child, but the first process of a container
+	terminal  *terminal // nil if redlock has no terminal
+	contained bool      // redlock is PID 1 of a container, not our direct child
 }
 
 func (c *call) hasEnded() bool {
@@ -109,8 +109,8 @@ func (c *call) start() *call {
 	return c
 }
 
-// end returns the exit status when the command has ended, or the signal that ended it, less
-// 256.
+// end waits for redlock to exit and returns its status. If a signal killed redlock, end returns the
+// signal number minus 256.
 func (c *call) end() int {
 	c.t.Helper()
 	select {
@@ -140,7 +140,7 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-// eventually waits for an event.
+// eventually polls until happened returns true, and fails the test after limit.
 func eventually(t *testing.T, what string, happened func() bool) {
 	t.Helper()
 	require.Eventually(t, happened, limit, 5*time.Millisecond, what)

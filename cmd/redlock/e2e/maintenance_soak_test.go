@@ -59,8 +59,8 @@ type site struct {
 	journal string    // the file in which jobs write "start JOB PERIOD" and "end JOB PERIOD"
 
 	mu      sync.Mutex
-	holders map[string]*redlock.Lock // the latest holder of each lock to write, and so its highest token
-	counts  map[string]int           // of grants and accepted writes
+	holders map[string]*redlock.Lock // the latest writer under each lock, which has the highest token
+	counts  map[string]int           // the numbers of grants and accepted writes
 }
 
 // startSite returns once its nodes and the spare nodes can vote.
@@ -70,7 +70,7 @@ func startSite(t *testing.T, spares fleet) *site {
 		t: t, nodes: start(t), day: time.Now().AddDate(0, 0, -5), journal: writeFile(t, ""),
 		holders: map[string]*redlock.Lock{}, counts: map[string]int{},
 	}
-	// Ahead of the clock, only the counters keep the tokens in order.
+	// Raise the fencing counters ahead of the clock, so that a lost counter makes tokens decrease.
 	for _, name := range []string{"ledger", "leader"} {
 		require.NoError(t, s.nodes.client(t).RaiseFence(t.Context(), name, time.Now().Add(time.Hour).UnixMicro()))
 	}
@@ -96,7 +96,7 @@ func (s *site) replace(i int) {
 	s.awaitVotes(s.nodes)
 }
 
-// add adds a server that is empty and no longer young.
+// add adds an empty server whose restart guard has already elapsed.
 func (s *site) add(server *process.Server) { s.deploy(append(slices.Clone(s.nodes), server)) }
 
 func (s *site) removeOldest() {
@@ -118,9 +118,9 @@ func (s *site) deploy(list fleet) {
 	list.repair(s.t)
 }
 
-// awaitVotes waits until doctor reports no young node, and ignores its other findings.
+// awaitVotes waits until doctor reports that the restart guard excludes no node.
 func (s *site) awaitVotes(list fleet) {
-	time.Sleep(siteTTL + time.Second) // saves runs of doctor, which take seconds
+	time.Sleep(siteTTL + time.Second) // avoids extra runs of doctor, which take seconds each
 	for deadline := time.Now().Add(limit); ; time.Sleep(200 * time.Millisecond) {
 		require.True(s.t, time.Now().Before(deadline), "a node stays young")
 		c := list.command(s.t, "doctor", "-json", "-read-only", "-ttl", siteTTL.String(), "-restart-guard", siteTTL.String(), "-node-timeout", "150ms")
@@ -159,7 +159,8 @@ func (s *site) activity() map[string]int {
 	return counts
 }
 
-// checkRuns checks that no period of a job has started twice, and that no two runs of a job overlap.
+// checkRuns checks that no period of a job has started twice, and that no two runs of a job
+// overlap.
 func (s *site) checkRuns() {
 	started, running := map[string]bool{}, map[string]bool{}
 	for line := range strings.Lines(read(s.t, s.journal)) {
@@ -266,7 +267,8 @@ func (s *site) writer(count int) func(context.Context, *redlock.Lock) error {
 	}
 }
 
-// write is a store that checks fencing tokens. It must accept every write of a valid lock.
+// write simulates a write to a store that checks fencing tokens. The store must accept every write
+// under a valid lock.
 func (s *site) write(lock *redlock.Lock) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -89,7 +89,8 @@ func TestKubernetesMastersPassDoctor(t *testing.T) {
 		var report struct{ Findings []struct{ ID string } }
 		require.NoError(t, json.Unmarshal([]byte(c.output()), &report))
 		for _, finding := range report.Findings {
-			// The test's servers share a host and have just started, and NTP may be slewing the clock.
+			// The test's servers share a host and have just started, and NTP may be slewing the
+			// clock.
 			assert.Contains(t, []string{"hosts", "young", "rate"}, finding.ID)
 		}
 	}

@@ -18,7 +18,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
-// statusArgs returns the example's status arguments, with the metrics file in a temporary directory.
+// statusArgs returns the example's status arguments, with the metrics file in a temporary
+// directory.
 func (s scheduler) statusArgs(t *testing.T) (args []string, file string) {
 	t.Helper()
 	args = slices.Clone(s.status)

@@ -47,7 +47,7 @@ func TestPlanPredictsTheCommandsThatRunExecutes(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &p))
 
-	servers := startAged(t)[:1] // of several nodes, a short job may not wait for the slowest
+	servers := startAged(t)[:1] // one node, because a short job may not wait for the slowest of several
 	monitor, err := servers[0].Monitor()
 	require.NoError(t, err)
 	defer monitor.Close()

@@ -13,15 +13,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
-// A place is where redlock runs.
+// A place is the environment in which a test starts redlock.
 type place int
 
 const (
-	inGroup     place = iota // a process group of its own
-	onTerminal               // a terminal of its own
-	inContainer              // as the first process that it sees
+	inGroup     place = iota // in its own process group
+	onTerminal               // on its own pseudo-terminal
+	inContainer              // as PID 1 of a new PID namespace
 
-	withoutPriority // in a group of its own, and it may not have a higher one
+	withoutPriority // in its own process group, without permission to raise its priority
 )
 
 // startIn starts the command in the given place.
@@ -41,7 +41,7 @@ func (c *call) startIn(on place) {
 	}
 }
 
-// inContainer starts the command as the first process that it sees.
+// inContainer starts redlock as PID 1 of a new PID namespace.
 func (c *call) inContainer() {
 	c.t.Helper()
 	c.under("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
@@ -49,7 +49,8 @@ func (c *call) inContainer() {
 	c.start()
 }
 
-// under lets another program start the command, which needs rights that this user may lack.
+// under wraps redlock in another program, such as unshare. It skips the test if the current user
+// may not run that program.
 func (c *call) under(program ...string) {
 	c.t.Helper()
 	testbed.Need(c.t, "process", exec.Command(program[0], append(program[1:], "true")...).Run())

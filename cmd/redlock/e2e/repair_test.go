@@ -70,7 +70,7 @@ func TestSoakRepairWaitsForANodeThatHangsOnlyAtFirst(t *testing.T) {
 			fillRecords(t, 100_000, f[0])
 			require.NoError(t, hang(f[1]))
 			c := f.command(t, "repair", "-node-timeout", "50ms", "-connect-timeout", "5s")
-			assert.Equal(t, 69, c.run()) // a timeout per batch would exceed the limit
+			assert.Equal(t, 69, c.run()) // waiting for a timeout in every batch would exceed the test's limit
 			assert.Contains(t, c.errors(), f[1].Addr())
 			assert.Equal(t, 100_000, keyCount(t, f[2]))
 			t.Log(c.errors())

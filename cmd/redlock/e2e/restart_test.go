@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
 )
 
-// guard covers the TTL that fleet.command sets.
+// guard is a -restart-guard flag as long as the TTL that fleet.command sets.
 const guard = "-restart-guard=10m"
 
 // startAged returns nodes that report an uptime of an hour, because their clock has been stepped.
@@ -112,7 +112,7 @@ func TestRecordsOutliveTheGuardAndCanBeRemovedFromRestartedNodes(t *testing.T) {
 	var said struct{ Locks []struct{ Value string } }
 	require.NoError(t, json.Unmarshal([]byte(inspect.output()), &said))
 
-	masters = start(t) // too young to vote
+	masters = start(t) // new nodes, which the restart guard excludes from voting
 	for _, s := range masters {
 		_, err := s.Do("SET", "lock#done", said.Locks[0].Value, "EX", "3600")
 		require.NoError(t, err)

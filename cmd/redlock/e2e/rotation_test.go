@@ -22,7 +22,7 @@ func (f fleet) do(t *testing.T, command string) {
 	}
 }
 
-// secretFiles returns the flags that read a password from a file, with the content of that file.
+// secretFiles maps each flag that reads a password from a file to the content for that file.
 func (f fleet) secretFiles(password string) map[string]string {
 	return map[string]string{
 		"-password-file": password,

@@ -88,7 +88,7 @@ func TestArgumentsAndOpenFilesArePassedToTheJob(t *testing.T) {
 	assert.NotContains(t, c.output(), "REDLOCK_FENCE")
 }
 
-// The masters have forgotten the lock, and the job is over before the first extension.
+// The lock's keys are lost, and the job exits before an extension can detect that.
 func TestALossDetectedAtReleaseIsReported(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "echo runs; read line")
@@ -124,7 +124,7 @@ func TestUsageErrors(t *testing.T) {
 	}
 }
 
-// allow lets clients of the masters carry out what locks need (+), or not (-).
+// allow grants ("+") or revokes ("-") the default user's permission to run the lock commands.
 func allow(t *testing.T, sign string, masters fleet) {
 	t.Helper()
 	for _, s := range masters {
@@ -141,7 +141,7 @@ func TestUnreachableAndDenyingNodesGiveDifferentStatuses(t *testing.T) {
 	for _, s := range masters[:2] {
 		require.NoError(t, s.Kill())
 	}
-	for _, wait := range []string{"0s", "100ms"} { // which is over before the connect timeout is
+	for _, wait := range []string{"0s", "100ms"} { // both waits end before the connect timeout
 		away := masters.command(t, "run", "-node-timeout", "200ms", "-connect-timeout", "200ms", "-wait", wait, "lock", "echo", "runs")
 		assert.Equal(t, 69, away.run())
 		assert.Empty(t, refused.output()+away.output())
@@ -162,7 +162,7 @@ func TestLeftovers(t *testing.T) {
 			assert.False(t, hasEnded(pid))
 			assert.Contains(t, c.errors(), pid)
 			n, _ := strconv.Atoi(pid)
-			require.NoError(t, syscall.Kill(-n, syscall.SIGKILL)) // and what it has started
+			require.NoError(t, syscall.Kill(-n, syscall.SIGKILL)) // the whole process group
 		},
 		"wait": func(c *call, pid string) { assert.Contains(t, c.output(), "daemon has ended") },
 		"kill": func(c *call, pid string) {
@@ -174,7 +174,7 @@ func TestLeftovers(t *testing.T) {
 		if policy == "wait" {
 			daemon = "sleep 0.3; echo daemon has ended"
 		}
-		apart := filepath.Join(t.TempDir(), "apart") // in a group of its own
+		apart := filepath.Join(t.TempDir(), "apart") // created once the daemon has its own process group
 		c := masters.command(t, "run", "-leftovers", policy, "lock", "sh", "-c",
 			"setsid sh -c 'echo $$; : >"+apart+"; "+daemon+"' & until [ -e "+apart+" ]; do sleep 0.01; done; exit 6")
 		assert.Equal(t, 6, c.run(), policy)
@@ -242,7 +242,7 @@ func TestFullDiskDoesNotChangeTheStatus(t *testing.T) {
 	assert.Contains(t, c.errors(), "-result")
 }
 
-// Who reads what redlock logs may have stopped, as a terminal does after Ctrl-S.
+// Writing the log can block, for example on a terminal after Ctrl-S.
 func TestABlockedLogDoesNotStopExtensions(t *testing.T) {
 	masters := start(t)
 	over := filepath.Join(t.TempDir(), "over")

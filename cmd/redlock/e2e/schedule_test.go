@@ -20,7 +20,7 @@ func TestAJobIsHealthyAndDoesNotRunBeforeSince(t *testing.T) {
 func TestASinceThatMovesEveryDayMakesTheJobMissItsPeriods(t *testing.T) {
 	d := startDaily(t)
 	d.once(0, "-since "+d.id(1)+" job false")
-	d.masters.do(t, "RENAME job#try:"+d.id(1)+" job#try:"+d.id(-1)) // as if that call were two days old
+	d.masters.do(t, "RENAME job#try:"+d.id(1)+" job#try:"+d.id(-1)) // simulate that the first call happened two days ago
 	d.once(0, "-since "+d.id(1)+" job false")
 	d.assertStates(1, "job", "missed")
 }
@@ -36,7 +36,7 @@ func TestSinceAppliesToAJobInsideABackfill(t *testing.T) {
 
 func TestStatusFollowsAChangeToALongerPeriod(t *testing.T) {
 	d := startDaily(t)
-	// The longer period began 3 to 4 hours ago. Its ID is a time, like the IDs of hours.
+	// The 6-hour period began 3 to 4 hours ago. Its ID is a timestamp, like an hourly period's ID.
 	longer := fmt.Sprintf("once -period 6h -offset %dh ", (d.began.Hour()+3)%6)
 	for job, hoursAgo := range map[string][]time.Duration{"new": {1}, "old": {8, 1}} {
 		for _, n := range hoursAgo {

@@ -22,8 +22,8 @@ import (
 
 func init() { reexec.Register("hold", hold) }
 
-// hold is a job that says on how many masters its lock is: when it begins and, after SIGTERM,
-// again and again for a while. Then it ends with status 3.
+// hold is a job that prints how many masters have its lock, once at startup and repeatedly for a
+// while after SIGTERM. It then exits with status 3.
 func hold(masters string) int {
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
@@ -60,7 +60,7 @@ func TestLockIsHeldUntilTheJobHasEnded(t *testing.T) {
 	masters.assertReleased(t)
 }
 
-// systemd, for one, sends SIGTERM to all processes of a service.
+// systemd, for example, sends SIGTERM to all processes of a service.
 func TestSignalToAllProcesses(t *testing.T) {
 	masters := start(t)
 	sent := filepath.Join(t.TempDir(), "sent") // the job waits until all signals are sent
@@ -93,8 +93,7 @@ func TestGuardThatIsKilled(t *testing.T) {
 	masters.assertReleased(t)
 }
 
-// A signal that comes at any time around the acquisition leaves neither a job without a lock
-// nor a lock without a job.
+// A signal during the acquisition must neither let the job run without the lock nor leak the lock.
 func TestSignalAroundTheAcquisition(t *testing.T) {
 	masters := start(t)
 	for range 15 { // TestSoakNoKeyIsLeftOnAnyNode makes more attempts
@@ -138,7 +137,7 @@ func TestFirstProcessOfAContainer(t *testing.T) {
 	assert.Equal(t, 9, c.end())
 }
 
-// On a machine that is too busy the job's watchers come first, and the job as it would alone.
+// redlock and its guard raise their own scheduling priority, but the job's priority is unchanged.
 func TestPriorities(t *testing.T) {
 	masters := start(t)
 	c := masters.command(t, "run", "lock", "sh", "-c", "nice; sleep 600").start()
@@ -161,7 +160,7 @@ func TestPriorities(t *testing.T) {
 			// The guard raises its priority only after it has started the job.
 			eventually(t, thread+" has the highest priority", func() bool {
 				priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id)
-				return err == nil && priority == 20-(-20) // how getpriority(2) returns -20
+				return err == nil && priority == 20-(-20) // the raw syscall returns 20 minus the nice value
 			})
 		}
 	}

@@ -25,7 +25,7 @@ func TestSoakJobOfALockThatIsTakenAwayIsEndedAtOnce(t *testing.T) {
 	assert.Less(timing, time.Since(began), 6*time.Second)
 }
 
-// The grace is part of the TTL, so what is left for a late extension is less: they come sooner.
+// The grace period is reserved from the TTL, so a longer grace period requires earlier extensions.
 func TestSoakExtensionsComeSoonerTheLongerTheGrace(t *testing.T) {
 	soak.Only(t)
 	masters := start(t)

@@ -16,9 +16,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// BenchmarkStart measures the time from the start of a command to the first instruction of its
-// job, which is a word on its output: for the job alone, and under the locks of this machine,
-// by turns. etcdctl is there if Debian's etcd-client and etcd-server are in PATH.
+// BenchmarkStart measures the time from starting a command to its job's first output. It alternates
+// between the bare job and the job under each lock tool on this machine. It includes etcdctl if
+// Debian's etcd-client and etcd-server are in PATH.
 //
 //	go test -run '^$' -bench Start -benchtime 200x ./cmd/redlock/e2e
 func BenchmarkStart(b *testing.B) {
@@ -38,7 +38,7 @@ func BenchmarkStart(b *testing.B) {
 			took[name] = append(took[name], timeToStart(b, slices.Concat(command, []string{"echo", "runs"})))
 		}
 	}
-	b.ReportMetric(0, "ns/op") // of all together
+	b.ReportMetric(0, "ns/op") // hide the default metric, which sums all commands
 	for name, all := range took {
 		slices.Sort(all)
 		b.ReportMetric(float64(all[len(all)/2].Microseconds())/1000, name+"-ms")
@@ -61,7 +61,7 @@ func timeToStart(b *testing.B, command []string) time.Duration {
 	return took
 }
 
-// startEtcd starts an etcd of one member, which is the quickest, and returns its address.
+// startEtcd starts a single-member etcd, the fastest configuration, and returns its address.
 func startEtcd(b *testing.B, program string) string {
 	urls := make([]string, 2)
 	for i := range urls {

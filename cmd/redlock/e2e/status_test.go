@@ -15,9 +15,9 @@ import (
 // outcomes describes the jobs of [daily.runOutcomes].
 var outcomes = []struct {
 	job, health string
-	states      string // of all periods, newest first
-	day         int    // of the period that decides the job's health
-	state       string // of that period
+	states      string // the states of all periods, newest first
+	day         int    // the period that decides the job's health, in days from today
+	state       string // the state of that period
 	rest        string // pattern for the table's remaining columns
 }{
 	{"success", "ok", "done", 0, "done", `1 +web-1 +\S+Z +took \S+`},
@@ -110,7 +110,8 @@ func TestStatusTellsTheOutcomesOfAPeriodApart(t *testing.T) {
 	t.Run("with one node paused", func(t *testing.T) {
 		require.NoError(t, d.masters[0].Pause())
 		defer func() { assert.NoError(t, d.masters[0].Resume()) }()
-		// Status waits for the paused node, so the timeout grows only if the others need more time.
+		// status waits out the timeout for the paused node. Start with a short timeout, and double
+		// it only if the other nodes miss it too.
 		var c *call
 		for timeout, status := time.Second, 69; status == 69 && timeout < limit; timeout *= 2 {
 			c = d.in(t).command("status success long -node-timeout", timeout.String())

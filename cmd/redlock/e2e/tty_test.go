@@ -20,7 +20,7 @@ import (
 
 func init() { reexec.Register("count", count) }
 
-// count is a job that says what it reads and which signals it gets, and ends with status 4 at
+// count is a job that prints its input and each signal that it receives. It exits with status 4 on
 // SIGUSR1.
 func count(string) int {
 	signals := make(chan os.Signal, 16)
@@ -37,7 +37,7 @@ func count(string) int {
 	return 0
 }
 
-// A terminal is one that a command has for its own.
+// A terminal is the pseudo-terminal of one redlock invocation.
 type terminal struct {
 	keyboard io.Writer
 	screen   process.Tail
@@ -53,7 +53,7 @@ func (c *call) onTerminal() {
 	c.start()
 	require.NoError(c.t, inner.Close())
 	c.terminal = &terminal{keyboard: outer}
-	go func() { _, _ = io.Copy(&c.terminal.screen, outer) }() // until all have closed the other end
+	go func() { _, _ = io.Copy(&c.terminal.screen, outer) }() // returns when every process has closed the terminal
 	c.t.Cleanup(func() {
 		_ = outer.Close()
 		if c.t.Failed() {
@@ -88,7 +88,7 @@ func TestJobOnATerminalReadsItAndIsInterruptedOnce(t *testing.T) {
 	eventually(t, "the job has read", c.shows("read hello"))
 	c.types("\x03")
 	eventually(t, "the job is interrupted", c.shows("signal interrupt"))
-	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGUSR1)) // comes after what else there is
+	require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGUSR1)) // the job prints any duplicate SIGINT before this signal
 
 	assert.Equal(t, 4, c.end())
 	eventually(t, "all output has arrived", c.shows("signal user defined"))
@@ -112,8 +112,8 @@ func TestShellWithJobControl(t *testing.T) {
 	assert.Contains(t, c.terminal.screen.String(), "said")
 }
 
-// The terminal sends the job what somebody types, in the foreground alone. The rest is for redlock
-// to pass on.
+// The terminal itself signals the job only for keys typed while the job is in the foreground.
+// redlock must forward all other signals.
 func TestSignalsFromOtherProcessesReachAJobOnATerminal(t *testing.T) {
 	masters := start(t)
 	job := []string{"run", "lock", "sh", "-c", "trap 'exit 5' INT; trap 'exit 6' HUP; echo runs; while :; do sleep 0.01; done"}

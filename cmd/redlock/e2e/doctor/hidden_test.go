@@ -108,7 +108,7 @@ func TestAClockOffsetIsFoundWithoutTIME(t *testing.T) {
 func TestPasswordsStayHiddenWhenAUTHIsDisabled(t *testing.T) {
 	t.Parallel()
 	f := startWithout(t, "HELLO AUTH")
-	f.urls[0] = strings.Replace(f.urls[0], "locks:secret@", "", 1) // connects, so that -doctor-user is tried
+	f.urls[0] = strings.Replace(f.urls[0], "locks:secret@", "", 1) // this node connects without AUTH, so doctor goes on to try -doctor-user
 	_, found := f.examine()
 	assert.True(t, slices.ContainsFunc(found, func(x finding) bool {
 		return x.ID == "unread" && strings.Contains(x.Text, "unknown command 'auth'")

@@ -23,7 +23,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
 )
 
-// limit only guards against hangs.
+// limit is a generous timeout that only guards against hangs.
 const limit = time.Minute
 
 // Doctor watches the clocks for 2 s, and for up to 20 s on a slow machine. The tests are idle
@@ -35,22 +35,22 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A fleet is three masters as docs/runbook.md wants them. Faults are planted in it.
+// A fleet is three masters configured as docs/runbook.md recommends. Tests inject faults into it.
 type fleet struct {
 	*testing.T
 	servers []*process.Server
-	urls    []string // with the locks' user
+	urls    []string // the server URLs, with the lock user's credentials
 	flags   []string
-	mode    os.FileMode // of the file with the URLs
+	mode    os.FileMode // the permissions of the -nodes-file
 }
 
-// The users of docs/runbook.md and docs/command.md.
+// The ACL users that docs/runbook.md and docs/command.md recommend.
 var (
 	locksUser  = strings.Fields("ACL SETUSER locks on >secret ~locks:* resetchannels -@all +hello +ping +info|server +set +get +del +pttl +pexpire +evalsha +eval +script|load +zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub &redlock:wake:* +hget +hset")
 	doctorUser = strings.Fields("ACL SETUSER doctor on >secret ~locks:* -@all +hello +info +time +config|get +hlen +acl|dryrun +scan +pttl +get")
 )
 
-// start returns a fleet of three. Each has an address of its own on this machine.
+// start returns a fleet of three servers, each on its own loopback address.
 func start(t *testing.T, configs ...process.Config) *fleet {
 	t.Helper()
 	f := &fleet{T: t, mode: 0o600, flags: []string{"-prefix", "locks:", "-doctor-user", "doctor:secret", "-ttl", "1h", "-node-timeout", limit.String(), "-connect-timeout", limit.String()}}
@@ -71,7 +71,7 @@ func start(t *testing.T, configs ...process.Config) *fleet {
 
 func url(addr string) string { return "redis://locks:secret@" + addr }
 
-// secure makes the users, and shows everybody else other keys alone.
+// secure creates the lock and doctor users, and restricts the default user to keys under "other:".
 func (f *fleet) secure(s *process.Server) {
 	f.Helper()
 	f.do(s, locksUser...)
@@ -85,7 +85,7 @@ func (f *fleet) do(s *process.Server, command ...string) {
 	require.NoError(f, err, command)
 }
 
-// all does a command on all servers.
+// all runs a command on every server.
 func (f *fleet) all(command string) {
 	f.Helper()
 	for _, s := range f.servers {
@@ -93,7 +93,7 @@ func (f *fleet) all(command string) {
 	}
 }
 
-// write does a command that needs the keys of locks.
+// write runs a command while the default user temporarily has access to all keys.
 func (f *fleet) write(s *process.Server, command ...string) {
 	f.Helper()
 	f.do(s, "ACL", "SETUSER", "default", "allkeys")
@@ -114,13 +114,13 @@ func (f *fleet) run(flags ...string) (status int, stdout, stderr string) {
 	return apptest.Run(slices.Concat([]string{"doctor", "-nodes-file", nodes}, f.flags, flags)...)
 }
 
-// examine runs the command and returns what it finds.
+// examine runs doctor and returns its exit status and findings.
 func (f *fleet) examine() (status int, found []finding) {
 	f.Helper()
 	status, out, errs := f.run("-json")
 	var said struct{ Findings []finding }
 	require.NoError(f, json.Unmarshal([]byte(out), &said), "%s%s", out, errs)
-	// The system may just be slewing this machine's own clock.
+	// Ignore warnings about the clock rate, because NTP may be slewing this machine's clock.
 	return status, slices.DeleteFunc(said.Findings, func(x finding) bool { return x.ID == "rate" && x.Level == "warn" })
 }
 
@@ -138,7 +138,7 @@ func TestAHealthyFleetYieldsNothing(t *testing.T) {
 	}
 }
 
-// REDLOCK_SERVERS names the programs, with commas between; .ci/servers prints some.
+// REDLOCK_SERVERS is a comma-separated list of server executables, such as .ci/servers prints.
 func TestAHealthyFleetOfOtherVersionsYieldsNothing(t *testing.T) {
 	programs := os.Getenv("REDLOCK_SERVERS")
 	if programs == "" {
@@ -154,7 +154,7 @@ func TestAHealthyFleetOfOtherVersionsYieldsNothing(t *testing.T) {
 	}
 }
 
-// Each fault, planted on real servers, yields just the findings that it should.
+// Each fault is injected into real servers, and must yield exactly the expected findings.
 func TestAFaultYieldsItsFinding(t *testing.T) {
 	t.Parallel()
 	const failed = 78
@@ -226,7 +226,7 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 	}
 }
 
-// yields examines the fleet and reports unexpected results to t.
+// yields runs doctor and checks its exit status and findings.
 func (f *fleet) yields(t assert.TestingT, status int, want ...string) {
 	f.Helper()
 	got, found := f.examine()
@@ -241,7 +241,7 @@ func (f *fleet) yields(t assert.TestingT, status int, want ...string) {
 	}
 }
 
-// What a user lacks is named, each right by itself.
+// Each permission is revoked separately, and the finding must name it.
 func TestAMissingRightIsNamed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -289,7 +289,7 @@ func TestAClusterMemberIsRejectedAsANode(t *testing.T) {
 	f.yields(t, 78, "fail mode cluster")
 }
 
-// proxy puts a proxy before a server.
+// proxy replaces the address of node i with a round-robin proxy for the given servers.
 func (f *fleet) proxy(i int, servers ...*process.Server) *proxy.Proxy {
 	f.Helper()
 	var turn atomic.Uint64
@@ -319,7 +319,7 @@ func replicate(f *fleet) {
 	}, limit, 10*time.Millisecond)
 }
 
-// fill leaves room for a tenth of what is in the server, which is more than connections need.
+// fill sets maxmemory so that a server is nearly full, but still has room for connections.
 func fill(f *fleet) {
 	s := f.servers[0]
 	f.do(s, "SETRANGE", "other:data", "40000000", "x")
@@ -346,7 +346,7 @@ func breakDisk(f *fleet) {
 	}, limit, 10*time.Millisecond)
 }
 
-// evict makes a server delete a key, and sets it right again.
+// evict makes a server evict a key, and then restores the noeviction policy.
 func evict(f *fleet) {
 	s := f.servers[0]
 	f.do(s, "SET", "other:data", "x")

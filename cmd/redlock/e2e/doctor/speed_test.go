@@ -50,7 +50,7 @@ func TestSoakAHealthyFleetYieldsNothingInAShortWatch(t *testing.T) {
 	}
 }
 
-// keepBusy puts a server into the fleet that has done nothing else for a while.
+// keepBusy replaces the first server with a server that a slow command has blocked for 1.1 s.
 func keepBusy(f *fleet) {
 	s := process.Nodes(f.T, 1, process.Config{AppendOnly: true, Args: []string{"--enable-debug-command", "yes"}})[0]
 	f.flags = append(f.flags, "-node-timeout", "1s")

@@ -19,10 +19,10 @@ import (
 
 const name = "settle:2026-06"
 
-// limit only guards against hangs.
+// limit is a generous timeout that only guards against hangs.
 const limit = time.Minute
 
-// fleet is a number of servers with one client of their locks.
+// A fleet is a set of servers and a lock client for them.
 type fleet struct {
 	*testing.T
 	servers []*process.Server
@@ -49,7 +49,7 @@ func (f *fleet) open(owner string) *redlock.Client {
 	return client
 }
 
-// crashed leaves the keys of a lock whose holder is gone, and returns their value.
+// crashed stores the keys that a crashed holder would leave, and returns their value.
 func (f *fleet) crashed(ttl time.Duration) string {
 	f.Helper()
 	client := f.open("server-1:812")
@@ -82,7 +82,7 @@ func (f *fleet) count(value string) (n int) {
 	return n
 }
 
-// put sets the value on all servers that run.
+// put sets the lock's key to value on every running server.
 func (f *fleet) put(value string, ttl time.Duration) {
 	f.Helper()
 	f.putKey("p:"+name, value, ttl)
@@ -99,7 +99,7 @@ func (f *fleet) putKey(key, value string, ttl time.Duration) {
 	}
 }
 
-// run runs the command, and returns its status and what it wrote.
+// run runs redlock, and returns its exit status and output.
 func (f *fleet) run(args ...string) (status int, out, errs string) {
 	f.Helper()
 	common := []string{"-nodes", strings.Join(f.urls, ","), "-prefix", "p:", "-node-timeout", limit.String(), "-connect-timeout", limit.String()}
@@ -108,7 +108,7 @@ func (f *fleet) run(args ...string) (status int, out, errs string) {
 	return status, out, errs
 }
 
-// unlock runs redlock unlock of a holder that is known to be gone, with a short delay.
+// unlock runs redlock unlock with -even-if-alive and a short delay.
 func (f *fleet) unlock(value string, more ...string) (status int, out, errs string) {
 	f.Helper()
 	return f.run(append([]string{"unlock", name, "-token", value, "-yes", "-reason", "a test", "-even-if-alive", "-delay", "100ms"}, more...)...)
@@ -164,8 +164,7 @@ func TestInspectShowsTheHolderAndWhoWaits(t *testing.T) {
 	assert.Equal(t, 69, status)
 }
 
-// However short the watch that somebody asks for, it lasts until a holder that lives would have
-// extended the lock.
+// Even with a very short -watch, unlock watches long enough to see a live holder's next extension.
 func TestUnlockDistinguishesALiveHolderFromADeadOne(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
@@ -280,7 +279,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	require.NoError(t, f.servers[0].Stop())
 	value := strings.Repeat("a", 40) + "/done server-1:812"
 	f.put(value, time.Hour)
-	for range 2 { // the stopped node may have the record, whatever the others have
+	for range 2 { // both runs must warn that the stopped node may still have the record
 		status, _, errs := f.unlock(value)
 		assert.Zero(t, status)
 		assert.Contains(t, errs, "rerun unlock when all nodes are available")
@@ -288,7 +287,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	}
 }
 
-// The rights are those of docs/runbook.md; -all needs one more.
+// The ACL is the lock user's from docs/runbook.md. Only inspect -all needs another permission.
 func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	f := newFleet(t, 3)
 	value := f.crashed(time.Hour)

@@ -44,7 +44,7 @@ func TestInspectShowsTheLatestRecordsOfAJob(t *testing.T) {
 func TestInspectAllListsLocksFirstAndSummarizesRecordsOnlyInTheTable(t *testing.T) {
 	f := newFleet(t, 1)
 	f.fillDays(2, 2)
-	f.hold() // its name sorts after the jobs
+	f.hold() // the lock's name sorts after the job names
 
 	status, out, errs := f.run("inspect", "-all")
 	assert.Zero(t, status)

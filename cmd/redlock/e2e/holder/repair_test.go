@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/once"
 )
 
-// Records of a release that wrote no expiry.
+// Records in the older format, which has no expiry.
 var (
 	oldPeriodRecord = strings.Repeat("a", 40) + "/done web [period 2025-06-28] 2025-06-28T01:00:00Z"
 	oldKeepRecord   = strings.Repeat("b", 40) + "/done web 2025-06-28T01:00:00Z"
