@@ -12,28 +12,28 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 )
 
-// backlog is how many commands of a connection may wait for a node that hangs.
-// More stay with the client, as they do when a socket's buffers are full.
+// backlog is how many commands a connection queues while the node hangs. Further writes block the
+// client, as they do when a socket's buffers are full.
 const backlog = 1024
 
-// A conn is the server's end of a connection. Three goroutines receive commands,
-// carry them out, and send the answers, because a pipe buffers nothing: a client
-// can send to a node that hangs, and need not read answers while it sends.
+// A conn is the server's end of a connection. A net.Pipe is unbuffered, so separate goroutines
+// receive commands, execute them and send replies. A client can therefore write to a hung node, and
+// need not read replies while it writes.
 type conn struct {
 	node    *Node
 	pipe    net.Conn
-	waiting chan []string // commands; closed when nothing more can arrive
-	done    chan struct{} // closed when nothing more is carried out
+	waiting chan []string // received commands; closed when receive returns
+	done    chan struct{} // closed when execute returns
 	cut     chan struct{} // closed by cutLocked
 
 	peer    *server.Peer // guarded by node.mu
-	replies outbox       // peer's, not yet sent
+	replies outbox       // the output of peer that has not been sent yet
 }
 
-// An outbox has the replies of a connection, and what is published there, which miniredis
-// writes at any time.
+// An outbox buffers a connection's replies and Pub/Sub messages, which miniredis can write at any
+// time.
 type outbox struct {
-	ready chan struct{} // has room for one; wakes send
+	ready chan struct{} // has capacity 1; wakes the send goroutine
 
 	mu    sync.Mutex
 	bytes []byte // guarded by mu
@@ -45,19 +45,19 @@ func (o *outbox) Write(p []byte) (int, error) {
 	o.mu.Unlock()
 	select {
 	case o.ready <- struct{}{}:
-	default: // send is to wake already, and takes all there is
+	default: // a wake-up is already pending, and send will take these bytes too
 	}
 	return len(p), nil
 }
 
-// peek returns the outbox's bytes and leaves them there.
+// peek returns the buffered bytes without removing them.
 func (o *outbox) peek() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.bytes
 }
 
-// take empties the outbox.
+// take removes and returns the buffered bytes.
 func (o *outbox) take() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -79,11 +79,11 @@ func newConn(n *Node, pipe net.Conn) *conn {
 	return c
 }
 
-// cutLocked ends c: nothing is carried out for it any more.
+// cutLocked closes c and discards its pending commands.
 func (n *Node) cutLocked(c *conn) {
 	if _, ok := n.conns[c]; ok {
 		delete(n.conns, c)
-		// miniredis ends subscriptions by itself only on connections of its own.
+		// miniredis cleans up subscriptions only for the connections that it has accepted itself.
 		n.redis.Server().Dispatch(c.peer, []string{"UNSUBSCRIBE"})
 		n.redis.Server().Dispatch(c.peer, []string{"PUNSUBSCRIBE"})
 		close(c.cut)
@@ -91,8 +91,7 @@ func (n *Node) cutLocked(c *conn) {
 	}
 }
 
-// receive takes commands off the connection until the client or the node ends
-// it.
+// receive reads commands until the client or the node closes the connection.
 func (c *conn) receive() {
 	defer close(c.waiting)
 	for r := bufio.NewReader(c.pipe); ; {
@@ -131,8 +130,7 @@ func readCommand(r *bufio.Reader) ([]string, error) {
 	return command, nil
 }
 
-// execute carries out what was received. When its client is gone, what it had
-// sent counts all the same.
+// execute runs the received commands in order, even if the client has disconnected.
 func (c *conn) execute() {
 	defer close(c.done)
 	for command := range c.waiting {
@@ -142,8 +140,8 @@ func (c *conn) execute() {
 	}
 }
 
-// execute waits while n hangs, then carries out the command. It reports whether
-// there may be another: not after QUIT, nor if c was cut, with nothing done.
+// execute waits while n hangs, and then runs the command. It returns false after QUIT. If c has
+// been cut, it returns false without running the command.
 func (n *Node) execute(c *conn, command []string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,7 +166,7 @@ func (n *Node) execute(c *conn, command []string) bool {
 		c.peer.WriteBulk(fmt.Sprintf("# Stats\r\ntotal_commands_processed:%d\r\n", n.process.commands))
 		n.process.commands++
 	default:
-		before := n.redis.CommandCount() // also counts the node's own commands
+		before := n.redis.CommandCount() // the total includes internal commands, so use the difference
 		n.dispatchLocked(c, command)
 		n.process.commands += n.redis.CommandCount() - before
 	}
@@ -177,7 +175,7 @@ func (n *Node) execute(c *conn, command []string) bool {
 	return !c.peer.Closed()
 }
 
-// send sends answers until there will be no more, then ends the connection.
+// send writes replies until execute has returned, and then closes the connection.
 func (c *conn) send() {
 	for open := true; open; {
 		select {
@@ -192,12 +190,12 @@ func (c *conn) send() {
 	c.node.cutLocked(c)
 }
 
-// sendReplies fails if the client is gone, which is no concern of a server.
+// sendReplies writes the buffered replies. It ignores the error from a disconnected client.
 func (c *conn) sendReplies() {
-	c.node.mu.Lock() // waits for the command that is carried out: fewer, larger writes
+	c.node.mu.Lock() // wait for the running command, so that its reply is sent in one write
 	replies := c.replies.take()
 	c.node.mu.Unlock()
-	if len(replies) > 0 { // a pipe makes an empty read of an empty write
+	if len(replies) > 0 { // an empty write to a net.Pipe would cause an empty read
 		_, _ = c.pipe.Write(replies)
 	}
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 )
 
-// errDiskFull is what Redis says, shortened.
+// errDiskFull is a shortened form of the error that Redis returns when it cannot save a snapshot.
 const errDiskFull = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk."
 
-// refused are the commands that a server refuses which cannot write to its disk, of those that
-// clients of a lock send, also from scripts. Redis refuses PING as well.
+// refused lists the lock client's commands that Redis rejects after a disk error, including inside
+// scripts. Redis rejects PING as well as writes.
 var refused = map[string]bool{"SET": true, "DEL": true, "PEXPIRE": true, "PING": true}
 
-// Fill makes the node refuse to change keys, as Redis does after it could not write a snapshot to
-// its disk. What only reads is answered, and keys expire.
+// Fill simulates a full disk: the node rejects writes, as Redis does after a failed snapshot. Reads
+// still work, and keys still expire.
 func (n *Node) Fill() { n.full.Store(true) }
 
-// Free ends [Node.Fill].
+// Free undoes [Node.Fill].
 func (n *Node) Free() { n.full.Store(false) }
 
 // Full reports whether the node refuses to change keys because of [Node.Fill].

@@ -54,7 +54,7 @@ func (n *Node) interceptLocked(peer *server.Peer, name string, args ...string) b
 	return true
 }
 
-// blocking lists the commands that can wait. They would hold the node's mutex while they do.
+// blocking lists the blocking commands. They are refused, because they would hold the node's mutex.
 var blocking = []string{"BLMOVE", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"}
 
 func isBlock(arg string) bool { return strings.EqualFold(arg, "BLOCK") }

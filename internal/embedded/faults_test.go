@@ -63,7 +63,7 @@ func TestHangingNodeTakesCommandsAndAppliesThemOnResume(t *testing.T) {
 		require.Empty(t, answer)
 		require.Zero(t, node.Len())
 
-		// A new connection is taken as well, and hangs in its handshake.
+		// The node also accepts a new connection, whose handshake hangs.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start := time.Now()
@@ -104,7 +104,7 @@ func TestKilledNodeNeverAppliesWhatWasWaiting(t *testing.T) {
 
 		node.Down()
 		require.Error(t, <-failed)
-		node.Hang() // is down: does not hang afterwards
+		node.Hang() // has no effect on a node that is down
 		node.Up()
 		synctest.Wait()
 		require.Zero(t, node.Len())
@@ -112,8 +112,8 @@ func TestKilledNodeNeverAppliesWhatWasWaiting(t *testing.T) {
 	})
 }
 
-// Everything at once, for the race detector: no INCR that was answered is lost,
-// none is applied twice.
+// Under concurrent commands and faults, no acknowledged INCR is lost or applied twice. With -race,
+// the test also finds data races.
 func TestAnsweredCommandsAreAppliedOnceUnderFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const clients, commands = 8, 100

@@ -13,7 +13,7 @@ import (
 type process struct {
 	runID    string
 	started  time.Time // by the node's clock
-	commands int       // executed for clients, including the calls inside scripts
+	commands int       // the number of client commands executed, including calls inside scripts
 }
 
 func (n *Node) newProcess() process {

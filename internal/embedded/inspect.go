@@ -10,13 +10,12 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 )
 
-// tickLocked moves the node's time to now. It is called before every command and
-// every look, and at no other time: a key expires exactly at the end of its TTL
-// (Redis keeps it up to 1 ms longer), and none in the middle of a script.
+// tickLocked advances miniredis to the node's current time. It runs only before a command or an
+// inspection, so a key expires exactly at the end of its TTL (Redis keeps it up to 1 ms longer) and
+// never during a script.
 //
-// It costs a walk over all keys. miniredis' own ClockTTL does too, but follows
-// the wall clock, moves on in the middle of a script, and forgets that a step
-// back makes keys live longer.
+// Each call visits all keys. miniredis's ClockTTL does too, but it follows the wall clock, advances
+// during scripts, and does not lengthen TTLs when the clock steps back.
 func (n *Node) tickLocked() {
 	now := n.clock.Now()
 	if now == n.last {
@@ -27,14 +26,13 @@ func (n *Node) tickLocked() {
 	n.last = now
 }
 
-// doLocked carries out a command of the node itself.
+// doLocked executes an internal command and discards the reply.
 func (n *Node) doLocked(command ...string) {
 	n.redis.Server().Dispatch(server.NewPeer(bufio.NewWriter(io.Discard)), command)
 }
 
-// Get returns the string under key in database 0, and whether there is one.
-// Like the other ways to look into a node it works while the node is down or
-// hangs.
+// Get returns the string stored under key in database 0, and whether it exists. Like PTTL and Keys,
+// it works while the node is down or hung.
 func (n *Node) Get(key string) (string, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -43,8 +41,8 @@ func (n *Node) Get(key string) (string, bool) {
 	return value, err == nil
 }
 
-// PTTL returns how long key in database 0 will live, and whether there is such
-// a key. Zero means without end.
+// PTTL returns the remaining TTL of key in database 0, or zero if it has no expiry, and whether the
+// key exists.
 func (n *Node) PTTL(key string) (time.Duration, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

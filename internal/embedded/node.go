@@ -1,13 +1,12 @@
 //go:build go1.25
 
-// Package embedded runs Redis-like nodes inside the process: miniredis behind
-// connections that never touch the network, so that a real client library and
-// real scripts run with nothing installed, also in a testing/synctest bubble
-// (nodes started in a bubble are used in that bubble only).
+// Package embedded runs Redis-like nodes inside the process. Each node is a miniredis with
+// in-memory connections, so real clients and scripts run without a Redis server. Nodes also work in
+// a testing/synctest bubble, but must then be used only in that bubble.
 //
-// What miniredis leaves out is added here: keys expire by a clock, a node can
-// be down or hang, a restarted node has forgotten its scripts. Blocking
-// commands are refused; see [OnUnsupported] for other missing features.
+// The package adds what miniredis lacks: keys expire by a clock, a node can be down or hang, and a
+// restart clears the script cache. Blocking commands are refused; see [OnUnsupported] for other
+// missing features.
 package embedded
 
 import (
@@ -30,9 +29,8 @@ import (
 // maxNodes is how many addresses 192.0.2.0/24 has.
 const maxNodes = 254
 
-// A Node is one server. Its keys expire like those of a Redis master: each at a
-// time fixed on the node's own clock when it was set, whether the node is up,
-// down or hung by then. Use [Start].
+// A Node is one server. As in Redis, each key expires at a fixed time on the node's own clock, even
+// while the node is down or hung. Use [Start] to create nodes.
 type Node struct {
 	addr  string
 	clock *clock.Skewed
@@ -40,23 +38,22 @@ type Node struct {
 
 	mu      sync.Mutex           // held for a command, never across I/O
 	redis   *miniredis.Miniredis // guarded by mu
-	origin  time.Time            // what the node calls the time when clock reads zero
+	origin  time.Time            // the node's wall time when clock reads zero
 	process process              // guarded by mu
-	last    time.Duration        // guarded by mu: the reading that redis knows
-	conns   map[*conn]struct{}   // guarded by mu: those not cut
+	last    time.Duration        // guarded by mu; the clock reading at the last tickLocked
+	conns   map[*conn]struct{}   // guarded by mu; the open connections
 	down    bool                 // guarded by mu
 	closed  bool                 // guarded by mu
-	hung    chan struct{}        // guarded by mu: nil, or closed by Resume
+	hung    chan struct{}        // guarded by mu; non-nil while hung, closed by Resume
 	watch   func(Change)         // guarded by mu; see Watch
-	watched map[string]keyState  // guarded by mu: by key, what watch knows of
+	watched map[string]keyState  // guarded by mu; the state last reported to watch, by key
 	report  func(string, bool)   // guarded by mu; see OnUnsupported
-	caller  *server.Peer         // guarded by mu: whose command is running, if report is set
-	served  sync.WaitGroup       // goroutines of connections
+	caller  *server.Peer         // guarded by mu; the running command's peer, if report is set
+	served  sync.WaitGroup       // counts the goroutines of all connections
 }
 
-// Start returns n nodes that are up and empty, and what closes them all: it cuts
-// every connection and returns when nothing of the nodes is running any more.
-// Start panics unless n is 1 to 254.
+// Start returns n empty, running nodes and a function that stops them. stop closes every connection
+// and waits for the nodes' goroutines to exit. Start panics unless n is 1 to 254.
 func Start(n int) (nodes []*Node, stop func()) {
 	if n < 1 || n > maxNodes {
 		panic(fmt.Sprintf("embedded: %d nodes, want 1 to %d", n, maxNodes))
@@ -73,8 +70,8 @@ func Start(n int) (nodes []*Node, stop func()) {
 
 func start(i int) *Node {
 	n := &Node{
-		// Reserved for documentation and routed nowhere: a client that does
-		// not use the Dialer of Options reaches no server, rather than a wrong one.
+		// This address range is reserved for documentation, so a client that bypasses the Dialer of
+		// Options cannot reach a real server by accident.
 		addr:   fmt.Sprintf("192.0.2.%d:6379", i+1),
 		clock:  clock.NewSkewed(nil),
 		redis:  miniredis.NewMiniRedis(),
@@ -82,9 +79,8 @@ func start(i int) *Node {
 		conns:  map[*conn]struct{}{},
 	}
 	n.process = n.newProcess()
-	// The only way to start a miniredis without a listener. Its own
-	// connections are not used: they deliver without asking whether the node
-	// hangs, and Dial starts a closed server again.
+	// Dial is the only way to start miniredis without a listener. Its connections are not used,
+	// because they ignore Hang, and because Dial restarts a closed server.
 	unused, err := n.redis.Dial()
 	if err != nil {
 		panic(fmt.Sprintf("embedded: %v", err))
@@ -94,19 +90,19 @@ func start(i int) *Node {
 	return n
 }
 
-// Addr returns an address that stands for the node, different for every node of
-// one Start. Only the Dialer of [Node.Options] reaches it.
+// Addr returns the node's placeholder address, which is unique among the nodes of one Start. Only
+// the Dialer of [Node.Options] can connect to it.
 func (n *Node) Addr() string { return n.addr }
 
 // String returns Addr.
 func (n *Node) String() string { return n.addr }
 
-// Clock returns the node's clock, to be stepped or sped up. A step back makes
-// every key live longer by as much, as it does on a Redis server.
+// Clock returns the node's clock, which callers can step or speed up. As in Redis, a step back
+// delays the expiry of every key by the same amount.
 func (n *Node) Clock() *clock.Skewed { return n.clock }
 
-// Options returns new go-redis options whose Dialer reaches the node. Nothing
-// in them makes go-redis look up a name or send more than HELLO by itself.
+// Options returns new go-redis options whose Dialer connects to the node. With these options,
+// go-redis does no DNS lookup and sends only HELLO as its handshake.
 func (n *Node) Options() *redis.Options {
 	return &redis.Options{
 		Addr:            n.addr,
@@ -118,7 +114,7 @@ func (n *Node) Options() *redis.Options {
 	}
 }
 
-// Dial returns a connection to the node, or a refusal if it is down.
+// Dial returns a connection to the node. It fails with ECONNREFUSED if the node is down.
 func (n *Node) Dial(ctx context.Context) (net.Conn, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, n.dialError(err)
@@ -141,8 +137,8 @@ func (n *Node) dialError(err error) error {
 	return &net.OpError{Op: "dial", Net: "embedded", Err: fmt.Errorf("%s: %w", n.addr, err)}
 }
 
-// Down kills the node: connections are cut, commands that it has not carried
-// out never will be, and dialing is refused. Keys stay for [Node.Up].
+// Down simulates a crash: it closes all connections, discards pending commands and refuses new
+// connections. The keys are kept for [Node.Up].
 func (n *Node) Down() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,16 +164,15 @@ func (n *Node) Up() {
 	}
 }
 
-// Unload removes the scripts.
+// Unload clears the script cache, like SCRIPT FLUSH.
 func (n *Node) Unload() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.doLocked("SCRIPT", "FLUSH")
 }
 
-// Hang stops the node like SIGSTOP: connections are accepted and commands are
-// taken, but nothing is carried out or answered. A node that is down does not
-// hang.
+// Hang pauses the node like SIGSTOP: it accepts connections and queues commands, but executes
+// nothing. Hang has no effect on a node that is down.
 func (n *Node) Hang() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -186,8 +181,7 @@ func (n *Node) Hang() {
 	}
 }
 
-// Resume ends [Node.Hang]. What arrived meanwhile is carried out now, also from
-// connections that their clients have closed.
+// Resume undoes [Node.Hang]. Queued commands then run, even if their clients have disconnected.
 func (n *Node) Resume() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -201,15 +195,14 @@ func (n *Node) resumeLocked() {
 	}
 }
 
-// Forget deletes every key. Between Down and Up it makes a restart without
-// persistence.
+// Forget deletes every key. Call it between Down and Up to simulate a restart without persistence.
 func (n *Node) Forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.redis.FlushAll()
 }
 
-// Delete deletes the keys in database 0 that are there.
+// Delete deletes the given keys from database 0, ignoring missing keys.
 func (n *Node) Delete(keys ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

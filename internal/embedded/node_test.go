@@ -16,19 +16,18 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logging.Disable() // of every dial that a node refuses
+	logging.Disable() // go-redis would log every refused dial
 	m.Run()
 }
 
-// extend is a script of the kind that the nodes exist for.
+// extend is a typical lock script.
 var extend = redis.NewScript(`
 	if redis.call("GET", KEYS[1]) == ARGV[1] then
 		return redis.call("PEXPIRE", KEYS[1], ARGV[2])
 	end
 	return 0`)
 
-// start returns a node and a client that repeats nothing and waits for an
-// answer as long as its context allows.
+// start returns a node and a client that has no retries and no timeout other than its context.
 func start(t *testing.T) (*embedded.Node, *redis.Client) {
 	nodes, stop := embedded.Start(1)
 	t.Cleanup(stop)
@@ -44,7 +43,7 @@ func connect(t *testing.T, node *embedded.Node) *redis.Client {
 	return client
 }
 
-// inBubble runs the test in a bubble, which also fails if a goroutine is left.
+// inBubble runs f in a synctest bubble, which also fails the test if a goroutine leaks.
 func inBubble(t *testing.T, f func(t *testing.T, node *embedded.Node, client *redis.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

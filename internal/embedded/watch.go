@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// A Change is a string in database 0 that was set, got another TTL, or was deleted. That it
-// expires is no change.
+// A Change reports that a string key in database 0 was set, given a new TTL, or deleted. Normal
+// expiry is not reported.
 type Change struct {
 	Key, Value string
-	Left       time.Duration // on the node's clock; 0: it is gone; negative: it stays forever
-	Command    []string      // what did it; nil if no command did
+	Left       time.Duration // the TTL on the node's clock; 0 if deleted, negative for no expiry
+	Command    []string      // the command that caused the change; nil if reported by Review
 }
 
-// forever is the TTL of keys without one.
+// forever represents the TTL of a key without an expiry.
 const forever time.Duration = -1
 
-// A kept string is one that the watcher knows of.
+// A keyState is the value and expiry of a string key.
 type keyState struct {
 	value string
-	end   time.Duration // on the node's clock; forever: none
+	end   time.Duration // the expiry on the node's clock, or forever
 }
 
 // Watch calls f for every change from now on. f must not use the node.
@@ -32,8 +32,8 @@ func (n *Node) Watch(f func(Change)) {
 	n.watch, n.watched = f, map[string]keyState{}
 }
 
-// Review has the watcher told again of every string that it knows of: when each expires is
-// another time after the node's clock was changed.
+// Review reports every watched key to the Watch callback again, with its current TTL or as deleted.
+// Call it after changing the node's clock, which changes when keys expire.
 func (n *Node) Review() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -51,7 +51,7 @@ func (n *Node) Review() {
 	}
 }
 
-// notifyWatcherLocked tells the watcher what the command changed.
+// notifyWatcherLocked reports the changes that the command made to the Watch callback.
 func (n *Node) notifyWatcherLocked(command []string) {
 	if n.watch == nil {
 		return
