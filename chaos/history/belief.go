@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// A Belief is a span during which a client believes that it holds a lock. It starts at a token's
-// first Holds event and ends at the earliest of Release, Lost, the client's Crash and the expiry
-// that the latest Holds event announced. The expiry may move in either direction while the belief
-// lasts.
+// A Belief is a hold interval: a span during which a client considers itself the holder of a lock.
+// It starts at a token's first Holds event and ends at the earliest of Release, Lost, the client's
+// Crash and the expiry in the latest Holds event. The expiry may move in either direction during
+// the interval.
 type Belief struct {
 	Span
 	Holding
 	Name  string
-	Call  int           // the acquisition; 0 if unknown
-	TTL   time.Duration // asked for by that acquisition
-	Ended Kind          // the event that ended it; "" if its announced end passed
-	Grant bool          // it began with a grant; otherwise it is a revival
-	Fence int64         // the lock's; 0: it has none
-	Wall  int64         // the client's time of day when the attempt began that got it; 0: unknown
+	Call  int           // number of the acquire call; 0 if unknown
+	TTL   time.Duration // the TTL that the call requested
+	Ended Kind          // kind of the event that ended the interval; "" if the lock expired
+	Grant bool          // true if the interval began with a grant, false for a Revival
+	Fence int64         // the lock's fencing token; 0 if it has none
+	Wall  int64         // client's wall-clock time when the winning attempt began; 0 if unknown
 
-	Asked     time.Duration // beginning of the acquisition
-	Until     time.Duration // the end that was announced last
+	Asked     time.Duration // when the acquire call began
+	Until     time.Duration // the expiry in the latest Holds event
 	Released  time.Duration // when Release returned; 0 if it did not
-	Extended  bool          // its end was announced more than once
-	MovedBack time.Duration // by how much an announcement moved the end back, at most
+	Extended  bool          // the interval has more than one Holds event
+	MovedBack time.Duration // the largest amount by which a Holds event moved the expiry earlier
 
-	Closed   bool // an event ended it, or would have if its end had not passed before
+	Closed   bool // a Release, Lost or Crash event was recorded, possibly after the expiry
 	ClosedAt time.Duration
 }
 
@@ -41,20 +41,20 @@ type Holding struct {
 
 func holdingOf(e *Event) Holding { return Holding{e.Client, e.Token} }
 
-// A Revival is a belief that began although its token had been granted, given up
-// or lost before.
+// A Revival records that a client held a token again after the token had already been granted,
+// released, lost or had expired.
 type Revival struct {
-	Span // from the end of the belief before
+	Span // from the end of the previous hold interval to the start of the new one
 	Holding
 	Name string
-	Text string // what the token did
+	Text string // description of the revival, for reports
 }
 
 // RevivedAfterExpiry is the Text of a [Revival] whose lock had expired without being released
 // or reported lost.
 const RevivedAfterExpiry = "was held again after its end had passed"
 
-// holds begins a belief or changes its end.
+// holds handles a Holds event, which starts a hold interval or changes its expiry.
 func (v *Intervals) holds(e *Event) {
 	b := v.latest(holdingOf(e))
 	switch {
@@ -65,7 +65,7 @@ func (v *Intervals) holds(e *Event) {
 		v.beginBelief(e, nil)
 	case b.Closed:
 		if e.At <= b.ClosedAt {
-			return // another goroutine recorded it at the same instant
+			return // another goroutine recorded the end at the same instant
 		}
 		v.revive(e, b, fmt.Sprintf("was held again after %q", b.Ended))
 		v.beginBelief(e, b)
@@ -75,15 +75,14 @@ func (v *Intervals) holds(e *Event) {
 		}
 		v.beginBelief(e, b)
 	default:
-		if back := b.Until - e.Until; back > time.Microsecond { // more than rounding
+		if back := b.Until - e.Until; back > time.Microsecond { // ignore rounding errors
 			b.MovedBack = max(b.MovedBack, back)
 		}
-		b.To, b.Until = max(e.At, e.Until), e.Until // the client believed in it until now
+		b.To, b.Until = max(e.At, e.Until), e.Until // the client held the lock at least until this event
 		b.Extended = true
 	}
 }
 
-// latest returns the latest belief in a token, or nil.
 func (v *Intervals) latest(h Holding) *Belief {
 	of := v.byHolding[h]
 	if len(of) == 0 {
@@ -96,7 +95,7 @@ func (v *Intervals) revive(e *Event, b *Belief, text string) {
 	v.Revivals = append(v.Revivals, Revival{Span{b.To, e.At}, holdingOf(e), e.Name, text})
 }
 
-// believe begins a belief that was granted, or that revives the former one.
+// beginBelief starts a hold interval. former is the interval that it revives, or nil for a grant.
 func (v *Intervals) beginBelief(e *Event, former *Belief) {
 	b := Belief{
 		Span: Span{e.At, max(e.At, e.Until)}, Holding: holdingOf(e), Name: e.Name, Call: e.Call,
@@ -119,7 +118,7 @@ func (v *Intervals) beginBelief(e *Event, former *Belief) {
 	v.Beliefs = append(v.Beliefs, b)
 }
 
-// close ends a belief early.
+// close ends the hold interval because of an event, unless the lock had already expired.
 func (b *Belief) close(at time.Duration, by Kind) {
 	if b.Closed {
 		return
@@ -130,8 +129,8 @@ func (b *Belief) close(at time.Duration, by Kind) {
 	}
 }
 
-// BeliefOf returns the belief that e, of a client with a token, happened under, or
-// else the one before e; nil if there is none.
+// BeliefOf returns the latest hold interval of e's client and token that began at or before e, or
+// nil if there is none. The interval may have ended before e.
 func (v *Intervals) BeliefOf(e *Event) *Belief {
 	of := v.byHolding[holdingOf(e)]
 	i := sort.Search(len(of), func(i int) bool { return v.Beliefs[of[i]].From > e.At })
@@ -142,8 +141,8 @@ func (v *Intervals) BeliefOf(e *Event) *Belief {
 }
 
 // Late returns how long after its lock's expiry a Write event happened; zero or less means in time.
-// The expiry is the earlier of the event's and the belief's. A late write breaks A4, which no lock
-// can prevent.
+// The expiry is the earlier of the event's Until and the end of the hold interval. A late write
+// breaks assumption A4, which no lock can prevent.
 func (v *Intervals) Late(write *Event) time.Duration {
 	end := time.Duration(math.MaxInt64)
 	if write.Until != 0 {

@@ -7,15 +7,15 @@ import "time"
 type Call struct {
 	Span
 	Number, Client int
-	Incarnation    int // how often the client had crashed before
+	Incarnation    int // number of times the client had crashed before the call
 	Name           string
 	TTL            time.Duration
-	Ends           time.Duration // when its caller's context does; 0: not by itself
+	Ends           time.Duration // when the caller's context ends; 0 if it has no deadline
 	Try, Polls     bool
-	Ticket         string // of a call of Resume
-	Set            int    // of a call for several names; see Event
+	Ticket         string // the ticket's token, if this is a call of Resume
+	Set            int    // identifies a call for several names; see Event.Set
 	Outcome        Outcome
-	Class, Holder  string // of the error, if it was Refused
+	Class, Holder  string // the error's class and the holder it names, if the call was Refused
 }
 
 // IsPlain reports whether the call asks for a single name, and without a ticket.
@@ -24,12 +24,12 @@ func (c *Call) IsPlain() bool { return c.Set == 0 && c.Ticket == "" }
 // An Outcome says how a call ended.
 type Outcome int
 
-// The outcomes.
+// The values of Outcome.
 const (
-	Pending Outcome = iota // not by the end of the history
-	Granted                // with a belief
-	Refused                // with an error
-	Crashed                // its client did
+	Pending Outcome = iota // the call had not returned when the history ended
+	Granted                // the call acquired the lock
+	Refused                // the call returned an error
+	Crashed                // the client crashed during the call
 )
 
 func (v *Intervals) begin(e *Event) {

@@ -1,7 +1,7 @@
 package history
 
-// Contended returns how many calls were contended: during them another client asked
-// for the same lock or believed that it held it.
+// Contended returns the number of contended calls. A call is contended if another client requested
+// or held the same lock at any time during the call.
 func (v *Intervals) Contended() (count int) {
 	for _, l := range v.Locks {
 		count += v.contended(l)
@@ -37,22 +37,21 @@ func (v *Intervals) contended(l *Lock) (count int) {
 	return count
 }
 
-// A Contention counts contended calls while the run goes on. It knows only those
-// that are contended from their beginning, so it never counts more than
-// [Intervals.Contended] does at the end.
+// A Contention counts contended calls while the run is in progress. It counts only calls that are
+// already contended when they begin, so its count never exceeds [Intervals.Contended].
 type Contention struct {
-	Calls int // contended so far
+	Calls int // contended calls so far
 
-	claims map[claim]int // calls under way, and locks that are held
+	claims map[claim]int // number of pending calls and held locks, by client and name
 }
 
-// A claim is what a client has to a name.
+// A claim identifies a client and a lock name that the client requests or holds.
 type claim struct {
 	client int
 	name   string
 }
 
-// Follow takes note of what a client did.
+// Follow updates the count with a client's event.
 func (c *Contention) Follow(e *Event) {
 	if c.claims == nil {
 		c.claims = map[claim]int{}

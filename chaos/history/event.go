@@ -1,69 +1,70 @@
-// Package history is the record of a run: what every client believed and did, which keys
-// the nodes kept, and which faults acted, as events on one true clock. Checks and reports
-// know a run from its history alone.
+// Package history records a chaos run as a list of events: client calls and lock holds, the keys
+// that nodes stored, and injected faults. All events are stamped in "true time", the time since the
+// start of the run on a reference clock that clock faults do not affect. The history is the only
+// input of checks and reports.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package history
 
 import "time"
 
-// A Kind says what happened.
+// A Kind is the type of an [Event].
 type Kind string
 
-// What clients do and believe. Each of them names its Client.
+// Events of clients. Each of these events has Client set.
 const (
-	// Begin: an acquisition of Name for TTL has begun. Call is its number. Try: by
-	// TryAcquire, which does not wait for the lock. Polls: it asks again and again instead of
-	// queueing. The caller's context ends at the true time
-	// Until; zero: not by itself. A call of Resume has a Ticket. A call for several names has one
-	// Begin for each name, all with the same Set.
+	// Begin records the start of acquire call number Call, for Name and TTL. Try is set for
+	// TryAcquire, which does not wait. Polls is set if the call polls instead of queueing. Until is
+	// when the caller's context ends, or zero if it has no deadline. A call of Resume has a Ticket.
+	// A call for several names has one Begin for each name, all with the same Set.
 	Begin Kind = "begin"
-	// Holds: the client believes from now on that it holds Name under Token, until the
-	// true time Until at the latest. It is recorded with the grant, and again whenever that
-	// end changes: after an extension, or after a change of the client's clock. The first
-	// Holds of a token ends the Begin of the same Call. Within: the client's look took that
-	// long, so the end may be later by as much. Fence is the lock's, and Wall the client's time
-	// of day when the attempt began that got it.
+	// Holds records that the client considers itself the holder of Name under Token, until the true
+	// time Until at the latest. It is recorded at the grant, and again whenever an extension or a
+	// change of the client's clock moves the expiry. A token's first Holds ends the call with the
+	// same Call number. Within is how long it took to read the remaining validity, so the real
+	// expiry may be later by that much. Fence is the lock's fencing token. Wall is the client's
+	// wall-clock time when the winning attempt began.
 	Holds Kind = "holds"
-	// Renews: from now on the client has the lock under Token extended automatically: until
-	// the true time Until at the latest, and Count times at most; zero: without that limit.
+	// Renews records that the client started keep-alive for Token. Keep-alive stops at the true
+	// time Until or after Count extensions. Zero in either field means no limit.
 	Renews Kind = "renews"
-	// Failed: the acquisition that Begin began returned an error of Class. With
-	// Class Held, Holder names the owner that the error names ("" if it names
-	// none). Other classes have a Holder only if it was unconfirmed. For a Set, Count is the
-	// number of its locks that the client still holds.
+	// Failed records that an acquire call returned an error of Class. For the class IsHeld, Holder
+	// is the owner that the error names, if any. Other classes have a Holder only if the holder was
+	// unconfirmed. For a Set, Count is the number of the set's locks that the client still holds.
 	Failed Kind = "failed"
-	// Release: the client calls Release for Token, and no longer believes that it holds the
-	// lock. If Ticket is set, it calls Detach instead.
+	// Release records that the client calls Release for Token and stops using the lock. If Ticket
+	// is set, the client calls Detach instead.
 	Release Kind = "release"
-	// Released: that call, or the release of a lost lock, returned; it had begun at the true
-	// time Called. Class is its error's, "" for nil.
+	// Released records that Release returned, also for a lost lock. Called is when the call began.
+	// Class is the class of its error, or "" on success.
 	Released Kind = "released"
-	// Extended: an extension of Token returned, which had begun at the true time Called; Auto:
-	// an automatic one. Class is its error's, "" for nil.
+	// Extended records that an extension of Token returned. Called is when the extension began, and
+	// Auto is set for keep-alive. Class is the class of its error, or "" on success.
 	Extended Kind = "extended"
-	// Lost: the client has noticed that the lock under Token is lost.
+	// Lost records that the client noticed the loss of the lock under Token.
 	Lost Kind = "lost"
-	// Raised: a call of RaiseFence returned, which had begun at the true time Called. Class is
-	// its error's, "" for nil: from then on every lock of Name gets more than Fence.
+	// Raised records that RaiseFence returned. Called is when the call began, and Class is the
+	// class of its error. After a success (""), every lock of Name gets a fencing token greater
+	// than Fence.
 	Raised Kind = "raised"
-	// Crash: the client has ended without releasing anything, and believes in nothing any
-	// more. What runs under the same Client number afterwards is its next incarnation.
+	// Crash records that the client stopped without releasing its locks, which ends all its holds.
+	// Later events with the same Client number belong to the restarted client, its next
+	// incarnation.
 	Crash Kind = "crash"
-	// Stall: the client stops between a look at its lock and the next step, and notices
-	// nothing until Wake.
+	// Stall records that the client is paused between checking its lock and its next step. The
+	// client does nothing until the Wake event.
 	Stall Kind = "stall"
 	Wake  Kind = "wake"
 )
 
-// What clients do with tickets and lock sets. Each of them names its Client.
+// Events of tickets and lock sets. Each of these events has Client set.
 const (
 	// Detached: Detach returned a ticket for Token, and the client sends it to Count receivers.
 	Detached Kind = "detached"
 	// Resumed: Resume exchanged Ticket for the lock under Token.
 	Resumed Kind = "resumed"
 	// TicketReleased: ReleaseTicket returned for Ticket. The call began at the true time Called.
-	// Class is its error's, "" for nil.
+	// Class is the class of its error, or "" on success.
 	TicketReleased Kind = "ticket released"
 	// WaitsHolding: the call for Set began to wait for Name while it held another name. It is
 	// recorded once per call.
@@ -74,78 +75,76 @@ const (
 	HoldsAll Kind = "holds all"
 )
 
-// What clients send, as far as it is recorded.
+// Requests from clients to nodes. Not every backend records them.
 const (
-	// Prolongs: the client sends Node a request that makes Token's key last longer or sets
-	// it again: an extension or a heal, as Text says.
+	// Prolongs records that the client sent Node a request to extend or to repair Token's key. Text
+	// is AnExtension or AHeal (a repair).
 	Prolongs Kind = "prolongs"
 )
 
-// The Text of Prolongs.
+// The values of Text in a Prolongs event.
 const (
 	AnExtension = "an extension"
 	AHeal       = "a heal"
 )
 
-// What happens to the store: it has a cell for each Name, with a version that every write
-// increments. It does not refuse stale writes, so that the checks can see them.
+// Events of the store that the locks protect. The store has a cell for each Name, with a version
+// that every write increments. It accepts stale writes, so that the checks can detect them.
 //
-// Beside it is a store that does: each Read and Write first claims the name with the lock's Fence.
-// Have is the greatest fence that had claimed it, if that is greater: this one was refused. What
-// the other cell would have then follows from these events.
+// The same events also describe a second, fenced store, to which each Read and Write presents the
+// lock's Fence. If that store has already seen a greater fencing token for the name, it rejects the
+// access, and Have is that greater token.
 const (
 	// Read: the client, holding Token, read Version.
 	Read Kind = "read"
-	// Write: the client, holding Token until the true time Until, wrote Version, which is
-	// based on Based, the version that it had read. If Based is not Version-1, the updates in
-	// between are lost.
+	// Write: the client, holding Token until the true time Until, wrote Version after it had read
+	// the version Based. If Based is not Version-1, the updates in between are lost.
 	Write Kind = "write"
 )
 
-// What nodes do, as far as the backend can see it. Each of them names its Node, except Served.
+// Events of nodes, as far as the backend can observe them. All except Served have Node set.
 const (
-	// Kept: the node set Token's key of Name, or prolonged it, or its clock was changed. It
-	// keeps the key until the true time Until, as its clock runs now (that is now if the
-	// clock was set past the key's expiry); zero: the key has no TTL. Client is the owner in
-	// the key's value. A node keeps one key per name: the one that it kept before is gone.
-	// Fence is the number that the node gave with that, if it gave one. Text says whether it
-	// was an extension or a heal, as with Prolongs.
+	// Kept records that the node set or extended Token's key of Name, or that a change of the
+	// node's clock moved the key's expiry. Until is the expiry in true time at the clock's current
+	// rate. It equals the event's time if the clock jumped past the expiry, and is zero if the key
+	// has no TTL. Client is the owner in the key's value. A node stores one key per name, so this
+	// key replaces any earlier key. Fence is the fencing token in the node's reply, if any. Text
+	// tells an extension from a repair, as in Prolongs.
 	Kept Kind = "kept"
-	// Deleted: the node deleted Token's key of Name at the request of By, a token: if that is
-	// another token, it is a violation.
+	// Deleted records that the node deleted Token's key of Name on a request for the token By. If
+	// By differs from Token, the deletion is a violation.
 	Deleted Kind = "deleted"
-	// Replaced: the node agreed to replace the key of Ticket by Token's. A Kept event follows.
+	// Replaced: the node replaced the key of Ticket with Token's key. A Kept event follows.
 	Replaced Kind = "replaced"
-	// Missing: the node was asked to prolong Token's key and had no key of that name.
+	// Missing: the node received an extension of Token's key but had no key of that name.
 	Missing Kind = "missing"
 	// Started: the node's server process started. At the true time Until, its uptime on its own
 	// clock reaches Header.MinUptime. It is recorded only if the clients use the restart guard. A
 	// node counts as long-running until its first Started event.
 	Started Kind = "started"
-	// Served: the nodes have carried out Count commands so far, all together.
+	// Served: all nodes together have executed Count commands so far.
 	Served Kind = "served"
 	// Found: an inspection found Token's key of Name on the node. It will last until the true
 	// time Until; zero: it has no TTL.
 	Found Kind = "found"
 )
 
-// What is done to the run.
+// Events of fault injection and of the run's phases.
 const (
-	// Fault: Fault began to act on Node, or on Client, or on the connection between both.
+	// Fault: the fault named Fault began on Node, on Client, or on the connection between them.
 	Fault Kind = "fault"
-	// Heal: it ended.
+	// Heal: the fault that a Fault event began has ended.
 	Heal Kind = "heal"
-	// Seen: an independent look confirmed that Fault took effect there. Text says how.
+	// Seen: an independent observation confirmed that Fault took effect. Text describes it.
 	Seen Kind = "seen"
-	// Offset: the clock of Node, or of Client, was measured: it is Offset ahead
-	// of the true one.
+	// Offset: the clock of Node or Client was measured to be Offset ahead of true time.
 	Offset Kind = "offset"
 	// Healed: every fault is over; from now on the run must make progress.
 	Healed Kind = "healed"
-	// Calm: clients have released everything and do nothing any more.
+	// Calm: the clients have released all locks and make no more calls.
 	Calm Kind = "calm"
-	// End: the run is over and closed. Count is how many more goroutines there are than
-	// before it.
+	// End: the run has finished and its cluster is closed. Count is the number of leaked
+	// goroutines.
 	End Kind = "end"
 )
 
@@ -163,17 +162,17 @@ const (
 	Sibling  = "sibling" // the error is about another name of the same set
 )
 
-// An Event is one thing that happened. Fields that its kind does not mention
+// An Event is one entry of a history. Fields that the documentation of its Kind does not mention
 // are zero.
 type Event struct {
 	At     time.Duration `json:"at"` // true time since the run began
 	Kind   Kind          `json:"kind"`
-	Client int           `json:"client,omitempty"` // from 1
-	Node   int           `json:"node,omitempty"`   // from 1
-	Name   string        `json:"name,omitempty"`   // of the lock, and of its cell in the store
+	Client int           `json:"client,omitempty"` // client number, from 1
+	Node   int           `json:"node,omitempty"`   // node number, from 1
+	Name   string        `json:"name,omitempty"`   // name of the lock and of its cell in the store
 	Call   int           `json:"call,omitempty"`   // the acquisition's number, from 1, unique in the run
 	Token  string        `json:"token,omitempty"`
-	By     string        `json:"by,omitempty"` // a token
+	By     string        `json:"by,omitempty"` // the token that requested a deletion
 	TTL    time.Duration `json:"ttl,omitempty"`
 	Try    bool          `json:"try,omitempty"`
 	Polls  bool          `json:"polls,omitempty"`
@@ -186,17 +185,17 @@ type Event struct {
 	Set    int    `json:"set,omitempty"`    // identifies a call for several names: the Call of its first Begin
 
 	Class  string `json:"class,omitempty"`
-	Holder string `json:"holder,omitempty"` // as Owner makes it
+	Holder string `json:"holder,omitempty"` // an owner name; see Owner
 
 	Version int           `json:"version,omitempty"`
 	Based   int           `json:"based,omitempty"`
 	Fence   int64         `json:"fence,omitempty"`
-	Have    int64         `json:"have,omitempty"`   // a fence
-	Wall    int64         `json:"wall,omitempty"`   // a time of day in microseconds since 1970, as fences are
-	Looked  time.Duration `json:"looked,omitempty"` // of Read and Write: when the client last looked at its lock, and found it valid
+	Have    int64         `json:"have,omitempty"`   // the greater fencing token that the store had seen
+	Wall    int64         `json:"wall,omitempty"`   // wall-clock time in Unix microseconds, like fencing tokens
+	Looked  time.Duration `json:"looked,omitempty"` // for Read and Write: when the client last found its lock valid
 
-	Fault  string        `json:"fault,omitempty"` // a name of package plan
+	Fault  string        `json:"fault,omitempty"` // a fault name from package plan
 	Offset time.Duration `json:"offset,omitempty"`
 	Count  int           `json:"count,omitempty"`
-	Text   string        `json:"text,omitempty"` // for people
+	Text   string        `json:"text,omitempty"` // human-readable detail
 }

@@ -10,10 +10,10 @@ import (
 type Episode struct {
 	Span
 	Fault  string
-	Node   int // 0: none
-	Client int // 0: none; with Node: the connection between both
+	Node   int // 0 if the fault targets no node
+	Client int // 0 if it targets no client; if Node is set too, it targets their connection
 	Seen   bool
-	Looks  []string // what confirmed that it took effect, for people
+	Looks  []string // human-readable evidence that the fault took effect
 }
 
 // OfClient reports whether the fault acted on a client and on no node.
@@ -25,14 +25,14 @@ type target struct {
 	node, client int
 }
 
-// anyClient stands for each of a node's connections: a look at a node need not tell
-// on which of them the fault acts.
+// anyClient matches every connection of a node, because a node's Seen event may not identify the
+// affected client.
 const anyClient = -1
 
 func targetOf(e *Event) target { return target{e.Fault, e.Node, e.Client} }
 
 type openFaults struct {
-	open   map[target][]int // episodes that have not ended, the oldest first
+	open   map[target][]int // indexes of active episodes, oldest first
 	latest map[target]int
 }
 
@@ -61,7 +61,7 @@ func (v *Intervals) endFaults(at time.Duration) {
 	clear(v.faults.open)
 }
 
-// see notes what confirmed the latest episode of a fault.
+// confirmFault handles a Seen event: it marks the fault's latest episode as having taken effect.
 func (v *Intervals) confirmFault(e *Event) {
 	t := targetOf(e)
 	if t.node != 0 && t.client == 0 {

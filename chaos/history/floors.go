@@ -1,15 +1,15 @@
 package history
 
-// Floors are what a run must have seen at least to prove anything.
+// Floors are the minimum activity that a run needs. A run with less activity is inconclusive.
 type Floors struct {
-	Attempts  int `json:"attempts"` // rounds of SETs
+	Attempts  int `json:"attempts"` // acquisition attempts (rounds of SETs)
 	Grants    int `json:"grants"`
-	Contended int `json:"contended"` // calls during which another client asked for that lock or held it
-	Faults    int `json:"faults"`    // that were seen to take effect
-	Healed    int `json:"healed"`    // locks granted after everything was healed
+	Contended int `json:"contended"` // calls during which another client requested or held the same lock
+	Faults    int `json:"faults"`    // faults that were observed to take effect
+	Healed    int `json:"healed"`    // locks granted after all faults ended
 
-	EachFault int `json:"each_fault,omitempty"` // of each kind in the plan, that were seen to take effect
-	Crashes   int `json:"crashes,omitempty"`    // of holders after which the lock had to be free in time
+	EachFault int `json:"each_fault,omitempty"` // like Faults, but for each kind of fault in the plan
+	Crashes   int `json:"crashes,omitempty"`    // holder crashes whose recovery time was checked
 	Work
 	Mix Mix `json:"mix,omitzero"`
 
@@ -20,15 +20,15 @@ type Floors struct {
 	DuringFaults int `json:"during_faults,omitempty"`
 }
 
-// Work is what clients did for the locks that they held.
+// Work counts the extensions and repairs of held locks, and the reuse of recovered nodes.
 type Work struct {
-	Extensions int `json:"extensions,omitempty"` // by hand, that succeeded
-	Renewals   int `json:"renewals,omitempty"`   // by keep-alive, that succeeded
-	Heals      int `json:"heals,omitempty"`      // keys given back to nodes, as far as the backend records requests
-	Returns    int `json:"returns,omitempty"`    // faults after which the node was used again, as far as nodes are watched
+	Extensions int `json:"extensions,omitempty"` // successful calls of Extend
+	Renewals   int `json:"renewals,omitempty"`   // successful keep-alive extensions
+	Heals      int `json:"heals,omitempty"`      // repair requests, if the backend records requests
+	Returns    int `json:"returns,omitempty"`    // faults after which the node was used again, if keys are recorded
 }
 
-// Follow counts what e adds, except Returns.
+// Follow adds e to the counts. It does not update Returns.
 func (w *Work) Follow(e *Event) {
 	switch {
 	case e.Kind == Extended && e.Class == OK && e.Auto:

@@ -17,11 +17,11 @@ import (
 	"time"
 )
 
-// Owner returns the owner that client i has in its keys.
+// Owner returns the owner name that the client stores in its keys.
 func Owner(client int) string { return fmt.Sprintf("client-%d", client) }
 
-// OfKey returns an event about a key. Token and client are from the key's value,
-// "<token>/client-<n>" and whatever follows.
+// OfKey returns an event about a key. It parses Token and Client from the key's value, which starts
+// with "<token>/client-<n>".
 func OfKey(kind Kind, node int, name, value string, until time.Duration) Event {
 	token, owner, _ := strings.Cut(value, "/")
 	number := strings.TrimPrefix(owner, "client-")
@@ -37,8 +37,7 @@ func OfKey(kind Kind, node int, name, value string, until time.Duration) Event {
 type Class string
 
 const (
-	// InModel plans keep every assumption: no two clients may ever believe that they
-	// hold the same lock.
+	// InModel plans keep every assumption, so two clients must never hold the same lock at once.
 	InModel Class = "in model"
 	// Slack plans cause the data loss that assumption A2 tolerates: nodes lose a key that more than
 	// a quorum had confirmed. Overlaps are violations here too.
@@ -62,37 +61,37 @@ func (c Class) Label() string {
 	}
 }
 
-// A Header says what was run. It is the first line of a written history.
+// A Header describes the configuration of a run. It is the first line of an encoded history.
 type Header struct {
-	Format   int             `json:"format"` // Format
-	Plan     string          `json:"plan"`   // its name
+	Format   int             `json:"format"` // version of the encoding; see Format
+	Plan     string          `json:"plan"`   // name of the plan
 	Class    Class           `json:"class"`
-	Expect   string          `json:"expect"` // what it is expected to show, for people
+	Expect   string          `json:"expect"` // human-readable expected result
 	Backend  string          `json:"backend"`
 	Seed     uint64          `json:"seed"`
 	Nodes    int             `json:"nodes"`
 	Quorum   int             `json:"quorum"`
 	Clients  int             `json:"clients"`
-	Attempts int             `json:"attempts"`            // rounds of SETs
-	Length   time.Duration   `json:"length"`              // of the attack, without the healing after it
+	Attempts int             `json:"attempts"`            // acquisition attempts (rounds of SETs)
+	Length   time.Duration   `json:"length"`              // duration of the fault phase, without the recovery
 	Drift    float64         `json:"drift"`               // the drift factor of the clients
-	MaxTTL   time.Duration   `json:"max_ttl"`             // the longest in use
-	Bound    time.Duration   `json:"bound"`               // within which a lock is granted after the healing, in addition to the TTL
-	Clean    time.Duration   `json:"clean"`               // within which the keys of failed attempts are gone from nodes that answer, after Calm
-	Timeout  time.Duration   `json:"node_timeout"`        // NodeTimeout
-	Exact    bool            `json:"exact,omitempty"`     // no scheduling noise: simulated time
-	Watched  bool            `json:"watched,omitempty"`   // Kept and Deleted are recorded
+	MaxTTL   time.Duration   `json:"max_ttl"`             // longest TTL in use
+	Bound    time.Duration   `json:"bound"`               // time limit, beyond the TTL, for a grant after the faults end
+	Clean    time.Duration   `json:"clean"`               // time limit, after Calm, for deleting the keys of failed attempts
+	Timeout  time.Duration   `json:"node_timeout"`        // the clients' NodeTimeout
+	Exact    bool            `json:"exact,omitempty"`     // the run used simulated time, so it has no scheduling noise
+	Watched  bool            `json:"watched,omitempty"`   // Kept and Deleted events are recorded
 	Reliable bool            `json:"reliable,omitempty"`  // only a Fault loses, duplicates or delays messages
 	Prompt   bool            `json:"prompt,omitempty"`    // a message arrives at most once, and within a TTL
 	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer within 0.9 of Timeout
-	Margin   time.Duration   `json:"margin,omitempty"`    // how long before its end a lock counts as lost, at least
-	Connect  time.Duration   `json:"connect_timeout"`     // ConnectTimeout
-	RetryMax time.Duration   `json:"retry_max"`           // RetryMax
-	MaxCost  float64         `json:"max_cost,omitempty"`  // the most commands that a node may get for each lock
-	Noise    time.Duration   `json:"noise,omitempty"`     // by how much a timer of the run was late, at most: how busy the machine was
-	Faults   []string        `json:"faults,omitempty"`    // the kinds of faults that the plan has
-	Forget   []string        `json:"forget,omitempty"`    // those of them after which a node has forgotten the counters of fences
-	PlanData json.RawMessage `json:"plan_data,omitempty"` // the whole plan, to be replayed
+	Margin   time.Duration   `json:"margin,omitempty"`    // minimum time before its expiry at which a lock counts as lost
+	Connect  time.Duration   `json:"connect_timeout"`     // the clients' ConnectTimeout
+	RetryMax time.Duration   `json:"retry_max"`           // the clients' RetryMax
+	MaxCost  float64         `json:"max_cost,omitempty"`  // maximum number of commands per node and grant
+	Noise    time.Duration   `json:"noise,omitempty"`     // longest delay of a timer, a measure of machine load
+	Faults   []string        `json:"faults,omitempty"`    // names of the plan's faults
+	Forget   []string        `json:"forget,omitempty"`    // names of the faults that erase a node's fencing counters
+	PlanData json.RawMessage `json:"plan_data,omitempty"` // the plan as JSON, for replay
 
 	// RestartGuard is the clients' option, and MinUptime is RestartGuard plus its drift
 	// allowance. Both are zero if the guard is off.
@@ -128,7 +127,7 @@ type Header struct {
 	UnusedNodes []int `json:"unused_nodes,omitempty"`
 }
 
-// Format is the version of the written form.
+// Format is the version of the encoding that [History.Encode] writes.
 const Format = 1
 
 // A History is a run's record: events in the order in which they happened.
@@ -180,7 +179,7 @@ func Decode(r io.Reader) (*History, error) {
 func (h *History) Hash() string {
 	sum := sha256.New()
 	if err := h.Encode(sum); err != nil {
-		panic(err) // a digest takes any write, and all fields can be encoded
+		panic(err) // writing to a hash cannot fail, and all fields can be encoded
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:8])
 }
@@ -195,7 +194,7 @@ type Recorder struct {
 	calls  int          // guarded by mu
 }
 
-// NewRecorder returns an empty recorder with a true clock.
+// NewRecorder returns an empty recorder. now must return the true time.
 func NewRecorder(now func() time.Duration) *Recorder {
 	return &Recorder{now: now, counts: map[Kind]int{}}
 }
@@ -203,7 +202,7 @@ func NewRecorder(now func() time.Duration) *Recorder {
 // Now returns the true time.
 func (r *Recorder) Now() time.Duration { return r.now() }
 
-// Add records e, which happens now.
+// Add records e with the current time.
 func (r *Recorder) Add(e Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -212,8 +211,8 @@ func (r *Recorder) Add(e Event) {
 	r.counts[e.Kind]++
 }
 
-// Put records e, which another process saw at e.At and reports only now. Each process must
-// report its events in order.
+// Put records e with the time e.At, for events that another process reports with a delay. Each
+// process must report its events in order.
 func (r *Recorder) Put(e Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -236,7 +235,7 @@ func (r *Recorder) NextCall() int {
 	return r.calls
 }
 
-// Events returns what was recorded, by time. Nothing may be recorded afterwards.
+// Events returns the recorded events, sorted by time. Nothing may be recorded afterwards.
 func (r *Recorder) Events() []Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -244,15 +243,15 @@ func (r *Recorder) Events() []Event {
 	return r.events
 }
 
-// sortByTime moves events that were Put to their place. Events of the same time stay in the
+// sortByTime is needed because Put appends events out of order. Events with equal times stay in the
 // order in which they were recorded.
 func sortByTime(events []Event) {
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 }
 
-// Cut returns the events since the time from, with times that count from there, and forgets
-// everything recorded so far. So a long run can be judged part by part, each like a run of its
-// own. At the time from, no client may hold, ask for or believe in a lock.
+// Cut returns the events since the time from, with their times made relative to from, and
+// discards all recorded events. This lets a long run be checked in parts, each as an independent
+// run. At the time from, no client may hold or request a lock.
 func (r *Recorder) Cut(from time.Duration) []Event {
 	r.mu.Lock()
 	events := r.events
@@ -261,14 +260,14 @@ func (r *Recorder) Cut(from time.Duration) []Event {
 	sortByTime(events)
 	first := 0
 	for first < len(events) && events[first].At < from {
-		first++ // reported late, and about the part before
+		first++ // skip an event of the previous part that was reported late
 	}
 	events = events[first:]
 	for i := range events {
 		e := &events[i]
 		e.At -= from
 		if e.Until != 0 {
-			e.Until = max(e.Until-from, 1) // zero would mean that there is none
+			e.Until = max(e.Until-from, 1) // at least 1, because zero means "not set"
 		}
 		if e.Looked != 0 {
 			e.Looked = max(e.Looked-from, 1)

@@ -6,43 +6,42 @@ import (
 	"time"
 )
 
-// Intervals are what lasted during a run: calls, beliefs and faults, each from its
-// first event to its last. Checks, reports and pictures all take them from here.
-// Indices refer to the fields of this struct.
+// Intervals holds the calls, lock holds and faults of a run as time spans, derived from its events.
+// Checks, reports and timelines all use these spans. Indexes refer to the slices of this struct.
 type Intervals struct {
 	*History
-	Events  []Event       // by time
-	InOrder bool          // they were recorded in that order
+	Events  []Event       // sorted by time
+	InOrder bool          // History.Events was already sorted by time
 	End     time.Duration // time of the last event
 
-	Calls    []Call    // by their beginning
-	Beliefs  []Belief  // by their beginning
-	Revivals []Revival // beliefs that should not have begun
-	Faults   []Episode // by their beginning
+	Calls    []Call    // sorted by start time
+	Beliefs  []Belief  // sorted by start time
+	Revivals []Revival // tokens that were wrongly held again
+	Faults   []Episode // sorted by start time
 	Locks    []*Lock   // in the order of their first event
 
-	Healed  time.Duration // the last Healed event; -1: none
-	Calm    time.Duration // the last Calm event; -1: none
-	Crashes map[int]int   // how many, by client
+	Healed  time.Duration // time of the last Healed event, or -1
+	Calm    time.Duration // time of the last Calm event, or -1
+	Crashes map[int]int   // number of crashes by client
 
 	byName          map[string]*Lock
 	byCall          map[int]int
-	byHolding       map[Holding][]int // beliefs
-	beliefsByClient map[int][]int     // by client: beliefs since its last crash
-	callsByClient   map[int][]int     // by client: calls since its last crash
+	byHolding       map[Holding][]int // indexes into Beliefs
+	beliefsByClient map[int][]int     // indexes into Beliefs, since the client's last crash
+	callsByClient   map[int][]int     // indexes into Calls, since the client's last crash
 	faults          openFaults
 }
 
-// A Lock is what concerns one name.
+// A Lock lists the calls, holds and events of one lock name, as indexes into [Intervals].
 type Lock struct {
 	Name    string
 	Calls   []int
 	Beliefs []int
-	Writes  []int // events
-	Raises  []int // events: calls of RaiseFence that succeeded
+	Writes  []int // indexes of Write events
+	Raises  []int // indexes of successful Raised events
 }
 
-// Intervals walks over the events of h once.
+// Intervals derives the intervals of h in one pass over its events.
 func (h *History) Intervals() *Intervals {
 	v := &Intervals{
 		History: h, Events: h.Events, Healed: -1, Calm: -1, Crashes: map[int]int{},
@@ -112,8 +111,8 @@ func (v *Intervals) add(i int, e *Event) {
 	}
 }
 
-// crash ends all that the client does. Each belief and each call is ended by one
-// crash at most, so that all crashes together take linear time.
+// crash ends the client's holds and pending calls. It then clears the client's indexes, so that
+// handling all crashes takes linear time.
 func (v *Intervals) crash(e *Event) {
 	for _, b := range v.beliefsByClient[e.Client] {
 		v.Beliefs[b].close(e.At, Crash)
@@ -138,8 +137,8 @@ func (v *Intervals) lock(name string) *Lock {
 	return l
 }
 
-// grace is how long after an extension its Holds event may be recorded: in real time the
-// goroutine that does so may be late.
+// grace returns how late the Holds event of an extension may be recorded. In real time, the
+// goroutine that records the event can be delayed.
 func (v *Intervals) grace() time.Duration {
 	if v.Exact {
 		return 0

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// intervals returns those of events in a run of three nodes in simulated time.
+// intervals returns the intervals of a simulated three-node run with the given events.
 func intervals(events ...history.Event) *history.Intervals {
 	h := &history.History{Header: history.Header{Exact: true, Nodes: 3, Clients: 3}, Events: events}
 	return h.Intervals()
@@ -88,7 +88,7 @@ func TestAFaultEndsWhenItIsHealed(t *testing.T) {
 	v := intervals(
 		history.Event{At: 1, Kind: history.Fault, Fault: "partition", Node: 1, Client: 2},
 		history.Event{At: 2, Kind: history.Fault, Fault: "kill", Node: 2},
-		history.Event{At: 3, Kind: history.Seen, Fault: "partition", Node: 1, Text: "a message was lost"}, // on which connection, it does not tell
+		history.Event{At: 3, Kind: history.Seen, Fault: "partition", Node: 1, Text: "a message was lost"}, // Seen names the node but not the client
 		history.Event{At: 4, Kind: history.Heal, Fault: "kill", Node: 2},
 		history.Event{At: 5, Kind: history.Healed},
 		history.Event{At: 9, Kind: history.End},
@@ -105,7 +105,7 @@ func TestAKeyLastsUntilItIsDeletedReplacedOrExpired(t *testing.T) {
 		history.Event{At: 1, Kind: history.Kept, Node: 1, Name: "job", Token: "a", Client: 1, Until: 50},
 		history.Event{At: 1, Kind: history.Kept, Node: 2, Name: "job", Token: "a", Client: 1, Until: 50},
 		history.Event{At: 1, Kind: history.Kept, Node: 3, Name: "job", Token: "a", Client: 1, Until: 50},
-		history.Event{At: 10, Kind: history.Kept, Node: 3, Name: "job", Token: "a", Client: 1, Until: 60}, // extended
+		history.Event{At: 10, Kind: history.Kept, Node: 3, Name: "job", Token: "a", Client: 1, Until: 60}, // extends the key on node 3
 		history.Event{At: 20, Kind: history.Deleted, Node: 1, Name: "job", Token: "a", By: "a"},
 		history.Event{At: 30, Kind: history.Kept, Node: 2, Name: "job", Token: "b", Client: 2}, // without a TTL
 		history.Event{At: 90, Kind: history.End},
@@ -137,15 +137,16 @@ func TestAWriteIsLateAfterItsDeadlineOrTheEndOfTheHold(t *testing.T) {
 	require.Equal(t, []time.Duration{0, 5, 0, 10}, late)
 }
 
-// What counts while the run goes on never counts more than what judges it.
+// The live count in Contention misses calls that become contended later, so it may be lower than
+// the final count.
 func TestCallsAreContendedByOtherClientsOnly(t *testing.T) {
 	events := []history.Event{
-		{At: 1, Kind: history.Begin, Call: 1, Client: 1, Name: "job"}, // client 2 comes during it
+		{At: 1, Kind: history.Begin, Call: 1, Client: 1, Name: "job"}, // client 2 begins a call during this call
 		{At: 2, Kind: history.Begin, Call: 2, Client: 2, Name: "job"},
 		{At: 2, Kind: history.Begin, Call: 3, Client: 3, Name: "else"},
 		{At: 3, Kind: history.Holds, Call: 1, Client: 1, Name: "job", Token: "a", Until: 50},
 		{At: 4, Kind: history.Failed, Call: 2, Client: 2, Name: "job"},
-		{At: 5, Kind: history.Begin, Call: 4, Client: 1, Name: "job"}, // it holds the lock itself
+		{At: 5, Kind: history.Begin, Call: 4, Client: 1, Name: "job"}, // not contended: the holder is client 1 itself
 		{At: 6, Kind: history.Failed, Call: 4, Client: 1, Name: "job"},
 		{At: 7, Kind: history.Crash, Client: 1},
 		{At: 8, Kind: history.Begin, Call: 5, Client: 2, Name: "job"},

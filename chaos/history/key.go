@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// A Key is a token's key on a node, from when it was set until it was deleted or
-// replaced or had expired, as far as the node was watched.
+// A Key is the lifetime of a token's key on a node: from when the node set the key until the key
+// was deleted, was replaced or expired. It is derived from Kept and Deleted events.
 type Key struct {
 	Span
 	Node        int
 	Name, Token string
-	Client      int // 0: unknown
+	Client      int // the key's owner; 0 if unknown
 
-	Set   time.Duration // when the node last set or prolonged it
-	Until time.Duration // its expiry as of then; the end of the history if it has no TTL
-	Ended Kind          // Deleted, Kept by another key, or "": it expired, or the history ended
-	// Over is when the event happened that ended it, or would have if it had not
-	// expired before; the end of the history if there is none.
+	Set   time.Duration // when the node last set or extended the key
+	Until time.Duration // the expiry at the time Set; the end of the history without a TTL
+	Ended Kind          // Deleted, Kept (replaced), or "" if the key expired or the history ended
+	// Over is when the key's deletion or replacement was recorded, even if the key had expired
+	// earlier. Without such an event, Over is the end of the history.
 	Over time.Duration
 }
 
-// Keys returns all keys that nodes kept, by their beginning.
+// Keys returns all keys that nodes stored, sorted by start time.
 func (v *Intervals) Keys() []Key {
 	type place struct {
 		node int
@@ -32,7 +32,7 @@ func (v *Intervals) Keys() []Key {
 		owners[v.Beliefs[i].Token] = v.Beliefs[i].Client
 	}
 	var all []Key
-	open := map[place]int{} // a node keeps one key of a name
+	open := map[place]int{} // index in all of the current key of each node and name
 	end := func(p place, at time.Duration, by Kind) {
 		if i, ok := open[p]; ok {
 			all[i].end(at, by)

@@ -20,7 +20,7 @@ func (m *Mix) Counts() [len(MixLabels)]int {
 	return [...]int{m.Transfers, m.Doubles, m.Dropped, m.TicketReleases, m.Sets, m.SetWaits}
 }
 
-// Reaches reports whether no count of m is below its floor.
+// Reaches reports whether every count of m is at least the corresponding count of floors.
 func (m *Mix) Reaches(floors Mix) bool {
 	least := floors.Counts()
 	for i, count := range m.Counts() {
@@ -41,7 +41,7 @@ func (m *Mix) Add(other Mix) {
 	m.SetWaits += other.SetWaits
 }
 
-// Follow counts e.
+// Follow adds the event e to the counts.
 func (m *Mix) Follow(e *Event) {
 	switch {
 	case e.Kind == Resumed:

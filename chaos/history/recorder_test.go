@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// clocked returns a recorder whose clock says what *now is.
+// clocked returns a recorder that reads its time from *now.
 func clocked() (r *history.Recorder, now *time.Duration) {
 	now = new(time.Duration)
 	return history.NewRecorder(func() time.Duration { return *now }), now
@@ -21,7 +21,7 @@ func TestEventsFromOtherProcessesAreSortedByTime(t *testing.T) {
 		*now = time.Duration(10 * at)
 		r.Add(history.Event{Kind: kind})
 	}
-	r.Put(history.Event{Kind: history.Holds, At: 10}) // after what was recorded first
+	r.Put(history.Event{Kind: history.Holds, At: 10}) // sorts after the earlier event with the same time
 	r.Put(history.Event{Kind: history.Release, At: 15})
 	var kinds []history.Kind
 	for _, e := range r.Events() {
@@ -36,14 +36,14 @@ func TestCutShiftsTimesAndClearsTheRecorder(t *testing.T) {
 	*now = 100
 	r.Add(history.Event{Kind: history.Holds, Until: 250})
 	r.Add(history.Event{Kind: history.Write, Until: 90, Looked: 100})
-	r.Put(history.Event{Kind: history.Lost, At: 60}) // of the part before: told late
+	r.Put(history.Event{Kind: history.Lost, At: 60}) // reported late, and belongs to the previous part
 	require.Equal(t, []history.Event{
 		{Kind: history.Holds, At: 20, Until: 170},
 		{Kind: history.Write, At: 20, Until: 10, Looked: 20},
 	}, r.Cut(80))
 	require.Empty(t, r.Events(), "what was cut out is forgotten")
 
-	r.Add(history.Event{Kind: history.Found}) // a key without TTL stays one
+	r.Add(history.Event{Kind: history.Found}) // Cut must leave a zero Until (no TTL) unchanged
 	require.Equal(t, []history.Event{{Kind: history.Found}}, r.Cut(100))
 	require.Equal(t, 1, r.Counts()[history.Holds], "counts go on")
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Span is a stretch of true time since the run began, both ends included.
+// A Span is an interval of true time since the run began, both ends included.
 type Span struct{ From, To time.Duration }
 
 // Meets reports whether s and o have an instant in common.
@@ -16,11 +16,10 @@ func (s Span) Meets(o Span) bool { return s.From <= o.To && o.From <= s.To }
 // Length returns how long s is.
 func (s Span) Length() time.Duration { return s.To - s.From }
 
-// Spans are sorted and have gaps between them. See [Union].
+// Spans is a sorted list of disjoint spans. See [Union].
 type Spans []Span
 
-// Union returns the times that are in any of all, and in the gaps of up to gap
-// between them. It may use the memory of all.
+// Union merges the spans that overlap or are at most gap apart. It may reorder and overwrite all.
 func Union(all []Span, gap time.Duration) Spans {
 	slices.SortFunc(all, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
 	merged := all[:0]
@@ -34,7 +33,7 @@ func Union(all []Span, gap time.Duration) Spans {
 	return Spans(merged)
 }
 
-// Last returns the last of the spans that meet o.
+// Last returns the last span that overlaps o.
 func (s Spans) Last(o Span) (last Span, ok bool) {
 	i := sort.Search(len(s), func(i int) bool { return s[i].From > o.To })
 	if i == 0 || s[i-1].To < o.From {
@@ -43,13 +42,14 @@ func (s Spans) Last(o Span) (last Span, ok bool) {
 	return s[i-1], true
 }
 
-// Meet reports whether any of the spans meets o.
+// Meet reports whether any of the spans overlaps o.
 func (s Spans) Meet(o Span) bool {
 	_, ok := s.Last(o)
 	return ok
 }
 
-// An Overlay counts how many of many spans, which may overlap each other, meet one.
+// An Overlay is a set of possibly overlapping spans that can count how many of them overlap a given
+// span.
 type Overlay struct{ starts, ends []time.Duration }
 
 // Add adds a span.
@@ -63,8 +63,7 @@ func (o *Overlay) Sort() {
 	slices.Sort(o.ends)
 }
 
-// Count returns how many spans meet s: those that began by its end, less those that
-// had ended before its beginning. A nil Overlay has none.
+// Count returns the number of spans that overlap s. It returns 0 if o is nil.
 func (o *Overlay) Count(s Span) int {
 	if o == nil {
 		return 0

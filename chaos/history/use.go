@@ -2,13 +2,13 @@ package history
 
 import "runtime"
 
-// A Use is what a process uses.
+// A Use is the resource usage of a process.
 type Use struct {
 	Goroutines int    `json:"goroutines"`
 	Heap       uint64 `json:"heap_bytes"`
 }
 
-// CurrentUse returns what this process uses now, with garbage that was not collected.
+// CurrentUse returns the current usage of this process, including uncollected garbage.
 func CurrentUse() Use {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -21,7 +21,7 @@ func UseAtRest() Use {
 	return CurrentUse()
 }
 
-// Most returns the larger of each.
+// Most returns the field-wise maximum of u and o.
 func (u Use) Most(o Use) Use {
 	return Use{Goroutines: max(u.Goroutines, o.Goroutines), Heap: max(u.Heap, o.Heap)}
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// Attack returns the plan of the default run: a series of faults of a minority or of the network,
-// with pauses between them. It keeps the assumptions. If faults is not empty, only those faults are
-// used. can reports whether the cluster supports a fault.
+// Attack returns the plan of the default run: a series of faults of a minority of nodes or of the
+// network, with pauses between them. The plan keeps the assumptions. If faults is not empty, only
+// those faults are used. The function can reports whether the cluster supports a fault.
 func Attack(seed uint64, nodes, clients int, length time.Duration, faults []string, can func(string) bool) Plan {
 	p := base("attack", nodes)
 	p.About = "every fault that the assumptions allow, one at a time"
@@ -36,10 +36,10 @@ func Attack(seed uint64, nodes, clients int, length time.Duration, faults []stri
 		p.Steps = append(p.Steps, s)
 		at += s.For + one.ForText("gap").In(200*time.Millisecond, 600*time.Millisecond)
 		if s.Fault == CrashClient {
-			at += p.MaxTTL() // for the next grant
+			at += p.MaxTTL() // leave time for the crashed holder's lock to expire
 		}
 	}
-	if slices.Contains(possible, CrashClient) { // with nothing in the way of the next grant
+	if slices.Contains(possible, CrashClient) { // crash a holder last, when no other fault delays the next grant
 		last := p.crashOfHolder()
 		last.At = p.Length - 250*time.Millisecond
 		p.Steps = append(p.Steps, last)

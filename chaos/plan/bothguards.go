@@ -16,7 +16,7 @@ func bothGuards(seed uint64, nodes int) Plan {
 	p := lossesIn(d, nodes, (*Plan).addLossWithRestarts)
 	p.Name, p.RestartGuard = name, p.LossGuard
 	p.About = "any number of nodes restart while one node at a time loses keys, with Options.RestartGuard and Options.LossGuard"
-	p.Traffic.Try += 0.7 * d.ForText("try").Fraction() // a waiter rarely polls in time to find the keys gone
+	p.Traffic.Try += 0.7 * d.ForText("try").Fraction() // unlike TryAcquire, a queued waiter rarely polls just after a loss
 	// Every schedule needs snapshots, so that other backends reject the plan whatever the seed.
 	p.Steps = append(p.Steps, Step{Fault: RestartStale, Nodes: some(d, nodes, 1), At: p.Length, For: gap, By: p.MaxTTL()})
 	p.Length += 2 * gap
@@ -26,11 +26,11 @@ func bothGuards(seed uint64, nodes int) Plan {
 	return p
 }
 
-// addLossWithRestarts lengthens the plan by a period that ends with a loss and several restarts.
-// Usually a minority is unreachable until about then. A holder then has only a bare quorum, and
-// the next contender can reach all nodes.
+// addLossWithRestarts lengthens the plan by a period that ends with one node losing its keys and
+// several nodes restarting. Usually a minority is unreachable until about that time, so the holder
+// has only a bare quorum while the next contender can reach all nodes.
 func (p *Plan) addLossWithRestarts(d chance.Dice) {
-	const longest = 20 * time.Millisecond // downtime
+	const longest = 20 * time.Millisecond // maximum downtime of a restart
 	ttl, window, start := p.MaxTTL(), p.LossWindow(), p.Length+gap
 	loss := p.drawLoss(d.ForText("loss"))
 	loss.At, loss.Nodes = start+d.ForText("at").In(window+ttl, 6*window), some(d.ForText("node"), p.Nodes, 1)
@@ -55,8 +55,8 @@ func (p *Plan) addLossWithRestarts(d chance.Dice) {
 	}
 }
 
-// collides reports whether the server of a step for one node has another fault at about the same
-// time. One of the two faults would be postponed, possibly into the next window.
+// collides reports whether the node of the single-node step s has another server fault at about the
+// same time. One of the two faults would be postponed, possibly into the next loss-guard window.
 func (p *Plan) collides(s Step) bool {
 	span := history.Span{From: s.At - gap, To: s.At + s.For + gap}
 	return slices.ContainsFunc(p.Steps, func(other Step) bool {

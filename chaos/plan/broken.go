@@ -21,7 +21,7 @@ func rivals(name string, nodes int) (p Plan, middle int) {
 	middle = p.Quorum()
 	for i := 1; i <= nodes; i++ {
 		if i != middle {
-			client := 2 // cannot reach the first nodes
+			client := 2 // client 2 cannot reach the nodes before the middle one
 			if i > middle {
 				client = 1
 			}
@@ -115,7 +115,7 @@ func longPause(seed uint64, nodes int) Plan {
 	p.Class, p.Breaks = history.OutOfModel, "A4"
 	p.About = "holders pause between checking the lock and writing, for longer than the lock is valid"
 	p.Expect = "stale writes and lost updates, which only the store can reject"
-	p.TTLs = []time.Duration{400 * time.Millisecond} // long before the end of a pause others can write
+	p.TTLs = []time.Duration{400 * time.Millisecond} // the lock expires early in a pause, so other clients can write
 	p.pauses(seed, 1200*time.Millisecond)
 	return p
 }

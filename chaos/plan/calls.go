@@ -14,7 +14,7 @@ func calls(seed uint64, nodes int) Plan {
 	p.TTLs = []time.Duration{190 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond}
 	p.Traffic.Workers, p.Traffic.Hold = 2, Span{0, 1200 * time.Millisecond}
 	p.Traffic.callInManyWays()
-	p.repeat(seed, 200*time.Millisecond, 2*time.Second, func(d chance.Dice) Step { // most of the time nothing is in the way
+	p.repeat(seed, 200*time.Millisecond, 2*time.Second, func(d chance.Dice) Step { // long gaps, so most calls run without a fault
 		if d.For(1).Chance(0.5) {
 			return p.ofHolder(CloseClient)
 		}

@@ -111,20 +111,18 @@ func base(name string, nodes int) Plan {
 	}
 }
 
-// minority and majority draw nodes.
 func (p *Plan) minority(d chance.Dice) []int { return some(d, p.Nodes, p.Nodes-p.Quorum()) }
 func (p *Plan) majority(d chance.Dice) []int { return some(d, p.Nodes, p.Quorum()) }
 
-// crashOfHolder returns a step in which the client that holds a lock crashes.
 func (p *Plan) crashOfHolder() Step { return p.ofHolder(CrashClient) }
 
-// ofHolder returns a step with a fault of the client that holds a lock.
+// ofHolder returns a step that injects the fault into whichever client holds a lock.
 func (p *Plan) ofHolder(fault string) Step {
 	return Step{Fault: fault, Clients: upTo(p.Clients), IfHeld: true}
 }
 
-// repeat adds consecutive steps until the plan ends. Each step lasts for each and is followed by a
-// pause.
+// repeat adds consecutive steps until the plan ends. The parameter each is the duration of a step,
+// and pause is the time between steps.
 func (p *Plan) repeat(seed uint64, each, pause time.Duration, step func(d chance.Dice) Step) {
 	for i, at := uint64(0), 300*time.Millisecond; at+each < p.Length-300*time.Millisecond; i, at = i+1, at+each+pause {
 		s := step(chance.Dice(seed).ForText(p.Name).For(i))
@@ -140,7 +138,7 @@ func calm(_ uint64, nodes int) Plan {
 	p := base("calm", nodes)
 	p.About, p.Expect = "normal operation without faults", "one holder at a time; every call behaves as documented"
 	p.TTLs = []time.Duration{300 * time.Millisecond, 800 * time.Millisecond}
-	p.Traffic.Hold.Max, p.Traffic.Extend = 500*time.Millisecond, 0.5 // beyond a TTL
+	p.Traffic.Hold.Max, p.Traffic.Extend = 500*time.Millisecond, 0.5 // some holds outlast the shorter TTL
 	p.Floors.Faults, p.Floors.Extensions, p.Floors.Renewals = 0, 1, 1
 	return p
 }
@@ -166,7 +164,7 @@ func pause(seed uint64, nodes int) Plan {
 	return ofMinorities(seed, nodes, "pause", Pause, "a minority of nodes hangs, then executes the pending requests")
 }
 
-// ofMinorities makes a plan whose fault acts on one minority after the other.
+// ofMinorities returns a plan that repeatedly injects the fault into a random minority of nodes.
 func ofMinorities(seed uint64, nodes int, name, fault, about string) Plan {
 	p := base(name, nodes)
 	p.About, p.Expect = about, "one holder at a time; grants continue without interruption"
@@ -251,8 +249,8 @@ func drift(_ uint64, nodes int) Plan {
 		p.ClientRates = append(p.ClientRates, 0.99*fast)
 	}
 	p.Traffic.Hold = Span{100 * time.Millisecond, 900 * time.Millisecond}
-	p.Traffic.KeepAlive, p.Traffic.Extend, p.Traffic.Abandon = 0.1, 0.6, 0.8 // to the end
-	p.Traffic.Try, p.Traffic.Think = 0.9, Span{0, time.Millisecond}          // another client asks soon after the end
+	p.Traffic.KeepAlive, p.Traffic.Extend, p.Traffic.Abandon = 0.1, 0.6, 0.8 // most locks are held until they expire
+	p.Traffic.Try, p.Traffic.Think = 0.9, Span{0, time.Millisecond}          // another client tries right after an expiry
 	p.StopMargin = 1
 	return p
 }
@@ -261,17 +259,18 @@ func crash(seed uint64, nodes int) Plan {
 	p := base("crash", nodes)
 	p.About, p.Expect = "clients crash without releasing their locks, and restart", "their locks are free within the TTL"
 	p.TTLs, p.Length, p.Floors.Crashes = []time.Duration{300 * time.Millisecond}, 10*time.Second, 3
-	p.repeat(seed, 0, 900*time.Millisecond, func(d chance.Dice) Step { // long enough for the next grant
+	p.repeat(seed, 0, 900*time.Millisecond, func(d chance.Dice) Step { // leave time for the next grant
 		if d.For(1).Chance(0.2) {
-			return Step{Fault: CrashClient, Clients: []int{1 + d.Int(p.Clients)}} // in the middle of whatever it does
+			return Step{Fault: CrashClient, Clients: []int{1 + d.Int(p.Clients)}} // a random client, which may not hold the lock
 		}
 		return p.crashOfHolder()
 	})
 	return p
 }
 
-// pauses makes holders check their lock, pause for each, and write. The next pause starts after the
-// previous holder has written and released, so no holder is paused twice under one lock.
+// pauses makes holders check their lock, pause for the duration each, and write. The next pause
+// starts after the previous holder has written and released, so no holder is paused twice under one
+// lock.
 func (p *Plan) pauses(seed uint64, each time.Duration) {
 	p.Traffic.KeepAlive, p.Traffic.Extend, p.Traffic.Cancel, p.Traffic.Abandon = 0, 0, 0, 0
 	p.Traffic.Hold = Span{30 * time.Millisecond, 150 * time.Millisecond}
@@ -292,8 +291,8 @@ func slack(seed uint64, nodes int) Plan {
 	p.Class = history.Slack
 	p.About = "all nodes confirm the lock, then as many nodes lose the key as A2 tolerates"
 	p.Expect = "no overlap; the holder's next extension repairs the key"
-	// The first client gets the lock without contention, so from all nodes, and keeps it; the
-	// others start later and ask all the time.
+	// The first client acquires the lock without contention, so all nodes confirm it, and then
+	// keeps it. The other clients start later and retry constantly.
 	p.Traffic = Traffic{
 		Workers: 1, Think: Span{0, 10 * time.Millisecond}, Hold: Span{p.Length, p.Length},
 		Patience: Span{time.Second, time.Second}, Try: 0.5, KeepAlive: 1,

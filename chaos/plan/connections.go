@@ -13,8 +13,8 @@ func connections(seed uint64, nodes int) Plan {
 	p.About = "connections are closed or silently dropped and nodes lose their scripts, both while idle and during requests"
 	p.Expect = "one holder at a time; no orphaned keys"
 	p.Connected, p.TTLs = true, []time.Duration{10 * time.Second}
-	p.Fencing = seed%2 == 0 // the commands of both on the wire
-	p.Floors.EachFault = 0  // a connection that is forgotten may never be used again
+	p.Fencing = seed%2 == 0 // cover the commands with and without fencing
+	p.Floors.EachFault = 0  // a fault may hit an idle connection that is never used again
 	p.Traffic.Workers, p.Traffic.Think = 2, Span{0, 900 * time.Millisecond}
 	faults := []string{HangUp, HangUp, Forget, NoScript, Reset, Kill, DropReply}
 	p.repeat(seed, 150*time.Millisecond, 150*time.Millisecond, func(d chance.Dice) Step {
@@ -27,7 +27,7 @@ func connections(seed uint64, nodes int) Plan {
 		}
 		return s
 	})
-	// Nothing else happens after the last one, so every call has to succeed.
+	// No other fault follows this script flush, so every later call must succeed.
 	p.Steps = append(p.Steps, Step{Fault: NoScript, At: p.Length, Nodes: p.MembersOf(1)})
 	p.Length += 4 * time.Second
 	return p

@@ -7,8 +7,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// crowd has clients that start together and repeatedly contend for one lock. Some have several
-// callers.
+// crowd returns a contention workload: clients start together and repeatedly contend for one lock.
+// Some clients have several concurrent callers.
 func crowd(seed uint64, nodes int) Plan {
 	p := base("crowd", nodes)
 	p.About = "16 clients contend for one lock, starting together and requesting it again right after each release"
@@ -46,8 +46,8 @@ func crowdTrouble(seed uint64, nodes int) Plan {
 	p.Clients, p.Length, p.Fencing, p.MaxCost, p.Floors.Faults = 6, 6*time.Second, seed%2 == 0, 0, 2
 	p.Floors.EachFault = 0
 	p.Traffic.Cancel = []float64{0, 0.3}[seed/2%2]
-	// Not Duplicate: a duplicated request queues again, and is granted when nobody waits for it any
-	// more.
+	// Duplicate is left out: a duplicated request would join the queue again and be granted the
+	// lock after its caller has stopped waiting.
 	faults := []string{Kill, Pause, Partition, DropReply, LateDeliver, Reset, CrashClient, CrashClient, Flush}
 	p.repeat(seed, 150*time.Millisecond, 600*time.Millisecond, func(d chance.Dice) Step {
 		s := Step{Fault: faults[d.Int(len(faults))], By: 200 * time.Millisecond}
@@ -67,8 +67,8 @@ func crowdTrouble(seed uint64, nodes int) Plan {
 	return p
 }
 
-// loops has holds that are longer than a client remembers contention, so each release must find
-// out again that another client waits.
+// loops holds each lock for longer than a client keeps its record of contention, so each release
+// must detect again that another client is waiting.
 func loops(seed uint64, nodes int) Plan {
 	p := crowd(seed, nodes)
 	p.Name = "loops"

@@ -18,7 +18,7 @@ func earlyAttempts(seed uint64, nodes int) Plan {
 	roundTrip := n.Delay.Min + n.Delay.Max
 	t.Hold, t.Think = Span{0, d.ForText("hold").In(0, 3*roundTrip)}, Span{0, roundTrip}
 	t.Try, t.Abandon = t.Try/4, t.Abandon/4
-	t.Workers, t.Callers = 1, []int{t.Workers} // local handoffs lengthen a hold, so only one client has them
+	t.Workers, t.Callers = 1, []int{t.Workers} // only client 1 gets several workers: local handoffs lengthen holds
 
 	// A client makes early attempts only while all its nodes are up, so faults must leave gaps.
 	n.DropRequest, n.DropReply, n.Delayed = n.DropRequest/10, n.DropReply/10, n.Delayed/10

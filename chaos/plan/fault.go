@@ -10,7 +10,7 @@ import (
 // A Fault describes a kind of step, independently of the cluster.
 type Fault struct {
 	Name  string
-	About string // what happens, for people
+	About string // human-readable description
 	On    Target
 
 	// Instant faults have no duration.
@@ -29,13 +29,13 @@ type Fault struct {
 	Proxy func(*Step) proxy.Fault
 }
 
-// Kind returns the proxy fault kind of a fault of Messages.
+// Kind returns the kind of the proxy fault. It is valid only if f.On is Messages.
 func (f *Fault) Kind() proxy.Kind { return f.Proxy(&Step{}).Kind }
 
 // A Target is what a fault acts on, which determines the component that injects it.
 type Target int
 
-// The targets.
+// The values of Target.
 const (
 	_ Target = iota
 	// Servers: the state of a node's server. Such faults are applied to a server one at a time,
@@ -51,40 +51,40 @@ const (
 	ClientClocks
 )
 
-// OfClients reports whether steps name Clients to act on instead of Nodes.
+// OfClients reports whether faults with this target use Step.Clients instead of Step.Nodes.
 func (t Target) OfClients() bool { return t == Clients || t == ClientClocks }
 
-// Fields of a step.
+// Fields is a bit set of the optional fields of a [Step].
 type Fields int
 
-// The fields.
+// The bits for Step.By, Step.Rate and Step.Reply.
 const (
 	UsesBy Fields = 1 << iota
 	UsesRate
 	UsesReply
 )
 
-// A Lateness says how late a request may arrive.
+// A Lateness describes how a fault delays the arrival of requests.
 type Lateness int
 
-// The latenesses.
+// The values of Lateness.
 const (
 	_       Lateness = iota
-	OnTime           // as without the fault, or not at all
-	LateBy           // by the step's By
-	LateFor          // for as long as the fault acts
-	Twice            // a second time, at any time
+	OnTime           // requests arrive without extra delay, or never
+	LateBy           // requests are delayed by Step.By
+	LateFor          // requests are delayed until the fault ends
+	Twice            // requests may arrive a second time, arbitrarily late
 )
 
-// A Drawing says which plans draw a fault.
+// A Drawing says which generated plans may choose a fault.
 type Drawing int
 
-// The drawings.
+// The values of Drawing.
 const (
 	_        Drawing = iota
-	ByName           // only plans that are about it
-	ByAttack         // Attack, too
-	ByRandom         // Attack and Random, too
+	ByName           // only named plans that list the fault
+	ByAttack         // named plans and Attack
+	ByRandom         // named plans, Attack and Random
 )
 
 // The names of the faults.
@@ -175,7 +175,7 @@ func lateRequests(s *Step) proxy.Fault { return proxy.Fault{Kind: proxy.LateDeli
 
 func errorReplies(s *Step) proxy.Fault { return proxy.Fault{Kind: proxy.ErrorReply, Reply: s.Reply} }
 
-// hangUps spares the first request on a connection: one that is sent again is answered.
+// hangUps skips the first request on each connection, so a retry on a new connection succeeds.
 func hangUps(*Step) proxy.Fault {
 	return proxy.Fault{Kind: proxy.EOFAfterApply, After: 1, PerConn: true}
 }
@@ -193,7 +193,7 @@ func Find(name string) (Fault, bool) {
 	return Faults[i], true
 }
 
-// drawn returns the names of the faults with that Drawing.
+// drawn returns the names of the faults whose Drawn field equals by.
 func drawn(by Drawing) (names []string) {
 	for _, f := range Faults {
 		if f.Drawn == by {
@@ -203,8 +203,8 @@ func drawn(by Drawing) (names []string) {
 	return names
 }
 
-// Step returns a small step with the fault, on the first node or client, in a plan of
-// that length.
+// Step returns a minimal valid step that injects the fault into the first node or client, for a
+// plan of the given length.
 func (f *Fault) Step(length time.Duration) Step {
 	s := Step{Fault: f.Name, At: length / 4}
 	if !f.Instant {

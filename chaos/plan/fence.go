@@ -21,7 +21,7 @@ func wallClocks(seed uint64, nodes int) Plan {
 	p.Network.Delay = Span{2 * time.Millisecond, 12 * time.Millisecond}
 	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think.Max = 0.3, 0.8, 5*time.Millisecond
 	p.repeat(seed, 400*time.Millisecond, 300*time.Millisecond, func(d chance.Dice) Step { return Step{Fault: Kill, Nodes: p.minority(d)} })
-	p.Traffic.Try = 1 // those that queue seldom ask the nodes at the same time
+	p.Traffic.Try = 1 // queued waiters rarely send concurrent attempts, so use TryAcquire
 	return p
 }
 
@@ -64,7 +64,6 @@ func rightClocks(seed uint64, nodes int) Plan {
 	return p
 }
 
-// loseFences makes all nodes lose their counters again and again.
 func (p *Plan) loseFences(seed uint64) {
 	p.repeat(seed, 0, 900*time.Millisecond, func(chance.Dice) Step { return Step{Fault: LoseFences, Nodes: upTo(p.Nodes)} })
 }

@@ -73,7 +73,8 @@ func sharedNodeFails(name string, fault Step) Maker {
 		p.Traffic.Patience = Span{15 * time.Second, 20 * time.Second}
 		p.Floors = history.Floors{Grants: 5, Contended: 4, EachFault: 1, Healed: 1, LossesWhileHeld: 3, DuringFaults: 4}
 		p.Steps = slices.DeleteFunc(p.Steps, func(s Step) bool { return s.Fault != Partition })
-		// A fault restarts the delay, so the next must wait until the lock is held again.
+		// Each fault restarts the loss guard's delay, so the period must leave time for a new
+		// grant.
 		const period = 8 * time.Second
 		for s := fault; s.At+period < p.Length; {
 			s.At, s.Nodes = s.At+period, []int{p.Quorum()}

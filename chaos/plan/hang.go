@@ -54,7 +54,7 @@ func inTurns(seed uint64, nodes int) Plan {
 	return p
 }
 
-// minorityExcluding draws a minority that has none of nodes.
+// minorityExcluding returns a random minority that contains none of the given nodes.
 func (p *Plan) minorityExcluding(d chance.Dice, nodes []int) []int {
 	others := slices.DeleteFunc(upTo(p.Nodes), func(n int) bool { return slices.Contains(nodes, n) })
 	drawn := some(d, len(others), p.Nodes-p.Quorum())

@@ -6,8 +6,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// longLeases makes a plan with long TTLs, which show whether clients delete the keys of failed
-// attempts: with short ones such keys would expire before they are noticed.
+// longLeases returns a plan with long TTLs, which show whether clients delete the keys of failed
+// attempts. With short TTLs, leaked keys would expire before they are detected.
 func longLeases(name string, nodes int) Plan {
 	p := base(name, nodes)
 	p.Names, p.TTLs, p.Length = 2, []time.Duration{3 * time.Second}, 8*time.Second
@@ -18,7 +18,7 @@ func longLeases(name string, nodes int) Plan {
 
 func cancel(seed uint64, nodes int) Plan {
 	p := longLeases("cancel", nodes)
-	p.Fencing = seed%2 == 0 // without it a refusal does not name the holder
+	p.Fencing = seed%2 == 0 // without fencing, a rejected SET does not return the holder
 	p.About = "callers cancel at any time, including in the middle of an attempt"
 	p.Expect = "no orphaned keys: cancelled attempts are rolled back"
 	p.Length, p.Names, p.Traffic.Cancel, p.Traffic.Think = 5*time.Second, 1, 0.7, Span{0, 5 * time.Millisecond}
@@ -42,12 +42,12 @@ func farAway(_ uint64, nodes int) Plan {
 
 func orphans(seed uint64, nodes int) Plan {
 	p := longLeases("orphans", nodes)
-	p.Fencing = seed%2 == 0 // without it a refusal does not name the holder
+	p.Fencing = seed%2 == 0 // without fencing, a rejected SET does not return the holder
 	p.About = "short faults, each followed by time for cleanup"
 	p.Expect = "no orphaned keys soon after the node recovers"
 	p.Traffic.Cancel, p.Traffic.Hold.Max, p.Traffic.Extend = 0.2, 250*time.Millisecond, 0.8
 	faults := []string{DropRequest, DropReply, LateDeliver, LateDeliver, Pause, Partition, Reset, Slow}
-	// A fault outlasts the longest hold. A shorter one can fall into a time without any command.
+	// Each fault outlasts the longest hold. A shorter fault might not affect any command.
 	p.repeat(seed, 300*time.Millisecond, 1500*time.Millisecond, func(d chance.Dice) Step {
 		s := Step{Fault: faults[d.Int(len(faults))], Nodes: p.minority(d), By: 250 * time.Millisecond}
 		if d.For(1).Chance(0.4) {
@@ -81,8 +81,8 @@ func together(_ uint64, nodes int) Plan {
 	p := base("together", nodes)
 	p.About = "clients race for a free lock, like servers that start the same cron job"
 	p.Expect = "one client acquires it: a split vote does not make all of them skip"
-	p.Clients = 6                                                    // two cannot split an odd number of nodes
-	p.Network.Delay = Span{200 * time.Microsecond, time.Millisecond} // the first SET is from another client on each node
+	p.Clients = 6                                                    // two clients cannot split the vote of an odd number of nodes
+	p.Network.Delay = Span{200 * time.Microsecond, time.Millisecond} // so that nodes receive different clients' SETs first
 	p.Traffic = Traffic{Workers: 1, Beat: 300 * time.Millisecond, Think: Span{0, 20 * time.Microsecond}, Hold: Span{20 * time.Millisecond, 100 * time.Millisecond}, Try: 1}
 	p.Floors.Faults = 0
 	return p
@@ -109,7 +109,7 @@ func longWork(seed uint64, nodes int) Plan {
 	p.Expect = "one holder at a time; a lock that is not extended is lost in time"
 	p.TTLs, p.StopMargin, p.Length = []time.Duration{250 * time.Millisecond, 400 * time.Millisecond}, 1, 20*time.Second
 	p.Traffic.Hold, p.Traffic.KeepAlive, p.Traffic.Extend = Span{100 * time.Millisecond, 1500 * time.Millisecond}, 0.4, 0.9
-	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think = 0.4, 0.8, Span{0, 20 * time.Millisecond} // another client asks soon after an end
+	p.Traffic.Abandon, p.Traffic.Try, p.Traffic.Think = 0.4, 0.8, Span{0, 20 * time.Millisecond} // another client tries right after an expiry
 	p.Network.Delay.Max, p.Floors.Extensions, p.Floors.Renewals = 10*time.Millisecond, 1, 1
 	faults := []string{Partition, Pause, Kill, DropRequest, DropReply, Slow, Slow}
 	p.repeat(seed, 350*time.Millisecond, 100*time.Millisecond, func(d chance.Dice) Step {
@@ -118,7 +118,7 @@ func longWork(seed uint64, nodes int) Plan {
 			s.Nodes = p.majority(d)
 		}
 		if s.Fault == Partition {
-			s.Clients = some(d.For(2), p.Clients, 2) // one of them asks for the lock: a holder may send nothing all the time
+			s.Clients = some(d.For(2), p.Clients, 2) // two clients, because a holder alone may send no request during the fault
 		}
 		return s
 	})
@@ -134,7 +134,7 @@ func shortLeases(seed uint64, nodes int) Plan {
 	p.Network.Delay.Max = 17 * time.Millisecond
 	p.Length, p.Floors.Faults = 2*time.Second, 0
 	if chance.Dice(seed).ForText(p.Name).Chance(0.3) {
-		p.StopMargin = 10 * time.Millisecond // a round can leave less than that
+		p.StopMargin = 10 * time.Millisecond // a slow attempt can leave less validity than this margin
 	}
 	return p
 }

@@ -15,7 +15,7 @@ func losses(seed uint64, nodes int) Plan {
 	return lossesIn(chance.Dice(seed).ForText("losses"), nodes, (*Plan).addFaultyNode)
 }
 
-// lossesIn returns the plan "losses", with the periods that addPeriod draws.
+// lossesIn returns the plan "losses", using addPeriod to generate each period of data loss.
 func lossesIn(d chance.Dice, nodes int, addPeriod func(*Plan, chance.Dice)) Plan {
 	p := Random(uint64(d), nodes)
 	p.Name, p.LossGuard, p.Network.Duplicate = "losses", p.MaxTTL(), 0
@@ -24,7 +24,7 @@ func lossesIn(d chance.Dice, nodes int, addPeriod func(*Plan, chance.Dice)) Plan
 	if d.ForText("longer guard").Chance(0.2) {
 		p.LossGuard += d.ForText("guard").In(0, p.MaxTTL())
 	}
-	// Holders and callers must be able to outlast a delay.
+	// Holds and call timeouts must be able to outlast the loss guard's delay.
 	p.Traffic.Hold.Max += d.ForText("hold").In(p.MaxTTL()/2, 2*p.MaxTTL())
 	p.Traffic.Patience.Max += 2 * p.LossGuard
 
@@ -33,7 +33,8 @@ func lossesIn(d chance.Dice, nodes int, addPeriod func(*Plan, chance.Dice)) Plan
 		addPeriod(&p, d.For(i))
 	}
 	for _, s := range p.drawNodeSteps(d.ForText("faults")) {
-		// Another fault of a server would postpone a loss, possibly into the next window.
+		// Keep only network faults. A server fault would postpone a data loss, possibly into the
+		// next loss-guard window.
 		if fault, _ := Find(s.Fault); fault.On == Messages && fault.Late != Twice && d.ForText("keep").For(uint64(s.At)).Chance(0.3) {
 			p.Steps = append(p.Steps, s)
 		}
@@ -54,7 +55,7 @@ func (p *Plan) addFaultyNode(d chance.Dice) {
 		s.At, s.Nodes = at+d.For(i).ForText("pause").In(gap, 2*window), []int{node}
 		p.Steps, at = append(p.Steps, s), s.At+s.For
 		if s.By > 0 {
-			at += max(p.MaxTTL()-s.By, 0) // a key that survives the step still expires early
+			at += max(p.MaxTTL()-s.By, 0) // a key that survives the clock jump still expires early
 		}
 	}
 	end := at + d.ForText("end").In(gap, 2*window)

@@ -1,6 +1,6 @@
-// Package plan describes attacks as data: the clients and the locks that they contend for,
-// the network between clients and nodes, and the faults with their times. A plan says in
-// advance which class it has, and so what its run must show.
+// Package plan describes chaos runs as data: the clients and the locks that they contend for, the
+// network between clients and nodes, and a schedule of faults. Each plan declares a class, which
+// determines the result that its run must have.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package plan
@@ -14,11 +14,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A Plan is an attack.
+// A Plan describes a workload and a fault schedule.
 type Plan struct {
 	Name   string        `json:"name"`
-	About  string        `json:"about"`  // what is attacked
-	Expect string        `json:"expect"` // what it is expected to show
+	About  string        `json:"about"`  // human-readable description
+	Expect string        `json:"expect"` // human-readable expected result
 	Class  history.Class `json:"class"`
 	Breaks string        `json:"breaks,omitempty"` // the assumption that it breaks: "A0" to "A5"
 
@@ -28,13 +28,13 @@ type Plan struct {
 
 	Nodes   int             `json:"nodes"`
 	Clients int             `json:"clients"`
-	Names   int             `json:"names"`  // of locks
-	TTLs    []time.Duration `json:"ttls"`   // one is drawn for each acquisition
-	Length  time.Duration   `json:"length"` // of the attack, without the healing after it
+	Names   int             `json:"names"`  // number of lock names
+	TTLs    []time.Duration `json:"ttls"`   // each acquisition picks one at random
+	Length  time.Duration   `json:"length"` // duration of the fault phase, without the recovery
 	Traffic Traffic         `json:"traffic"`
 
-	// StopMargin is the clients' option; 0 means its default, a tenth of the TTL, which
-	// hides smaller mistakes about the end of a lock.
+	// StopMargin sets the clients' Options.StopMargin. Zero means the default, a tenth of the TTL,
+	// which hides smaller errors in a lock's expiry.
 	StopMargin time.Duration `json:"stop_margin,omitempty"`
 
 	// RestartGuard and LossGuard are the clients' options; 0 turns a guard off.
@@ -46,73 +46,74 @@ type Plan struct {
 
 	Network Network `json:"network"`
 
-	// NodeRates and ClientRates are the rates of clocks against true time, by
-	// number; missing ones are 1.
+	// NodeRates and ClientRates are the clock rates relative to true time, starting with node or
+	// client 1. Missing entries default to 1.
 	NodeRates   []float64 `json:"node_rates,omitempty"`
 	ClientRates []float64 `json:"client_rates,omitempty"`
 
-	// Fencing is the clients' option. Most plans have it, since it leaves the rest of the lock as it
-	// is; some runs go without, as the commands on the wire are others then.
+	// Fencing sets the clients' Options.Fencing. Most plans enable it, because it does not change
+	// the rest of the algorithm. Some runs disable it, because clients then send different
+	// commands.
 	Fencing bool `json:"fencing,omitempty"`
 
-	// ClientWalls say how far clients' times of day are ahead of the true one, by number; missing
-	// ones are right. Fences are all that depends on them.
+	// ClientWalls are the offsets of the clients' wall clocks from true time, starting with client
+	// 1. Missing entries default to 0. The offsets affect only fencing tokens.
 	ClientWalls []time.Duration `json:"client_walls,omitempty"`
 
-	// Members are the nodes, from 1, that each client is configured with; by default all.
-	// Anything else breaks A0.
+	// Members lists, for each client, the numbers (from 1) of the nodes that it uses. The default
+	// is all nodes. Clients with different lists break assumption A0.
 	Members [][]int `json:"members,omitempty"`
 
-	// Drift is the factor of the clients' option; 0 means its default, 1 %.
+	// Drift sets the factor of the clients' Options.Drift. Zero means the default, 1%.
 	Drift float64 `json:"drift,omitempty"`
 
-	// KeyPrefix is the clients' option, for masters that have other users.
+	// KeyPrefix sets the clients' Options.KeyPrefix, for servers that are shared with other users.
 	KeyPrefix string `json:"key_prefix,omitempty"`
 
-	// Owner follows "client-1" and so on in the clients' option.
+	// Owner is a suffix that each client appends to its owner name, such as "client-1".
 	Owner string `json:"owner,omitempty"`
 
 	Steps []Step `json:"steps,omitempty"`
 
-	// Connected plans test the real transport, so they prove nothing on a backend that only
-	// models connections.
+	// Connected marks a plan that tests the real transport. A backend that only simulates
+	// connections cannot run it.
 	Connected bool `json:"connected,omitempty"`
 
-	// MaxCost is how many commands a node may get for each lock, once all clients know of each
-	// other; 0: as many as it takes.
+	// MaxCost is the maximum number of commands per node and grant, once every client has detected
+	// the contention. Zero means no limit.
 	MaxCost float64 `json:"max_cost,omitempty"`
 
 	// MaxWait is the time within which every call must return once the faults have ended; 0 means
 	// any time. With a limit, the network stays healed until the end of the run.
 	MaxWait time.Duration `json:"max_wait,omitempty"`
 
-	// KeepsPace says that the only faults of nodes are that a minority is down or hangs, so
-	// that locks must be granted about as fast as without them.
+	// KeepsPace requires about the same grant rate during faults as without them. It is for plans
+	// whose only node faults are a minority that is down or hangs.
 	KeepsPace bool `json:"keeps_pace,omitempty"`
 
 	Floors history.Floors `json:"floors"`
 }
 
-// Traffic is what the clients do. Each client has Workers. Each worker pauses, acquires a
-// lock, works under it, and releases it, again and again.
+// Traffic describes the clients' workload. Each client runs Workers goroutines. In a loop, each
+// worker pauses, acquires a lock, works under it and releases it.
 type Traffic struct {
 	Workers   int           `json:"workers"`
-	Callers   []int         `json:"callers,omitempty"` // by client: how many it has instead of Workers
+	Callers   []int         `json:"callers,omitempty"` // number of workers by client; overrides Workers
 	Think     Span          `json:"think"`             // the pause between two acquisitions
-	Beat      time.Duration `json:"beat,omitempty"`    // if not 0, workers first wait for the next multiple of it, all at the same time
-	Hold      Span          `json:"hold"`              // the work under a lock
+	Beat      time.Duration `json:"beat,omitempty"`    // if not 0, workers start their calls together, at multiples of Beat
+	Hold      Span          `json:"hold"`              // how long a worker holds a lock
 	Patience  Span          `json:"patience"`          // the timeout of Acquire
 	Try       float64       `json:"try"`               // share of TryAcquire; the rest is Acquire
 	KeepAlive float64       `json:"keep_alive"`        // share of locks kept alive
-	Extend    float64       `json:"extend"`            // share of the others extended once by hand
+	Extend    float64       `json:"extend"`            // share of locks without keep-alive that get one Extend call
 	Cancel    float64       `json:"cancel"`            // share of acquisitions and extensions whose context is cancelled at a random time
 	Abandon   float64       `json:"abandon"`           // share of locks never released
 	Do        float64       `json:"do,omitempty"`      // share of acquisitions by Do or TryDo, which always keep alive
-	Options   float64       `json:"options,omitempty"` // share of calls with options of their own
-	Polling   float64       `json:"polling,omitempty"` // share of Acquire with that option: they do not queue
+	Options   float64       `json:"options,omitempty"` // share of calls with per-call options
+	Polling   float64       `json:"polling,omitempty"` // share of calls with Options.Polling, which do not queue
 	Limits    float64       `json:"limits,omitempty"`  // share of keep-alives with MaxHold or MaxCount
-	Second    float64       `json:"second,omitempty"`  // share of locks that a second goroutine extends and releases, too
-	Stagger   Span          `json:"stagger"`           // client i starts i-1 times as much later
+	Second    float64       `json:"second,omitempty"`  // share of locks that a second goroutine also extends and releases
+	Stagger   Span          `json:"stagger"`           // client i starts after i-1 times this delay
 
 	// PauseInHandoff changes where the fault pause-client stops a client: in its next local
 	// handoff, after the requests have left, instead of before a write.
@@ -127,41 +128,42 @@ type Traffic struct {
 	Patient float64 `json:"patient,omitempty"` // share of calls with a TTL of 3 NodeTimeouts or more whose timeout exceeds Plan.MaxWait
 }
 
-// A Span is what a duration is drawn from, evenly.
+// A Span is a range from which durations are drawn uniformly.
 type Span struct {
 	Min time.Duration `json:"min"`
 	Max time.Duration `json:"max"`
 }
 
-// Ends returns both, for [chance.Dice.In].
+// Ends returns Min and Max, as arguments for [chance.Dice.In].
 func (s Span) Ends() (least, most time.Duration) { return s.Min, s.Max }
 
-// Network is what happens to every message between a client and a node, in
-// simulated time.
+// Network describes the random delays and faults of all messages between clients and nodes. It
+// applies only in simulated time. The float fields are probabilities per message.
 type Network struct {
-	Delay       Span    `json:"delay"` // one way
+	Delay       Span    `json:"delay"` // one-way latency
 	DropRequest float64 `json:"drop_request,omitempty"`
 	DropReply   float64 `json:"drop_reply,omitempty"`
-	Duplicate   float64 `json:"duplicate,omitempty"` // requests; the copy arrives Late later
-	Delayed     float64 `json:"delayed,omitempty"`   // requests that take Late longer
+	Duplicate   float64 `json:"duplicate,omitempty"` // the request arrives again after an extra delay from Late
+	Delayed     float64 `json:"delayed,omitempty"`   // the request gets an extra delay from Late
 	Late        Span    `json:"late"`
 }
 
-// A Step is a fault that begins At and ends after For. A fault without duration
-// (flush, clock-jump, crash-client) has no For.
+// A Step injects a fault at the time At, for the duration For. An instant fault (such as flush,
+// clock-jump or crash-client) has no For.
 type Step struct {
 	Fault   string        `json:"fault"`
 	At      time.Duration `json:"at"`
 	For     time.Duration `json:"for,omitempty"`
-	Nodes   []int         `json:"nodes,omitempty"`   // from 1
-	Clients []int         `json:"clients,omitempty"` // from 1; of partition: cut off from Nodes; empty: all
-	By      time.Duration `json:"by,omitempty"`      // of clock-jump and clock-strobe: how far; of slow: how much later; of restart-stale: the age of the snapshot
-	Rate    float64       `json:"rate,omitempty"`    // of clock-rate: against true time
-	Reply   string        `json:"reply,omitempty"`   // of error-reply: a code
+	Nodes   []int         `json:"nodes,omitempty"`   // node numbers, from 1
+	Clients []int         `json:"clients,omitempty"` // client numbers, from 1; for a network fault, empty means all
+	By      time.Duration `json:"by,omitempty"`      // size of a clock jump, length of a delay, or age of a snapshot
+	Rate    float64       `json:"rate,omitempty"`    // clock rate relative to true time
+	Reply   string        `json:"reply,omitempty"`   // the error code for error-reply
 
-	// IfHeld makes a fault of clients act on the first of them that has its key on a quorum
-	// of nodes, as soon as one has. A fault of nodes is left out unless all other nodes have the keys of one
-	// holder: then the holder loses no more than A2 allows.
+	// IfHeld makes the step depend on a held lock. A client fault waits until one of Clients has
+	// its key on a quorum of nodes, and then targets that client. A node fault is skipped unless
+	// all other nodes have one holder's key, so that the holder loses no more keys than assumption
+	// A2 allows.
 	IfHeld bool `json:"if_held,omitempty"`
 }
 
@@ -170,8 +172,8 @@ func (n *Network) IsReliable() bool {
 	return n.DropRequest == 0 && n.DropReply == 0 && n.Duplicate == 0 && n.Delayed == 0
 }
 
-// IsPrompt reports whether every message arrives at most once, and before the keys of its
-// attempt would have expired: then a client knows of all keys that it has left behind.
+// IsPrompt reports whether every message arrives at most once, and before the keys of its attempt
+// would have expired. A client can then find and delete every key that its attempts set.
 func (p *Plan) IsPrompt() bool {
 	late := p.Network.Delay.Max
 	if p.Network.Delayed > 0 {
@@ -188,8 +190,8 @@ func (p *Plan) IsPrompt() bool {
 			most = max(most, s.For)
 		}
 	}
-	const others = 200 * time.Millisecond  // for a connection, and for deleting the keys
-	leavesMarkers := p.Traffic.Options > 0 // of MinHold, which a client may meet like the key of another
+	const others = 200 * time.Millisecond  // time to connect and to delete the keys
+	leavesMarkers := p.Traffic.Options > 0 // a minimum-hold marker can look like another client's key
 	return !leavesMarkers && p.Network.Duplicate == 0 && late+most+others < slices.Min(p.TTLs)
 }
 
@@ -209,16 +211,17 @@ func (p *Plan) IsQuick(timeout time.Duration) bool {
 	if p.Traffic.Options > 0 {
 		timeout = timeout * 3 / 4 // the shortest per-call NodeTimeout
 	}
-	const rounds = 3 // rollback of the previous attempt, acquisition and fencing
+	const rounds = 3 // round trips for the previous rollback, the acquisition and fencing
 	rtt := 2 * p.Network.Delay.Max
 	return p.Network.IsReliable() && rtt <= timeout*9/10 && rounds*rtt < slices.Min(p.TTLs)/2
 }
 
-// Margin returns how long before its end, in true time, a client takes a lock as lost at least.
+// Margin returns the minimum true time before a lock's expiry at which a client treats the lock as
+// lost.
 func (p *Plan) Margin() time.Duration {
 	least := p.StopMargin
 	if least == 0 {
-		least = min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second) // the option's default
+		least = min(slices.Min(p.TTLs).Truncate(time.Millisecond)/10, time.Second) // the default of Options.StopMargin
 	}
 	if p.Traffic.Options > 0 {
 		least = min(least, slices.Min(p.TTLs).Truncate(time.Millisecond)/20)
@@ -255,7 +258,7 @@ func (p *Plan) WorkersOf(client int) int {
 	return p.Traffic.Workers
 }
 
-// Quorum returns how many nodes make a client's quorum, of the client with the fewest nodes.
+// Quorum returns the quorum size of the client with the fewest nodes.
 func (p *Plan) Quorum() int {
 	fewest := p.Nodes
 	for _, members := range p.Members {
@@ -289,7 +292,7 @@ func (p *Plan) NodeRate(node int) float64 { return rateOf(p.NodeRates, node) }
 // ClientRate returns the rate of a client's clock against true time.
 func (p *Plan) ClientRate(client int) float64 { return rateOf(p.ClientRates, client) }
 
-// ClientWall returns how far a client's time of day is ahead of the true one.
+// ClientWall returns the offset of a client's wall clock from true time.
 func (p *Plan) ClientWall(client int) time.Duration {
 	if client <= len(p.ClientWalls) {
 		return p.ClientWalls[client-1]
@@ -326,7 +329,7 @@ func (p *Plan) Faults() []string {
 	return slices.Compact(names)
 }
 
-// Forgetful returns those of Faults after which a node has forgotten the counters of fences.
+// Forgetful returns the names of the plan's faults that erase a node's fencing counters.
 func (p *Plan) Forgetful() (names []string) {
 	for _, name := range p.Faults() {
 		if f, _ := Find(name); f.Forgets {
@@ -336,8 +339,8 @@ func (p *Plan) Forgetful() (names []string) {
 	return names
 }
 
-// LostKeys returns the keys that a node loses by the fault: those of the locks, or the counters of
-// fences.
+// LostKeys returns the Redis keys that the fault deletes: the fencing counters for LoseFences, and
+// the lock keys otherwise.
 func (p *Plan) LostKeys(fault string) (keys []string) {
 	if fault == LoseFences {
 		return []string{p.KeyPrefix + "redlock:fences"}

@@ -54,7 +54,8 @@ func Random(seed uint64, nodes int) Plan {
 		p.Network.Duplicate, p.Network.Delayed = part("duplicate", 0.05), part("delayed", 0.05)
 		p.Network.Late = Span{5 * time.Millisecond, 400 * time.Millisecond}
 	}
-	// 0.996 / 1.005 is a little more than 0.99.
+	// The slowest client rate divided by the fastest node rate, 0.996 / 1.005, is just above 0.99,
+	// so the drift stays within 1%.
 	for i := range nodes {
 		p.NodeRates = append(p.NodeRates, 0.995+0.010*d.ForText("node rate").For(uint64(i)).Fraction())
 	}
@@ -62,11 +63,11 @@ func Random(seed uint64, nodes int) Plan {
 		p.ClientRates = append(p.ClientRates, 0.996+0.008*d.ForText("client rate").For(uint64(i)).Fraction())
 	}
 	if d.ForText("margin").Chance(0.5) {
-		p.StopMargin = 1 // holders believe to the very end
+		p.StopMargin = 1 // 1 ns: holders use their locks until the expiry
 	}
 	steps := d.ForText("steps")
 	p.Steps = p.drawNodeSteps(steps)
-	for len(p.Steps) < 3 { // a single one may not take effect
+	for len(p.Steps) < 3 { // draw several faults, because some may have no observable effect
 		p.Length += 100 * time.Millisecond
 		p.Steps = p.drawNodeSteps(steps)
 	}
@@ -75,13 +76,13 @@ func Random(seed uint64, nodes int) Plan {
 	return p
 }
 
-// gap is between two faults, and between the last one and the end.
+// gap is the minimum time between two faults, and between the last fault and the end of the plan.
 const gap = time.Millisecond
 
-// drawNodeSteps draws faults of nodes, one after the other.
+// drawNodeSteps returns a random sequence of node faults that do not overlap.
 func (p *Plan) drawNodeSteps(d chance.Dice) (steps []Step) {
 	spans := Span{20 * time.Millisecond, 200 * time.Millisecond}
-	// On the slowest clock the longest TTL takes longer.
+	// The downtime of RestartLate must exceed the longest TTL even on the slowest clock.
 	late := p.MaxTTL() + p.MaxTTL()/50 + 10*time.Millisecond
 	at := d.ForText("first").In(20*time.Millisecond, 60*time.Millisecond)
 	for i := uint64(0); at+spans.Min+gap <= p.Length; i++ {
@@ -124,7 +125,8 @@ var (
 	randomReplies = []string{"LOADING", "OOM", "READONLY", "NOSCRIPT", "BUSY", "MISCONF", "NOPERM"}
 )
 
-// drawNodeStep draws a fault of nodes. Only the loss of keys is limited to a minority.
+// drawNodeStep returns a random node fault. A fault that loses keys targets only a minority, while
+// other faults may target any number of nodes.
 func (p *Plan) drawNodeStep(d chance.Dice) Step {
 	s := Step{Fault: randomFaults[d.ForText("fault").Int(len(randomFaults))]}
 	count := 1 + d.ForText("count").Int(p.Nodes-p.Quorum())
@@ -145,7 +147,7 @@ func (p *Plan) drawNodeStep(d chance.Dice) Step {
 	return s
 }
 
-// some draws count of the numbers 1 to n, in order.
+// some returns count distinct random numbers from 1 to n, in ascending order.
 func some(d chance.Dice, n, count int) (numbers []int) {
 	for i := 1; i <= n && count > 0; i++ {
 		if d.For(uint64(i)).Int(n-i+1) < count {

@@ -50,7 +50,7 @@ func restarts(seed uint64, nodes int) Plan {
 // drawRestarts draws a sequence of restarts, some with almost no pause between them. If endWithAll is set,
 // all nodes restart at the end of the plan.
 func (p *Plan) drawRestarts(d chance.Dice, endWithAll bool) (steps []Step) {
-	const longest = 50 * time.Millisecond // downtime
+	const longest = 50 * time.Millisecond // maximum downtime of a restart
 	at := d.ForText("first").In(20*time.Millisecond, 300*time.Millisecond)
 	for i := uint64(0); at+2*(longest+gap) < p.Length; i++ {
 		one := d.For(i)
