@@ -10,13 +10,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// attack injects the plan's faults and returns when its time is over.
+// attack injects the plan's faults and returns when the plan's Length has passed.
 func (r *run) attack(ctx context.Context) error {
 	schedule := inject.Schedule{Plan: r.Plan, Log: r.Log, Begin: r.begin, IfHeld: r.ifHeld}
 	return schedule.Run(ctx)
 }
 
-// ifHeld returns what a step with IfHeld acts on.
+// ifHeld returns the targets of a step that has IfHeld set. No targets means that the step is
+// skipped.
 func (r *run) ifHeld(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	if fault, _ := plan.Find(s.Fault); fault.On.OfClients() {
 		return s.Nodes, r.holder(ctx, s.Clients)
@@ -27,8 +28,8 @@ func (r *run) ifHeld(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	return nil, nil
 }
 
-// holder waits until one of the clients is found to have its key on a quorum of nodes, and
-// returns it; none if that takes too long.
+// holder waits until one of the given clients has its key on a quorum of nodes, and returns that
+// client. It returns nil on timeout.
 func (r *run) holder(ctx context.Context, of []int) []int {
 	for range 100 {
 		nodes := map[string]int{}
@@ -61,8 +62,8 @@ func (r *run) isHeldElsewhere(ctx context.Context, s *plan.Step) bool {
 	return len(held) == r.Plan.Names
 }
 
-// begin begins a fault: those of client processes here, the others in the
-// cluster.
+// begin starts a fault. It injects client crashes, closes and pauses itself, and delegates all
+// other faults to the cluster.
 func (r *run) begin(s *plan.Step, target int) (end func(), err error) {
 	switch s.Fault {
 	case plan.CrashClient:

@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// An inspected cluster has fixed keys, and faults do nothing to it.
+// inspected is a fake cluster that reports a fixed set of keys and ignores faults.
 type inspected struct {
 	cluster.Cluster
 	found []history.Event
@@ -26,7 +26,8 @@ func (s *inspected) Begin(*plan.Step, int) (end func(), err error) {
 	return func() {}, nil
 }
 
-// A step that uses up what A2 allows acts only if it does not take more.
+// Flushing a minority is all the data loss that assumption A2 allows, so the step must be skipped
+// if any other node lacks the holder's key.
 func TestAnIfHeldStepRunsOnlyIfAllOtherNodesHaveTheKey(t *testing.T) {
 	found := func(token string, nodes ...int) (events []history.Event) {
 		for _, n := range nodes {

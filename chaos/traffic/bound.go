@@ -2,9 +2,8 @@ package traffic
 
 import "time"
 
-// bound is the time within which a grant must come when only other clients are in its
-// way. Real machines may have something else to do, so that nodes do not answer in time
-// although no fault acts on them: there it is three times as long.
+// bound returns the time limit for a grant when only contention delays it. The allowance for
+// retries is tripled in real time, because on a busy machine even healthy nodes can time out.
 func (r *run) bound() time.Duration {
 	d := 2*r.Options.RetryMax + 8*r.Options.NodeTimeout
 	if !r.simulated {
@@ -13,8 +12,8 @@ func (r *run) bound() time.Duration {
 	return d + r.Plan.Traffic.Hold.Max + r.Plan.Traffic.Think.Max + r.Plan.Traffic.Beat
 }
 
-// clean is the time within which a node that answers is rid of what attempts left; for
-// the same reason twice as long on real machines.
+// clean returns the time limit for deleting the keys of failed attempts from a reachable node. It
+// is doubled in real time to allow for a busy machine.
 func (r *run) clean() time.Duration {
 	d := r.Options.NodeTimeout + time.Second
 	if !r.simulated {
@@ -23,15 +22,16 @@ func (r *run) clean() time.Duration {
 	return d
 }
 
-// keyLife is how long a key may live on the slowest clock, also one that arrives late.
+// keyLife returns the maximum lifetime of a key, allowing for the slowest clock and a delayed SET.
 func (r *run) keyLife() time.Duration {
 	d := r.Plan.MaxTTL() + r.Plan.Network.Late.Max
 	return d + d/20 + 10*time.Millisecond
 }
 
-// recovery is how long the healed run goes on: go-redis dials once per second, and what a
-// fault left may have to expire. With the restart guard, a node that has just restarted must
-// also reach the minimum uptime, which it may report a second too low.
+// recovery returns how long the run may continue after the faults end. It allows for leftover keys
+// to expire and for go-redis to redial, which it does once per second. With the restart guard, a
+// node that has just restarted must also reach the minimum uptime, which it may report a second too
+// low.
 func (r *run) recovery() time.Duration {
 	d := r.keyLife() + time.Second + r.bound() + r.Plan.LossWindow()
 	if r.Plan.RestartGuard > 0 {
@@ -40,6 +40,6 @@ func (r *run) recovery() time.Duration {
 	return d
 }
 
-// healedLimit is how long the healed run may take to reach its floors. Transfers are rare in some
-// schedules, so plans with a MaxWait get several times that long.
+// healedLimit returns how long the run may take after the faults to reach its minimum activity.
+// Transfers are rare in some schedules, so plans with a MaxWait get several times MaxWait.
 func (r *run) healedLimit() time.Duration { return max(r.recovery(), 8*r.Plan.MaxWait) }

@@ -8,19 +8,19 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// healed finds out when a run has gone on for long enough after the healing: every name was
-// granted since then, and the run had enough traffic to prove something.
+// A recoveryTracker detects when a run can stop: every lock name has been granted since the faults
+// ended, and the run has reached the plan's minimum activity.
 type recoveryTracker struct {
 	floors history.Floors
-	enough chan struct{} // closed when it is
+	enough chan struct{} // closed when the run can stop
 
 	mu         sync.Mutex
-	missing    map[string]bool    // names not granted since; nil: not healed yet; guarded by mu
-	grants     int                // in the whole run; guarded by mu
+	missing    map[string]bool    // names not granted since the faults ended; nil before; guarded by mu
+	grants     int                // grants in the whole run; guarded by mu
 	contention history.Contention // guarded by mu
 	work       history.Work       // guarded by mu
 	mix        history.Mix        // guarded by mu
-	isOver     bool               // enough is closed; guarded by mu
+	isOver     bool               // the channel enough is closed; guarded by mu
 }
 
 func newRecoveryTracker(f history.Floors) *recoveryTracker {
@@ -61,7 +61,8 @@ func (t *recoveryTracker) Granted(name string, attempts int) {
 	}
 }
 
-// wait returns when it is enough, or at the limit: then the checks see what is missing.
+// wait blocks until the run can stop or limit has passed. Reaching the limit is not an error,
+// because the checks report the missing activity.
 func (t *recoveryTracker) wait(ctx context.Context, limit time.Duration) error {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()

@@ -6,34 +6,33 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// An incarnation is a client from its start to its crash or the end of the run: in this
-// program ([work.Client]) or a process of its own ([apart.Process]).
+// An incarnation is one life of a client, from its start to its crash or the end of the run. It
+// runs in this process ([work.Client]) or in a child process ([apart.Process]).
 type incarnation interface {
-	// Begin makes its workers begin a round.
+	// Begin starts the client's workers for a round.
 	Begin() error
 
-	// Rest returns when they have ended, which they do when the round is over or the
-	// client has crashed.
+	// Rest waits for the workers, which exit when the round ends or the client crashes.
 	Rest()
 
 	// Leave shuts the client down.
 	Leave()
 
-	// Crash ends it without releasing anything.
+	// Crash stops the client without releasing its locks.
 	Crash() error
 
-	// Close ends it in the middle of its work, as a program does that stops in good order.
+	// Close closes the client in an orderly way while its workers are still running.
 	Close() error
 
-	// Pause stops it: between a look at its lock and the write after it, if it comes
-	// there soon, and anywhere otherwise.
+	// Pause suspends the client, preferably between a lock check and the following write.
 	Pause() (resume func(), err error)
 
-	// ClockChanged tells it what happened to its clock.
+	// ClockChanged notifies the client that a fault has changed its clock.
 	ClockChanged(work.ClockChange) error
 }
 
-// start starts an incarnation of the client. before is the last one; nil for the first.
+// start starts an incarnation of the client. The parameter before is the previous incarnation, or
+// nil for the first.
 func (r *run) start(client, number int, before incarnation) (incarnation, error) {
 	if r.starter == nil {
 		return work.NewClient(r.Run, client, number), nil
@@ -42,21 +41,21 @@ func (r *run) start(client, number int, before incarnation) (incarnation, error)
 	return r.starter.Start(client, number, process)
 }
 
-// lockClient keeps other faults from the client, which may take a while to end and to
-// start, until unlock is called.
+// lockClient blocks other faults of the client until unlock is called, because stopping and
+// restarting a client takes time.
 func (r *run) lockClient(client int) (unlock func()) {
 	r.clientLocks[client-1] <- struct{}{}
 	return func() { <-r.clientLocks[client-1] }
 }
 
-// living returns the client's current incarnation.
 func (r *run) current(client int) incarnation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.clients[client-1]
 }
 
-// replace ends the client, which the fault does, and starts its next incarnation.
+// replace stops the client with the function end, starts its next incarnation, and records that the
+// fault took effect.
 func (r *run) replace(client int, fault string, end func(incarnation) error) error {
 	defer r.lockClient(client)()
 	old := r.current(client)

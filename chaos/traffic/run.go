@@ -1,6 +1,6 @@
-// Package traffic runs a plan on a cluster: clients that contend for locks and work
-// under them, faults at their times, and at the end a look at what is left. The result
-// is a history of what happened.
+// Package traffic runs a plan on a cluster. It starts clients that contend for locks, injects the
+// plan's faults on schedule, and finally inspects the nodes for leaked keys. The result is the
+// history of the run.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package traffic
@@ -24,27 +24,29 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// A run is a plan being carried out, or several, one after the other.
+// A run holds the state of executing one plan, or a series of plans in a soak.
 type run struct {
-	*work.Run // what the clients have in common
+	*work.Run // state shared by all clients
 	cluster   cluster.Cluster
 	simulated bool
-	starter   *apart.Starter // of clients that are processes of their own; nil: they are in this program
+	starter   *apart.Starter // starts client processes; nil if clients run in this process
 	failed    func(error)
-	tracker   *recoveryTracker // of this round
+	tracker   *recoveryTracker // replaced for each round
 	stalls    *stall.Meter     // nil in simulated time
 
-	clientLocks []chan struct{} // by client: full while a fault begins to act on it
+	clientLocks []chan struct{} // one semaphore per client; see lockClient
 
 	mu      sync.Mutex
-	clients []incarnation // by client: the current one; guarded by mu
-	crashes []int         // by client; guarded by mu
+	clients []incarnation // current incarnation of each client; guarded by mu
+	crashes []int         // number of crashes of each client; guarded by mu
 	crashed []incarnation // guarded by mu
 }
 
-// Run carries out the plan: the attack, then healed nodes until every name was granted
-// or that takes too long, then calm until every key must be gone. It ends early if ctx
-// does, and returns the reason. The history is complete except for its header's Backend.
+// Run executes the plan in three phases. First it injects the faults. Then it keeps the clients
+// running until every name has been granted again, or a time limit passes. Finally it stops the
+// clients and waits until every key must have expired.
+//
+// If ctx ends, Run stops early and returns the cause. The caller must set the history's Backend.
 func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.History, error) {
 	goroutines := runtime.NumGoroutine()
 	ctx, r, err := newRun(ctx, s, c)
@@ -64,16 +66,15 @@ func Run(ctx context.Context, s cluster.Setup, c cluster.Cluster) (*history.Hist
 	header := r.header()
 	r.stalls.Stop()
 	left := 0
-	if !s.Simulated { // a bubble fails by itself if a goroutine is left
+	if !s.Simulated { // in simulated time, synctest itself detects leaked goroutines
 		left = extraGoroutines(goroutines)
 	}
 	s.Log.Add(history.Event{Kind: history.End, Count: left})
 	return &history.History{Header: header, Events: s.Log.Events()}, err
 }
 
-// newRun starts the clients. The context that it returns ends with the error of a
-// client's process that ends by itself. On failure the run has the clients that were
-// started.
+// newRun starts the clients. The returned context is cancelled with an error if a client process
+// exits unexpectedly. If newRun fails, the returned run holds the clients started so far.
 func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Context, *run, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &run{
@@ -105,7 +106,7 @@ func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Co
 			return ctx, r, err
 		}
 		r.clients = append(r.clients, client)
-		if r.starter == nil { // each before the next is made: simulated time repeats that order
+		if r.starter == nil { // start each client before creating the next, for a deterministic order
 			_ = client.Begin()
 		}
 	}
@@ -115,17 +116,16 @@ func newRun(ctx context.Context, s cluster.Setup, c cluster.Cluster) (context.Co
 	return ctx, r, nil
 }
 
-// errOver is why a run's context ends when nothing failed.
+// errOver is the cancellation cause of a run that finished normally.
 var errOver = errors.New("the run is over")
 
-// round makes the plan the next one.
+// round prepares the next round with the plan p.
 func (r *run) round(p *plan.Plan, seed uint64) {
 	r.tracker = newRecoveryTracker(p.Floors)
 	r.Progress = r.tracker
 	r.Begin(p, seed)
 }
 
-// beginAll makes all workers begin the round.
 func (r *run) beginAll() error {
 	for _, c := range r.clients {
 		if err := c.Begin(); err != nil {
@@ -135,14 +135,14 @@ func (r *run) beginAll() error {
 	return nil
 }
 
-// attackAndHeal returns when every name was granted after the attack.
+// attackAndHeal injects the faults, and then waits for the run to recover; see recoveryTracker.
 func (r *run) attackAndHeal(ctx context.Context) error {
 	err := r.attack(ctx)
 	// Recovery has no time bound on a lossy network: every duplicate SET can block a node for
 	// another TTL. The faults resume for the final releases and the next round.
 	if c, ok := r.cluster.(cluster.NetworkHealer); ok {
 		resume := c.HealNetwork()
-		if r.Plan.MaxWait == 0 { // otherwise calls that still wait must return in time
+		if r.Plan.MaxWait == 0 { // with MaxWait the network stays healed, so that waiting calls return in time
 			defer resume()
 		}
 	}
@@ -154,7 +154,8 @@ func (r *run) attackAndHeal(ctx context.Context) error {
 	return err
 }
 
-// calm returns when every key must be gone.
+// calm inspects the nodes twice after the clients have stopped: when cleanup should have finished,
+// and when every key must have expired.
 func (r *run) calm(ctx context.Context) error {
 	r.Log.Add(history.Event{Kind: history.Calm})
 	for _, d := range []time.Duration{r.clean(), r.keyLife()} {
@@ -166,8 +167,8 @@ func (r *run) calm(ctx context.Context) error {
 	return nil
 }
 
-// stop ends the round: clients release what they hold. Then it calls then for each
-// client that lives.
+// stop ends the round and waits for the workers to release their locks. It calls the function then
+// for each client that has not crashed.
 func (r *run) stop(then func(incarnation)) {
 	r.End()
 	r.mu.Lock()
@@ -184,8 +185,8 @@ func (r *run) stop(then func(incarnation)) {
 	all.Wait()
 }
 
-// settled returns how many goroutines there are more than before, once those that are
-// about to end had the time to.
+// extraGoroutines returns by how much the goroutine count exceeds before. It waits up to a second
+// for goroutines that are about to exit.
 func extraGoroutines(before int) (more int) {
 	for range 200 {
 		if more = runtime.NumGoroutine() - before; more <= 0 {
@@ -199,7 +200,7 @@ func extraGoroutines(before int) (more int) {
 func (r *run) header() history.Header {
 	data, err := json.Marshal(r.Plan)
 	if err != nil {
-		panic(err) // plain data
+		panic(err) // a Plan can always be encoded
 	}
 	return history.Header{
 		Format: history.Format, Plan: r.Plan.Name, Class: r.Plan.Class, Expect: r.Plan.Expect, Seed: r.Seed,

@@ -9,28 +9,27 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/apart"
 )
 
-// A Round is a part of a soak that is judged by itself.
+// A Round is one part of a soak test. Each round is checked independently.
 type Round struct {
-	Number  int // from 1
+	Number  int // round number, from 1
 	History *history.History
-	Own     history.Use   // by this process, which has the clients unless they are Apart
-	Clients []history.Use // by the clients' processes, if they are
+	Own     history.Use   // resource usage of this process, including in-process clients
+	Clients []history.Use // resource usage of each client process, if Setup.Apart is set
 }
 
-// Soak carries out plans one after the other, on the same nodes and with the same clients,
-// which stay connected and keep their state. next returns the plan and the seed of a round,
-// from 1; a nil plan ends the soak. judge is called after each round; its error ends the soak.
+// Soak runs a series of plans on the same nodes and with the same clients, which stay connected and
+// keep their state. next returns the plan and seed of each round, numbered from 1; a nil plan ends
+// the soak. judge is called after each round, and an error from judge ends the soak.
 //
-// Between two rounds every lock was released, every key has expired, and no client asks for a
-// lock. So the events of one round have nothing to do with those of another, each round can be
-// judged like a run of its own, and only one round is in memory, however long the soak is. Each
-// plan must have as many nodes, clients and names as s.Plan, and the same clock rates and
-// members.
+// Between rounds, all locks are released, all keys have expired and no call is pending. Each round
+// can therefore be checked as an independent run, and only one round's events are in memory. Every
+// plan must have the same number of nodes, clients and names as s.Plan, and the same clock rates
+// and members.
 //
-// Goroutines count as left behind by a round if there are more of them at its end, beyond noise,
-// than there were after the first two rounds, in which everything is created that lasts.
+// The first two rounds create all long-lived goroutines and set the baseline. A later round reports
+// a leak if its final goroutine count exceeds the baseline by more than a tolerance.
 func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(number int) (*plan.Plan, uint64), judge func(Round) error) error {
-	began := s.Log.Now() // the clients of the first round begin while they are made
+	began := s.Log.Now() // read before newRun, which already starts the first round's workers
 	ctx, r, err := newRun(ctx, s, c)
 	defer r.failed(errOver)
 	const warm = 2
@@ -40,7 +39,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		if p == nil {
 			break
 		}
-		p.KeyPrefix = s.Plan.KeyPrefix // masters of a user: no other key may be touched
+		p.KeyPrefix = s.Plan.KeyPrefix // on a user's servers, never touch keys outside the prefix
 		if number > 1 {
 			began = s.Log.Now()
 			r.round(p, seed)
@@ -61,8 +60,8 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 		if number <= warm {
 			usual = max(usual, round.Own.Goroutines)
 		} else {
-			// Each client may have two connections more, to nodes on which it has waited for a
-			// lock. One takes the proxy five goroutines.
+			// Tolerate two extra connections per client, to the nodes on which it has queued for a
+			// lock. Each connection needs five goroutines in the proxy.
 			left = max(0, extraGoroutines(usual+2*5*s.Plan.Clients))
 		}
 		s.Log.Add(history.Event{Kind: history.End, Count: left})
@@ -78,7 +77,7 @@ func Soak(ctx context.Context, s cluster.Setup, c cluster.Cluster, next func(num
 	return err
 }
 
-// clientUse returns what the clients' processes used at the end of the round.
+// clientUse returns the resource usage of each client process at the end of the round.
 func (r *run) clientUse() (all []history.Use) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

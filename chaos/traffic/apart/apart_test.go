@@ -13,8 +13,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// What a process said in full before it was killed counts, with its own times;
-// what was cut off does not.
+// Events keep the times that the child process gave them. A line that the kill truncated is
+// ignored.
 func TestOnlyCompleteLinesFromAKilledProcessAreRecorded(t *testing.T) {
 	log := history.NewRecorder(func() time.Duration { return 100 })
 	cells := &cells{log: log}
@@ -35,7 +35,7 @@ func TestOnlyCompleteLinesFromAKilledProcessAreRecorded(t *testing.T) {
 	require.NoError(t, said.write(message{Attempts: 4, Ask: &storeRequest{Number: 1, Access: history.Event{Kind: history.Write, Name: "job-1", Token: "t", Until: 90}}}))
 	cut, err := json.Marshal(message{Event: &history.Event{At: 60, Kind: history.Release, Token: "t"}})
 	require.NoError(t, err)
-	_, err = stdout.Write(cut) // without an end of line
+	_, err = stdout.Write(cut) // no trailing newline, as if the process was killed mid-write
 	require.NoError(t, err)
 	require.NoError(t, stdout.Close())
 
@@ -52,7 +52,7 @@ func TestOnlyCompleteLinesFromAKilledProcessAreRecorded(t *testing.T) {
 	require.EqualValues(t, 4, s.run.Attempts.Load())
 }
 
-// cells are a store that records what is done to it.
+// cells is a fake store that records every access.
 type cells struct{ log *history.Recorder }
 
 func (c *cells) Access(e history.Event) history.Event {
@@ -65,7 +65,7 @@ func TestCallNumbersAreUniqueAcrossClientsAndIncarnations(t *testing.T) {
 	seen := map[int]bool{}
 	for client := 1; client <= 4; client++ {
 		used := 0
-		for range 3 { // incarnations
+		for range 3 { // the client restarts twice
 			c := &childLog{client: client, clients: 4, calls: used}
 			for range 5 {
 				used = c.NextCall()
@@ -78,7 +78,7 @@ func TestCallNumbersAreUniqueAcrossClientsAndIncarnations(t *testing.T) {
 }
 
 func TestProcessesOfAMachineHaveOneClock(t *testing.T) {
-	start := time.Now().Add(-time.Hour) // of the program that runs the plan
+	start := time.Now().Add(-time.Hour) // start time of the parent process
 	now := func() time.Duration { return time.Since(start) }
 	origin, err := originOf(now)
 	if runtime.GOOS != "linux" {

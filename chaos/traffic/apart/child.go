@@ -18,9 +18,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// childRole is that of a client of a run that is a process of its own: it carries out
-// the orders on the standard input and writes everything that happens to the standard
-// output.
+// childRole is the reexec role of a client process. The process reads requests from standard input
+// and writes its events to standard output.
 const childRole = "client"
 
 func init() { reexec.Register(childRole, runChild) }
@@ -34,7 +33,6 @@ func runChild(string) (status int) {
 	return 0
 }
 
-// A child is the state of such a process.
 type child struct {
 	hello   hello
 	run     *work.Run
@@ -43,7 +41,7 @@ type child struct {
 	client  *work.Client // nil until the first round
 }
 
-// serve carries out orders until the one to leave.
+// serve handles the parent's requests until it receives Leave.
 func serve(in io.Reader, out io.Writer) error {
 	requests := json.NewDecoder(bufio.NewReader(in))
 	c := &child{}
@@ -109,7 +107,7 @@ func (c *child) handle(o *request) {
 		_ = c.client.Begin()
 	case o.End:
 		c.run.End()
-		go func() { // the workers may have questions, and answers are orders
+		go func() { // do not block the request loop: workers may still wait for store replies
 			if c.client != nil {
 				c.client.Rest()
 			}
@@ -126,13 +124,13 @@ func (c *child) handle(o *request) {
 	c.log.send(message{Done: o.Number})
 }
 
-// noProgress is for the program that runs the plan, which sees the events.
+// noProgress ignores events, because the parent process tracks the run's progress.
 type noProgress struct{}
 
 func (noProgress) Follow(*history.Event) {}
 func (noProgress) Granted(string, int)   {}
 
-// A childCluster is the cluster as one client has it.
+// A childCluster holds the nodes and the clock of a client process.
 type childCluster struct {
 	nodes []node.Node
 	clock *clock.Skewed

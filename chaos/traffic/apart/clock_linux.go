@@ -9,10 +9,9 @@ import (
 	"unsafe"
 )
 
-// A clockOrigin is a reading of CLOCK_MONOTONIC, nanoseconds since a point that is the
-// same for all processes of a machine, so that their times can be compared. Go reads
-// this clock as well, but does not tell from which point it counts; and the wall clock,
-// which could be passed on instead, may be set during a run.
+// A clockOrigin is a reading of CLOCK_MONOTONIC in nanoseconds. All processes of a machine share
+// this clock, so their readings are comparable. Package time uses the same clock but does not
+// expose raw readings. The wall clock is no alternative, because it may be stepped during a run.
 type clockOrigin int64
 
 func monotonic() (clockOrigin, error) {
@@ -24,12 +23,12 @@ func monotonic() (clockOrigin, error) {
 	return clockOrigin(ts.Nano()), nil
 }
 
-// originOf returns the reading at which a clock that follows CLOCK_MONOTONIC, as
-// time.Since does, read zero.
+// originOf returns the CLOCK_MONOTONIC reading at which now returned zero. now must advance with
+// CLOCK_MONOTONIC, as time.Since does.
 //
-// Between two readings the process may be stopped, so the clock is read before
-// and after, and only a quick pair counts: it is wrong by less than its length,
-// which is less than it takes to send an event to another process.
+// The process may be preempted between readings, so originOf calls now before and after the system
+// call and keeps the fastest sample. The error is below that sample's duration, which is less than
+// the time to send an event to another process.
 func originOf(now func() time.Duration) (clockOrigin, error) {
 	best, origin := time.Duration(1<<62), clockOrigin(0)
 	for range 1000 {
@@ -54,7 +53,7 @@ func originOf(now func() time.Duration) (clockOrigin, error) {
 
 var errClockReadTooSlow = errors.New("could not read two clocks at the same time")
 
-// clockSince returns a clock that reads zero at the origin.
+// clockSince returns a clock that measures the time since origin.
 func clockSince(origin clockOrigin) (func() time.Duration, error) {
 	start := time.Now()
 	own, err := originOf(func() time.Duration { return time.Since(start) })

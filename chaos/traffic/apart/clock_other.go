@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A clockOrigin is a time that all processes of a machine agree on.
+// A clockOrigin is a reading of a clock that all processes share. Only Linux is supported.
 type clockOrigin int64
 
 func originOf(func() time.Duration) (clockOrigin, error) { return 0, errors.ErrUnsupported }

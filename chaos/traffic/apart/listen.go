@@ -16,7 +16,7 @@ func (p *Process) listen(out *os.File) {
 	for {
 		data, err := lines.ReadBytes('\n')
 		if err != nil {
-			break // a line without an end was cut off
+			break // end of output; discard a truncated last line
 		}
 		var m message
 		if err := json.Unmarshal(data, &m); err != nil {
@@ -51,7 +51,7 @@ func (p *Process) handle(m *message) {
 	case m.Ask != nil:
 		m.Ask.Access.Client = p.number
 		answer := p.run.Store.Access(m.Ask.Access)
-		_ = p.requests.write(request{Number: m.Ask.Number, Answer: &answer}) // a process that cannot be answered has ended
+		_ = p.requests.write(request{Number: m.Ask.Number, Answer: &answer}) // fails only if the process has exited
 	case m.Caught:
 		select {
 		case p.atGate <- struct{}{}:
@@ -75,7 +75,7 @@ func (p *Process) confirm(m *message) {
 	}
 }
 
-// record records an event with the time that the process gave it.
+// record records an event of the client process, keeping the event's own timestamp.
 func (p *Process) record(e history.Event) {
 	e.Client = p.number
 	p.starter.log.Put(e)

@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A childLog is the journal and the store of a client's process: both are in the
-// program that runs the plan.
+// A childLog implements [work.Journal] and [work.Store] in a client process, by forwarding events
+// and store accesses to the parent process.
 type childLog struct {
 	now      func() time.Duration
 	attempts *atomic.Int64
@@ -20,15 +20,15 @@ type childLog struct {
 	lineWriter
 
 	stateMu sync.Mutex
-	calls   int                        // guarded by questions
-	number  int                        // guarded by questions
-	pending map[int]chan history.Event // guarded by questions
+	calls   int                        // latest call number; guarded by stateMu
+	number  int                        // latest store request number; guarded by stateMu
+	pending map[int]chan history.Event // reply channels by store request number; guarded by stateMu
 }
 
 func (l *childLog) send(m message) {
 	m.Attempts = l.attempts.Load()
 	if l.write(m) != nil {
-		os.Exit(2) // the program that runs the plan has ended
+		os.Exit(2) // the parent process has exited
 	}
 }
 
@@ -39,7 +39,7 @@ func (l *childLog) Now() time.Duration { return l.now() }
 // events of a process are written in the order of their times.
 func (l *childLog) Add(e history.Event) {
 	if l.record(&e) != nil {
-		os.Exit(2) // the program that runs the plan has ended
+		os.Exit(2) // the parent process has exited
 	}
 }
 
@@ -50,7 +50,8 @@ func (l *childLog) record(e *history.Event) error {
 	return l.writeLocked(message{Attempts: l.attempts.Load(), Event: e})
 }
 
-// NextCall implements [work.Journal]: each of n clients takes every n-th number.
+// NextCall implements [work.Journal]. Each of n clients uses every n-th number, so call numbers are
+// unique without coordination.
 func (l *childLog) NextCall() int {
 	l.stateMu.Lock()
 	defer l.stateMu.Unlock()

@@ -14,46 +14,42 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// A Process is one incarnation of a client that is a process of its own.
+// A Process is one incarnation of a client that runs in a child process.
 //
-// Its events carry their times, which all processes take from the same clock (see
-// clockOrigin). The process writes what it is about to do before it does it, and what
-// it has learnt after it has learnt it, and never goes on before the kernel has taken
-// the line. What is recorded of one that is killed errs on one side only, that of no
-// false alarm:
-//   - everything that it wrote is read, to the end of the pipe, before its Crash is
-//     recorded; so no belief and no write seems to come from a dead client;
-//   - its Crash is recorded a little after its end. It counts as believing until then,
-//     and no longer than it had announced: its keys stand for as long, as those of a
-//     holder that lives;
-//   - what it had not written it did not do, except that it may have been granted a
-//     lock without saying so. That belief is missing, and an overlap with it would not
-//     be seen; clients that are refused because of its key are excused by the
-//     acquisition, which it had announced;
-//   - a release that it had announced ends the belief, even if it was killed before it
-//     sent anything.
+// The child timestamps its events with a clock that all processes share (see clockOrigin). It
+// reports each action before performing it and each result after receiving it, and continues only
+// when the write to the pipe has returned. The history of a killed child can therefore miss a
+// violation, but cannot show a false one:
+//   - The parent reads the pipe to its end before it records the Crash event, so no hold or
+//     write appears to come from a dead client.
+//   - The Crash event is recorded shortly after the real exit. The child counts as a holder
+//     until then, but not beyond the expiry that it reported. Its keys last that long too.
+//   - The child may have been granted a lock without reporting it. That hold is missing from
+//     the history, so an overlap with it goes undetected. The call's Begin event still explains
+//     why other clients were refused.
+//   - A reported release ends the hold, even if the child was killed before it sent a request.
 //
-// The store is in the program that runs the plan. A write that the process had asked for
-// before it was killed is carried out: it was under way.
+// The store lives in the parent process. A write that the child requested before it was killed is
+// still applied, because it was already in flight.
 type Process struct {
 	starter  *Starter
 	run      *work.Run
 	number   int
 	child    *osprocess.Child
-	in       *os.File   // its standard input
-	requests lineWriter // to in
+	in       *os.File   // the child's standard input
+	requests lineWriter // writes to the child's standard input
 	errs     osprocess.Tail
-	ended    chan struct{} // closed when everything that it wrote was read
-	atGate   chan struct{} // has an element when a worker that is about to write waits at the gate
+	ended    chan struct{} // closed when all of the child's output has been read
+	atGate   chan struct{} // signals that a worker is blocked at the gate before a write
 
 	mu          sync.Mutex
-	ending      bool                  // it is expected to end; guarded by mu
-	lastRequest int                   // guarded by mu
-	waiting     map[int]chan struct{} // orders that are not confirmed; guarded by mu
-	attempts    int64                 // as reported last; guarded by mu
-	calls       int                   // numbers of calls that are used up; guarded by mu
-	held        map[string]bool       // tokens; guarded by mu
-	use         history.Use           // at the end of the last round; guarded by mu
+	ending      bool                  // the child is expected to exit; guarded by mu
+	lastRequest int                   // number of the latest request; guarded by mu
+	waiting     map[int]chan struct{} // unconfirmed requests by number; guarded by mu
+	attempts    int64                 // latest attempt count from the child; guarded by mu
+	calls       int                   // highest call number used so far; guarded by mu
+	held        map[string]bool       // tokens of the held locks; guarded by mu
+	use         history.Use           // resource usage after the last round; guarded by mu
 }
 
 func newProcess(s *Starter, number int) *Process {
@@ -63,7 +59,7 @@ func newProcess(s *Starter, number int) *Process {
 	}
 }
 
-// spawn starts the process and listens to it.
+// spawn starts the child process and a goroutine that reads its output.
 func (p *Process) spawn() error {
 	stdin, in, err := os.Pipe()
 	if err != nil {
@@ -89,7 +85,7 @@ func (p *Process) spawn() error {
 	return nil
 }
 
-// order sends a request and waits until the process has completed it.
+// call sends a request and waits until the process has completed it.
 func (p *Process) call(o request) error {
 	done := make(chan struct{})
 	p.mu.Lock()
@@ -125,7 +121,7 @@ func (p *Process) Rest() {
 // Leave shuts the process down.
 func (p *Process) Leave() {
 	p.expectEnd()
-	_ = p.requests.write(request{Leave: true}) // a process that does not read it is killed
+	_ = p.requests.write(request{Leave: true}) // if this fails, the process is killed below
 	select {
 	case <-p.child.Ended():
 	case <-time.After(3 * time.Second):
@@ -163,7 +159,7 @@ const gateTimeout = 200 * time.Millisecond
 // checking the lock again.
 func (p *Process) Pause() (resume func(), err error) {
 	select {
-	case <-p.atGate: // by another pause
+	case <-p.atGate: // discard a signal left over from an earlier pause
 	default:
 	}
 	if err := p.call(request{Shut: true}); err != nil {
@@ -179,7 +175,7 @@ func (p *Process) Pause() (resume func(), err error) {
 	log := p.run.Log
 	log.Add(history.Event{Kind: history.Stall, Client: p.number})
 	log.Add(history.Event{Kind: history.Seen, Client: p.number, Fault: plan.PauseClient, Text: "the kernel says that it is stopped"})
-	if err := p.requests.write(request{Open: true}); err != nil { // it reads this when it wakes
+	if err := p.requests.write(request{Open: true}); err != nil { // the child reads this request when it resumes
 		return nil, err
 	}
 	return func() {
@@ -193,7 +189,7 @@ func (p *Process) Pause() (resume func(), err error) {
 // ClockChanged changes the process's clock.
 func (p *Process) ClockChanged(c work.ClockChange) error { return p.call(request{Clock: &c}) }
 
-// Use returns what the process used at the end of the last round.
+// Use returns the resource usage of the process at the end of the last round.
 func (p *Process) Use() history.Use {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package apart runs the clients of a plan as processes of their own, which can be
-// killed and stopped like any other.
+// Package apart runs each client of a plan in a separate process, so that faults can kill and pause
+// clients with real signals.
 package apart
 
 import (
@@ -10,17 +10,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// A Starter starts clients' processes, each of which runs this program again.
+// A Starter starts client processes by re-executing the current program.
 type Starter struct {
 	run     *work.Run
 	cluster cluster.Reachable
 	log     *history.Recorder
-	failed  func(error) // called when a process ends by itself; nil errors are no failure
+	failed  func(error) // reports a failure of a client process; ignores nil
 	origin  clockOrigin
 }
 
-// NewStarter returns an error if clients cannot be processes on this cluster or this
-// machine.
+// NewStarter returns a Starter, or an error if the cluster or the operating system does not support
+// client processes.
 func NewStarter(run *work.Run, s cluster.Setup, c cluster.Cluster, failed func(error)) (*Starter, error) {
 	reachable, ok := c.(cluster.Reachable)
 	if !ok {
@@ -33,8 +33,8 @@ func NewStarter(run *work.Run, s cluster.Setup, c cluster.Cluster, failed func(e
 	return &Starter{run: run, cluster: reachable, log: s.Log, failed: failed, origin: origin}, nil
 }
 
-// Start starts an incarnation of a client. before is the last one, which has crashed;
-// nil for the first.
+// Start starts an incarnation of a client. The parameter before is the previous, crashed
+// incarnation, or nil for the first.
 func (s *Starter) Start(number, incarnation int, before *Process) (*Process, error) {
 	p := newProcess(s, number)
 	if before != nil {

@@ -13,31 +13,31 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic/work"
 )
 
-// The program that runs the plan and a client's process send each other lines of JSON.
-// Each is written by one call before the writer goes on, so that a process that is
-// killed loses only what it had not written yet.
+// The parent process, which runs the plan, and each client process exchange JSON lines. Every line
+// is sent with one unbuffered write, so killing a process loses no line that it has already sent.
 
-// A hello is the first line that the process reads: what it is.
+// A hello is the first line from the parent. It configures the client process.
 type hello struct {
 	Client      int               `json:"client"`
 	Incarnation int               `json:"incarnation"`
-	Origin      clockOrigin       `json:"origin"` // when the true clock read zero
-	Calls       int               `json:"calls"`  // numbers of calls that are used up
+	Origin      clockOrigin       `json:"origin"` // the zero point of true time
+	Calls       int               `json:"calls"`  // highest call number of earlier incarnations
 	Clients     int               `json:"clients"`
-	Rate        float64           `json:"rate"` // of its clock
-	Wall        time.Duration     `json:"wall"` // how far its time of day is ahead
+	Rate        float64           `json:"rate"` // rate of the client's clock
+	Wall        time.Duration     `json:"wall"` // offset of the client's wall clock
 	Contacts    []cluster.Contact `json:"contacts"`
 }
 
-// An order is each line after it. One of its fields is set; Number is that of the order
-// to be confirmed, or of the question that Answer answers.
+// A request is any line from the parent after the hello. Besides Number, exactly one field is set.
+// Number identifies the request in the child's confirmation or, if Answer is set, the storeRequest
+// that is being answered.
 type request struct {
 	Number int               `json:"number,omitempty"`
 	Answer *history.Event    `json:"answer,omitempty"`
 	Begin  *round            `json:"begin,omitempty"`
-	End    bool              `json:"end,omitempty"`  // the round: release everything
-	Shut   bool              `json:"shut,omitempty"` // the gate
-	Open   bool              `json:"open,omitempty"` // the gate
+	End    bool              `json:"end,omitempty"`  // end the round and release all locks
+	Shut   bool              `json:"shut,omitempty"` // shut the gate, which blocks workers
+	Open   bool              `json:"open,omitempty"` // open the gate
 	Clock  *work.ClockChange `json:"clock,omitempty"`
 	Leave  bool              `json:"leave,omitempty"` // shut down and exit
 }
@@ -47,24 +47,24 @@ type round struct {
 	Seed uint64     `json:"seed"`
 }
 
-// A message is a line from the process. One of its fields is set, and Attempts, which
-// counts all attempts of this incarnation so far.
+// A message is a line from the client process. Attempts is the total number of attempts of this
+// incarnation so far. The other fields are set according to the type of the message.
 type message struct {
 	Attempts int64          `json:"attempts,omitempty"`
-	Event    *history.Event `json:"event,omitempty"` // with its time
+	Event    *history.Event `json:"event,omitempty"` // an event, timestamped by the child
 	Ask      *storeRequest  `json:"ask,omitempty"`
-	Done     int            `json:"done,omitempty"`   // the order of that Number was carried out
-	Caught   bool           `json:"caught,omitempty"` // a worker that is about to write waits at the gate
-	Use      *history.Use   `json:"use,omitempty"`    // with Done of End
+	Done     int            `json:"done,omitempty"`   // number of the request that has completed
+	Caught   bool           `json:"caught,omitempty"` // a worker is blocked at the gate before a write
+	Use      *history.Use   `json:"use,omitempty"`    // resource usage; sent when an End request completes
 }
 
-// A question is for the store, which all processes share.
+// A storeRequest asks the parent process to read or write the shared store.
 type storeRequest struct {
 	Number int           `json:"number"`
 	Access history.Event `json:"access"` // see work.Store
 }
 
-// A lineWriter writes values as lines, each by one call.
+// A lineWriter writes each value as a JSON line, with a single Write call.
 type lineWriter struct {
 	mu sync.Mutex
 	to io.Writer // guarded by mu
@@ -79,7 +79,7 @@ func (l *lineWriter) write(v any) error {
 func (l *lineWriter) writeLocked(v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("apart: %v", err)) // plain data
+		panic(fmt.Sprintf("apart: %v", err)) // the message types can always be encoded
 	}
 	_, err = l.to.Write(append(data, '\n'))
 	return err

@@ -12,21 +12,21 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// An ask is one call for a lock: its arguments.
+// callArgs holds the arguments of one acquire call.
 type callArgs struct {
 	call    int
 	name    string
 	ttl     time.Duration
-	try     bool          // it does not wait for a holder
-	ticket  string        // the token of the lock that it resumes, or ""
-	set     int           // see history.Event
-	ends    time.Duration // the true time at which ctx ends; 0: not by itself
+	try     bool          // the call does not wait if the lock is held
+	ticket  string        // for Resume, the token of the detached lock; otherwise ""
+	set     int           // see history.Event.Set
+	ends    time.Duration // the true time at which ctx ends; 0 if it has no deadline
 	options []redlock.CallOption
 	ctx     context.Context
-	end     func() // frees what belongs to ctx
+	end     func() // cancels ctx and stops its timers
 }
 
-// ask draws the arguments of a call, and records that it begins.
+// beginCall chooses random arguments for a call and records its Begin event.
 func (c *Client) beginCall(dice chance.Dice) *callArgs {
 	a := c.draw(dice, dice.ForText("try").Chance(c.run.Plan.Traffic.Try))
 	a.call = c.run.Log.NextCall()
@@ -34,7 +34,6 @@ func (c *Client) beginCall(dice chance.Dice) *callArgs {
 	return a
 }
 
-// begin records that the call begins.
 func (c *Client) begin(a *callArgs) {
 	c.record(history.Event{
 		Kind: history.Begin, Name: a.name, Call: a.call, TTL: a.ttl, Try: a.try, Polls: polls(a.options), Until: a.ends,
@@ -42,7 +41,7 @@ func (c *Client) begin(a *callArgs) {
 	})
 }
 
-// draw draws the arguments of a call.
+// draw returns random arguments for a call, following the plan's Traffic.
 func (c *Client) draw(dice chance.Dice, try bool) *callArgs {
 	p := c.run.Plan
 	a := &callArgs{
@@ -51,7 +50,8 @@ func (c *Client) draw(dice chance.Dice, try bool) *callArgs {
 		try:  try,
 	}
 	patience := dice.ForText("patience").In(p.Traffic.Patience.Ends())
-	// With a shorter TTL, a few slow extensions make a call for a set lose its names and start over.
+	// Only calls with a long TTL get the long timeout. With a short TTL, a few slow extensions make
+	// a call for a lock set lose its locks and start over, which can exceed MaxWait.
 	if a.ttl >= 3*c.run.Options.NodeTimeout && dice.ForText("patient").Chance(p.Traffic.Patient) {
 		patience += p.Length + p.MaxWait
 	}
@@ -82,7 +82,7 @@ func (c *Client) draw(dice chance.Dice, try bool) *callArgs {
 	return a
 }
 
-// cancelAfter is how long after its call a caller that cancels does so.
+// cancelAfter is the range of delays after which a caller cancels its call.
 var cancelAfter = plan.Span{Min: 0, Max: 120 * time.Millisecond}
 
 // polls reports whether Acquire with these options does not queue.
@@ -97,16 +97,15 @@ func polls(options []redlock.CallOption) bool {
 // refused records that the call has failed.
 func (c *Client) refused(a *callArgs, err error) { c.record(c.failure(a, err)) }
 
-// failure returns the Failed event of the call.
 func (c *Client) failure(a *callArgs, err error) history.Event {
 	class, holder := classOf(err)
 	if q := (*redlock.QuorumError)(nil); class == history.IsHeld && errors.As(err, &q) && len(q.Nodes) == 0 {
-		holder = history.Owner(c.number) + c.run.Plan.Owner // another caller of this client: no node was asked
+		holder = history.Owner(c.number) + c.run.Plan.Owner // held by another worker of this client, so no node was contacted
 	}
 	return history.Event{Kind: history.Failed, Name: a.name, Call: a.call, Set: a.set, Class: class, Holder: nameOf(holder, c.run.Plan.Owner)}
 }
 
-// drawOptions draws some of the options that a call may have.
+// drawOptions returns a random subset of the per-call options.
 func drawOptions(dice chance.Dice, ttl, patience time.Duration) (drawn []redlock.CallOption) {
 	for i, option := range []redlock.CallOption{
 		redlock.SkipHeld(),

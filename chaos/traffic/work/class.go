@@ -18,7 +18,7 @@ func classOf(err error) (class, holder string) {
 		return history.OK, ""
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		class = history.Context
-	case errors.Is(err, redlock.ErrLost): // whatever failed before, which it wraps, too
+	case errors.Is(err, redlock.ErrLost): // test first: ErrLost may also wrap one of the errors below
 		class = history.IsLost
 	case errors.Is(err, redlock.ErrHeld):
 		class = history.IsHeld
@@ -41,14 +41,14 @@ func classOf(err error) (class, holder string) {
 		holder = q.Holder()
 	}
 	if class == history.NoQuorum && q.WaitLimit > 0 {
-		class = history.Context // the limit ended the call as a context does
+		class = history.Context // treat the wait limit like a context deadline
 	}
 	return class, holder
 }
 
-// nameOf returns the name of the client that an error names as the holder, also of one that
-// has finished. suffix is what follows the names of all clients. An owner that does not
-// end with it is none of them.
+// nameOf returns the client name in a holder string, without the plan's owner suffix and the suffix
+// of a minimum-hold marker. A holder that lacks the owner suffix is not a client of this run, and
+// is returned quoted.
 func nameOf(holder, suffix string) string {
 	if holder == "" {
 		return ""

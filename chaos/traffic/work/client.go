@@ -16,13 +16,12 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Client is one incarnation of a client, from its start to its crash or the end of
-// the run. Everything it does is recorded under mu, so that a dead client records
-// nothing.
+// A Client is one incarnation of a client, from its start to its crash or the end of the run. It
+// records events while holding mu, so that no event follows its crash.
 type Client struct {
 	run         *Run
 	number      int
-	incarnation int // how often the client has crashed before
+	incarnation int // number of earlier crashes of this client
 	nodes       []node.Node
 	client      *redlock.Client
 	clock       clock.Clock
@@ -36,12 +35,12 @@ type Client struct {
 
 	mu     sync.Mutex
 	dead   bool                 // guarded by mu
-	holds  map[string]*heldLock // by token; guarded by mu
-	latest map[string]*heldLock // by name: the latest grant, also after its release; guarded by mu
-	began  map[string]int64     // by token: the time of day when the attempt did that has won; guarded by mu
+	holds  map[string]*heldLock // held locks by token; guarded by mu
+	latest map[string]*heldLock // latest grant of each name, even if released; guarded by mu
+	began  map[string]int64     // wall-clock start of the winning attempt, by token; guarded by mu
 }
 
-// NewClient returns a client whose workers begin with Begin.
+// NewClient returns a new client. Call [Client.Begin] to start its workers.
 func NewClient(r *Run, number, incarnation int) *Client {
 	c := &Client{
 		run: r, number: number, incarnation: incarnation,
@@ -76,11 +75,11 @@ func (c *Client) Begin() error {
 	return nil
 }
 
-// Rest returns when the workers have ended, which they do when the round is over or
-// the client has crashed.
+// Rest waits for the workers, which exit when the round ends or the client crashes.
 func (c *Client) Rest() { c.workers.Wait() }
 
-// Leave shuts the client down, whose workers have released or lost every lock.
+// Leave shuts the client down. It panics if a lock is still held, because the workers must have
+// released or lost every lock by then.
 func (c *Client) Leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -91,8 +90,8 @@ func (c *Client) Leave() {
 	c.cancel()
 }
 
-// Pause stops the workers where they would begin an acquisition or write, or in a
-// local handoff if the plan has Traffic.PauseInHandoff.
+// Pause blocks each worker before its next acquisition or write, or in a local handoff if the plan
+// has Traffic.PauseInHandoff.
 func (c *Client) Pause() (resume func(), err error) {
 	gate := c.gate()
 	if c.handoff != nil {
@@ -111,18 +110,18 @@ func (c *Client) Pause() (resume func(), err error) {
 // A ClockChange says what a fault did to a client's clock.
 type ClockChange struct {
 	By   time.Duration `json:"by,omitempty"`
-	Rate float64       `json:"rate,omitempty"` // 0: as before
+	Rate float64       `json:"rate,omitempty"` // the new rate; 0 if unchanged
 }
 
-// ClockChanged announces the ends of the client's locks again. The clock is the
-// cluster's, which has changed it already.
+// ClockChanged records the new expiry of each held lock. The cluster owns the clock and has already
+// changed it.
 func (c *Client) ClockChanged(ClockChange) error {
 	c.announceAll()
 	return nil
 }
 
-// Close closes the client while its workers ask for locks and hold them. For the history
-// that is a crash: nothing is released.
+// Close closes the client while its workers are still acquiring and holding locks. The history
+// records this as a crash, because no lock is released.
 func (c *Client) Close() error {
 	held := c.markDead()
 	err := c.client.Close()
@@ -135,7 +134,8 @@ func (c *Client) Close() error {
 	return err
 }
 
-// die records that the client has ended, and returns the locks that it held.
+// markDead records the client's crash, stops further recording, and returns the locks that the
+// client held.
 func (c *Client) markDead() (held []*heldLock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,8 +147,8 @@ func (c *Client) markDead() (held []*heldLock) {
 // Crash ends the client without releasing anything.
 func (c *Client) Crash() error {
 	c.markDead()
-	// Connections first: a goroutine that notices the end before others must not send
-	// anything.
+	// Close the connections first, so that a goroutine that notices the cancellation cannot send a
+	// release or rollback.
 	for _, n := range c.nodes {
 		_ = n.Close()
 	}
@@ -159,7 +159,6 @@ func (c *Client) Crash() error {
 
 func (c *Client) gate() *Gate { return &c.run.Gates[c.number-1] }
 
-// record records e unless the client is dead.
 func (c *Client) record(e history.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,7 +192,7 @@ func (c *Client) attempted(ctx context.Context, i redlock.AttemptInfo) {
 // replaces the start of the attempt, because AttemptInfo.Elapsed omits the guard's delay.
 type calledKey struct{}
 
-// dice returns the dice of this incarnation.
+// dice returns the deterministic random source of this incarnation.
 func (c *Client) dice() chance.Dice {
 	return c.run.dice.For(uint64(c.number), uint64(c.incarnation))
 }

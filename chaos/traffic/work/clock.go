@@ -8,15 +8,15 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// A pausableClock is a client's clock whose timers stand still while the client is paused, as
-// those of a process that is stopped do: what is due then runs a moment after its workers go on.
+// A pausableClock is a client's clock whose timers do not fire while the client is paused, as in a
+// stopped process. A timer that became due during the pause fires shortly after the workers resume.
 type pausableClock struct {
 	clock.Clock
 	gate *Gate
 	dice chance.Dice
 }
 
-// moment is how much later.
+// wakeDelay is the range of delays between the end of a pause and an overdue timer firing.
 var wakeDelay = plan.Span{Min: 10 * time.Microsecond, Max: time.Millisecond}
 
 // Wall implements [clock.Wall].

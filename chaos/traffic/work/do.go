@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// do has the library acquire a lock, call for the work under it, and release it.
+// do acquires a lock with Do or TryDo, and works on the store in the callback.
 func (c *Client) do(dice chance.Dice) {
 	a := c.beginCall(dice)
 	defer a.end()
@@ -24,7 +24,7 @@ func (c *Client) do(dice chance.Dice) {
 		h = c.granted(lock, a.call)
 		c.makeReady()
 		c.renews(h, k)
-		valid, cancel := lock.Context(context.WithoutCancel(ctx)) // which ends when patience does
+		valid, cancel := lock.Context(context.WithoutCancel(ctx)) // ignore the deadline of the acquire call
 		defer cancel()
 		defer context.AfterFunc(valid, func() { c.checkLoss(h) })()
 		c.update(h, dice, dice.ForText("hold").In(c.run.Plan.Traffic.Hold.Ends()), false)
@@ -40,11 +40,11 @@ func (c *Client) do(dice chance.Dice) {
 	}
 	c.markEnded(h)
 	class, _ := classOf(err)
-	time.Sleep(dice.ForText("released").In(jitter.Ends())) // as releaseOnce does
+	time.Sleep(dice.ForText("released").In(jitter.Ends())) // keep the event order deterministic; see releaseOnce
 	c.record(history.Event{Kind: history.Released, Name: a.name, Token: h.lock.Token(), Class: class})
 }
 
-// limits draws how long a lock is kept alive at most.
+// limits returns random keep-alive limits: MaxCount, MaxHold or none.
 func (c *Client) limits(dice chance.Dice) (k redlock.KeepAliveOptions) {
 	if !dice.ForText("limits").Chance(c.run.Plan.Traffic.Limits) {
 		return k

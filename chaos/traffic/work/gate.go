@@ -2,16 +2,17 @@ package work
 
 import "sync"
 
-// A Gate stops the workers and the timers of a client that is paused. Its zero value is open.
+// A Gate blocks the workers and timers of a paused client. The zero value is an open gate.
 type Gate struct {
-	Caught func() // called when a worker is stopped between its look at the lock and its write; may be nil
+	Caught func() // called when a worker blocks between its lock check and its write; may be nil
 
 	mu      sync.Mutex
-	opened  chan struct{} // closed when the gate opens; nil: it is open; guarded by mu
-	onBlock func()        // to be called when the first one is stopped; nil: nobody is told; guarded by mu
+	opened  chan struct{} // closed when the gate opens; nil while it is open; guarded by mu
+	onBlock func()        // called by the first goroutine that blocks; may be nil; guarded by mu
 }
 
-// Shut stops them from now on. When the first is stopped it calls stops, unless that is nil.
+// Shut makes workers and timers block at the gate. The first goroutine that blocks calls onBlock,
+// unless onBlock is nil.
 func (g *Gate) Shut(onBlock func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -21,7 +22,7 @@ func (g *Gate) Shut(onBlock func()) {
 	}
 }
 
-// Open lets the workers go on.
+// Open unblocks the waiting workers and timers.
 func (g *Gate) Open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -31,7 +32,7 @@ func (g *Gate) Open() {
 	}
 }
 
-// pass returns when the gate is open, and whether it had to wait.
+// pass blocks while the gate is shut, and reports whether it had to wait.
 func (g *Gate) pass() (waited bool) {
 	g.mu.Lock()
 	opened, onBlock := g.opened, g.onBlock
@@ -49,8 +50,8 @@ func (g *Gate) pass() (waited bool) {
 	return true
 }
 
-// passToWrite is pass where a stop does the most harm: the worker has looked at its
-// lock, found it valid, and is about to write.
+// passToWrite is like pass, but first calls Caught if the gate is shut. Workers call it between a
+// successful lock check and the write, where a pause is most dangerous.
 func (g *Gate) passToWrite() {
 	g.mu.Lock()
 	isShut := g.opened != nil

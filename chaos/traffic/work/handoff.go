@@ -16,7 +16,7 @@ type handoffPause struct {
 	now    func() time.Duration
 
 	mu    sync.Mutex
-	value string        // of the latest handoff; guarded by mu
+	value string        // key value of the latest handoff; guarded by mu
 	began time.Duration // when its first request was sent; guarded by mu
 	sent  int           // how many of its requests were sent; guarded by mu
 }
@@ -33,9 +33,10 @@ func (p *handoffPause) wrap(nodes []node.Node) []node.Node {
 	return wrapped
 }
 
-// completesQuorum counts a request of a handoff and reports whether it is the one to pause
-// after. Requests sent at a later instant never are: they come from the goroutine that
-// delivers replies, which the simulated network shares between all clients.
+// completesQuorum counts a request of a handoff, and reports whether the request completes a quorum
+// and the sender should pause. It returns false for a request sent later than the handoff's first
+// request. Such a request comes from the goroutine that delivers the replies of all simulated
+// clients, which must not block.
 func (p *handoffPause) completesQuorum(value string) bool {
 	now := p.now()
 	p.mu.Lock()

@@ -11,21 +11,21 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A heldLock is a lock that its client believes to hold.
+// A heldLock is a lock that was granted to the client, with the state needed to record its events.
 type heldLock struct {
 	lock       *redlock.Lock
 	call       int
-	until      time.Duration // true time
-	began      int64         // the client's time of day when the attempt did that got it
-	over       bool          // it was lost, or its release has returned
-	rejectedBy int64         // the greater fence for which the store has refused it; 0: it has not
+	until      time.Duration // the latest recorded expiry, in true time
+	began      int64         // client's wall-clock time when the winning attempt began
+	over       bool          // the lock was lost, or its release has returned
+	rejectedBy int64         // the greater fencing token for which the store rejected the lock, or 0
 }
 
-// A look is what a client's look at its lock has shown.
+// A validity is one reading of a lock's remaining validity.
 type validity struct {
-	at   time.Duration // true time, no later than the look
-	took time.Duration // until after the look
-	left time.Duration // how long the lock is still valid, as its client sees it
+	at   time.Duration // true time just before the reading
+	took time.Duration // how long the reading took
+	left time.Duration // remaining validity on the client's clock
 }
 
 // granted records a lock that was acquired.
@@ -42,8 +42,8 @@ func (c *Client) granted(lock *redlock.Lock, call int) *heldLock {
 	return h
 }
 
-// look looks at how long h is still valid. The process may be stopped between two readings
-// of a clock; then it looks again, unless that happens all the time.
+// readValidity reads the remaining validity of h together with the true time. If the process is
+// preempted between the clock readings, it retries, up to 10 attempts in all.
 func (c *Client) readValidity(h *heldLock) (l validity) {
 	const quick = time.Millisecond
 	for range 10 {
@@ -56,7 +56,7 @@ func (c *Client) readValidity(h *heldLock) (l validity) {
 	return l
 }
 
-// announceLocked records until when the client believes in h, as it has seen.
+// announceLocked records a Holds event for h, with the expiry computed from seen.
 func (c *Client) announceLocked(h *heldLock, seen validity) {
 	h.until = c.deadlineOf(seen)
 	c.recordLocked(history.Event{
@@ -83,11 +83,11 @@ func (c *Client) extended(_ context.Context, i redlock.ExtendedInfo) {
 			c.announceIfLater(held)
 		}
 	case held != nil:
-		// It may have less time left by now. If it has none, its loss will say so.
+		// The lock may have expired since the extension. checkLoss records that case.
 		if seen := c.readValidity(held); seen.left > 0 {
 			c.announce(held, seen)
 		}
-	case isOver && latest.lock.Err() == nil: // it is held again, which must not be
+	case isOver && latest.lock.Err() == nil: // a bug: the extension revived an ended lock, so record it for the checks
 		seen := c.readValidity(latest)
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -109,7 +109,7 @@ func (c *Client) deadlineOf(seen validity) time.Duration {
 	return seen.at + time.Duration(float64(seen.left)/c.run.Cluster.ClientRate(c.number))
 }
 
-// announceAll records again until when the client believes in each lock that it holds.
+// announceAll records the current expiry of each lock that the client holds.
 func (c *Client) announceAll() {
 	c.mu.Lock()
 	held := slices.Collect(maps.Values(c.holds))
@@ -120,7 +120,7 @@ func (c *Client) announceAll() {
 	}
 }
 
-// announce records again until when the client believes in h, if it still does.
+// announce records a Holds event with the expiry of h, if the client still holds h.
 func (c *Client) announce(h *heldLock, seen validity) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,24 +129,25 @@ func (c *Client) announce(h *heldLock, seen validity) {
 	}
 }
 
-// untilOf returns the end of h as it was last announced.
+// untilOf returns the latest recorded expiry of h.
 func (c *Client) untilOf(h *heldLock) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return h.until
 }
 
-// markEnded notes that h must never be held again.
+// markEnded notes that h was lost, released or detached, and must never be valid again.
 func (c *Client) markEnded(h *heldLock) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h.over = true
 }
 
-// endHold records that the client does not believe in h any more.
+// endHold records an event of the given kind that ends the client's hold of h. It does nothing if
+// the hold has already ended.
 func (c *Client) endHold(h *heldLock, kind history.Kind) { c.endHoldWith(h, history.Event{Kind: kind}) }
 
-// endHoldWith is like endHold, but completes and records e.
+// endHoldWith is like endHold, but records e after setting its Name and Token.
 func (c *Client) endHoldWith(h *heldLock, e history.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package work is what clients do under a plan: they ask for locks, work under them,
-// and give them up. It records everything that a client does and believes.
+// Package work implements the client workload of a plan. Workers acquire locks, update a store
+// under them and release them, and record every step in the history.
 package work
 
 import (
@@ -14,52 +14,54 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Run is what clients have in common. Clients that are processes of their own each
-// have one that leads to the program that runs the plan.
+// A Run holds the state that clients share. Each client process has its own Run, whose Log and
+// Store forward to the parent process.
 type Run struct {
 	Cluster  Cluster
 	Log      Journal
 	Store    Store
 	Progress Progress
 	Options  redlock.Options
-	Gates    []Gate // by client
+	Gates    []Gate // one gate per client
 
-	// These belong to the current round. They change only while no worker works.
+	// These fields describe the current round. Plan, Seed and dice change only while no worker is
+	// running.
 	Plan *plan.Plan
 	Seed uint64
 	dice chance.Dice
 
-	Over     atomic.Bool  // the round: workers release what they hold and end
-	Attempts atomic.Int64 // rounds of SETs
+	Over     atomic.Bool  // set when the round ends; workers then release their locks and exit
+	Attempts atomic.Int64 // acquisition attempts (rounds of SETs)
 
-	receivers receivers // of tickets
+	receivers receivers // the clients that accept tickets
 }
 
-// A Cluster has the clients' connections and clocks; see package cluster.
+// A Cluster provides each client's connections and clock; see package cluster.
 type Cluster interface {
 	Client(i int) ([]node.Node, clock.Clock)
 	ClientRate(i int) float64
 }
 
-// A Journal records events and has the true clock.
+// A Journal records events and provides the true time.
 type Journal interface {
 	Add(history.Event)
 	Now() time.Duration
 	NextCall() int
 }
 
-// A Store is what the locks protect: for each name a cell whose version every write raises, and
-// beside it one that refuses a lock if one with a greater fence has claimed the name.
+// A Store is the resource that the locks protect. For each name it has a cell whose version every
+// write increments. It also has a fenced cell, which rejects an access after it has seen a greater
+// fencing token.
 type Store interface {
-	// Access carries out a Read or a Write, of which e has all that the client knows, and returns
-	// it as it is recorded: with the cell's Version, and with Have if the other cell refused it.
+	// Access performs the Read or Write that e describes, and returns the recorded event. The
+	// result has Version set, and Have if the fenced cell rejected the access.
 	Access(e history.Event) history.Event
 }
 
-// Progress follows what clients do.
+// Progress observes the clients' events and grants.
 type Progress interface {
 	Follow(e *history.Event)
-	Granted(name string, attempts int) // attempts of all clients so far
+	Granted(name string, attempts int) // attempts is the total of all clients so far
 }
 
 // Options returns the options of a plan's clients.
@@ -67,11 +69,11 @@ func Options() redlock.Options {
 	return redlock.Options{
 		NodeTimeout: 50 * time.Millisecond, ConnectTimeout: 5 * time.Second,
 		RetryMin: 10 * time.Millisecond, RetryMax: 500 * time.Millisecond,
-		TCPKeepAlive: 3 * time.Second, // a connection is trusted for half a second of silence, and not for five
+		TCPKeepAlive: 3 * time.Second, // an idle connection is checked after 0.5 s instead of the default 5 s
 	}
 }
 
-// Begin makes the plan the next round.
+// Begin prepares the next round with the plan p.
 func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	r.Plan, r.Seed, r.Options.StopMargin = p, seed, p.StopMargin
 	drift := p.ClientDrift()
@@ -83,8 +85,7 @@ func (r *Run) Begin(p *plan.Plan, seed uint64) {
 	r.Over.Store(false)
 }
 
-// End ends the round. Workers that were stopped at a gate go on, release what they
-// hold and end.
+// End ends the round and opens all gates, so that workers release their locks and exit.
 func (r *Run) End() {
 	r.Over.Store(true)
 	r.receivers.clear()
@@ -93,7 +94,7 @@ func (r *Run) End() {
 	}
 }
 
-// RecordCrash records that the client has ended without a word.
+// RecordCrash records a Crash event for the client.
 func (r *Run) RecordCrash(client int) {
 	e := history.Event{Kind: history.Crash, Client: client}
 	r.Log.Add(e)

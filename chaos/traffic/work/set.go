@@ -19,8 +19,8 @@ type setCall struct {
 	members   []callArgs // one for each name
 	names     []string   // as passed to the library: in random order, sometimes with a duplicate
 
-	held    atomic.Int32 // locks that the library has acquired for the call and not ended
-	waited  atomic.Bool  // WaitsHolding is recorded
+	held    atomic.Int32 // number of locks that the library currently holds for the call
+	waited  atomic.Bool  // the WaitsHolding event has been recorded
 	granted atomic.Bool  // the library has returned the set
 }
 
@@ -97,7 +97,7 @@ func (c *Client) workOnSet(dice chance.Dice) {
 		if set, err = acquire(s.ctx, s.names, s.ttl, s.options...); err == nil {
 			keptAlive := dice.ForText("alive").Chance(c.run.Plan.Traffic.KeepAlive) && set.KeepAlive(redlock.KeepAliveOptions{}) == nil
 			held = c.holdSet(s, set, dice, keptAlive)
-			_ = set.Release(context.WithoutCancel(c.ctx)) // the hygiene check judges the effect
+			_ = set.Release(context.WithoutCancel(c.ctx)) // the check for leaked keys detects a failed release
 		}
 	}
 	if held == nil {
@@ -105,15 +105,15 @@ func (c *Client) workOnSet(dice chance.Dice) {
 		c.refusedSet(s, err)
 		return
 	}
-	time.Sleep(dice.ForText("released").In(jitter.Ends())) // as releaseOnce does
+	time.Sleep(dice.ForText("released").In(jitter.Ends())) // keep the event order deterministic; see releaseOnce
 	for _, h := range held {
 		c.markEnded(h)
 		c.record(history.Event{Kind: history.Released, Name: h.lock.Name(), Token: h.lock.Token()})
 	}
 }
 
-// holdSet works under each lock of the set in turn, and may detach one. It returns the others,
-// which the client has given up and must release.
+// holdSet works under each lock of the set in turn, and may detach one lock. It records a Release
+// event for each remaining lock and returns those locks, which the caller must release.
 func (c *Client) holdSet(s *setCall, set *redlock.LockSet, dice chance.Dice, keptAlive bool) (held []*heldLock) {
 	s.granted.Store(true)
 	for _, a := range s.members {

@@ -14,8 +14,8 @@ import (
 // A ticket is the result of Detach, with the name and token of its lock.
 type ticket struct{ text, name, token string }
 
-// receivers are the clients that accept tickets. A client that is a process of its own knows
-// only itself. The zero value is empty.
+// receivers are the clients that accept tickets. In a client process, the only receiver is that
+// client itself. The zero value is empty.
 type receivers struct {
 	mu      sync.Mutex
 	clients map[int]*Client // by number: the latest incarnation; guarded by mu
@@ -95,11 +95,10 @@ func (c *Client) receive(t ticket, dice chance.Dice) {
 		return
 	}
 	if h := c.resume(t, dice); h != nil {
-		c.hold(h, dice) // which may detach the lock again
+		c.hold(h, dice) // hold may detach the lock again
 	}
 }
 
-// resume returns nil if Resume failed.
 func (c *Client) resume(t ticket, dice chance.Dice) *heldLock {
 	a := c.draw(dice, true)
 	defer a.end()

@@ -14,11 +14,11 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// instant separates what would otherwise happen at the same instant: then simulated
-// time has one thing to do at a time, in the same order in every run.
+// jitter is the range of tiny delays that separate otherwise simultaneous actions, so that a
+// simulation runs them in the same order every time.
 var jitter = plan.Span{Min: 1, Max: time.Microsecond}
 
-// work asks for locks and works under them until the end of the round.
+// work acquires locks and works under them until the end of the round.
 func (c *Client) work(worker int) {
 	dice := c.dice().For(uint64(worker))
 	traffic := &c.run.Plan.Traffic
@@ -28,14 +28,14 @@ func (c *Client) work(worker int) {
 	}
 	if worker == 1 {
 		defer c.makeReady()
-	} else { // several that wait for connections would go on at the same instant
+	} else { // wait for worker 1 to connect, or all workers would wake at the same instant
 		select {
 		case <-c.ready:
 		case <-c.ctx.Done():
 			return
 		}
 	}
-	offset := time.Duration((worker-1)*c.run.Plan.Clients+c.number-1) * 2 * jitter.Max // also after the instant before the first call
+	offset := time.Duration((worker-1)*c.run.Plan.Clients+c.number-1) * 2 * jitter.Max // twice the jitter, because two jitters precede the first call
 	if !c.sleep(late + offset + dice.ForText("start").In(jitter.Ends())) {
 		return
 	}
@@ -66,10 +66,10 @@ func (c *Client) work(worker int) {
 	}
 }
 
-// sleep returns false if the client ended first.
+// sleep waits for d. It returns false if the client stops first.
 func (c *Client) sleep(d time.Duration) bool { return wait.For(c.ctx, d) == nil }
 
-// acquire makes one acquisition. It returns nil if that failed.
+// acquire calls Acquire or TryAcquire once, and returns nil if the call failed.
 func (c *Client) acquire(dice chance.Dice) *heldLock {
 	a := c.beginCall(dice)
 	defer a.end()
@@ -88,7 +88,7 @@ func (c *Client) acquire(dice chance.Dice) *heldLock {
 	return c.granted(lock, a.call)
 }
 
-// hold works under a lock and gives it up.
+// hold works under a lock, and then releases, detaches or abandons it.
 func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	traffic := &c.run.Plan.Traffic
 	valid, cancel := h.lock.Context(context.Background())
@@ -104,7 +104,7 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	keepsAlive := dice.ForText("alive").Chance(traffic.KeepAlive)
 	if keepsAlive {
 		k := redlock.KeepAliveOptions{}
-		if !hasSecond { // which extends it further
+		if !hasSecond { // a second goroutine would extend the lock beyond the limits
 			k = c.limits(dice)
 		}
 		c.keepAlive(h, k)
@@ -123,9 +123,10 @@ func (c *Client) hold(h *heldLock, dice chance.Dice) {
 	c.release(h)
 }
 
-// release releases the lock, also one that is lost, and tries again if too few nodes confirmed that.
+// release releases the lock, even if it is lost, and retries once if no quorum confirmed the
+// release.
 func (c *Client) release(h *heldLock) {
-	const later = 250 * time.Millisecond // when a fault may be over
+	const later = 250 * time.Millisecond // retry delay, long enough for a short fault to end
 	if c.releaseOnce(h) == history.NoQuorum && c.sleep(later) {
 		c.releaseOnce(h)
 	}
@@ -134,15 +135,16 @@ func (c *Client) release(h *heldLock) {
 func (c *Client) releaseOnce(h *heldLock) (class string) {
 	called := c.run.Log.Now()
 	class, _ = classOf(h.lock.Release(context.WithoutCancel(c.ctx)))
-	// The next caller of this client may have got the lock at the same instant.
+	// Another worker of this client may have been granted the lock at the same instant. The jitter
+	// keeps the order of the two events deterministic.
 	time.Sleep(c.dice().ForText("released").For(uint64(called)).In(jitter.Ends()))
 	c.markEnded(h)
 	c.record(history.Event{Kind: history.Released, Name: h.lock.Name(), Token: h.lock.Token(), Called: called, Class: class})
 	return class
 }
 
-// extend extends a lock by hand, to one of the plan's TTLs. Some callers cancel that, as they do with
-// acquisitions. An error shows in what follows.
+// extend calls Extend with one of the plan's TTLs and records the result. Like acquisitions, some
+// extensions are cancelled at a random time.
 func (c *Client) extend(h *heldLock, dice chance.Dice) {
 	p := c.run.Plan
 	ttl := p.TTLs[dice.ForText("ttl").Int(len(p.TTLs))]
@@ -156,7 +158,6 @@ func (c *Client) extend(h *heldLock, dice chance.Dice) {
 	c.record(history.Event{Kind: history.Extended, Name: h.lock.Name(), Token: h.lock.Token(), TTL: ttl, Called: called, Class: class})
 }
 
-// keepAlive has the lock extended automatically.
 func (c *Client) keepAlive(h *heldLock, k redlock.KeepAliveOptions) {
 	if err := h.lock.KeepAlive(k); err != nil {
 		if !errors.Is(err, redlock.ErrLost) && !errors.Is(err, redlock.ErrClosed) {
@@ -167,8 +168,8 @@ func (c *Client) keepAlive(h *heldLock, k redlock.KeepAliveOptions) {
 	c.renews(h, k)
 }
 
-// assist is a second goroutine at work on the lock: it extends the lock by hand, whatever
-// the first one does, and releases it as well.
+// extendAndRelease runs in a second goroutine to test concurrent use of a lock. It extends the lock
+// twice, waits for the lock to end, and then calls Release as well.
 func (c *Client) extendAndRelease(h *heldLock, dice chance.Dice) {
 	for i := range uint64(2) {
 		if !c.sleep(dice.For(i).In(c.run.Plan.Traffic.Hold.Ends())/2 + dice.For(i).ForText("instant").In(jitter.Ends())) {
@@ -187,8 +188,7 @@ func (c *Client) extendAndRelease(h *heldLock, dice chance.Dice) {
 	}
 }
 
-// abandon never releases the lock, as a program with a bug does, and believes in it to
-// its end.
+// abandon simulates a program that never calls Release: it holds the lock until the lock expires.
 func (c *Client) abandon(h *heldLock) {
 	select {
 	case <-h.lock.Done():
@@ -197,9 +197,9 @@ func (c *Client) abandon(h *heldLock) {
 	c.checkLoss(h)
 }
 
-// checkLoss records the loss if the lock was lost. Each goroutine that notices a loss
-// does so before it goes on: of two that notice it at the same instant either may be
-// the first.
+// checkLoss records a Lost event, once, if the lock was lost. Every goroutine that can notice the
+// loss calls checkLoss before its next step, so the event comes first whichever goroutine runs
+// first.
 func (c *Client) checkLoss(h *heldLock) {
 	if errors.Is(h.lock.Err(), redlock.ErrLost) {
 		c.markEnded(h)
@@ -208,7 +208,7 @@ func (c *Client) checkLoss(h *heldLock) {
 	}
 }
 
-// update updates the store a few times, each time after a look at the lock.
+// update reads and writes the store three times, and checks the lock before each access.
 func (c *Client) update(h *heldLock, dice chance.Dice, length time.Duration, extend bool) {
 	const count = 3
 	for i := range count {
@@ -221,7 +221,7 @@ func (c *Client) update(h *heldLock, dice chance.Dice, length time.Duration, ext
 			return
 		}
 		if extend && i == 0 {
-			// Also for less than the lock has left, which must not shorten it.
+			// The new TTL may be less than the remaining validity, which must not shorten the lock.
 			c.extend(h, dice.ForText("extend to"))
 		}
 		pausesFirst := c.run.Plan.Traffic.PauseBeforeLook
@@ -250,8 +250,8 @@ func (c *Client) access(h *heldLock, e history.Event) (version int) {
 	return e.Version
 }
 
-// raise does what is to be done if the store has refused a lock that is not lost, before its
-// release: the next locks get greater fences.
+// raise calls RaiseFence if the store rejected the fencing token of a lock that is still valid, so
+// that later locks get greater tokens. It must be called before the release.
 func (c *Client) raise(h *heldLock) {
 	if h.rejectedBy == 0 || h.lock.Err() != nil {
 		return
