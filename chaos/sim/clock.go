@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// bubble is the clock of a testing/synctest bubble. clock.System would do as
-// well, but asks the kernel each time whether the machine was suspended.
+// bubble is the clock of a testing/synctest bubble. clock.System would also work, but it makes a
+// system call on every reading to detect a machine suspend.
 type bubble struct{}
 
 var bubbleStart = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -19,23 +19,23 @@ func (bubble) Now() time.Duration { return time.Since(bubbleStart) }
 
 func (bubble) AfterFunc(d time.Duration, f func()) clock.Timer { return time.AfterFunc(d, f) }
 
-// milliseconds is the clock that a server's keys expire by. It shows whole milliseconds,
-// so a key is gone up to one earlier than its TTL says.
+// milliseconds is the clock for a server's key expiry. It truncates to whole milliseconds, so a key
+// can expire up to 1 ms before its TTL has passed.
 type milliseconds struct{ clock.Clock }
 
 func (c milliseconds) Now() time.Duration { return c.Clock.Now().Truncate(time.Millisecond) }
 
-// A clientClock is a client's clock. It delays each timer by some microseconds, because timers
-// that expire at the same instant would run in any order. The delay depends on when and for how
-// long the timer was set. Only equal timers are numbered, because the order in which goroutines
-// set their timers can vary too.
+// A clientClock is a client's clock. It delays each timer by a few microseconds, because timers
+// that expire at the same instant would run in any order. The delay is derived from the timer's
+// start time and duration, not from a global counter, because goroutines can set their timers in
+// any order. Only timers with the same start time and duration are told apart by a counter.
 type clientClock struct {
 	clock.Clock
 	dice chance.Dice
 
 	mu     sync.Mutex
 	at     time.Duration            // when the latest timer was set; guarded by mu
-	timers map[time.Duration]uint64 // how many were set then, by duration; guarded by mu
+	timers map[time.Duration]uint64 // number of timers set at that time, by duration; guarded by mu
 }
 
 func (c *clientClock) AfterFunc(d time.Duration, f func()) clock.Timer {

@@ -15,23 +15,22 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Cluster is a [cluster.Cluster] in memory, for simulated time: it must be used
-// in a testing/synctest bubble. Every delay is drawn to the nanosecond, from the
-// seed and from the message that it is for, so that practically never two events
-// happen at the same instant and the same seed makes the same history.
+// A Cluster is an in-memory [cluster.Cluster] that must be used in a testing/synctest bubble. Each
+// message's delay is derived from the seed and the message, with nanosecond resolution. Events
+// therefore almost never coincide, and the same seed produces the same history.
 type Cluster struct {
 	cluster.Setup
 	dice   chance.Dice
 	clocks *cluster.ClientClocks
-	events *eventQueue // of the network
+	events *eventQueue // scheduled network events
 
-	mu           sync.Mutex   // guards what follows, and the state of servers and links
+	mu           sync.Mutex   // guards the fields below, and the state of servers and links
 	network      plan.Network // Plan.Network; HealNetwork clears its faults
 	servers      []*server
 	links        []*link
-	served       int           // commands
-	servedAt     time.Duration // true time at which that was recorded last
-	flushPending []bool        // by client: what is queued on its links is about to be sent
+	served       int           // number of commands that the servers have received
+	servedAt     time.Duration // true time of the latest Served event
+	flushPending []bool        // by client: a call of sendQueues is scheduled
 
 	early map[string]bool // the tokens that made an early attempt; false if an ordinary attempt followed
 }
@@ -98,7 +97,7 @@ func CanRun(p *plan.Plan) error {
 	return nil
 }
 
-// countLocked counts a command, and records now and then how many there were.
+// countLocked counts a command, and records a Served event at most every 100 ms.
 func (c *Cluster) countLocked() {
 	c.served++
 	if now := c.Log.Now(); now-c.servedAt >= 100*time.Millisecond {
@@ -127,7 +126,6 @@ func (c *Cluster) Close() error {
 	return nil
 }
 
-// change changes what c.mu guards.
 func (c *Cluster) change(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

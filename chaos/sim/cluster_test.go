@@ -36,7 +36,7 @@ func newCluster(t *testing.T, p *plan.Plan) (*sim.Cluster, *history.Recorder) {
 	return c, log
 }
 
-// What the simulation proves counts as much as its nodes are nodes.
+// Simulation results are meaningful only if a simulated node behaves like a real node.
 func TestASimulatedNodeConforms(t *testing.T) {
 	redlocktest.Conform(t, func(t *testing.T) node.Node {
 		c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1, Network: plan.Network{Delay: plan.Span{Min: ms / 10, Max: ms}}})
@@ -53,14 +53,14 @@ func ask(n node.Node, op node.Op, value string, ttl time.Duration) node.Answer {
 	return <-answer
 }
 
-// value returns a value as clients make it.
+// value returns a key value in the format that clients use.
 func value(client int) string { return fmt.Sprintf("%040d/%s", client, history.Owner(client)) }
 
 func TestCanAndBeginAgreeOnUnsupportedFaults(t *testing.T) {
 	c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1})
 	for _, f := range plan.Faults {
 		if f.On.OfClients() && f.Name != plan.ClientClockJump && f.Name != plan.ClientClockRate {
-			continue // the traffic's
+			continue // package traffic injects these faults
 		}
 		step := &plan.Step{Fault: f.Name, Rate: 1, By: ms, Reply: "LOADING"}
 		_, err := c.Begin(step, 1)
@@ -72,13 +72,13 @@ func TestCanAndBeginAgreeOnUnsupportedFaults(t *testing.T) {
 func TestEveryFaultHasItsDocumentedEffect(t *testing.T) {
 	for fault, want := range map[string]struct {
 		step   plan.Step
-		during node.Vote // of an acquisition while it acts
-		after  node.Vote // of another client's, when it has ended
+		during node.Vote // vote on an acquisition during the fault
+		after  node.Vote // vote on another client's acquisition after the fault
 	}{
 		plan.Kill:          {during: node.VoteNotSent, after: node.VoteYes},
 		plan.RestartForget: {during: node.VoteNotSent, after: node.VoteYes},
 		plan.RestartLate:   {during: node.VoteNotSent, after: node.VoteYes},
-		plan.Pause:         {during: node.VoteUnknown, after: node.VoteForeign}, // it arrives after all
+		plan.Pause:         {during: node.VoteUnknown, after: node.VoteForeign}, // the first SET executes when the fault ends
 		plan.Partition:     {during: node.VoteUnknown, after: node.VoteYes},
 		plan.DropRequest:   {during: node.VoteUnknown, after: node.VoteYes},
 		plan.DropReply:     {during: node.VoteUnknown, after: node.VoteForeign},
@@ -88,7 +88,7 @@ func TestEveryFaultHasItsDocumentedEffect(t *testing.T) {
 		plan.ErrorReply:    {step: plan.Step{Reply: "OOM"}, during: node.VoteError, after: node.VoteYes},
 		plan.DiskFull:      {during: node.VoteError, after: node.VoteYes},
 		plan.CutReply:      {during: node.VoteUnknown, after: node.VoteForeign},
-		plan.HoldUp:        {during: node.VoteUnknown, after: node.VoteForeign}, // it arrives after all
+		plan.HoldUp:        {during: node.VoteUnknown, after: node.VoteForeign}, // the first SET executes when the fault ends
 		plan.Duplicate:     {during: node.VoteYes, after: node.VoteForeign},
 	} {
 		t.Run(fault, func(t *testing.T) {
@@ -111,7 +111,7 @@ func TestEveryFaultHasItsDocumentedEffect(t *testing.T) {
 	}
 }
 
-// What the copy finds says nothing of the request, which came first.
+// The client must get the reply to the original request, never the reply to its duplicate.
 func TestADuplicatedRequestHasItsOwnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, log := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1, Network: plan.Network{Delay: plan.Span{Min: ms, Max: 10 * ms}, Duplicate: 1}})
@@ -122,9 +122,9 @@ func TestADuplicatedRequestHasItsOwnAnswer(t *testing.T) {
 		for i := range 50 {
 			require.Equal(t, node.VoteYes, ask(nodes[0], node.OpAcquire, value(i+1), time.Minute).Vote)
 			require.Equal(t, node.VoteYes, ask(nodes[0], node.OpRelease, value(i+1), 0).Vote)
-			time.Sleep(20 * ms) // a late copy of the first
+			time.Sleep(20 * ms) // wait for the duplicate of the SET
 			require.Equal(t, i+1, log.Counts()[history.Deleted])
-			_ = ask(nodes[0], node.OpRelease, value(i+1), 0) // which may have set the key again
+			_ = ask(nodes[0], node.OpRelease, value(i+1), 0) // the duplicate may have set the key again
 		}
 	})
 }
@@ -165,7 +165,6 @@ func lastKept(log *history.Recorder) (last history.Event) {
 	return last
 }
 
-// Messages of one connection keep their order, whatever their delays.
 func TestAConnectionDeliversMessagesInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1, Network: plan.Network{Delay: plan.Span{Min: ms / 10, Max: 10 * ms}}})
@@ -185,7 +184,6 @@ func TestAConnectionDeliversMessagesInOrder(t *testing.T) {
 	})
 }
 
-// Members that a plan gives a client are all that it knows.
 func TestAClientGetsOnlyItsConfiguredNodes(t *testing.T) {
 	c, _ := newCluster(t, &plan.Plan{Nodes: 5, Clients: 2, Members: [][]int{{1, 2}, nil}})
 	one, _ := c.Client(1)

@@ -17,7 +17,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// What a Redis server says whose disk is full, every backend that can do it says as well.
+// Every backend that supports the disk-full fault must reply like a real Redis server with a full
+// disk.
 func TestAFullDiskRefusesWritesAndNothingElse(t *testing.T) {
 	t.Run("process", func(t *testing.T) {
 		process.Need(t)
@@ -49,7 +50,7 @@ func fillTheDisk(t *testing.T, start func(cluster.Setup) (cluster.Cluster, error
 	one, two := value(1), value(2)
 	require.Equal(t, "yes", send(node.OpAcquire, one, time.Hour))
 	step := plan.Step{Fault: plan.DiskFull, Nodes: []int{1}}
-	for range 2 { // also a second time
+	for range 2 { // the fault must also work a second time
 		end, err := c.Begin(&step, 1)
 		require.NoError(t, err)
 		for _, test := range []struct {

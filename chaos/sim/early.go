@@ -7,8 +7,9 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// trackEarlyLocked records whether a swap on the token's queue node belongs to an early attempt,
-// which is the case if an announced hold ended the token's latest poll.
+// trackEarlyLocked records whether a swap on the token's queue node belongs to an early attempt.
+// That is the case if the token's latest poll ended because the hold time that the holder had
+// announced was over.
 func (l *link) trackEarlyLocked(r *node.Request) {
 	poll := l.server.polls[r.Value]
 	if r.Op != node.OpSwap || poll == nil {

@@ -31,7 +31,7 @@ func (c *Cluster) Begin(s *plan.Step, target int) (end func(), err error) {
 	return server.begin(s)
 }
 
-// begin makes a fault of nodes act on the server.
+// begin injects a server or server-clock fault.
 func (s *server) begin(step *plan.Step) (end func(), err error) {
 	fault, nothing := step.Fault, func() {}
 	switch fault {
@@ -90,7 +90,7 @@ func (s *server) kill(fault string) {
 	}
 }
 
-// forget removes the server's keys.
+// flush removes all of the server's keys.
 func (s *server) flush(fault string) {
 	had := s.store.Len()
 	s.store.Forget()
@@ -101,7 +101,7 @@ func (s *server) flush(fault string) {
 	s.recordExpiries(fault)
 }
 
-// lose removes those keys of the server that the fault is about.
+// lose deletes the keys that the fault targets; see [plan.Plan.LostKeys].
 func (s *server) lose(fault string) {
 	for _, key := range s.sim.Plan.LostKeys(fault) {
 		if s.store.Delete(key) {
@@ -112,7 +112,7 @@ func (s *server) lose(fault string) {
 	s.recordExpiries(fault)
 }
 
-// resume executes what arrived while the server was paused.
+// resume unpauses the server and executes the commands that arrived during the pause.
 func (s *server) resume() {
 	s.sim.mu.Lock()
 	defer s.sim.mu.Unlock()
@@ -123,9 +123,9 @@ func (s *server) resume() {
 	}
 }
 
-// setClock changes the server's clock, measures it before and after, and records
-// when the server's keys expire now. The fault, unless it is "", has shown its effect if
-// the clock has moved.
+// setClock calls set to change the server's clock. It records the clock's offset before and after,
+// and the new expiry of every key. If fault is not "" and the offset changed, it also records that
+// the fault took effect.
 func (s *server) setClock(fault string, set func()) {
 	before := s.measure()
 	set()
@@ -149,7 +149,7 @@ func (s *server) setRate(rate float64) (end func()) {
 	}
 }
 
-// measure records how far the clock is ahead of the true one.
+// measure records and returns the offset of the server's clock from true time.
 func (s *server) measure() (offset time.Duration) {
 	offset = s.clock.Offset()
 	s.sim.Log.Add(history.Event{Kind: history.Offset, Node: s.number, Offset: offset})

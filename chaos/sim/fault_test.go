@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// Package cluster has the same test of real-time clusters, which can do the rest.
+// Package cluster has the same test for the real-time backends, which cover the remaining faults.
 func TestEverySupportedFaultBeginsAndEnds(t *testing.T) {
 	maker, _ := plan.Named("calm")
 	for _, f := range plan.Faults {

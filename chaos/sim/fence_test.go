@@ -21,7 +21,8 @@ func TestTheStoreRejectsLowFencingTokensUntilRaiseFence(t *testing.T) {
 	require.Positive(t, n.Refused)
 	require.Zero(t, n.Wrong.Count, "%v", n.Wrong.List)
 
-	// A lock that is asked for after RaiseFence is not refused, until the counters are lost again.
+	// The store must accept every lock requested after RaiseFence, until the counters are lost
+	// again.
 	v := h.Intervals()
 	healed := 0
 	for i := range v.Events {

@@ -19,11 +19,10 @@ var (
 	errReset   = errors.New("connection reset by peer")
 )
 
-// A link is a client's [node.Node]: its connections to one server, one after the
-// other. In this model, requests that are made while an answer is
-// outstanding are queued and then sent together, and messages arrive in the order
-// in which they were sent. After a request that was not answered in time the
-// connection is given up; messages on the next one may overtake those on the old.
+// A link is a client's [node.Node] for one server. It has one connection at a time, which delivers
+// messages in order. Requests made while a reply is outstanding are queued and then sent as a
+// batch. When a request times out, the link replaces the connection, and messages on the new
+// connection may overtake messages on the old one.
 type link struct {
 	sim    *Cluster
 	server *server
@@ -34,10 +33,10 @@ type link struct {
 	closed   bool
 	uptime   bool // replies report the server's run ID and uptime
 	queue    []queued
-	inFlight []*message    // sent on conn and not answered
-	conn     *connection   // the current one
-	sub      *subscription // nil until the link is to queue for a key, and after its end
-	sent     map[sent]int  // how often
+	inFlight []*message    // requests sent on conn and not yet answered
+	conn     *connection   // the current connection
+	sub      *subscription // nil before the first OpQueue, and after the subscription ends
+	sent     map[sent]int  // number of messages sent so far; seeds each message's delays
 }
 
 // sent identifies the messages of one kind about one token.
@@ -51,27 +50,26 @@ type connection struct {
 	sim *Cluster
 
 	// guarded by sim.mu
-	arriving      []*message    // on their way to the server, in order
-	toServer      time.Duration // true time of the latest arrival there
-	toClient      time.Duration // true time of the latest arrival here
-	timed         bool          // expire is in the event queue
-	latest        time.Duration // true time of the latest request, or of its beginning
-	dropsRequests bool          // requests are lost
-	dropsReplies  bool          // replies are lost
+	arriving      []*message    // requests in transit to the server, in order
+	toServer      time.Duration // true time of the last scheduled arrival at the server
+	toClient      time.Duration // true time of the last scheduled arrival at the client
+	timed         bool          // a call of link.expire is scheduled
+	latest        time.Duration // true time of the latest request, or of the connection's creation
+	dropsRequests bool          // all further requests are lost
+	dropsReplies  bool          // all further replies are lost
 }
 
 func (c *Cluster) newConnection() *connection { return &connection{sim: c, latest: c.Log.Now()} }
 
-// A queued request has not been sent yet.
 type queued struct {
 	*node.Request
-	since time.Duration // true time
-	order chance.Dice   // among requests of the same instant; those of one token stay in their order
+	since time.Duration // true time at which the request was queued
+	order chance.Dice   // orders simultaneous requests; equal for all requests of one token
 }
 
 func (l *link) String() string { return l.server.store.String() }
 
-// Connect implements [node.Node]. It takes a round trip.
+// Connect implements [node.Node]. It takes one random network delay.
 func (l *link) Connect(ctx context.Context) error {
 	dice := l.sim.dice.For(uint64(l.number)).ForText("connect")
 	select {
@@ -128,10 +126,9 @@ func (l *link) Send(r *node.Request) {
 	}
 }
 
-// flushLocked sends the queue, unless an answer is outstanding. It does so a
-// moment later and together with the client's other queues: what several
-// goroutines send at the same instant is queued in any order, and must be sent in
-// the same order in every run.
+// flushLocked schedules the sending of the queue, unless a reply is outstanding. All of the
+// client's queues are sent together after a tiny delay. This lets sendQueueLocked sort requests
+// that goroutines queued at the same instant into a deterministic order.
 func (l *link) flushLocked() {
 	c := l.sim
 	if c.flushPending[l.client-1] || len(l.inFlight) > 0 || len(l.queue) == 0 {
@@ -142,7 +139,7 @@ func (l *link) flushLocked() {
 	c.events.after(moment, func() { c.sendQueues(l.client) })
 }
 
-// sendQueues sends what is queued on the client's links.
+// sendQueues sends the queued requests of each of the client's links that awaits no reply.
 func (c *Cluster) sendQueues(client int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -167,8 +164,8 @@ func (l *link) sendQueueLocked() {
 	}
 }
 
-// breakWith gives the connection up. The result of what was sent is unknown; what
-// is queued was not sent.
+// breakWith replaces the connection and fails its requests with err. In-flight requests get
+// VoteUnknown, and queued requests get VoteNotSent.
 func (l *link) breakWith(err error) {
 	l.sim.mu.Lock()
 	inFlight, queue := l.inFlight, l.queue
@@ -179,7 +176,7 @@ func (l *link) breakWith(err error) {
 	if gone {
 		l.endSubscription(sub, err)
 	}
-	for i, m := range inFlight { // a nanosecond apart: they belong to several callers
+	for i, m := range inFlight { // 1 ns apart, so that their callers wake in a deterministic order
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteUnknown, Err: err})
 		})
@@ -191,8 +188,8 @@ func (l *link) breakWith(err error) {
 	}
 }
 
-// endConn gives up conn, if it is still the current connection, and sends what is
-// queued on the next one.
+// endConn breaks conn, if it is still the current connection, and sends the queued requests on the
+// next connection.
 func (l *link) endConn(conn *connection, err error) {
 	l.sim.mu.Lock()
 	if l.conn != conn {
@@ -208,7 +205,8 @@ func (l *link) endConn(conn *connection, err error) {
 	}
 }
 
-// expire gives conn up if an answer is overdue.
+// expire breaks conn if a request has timed out. Otherwise it reschedules itself for the next
+// deadline.
 func (l *link) expire(conn *connection) {
 	l.sim.mu.Lock()
 	now, next := l.sim.Log.Now(), time.Duration(math.MaxInt64)

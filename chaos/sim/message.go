@@ -17,31 +17,31 @@ import (
 type message struct {
 	link           *link
 	request        *node.Request
-	command        node.Command // a copy: the request is over before the last copy arrives
+	command        node.Command // copied, because a duplicate may arrive after the request has finished
 	dice           chance.Dice
 	conn           *connection
-	limit          time.Duration // true time at which the answer is overdue
-	answer         node.Answer   // on its way back
-	sub            *subscription // of an OpQueue: on which the server tells its turn
-	isNotification bool          // not a reply, but a notification for an OpQueue
-	grant          *message      // of an OpQueue: its turn, if that came before its reply
+	limit          time.Duration // true time at which the request times out
+	answer         node.Answer   // the server's reply
+	sub            *subscription // for an OpQueue: the subscription that receives its notifications
+	isNotification bool          // the message is a notification for an OpQueue, not a reply
+	grant          *message      // for an OpQueue: a grant notification that overtook the reply
 
-	hold   time.Duration // of an announcement, and of the OpQueue that it has reached
-	waits  int           // counts the calls of endWaitLocked
-	isNext bool          // the OpQueue was answered with Next
+	hold   time.Duration // the hold time that the holder announced; set on the notification and the OpQueue
+	waits  int           // number of endWaitLocked calls; only the latest timer takes effect
+	isNext bool          // the OpQueue's answer had Answer.Next set
 
-	twice bool          // the network duplicates it
-	fault *rule         // the fault of requests that acts on it; nil: none
-	idle  time.Duration // of its connection, before it
+	twice bool          // the network duplicates the request
+	fault *rule         // the request fault that applies to the message, or nil
+	idle  time.Duration // how long the connection was idle before this message
 
-	// When it was on its way, to see whether faults that make it later do so.
-	sent     time.Duration // true time
-	late     delay         // of the request
-	answered time.Duration // true time
-	slow     delay         // of the reply
+	// Send times and injected delays, used to verify that delay faults took effect.
+	sent     time.Duration // true time at which the request was sent
+	late     delay         // delay that faults added to the request
+	answered time.Duration // true time at which the reply was sent
+	slow     delay         // delay that faults added to the reply
 }
 
-// sendLocked sends a request that has begun.
+// sendLocked sends a request. The caller must have called r.Begin.
 func (l *link) sendLocked(r *node.Request) {
 	kind := sent{r.Op, r.Value}
 	l.sent[kind]++
@@ -58,8 +58,8 @@ func (l *link) sendLocked(r *node.Request) {
 	l.inFlight = append(l.inFlight, m)
 	now := l.sim.Log.Now()
 	m.sent, m.idle, l.conn.latest = now, now-l.conn.latest, now
-	// A little later than the client's own timeout, which the client has to keep,
-	// and each at a time of its own.
+	// Time out slightly after r.Timeout, so that the client must enforce its own timeout. The
+	// jitter also gives each message a distinct deadline.
 	m.limit = now + r.Timeout + m.jitter("timeout")
 	if !m.conn.timed {
 		m.conn.timed = true
@@ -68,11 +68,11 @@ func (l *link) sendLocked(r *node.Request) {
 	m.transmitLocked()
 }
 
-// prolonging says how requests make a key last longer.
+// prolonging maps the operations that extend or repair a key to the Text of their events.
 var prolonging = map[node.Op]string{node.OpExtend: history.AnExtension, node.OpHeal: history.AHeal}
 
-// prolongs returns how the command makes a key last longer, or "" if it does not. Resume checks
-// a ticket with an extension of 1 ms, which does not count.
+// prolongs returns the event Text for a command that extends or repairs a key, and "" for other
+// commands. Resume checks a ticket with an extension of 1 ms, which does not count.
 func (c *Cluster) prolongs(command *node.Command) string {
 	if c.Plan.Traffic.Detach > 0 && command.TTL == time.Millisecond {
 		return ""
@@ -80,7 +80,6 @@ func (c *Cluster) prolongs(command *node.Command) string {
 	return prolonging[command.Op]
 }
 
-// recordProlonging records requests that make a key last longer.
 func (l *link) recordProlonging(r *node.Request) {
 	if how := l.sim.prolongs(r.Command); how != "" {
 		e := history.OfKey(history.Prolongs, l.server.number, l.server.nameOf(r.Key), r.Value, 0)
@@ -89,7 +88,7 @@ func (l *link) recordProlonging(r *node.Request) {
 	}
 }
 
-// transmitLocked draws what the network by itself does to the message on its way to the server.
+// transmitLocked applies the network's random latency, loss and duplication to the request.
 func (m *message) transmitLocked() {
 	network := &m.link.sim.network
 	way := m.diceFor("there").In(network.Delay.Ends())
@@ -105,15 +104,15 @@ func (m *message) transmitLocked() {
 	}
 }
 
-// copyLocked has a copy of the request arrive, later than after way. It never comes before the
-// request itself, or the reply would tell of what the copy did.
+// copyLocked schedules the arrival of a duplicate, later than the request's transit time way. A
+// duplicate that arrived first would change the reply to the original request.
 func (m *message) copyLocked(way time.Duration) {
 	again := way + m.diceFor("copy").In(m.link.sim.Plan.Network.Late.Ends()) + m.jitter("copy")
 	m.link.sim.events.after(again+time.Nanosecond, m.arriveCopy)
 }
 
-// applyNetworkFaultsLocked does what faults do to the message on its way to the server, which takes as long as
-// way without them. TCP delivers nothing after a gap: what follows a lost request is lost as well.
+// applyNetworkFaultsLocked applies the active network faults to the request. way is the transit
+// time without faults. As with TCP, a lost request blocks all later requests on its connection.
 func (m *message) applyNetworkFaultsLocked(way time.Duration) {
 	e := m.networkLocked(proxy.ToServer)
 	switch {
@@ -127,7 +126,8 @@ func (m *message) applyNetworkFaultsLocked(way time.Duration) {
 	}
 }
 
-// applyRequestFaultLocked does to the request what its fate says, as far as that happens before its arrival.
+// applyRequestFaultLocked drops, delays or duplicates the request, or resets its connection,
+// according to m.fault. It schedules the arrival of a request that is not lost.
 func (m *message) applyRequestFaultLocked(way time.Duration) {
 	l := m.link
 	switch m.kind() {
@@ -158,7 +158,7 @@ func (m *message) applyRequestFaultLocked(way time.Duration) {
 	}
 }
 
-// kind returns what the fault of requests that acts on the message does; "" if none does.
+// kind returns the kind of the message's request fault, or "" if it has none.
 func (m *message) kind() proxy.Kind {
 	if m.fault == nil {
 		return ""
@@ -166,14 +166,14 @@ func (m *message) kind() proxy.Kind {
 	return m.fault.Kind
 }
 
-// diceFor returns the message's dice for one purpose.
+// diceFor returns the message's deterministic random source for the given purpose.
 func (m *message) diceFor(purpose string) chance.Dice { return m.dice.ForText(purpose) }
 
 func (m *message) jitter(purpose string) time.Duration {
 	return m.diceFor(purpose).For(1).In(jitter.Ends())
 }
 
-// arrive is the arrival of the connection's next request at the server.
+// arrive delivers the connection's next request to the server.
 func (c *connection) arrive() {
 	c.sim.mu.Lock()
 	m := c.arriving[0]
@@ -186,7 +186,7 @@ func (c *connection) arrive() {
 	}
 }
 
-// arriveCopy is the arrival of a copy, which gets no reply.
+// arriveCopy delivers a duplicate of the request to the server, which sends no reply to it.
 func (m *message) arriveCopy() {
 	m.link.sim.mu.Lock()
 	defer m.link.sim.mu.Unlock()
@@ -196,7 +196,8 @@ func (m *message) arriveCopy() {
 	m.arriveLocked(true)
 }
 
-// arriveLocked reports whether the request was lost because the server is down.
+// arriveLocked executes the request, or defers it if the server is paused. It reports whether the
+// request was lost because the server is down.
 func (m *message) arriveLocked(isCopy bool) (lost bool) {
 	s := m.link.server
 	switch {
@@ -216,7 +217,7 @@ func (m *message) arriveLocked(isCopy bool) (lost bool) {
 func (m *message) executeLocked(isCopy bool) {
 	l, s := m.link, m.link.server
 	var answer node.Answer
-	if m.kind() == proxy.ErrorReply { // instead
+	if m.kind() == proxy.ErrorReply { // the error replaces the execution
 		s.recordEffectLocked(m.fault.name)
 		answer = node.Answer{Vote: node.VoteError, Err: errors.New(m.fault.Reply + " simulated")}
 	} else {
@@ -233,7 +234,7 @@ func (m *message) executeLocked(isCopy bool) {
 	case proxy.DropReply:
 		s.recordEffectLocked(m.fault.name)
 		m.conn.dropsReplies = true
-	case proxy.EOFAfterApply: // whether a part of the reply comes before makes no difference here
+	case proxy.EOFAfterApply: // a truncated reply is simulated as no reply
 		s.recordEffectLocked(m.fault.name)
 		m.conn.dropsRequests = true
 		l.sim.events.after(m.diceFor("back").In(l.sim.Plan.Network.Delay.Ends()), func() { l.endConn(m.conn, io.EOF) })
@@ -242,7 +243,8 @@ func (m *message) executeLocked(isCopy bool) {
 	}
 }
 
-// returnLocked sends the reply. After a lost one no other arrives on its connection.
+// returnLocked sends the reply to the client. A lost reply blocks all later replies on its
+// connection.
 func (m *message) returnLocked() {
 	e := m.networkLocked(proxy.ToClient)
 	switch {
@@ -260,7 +262,7 @@ func (m *message) returnLocked() {
 	m.link.sim.events.after(m.conn.toClient-now, m.reply)
 }
 
-// reply is the reply's arrival at the client.
+// reply delivers the reply or notification to the client.
 func (m *message) reply() {
 	l := m.link
 	l.sim.mu.Lock()

@@ -54,7 +54,7 @@ func TestLocksAreGrantedOnALossyNetwork(t *testing.T) {
 			maker, _ := plan.Named("network")
 			p := maker.Make(1, 3)
 			attack := p.Length
-			p.Length += 30 * time.Second // with only the network's random faults
+			p.Length += 30 * time.Second // extra time in which only the network's random faults are active
 			grants := 0
 			for _, b := range run(t, &p, 1).Intervals().Beliefs {
 				if b.From > attack && b.From < p.Length {

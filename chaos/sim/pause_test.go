@@ -12,12 +12,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// A pause of a client that holds nothing harms nobody: a plan of such pauses would show nothing
-// of A4, on a seed here and there. A few holders are just about to release.
+// Pausing a client that holds no lock would not test assumption A4. Almost every long pause must
+// cause a stale write; up to three may hit a holder that is about to release.
 func TestClientPausesTargetHolders(t *testing.T) {
 	for _, test := range []struct {
 		plan string
-		late func(pauses int) (least, most int) // writes
+		late func(pauses int) (least, most int) // expected range of the number of stale writes
 	}{
 		{"long-pause", func(pauses int) (int, int) { return pauses - 3, pauses }},
 		{"short-pause", func(int) (int, int) { return 0, 0 }},

@@ -13,7 +13,7 @@ const longRunning = 24 * time.Hour
 // A serverProcess is one run of a server, from its start until it is killed.
 type serverProcess struct {
 	restarts int           // how many processes the server had before
-	started  time.Duration // on the server's clock
+	started  time.Duration // start time on the server's clock
 }
 
 // startLocked starts a new process on a server that is down.

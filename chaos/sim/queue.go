@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// An eventQueue calls functions at their times, ordered by time and then by
-// number, from one goroutine, which close ends. (One timer per event would do as
-// well, but each timer function gets a new goroutine whose stack has to grow
-// first, which is a quarter of a simulation's cost.) The functions must not wait
-// for time to pass. Use newEventQueue: the zero value is not ready.
+// An eventQueue calls scheduled functions from a single goroutine, ordered by time and then by
+// insertion. The functions must not sleep. One timer per event would also work, but each timer
+// function runs in a new goroutine, and growing those stacks costs a quarter of a simulation's
+// time. Create an eventQueue with newEventQueue, and stop it with close.
 type eventQueue struct {
 	timer *time.Timer   // expires when the next event is due
 	ended chan struct{} // closed when the goroutine has ended
@@ -27,7 +26,7 @@ func newEventQueue() *eventQueue {
 	return q
 }
 
-// close drops what is left and waits for the goroutine to end.
+// close discards the pending events and waits for the goroutine to exit.
 func (q *eventQueue) close() {
 	q.mu.Lock()
 	q.closed = true
@@ -82,7 +81,7 @@ func (q *eventQueue) next() (f func(), closed bool) {
 }
 
 type event struct {
-	at     time.Duration // on the bubble's clock
+	at     time.Duration // due time on the synctest clock
 	number int
 	f      func()
 }

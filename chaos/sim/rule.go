@@ -8,23 +8,24 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// A rule is a fault of messages that acts on a server's links. There is no proxy in the
-// simulation, which does to messages what a proxy with this fault does.
+// A rule is an active message fault on a server's links. The simulation has no proxy, so it applies
+// the equivalent of the proxy.Fault itself.
 type rule struct {
 	proxy.Fault
-	name    string              // of the plan's fault
-	clients []int               // whose messages it acts on; none: all
-	passed  map[*connection]int // requests that it could act on; of all connections under nil
-	held    []func()            // what happens to the messages that it holds, once it has ended
+	name    string              // the fault's name in the plan
+	clients []int               // the affected clients; empty means all
+	passed  map[*connection]int // matching requests so far, by connection; under nil unless PerConn
+	held    []func()            // functions that deliver the held messages when the fault ends
 }
 
-// carried are the kinds of faults that the simulation can carry out: those of whole messages.
+// supportedKinds lists the proxy faults that can be simulated. They act on whole messages, because
+// the simulation has no byte stream.
 var supportedKinds = []proxy.Kind{
 	proxy.Latency, proxy.Blackhole, proxy.Forget, proxy.Hold,
 	proxy.DropRequest, proxy.DropReply, proxy.EOFAfterApply, proxy.Reset, proxy.LateDeliver, proxy.Duplicate, proxy.ErrorReply,
 }
 
-// disturb makes a fault of messages act on the server's links until end is called.
+// addRule applies a message fault to the server's links until end is called.
 func (s *server) addRule(step *plan.Step, fault proxy.Fault) (end func()) {
 	r := &rule{Fault: fault, name: step.Fault, clients: step.Clients, passed: map[*connection]int{}}
 	s.sim.change(func() { s.rules = append(s.rules, r) })
@@ -42,7 +43,8 @@ func (r *rule) concerns(client int) bool {
 	return len(r.clients) == 0 || slices.Contains(r.clients, client)
 }
 
-// acts reports whether a fault of requests acts on the next one of the connection.
+// acts counts a request on the connection and reports whether the fault applies to it. The fault
+// skips the first r.After requests.
 func (r *rule) acts(on *connection) bool {
 	if !r.PerConn {
 		on = nil
@@ -51,19 +53,20 @@ func (r *rule) acts(on *connection) bool {
 	return r.passed[on] > r.After
 }
 
-// A delay is what faults add to a message's way.
+// A delay is the extra transit time that faults add to a message.
 type delay struct {
 	sum time.Duration
-	by  []string // the plan's faults
+	by  []string // names of the faults that contributed
 }
 
-// addLocked draws how much longer the message takes because of the rule.
+// addLocked adds the rule's random delay for the message.
 func (d *delay) addLocked(m *message, r *rule) {
 	d.sum += m.diceFor(r.name).In(r.Min, r.Max) + m.jitter(r.name)
 	d.by = append(d.by, r.name)
 }
 
-// recordEffectLocked records that the faults have had their effect, if the way took as long as they say.
+// recordEffectLocked records that the faults took effect, if the measured transit time took is at
+// least the injected delay.
 func (d *delay) recordEffectLocked(s *server, took time.Duration) {
 	if took < d.sum {
 		return
@@ -73,14 +76,15 @@ func (d *delay) recordEffectLocked(s *server, took time.Duration) {
 	}
 }
 
-// An effect is what faults of the network do to a message on its way.
+// An effect is the combined result of the network faults for one message.
 type effect struct {
 	lost bool
 	late delay
-	hold *rule // it stays where it is until this ends; nil: it does not
+	hold *rule // the rule that holds the message back until the rule ends, or nil
 }
 
-// networkLocked returns what the faults of the network do to the message.
+// networkLocked returns the effect of the active network faults on the message, in the given
+// direction.
 func (m *message) networkLocked(to proxy.Direction) (e effect) {
 	s := m.link.server
 	for _, r := range s.rules {
@@ -101,8 +105,7 @@ func (m *message) networkLocked(to proxy.Direction) (e effect) {
 	return e
 }
 
-// requestFaultLocked returns the fault of requests that acts on the message; nil if none does. Of several
-// it is the first.
+// requestFaultLocked returns the first active request fault that applies to the message, or nil.
 func (m *message) requestFaultLocked() *rule {
 	for _, r := range m.link.server.rules {
 		if r.Kind.OfCommands() && r.concerns(m.link.client) && r.acts(m.conn) {

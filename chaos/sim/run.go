@@ -1,7 +1,7 @@
-// Package sim runs plans in simulated time: the real client, nodes in memory, and
-// a network and clocks that do what the seed says. The same plan and seed usually
-// give the same history, event for event. The runtime's order of goroutines can change
-// it, for example after a preemption or in a plan with lock sets.
+// Package sim runs plans in simulated time, with the real client, in-memory nodes, and a network
+// and clocks driven by a seed. The same plan and seed usually produce an identical history.
+// Goroutine scheduling can change the history, for example after a preemption or in a plan with
+// lock sets.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package sim
@@ -19,9 +19,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic"
 )
 
-// Run carries out the plan in a bubble of its own. Clients take their tokens from
-// crypto/rand, whose source Run replaces by one that follows from the seed: nothing
-// else in the process may use crypto/rand while Run runs.
+// Run executes the plan in a new synctest bubble. To make lock tokens reproducible, it replaces
+// crypto/rand.Reader with a seeded source, so nothing else in the process may use crypto/rand until
+// Run returns.
 func Run(t *testing.T, p *plan.Plan, seed uint64) *history.History {
 	var c *Cluster
 	h := run(t, p, seed, func(s cluster.Setup) (cluster.Cluster, error) {
@@ -37,10 +37,9 @@ func Run(t *testing.T, p *plan.Plan, seed uint64) *history.History {
 	return h
 }
 
-// RunWire is Run on nodes that clients reach by their real connections, with go-redis and the
-// scripts; see [cluster.NewWire]. Pauses before a new connection are the lock's own and come
-// from the runtime's random source, so the same seed makes the same attack, not the same
-// history.
+// RunWire is like Run, but clients use the real transport, go-redis and the Lua scripts; see
+// [cluster.NewWire]. The library's reconnect backoff uses the runtime's random source, so a seed
+// reproduces the fault schedule but not the exact history.
 func RunWire(t *testing.T, p *plan.Plan, seed uint64) *history.History {
 	h := run(t, p, seed, cluster.NewWire)
 	if h != nil {
@@ -50,16 +49,15 @@ func RunWire(t *testing.T, p *plan.Plan, seed uint64) *history.History {
 	return h
 }
 
-// reconnecting is how much longer a node may keep what failed attempts left if their clients
-// have to connect first: an attempt that began in a partition gets company after a second,
-// a failed one is followed by a pause of up to a second and a half, and meanwhile the
-// deletions are a second apart.
+// reconnecting is the extra time allowed for deleting the keys of failed attempts when a client
+// must reconnect first. A dial that hangs in a partition is joined by a second dial after 1 s, a
+// failed dial is followed by a backoff of up to 1.5 s, and deletions are retried once per second.
 const reconnecting = 2500 * time.Millisecond
 
 func run(t *testing.T, p *plan.Plan, seed uint64, newCluster func(cluster.Setup) (cluster.Cluster, error)) *history.History {
 	var h *history.History
 	defer seedTokens(seed)()
-	// One processor does what happens at the same instant in the same order every time.
+	// With GOMAXPROCS=1, goroutines that wake at the same instant run in a reproducible order.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()

@@ -20,22 +20,22 @@ import (
 type server struct {
 	sim    *Cluster
 	number int
-	store  *redlocktest.Node // keys, which expire by clock
-	conn   node.Node         // to store
+	store  *redlocktest.Node // holds the keys, which expire on the server's clock
+	conn   node.Node         // the server's own connection to store
 	clock  *clock.Skewed
 	rate   float64
 
 	// guarded by sim.mu
-	down        string              // the fault that took it down
-	paused      bool                // it does not execute commands
-	full        bool                // its disk: it changes nothing
+	down        string              // name of the fault that took the server down; "" while it is up
+	paused      bool                // the server defers commands until it resumes
+	full        bool                // the disk is full, so the server rejects writes
 	held        []func()            // commands that arrived while it was paused, in order
-	rules       []*rule             // faults of messages that act now
-	kept        map[string]string   // by key: the value that was set last
-	polls       map[string]*message // by value: who wanted to queue it last
-	unconfirmed map[string]bool     // faults that act and have not shown an effect yet
+	rules       []*rule             // active message faults
+	kept        map[string]string   // the latest value of each key
+	polls       map[string]*message // the latest OpQueue of each value
+	unconfirmed map[string]bool     // faults for which no Seen event has been recorded yet
 
-	process   serverProcess // the current one, or the last while the server is down
+	process   serverProcess // the current process, or the last one while the server is down
 	snapshots *snapshots    // nil unless the plan restarts nodes from snapshots
 }
 
@@ -54,11 +54,10 @@ func newServer(c *Cluster, number int) *server {
 	return s
 }
 
-// errDiskFull is the reply of a server that cannot write to its disk.
 var errDiskFull = errors.New("MISCONF simulated")
 
-// writes reports whether the server would have to change something for the command. SET is
-// refused before it is carried out, whatever the server keeps; a script when it comes to a write.
+// writes reports whether a server with a full disk must reject the command. Redis rejects a plain
+// SET regardless of the key's state, but rejects a script only when the script attempts a write.
 func (s *server) writes(c *node.Command) bool {
 	value, left, ok := s.store.Get(c.Key)
 	switch {
@@ -77,7 +76,7 @@ func (s *server) writes(c *node.Command) bool {
 	}
 }
 
-// execute executes a command and records what it changed. sim.mu is held.
+// execute executes a command and records the resulting events. The caller must hold sim.mu.
 func (s *server) execute(m *message) (answer node.Answer) {
 	c := m.command
 	s.sim.countLocked()
@@ -87,7 +86,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 			s.recordEffectLocked(plan.DiskFull)
 			return node.Answer{Vote: node.VoteError, Err: errDiskFull}
 		}
-		c.Pass = false // the queue stays as it is
+		c.Pass = false // passing the lock to a waiter would be a write
 	}
 	if c.Op == node.OpQueue {
 		answer = s.enqueue(m)
@@ -97,7 +96,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 	switch {
 	case c.Op == node.OpExtend && answer.Vote == node.VoteAbsent:
 		s.sim.Log.Add(history.OfKey(history.Missing, s.number, s.nameOf(c.Key), c.Value, 0))
-	case answer.Vote != node.VoteYes, c.Op == node.OpRaise: // no key is concerned
+	case answer.Vote != node.VoteYes, c.Op == node.OpRaise: // no lock key changed
 	case c.Op == node.OpRelease:
 		delete(s.kept, c.Key)
 		e := history.OfKey(history.Deleted, s.number, s.nameOf(c.Key), c.Value, 0)
@@ -119,7 +118,7 @@ func (s *server) execute(m *message) (answer node.Answer) {
 	return answer
 }
 
-// recordKept records that a key was set or prolonged, and returns its value.
+// recordKept records a Kept event for a key that was set or extended, and returns the key's value.
 func (s *server) recordKept(key string, fence int64, how string) (value string) {
 	value, left, _ := s.store.Get(key)
 	s.kept[key] = value
@@ -129,21 +128,21 @@ func (s *server) recordKept(key string, fence int64, how string) (value string) 
 	return value
 }
 
-// nameOf returns the name of the lock that has the key.
+// nameOf returns the lock name for a Redis key.
 func (s *server) nameOf(key string) string { return strings.TrimPrefix(key, s.sim.Plan.KeyPrefix) }
 
-// until returns the true time at which a key with this TTL on the server's clock
-// expires; zero for a negative TTL: never.
+// until converts a TTL on the server's clock to an expiry in true time. It returns zero for a
+// negative TTL, which means that the key never expires.
 func (s *server) until(ttl time.Duration) time.Duration {
 	if ttl < 0 {
 		return 0
 	}
-	ttl -= s.clock.Now() % time.Millisecond // it counts from the beginning of this one
+	ttl -= s.clock.Now() % time.Millisecond // the TTL counts from the start of the current millisecond
 	return s.sim.Log.Now() + time.Duration(float64(ttl)/s.rate)
 }
 
-// announce records when the server's keys expire now, after a change of its clock
-// or its data. Keys expire lazily, so the step back of a strobe can revive an expired key.
+// recordExpiries records the current expiry of every key after a change of the server's clock or
+// data. Keys expire lazily, so the backward jump of a clock strobe can revive an expired key.
 func (s *server) recordExpiries(fault string) {
 	s.sim.mu.Lock()
 	defer s.sim.mu.Unlock()
@@ -160,7 +159,7 @@ func (s *server) recordExpiries(fault string) {
 	}
 }
 
-// recordEffectLocked records, once per fault, that the fault had an effect.
+// recordEffectLocked records a Seen event the first time that an injected fault takes effect.
 func (s *server) recordEffectLocked(fault string) {
 	if s.unconfirmed[fault] {
 		delete(s.unconfirmed, fault)

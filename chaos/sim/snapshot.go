@@ -11,12 +11,12 @@ import (
 // snapshots are all past states of a server's keys and fencing counters. Queues are not included:
 // their waiters lose their connections in a restart.
 type snapshots struct {
-	keys     []string   // all that commands have named
-	counters []counter  // all that commands have named
-	taken    []snapshot // by time
+	keys     []string   // every key that a command has used
+	counters []counter  // every fencing counter that a command has used
+	taken    []snapshot // sorted by time
 }
 
-// A snapshot is the state of a server from a true time on.
+// A snapshot is the state of a server at one point in true time.
 type snapshot struct {
 	at     time.Duration
 	keys   []storedKey

@@ -15,9 +15,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// Start carries out a job in a process of its own, which runs this program again, and
-// calls onResult with every result as it comes. The error says at which seed the process
-// failed, and how.
+// Start runs the job in a child process that re-executes this program, and calls onResult for each
+// result as it arrives. If the process fails, the error is a [FailedError] with the seed.
 func Start(ctx context.Context, job Job, onResult func(Result)) error {
 	program, err := os.Executable()
 	if err != nil {
@@ -26,8 +25,8 @@ func Start(ctx context.Context, job Job, onResult func(Result)) error {
 	return StartProgram(ctx, program, nil, job, onResult)
 }
 
-// StartProgram is Start with another program that links this package, and variables
-// added to its environment.
+// StartProgram is like Start, but runs the given program, which must import this package. It adds
+// env to the program's environment.
 func StartProgram(ctx context.Context, program string, env []string, job Job, onResult func(Result)) error {
 	data, err := json.Marshal(job)
 	if err != nil {
@@ -37,7 +36,7 @@ func StartProgram(ctx context.Context, program string, env []string, job Job, on
 	cmd.Env = append(append(os.Environ(), env...), reexec.Variable(workerRole, ""))
 	cmd.Stdin = bytes.NewReader(data)
 	cmd.WaitDelay = time.Second
-	var errs process.Tail // written by the process, and below
+	var errs process.Tail // collects stderr, and the lines of stdout that are not results
 	cmd.Stderr = &errs
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -53,7 +52,7 @@ func StartProgram(ctx context.Context, program string, env []string, job Job, on
 	for lines.Scan() {
 		var r Result
 		if json.Unmarshal(lines.Bytes(), &r) != nil || lines.Bytes()[0] != '{' {
-			_, _ = errs.Write(append(lines.Bytes(), '\n')) // what package testing prints
+			_, _ = errs.Write(append(lines.Bytes(), '\n')) // output of package testing
 			continue
 		}
 		if seed = r.Seed; !r.Begun {
@@ -72,11 +71,11 @@ func StartProgram(ctx context.Context, program string, env []string, job Job, on
 	}
 }
 
-// A FailedError is a process that did not carry out its job to the end.
+// A FailedError reports that a worker process did not finish its job.
 type FailedError struct {
-	Seed   uint64 // of the schedule that it failed at
-	Err    error  // nil: it ended as if all was well
-	Output string // the end of what it printed: a panic's trace, or what package testing says
+	Seed   uint64 // the seed that was running
+	Err    error  // nil if the process exited with status 0
+	Output string // the end of the process's output, such as a panic trace or a test failure
 }
 
 func (e *FailedError) Error() string {

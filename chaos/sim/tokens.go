@@ -8,9 +8,8 @@ import (
 	"sync"
 )
 
-// seedTokens makes crypto/rand, from which clients have their tokens, yield what
-// follows from the seed, until restore is called. (testing/cryptotest does the
-// same in test binaries only.)
+// seedTokens makes crypto/rand, the source of lock tokens, deterministic until restore is called.
+// Package testing/cryptotest does the same, but works only in test binaries.
 func seedTokens(seed uint64) (restore func()) {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)

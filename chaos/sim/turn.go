@@ -10,17 +10,19 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// An ear is the connection on which a server tells a link whose turn it is: see [node.OpQueue].
+// A subscription is the connection on which a server sends queue notifications to a link; see
+// [node.OpQueue].
 type subscription struct {
 	*connection
-	server node.Node // its end there, to the server's store: a value waits for its turn as long as that is open
+	server node.Node // the server's end of the connection; closing it disconnects the waiters
 
 	// guarded by sim.mu
-	parked []*message // requests that wait for their turn, in the order of the replies that said so
-	ended  bool       // the server has noticed its end
+	parked []*message // waiting OpQueue requests, in the order of their replies
+	ended  bool       // the server has detected that the connection is closed
 }
 
-// subscribeLocked returns the link's ear. It lasts until a fault ends it, or the link does.
+// subscribeLocked returns the link's subscription, creating it if necessary. The subscription lasts
+// until a fault breaks it or the link is closed.
 func (l *link) subscribeLocked() *subscription {
 	if l.sub == nil {
 		l.sub = &subscription{connection: l.sim.newConnection(), server: l.server.store.Conn()}
@@ -28,8 +30,9 @@ func (l *link) subscribeLocked() *subscription {
 	return l.sub
 }
 
-// enqueue has the store execute an OpQueue. If that has to wait, Left is for how long, and the
-// store does not answer it again: its turn is told on the link's ear.
+// enqueue executes an OpQueue on the store. If the request must wait, the answer's Left is the
+// maximum wait. The store then sends no second answer; a grant arrives as a notification on the
+// link's subscription.
 func (s *server) enqueue(m *message) (answer node.Answer) {
 	c, conn := &m.command, m.sub.server
 	if m.sub.ended {
@@ -40,7 +43,7 @@ func (s *server) enqueue(m *message) (answer node.Answer) {
 	r := node.NewRequest(c, time.Hour, func(a node.Answer) { answers <- a })
 	conn.Send(r)
 	waits := r.Withdraw(nil)
-	if r.IsAnswered() { // by the store, too, which may do so apart if there is no patience
+	if r.IsAnswered() { // receive the answer, which the store may send from another goroutine
 		answer = <-answers
 	}
 	if waits {
@@ -64,8 +67,9 @@ func (s *server) announceHoldLocked(c *node.Command) {
 	}
 }
 
-// notifyLocked notifies the waiter with this value: of a grant if hold is zero, and otherwise of the
-// hold that the current holder expects.
+// notifyLocked sends a notification to the waiter with this value. If hold is zero, the
+// notification is a grant. Otherwise it announces how long the current holder expects to hold the
+// lock.
 func (s *server) notifyLocked(value string, hold time.Duration) {
 	poll := s.polls[value]
 	if poll == nil || poll.sub.ended {
@@ -97,13 +101,13 @@ func (s *server) notifyLocked(value string, hold time.Duration) {
 		}
 	}
 	m.returnLocked()
-	if m.conn.dropsReplies { // the client asks the server now and then whether it is there
+	if m.conn.dropsReplies { // the client's periodic health check detects the dead subscription
 		s.sim.events.after(m.diceFor("silence").In(time.Second, 2*time.Second), func() { m.link.endSubscription(m.sub, node.ErrTimeout) })
 	}
 }
 
-// hear handles the arrival of a notification. It may overtake the poll's reply, or arrive after the
-// poll has ended.
+// receiveNotification handles the arrival of a notification. The notification may overtake the
+// poll's reply, or arrive after the poll has ended.
 func (m *message) receiveNotification() {
 	l, value := m.link, m.command.Value
 	l.sim.mu.Lock()
@@ -134,7 +138,8 @@ func (m *message) receiveNotification() {
 	}
 }
 
-// park takes the reply that the value has to wait.
+// park handles a VoteQueued reply. The request waits for a notification, unless the grant has
+// already arrived or the subscription has ended.
 func (m *message) park() {
 	l := m.link
 	m.request.Park()
@@ -177,8 +182,8 @@ func (m *message) endWaitLocked(wait time.Duration) {
 	})
 }
 
-// endSubscription gives up e, if it is still the link's ear. Its requests are answered: they may miss
-// their turn.
+// endSubscription ends e, if it is still the link's subscription. It answers the parked requests
+// with err, because they could miss their notifications.
 func (l *link) endSubscription(e *subscription, err error) {
 	l.sim.mu.Lock()
 	defer l.sim.mu.Unlock()
@@ -186,7 +191,7 @@ func (l *link) endSubscription(e *subscription, err error) {
 		return
 	}
 	l.sub = nil
-	for i, m := range e.parked { // a nanosecond apart: they belong to several callers
+	for i, m := range e.parked { // 1 ns apart, so that their callers wake in a deterministic order
 		l.sim.events.after(time.Duration(i), func() {
 			m.request.Answer(node.Answer{Vote: node.VoteQueued, Value: m.answer.Value, Err: err, RunID: m.answer.RunID, Uptime: m.answer.Uptime})
 		})
@@ -195,8 +200,9 @@ func (l *link) endSubscription(e *subscription, err error) {
 	l.hangUpLocked(e, l.sim.dice.For(uint64(l.number), uint64(l.sim.Log.Now())).ForText("hang up"))
 }
 
-// hangUpLocked has the server notice the end of an ear: at once if it is down, else when it hears
-// of it, which TCP tries again and again.
+// hangUpLocked closes the server's end of a subscription: immediately if the server is down, and
+// otherwise when the client's FIN arrives. As in TCP, a FIN that a network fault blocks is
+// retransmitted.
 func (l *link) hangUpLocked(e *subscription, dice chance.Dice) {
 	m := &message{link: l, conn: e.connection, dice: dice}
 	way, then := dice.In(l.sim.Plan.Network.Delay.Ends()), func() { e.ended = true; _ = e.server.Close() }

@@ -12,13 +12,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// The lock's own connections, go-redis and the scripts, in simulated time. That a bubble ends
-// also shows that none of them leaves a goroutine.
+// This test runs the real transport, go-redis and the Lua scripts in simulated time. It also
+// detects goroutine leaks, because synctest fails if a goroutine remains.
 func TestEveryFaultTakesEffectOnRealConnections(t *testing.T) {
 	logging.Disable()
 	maker, _ := plan.Named("calm")
 	for _, f := range plan.Faults {
-		if f.Name == plan.Cut || f.Name == plan.RestartStale { // these need a machine or snapshots
+		if f.Name == plan.Cut || f.Name == plan.RestartStale { // the wire backend has no hosts and no snapshots
 			continue
 		}
 		p := maker.Make(1, 3)

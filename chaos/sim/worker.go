@@ -19,36 +19,36 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// A Job is a series of schedules: those of Seeds First, First+Stride and so on.
+// A Job is a series of simulation runs (schedules), with the seeds First, First+Stride and so on.
 type Job struct {
-	Wire   bool       `json:"wire,omitempty"`   // see RunWire
-	Plan   string     `json:"plan"`             // its name in the catalogue
-	Data   *plan.Plan `json:"data,omitempty"`   // or the plan itself
-	Nodes  int        `json:"nodes"`            // of a plan by name
+	Wire   bool       `json:"wire,omitempty"`   // use RunWire instead of Run
+	Plan   string     `json:"plan"`             // name of a plan in plan.Catalog
+	Data   *plan.Plan `json:"data,omitempty"`   // if not nil, the plan to run instead of the named plan
+	Nodes  int        `json:"nodes"`            // number of nodes for the named plan
 	First  uint64     `json:"first"`            // the first seed
-	Stride uint64     `json:"stride,omitempty"` // from one seed to the next
-	Count  int        `json:"count"`            // how many
-	Write  string     `json:"write,omitempty"`  // where to write the last history
+	Stride uint64     `json:"stride,omitempty"` // difference between consecutive seeds; 0 means 1
+	Count  int        `json:"count"`            // number of seeds
+	Write  string     `json:"write,omitempty"`  // if set, the file that receives the last history
 	Hash   bool       `json:"hash,omitempty"`   // whether to set Result.Hash
 }
 
 // A Result is the result of one schedule.
 type Result struct {
 	Seed    uint64         `json:"seed"`
-	Begun   bool           `json:"begun,omitempty"` // no result yet: a crash is this seed's
+	Begun   bool           `json:"begun,omitempty"` // marks the start of a seed, so that a crash can be attributed to it
 	Verdict check.Verdict  `json:"verdict,omitempty"`
 	Why     string         `json:"why,omitempty"`
-	Checks  []string       `json:"checks,omitempty"` // those that found something
+	Checks  []string       `json:"checks,omitempty"` // names of the checks that had findings
 	Hash    string         `json:"hash,omitempty"`
-	True    time.Duration  `json:"true,omitempty"` // how long it was in its own time
+	True    time.Duration  `json:"true,omitempty"` // duration of the run in simulated time
 	Stats   Stats          `json:"stats"`
-	Rates   check.Rates    `json:"rates"`          // of a plan that KeepsPace
-	Seen    map[string]int `json:"seen,omitempty"` // how often each fault that acted was seen to take effect
+	Rates   check.Rates    `json:"rates"`          // grant rates; set only if the plan has KeepsPace
+	Seen    map[string]int `json:"seen,omitempty"` // by fault name: how often it was observed to take effect
 }
 
-// Stats are counts that add up.
+// Stats holds counts that can be summed over runs.
 type Stats struct {
-	Attempts    int `json:"attempts"` // rounds of SETs
+	Attempts    int `json:"attempts"` // acquisition attempts (rounds of SETs)
 	Calls       int `json:"calls"`
 	Contended   int `json:"contended"`
 	Grants      int `json:"grants"`
@@ -56,14 +56,14 @@ type Stats struct {
 	LostUpdates int `json:"lost_updates"`
 	StaleWrites int `json:"stale_writes"`
 
-	// Of locks with a fence; see check.Numbers.
+	// Counts for locks with a fencing token; see check.Numbers.
 	Fenced      int `json:"fenced"`
 	Small       int `json:"small"`
 	Misnumbered int `json:"misnumbered"`
 	Refused     int `json:"refused"`
 	FencedLost  int `json:"fenced_lost"`
 
-	// Of plans with restarts; see check.Stats and check.Resumption.
+	// Counts for plans with restarts; see check.Stats and check.Resumption.
 	LossesWhileHeld int           `json:"losses_while_held,omitempty"`
 	Resumptions     int           `json:"resumptions,omitempty"`
 	SlowestResume   time.Duration `json:"slowest_resume,omitempty"` // a maximum, not a sum
@@ -72,16 +72,16 @@ type Stats struct {
 	DuringFaults int `json:"during_faults,omitempty"`
 	Delayed      int `json:"delayed,omitempty"`
 
-	// See history.Header.
+	// Early attempts of waiters, and the locks that they won; see history.Header.
 	EarlyAttempts int `json:"early_attempts,omitempty"`
 	EarlyGrants   int `json:"early_grants,omitempty"`
 
-	// Of plans with tickets and lock sets; see check.Stats.
+	// Counts for plans with tickets and lock sets; see check.Stats.
 	history.Mix
 	LongestWait time.Duration `json:"longest_wait,omitempty"` // a maximum, not a sum
 }
 
-// Add adds other.
+// Add adds the counts of other to s.
 func (s *Stats) Add(other Stats) {
 	s.Attempts += other.Attempts
 	s.Calls += other.Calls
@@ -106,7 +106,6 @@ func (s *Stats) Add(other Stats) {
 	s.LongestWait = max(s.LongestWait, other.LongestWait)
 }
 
-// plan returns the plan of a seed.
 func (j *Job) plan(seed uint64) (*plan.Plan, error) {
 	if j.Data != nil {
 		return j.Data, j.Data.Validate()
@@ -119,7 +118,7 @@ func (j *Job) plan(seed uint64) (*plan.Plan, error) {
 	return &p, p.Validate()
 }
 
-// workerRole is that of a process that carries out a job.
+// workerRole is the reexec role of a process that runs a Job.
 const workerRole = "sim-worker"
 
 func init() { reexec.Register(workerRole, work) }
@@ -127,8 +126,8 @@ func init() { reexec.Register(workerRole, work) }
 // work runs the job on standard input and writes one result per line to standard output. It does
 // not return: simulated time needs package testing, which exits the process.
 func work(string) (status int) {
-	debug.SetGCPercent(400) // short runs, each of which leaves everything behind
-	runtime.GOMAXPROCS(1)   // once: Run, which needs it, would otherwise stop the world twice per schedule
+	debug.SetGCPercent(400) // collect less often: runs are short, and their data is all garbage afterwards
+	runtime.GOMAXPROCS(1)   // set once here, or Run would stop the world twice per schedule to change it
 	var job Job
 	if err := json.NewDecoder(os.Stdin).Decode(&job); err != nil {
 		fmt.Fprintln(os.Stderr, "sim: job:", err)
@@ -146,7 +145,7 @@ func (j *Job) run(t *testing.T) {
 	out := json.NewEncoder(os.Stdout)
 	emit := func(r Result) {
 		if err := out.Encode(r); err != nil {
-			os.Exit(2) // the program that started this one has ended
+			os.Exit(2) // the parent process has exited
 		}
 	}
 	runPlan := Run
