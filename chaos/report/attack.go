@@ -11,7 +11,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// attacks sums up episodes by fault. Clients ask for locks until asked.
+// attacks summarizes the episodes of each kind of fault. The parameter asked is the time at which
+// clients stopped requesting locks.
 func attacks(episodes []history.Episode, grants []grant, asked time.Duration) []Attack {
 	times := make([]time.Duration, len(grants))
 	for i := range grants {
@@ -29,8 +30,8 @@ func attacks(episodes []history.Episode, grants []grant, asked time.Duration) []
 	return all
 }
 
-// beside is how long before a fault and after its end grants are counted. In a shorter time there
-// would be too few, in a longer one there would be other faults.
+// rateWindow is how long before and after a fault the grant rate is measured. A shorter window
+// would contain too few grants, and a longer window would include other faults.
 const rateWindow = 500 * time.Millisecond
 
 func attack(fault string, episodes []history.Episode, times []time.Duration, asked time.Duration) Attack {
@@ -83,7 +84,7 @@ func perSecond(count int, in time.Duration) float64 {
 	return float64(count) / in.Seconds()
 }
 
-// where returns the nodes and clients: "nodes 1-5", "clients 2 and 3".
+// where describes the targets of the episodes, such as "nodes 1-5" or "clients 2 and 3".
 func where(episodes []history.Episode) string {
 	var nodes, clients []int
 	for i := range episodes {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// clocks returns the clocks that were measured, those of nodes first.
+// clocks summarizes the measured offsets of each clock, with nodes before clients.
 func clocks(h *history.History) []Clock {
 	type owner struct{ node, client int }
 	at := map[owner]int{}

@@ -22,8 +22,8 @@ const (
 	HistoryFile   = "history.jsonl"
 	TimelineFile  = "timeline.svg"
 	PorcupineFile = "porcupine.html"
-	RoundsFile    = "rounds.jsonl" // of a soak
-	StderrFile    = "stderr.txt"   // of the command under test
+	RoundsFile    = "rounds.jsonl" // written only by a soak
+	StderrFile    = "stderr.txt"   // stderr of the command under test
 )
 
 // part is the suffix of a file that is being written.
@@ -32,12 +32,12 @@ const partSuffix = ".part"
 // ErrNotOurs means that a folder has files that are not from a report.
 var ErrNotOurs = errors.New("it contains files that are not part of a chaos report; empty it or choose another folder")
 
-// A Folder is where a report goes.
+// A Folder is the output directory of a report.
 type Folder struct{ path string }
 
-// OpenFolder makes sure, before a run, that its report can go to path. It creates the folder if
-// necessary. A folder with anything but an earlier report, which Write will replace, is refused
-// with ErrNotOurs.
+// OpenFolder checks, before a run, that a report can be written to path, and creates the folder if
+// necessary. It returns ErrNotOurs if the folder contains anything other than an earlier report,
+// which Write will replace.
 func OpenFolder(path string) (*Folder, error) {
 	if err := os.MkdirAll(path, 0o777); err != nil {
 		return nil, fmt.Errorf("report: %w", err)
@@ -48,17 +48,17 @@ func OpenFolder(path string) (*Folder, error) {
 	return &Folder{path}, nil
 }
 
-// Path returns where the folder is.
+// Path returns the folder's path.
 func (f *Folder) Path() string { return f.path }
 
-// Pictures write the pictures of a run. Nil ones are left out.
+// Pictures holds the functions that render a run's pictures. A nil function omits its picture.
 type Pictures struct {
 	Timeline  func(io.Writer) error
 	Porcupine func(io.Writer) error
 }
 
-// Write writes the run's history, its pictures, its summary, which it returns, and a page that shows
-// them. Each file is written atomically.
+// Write writes the run's history, pictures, summary and index page, and returns the summary. Each
+// file is written atomically.
 func (f *Folder) Write(run Run, pictures Pictures) (Summary, error) {
 	summary := Summarize(run)
 	summary.History = run.History.Hash()
@@ -102,7 +102,7 @@ func (f *Folder) write(run Run, pictures Pictures, summary *Summary) error {
 	return f.index(run.Exit, run.Reason, []Section{{Folder: "."}})
 }
 
-// picture writes a picture, or removes that of another run.
+// picture writes a picture. If write is nil, it removes the picture left by an earlier run.
 func (f *Folder) picture(name string, write func(io.Writer) error) error {
 	if write == nil {
 		return f.remove(name)
@@ -117,7 +117,7 @@ func (f *Folder) remove(name string) error {
 	return nil
 }
 
-// file writes to another name first, so that a file under its own name is always complete.
+// file writes a file atomically, by writing a temporary file and renaming it.
 func (f *Folder) file(name string, write func(io.Writer) error) (err error) {
 	path := filepath.Join(f.path, name)
 	file, err := os.Create(path + partSuffix)
@@ -126,7 +126,7 @@ func (f *Folder) file(name string, write func(io.Writer) error) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			_ = os.Remove(path + partSuffix) // the error that matters is known
+			_ = os.Remove(path + partSuffix) // best effort; the original error is returned
 		}
 	}()
 	out := bufio.NewWriter(file)
@@ -137,7 +137,7 @@ func (f *Folder) file(name string, write func(io.Writer) error) (err error) {
 	return os.Rename(path+partSuffix, path)
 }
 
-// ours returns nil for a folder that is empty or has a report, complete or not.
+// checkFolder returns nil if the folder is empty or contains only a report, complete or not.
 func checkFolder(path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -161,7 +161,7 @@ func checkFolder(path string) error {
 			whole[name] = true
 		}
 	}
-	// Other programs may use such names, too.
+	// Other programs may use the same file names, so check the contents too.
 	if err := checkIndex(path); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func checkFolder(path string) error {
 		return checkSummary(filepath.Join(path, SummaryFile))
 	case whole[HistoryFile]:
 		return checkHistory(filepath.Join(path, HistoryFile))
-	case len(whole) > 0: // history.jsonl comes first
+	case len(whole) > 0: // a report writes history.jsonl first, so these files are not from a report
 		return ErrNotOurs
 	}
 	return nil

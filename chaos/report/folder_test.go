@@ -68,7 +68,7 @@ func TestAReportReplacesAnEarlierOne(t *testing.T) {
 	require.NoError(t, err)
 	_, err = folder.Write(sample.Kleppmann(), pictures)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(path, "timeline.svg.part"), nil, 0o600)) // interrupted
+	require.NoError(t, os.WriteFile(filepath.Join(path, "timeline.svg.part"), nil, 0o600)) // left by an interrupted run
 	folder, err = report.OpenFolder(path)
 	require.NoError(t, err)
 	sum, err := folder.Write(sample.Calm(), report.Pictures{Timeline: page})

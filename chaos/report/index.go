@@ -26,7 +26,7 @@ var indexTemplate string
 // generator marks the pages that this package may replace.
 const generator = `<meta name="generator" content="` + Maker + `">`
 
-// How much a page shows of the findings and of stderr.
+// Limits on the findings and the stderr output that a page shows.
 const (
 	pageFindings  = 10
 	tailLines     = 40
@@ -45,7 +45,7 @@ type Section struct {
 func WriteIndex(path string, exit int, reason string, sections []Section) error {
 	err := cmp.Or(os.MkdirAll(path, 0o777), checkIndex(path))
 	if summary := filepath.Join(path, SummaryFile); err == nil && checkSummary(summary) == nil {
-		err = os.Remove(summary) // it would seem to describe this run
+		err = os.Remove(summary) // an earlier run's summary would seem to describe this run
 	}
 	if err == nil {
 		err = (&Folder{path}).index(exit, reason, sections)
@@ -56,7 +56,7 @@ func WriteIndex(path string, exit int, reason string, sections []Section) error 
 	return nil
 }
 
-// checkIndex returns nil if the folder has no page, or the page of a report.
+// checkIndex returns nil if the folder has no index.html, or has one that this package wrote.
 func checkIndex(path string) error {
 	content, err := os.ReadFile(filepath.Join(path, IndexFile))
 	switch {

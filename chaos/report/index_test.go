@@ -76,7 +76,7 @@ func TestOnlyAPageOfAReportIsReplaced(t *testing.T) {
 	path := t.TempDir()
 	require.NoError(t, report.WriteIndex(path, 2, "not finished", nil))
 	publish(t, path, checked())
-	require.NoError(t, os.Remove(filepath.Join(path, report.IndexFile))) // as earlier versions left it
+	require.NoError(t, os.Remove(filepath.Join(path, report.IndexFile))) // a report without an index page can be replaced too
 	publish(t, path, checked())
 
 	require.NoError(t, os.WriteFile(filepath.Join(path, report.IndexFile), []byte("mine"), 0o600))

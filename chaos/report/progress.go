@@ -13,12 +13,12 @@ import (
 
 // A Status is the progress of a run.
 type Status struct {
-	Done, Total int    // Total 0: unknown
-	Unit        string // "schedules", "s"
+	Done, Total int    // Total is 0 if unknown
+	Unit        string // unit of Done and Total, such as "schedules" or "s"
 	Grants      int
 	Faults      int
 	Overlaps    int
-	Now         history.Use // zero if unknown
+	Now         history.Use // current resource usage; zero if unknown
 
 	// Unchecked means that the history has not been checked yet, so Overlaps is not shown.
 	Unchecked bool
@@ -34,9 +34,9 @@ func Terminal(f *os.File) bool {
 }
 
 // Progress prints the status of a run to w until stop is called, which prints it a last time. If
-// live, it is one line that is replaced every second; otherwise there is a line every ten seconds.
-// Another goroutine calls read, one call at a time. Errors of w are ignored: progress must not stop
-// a run.
+// live is set, Progress rewrites one line every second; otherwise it prints a line every ten
+// seconds. It calls read from a separate goroutine, never concurrently. Write errors are ignored,
+// because progress output must not stop a run.
 func Progress(w io.Writer, live bool, read func() Status) (stop func()) {
 	began, previous := time.Now(), ""
 	print := func(last bool) {
@@ -78,7 +78,7 @@ func Progress(w io.Writer, live bool, read func() Status) (stop func()) {
 	}
 }
 
-// line formats s for a run that started ran ago.
+// line formats s. The parameter ran is the time since the run started.
 func (s Status) line(ran time.Duration) string {
 	line := words.Thousands(s.Done)
 	if s.Total > 0 {
@@ -88,7 +88,7 @@ func (s Status) line(ran time.Duration) string {
 	if s.Unit == "s" && s.Total > 0 && s.Done > s.Total { // Total does not include the recovery
 		line = words.Thousands(s.Done) + " s, finishing"
 	}
-	// A rate of seconds per second says nothing.
+	// Omit the rate if progress is itself measured in seconds.
 	if seconds := ran.Seconds(); s.Unit != "s" && seconds >= 1 && s.Done > 0 {
 		rate := float64(s.Done) / seconds
 		line += fmt.Sprintf(", %s/s", words.Digits(rate))

@@ -1,6 +1,5 @@
-// Package report shows what a run was and what was found in it: tables for people, a
-// folder of files, and progress while it lasts. It judges nothing: package check says
-// what is a violation.
+// Package report presents the results of a run as terminal tables, a folder of files and live
+// progress output. It does not decide what is a violation; package check does.
 package report
 
 import (
@@ -10,37 +9,37 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A Run is a finished run with what was found in it.
+// A Run is a finished run and its findings.
 type Run struct {
 	History *history.History
 
-	// Marks are findings, in any order. Stale writes and lost updates need not be
-	// among them: the history itself says what they are.
+	// Marks are the findings, in any order. Stale writes and lost updates may be omitted, because
+	// [Run.Complete] derives them from the history.
 	Marks []Mark
-	// Found says how many findings of a kind there were, if Marks has only some.
+	// Found is the total number of findings of each kind, if Marks lists only some of them.
 	Found map[MarkKind]int
 
 	Verdict string // a few words: "safe", "unsafe by design, detected", ...
-	Exit    int    // the exit status that goes with it
-	Commit  string // of the code that ran; "": unknown
+	Exit    int    // the exit status for the verdict
+	Commit  string // commit of the tested code; "" if unknown
 	Replay  string // the command that runs it again
 
 	Reason string          // explains the verdict in one sentence; may be empty
 	Checks []check.Outcome // the result of every check
-	Stderr []byte          // of the command under test, if any
+	Stderr []byte          // stderr of the command under test, if any
 
-	Explanation *Explanation // of the first violation; may be nil
+	Explanation *Explanation // explains the first violation; may be nil
 
 	// Contended is how many acquisitions were contended.
 	Contended int
 
-	// Pace says how many grants faults of a minority cost. "": unknown.
+	// Pace describes how much faults of a minority reduced the grant rate. It is "" if unknown.
 	Pace string
 }
 
 // An Explanation shows what led to a violation.
 type Explanation struct {
-	Text    string            `json:"text"`              // what the history shows
+	Text    string            `json:"text"`              // summary of the cause, derived from the history
 	Steps   []Step            `json:"steps"`             // in time order
 	Scripts map[string]string `json:"scripts,omitempty"` // the Lua source of the scripts that Steps name
 }
@@ -49,9 +48,9 @@ type Explanation struct {
 type Step struct {
 	AtMS    float64  `json:"at_ms"`
 	Kind    string   `json:"kind"`             // "call", "command", "fault" or "violation"
-	Client  int      `json:"client,omitempty"` // of a call or command
+	Client  int      `json:"client,omitempty"` // the client that made the call or sent the command
 	Text    string   `json:"text"`
-	Replies []string `json:"replies,omitempty"` // to a command, by node; "" if this step did not involve the node
+	Replies []string `json:"replies,omitempty"` // each node's reply to a command; "" if the node was not involved
 	Cited   bool     `json:"cited,omitempty"`   // it is part of the call that the explanation's text describes
 }
 
@@ -59,28 +58,28 @@ type Step struct {
 type MarkKind string
 
 const (
-	// Overlap means: Clients believed from From to To that each of them held Name.
+	// Overlap means that all of Clients held the lock Name between From and To.
 	Overlap MarkKind = "overlap"
-	// StaleWrite means: the first of Clients wrote at From, past its lock's end.
+	// StaleWrite means that Clients[0] wrote at the time From, after its lock had ended.
 	StaleWrite MarkKind = "stale write"
-	// LostUpdate means: the first of Clients wrote at From over an update of Name
-	// that it had not read.
+	// LostUpdate means that, at the time From, Clients[0] overwrote an update of Name that it had
+	// not read.
 	LostUpdate MarkKind = "lost update"
-	// Note is anything else, as Text says.
+	// Note is any other finding. The mark's Text describes it.
 	Note MarkKind = "note"
 )
 
-// A Mark is one finding, to be shown where it happened.
+// A Mark is one finding, with the time, lock and clients that it concerns.
 type Mark struct {
 	Kind    MarkKind
-	Name    string // of the lock; "": of all
+	Name    string // name of the lock; "" for all locks
 	From    time.Duration
-	To      time.Duration // From, or later
-	Clients []int         // from 1; both owners of an overlap
-	Text    string        // for people
+	To      time.Duration // not before From
+	Clients []int         // client numbers, from 1; for an overlap, both holders
+	Text    string        // human-readable description
 }
 
-// Span returns when the finding was.
+// Span returns the time span of the finding.
 func (m *Mark) Span() history.Span { return history.Span{From: m.From, To: max(m.From, m.To)} }
 
 // Count returns how many findings are of kind.
@@ -94,8 +93,8 @@ func (run *Run) Count(kind MarkKind) int {
 	return max(n, run.Found[kind])
 }
 
-// First returns the earliest mark of kind about name, or nil; "" stands for any kind,
-// and for any name.
+// First returns the earliest mark with the given kind and lock name, or nil. An empty kind or name
+// matches every mark.
 func (run *Run) First(kind MarkKind, name string) *Mark {
 	var found *Mark
 	for i := range run.Marks {

@@ -18,7 +18,7 @@ import (
 
 // A SoakRound is a line of rounds.jsonl: the figures of one round of a soak.
 type SoakRound struct {
-	Round   int         `json:"round"` // from 1
+	Round   int         `json:"round"` // round number, from 1
 	Seed    uint64      `json:"seed"`
 	Seconds float64     `json:"seconds"`
 	Verdict string      `json:"verdict"`
@@ -26,11 +26,12 @@ type SoakRound struct {
 	Events  int         `json:"events"`
 	Counts  Counts      `json:"counts"`
 	Attacks []Attack    `json:"attacks,omitempty"`
-	Own     history.Use `json:"own"`               // of the program
-	Clients history.Use `json:"clients,omitempty"` // the most that a client's process used, if clients are processes
+	Own     history.Use `json:"own"`               // resource usage of the main process
+	Clients history.Use `json:"clients,omitempty"` // maximum usage of the client processes, if any
 }
 
-// A Soak adds up rounds. Its zero value has none. It keeps only one line of each round.
+// A Soak accumulates the rounds of a soak test, keeping only a few figures for each round. The zero
+// value is ready to use.
 type Soak struct {
 	rounds  []SoakRound // without Attacks
 	seconds float64
@@ -76,7 +77,7 @@ func (s *Soak) Overlaps() int { return s.counts.Overlaps }
 // WriteText writes the soak's tables: the faults, and resource use after the first, middle and last
 // round.
 func (s *Soak) WriteText(w io.Writer) error {
-	var out bytes.Buffer // no error until the end
+	var out bytes.Buffer // buffer the output, so that only the final write can fail
 	t := table.New("fault", ">verified/injected", ">duration", ">grants/s during", ">slowest recovery")
 	for _, fault := range slices.Sorted(maps.Keys(s.attacks)) {
 		a := s.attacks[fault]

@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
 )
 
-// Maker is the value of "made_by" in every summary.json: a folder with another
-// one, or without, is not ours.
+// Maker is the value of "made_by" in every summary.json. A folder whose summary.json lacks this
+// value is never overwritten.
 const Maker = "github.com/quorumlock/redlock/chaos"
 
 // SummaryFormat is the version of summary.json. It is incremented when a field changes its
@@ -22,11 +22,11 @@ const SummaryFormat = 1
 // A Summary has the figures of a run, as in summary.json. Times are in milliseconds of true time
 // unless their name says seconds.
 type Summary struct {
-	MadeBy string `json:"made_by"` // Maker
-	Format int    `json:"format"`  // SummaryFormat
+	MadeBy string `json:"made_by"` // always Maker
+	Format int    `json:"format"`  // always SummaryFormat
 
 	Plan    string `json:"plan"`
-	Lock    string `json:"lock,omitempty"` // under test, in a run of package harness; Plan is then the scenario
+	Lock    string `json:"lock,omitempty"` // the lock under test in a harness run; Plan is then the scenario
 	Class   string `json:"class"`          // "in model", "slack", "out of model"
 	Expect  string `json:"expect"`         // what the plan is expected to show
 	Backend string `json:"backend"`
@@ -48,18 +48,18 @@ type Summary struct {
 	Checks []check.Outcome `json:"checks,omitempty"`
 
 	Counts  Counts   `json:"counts"`
-	Before  Phase    `json:"before"`            // the first fault
-	During  Phase    `json:"during"`            // from the first fault until all are over
-	After   Phase    `json:"after"`             // all faults are over
+	Before  Phase    `json:"before"`            // before the first fault
+	During  Phase    `json:"during"`            // from the first fault until all faults have ended
+	After   Phase    `json:"after"`             // after all faults have ended
 	All     Phase    `json:"all"`               // the whole run
-	Attacks []Attack `json:"attacks,omitempty"` // by the name of the fault
-	Clocks  []Clock  `json:"clocks,omitempty"`  // that were measured
-	Pace    string   `json:"pace,omitempty"`    // what faults of a minority cost
+	Attacks []Attack `json:"attacks,omitempty"` // one entry per kind of fault, sorted by name
+	Clocks  []Clock  `json:"clocks,omitempty"`  // the clocks whose offsets were measured
+	Pace    string   `json:"pace,omitempty"`    // effect of minority faults on the grant rate
 
-	// Findings are the first findings, by time. Counts has the numbers of all.
+	// Findings are the earliest findings, sorted by time. Counts has the totals.
 	Findings []Finding `json:"findings,omitempty"`
 
-	Explanation *Explanation `json:"explanation,omitempty"` // of the first violation in a scenario
+	Explanation *Explanation `json:"explanation,omitempty"` // explains the first violation in a scenario
 }
 
 // maxFindings limits Summary.Findings: a broken lock may have one per millisecond.
@@ -67,12 +67,12 @@ const maxFindings = 100
 
 // Counts are the totals of a run.
 type Counts struct {
-	Acquisitions int            `json:"acquisitions"` // begun
-	Contended    int            `json:"contended"`    // of them
+	Acquisitions int            `json:"acquisitions"` // acquire calls that began
+	Contended    int            `json:"contended"`    // acquire calls that were contended
 	Grants       int            `json:"grants"`
-	Failed       map[string]int `json:"failed,omitempty"` // acquisitions, by class of error
+	Failed       map[string]int `json:"failed,omitempty"` // failed acquire calls, by error class
 	Lost         int            `json:"lost"`             // locks whose loss their holder noticed
-	Writes       int            `json:"writes"`           // to the store, under a lock
+	Writes       int            `json:"writes"`           // writes to the store under a lock
 	Crashes      int            `json:"crashes"`
 	Faults       int            `json:"faults"`
 	Overlaps     int            `json:"overlaps"`
@@ -81,40 +81,41 @@ type Counts struct {
 	Notes        int            `json:"notes"` // other findings
 }
 
-// A Phase is a part of a run.
+// A Phase holds the grant count and acquire latency for one part of a run.
 type Phase struct {
 	Seconds float64 `json:"seconds"`
 	Grants  int     `json:"grants"`
-	P50     float64 `json:"acquire_p50_ms"` // of successful acquisitions; 0 without any
+	P50     float64 `json:"acquire_p50_ms"` // median latency of successful calls; 0 if there are none
 	P99     float64 `json:"acquire_p99_ms"`
 }
 
-// An Attack sums up one kind of fault.
+// An Attack summarizes all injections of one kind of fault.
 type Attack struct {
 	Fault  string `json:"fault"`
-	Where  string `json:"where"`  // "nodes 1-5"
-	Struck int    `json:"struck"` // how often it began
-	Seen   int    `json:"seen"`   // how often an independent look confirmed it
+	Where  string `json:"where"`  // the targets, such as "nodes 1-5"
+	Struck int    `json:"struck"` // number of injections
+	Seen   int    `json:"seen"`   // number of injections that were observed to take effect
 
-	ActedMS float64 `json:"acted_ms"` // for how long altogether; 0: it has no duration
-	Grants  int     `json:"grants"`   // while it acted
+	ActedMS float64 `json:"acted_ms"` // total time the fault was active; 0 for an instant fault
+	Grants  int     `json:"grants"`   // grants while the fault was active
 
-	// Grants per second in the half second before it began, and in that after its end.
+	// Grants per second in the half second before each injection, and in the half second after it
+	// ended.
 	Before float64 `json:"grants_per_s_before"`
 	After  float64 `json:"grants_per_s_after"`
 
-	// From its end to the next grant of any lock.
-	Recovered   int     `json:"recovered"` // how often there was one
+	// Recovery is the time from the end of an injection to the next grant of any lock.
+	Recovered   int     `json:"recovered"` // number of injections that a grant followed
 	RecoveryP50 float64 `json:"recovery_p50_ms"`
 	RecoveryMax float64 `json:"recovery_max_ms"`
 }
 
-// A Clock says how far a measured clock was ahead of the true time.
+// A Clock summarizes the measured offsets of one clock from true time.
 type Clock struct {
-	Of       string  `json:"of"` // "node 3", "client 1"
+	Of       string  `json:"of"` // the clock's owner, such as "node 3" or "client 1"
 	Measured int     `json:"measured"`
-	LowMS    float64 `json:"low_ms"`  // the least
-	HighMS   float64 `json:"high_ms"` // the most
+	LowMS    float64 `json:"low_ms"`  // minimum offset
+	HighMS   float64 `json:"high_ms"` // maximum offset
 	LastMS   float64 `json:"last_ms"`
 }
 
@@ -152,12 +153,12 @@ func Summarize(run Run) Summary {
 	grants, end := granted(v), v.End
 	s.Seconds = end.Seconds()
 	healed := healedAt(v)
-	begun := end + 1 // without faults all is before them
+	begun := end + 1 // if there are no faults, the whole run counts as "before"
 	var ended time.Duration
 	for i := range v.Faults {
 		begun, ended = min(begun, v.Faults[i].From), max(ended, v.Faults[i].To)
 	}
-	if h.Lock != "" { // unlike a plan, a scenario has no lossy network beside its faults
+	if h.Lock != "" { // a scenario has no random network faults, so it is healthy once its last fault ends
 		healed = min(healed, ended)
 	}
 	healed = max(healed, min(begun, end))
@@ -183,7 +184,6 @@ func granted(v *history.Intervals) (all []grant) {
 	return all
 }
 
-// tally counts what happened.
 func (c *Counts) tally(v *history.Intervals) {
 	c.Acquisitions, c.Grants, c.Faults = len(v.Calls), len(granted(v)), len(v.Faults)
 	for i := range v.Events {
@@ -203,7 +203,7 @@ func (c *Counts) tally(v *history.Intervals) {
 	}
 }
 
-// healedAt returns when every fault was over.
+// healedAt returns the time at which all faults had ended.
 func healedAt(v *history.Intervals) time.Duration {
 	if v.Healed >= 0 {
 		return v.Healed
@@ -218,7 +218,7 @@ func healedAt(v *history.Intervals) time.Duration {
 	return last
 }
 
-// calmAt returns the time from which on no client asks for a lock.
+// calmAt returns the time at which clients stopped requesting locks.
 func calmAt(v *history.Intervals) time.Duration {
 	if v.Calm >= 0 {
 		return v.Calm
@@ -238,8 +238,7 @@ func phase(grants []grant, of history.Span, closed bool) Phase {
 	return Phase{Seconds: of.Length().Seconds(), Grants: len(took), P50: quantile(took, 0.5), P99: quantile(took, 0.99)}
 }
 
-// quantile returns the q-quantile of sorted values in milliseconds: the
-// smallest that at least a share q does not exceed.
+// quantile returns the nearest-rank q-quantile of the sorted values, in milliseconds.
 func quantile(values []time.Duration, q float64) float64 {
 	if len(values) == 0 {
 		return 0

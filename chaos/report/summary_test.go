@@ -17,13 +17,13 @@ const ms = time.Millisecond
 
 func TestASummaryCountsBeforeDuringAndAfterTheFaults(t *testing.T) {
 	s := sample.NewScript(history.Header{Plan: "kill", Class: history.InModel, Nodes: 3, Quorum: 2, Clients: 2})
-	for i := range 10 { // a grant each 100 ms, that took i+1 ms
+	for i := range 10 { // one grant every 100 ms, with a latency of i+1 ms
 		at := time.Duration(i) * 100 * ms
 		s.Session(1, "job", at, at+time.Duration(i+1)*ms, at+90*ms, at+50*ms, 1, 2, 3)
 	}
-	s.Fault("kill", 2, 0, 250*ms, 450*ms) // grants at 304 and 405 meanwhile, the next at 506
+	s.Fault("kill", 2, 0, 250*ms, 450*ms) // grants at 304 and 405 ms during the fault, and next at 506 ms
 	s.Fault("kill", 3, 0, 350*ms, 450*ms)
-	s.Fault("flush", 1, 0, 610*ms, 0) // a moment; the next at 708
+	s.Fault("flush", 1, 0, 610*ms, 0) // an instant fault; the next grant is at 708 ms
 	sum := report.Summarize(report.Run{History: s.Done(1100 * ms), Verdict: "as promised", Contended: 4})
 
 	assert.Equal(t, 10, sum.Counts.Grants)

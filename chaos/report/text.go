@@ -23,7 +23,7 @@ const faultLegend = "(verified: observed to take effect; recovery: time from the
 // WriteText writes a run's results for a terminal: tables of faults, throughput and clock offsets,
 // the checks, the first findings, and the verdict.
 func (s *Summary) WriteText(w io.Writer) error {
-	var out bytes.Buffer // no error until the end
+	var out bytes.Buffer // buffer the output, so that only the final write can fail
 	if len(s.Attacks) > 0 {
 		_ = s.attackTable().WriteText(&out)
 		out.WriteString(faultLegend + "\n")

@@ -37,7 +37,8 @@ func versions(from, to int) string {
 	return fmt.Sprintf("versions %d to %d", from, to)
 }
 
-// Complete returns run with a mark for each stale write and lost update, once.
+// Complete returns a copy of run that has exactly one mark for each stale write and lost update in
+// its history.
 func (run Run) Complete() Run {
 	type place struct {
 		kind   MarkKind

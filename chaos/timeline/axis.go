@@ -14,7 +14,7 @@ type axis struct {
 	left, right float64
 }
 
-// x returns where at is, within the axis.
+// x returns the x coordinate of the time at, clamped to the axis.
 func (a axis) x(at time.Duration) float64 {
 	at = min(max(at, a.From), a.To)
 	return a.left + (a.right-a.left)*(float64(at-a.From)/float64(a.Length()))
@@ -26,7 +26,8 @@ type tick struct {
 	label string
 }
 
-// steps are what ticks may be apart; beyond minutes people do not count in tens.
+// tickSteps lists the allowed intervals between ticks. Intervals above 10 s are round numbers of
+// seconds, minutes or hours instead of powers of ten.
 var tickSteps = func() []time.Duration {
 	var all []time.Duration
 	for d := time.Nanosecond; d < 10*time.Second; d *= 10 {
@@ -47,7 +48,7 @@ func (a axis) ticks() (all []tick, unit string) {
 			break
 		}
 	}
-	step = max(step, a.Length()/50) // a run of months
+	step = max(step, a.Length()/50) // limit the number of ticks in a run that lasts months
 	in, unit := time.Second, "s"
 	switch {
 	case a.To < 10*time.Microsecond:

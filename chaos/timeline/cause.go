@@ -38,7 +38,7 @@ func (t *tracks) cause(m *report.Mark) (last *episode, place string) {
 
 // horizon returns the time one TTL before the first of m's clients began to acquire its lock.
 func (t *tracks) horizon(m *report.Mark) time.Duration {
-	first := m.From - t.v.MaxTTL // for a client that no longer holds the lock
+	first := m.From - t.v.MaxTTL // fallback if none of the clients holds the lock during m
 	for i := range t.v.Beliefs {
 		b := &t.v.Beliefs[i]
 		call := t.v.CallOf(&history.Event{Call: b.Call, Client: b.Client})

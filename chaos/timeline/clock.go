@@ -14,11 +14,11 @@ const minOffset = time.Millisecond
 type step struct {
 	history.Span
 	offset  time.Duration
-	changed bool // it differs from the one before
+	changed bool // the offset differs visibly from the previous step's
 }
 
-// shifts returns a clock's offsets in the window as steps, and their range, which includes 0; nil
-// if the clock was right all the time.
+// shifts returns a clock's offsets in the visible window as steps, and their range, which includes
+// 0. It returns nil if all offsets are below minOffset.
 func (p *painter) shifts(clock []reading) (steps []step, low, high time.Duration) {
 	for i, r := range clock {
 		s := step{Span: history.Span{From: r.at, To: p.t.end}, offset: r.offset}
@@ -39,8 +39,8 @@ func (p *painter) shifts(clock []reading) (steps []step, low, high time.Duration
 	return steps, low, high
 }
 
-// clock paints how far ahead of the true time a clock was measured to be, as
-// steps, with numbers where they change.
+// clock draws a clock's offset from true time as a step chart, and labels the steps at which the
+// offset changes.
 func (p *painter) clock(steps []step, low, high time.Duration, y float64) {
 	p.caption(y+13, "clock")
 	p.used["clock"] = true
@@ -50,7 +50,7 @@ func (p *painter) clock(steps []step, low, high time.Duration, y float64) {
 	}
 	p.lanes.line("true-time", laneEdge, 1, point{p.axis.left, at(0)}, point{p.axis.right, at(0)})
 	var points []point
-	busy := p.axis.left - 1 // up to where there are numbers
+	busy := p.axis.left - 1 // right edge of the latest label
 	for _, s := range steps {
 		left, right := p.clip(s.Span)
 		points = append(points, point{left, at(s.offset)}, point{right, at(s.offset)})

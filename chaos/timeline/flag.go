@@ -19,15 +19,15 @@ type flag struct {
 	class   string
 	instant bool
 	row     int
-	labelAt float64 // -1 if the label does not fit
-	anchor  anchor  // of the label
+	labelAt float64 // x coordinate of the label; -1 if the label does not fit
+	anchor  anchor  // alignment of the label
 	inside  bool    // the label is in the bar
 }
 
 // Sizes of flags.
 const (
 	flagHeight = 15.0
-	flagRows   = 4 // at most in one lane
+	flagRows   = 4 // maximum number of flag rows in a lane
 )
 
 // flagsOf returns the flags of a client or node that are in the window.
@@ -122,8 +122,8 @@ func (p *painter) place(flags []flag) int {
 	return len(ends)
 }
 
-// paintFlags draws placed flags from y downwards. An instant gets a line down to bottom, to
-// show which bars it crosses.
+// paintFlags draws placed flags from y downwards. An instant event gets a vertical line down to
+// bottom, to show which bars it crosses.
 func (p *painter) paintFlags(flags []flag, y, bottom float64) {
 	for i := range flags {
 		f := &flags[i]
@@ -153,7 +153,7 @@ func (p *painter) paintFlags(flags []flag, y, bottom float64) {
 	}
 }
 
-// glyph draws the symbol of an instant.
+// glyph draws the symbol of an instant event.
 func (p *painter) glyph(c *canvas, class string, x, y float64, title string) {
 	const r = 5.5
 	diamond := []point{{x, y - r}, {x + r, y}, {x, y + r}, {x - r, y}}
@@ -176,7 +176,7 @@ func (p *painter) glyph(c *canvas, class string, x, y float64, title string) {
 	}
 }
 
-// numbered returns "client 1", "clients 2, 3 and 7".
+// numbered formats client numbers, such as "client 1" or "clients 2, 3 and 7".
 func numbered(clients []int) string {
 	if len(clients) == 1 {
 		return fmt.Sprintf("client %d", clients[0])
@@ -209,7 +209,7 @@ func (p *painter) notes() {
 	p.y = bottom + 4
 }
 
-// clip returns the part of s that is shown.
+// clip returns the x coordinates of the visible part of s.
 func (p *painter) clip(s history.Span) (left, right float64) { return p.axis.x(s.From), p.axis.x(s.To) }
 
 // visible reports whether s is shown, at least in part.

@@ -101,8 +101,8 @@ func levels(bars []bar) (level []int, height int) {
 	return level, max(1, len(ends))
 }
 
-// waits paints a client's acquisitions: thin bars, with a stroke at the end of
-// those that failed.
+// waits draws a client's acquire calls as thin bars. A call that failed ends with a vertical
+// stroke.
 func (p *painter) waits(c *track, y float64) {
 	for _, b := range p.within(c.waits) {
 		left, right := p.clip(b.Span)

@@ -6,7 +6,7 @@ import "slices"
 type sign struct {
 	class   string
 	meaning string
-	paint   func(p *painter, x, y float64) // in a box of 26 x 18
+	paint   func(p *painter, x, y float64) // draws the symbol in a box of 26 x 18 pixels
 }
 
 var signs = []sign{

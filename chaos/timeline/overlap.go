@@ -72,7 +72,7 @@ func (p *painter) overlapLabels() []*report.Mark {
 	return all
 }
 
-// band paints an overlap through all lanes.
+// band draws an overlap as a vertical band across all lanes.
 func (p *painter) band(m *report.Mark, top float64) {
 	left, right := p.clip(m.Span())
 	bottom := p.y - axisHeight

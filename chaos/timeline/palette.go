@@ -2,27 +2,27 @@ package timeline
 
 import "image/color"
 
-// Colours that stay apart for people with any kind of colour blindness (after
-// Okabe and Ito, without their red). Red means an overlap, and nothing else.
+// The colours are distinguishable with any kind of colour blindness. They follow the Okabe-Ito
+// palette without its red, because red is reserved for overlaps.
 var (
 	owners = []color.NRGBA{
 		hex(0x0072B2), // blue
 		hex(0xE69F00), // orange
 		hex(0x009E73), // green
-		hex(0x56B4E9), // sky
+		hex(0x56B4E9), // sky blue
 		hex(0xCC79A7), // pink
 		hex(0x8C6D31), // brown
 		hex(0x5B4FA3), // violet
 	}
 	red      = hex(0xD1001F)
 	ink      = hex(0x1A1A1A)
-	quiet    = hex(0x5F6368) // words that explain
+	quiet    = hex(0x5F6368) // explanatory text
 	unowned  = hex(0xB5B5B5) // keys of attempts that failed
 	faulty   = hex(0x43474D) // faults
 	hairline = hex(0xE3E5E8)
 	laneEdge = hex(0xC4C8CD)
 	white    = hex(0xFFFFFF)
-	stripe   = hex(0xF6F7F9) // every other lane
+	stripe   = hex(0xF6F7F9) // background of every second lane
 	none     = color.NRGBA{}
 )
 
@@ -30,8 +30,8 @@ func hex(rgb uint32) color.NRGBA {
 	return color.NRGBA{R: uint8(rgb >> 16), G: uint8(rgb >> 8), B: uint8(rgb), A: 255}
 }
 
-// colours gives each client one, those of findings first: where colours have to
-// repeat, they repeat elsewhere.
+// colours assigns a colour to each client. If there are more clients than colours, the clients in
+// findings are assigned first, so that their colours differ.
 func (p *painter) colours() {
 	p.colour = map[int]color.NRGBA{}
 	give := func(client int) {
@@ -53,8 +53,8 @@ func (p *painter) colours() {
 	}
 }
 
-// colourOf returns a client's colour. Bars carry the client's number too: with
-// many clients colours repeat.
+// colourOf returns a client's colour. Colours repeat if there are many clients, so bars also show
+// the client's number.
 func (p *painter) colourOf(client int) color.NRGBA {
 	if c, ok := p.colour[client]; ok {
 		return c
@@ -62,24 +62,23 @@ func (p *painter) colourOf(client int) color.NRGBA {
 	return unowned
 }
 
-// faded returns c with a share of it left, as it looks on white.
+// faded blends c with white. share is the weight of c, from 0 to 1.
 func faded(c color.NRGBA, share float64) color.NRGBA {
 	mix := func(v uint8) uint8 { return uint8(255 - float64(255-v)*share) }
 	return color.NRGBA{R: mix(c.R), G: mix(c.G), B: mix(c.B), A: c.A}
 }
 
-// dark returns a darker c, for edges.
 func dark(c color.NRGBA) color.NRGBA {
 	return color.NRGBA{R: uint8(int(c.R) * 6 / 10), G: uint8(int(c.G) * 6 / 10), B: uint8(int(c.B) * 6 / 10), A: c.A}
 }
 
-// sheer returns c, through which share of what is below is seen.
+// translucent returns c with the transparency share, from 0 (opaque) to 1 (invisible).
 func translucent(c color.NRGBA, share float64) color.NRGBA {
 	c.A = uint8(255 * (1 - share))
 	return c
 }
 
-// inkOn returns the colour of words on a ground of colour c.
+// inkOn returns a readable text colour for the background colour c.
 func inkOn(c color.NRGBA) color.NRGBA {
 	if 299*int(c.R)+587*int(c.G)+114*int(c.B) > 135_000 {
 		return ink

@@ -16,7 +16,7 @@ import (
 
 var pictures = flag.String("timeline.pictures", "", "write the samples' pictures into this folder")
 
-// samples are what one should look at after a change of the drawing:
+// samples returns the example runs. To inspect their pictures after changing the drawing code, run:
 //
 //	go test ./chaos/timeline -run Pictures -timeline.pictures=/tmp
 func samples() map[string]report.Run {

@@ -23,7 +23,7 @@ import (
 
 const ms = time.Millisecond
 
-// An element is one of an SVG, as far as tests look at it.
+// An element holds the parts of an SVG element that the tests inspect.
 type element struct {
 	Name string
 	Attr map[string]string
@@ -84,7 +84,7 @@ func texts(all []element, class string) []string {
 	return some
 }
 
-// in returns what has a class in the group with an id.
+// in returns the elements of the given class inside the group with the given id.
 func in(all []element, id, class string) []element {
 	var some []element
 	for i := range all {

@@ -15,7 +15,7 @@ import (
 type bar struct {
 	history.Span
 	token string
-	owner int    // a client; 0: unknown
+	owner int    // client number; 0 if unknown
 	ended string // how it ended, as display text
 	title string // tooltip
 }
@@ -24,7 +24,7 @@ type bar struct {
 type episode struct {
 	history.Span
 	fault string
-	with  []int // clients, if it acts on their connections to a node
+	with  []int // the affected clients, if the fault targets their connections to a node
 	looks []string
 }
 
@@ -43,29 +43,30 @@ type track struct {
 	episodes []episode
 	clock    []reading
 
-	// Of a client, about one lock:
+	// For a client: its acquire calls, holds and critical sections of the shown lock, and its
+	// pauses.
 	waits, beliefs, works, stalls []bar
-	elsewhere                     []bar // it held other locks
+	elsewhere                     []bar // holds of other locks
 	extended, notExtended         []bar // successful and failed extensions
 	crashes                       []time.Duration
 
-	// Of a node: whose keys of that lock it kept.
+	// For a node: the keys of the shown lock that it stored.
 	keys []bar
 }
 
-// tracks are a history by client and node, as far as it concerns one lock.
+// tracks holds the events that concern one lock, grouped by client and node.
 type tracks struct {
 	v       *history.Intervals
 	name    string
 	clients map[int]*track
 	nodes   map[int]*track
-	end     time.Duration // of the run
+	end     time.Duration // end of the run
 }
 
 // lanes limits the number of lanes, because a history is untrusted input.
 const lanes = 1000
 
-// follow makes the tracks for the lock called name.
+// newTracks builds the tracks for the lock called name.
 func newTracks(v *history.Intervals, name string) *tracks {
 	t := &tracks{v: v, name: name, clients: map[int]*track{}, nodes: map[int]*track{}, end: v.End}
 	for i := range min(v.Clients, lanes) {
@@ -104,7 +105,7 @@ func sorted(all map[int]*track) []*track {
 	return slices.SortedFunc(maps.Values(all), func(a, b *track) int { return cmp.Compare(a.number, b.number) })
 }
 
-// granted is how a successful acquisition ends.
+// granted is the value of bar.ended for a successful acquire call.
 const granted = "granted"
 
 // waits finds how long each client waited for the lock.
@@ -149,7 +150,7 @@ func (t *tracks) beliefs(v *history.Intervals) {
 			one.ended = "crashed"
 		case b.To > t.end:
 			one.To, one.ended = t.end, "until the end of the run"
-		case v.Lock != "": // the hold of a command ends with the last report of its job
+		case v.Lock != "": // in a harness run, a command's hold ends with its job's last report
 			one.ended = "ended"
 		default:
 			one.ended = "expired"

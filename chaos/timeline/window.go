@@ -10,11 +10,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
-// crowded is how many things in one lane can still be told apart.
+// crowded is the largest number of bars in a lane that a reader can still tell apart.
 const crowded = 60
 
-// interesting returns the name of the lock that the picture is about: that of
-// the first overlap, else of the first other finding, else the busiest.
+// chooseLock returns the name of the lock to draw, and the number of locks in the run. It prefers
+// the lock of the first overlap, then the lock of another finding, and then the busiest lock.
 func chooseLock(run *report.Run) (name string, of int) {
 	grants := map[string]int{}
 	for i := range run.History.Events {
@@ -22,7 +22,7 @@ func chooseLock(run *report.Run) (name string, of int) {
 		case history.Begin:
 			grants[e.Name]++
 		case history.Holds:
-			grants[e.Name] += 1000 // one that is held shows more
+			grants[e.Name] += 1000 // holds weigh more than calls, because they make a more useful picture
 		}
 	}
 	for _, kind := range []report.MarkKind{report.Overlap, report.LostUpdate, report.StaleWrite, report.Note} {
@@ -42,12 +42,12 @@ func chooseLock(run *report.Run) (name string, of int) {
 // A cut is the part of a run that is shown.
 type cut struct {
 	history.Span
-	why        string // "": it is the whole run
+	why        string // caption of a close-up; "" if the cut is the whole run
 	unlabelled bool   // findings have no labels, because a close-up explains them
 }
 
-// window chooses the close-up: the time around the first finding of the most severe kind. It returns
-// a cut without a reason if the whole run is enough.
+// window chooses the close-up: the time around the first finding of the most severe kind. If no
+// close-up is needed, it returns the whole run with an empty why.
 func (t *tracks) window(run *report.Run) cut {
 	whole := history.Span{From: 0, To: max(t.end, 1)}
 	for _, kind := range []report.MarkKind{report.Overlap, report.LostUpdate, report.StaleWrite} {
@@ -61,7 +61,7 @@ func (t *tracks) window(run *report.Run) cut {
 	return cut{Span: whole}
 }
 
-// rounded returns w with ends that people can read, still within s.
+// rounded widens w to round numbers, without exceeding s.
 func rounded(s, w history.Span) history.Span {
 	unit := time.Duration(1)
 	for unit*200 < w.Length() {
@@ -70,8 +70,8 @@ func rounded(s, w history.Span) history.Span {
 	return history.Span{From: max(s.From, w.From/unit*unit), To: min(s.To, (w.To+unit-1)/unit*unit)}
 }
 
-// story returns the finding m with what led to it: the acquisitions and beliefs
-// of its clients, and the last fault before it if that is near.
+// contextOf returns the span of the finding m, widened to include its clients' holds and critical
+// sections at that time, and the preceding fault if that fault is recent.
 func (t *tracks) contextOf(m *report.Mark) history.Span {
 	s := m.Span()
 	at := history.Span{From: m.From, To: m.From}
@@ -94,11 +94,11 @@ func (t *tracks) contextOf(m *report.Mark) history.Span {
 	return s
 }
 
-// around returns s with room on both sides, or what is around its point if that
-// is crowded, or the whole if there is not much more.
+// around returns a close-up of s with a margin on both sides. If the close-up is crowded, it zooms
+// in on point. It returns the whole run if the run is at most twice as long and not crowded.
 func (t *tracks) around(whole, s history.Span, point time.Duration, why string) cut {
 	room := s.Length() / 4
-	if room == 0 { // a moment that nothing led to
+	if room == 0 { // the finding is an instant with no preceding context
 		room = whole.Length()/100 + 50
 	}
 	w := history.Span{From: max(0, s.From-room), To: min(whole.To, s.To+room)}
@@ -127,7 +127,7 @@ func (t *tracks) crowded(w history.Span, limit int) bool {
 	return false
 }
 
-// in counts what of l is in w.
+// in returns the number of bars and faults of l that overlap w.
 func (l *track) in(w history.Span) int {
 	n := 0
 	for _, bars := range [][]bar{l.waits, l.beliefs, l.stalls, l.keys} {
