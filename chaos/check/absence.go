@@ -9,13 +9,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Absences finds healthy nodes that a client has stopped using: three consecutive grants left the
-// node out, although no other key blocked it. A client retries a slow node within one second, so
-// the check applies only after a second without faults, and only if the history is Watched and
-// Quick.
+// Absences finds healthy nodes that a client has stopped using: three consecutive grants did not
+// set a key on the node, although no other key blocked it. A client retries a slow node within one
+// second, so the check applies only after a second without faults. It needs Header.Watched and
+// Header.Quick.
 func Absences(h *history.History) Findings { return newIndex(h).absences() }
 
-// missedInARow is how many grants must have left a node out.
+// missedInARow is the number of consecutive grants without a node that causes a finding.
 const missedInARow = 3
 
 func (x *index) absences() (wrong Findings) {
@@ -41,9 +41,9 @@ func (x *index) absences() (wrong Findings) {
 				missed[u] = 0
 				continue
 			case x.callOf(b).Ticket != "":
-				continue // Resume stores its key only on nodes that had the ticket's
+				continue // Resume stores its key only on nodes that had the ticket's key
 			case keys[place{node, b.Name}].Count(asked) > 0:
-				continue // another key was in the way
+				continue // another key blocked the node
 			}
 			if missed[u]++; missed[u] == missedInARow {
 				wrong.add(Finding{
@@ -56,7 +56,6 @@ func (x *index) absences() (wrong Findings) {
 	return wrong
 }
 
-// keysByPlace returns when nodes had a key, by node and name.
 func (x *index) keysByPlace() overlays[place] {
 	by := overlays[place]{}
 	for _, k := range x.Keys() {
@@ -66,10 +65,10 @@ func (x *index) keysByPlace() overlays[place] {
 	return by
 }
 
-// reusedNodes counts the lasting node faults after which a client set a key on the node before that
-// node's next fault.
+// reusedNodes counts how often a client set a key on a node after a fault of that node had ended.
+// It counts at most one key per fault, and ignores instantaneous faults.
 func (x *index) reusedNodes() (count int) {
-	away := map[int]time.Duration{} // the end of the last fault of nodes that were not used since
+	away := map[int]time.Duration{} // when the last fault ended, for nodes not used since then
 	next := 0
 	byEnd := slices.Clone(x.Faults)
 	slices.SortFunc(byEnd, func(a, b history.Episode) int { return cmp.Compare(a.To, b.To) })

@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// long is a history of about that many events: 16 clients that contend for 4
-// locks, faults and crashes, all as it should be.
+// long returns a history without violations that has about the given number of events. 16 clients
+// contend for 4 locks, with node faults and client crashes.
 func long(events int) *history.History {
 	h := &history.History{Header: history.Header{
 		Format: history.Format, Class: history.InModel, Nodes: 5, Quorum: 3, Clients: 16, Drift: 0.01,
@@ -25,7 +25,7 @@ func long(events int) *history.History {
 		h.Events = append(h.Events, e)
 	}
 	versions := [4]int{}
-	asking := make([]int, 17) // by client: its call
+	asking := make([]int, 17) // each client's open call, or 0
 	call := 0
 	for i := 0; len(h.Events) < events; i++ {
 		lock, client := i%4, 1+i%16
@@ -35,7 +35,7 @@ func long(events int) *history.History {
 			asking[client] = call
 			add(history.Event{Kind: history.Begin, Client: client, Name: name, Call: call, TTL: time.Second})
 		}
-		if loser := 1 + (i+4)%16; asking[loser] == 0 { // asks for the same lock
+		if loser := 1 + (i+4)%16; asking[loser] == 0 { // a second client requests the same lock
 			call++
 			asking[loser] = call
 			add(history.Event{Kind: history.Begin, Client: loser, Name: name, Call: call, TTL: time.Second})
@@ -74,7 +74,7 @@ func TestALongCorrectHistoryHasNoViolation(t *testing.T) {
 	require.Equal(t, check.AsPromised, r.Verdict, "%s\n%+v", r.Why, r.Findings)
 }
 
-// BenchmarkJudge judges ever longer histories: time an event must stay the same.
+// BenchmarkJudge runs Judge on histories of growing length. The time per event should be constant.
 func BenchmarkJudge(b *testing.B) {
 	for _, events := range []int{1000, 10_000, 100_000, 1_000_000} {
 		b.Run(fmt.Sprint(events), func(b *testing.B) {
@@ -88,7 +88,7 @@ func BenchmarkJudge(b *testing.B) {
 	}
 }
 
-// BenchmarkChecks tells what each checker takes of a million events.
+// BenchmarkChecks measures each check on a history of a million events.
 func BenchmarkChecks(b *testing.B) {
 	h := long(1_000_000)
 	for _, c := range []struct {

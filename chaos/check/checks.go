@@ -6,15 +6,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A role says when the findings of a check are violations.
+// A role determines under which conditions the findings of a check are violations.
 type role int
 
 const (
 	always      role = iota
-	damage           // unless the plan breaks an assumption, in which case they are expected
-	assumed          // unless the plan breaks an assumption
-	timed            // unless the plan breaks an assumption or the machine stalled
-	unavoidable      // never: no lock prevents them. They are expected if the plan breaks an assumption
+	damage           // expected if the plan breaks an assumption, otherwise violations
+	assumed          // violations unless the plan breaks an assumption
+	timed            // violations unless the plan breaks an assumption or the machine stalled
+	unavoidable      // never violations, because no lock can prevent them
 )
 
 // The names under which several results are reported as one check.
@@ -24,16 +24,16 @@ const (
 	fencing         = "fencing tokens"
 )
 
-// A checked is the result of one check.
 type checked struct {
 	Findings
 	name    string
 	role    role
-	skipped string // why the check examined nothing
+	skipped string // the reason why the check was skipped, if it was
 }
 
-// record keeps the findings of the check that has just run. The check counts as skipped if it
-// returned early through lacks, or if it found nothing and the run lacks one of its subjects.
+// record stores the findings of the check that has just run. The check counts as skipped if it
+// returned early because of [index.lacks], or if it has no findings and the run does not meet one
+// of the needs in subjects.
 func (x *index) record(name string, r role, f Findings, subjects ...need) {
 	x.lacks(subjects...)
 	x.results, x.skipped = append(x.results, checked{f, name, r, x.skipped}), ""
@@ -49,7 +49,8 @@ func (x *index) found(roles ...role) (all []Findings) {
 	return all
 }
 
-// checkAll runs every check, and completes s, which must already have the activity counts.
+// checkAll runs every check and stores the statistics in s. The caller must already have filled in
+// the activity counts of s.
 func (x *index) checkAll(s *Stats) {
 	calls, grants := need{s.Attempts > 0, "no acquire calls"}, need{s.Grants > 0, "no grants"}
 	releases, keptAlive := x.has(history.Released, "no releases"), x.has(history.Renews, unused)

@@ -6,35 +6,36 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// claims are the times during which clients held one lock, or might have.
+// claims records when each client held one lock, or might have appeared to hold it. The maps are
+// indexed by client, except for staleKeysEnd, which is indexed by call.
 type claims struct {
-	of           map[int]history.Spans // by client: held, asked for, or had a key
-	keys         map[int]history.Spans // by client: had a key, as far as nodes were watched
-	held         map[int]history.Spans // by client: beliefs, and the keys that they leave behind
-	own          map[int]history.Spans // by client: beliefs until Release returned, or the expiry of their keys
-	asked        overlays[int]         // by client: calls
-	staleKeysEnd map[int]time.Duration // by call: see index.legacy
-	all          []history.Span        // of all clients
+	of           map[int]history.Spans // held the lock, requested it, or had a key
+	keys         map[int]history.Spans // had a key, according to the recorded key events
+	held         map[int]history.Spans // hold intervals, each until its keys must have expired
+	own          map[int]history.Spans // like held, but ending when Release returned, if it did
+	asked        overlays[int]         // acquire calls
+	staleKeysEnd map[int]time.Duration // see index.staleKeysEnd
+	all          []history.Span        // the claims of all clients together
 }
 
-// unknownOwner stands for the owners of keys that the history does not name.
+// unknownOwner is the client number for keys whose owner the history does not record.
 const unknownOwner = -1
 
 func (m *claims) had(client int, s history.Span) bool {
 	return m.of[client].Meet(s) || m.keys[unknownOwner].Meet(s)
 }
 
-// mayBeOwnHolder reports whether call i may have found its own client to be the holder.
+// mayBeOwnHolder reports whether call i could correctly name its own client as the lock's holder.
 func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool {
 	c := &x.Calls[i]
 	s := c.Span
-	if m.asked[c.Client].Count(s) > 1 { // one is the call itself
+	if m.asked[c.Client].Count(s) > 1 { // the count includes call i itself
 		return true
 	}
 	// A request of a crashed process may be in flight for one TTL, and its key lives for another.
 	crashed := x.disrupted.crash[c.Client].Meet(history.Span{From: s.From - 2*x.lease() - x.Timeout, To: s.From})
 	if x.Prompt && x.Reliable && x.Exact && !crashed {
-		return m.own[c.Client].Meet(s) // it knows of everything else that it has left
+		return m.own[c.Client].Meet(s) // the client can recognize all of its other leftover keys
 	}
 	if m.held[c.Client].Meet(s) {
 		return true
@@ -43,24 +44,24 @@ func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool 
 		return true
 	}
 	lookBack := x.lease() + x.Timeout
-	if x.Watched && !x.Prompt { // a SET may arrive after its client has stopped looking for the key
+	if x.Watched && !x.Prompt { // a SET may arrive after the client's cleanup has ended
 		lookBack += x.LateBy
 	}
 	if !x.Reliable || nodeFaults.Meet(history.Span{From: s.From - lookBack, To: s.To}) {
 		if !x.Watched {
-			return true // the history does not show it
+			return true // the history has no key events that could rule it out
 		}
 		return m.keys[c.Client].Meet(s) || m.keys[unknownOwner].Meet(s)
 	}
 	return false
 }
 
-// byClient has spans, which may overlap.
+// byClient maps each client to a list of spans, which may overlap.
 type byClient map[int][]history.Span
 
 func (b byClient) add(client int, s ...history.Span) { b[client] = append(b[client], s...) }
 
-// union may use the memory of b.
+// union merges each client's overlapping spans. The result may share memory with b.
 func (b byClient) union() map[int]history.Spans {
 	all := map[int]history.Spans{}
 	for client, s := range b {
@@ -69,7 +70,7 @@ func (b byClient) union() map[int]history.Spans {
 	return all
 }
 
-// claims finds the claims to the lock n. kept has the keys that nodes kept.
+// claims computes the claims to the lock n. kept holds the lifetimes of the lock's keys.
 func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
 	m := &claims{asked: overlays[int]{}}
 	of, keys, held, own := byClient{}, byClient{}, byClient{}, byClient{}
@@ -113,12 +114,13 @@ func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient)
 	return m
 }
 
-// staleKeysEnd returns, by call, until when failed calls of earlier incarnations of its client may
-// have left keys; -1: there were none.
+// staleKeysEnd returns, for each call, the time until which nodes may still have keys from calls
+// that the same client made before it crashed and restarted. The time is -1 if there are no such
+// calls.
 func (x *index) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]time.Duration {
 	type past struct {
 		incarnation     int
-		earlier, latest time.Duration // of earlier incarnations, and of this one
+		earlier, latest time.Duration // last key expiry of earlier incarnations, and of this one
 	}
 	pasts, staleKeysEnd := map[int]*past{}, map[int]time.Duration{}
 	for _, i := range n.Calls {
@@ -137,7 +139,7 @@ func (x *index) staleKeysEnd(n *history.Lock, nodeFaults history.Spans) map[int]
 	return staleKeysEnd
 }
 
-// keysEnd returns until when keys may be left of what a client did during s.
+// keysEnd returns the time until which nodes may keep the keys that a client sent during s.
 func (x *index) keysEnd(s history.Span, nodeFaults history.Spans) time.Duration {
 	if t, ok := nodeFaults.Last(s); ok {
 		s.To = max(s.To, t.To)
@@ -145,8 +147,8 @@ func (x *index) keysEnd(s history.Span, nodeFaults history.Spans) time.Duration 
 	return s.To + x.lease() + x.Timeout
 }
 
-// kept returns when nodes kept keys, by name and client; nil if nodes were not watched.
-// A key may last longer than was announced: the node's clock may slow down.
+// kept returns the lifetimes of all keys, by lock name and client, or nil if the history has no key
+// events. A lifetime includes the drift allowance, because the node's clock may slow down.
 func (x *index) kept() map[string]byClient {
 	if !x.Watched {
 		return nil

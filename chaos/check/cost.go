@@ -10,8 +10,8 @@ import (
 // knownAfter is the time that contenders for a lock need to detect each other.
 const knownAfter = time.Second
 
-// Costs finds a run in which nodes received more than MaxCost commands per grant, measured from the
-// first second until the faults ended.
+// Costs reports a finding if the nodes received more than Header.MaxCost commands per node and
+// grant. It counts the commands from one second into the run until the faults ended.
 func Costs(h *history.History) Findings { return newIndex(h).costs() }
 
 func (x *index) costs() (wrong Findings) {

@@ -10,15 +10,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Deadlines finds locks whose deadline, as reported by Lock.Remaining, is later than the
-// expiry of their key on a quorum of nodes. Such a lock permits a second holder, whether
-// or not another client acquires it during the run.
+// Deadlines finds locks whose deadline, as reported by Lock.Remaining, is later than the expiry of
+// their key on a quorum of nodes. Such a lock permits a second holder, whether or not another
+// client acquires it during the run.
 //
-// The check runs on every grant and extension, and whenever a node shortens, replaces or
-// deletes the key of a held lock. A node that loses its data still counts with the expiry
-// that it had confirmed, because assumption A2 covers that loss and the client cannot
-// detect it. With the loss guard, so does a node whose clock is stepped. The check needs
-// simulated time and watched nodes.
+// The check runs on every grant and extension, and whenever a node shortens, replaces or deletes
+// the key of a held lock. A node that loses its data still counts with the expiry that it had
+// confirmed, because assumption A2 covers that loss and the client cannot detect it. With the loss
+// guard, the same applies to a node whose clock is stepped. The check needs simulated time and
+// Header.Watched.
 func Deadlines(h *history.History) Findings { return newIndex(h).deadlines() }
 
 // deadlineRounding allows for the rounding in conversions between clock rates.
@@ -53,7 +53,8 @@ func (x *index) deadlines() (wrong Findings) {
 	return wrong
 }
 
-// isHeld reports whether the client still relies on the deadline of holds when e happens.
+// isHeld reports whether the client still relies on the deadline of the holds event at the time of
+// the event e.
 func (x *index) isHeld(holds, e *history.Event) bool {
 	if e == holds {
 		return holds.Until > e.At
@@ -71,10 +72,10 @@ func lateDeadline(holds *history.Event, at, expiry time.Duration) Finding {
 	}
 }
 
-// noExpiry is the expiry of a key without a TTL. It leaves room for additions.
+// noExpiry is the expiry of a key without a TTL. Adding a duration to it does not overflow.
 const noExpiry time.Duration = math.MaxInt64 / 2
 
-// expiries tracks when the key of each token expires on each node, in true time.
+// expiries tracks when each token's key expires on each node, measured on the history's clock.
 type expiries struct {
 	nodes   int
 	stored  map[keySlot]string            // the token that each node stores now
@@ -105,7 +106,8 @@ func newExpiries(nodes int) *expiries {
 func (x *expiries) apply(e *history.Event, stepped bool) (previous string) {
 	slot, key := keySlot{e.Node, e.Name}, tokenOnNode{e.Node, e.Token}
 	previous = x.stored[slot]
-	if e.Kind == history.Kept && (e.Until != 0 && e.Until <= e.At || stepped && previous == e.Token) { // the node lost the key
+	// The condition is true if the node lost the key.
+	if e.Kind == history.Kept && (e.Until != 0 && e.Until <= e.At || stepped && previous == e.Token) {
 		x.lost[key] = max(x.lost[key], x.expires[key])
 	}
 	delete(x.expires, tokenOnNode{e.Node, previous})

@@ -14,8 +14,9 @@ const (
 	clockStrobe = "clock-strobe"
 )
 
-// bareGrants finds grants that the loss guard should have delayed, whether or not another client
-// held the lock. It counts the correctly delayed grants in s.
+// bareGrants finds grants that the loss guard should have delayed because they had too few extra
+// votes beyond a quorum. It reports them even if no other client held the lock. It also counts the
+// correctly delayed grants in s.
 func (x *index) bareGrants(s *Stats) (early Findings) {
 	if x.lacks(need{x.LossWindow > 0, unused}, x.exact(), x.watched()) {
 		return Findings{}
@@ -29,7 +30,8 @@ func (x *index) bareGrants(s *Stats) (early Findings) {
 		voted, kept := votersOf(b), map[int]bool{}
 		previous := map[int]history.Key{} // by node
 		for _, k := range keys[b.Token] {
-			// Keys expire lazily, so a key that no command touched survives a step forward and back.
+			// Redis expires keys lazily, so a key survives a clock step forward and back if no
+			// command accessed it in between.
 			if p, ok := previous[k.Node]; ok && p.Over == k.From && x.isStepping(k.Node, k.From) {
 				k.From = p.From
 			}
@@ -53,8 +55,8 @@ func (x *index) bareGrants(s *Stats) (early Findings) {
 	return early
 }
 
-// maxDelay returns how long the loss guard may delay an attempt of c. After the window, the
-// attempt may retry its last extension until its validity ends.
+// maxDelay returns how long the loss guard may delay an attempt of the call c: the loss window,
+// plus one TTL during which the attempt may retry its last extension.
 func (x *index) maxDelay(c *history.Call) time.Duration {
 	if x.LossWindow == 0 {
 		return 0
@@ -62,7 +64,8 @@ func (x *index) maxDelay(c *history.Call) time.Duration {
 	return x.LossWindow + c.TTL
 }
 
-// isStepping reports whether one of the node's maskedSteps is in progress.
+// isStepping reports whether the node's clock is being stepped at the given time. It always returns
+// false without the loss guard.
 func (x *index) isStepping(node int, at time.Duration) bool {
 	return x.maskedSteps[node].Meet(history.Span{From: at, To: at})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// lossGuarded begins a story whose clients have a loss guard of 1 s.
+// lossGuarded returns an empty history whose clients have a loss guard of 1 s.
 func lossGuarded() *story {
 	return newStory().with(func(h *history.Header) { h.LossWindow, h.MinDelay, h.Watched = ms(1012), ms(1012), true })
 }

@@ -13,7 +13,7 @@ const clientClock = "client-clock-"
 // only if a disruption overlaps its lifetime.
 type disruptions struct {
 	crash  map[int]history.Spans // the client crashed or was closed
-	clock  map[int]history.Spans // its clock was stepped or ran at a changed rate
+	clock  map[int]history.Spans // the client's clock was stepped or ran at a changed rate
 	timers map[int]history.Spans // a pause or a clock fault made its timers early or late
 }
 

@@ -1,21 +1,22 @@
-// Package check finds violations in the history of a chaos run. Every check is a pure function
-// of the history, so a saved history can be checked again at any time.
+// Package check finds violations in the history of a chaos run. Every check is a pure function of
+// the history, so a saved history can be checked again at any time.
 //
-// [Judge] runs the checks and returns a verdict. Whether a finding is a violation depends on the
-// class of the plan. The class follows from the faults that the plan injects, never from what
-// was observed, which would be circular.
+// [Judge] runs the checks and returns a verdict. Whether a finding is a violation depends on
+// whether the plan keeps the assumptions A0 to A5 in docs/guarantees.md. That follows from the
+// faults that the plan injects, never from the results of the run, which would be circular.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 //
 // # Checks
 //
 // The comment of each function states its limits and exemptions. Many checks need simulated time,
-// or a feature that the workload does not use. Report.Checks lists them as skipped, with the reason.
+// or a feature that the workload does not use. Report.Checks lists them as skipped, with the
+// reason.
 //
-//   - Mutual exclusion: [Overlaps], [Revivals], [Store], [Deadlines] and [YoungVotes].
-//     [Porcupine] checks linearizability independently, and must agree with Overlaps.
-//   - The loss guard: a grant needs N - Q + 2 nodes, or a quorum that kept the key for
-//     Header.MinDelay. Only Judge runs this check.
+//   - Mutual exclusion: [Overlaps], [Revivals], [Store], [Deadlines] and [YoungVotes]. [Porcupine]
+//     checks linearizability independently, and must agree with Overlaps.
+//   - The loss guard: with N nodes and a quorum of Q, a grant needs N - Q + 2 nodes, or a quorum
+//     that kept the key for Header.MinDelay. Only Judge runs this check.
 //   - Fencing tokens: [Fences].
 //   - Results of calls: [Looks], [Lies], [FalseLosses], [Outages] and [Skip].
 //   - Progress: [Liveness], [Resume], [Durations] and [GrantRate].
@@ -24,8 +25,8 @@
 //   - Cleanup: [Hygiene], [Undone], [Prolonged] and [Leaks].
 //   - Transfers and lock sets: [Tickets], [Sets] and [Deadlocks].
 //   - Enough activity for a conclusive run: [Honesty]. A fault counts only if an independent
-//     observation verified it, such as the kernel's process state, the proxy's message count
-//     or the server's TIME.
+//     observation verified it, such as the kernel's process state, the proxy's message count or the
+//     server's TIME.
 //
 // # Limits
 //
@@ -36,31 +37,33 @@
 //   - Clean, the time to delete the keys of a failed attempt, is NodeTimeout plus 1 s. It is
 //     doubled in real time, and 2.5 s longer on the wire backend to allow for reconnects.
 //   - MaxWait, the deadlock limit, is the longest TTL and hold time for each worker, plus the
-//     guards and their drift, plus 4 s, multiplied in schedules that are slowed down.
-//   - MaxCost is 2.2 commands per node and grant in the plan "crowd", plus 1/N for the queue node.
-//   - Quick, the condition for reporting a false outage, means that only faults lose, duplicate
-//     or hold back messages, that a round trip takes at most 0.9 of the shortest NodeTimeout,
-//     and that the shortest TTL exceeds six round trips. On the sim backend, whose connections
-//     have only one batch in flight, the factor is 0.45.
+//     guards and their drift, plus 4 s. A plan that slows its schedule down multiplies this limit.
+//   - MaxCost is 2.2 commands per node and grant in the contention plan "crowd", plus 1/N for the
+//     node that stores the wait queue.
+//   - Quick, the condition for reporting a false outage, means that only faults lose, duplicate or
+//     hold back messages, that a round trip takes at most 0.9 of the shortest NodeTimeout, and that
+//     the shortest TTL exceeds six round trips. On the sim backend, whose connections have only one
+//     batch in flight, the factor is 0.45.
 //
-// A turn is a grant and up to eight local handoffs. After a waiter's first NodeTimeout, another
-// client may overtake it in two turns, plus one for each earlier caller of the waiter's own
-// client. During the whole wait it may do so with 18 grants, plus 9 for each such caller that
-// gives up. If some callers do not queue, only the grants are limited, to 18 more.
+// [Order] counts turns. A turn is a grant and up to eight handoffs within the same client. After a
+// waiter's first NodeTimeout, another client may take two turns before the waiter, plus one turn
+// for each earlier caller of the waiter's own client. During the whole wait, the other client may
+// get 18 grants, plus 9 for each such caller that gives up. If some callers do not queue, turns are
+// not limited, and 18 more grants are allowed.
 //
-// Recovery has no time bound on a lossy network, so a run suspends the plan's random message
-// loss, duplication and late delivery when its faults end.
+// Recovery has no time bound on a lossy network, so a run suspends the plan's random message loss,
+// duplication and late delivery when its faults end.
 //
 // # Stalls
 //
-// Header.Noise is the longest time for which a real-time run was not scheduled. After a stall
-// of a NodeTimeout or more, a run is inconclusive if it has only timing findings:
+// Header.Noise is the longest time for which a real-time run was not scheduled. After a stall of a
+// NodeTimeout or more, a run is inconclusive if it has only timing findings:
 //
 //   - findings of the liveness, deadlock, grant rate, skip and duration checks;
 //   - keys that were rolled back late;
 //   - an extension that was recorded late by at most the stall plus NodeTimeout;
 //   - no damage in a plan that breaks an assumption.
 //
-// After a stall of 500 ms or more, a run without findings is inconclusive too. Any other finding
-// is a violation regardless of stalls.
+// After a stall of 500 ms or more, a run without findings is inconclusive too. Any other finding is
+// a violation regardless of stalls.
 package check

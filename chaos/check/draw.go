@@ -11,11 +11,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Limits of what is drawn.
 const (
-	drawnBefore = 8  // beliefs before the first overlap of a segment
-	drawnAfter  = 24 // and after it
-	drawnParts  = 6  // segments
+	drawnBefore = 8  // hold intervals shown before the first overlap of a segment
+	drawnAfter  = 24 // hold intervals shown from that overlap on
+	drawnParts  = 6  // segments shown
 )
 
 // Draw writes porcupine's visualization of a history as an HTML page. It shows the events around
@@ -56,7 +55,7 @@ func Draw(h *history.History, w io.Writer) error {
 		}
 	}
 	model := x.model()
-	limited := model // parts are searched at the same time, each being small
+	limited := model // all parts are small and are searched concurrently, with one step limit
 	var steps atomic.Int64
 	limited.Step = func(state, input, _ any) (bool, any) {
 		if steps.Add(1) > maxSteps {
@@ -79,7 +78,7 @@ func (x *index) overlapping(s *segment) bool {
 	at, end := -1, s.start
 	for i, j := range s.beliefs {
 		if b := &x.Beliefs[j]; b.From < end {
-			at = i // those before are one after the other, so the last one is met
+			at = i // the earlier intervals are disjoint, so b overlaps its predecessor
 			break
 		} else {
 			end = b.To
@@ -88,7 +87,7 @@ func (x *index) overlapping(s *segment) bool {
 	first := max(at-drawnBefore, 0)
 	s.beliefs = s.beliefs[first:min(len(s.beliefs), max(at, 0)+drawnAfter)]
 	if first > 0 {
-		// Cut where the lock is free, or held by a belief that is not drawn.
+		// Start where the lock is free, or held during an interval that is not drawn.
 		s.since = x.Beliefs[s.beliefs[0]].From
 	}
 	return at >= 0

@@ -8,26 +8,29 @@ import (
 )
 
 const (
-	settleTries   = 8               // rounds in which a TryAcquire settles a split
-	finishRounds  = 4               // in which Resume ends its exchange, or a failed set is released
-	realTimeSlack = 4 * time.Second // what every call may take longer in real time
+	settleTries   = 8               // maximum rounds of a TryAcquire after split votes
+	finishRounds  = 4               // rounds to finish a Resume or to release a failed set
+	realTimeSlack = 4 * time.Second // extra time allowed for every call in real time
 	noScript      = "no-script"     // plan.NoScript
 )
 
 // Durations finds calls that took longer than the library promises:
 //   - an acquisition returns within NodeTimeout of the end of its caller's context;
-//   - TryAcquire makes at most 8 rounds of NodeTimeout, with waits of at most RetryMax between them;
+//   - TryAcquire makes at most 8 rounds of NodeTimeout, with waits of at most RetryMax between
+//     them;
 //   - Resume and calls for a set may need four NodeTimeouts after the end of their context, and
 //     TryAcquireAll may try each name twice;
-//   - the loss guard may delay each of those rounds, and Resume even after the end of its context;
-//   - an extension takes a NodeTimeout, and may wait for two others of its lock;
-//   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in flight.
-//     It may also wait for one script of its client's other acquisitions of the same name.
+//   - the loss guard may delay each of those rounds, and may delay Resume even after the end of its
+//     context;
+//   - an extension takes a NodeTimeout, and may wait for two other extensions of the same lock;
+//   - a release takes a NodeTimeout, and may wait for one command of its lock that is still in
+//     flight. It may also wait for one script of its client's other acquisitions of the same name.
 //     After a node has lost its scripts, each command may need a NOSCRIPT retry.
 //
-// Each may first wait for connections, for ConnectTimeout at most, if a fault acted on nodes or the
-// network until a second before the call, or the network is not reliable. Calls during which their
-// client was stopped are left out. In real time each call may take 4 s longer.
+// Each call may first wait up to ConnectTimeout for connections if the network is unreliable, or if
+// the nodes, the network or the client had a fault during the call or the second before it. The
+// check skips calls during which their client had a fault. In real time each call may take 4 s
+// longer.
 func Durations(h *history.History) Findings { return newIndex(h).durations() }
 
 func (x *index) durations() (wrong Findings) {
@@ -91,7 +94,7 @@ func (x *index) durations() (wrong Findings) {
 // releaseLimits returns a function that computes the time limit of a Released event,
 // excluding the wait for connections.
 func (x *index) releaseLimits() func(*history.Event) time.Duration {
-	senders := map[history.Holding][]*history.Event{} // the grant and the extensions
+	senders := map[history.Holding][]*history.Event{} // each lock's grant and extensions
 	flushed := x.End + 1
 	isAcquiring := x.acquiring()
 	for i := range x.Events {
@@ -105,14 +108,15 @@ func (x *index) releaseLimits() func(*history.Event) time.Duration {
 	}
 	return func(release *history.Event) time.Duration {
 		command := x.Timeout
-		if flushed <= release.At { // a script stays missing until its next use, however late
+		if flushed <= release.At { // a flushed script is reloaded only on its next use
 			command *= 2
 		}
 		var wait time.Duration
 		for _, e := range senders[history.Holding{Client: release.Client, Token: release.Token}] {
-			// A call returns at a quorum, so other nodes may still owe a reply.
+			// A call returns once a quorum has replied, so requests to other nodes may still be in
+			// flight.
 			answered := e.At + command
-			if e.Kind == history.Extended || e.Fence != 0 { // a heal or the second fencing round may follow
+			if e.Kind == history.Extended || e.Fence != 0 { // a repair or fencing round may follow
 				answered += command
 			}
 			if e.Called <= release.Called {
@@ -120,7 +124,8 @@ func (x *index) releaseLimits() func(*history.Event) time.Duration {
 			}
 		}
 		wait = min(wait, command)
-		// Commands for one key stay in order. A failed call can leave a SET and its rollback in flight.
+		// Commands for one key stay in order. A failed call can leave a SET and its rollback in
+		// flight.
 		if isAcquiring(release, history.Span{From: release.Called - 2*command, To: release.Called + wait}) {
 			wait += command
 		}

@@ -10,7 +10,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// endsAt is about a caller of Acquire whose context ends at 200.
+// endsAt returns a history with one Acquire call, whose context ends at 200 ms and which fails at
+// the given time.
 func endsAt(at int) *story {
 	s := newStory().with(options).asks(0, 1)
 	s.Events[0].Until = ms(200)
@@ -25,7 +26,7 @@ func TestHowLongCallsMayTake(t *testing.T) {
 	after := func(fault string) *story { return keptBy(5).fault(100, fault, 1, 0).heals(100, fault, 1, 0) }
 	for _, test := range []struct {
 		story       string
-		exact, real int // how many are wrong in simulated time, and in real time
+		exact, real int // the expected findings in simulated time and in real time
 		s           *story
 	}{
 		{"a try with all its rounds", 0, 0, tried(3900)},

@@ -6,19 +6,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// ends know when each lock had ended for certain, whatever the history leaves open.
+// ends records, for each granted lock, the time by which it had certainly ended.
 type ends struct {
 	of    map[history.Holding]*ending
 	index *index
 }
 
-// An ending is what is known of one lock's end.
 type ending struct {
-	latest   time.Duration // the latest end that was announced
-	extended time.Duration // when the last successful extension returned; -1: there was none
-	released time.Duration // when its release was called first; 0: never
-	over     bool          // it was released or lost
-	crashed  bool          // its client did before that, and may have extended it unseen
+	latest   time.Duration // the latest expiry that the client reported
+	extended time.Duration // when the last successful extension returned, or -1
+	released time.Duration // when Release was first called, or 0
+	over     bool          // the lock was released or lost
+	crashed  bool          // the client crashed as the holder, so an extension may be unrecorded
 }
 
 func (x *index) ends() *ends {
@@ -57,8 +56,8 @@ func (x *index) ends() *ends {
 	return k
 }
 
-// firstRelease returns when the release that e reports the result of was called for the first time:
-// if it fails, it is to be called again.
+// firstRelease returns when Release was first called for the lock of the Released event e. There
+// can be several calls, because a caller retries a failed release.
 func (k *ends) firstRelease(e *history.Event) time.Duration {
 	if own := k.of[history.Holding{Client: e.Client, Token: e.Token}]; own != nil && own.released > 0 {
 		return own.released
@@ -76,9 +75,9 @@ func (k *ends) known(e *history.Event) *ending {
 	return own
 }
 
-// hasExpired reports whether at the time at, for the client of e, no more than left can have been
-// left of the lock that e is about. An extension that returned afterwards may have moved the
-// end before it was announced.
+// hasExpired returns the expiry of e's lock, and reports whether the lock certainly had less than
+// left remaining at the time at. It reports false if a successful extension returned later, because
+// that extension may have moved the expiry before the client recorded it.
 func (k *ends) hasExpired(e *history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	own := k.known(e)
 	if own == nil || own.extended >= at {
@@ -87,8 +86,7 @@ func (k *ends) hasExpired(e *history.Event, at, left time.Duration) (end time.Du
 	return own.latest, at > own.latest-left+timerSlack
 }
 
-// expiresAfter reports whether at the time at, for the client of e, the end of the lock that e is about had still
-// to come.
+// expiresAfter reports whether the expiry of e's lock is known and is later than at.
 func (k *ends) expiresAfter(e *history.Event, at time.Duration) bool {
 	own := k.known(e)
 	return own != nil && at < own.latest-timerSlack

@@ -10,14 +10,14 @@ import (
 
 // Numbers are a run's results for fencing tokens and for the fenced store.
 type Numbers struct {
-	Locks   int // that had a fence
-	Refused int // locks that the store refused
-	Lost    int // updates that were lost in that store all the same
+	Locks   int // locks that had a fencing token
+	Refused int // locks that the fenced store rejected
+	Lost    int // updates that were lost even in the fenced store
 
-	// Small are locks whose fencing token is too small because assumption A5 was broken.
+	// Small lists the locks whose fencing token is too small because assumption A5 was broken.
 	Small Findings
-	// Wrong are fencing tokens that repeat or are too small although A5 held, and lost updates that
-	// no broken assumption explains.
+	// Wrong lists the fencing tokens that repeat or are too small although A5 held, and the lost
+	// updates that no broken assumption explains.
 	Wrong Findings
 }
 
@@ -44,13 +44,13 @@ func (x *index) fences() (n Numbers) {
 	return n
 }
 
-// A issuedToken is a lock with a fencing token, or a value passed to RaiseFence. Its span is the
+// An issuedToken is the fencing token of a lock, or a value passed to RaiseFence. Its span is the
 // duration of the call.
 type issuedToken struct {
 	history.Span
 	name  string
 	fence int64
-	lock  *history.Belief // nil: RaiseFence
+	lock  *history.Belief // nil for a call of RaiseFence
 }
 
 // issuedTokens returns the lock's fencing tokens in the order in which the calls returned.
@@ -68,7 +68,8 @@ func (x *index) issuedTokens(l *history.Lock) (all []issuedToken) {
 	return all
 }
 
-// order checks each grant of a lock. In the common case its token is the greatest so far.
+// order checks the fencing token of each grant of a lock. A token that is greater than all earlier
+// tokens, which is the common case, needs no pairwise comparison.
 func (x *index) order(l *history.Lock, m *counterHistory, n *Numbers) {
 	all, greatest := x.issuedTokens(l), int64(0)
 	for i := range all {
@@ -104,7 +105,7 @@ func (x *index) compare(before []issuedToken, b *issuedToken, m *counterHistory,
 	}
 }
 
-// The rules.
+// The rules for fencing tokens, as findings quote them.
 const (
 	isOrder      = "the later request must get the larger token"
 	isDistinct   = "fencing tokens must be unique"
@@ -142,8 +143,8 @@ func fenceFinding(a, b *issuedToken, rule string) Finding {
 	return f
 }
 
-// checkFencedStore replays the fenced store, which rejects tokens that are too small. Only accepted writes
-// change its cells.
+// checkFencedStore counts the lost updates in a store that rejects outdated fencing tokens. It
+// replays the history's reads and writes, and applies only the writes that such a store accepts.
 func (x *index) checkFencedStore(m *counterHistory, n *Numbers) {
 	versions, read, refused := map[string]int{}, map[history.Holding]int{}, map[history.Holding]bool{}
 	for i := range x.Events {

@@ -11,14 +11,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/check"
 )
 
-// A plainLock is a lock with a fence; times are in milliseconds.
+// A plainLock is a lock with a fencing token. Its times are in milliseconds.
 type plainLock struct {
 	asked, granted, over int
 	fence, wall          int64
 }
 
-// countByPairs counts the locks whose fence is wrong, and those that a loss of counters excuses, by looking at
-// every pair. Of five nodes none may lose its counters.
+// countByPairs compares every pair of locks. It counts the locks whose fencing token is wrong, and
+// the locks whose token is too small because a node lost its counters. With five nodes, a single
+// such loss can break assumption A5.
 func countByPairs(locks []plainLock, losses []int, inModel bool) (wrong, small int) {
 	for _, b := range locks {
 		isWrong, isSmall := false, false
@@ -53,7 +54,7 @@ func TestFencesAgreesWithAComparisonOfEveryPair(t *testing.T) {
 	good, bad, excused := 0, 0, 0
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		times := r.Perm(60) // no two events at one time
+		times := r.Perm(60) // all events have distinct times
 		next := func() (at int) { at, times = times[0], times[1:]; return at }
 		s, inModel := newStory().with(losesCounters), r.IntN(2) == 0
 		if !inModel {
@@ -64,7 +65,7 @@ func TestFencesAgreesWithAComparisonOfEveryPair(t *testing.T) {
 			at := []int{next(), next(), next()}
 			slices.Sort(at)
 			l := plainLock{asked: at[0], granted: at[1], over: at[2], wall: r.Int64N(60)}
-			l.fence = int64(l.granted) + 1 + r.Int64N(8) // mostly in order
+			l.fence = int64(l.granted) + 1 + r.Int64N(8) // most tokens increase with the grant time
 			locks = append(locks, l)
 			token := fmt.Sprint(i)
 			s.asks(l.asked, 1).holds(l.granted, 1, token, 100).fence(l.fence).wall(l.wall).releases(l.over, 1, token)

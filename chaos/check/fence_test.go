@@ -9,35 +9,35 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// wall is the time of day of the client that holds, when its attempt began.
+// wall sets the client's wall clock time at the start of the attempt, on the last event.
 func (s *story) wall(micros int64) *story {
 	s.Events[len(s.Events)-1].Wall = micros
 	return s
 }
 
-// fence is the number in the last line.
+// fence sets the fencing token of the last event.
 func (s *story) fence(n int64) *story {
 	s.Events[len(s.Events)-1].Fence = n
 	return s
 }
 
-// refused says that the store had the fence have.
+// refused marks the last event as rejected by the fenced store, which had seen the token have.
 func (s *story) refused(have int64) *story {
 	s.Events[len(s.Events)-1].Have = have
 	return s
 }
 
-// raised has client 1 call RaiseFence with 7 at the beginning, for five milliseconds.
+// raised adds a call of RaiseFence(7) by client 1 that lasts from 0 to 5 ms.
 func (s *story) raised() *story {
 	return s.then(5, history.Event{Kind: history.Raised, Client: 1, Name: s.name, Fence: 7})
 }
 
-// held has a client ask for the lock, hold it for five milliseconds and release it.
+// held adds the events of a client that acquires the lock, holds it for 5 ms and releases it.
 func (s *story) held(at, client int, token string, fence int64) *story {
 	return s.asks(at, client).holds(at+5, client, token, at+100).fence(fence).releases(at+10, client, token)
 }
 
-// forgets has nodes lose their keys and their counters.
+// forgets adds a flush of each node, which erases its keys and its fencing counters.
 func (s *story) forgets(at int, nodes ...int) *story {
 	for _, node := range nodes {
 		s.fault(at, "flush", node, 0).heals(at, "flush", node, 0)
@@ -62,20 +62,21 @@ func TestFencingTokensMustIncreaseWhileA5Holds(t *testing.T) {
 		{"of another lock", 0, 0, newStory().held(0, 1, "a", 5).otherLock().held(20, 2, "b", 4)},
 		{"without fences", 0, 0, newStory().held(0, 1, "a", 0).held(20, 2, "b", 0)},
 
-		// Also where the lock itself was wrong.
+		// Tokens must be ordered and unique even if mutual exclusion fails.
 		{"out of model", 1, 0, newStory().with(outOfModel).held(0, 1, "a", 5).held(20, 2, "b", 4)},
 		{"two holders that asked at one time", 0, 0, newStory().with(outOfModel).asks(0, 1).asks(0, 2).
 			holds(5, 1, "a", 100).fence(5).holds(6, 2, "b", 100).fence(4)},
 		{"two holders with one fence", 1, 0, newStory().with(outOfModel).asks(0, 1).asks(0, 2).
 			holds(5, 1, "a", 100).fence(5).holds(6, 2, "b", 100).fence(5)},
 
-		// In model the order is that of holding, no matter which client asked first.
+		// While the assumptions hold, the later holder needs the larger token, even if it called
+		// first.
 		{"asked first and held later", 0, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(6)},
 		{"asked first and held later with a smaller one", 1, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
 		{"the same out of model", 0, 0, newStory().with(outOfModel).asks(0, 2).held(1, 1, "a", 5).holds(20, 2, "b", 100).fence(4)},
 		{"stopped until after the end of its lock", 0, 0, newStory().asks(0, 2).held(1, 1, "a", 5).holds(200, 2, "b", 150).fence(4)},
 
-		// A quorum of five has no node to spare: it may be just the one in common.
+		// Two quorums of five nodes may share only one node, so a single data loss can break A5.
 		{"a node forgot between them", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 4)},
 		{"a node forgot during the later one", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(22, 3).held(20, 2, "b", 4).inOrder()},
 		{"a node forgot before both", 1, 0, withCounterLoss().forgets(1, 3).held(10, 1, "a", 5).held(30, 2, "b", 4)},
@@ -86,13 +87,15 @@ func TestFencingTokensMustIncreaseWhileA5Holds(t *testing.T) {
 		{"the same one after a node forgot", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 3).held(20, 2, "b", 5)},
 		{"two quorums without a common node", 0, 1, newStory().with(func(h *history.Header) { h.Quorum = 2 }).held(0, 1, "a", 5).held(20, 2, "b", 4)},
 
-		// Then clocks are enough.
+		// After a loss of counters, A5 still holds if the later client's clock is ahead of the
+		// token.
 		{"all forgot, and the clock was ahead", 1, 0, withCounterLoss().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
 			asks(20, 2).holds(25, 2, "b", 100).fence(4).wall(6)},
 		{"all forgot, and the clock was behind", 0, 1, withCounterLoss().held(0, 1, "a", 5).forgets(15, 1, 2, 3, 4, 5).
 			asks(20, 2).holds(25, 2, "b", 100).fence(4).wall(5)},
 
-		// Or what nodes have learnt since.
+		// A5 also holds if enough nodes issued the token and kept it, or got it back through a
+		// repair.
 		{"enough others gave the number", 1, 0, withCounterLoss().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
 			keeps(1, 4, 1, "a", 100).fence(5).holds(5, 1, "a", 100).fence(5).releases(10, 1, "a").forgets(15, 3).held(20, 2, "b", 4)},
 		{"others gave a smaller one", 0, 1, withCounterLoss().asks(0, 1).keeps(1, 1, 1, "a", 100).fence(5).keeps(1, 2, 1, "a", 100).fence(5).
@@ -115,8 +118,9 @@ func TestFencingTokensMustIncreaseWhileA5Holds(t *testing.T) {
 	}
 }
 
-// keySetAfterLoss has three nodes give the fence 5, of which node 3 forgets it and gets the lock's key again, how
-// is for the check to see; then another lock has a smaller fence.
+// keySetAfterLoss returns a history in which nodes 1 to 3 issue the token 5. Node 3 then loses its
+// counter and stores the lock's key again, in an event whose Text is how. A later lock gets the
+// token 4.
 func keySetAfterLoss(how string) *story {
 	s := newStory().with(losesCounters).asks(0, 1)
 	for node := 1; node <= 3; node++ {
@@ -127,8 +131,9 @@ func keySetAfterLoss(how string) *story {
 	return s.releases(10, 1, "a").held(20, 2, "b", 4)
 }
 
-// delayedAfterLoss has nodes 1 to 3 issue the token 5. Node 3 loses its counter, and nodes 3 to 5
-// issue the token 4 to a lock that is delayed. Node 3 also issues the token 6, earlier or later.
+// delayedAfterLoss returns a history in which nodes 1 to 3 issue the token 5. Node 3 loses its
+// counter, and nodes 3 to 5 issue the token 4 to a lock that is delayed. Node 3 also issues the
+// token 6, before the token 4 if earlier is set, and otherwise after it.
 func delayedAfterLoss(earlier bool) *story {
 	s := newStory().with(losesCounters).asks(0, 1).asks(0, 2)
 	for node := 1; node <= 3; node++ {
@@ -181,8 +186,8 @@ func TestAWrongFenceNamesBothLocks(t *testing.T) {
 	require.Equal(t, `client-2 acquired "job" with fencing token 4, and client-1 had token 5: the later request must get the larger token`, f.Text)
 }
 
-// Fences that are too small because of a broken A5 are the damage that the plan is to show, and wrong ones
-// are a violation whatever the plan breaks.
+// A token that is too small because A5 is broken is an expected violation. A token that is too
+// small although A5 holds fails the run, whichever other assumption the plan breaks.
 func TestOnlyABrokenA5ExcusesASmallFencingToken(t *testing.T) {
 	broken := newStory().with(outOfModel).with(losesCounters)
 	require.Equal(t, check.UnsafeDetected, check.Judge(&broken.held(0, 1, "a", 5).forgets(15, 1).held(20, 2, "b", 4).ends(30, 0).History, history.Floors{}).Verdict)

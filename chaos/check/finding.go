@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The names of the checks, as findings carry them.
+// The values of [Finding.Check].
 const (
 	CheckOverlap   = "belief overlap"
 	CheckPorcupine = "lock model"
@@ -34,28 +34,27 @@ const (
 	CheckLeak      = "leak"
 )
 
-// A Finding is one thing that is wrong, or in Report.Notes one that is worth knowing.
+// A Finding describes one problem that a check found in a history.
 type Finding struct {
-	Check   string        `json:"check"`          // one of the constants above
-	Name    string        `json:"name,omitempty"` // of the lock
-	From    time.Duration `json:"from"`           // true time since the run began
+	Check   string        `json:"check"`          // one of the Check constants
+	Name    string        `json:"name,omitempty"` // the lock's name
+	From    time.Duration `json:"from"`           // time since the start of the run
 	To      time.Duration `json:"to"`
 	Clients []int         `json:"clients,omitempty"`
-	Tokens  []string      `json:"tokens,omitempty"` // of Clients, in the same order, where they are known
+	Tokens  []string      `json:"tokens,omitempty"` // each client's token, if known
 	Text    string        `json:"text"`
 }
 
-// MaxFindings limits how many findings of one check are described. All are counted: a
-// broken quorum can make as many overlaps as a run has pairs of grants.
+// MaxFindings limits how many findings of one check are listed, because a quorum bug can cause an
+// overlap for every pair of grants. Findings beyond the limit are still counted.
 const MaxFindings = 100
 
-// Findings are what one check found.
+// Findings holds the findings of one check.
 type Findings struct {
-	Count int       // of all
-	List  []Finding // the first MaxFindings, by time
+	Count int       // the number of findings, including those not in List
+	List  []Finding // the first MaxFindings findings, in time order
 }
 
-// add counts a finding and lists it if there is still room.
 func (f *Findings) add(finding Finding) {
 	f.Count++
 	if len(f.List) < MaxFindings {
@@ -76,5 +75,4 @@ func (f *Findings) sort() {
 	})
 }
 
-// short returns the part of a token that people compare.
 func short(token string) string { return token[:min(len(token), 8)] }

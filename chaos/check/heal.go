@@ -10,14 +10,14 @@ import (
 
 // Heals checks how holders repair their key on nodes that have lost it. It finds
 //   - a node that was missing the key during a successful extension and was not repaired; this
-//     applies if the history is Quick and no fault is active around that time;
+//     applies if Header.Quick is set and no fault is active around that time;
 //   - a key that was repaired before a quorum had confirmed the extension, which could block
 //     another holder.
 //
 // Only simulated clusters record requests and missing keys.
 func Heals(h *history.History) Findings { return newIndex(h).heals() }
 
-// A place is a node's key, of a token or of a name.
+// A place identifies a key on a node, either by its token or by its lock name.
 type place struct {
 	node int
 	of   string
@@ -34,7 +34,8 @@ func (x *index) heals() (wrong Findings) {
 			kept[e.Token] = append(kept[e.Token], e)
 		case e.Kind == history.Prolongs && e.Text == history.AHeal:
 			healed[place{e.Node, e.Token}] = append(healed[place{e.Node, e.Token}], e.At)
-			// A delayed attempt asks for votes with the same command, which may still be queued at the grant.
+			// An attempt that the loss guard delays requests votes with the repair command. Such a
+			// request may still be queued when the lock is granted, and is not a repair.
 			if b := x.BeliefOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
 				continue
 			}
@@ -60,7 +61,6 @@ func confirmations(kept []*history.Event, since time.Duration) int {
 	return len(nodes)
 }
 
-// missedRepairs finds nodes whose key should have been repaired.
 func (x *index) missedRepairs(healed map[place][]time.Duration, wrong *Findings) {
 	if !x.Quick {
 		return
@@ -80,7 +80,7 @@ func (x *index) missedRepairs(healed map[place][]time.Duration, wrong *Findings)
 					continue
 				}
 				if x.callOf(b).Set != 0 && m.At <= b.From+x.Timeout {
-					continue // it may answer an extension that AcquireAll began and abandoned
+					continue // the reply may belong to an extension that AcquireAll abandoned
 				}
 				if slices.ContainsFunc(healed[place{m.Node, m.Token}], func(at time.Duration) bool { return at >= m.At && at <= due }) {
 					continue

@@ -11,7 +11,8 @@ import (
 // A FaultCount counts how often a fault was injected, and how often its effect was verified.
 type FaultCount struct{ Struck, Seen int }
 
-// Honesty returns the reasons why a run is inconclusive, or nil if it reaches all floors.
+// Honesty returns the reasons why a run is inconclusive, or nil if the run has the minimum activity
+// that floors requires.
 //
 // A run that keeps the assumptions must also satisfy A1 as far as clocks were measured: if they
 // drifted by more than the drift factor, the absence of findings says nothing about the guarantee.
@@ -23,7 +24,6 @@ func Honesty(h *history.History, floors history.Floors) []string {
 	return x.honesty(floors, &s)
 }
 
-// faultKinds returns the planned and the injected faults, sorted.
 func (x *index) faultKinds() []string {
 	kinds := slices.Clone(x.Header.Faults)
 	for i := range x.Faults {
@@ -73,15 +73,16 @@ func (x *index) honesty(floors history.Floors, s *Stats) []string {
 	return missing
 }
 
-// rates returns how measured clocks broke assumption A1, that a client's clock runs at no
-// less than 1-drift of a node's rate, or "". It compares the fastest node with the slowest
-// client of the whole run, after allowing for noise in the measurements. A clock that was
-// never measured counts as true. Steps that the loss guard must mask are not drift.
+// rates checks assumption A1, that a client's clock runs at no less than 1-Drift times the rate of
+// a node's clock. It returns a description of the violation, or "" if A1 held. It compares the
+// fastest node with the slowest client of the whole run, after allowing for measurement noise. A
+// clock that was never measured counts as accurate. Clock steps that the loss guard must tolerate
+// do not count as drift.
 func (x *index) rates() string {
 	type clock struct{ node, client int }
-	noise := time.Microsecond // of the rounding of simulated clocks
+	noise := time.Microsecond // simulated clocks are rounded
 	if !x.Exact {
-		noise = x.Timeout // a slower answer is no measurement
+		noise = x.Timeout // a measurement may be off by up to NodeTimeout
 	}
 	before := map[clock]*history.Event{}
 	node, client, fastest, slowest := 1.0, 1.0, 0, 0

@@ -7,37 +7,33 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Dirt is what a run leaked or wrongly deleted.
+// Dirt lists the keys and goroutines that a run leaked, and the keys that it wrongly deleted.
 type Dirt struct {
-	Orphans    Findings // keys without a holder, found after they must be gone
-	Foreign    Findings // keys that were deleted for another token
-	WithoutTTL Findings // keys that would stay forever
-	Goroutines int      // left at the end
-	Lingering  int      // keys without a holder that an inspection found while they were allowed to be there
+	Orphans    Findings // keys without a holder, found after their cleanup deadline
+	Foreign    Findings // keys that were deleted on behalf of another token
+	WithoutTTL Findings // keys that would never expire
+	Goroutines int      // goroutines still running at the end of the run
+	Lingering  int      // keys without a holder, found before their cleanup deadline
 }
 
-// Hygiene looks for keys that should not exist, and for keys that were deleted on behalf
-// of another token.
+// Hygiene finds keys that should not exist, and keys that were deleted on behalf of another token.
 //
-// After Calm no client holds a lock, and the keys of failed attempts must be gone from
-// every node
-//   - when the longest TTL in use has expired on the slowest clock since the last event
-//     that can have set a key: Calm, the end of the last fault (which may have delivered
-//     a SET), the last crash (whose keys no client deletes), and, if nodes were watched,
-//     the last time that the node set that key;
-//   - and much earlier, within Header.Clean after Calm: by then the client has asked each
-//     node that answers to delete its key. This is judged only if the history shows that
-//     nodes answered and that no message could be late: the network is reliable except for
-//     faults, every message arrives at most once (what is doubled may queue for the lock
-//     again, and get its key much later), and the last fault and the last crash were longer
-//     ago than a key lives. This limit does not apply to an unused ticket, or to a lock that
-//     was lost and never released: their keys may stay until they expire.
+// After the [history.Calm] event no client holds a lock. Every node must then be free of the keys
+// of failed attempts by two deadlines:
+//   - The first is the longest TTL, on the slowest clock, after the last event that can have left a
+//     key. These events are Calm, the end of the last fault (which may deliver a delayed SET), the
+//     last client crash, and the last recorded time that the node set the key.
+//   - The second, much earlier, is Header.Clean after Calm. By then the client has asked every
+//     reachable node to delete its key. This deadline needs Header.Reliable and Header.Prompt,
+//     because a duplicated request may queue for the lock again and set its key much later. The
+//     last fault and the last crash must also be more than one TTL before Calm. The keys of an
+//     unused ticket, or of a lock that was lost and never released, may stay until they expire.
 func Hygiene(h *history.History) Dirt { return newIndex(h).hygiene() }
 
 func (x *index) hygiene() Dirt {
 	var d Dirt
 	limit, strict := x.orphanLimit()
-	believed := map[string]time.Duration{} // until when, by token
+	believed := map[string]time.Duration{} // the end of each token's last hold interval
 	abandoned := map[string]bool{}
 	for i := range x.Beliefs {
 		b := &x.Beliefs[i]
@@ -49,7 +45,7 @@ func (x *index) hygiene() Dirt {
 		node        int
 		name, token string
 	}
-	kept := map[key]time.Duration{} // when it was set last
+	kept := map[key]time.Duration{} // when each key was last set
 	for i := range x.Events {
 		e := &x.Events[i]
 		k := key{e.Node, e.Name, e.Token}

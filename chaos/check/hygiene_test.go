@@ -28,7 +28,8 @@ func TestAKeyFoundAfterItsCleanupLimitIsAnOrphan(t *testing.T) {
 		{"long after it was delivered", 1, 0, newStory().calm(2000).keeps(3000, 1, 1, "x", 4000).finds(4011, 1, "x", 4100)},
 		{"delivered elsewhere", 1, 0, newStory().calm(2000).keeps(3000, 2, 1, "x", 4000).finds(3900, 1, "x", 4000)},
 
-		// A reliable network: NodeTimeout + 1 s suffice, if the key lives longer.
+		// On a reliable network, a key must be deleted within NodeTimeout + 1 s, even if its TTL is
+		// longer.
 		{"being undone", 0, 1, prompt().calm(9000).finds(10049, 1, "x", 11000)},
 		{"should have been undone", 1, 0, prompt().calm(9000).finds(10050, 1, "x", 11000)},
 		{"doubled, and queued again", 0, 1, prompt().with(func(h *history.Header) { h.Prompt = false }).calm(9000).finds(10050, 1, "x", 11000)},

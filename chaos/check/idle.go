@@ -10,9 +10,9 @@ import (
 
 // Idle finds lost wake-ups: a caller of Acquire was waiting, the lock was free on a quorum of the
 // nodes that it could reach, and nobody acquired the lock for longer than a waiter's maximum
-// backoff. It applies only to Watched histories in simulated time that are not Lossy, because it
-// sees an attempt only by the keys that it sets. With the restart guard, only nodes that are old
-// enough to vote count toward that quorum.
+// backoff. The check needs simulated time and Header.Watched. It is skipped if Header.Lossy is set,
+// because an attempt is visible only through the keys that it sets. With the restart guard, only
+// nodes that are old enough to vote count toward that quorum.
 func Idle(h *history.History) Findings { return newIndex(h).idle() }
 
 func (x *index) idle() (wrong Findings) {
@@ -33,7 +33,8 @@ func (x *index) idle() (wrong Findings) {
 				if c.Try || c.Set != 0 || s.Length() <= limit {
 					continue
 				}
-				// Around it keys are being deleted, and set.
+				// Ignore one NodeTimeout at each end, in which old keys are deleted and new keys
+				// are set.
 				within := history.Span{From: s.From + x.Timeout, To: s.To - x.Timeout}
 				nodes := slices.DeleteFunc(x.oldEnough(healthyNodes(c.Client, s), s, x.MinUptime), func(node int) bool {
 					return slices.ContainsFunc(keys[l.Name], func(k history.Key) bool { return k.Node == node && k.Meets(within) })

@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// freed begins a story in which client 1 holds the lock on three nodes and releases it after a second.
-// RetryMax and two NodeTimeouts are 600 ms.
+// freed returns a history in which client 1 holds the lock on three nodes and releases it at 1 s,
+// while client 2 waits. The idle limit, RetryMax plus two NodeTimeouts, is 600 ms.
 func freed() *story {
 	s := newStory().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.RetryMax = 500 * time.Millisecond })
 	s.asks(0, 1)
@@ -61,7 +61,8 @@ func TestAWaiterForAFreeLockGetsIt(t *testing.T) {
 	require.Zero(t, check.Idle(&try.calm(9000).History).Count, "TryAcquire does not wait")
 }
 
-// passed has client 1 wait while client 2 gets the lock so many times, by local handoffs.
+// passed returns a history in which client 1 waits while client 2 gets the lock the given number of
+// times, through handoffs between its own callers.
 func passed(times int) *story {
 	s := newStory().with(reliable).asks(1000, 1).asks(1001, 2)
 	for i := range times {
@@ -71,8 +72,8 @@ func passed(times int) *story {
 	return s
 }
 
-// looped has client 1 wait while a single caller of client 2 gets the lock so many times, beginning
-// at the given time.
+// looped returns a history in which client 1 waits while a single caller of client 2 acquires the
+// lock the given number of times, starting at the time from.
 func looped(from, times int) *story {
 	s := newStory().with(reliable).asks(1000, 1)
 	for i := range times {
@@ -82,8 +83,8 @@ func looped(from, times int) *story {
 	return s
 }
 
-// passedBehind is passed with another caller of client 1 before the one that waits, which gives up
-// after nine.
+// passedBehind is like passed, but adds an earlier caller of client 1, which gives up after nine
+// grants to client 2.
 func passedBehind(times int) *story {
 	s := passed(times)
 	gaveUp := history.Event{At: ms(1089), Kind: history.Failed, Client: 1, Name: s.name, Call: 1000, Class: "context"}
@@ -127,7 +128,7 @@ func TestCommandsPerGrantAreLimited(t *testing.T) {
 		commands, wrong int
 	}{{200 + 20, 0}, {200 + 25, 1}} {
 		s := newStory().with(func(h *history.Header) { h.MaxCost = 2.2 })
-		s.then(500, history.Event{Kind: history.Served, Count: 50}) // too early to count
+		s.then(500, history.Event{Kind: history.Served, Count: 50}) // too early to be counted
 		s.then(1000, history.Event{Kind: history.Served, Count: 200})
 		s.asks(1100, 1).holds(1110, 1, "a", 9000).releases(1120, 1, "a").asks(1200, 1).holds(1210, 1, "b", 9000)
 		s.then(1300, history.Event{Kind: history.Served, Count: test.commands})

@@ -6,15 +6,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// An index is what all checkers know of a history.
+// An index holds the data that all checks derive from a history, and collects their results.
 type index struct {
 	*history.Intervals
-	starts    []*history.Event // the Started events, by time
+	starts    []*history.Event // the Started events, in time order
 	disrupted disruptions
 
-	maskedSteps map[int]history.Spans // by node: its clock steps, if the clients use the loss guard
+	maskedSteps map[int]history.Spans // each node's clock steps; empty without the loss guard
 
-	results []checked // of the checks that have run
+	results []checked // the results of the checks that have run
 	skipped string    // why the running check does not apply; see lacks
 }
 
@@ -29,7 +29,7 @@ func newIndex(h *history.History) *index {
 	return x
 }
 
-// callOf returns the call that began the belief, or a zero Call if it is unknown.
+// callOf returns the acquire call of a hold interval, or a zero Call if the call is unknown.
 func (x *index) callOf(b *history.Belief) history.Call {
 	if c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client}); c != nil {
 		return *c
@@ -37,8 +37,8 @@ func (x *index) callOf(b *history.Belief) history.Call {
 	return history.Call{}
 }
 
-// sinceAcquire returns the span from the acquire call of e's lock to e. The span starts with the run
-// if the lock is unknown.
+// sinceAcquire returns the span from the acquire call of e's lock to e. The span starts with the
+// run if the lock is unknown.
 func (x *index) sinceAcquire(e *history.Event) history.Span {
 	if b := x.BeliefOf(e); b != nil {
 		return history.Span{From: x.callOf(b).From, To: e.At}
@@ -49,12 +49,11 @@ func (x *index) sinceAcquire(e *history.Event) history.Span {
 // lease returns how long a key of the longest TTL in use may live.
 func (x *index) lease() time.Duration { return x.withDrift(x.MaxTTL) }
 
-// withDrift returns how long d takes on the slowest clock in model.
+// withDrift returns how long d lasts on the slowest clock that assumption A1 allows.
 func (x *index) withDrift(d time.Duration) time.Duration {
 	return d + time.Duration(float64(d)*x.Drift)
 }
 
-// nodeFaults returns when faults acted on nodes or the network.
 func (x *index) nodeFaults() history.Spans {
 	var all []history.Span
 	for i := range x.Faults {
@@ -65,8 +64,8 @@ func (x *index) nodeFaults() history.Spans {
 	return history.Union(all, 0)
 }
 
-// calm returns what reports whether no fault acted on nodes, the network or the client during s,
-// nor for that long before.
+// calm returns a function that reports whether the nodes, the network and the given client were all
+// free of faults from s.From-before to s.To.
 func (x *index) calm(before time.Duration) func(client int, s history.Span) bool {
 	nodeFaults := x.nodeFaults()
 	_, faultsOf := x.clientFaults()
@@ -76,10 +75,10 @@ func (x *index) calm(before time.Duration) func(client int, s history.Span) bool
 	}
 }
 
-// healthyNodes returns what returns the nodes on which no fault acted for a client during s, nor for that long
-// before: none if one acted on the client itself.
+// healthyNodes returns a function that lists the nodes that a client could reach without a fault
+// from s.From-before to s.To. The list is empty if the client itself had a fault in that time.
 func (x *index) healthyNodes(before time.Duration) func(client int, s history.Span) []int {
-	type link struct{ node, client int } // client 0: all of them
+	type link struct{ node, client int } // 0 stands for all nodes or all clients
 	faults := overlays[link]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]
@@ -117,7 +116,8 @@ func (o overlays[K]) sort() {
 	}
 }
 
-// clientFaults returns when faults acted on clients and no node: all, and by client.
+// clientFaults returns the spans of the faults that affect only a client, both combined and grouped
+// by client.
 func (x *index) clientFaults() (all *history.Overlay, of overlays[int]) {
 	all, of = &history.Overlay{}, overlays[int]{}
 	for i := range x.Faults {

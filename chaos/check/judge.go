@@ -12,43 +12,44 @@ type Verdict string
 
 // The verdicts.
 const (
-	// AsPromised: the plan keeps the assumptions, and there was no violation.
+	// AsPromised means that the plan keeps the assumptions, and there was no violation.
 	AsPromised Verdict = "as promised"
-	// Violation: there is a finding that no broken assumption explains.
+	// Violation means that there is a finding that no broken assumption explains.
 	Violation Verdict = "violation"
-	// UnsafeDetected: the plan breaks an assumption, and the expected violation was detected.
+	// UnsafeDetected means that the plan breaks an assumption, and the expected violation was
+	// detected.
 	UnsafeDetected Verdict = "unsafe by design, detected"
-	// Unexpected: the plan breaks an assumption, but no violation was detected.
+	// Unexpected means that the plan breaks an assumption, but no violation was detected.
 	Unexpected Verdict = "UNEXPECTED: nothing was detected"
-	// ProvedNothing: the run is inconclusive, because it had too little activity or the machine
-	// stalled.
+	// ProvedNothing means that the run is inconclusive, because it had too little activity or the
+	// machine stalled.
 	ProvedNothing Verdict = "proved nothing"
 )
 
 // OK reports whether the run had the expected result.
 func (v Verdict) OK() bool { return v == AsPromised || v == UnsafeDetected }
 
-// Stats are the numbers of a run.
+// Stats holds the statistics of a run.
 type Stats struct {
 	Events, Names int
-	Attempts      int            // calls
-	Contended     int            // calls during which another client held the lock or asked for it
+	Attempts      int            // acquire calls
+	Contended     int            // calls during which another client held or requested the lock
 	Grants        int            // locks acquired
-	GrantsHealed  int            // of these after Healed
-	DuringFaults  int            // of these while a fault was active
-	Delayed       int            // of these with a bare quorum, after the full delay of the loss guard
-	Failed        map[string]int // calls, by class
+	GrantsHealed  int            // grants after the faults ended
+	DuringFaults  int            // grants while a fault was active
+	Delayed       int            // grants with a bare quorum, after the loss guard's full delay
+	Failed        map[string]int // failed calls, by error class
 	Faults        map[string]FaultCount
 
-	Overlaps int // pairs of beliefs
-	Revivals int // locks held again after their end
+	Overlaps int // pairs of overlapping hold intervals
+	Revivals int // locks held again after a release, a loss or their expiry
 	Damage   Damage
 	Numbers  Numbers
 	Progress Progress
 	Skips    Skips
 	Dirt     Dirt
 	Work     history.Work
-	Opinion  Opinion // porcupine's
+	Opinion  Opinion // the result of the linearizability check
 
 	LossesWhileHeld int // how often a node lost its data while a client held a lock
 	Resumption      Resumption
@@ -60,12 +61,12 @@ type Stats struct {
 // A Report is the result of [Judge].
 type Report struct {
 	Verdict  Verdict
-	Why      string    // in one line
-	Findings []Finding // what must not be: with UnsafeDetected the damage, by time within each check
-	Notes    []Finding // what the broken assumption excuses
-	Missing  []string  // why the run would prove nothing
+	Why      string    // a one-line explanation of the verdict
+	Findings []Finding // violations (expected with UnsafeDetected), by check and then by time
+	Notes    []Finding // findings that the broken assumption explains
+	Missing  []string  // reasons to consider the run inconclusive
 	Stats    Stats
-	Checks   []Outcome // of every check, including those that did not apply
+	Checks   []Outcome // the outcome of every check, including skipped checks
 }
 
 // Judge runs all checks and returns a verdict.

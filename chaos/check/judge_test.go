@@ -17,7 +17,7 @@ func broken() *story {
 	return newStory().asks(0, 1).holds(10, 1, "a", 500).asks(20, 2).holds(50, 2, "b", 600).releases(100, 1, "a").releases(200, 2, "b")
 }
 
-// late is quiet but for a write that comes long after its lock's release.
+// late is like quiet, but client 1 writes after it has released its lock.
 func late() *story {
 	return newStory().asks(0, 1).holds(10, 1, "a", 500).asks(20, 2).releases(100, 1, "a").holds(110, 2, "b", 600).
 		writes(150, 2, "b", 600, 1, 0).writes(160, 1, "a", 500, 2, 0).releases(200, 2, "b")

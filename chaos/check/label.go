@@ -54,8 +54,8 @@ func Describe(check string) string {
 	return "the " + check + " check failed"
 }
 
-// displayed returns the wording for the Text of an event or a revival, whose constant values cannot
-// change because programs match on them.
+// displayed returns the text to show for the Text field of an event or a revival. The stored values
+// cannot be reworded, because programs match on them.
 func displayed(text string) string {
 	switch text {
 	case history.AHeal:

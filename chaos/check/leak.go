@@ -13,13 +13,14 @@ const leakTimeouts = 3
 
 // Leaks finds keys of tickets and lock sets that stayed on a healthy node for more than three
 // NodeTimeouts after a client became responsible for deleting them:
-//   - the keys of a ticket, when Resume has succeeded or ReleaseTicket has returned, except a key
-//     that a delayed request stored after Detach had returned, of which no client knows;
-//   - the keys that a call of Resume or for a set stored and did not return as a lock, when that
+//   - the keys of a ticket, when Resume has succeeded or ReleaseTicket has returned, except for a
+//     key that a delayed request stored after Detach had returned, because no client knows that
+//     key;
+//   - the keys that Resume or a lock set acquisition stored but did not return as a lock, once that
 //     call has returned.
 //
-// It needs simulated time, watched nodes and a quick network, and judges only keys during whose
-// life no fault acted on the node or the client. [Undone] has a longer limit that also applies
+// The check needs simulated time, Header.Watched and Header.Quick. It skips a key if the node or
+// the client had a fault during the key's lifetime. [Undone] has a longer limit that also applies
 // after faults, and [Hygiene] requires every key to expire, including those of unused tickets.
 func Leaks(h *history.History) Findings { return newIndex(h).leaks() }
 
@@ -44,8 +45,8 @@ func (x *index) leaks() (left Findings) {
 	return left
 }
 
-// A duty says which client must delete a key, and from when. Client 0 means that the key may
-// stay until it expires.
+// A duty names the client that must delete a key, and the time at which the client became
+// responsible. Client 0 means that the key may stay until it expires.
 type duty struct {
 	client int
 	from   time.Duration
@@ -53,7 +54,7 @@ type duty struct {
 	detached time.Duration // when Detach returned, for the key of a ticket
 }
 
-// ticketDuties returns the duty for the token of every ticket.
+// ticketDuties returns which client must delete the keys of each ticket, by the ticket's token.
 func (x *index) ticketDuties() map[string]duty {
 	duties := map[string]duty{}
 	for i := range x.Events {
@@ -69,8 +70,8 @@ func (x *index) ticketDuties() map[string]duty {
 	return duties
 }
 
-// duties returns a function that finds the duty for a key of a ticket, a Resume or a lock set.
-// The function reports false for other keys.
+// duties returns a function that finds the client responsible for deleting a key of a ticket, a
+// Resume or a lock set. The function reports false for other keys.
 func (x *index) duties() func(*history.Key) (duty, bool) {
 	tickets, granted := x.ticketDuties(), map[string]bool{}
 	for i := range x.Beliefs {
@@ -94,7 +95,8 @@ func (x *index) duties() func(*history.Key) (duty, bool) {
 		if ok || granted[k.Token] {
 			return d, ok
 		}
-		// The history does not say which call stored the key, so take the last that may have.
+		// The history does not record which call stored the key, so use the candidate that returned
+		// last.
 		for _, call := range calls[caller{k.Client, k.Name}] {
 			if call.Meets(history.Span{From: k.From - x.Timeout, To: k.From}) {
 				d, ok = duty{client: k.Client, from: max(d.from, call.To)}, ok || !call.IsPlain()

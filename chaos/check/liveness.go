@@ -12,10 +12,10 @@ const redial = time.Second
 
 // Progress is the result of the liveness check.
 type Progress struct {
-	Healed   int           // names that were asked for after everything was healed
-	Recovery time.Duration // the longest wait of one of them for its first grant
-	Crashes  int           // crashes of holders after which another call asked for the lock
-	Judged   int           // of those, the crashes that no other fault overlapped
+	Healed   int           // lock names that were requested after the faults ended
+	Recovery time.Duration // the longest wait for a name's first grant after the faults ended
+	Crashes  int           // crashes of a holder after which another call requested the lock
+	Judged   int           // the number of those crashes that no other fault overlapped
 	Stuck    Findings
 }
 
@@ -24,8 +24,9 @@ type Progress struct {
 // A lock counts as requested during every call, and during gaps of up to Bound between two calls,
 // because clients may poll. It is stuck while it is requested and has no holder. It must not be
 // stuck
-//   - after Healed for longer than the sum of the longest TTL on the slowest clock (a key delivered
-//     as the faults end may live that long), one second (go-redis dials once per second) and Bound;
+//   - after the faults have ended (Healed) for longer than the sum of the longest TTL on the
+//     slowest clock (a key delivered as the faults end may live that long), one second (go-redis
+//     dials once per second) and Bound;
 //   - after its holder's crash for longer than the lock's TTL on the slowest clock plus Bound. This
 //     applies only if no other fault is active between the crash and the grant or that limit.
 //
@@ -40,7 +41,7 @@ func (x *index) liveness() Progress {
 	var p Progress
 	nodeFaults := x.nodeFaults()
 	clientFaults, faultsOf := x.clientFaults()
-	// quiet reports whether no fault acted on a node or on another client.
+	// quiet reports whether no node and no other client had a fault.
 	quiet := func(client int, s history.Span) bool {
 		return !nodeFaults.Meet(s) && clientFaults.Count(s) == faultsOf[client].Count(s)
 	}
@@ -66,7 +67,7 @@ func (x *index) liveness() Progress {
 	return p
 }
 
-// afterHealing checks the part of a stretch after Healed.
+// afterHealing checks how long a requested lock stayed free after the faults had ended.
 func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	s.From = max(s.From, x.Healed)
 	if s.first {
@@ -77,7 +78,7 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 	}
 }
 
-// afterCrash checks a stretch that follows the crash of the lock's holder.
+// afterCrash checks how long a requested lock stayed free after its holder had crashed.
 func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s history.Span) bool, p *Progress) {
 	b := s.after
 	if s.afterwards {
@@ -85,7 +86,7 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 	}
 	ttl := b.TTL
 	if ttl == 0 || b.Extended {
-		ttl = x.MaxTTL // the history does not say what it was extended by
+		ttl = x.MaxTTL // the TTL of the acquisition or extension is unknown
 	}
 	limit := max(b.To+x.withDrift(ttl), x.quorumVotesAt(s.From)) + x.Bound
 	if !quiet(b.Client, history.Span{From: b.To, To: min(limit, s.To)}) {
@@ -102,20 +103,19 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 // A stretch is a span during which a lock is requested and has no holder.
 type stretch struct {
 	history.Span
-	after      *history.Belief // the one that ended last before; nil: none
-	afterwards bool            // it is the first after that belief
-	first      bool            // it is the first after Healed
+	after      *history.Belief // the last hold interval that ended before the stretch, or nil
+	afterwards bool            // this is the first stretch after that hold interval
+	first      bool            // this is the first stretch after the faults ended
 }
 
-// stretches returns a lock's stretches in chronological order.
 func (x *index) stretches(n *history.Lock) []stretch {
 	calls := make([]history.Span, len(n.Calls))
 	for i, c := range n.Calls {
 		calls[i] = x.Calls[c].Span
 	}
 	var all []stretch
-	var after *history.Belief // of the beliefs so far, the one that ends last; of several, one that a crash ended
-	next := 0                 // belief
+	var after *history.Belief // the last hold so far to end; on a tie, one ended by a crash
+	next := 0                 // index into n.Beliefs
 	take := func() {
 		b := &x.Beliefs[n.Beliefs[next]]
 		if after == nil || b.To > after.To || b.To == after.To && (b.Ended == history.Crash || after.Ended != history.Crash) {
@@ -130,7 +130,7 @@ func (x *index) stretches(n *history.Lock) []stretch {
 				take()
 			}
 			if after != nil && after.To > from {
-				from = after.To // held until then
+				from = after.To // the lock is held until then
 				continue
 			}
 			to := asked.To
@@ -150,7 +150,7 @@ func (x *index) stretches(n *history.Lock) []stretch {
 			if to == asked.To {
 				break
 			}
-			from = to // the next belief begins
+			from = to // the next hold interval begins
 		}
 	}
 	return all

@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/check"
 )
 
-// The bounds of a story: 1.01 s + 1 s + 0.5 s after healing, 1.01 s + 0.5 s
-// after a crash.
+// In these histories, a grant is due within 1.01 s + 1 s + 0.5 s after the faults end, and within
+// 1.01 s + 0.5 s after the holder crashes.
 func TestARequestedFreeLockMustBeGrantedInTime(t *testing.T) {
 	for _, test := range []struct {
 		story string
@@ -84,7 +84,7 @@ func TestGrantRateComparesCalmTimesWithFaultsOfAMinority(t *testing.T) {
 		grant(at)
 	}
 	s.fault(3000, "kill", 2, 0).fault(3000, "kill", 3, 0)
-	grant(3500) // with a majority down: counts nowhere
+	grant(3500) // not counted, because a majority is down
 	s.heals(4000, "kill", 1, 0).heals(4000, "kill", 2, 0).heals(4000, "kill", 3, 0).fault(4000, "pause-client", 0, 2)
 	grant(4500)
 	s.healed(5000)
@@ -97,7 +97,7 @@ func TestGrantRateComparesCalmTimesWithFaultsOfAMinority(t *testing.T) {
 
 	for _, of := range []struct {
 		calm, struck int
-		slow         bool // beyond doubt
+		slow         bool // the slowdown is statistically significant
 	}{{100, 40, true}, {1000, 650, true}, {20, 0, true}, {1000, 750, false}, {100, 60, false}, {10, 5, false}, {5, 0, false}, {0, 5, false}} {
 		r.CalmGrants, r.StruckGrants = of.calm, of.struck
 		require.Equal(t, of.slow, r.TooSlow(), "%+v", of)

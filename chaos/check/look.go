@@ -6,10 +6,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Looks finds clients that checked their lock after it had expired and were told that they still
-// held it. Such a check precedes every read and write of the store. The answer must be correct in
-// real time too, even if timers fire late, because the lock reads the clock. [Store] covers what a
-// client does after a successful check.
+// Looks finds validity checks that reported a lock as held after it had expired. A client makes
+// such a check before every read and write of the store. The result must be correct in real time
+// too, even if timers fire late, because the lock reads the clock. [Store] covers what a client
+// does after a successful check.
 func Looks(h *history.History) Findings { return newIndex(h).looks(newIndex(h).ends()) }
 
 func (x *index) looks(ends *ends) (wrong Findings) {

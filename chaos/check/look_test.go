@@ -47,8 +47,6 @@ func TestACheckAfterExpiryMustReportTheLoss(t *testing.T) {
 	}
 }
 
-// Histories that the checks called "as promised" before they looked at results, at durations
-// and at what clients were told.
 func TestJudgeFindsWrongResultsAndSlowCalls(t *testing.T) {
 	for _, test := range []struct {
 		story string

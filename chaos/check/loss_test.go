@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// kept is about a lock that this many nodes keep, and that its holder loses at 500,
-// before its end at 990.
+// kept returns a history in which the given number of nodes keep a lock's key. The holder reports
+// the lock lost at 500 ms, before its expiry at 990 ms.
 func kept(nodes int) *story {
 	s := newStory().with(watched).asks(0, 1)
 	for n := range nodes {

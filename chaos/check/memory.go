@@ -8,15 +8,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// A counterHistory tells which nodes remembered how far they had counted.
+// A counterHistory tracks the nodes' fencing counters, to decide whether assumption A5 held.
 type counterHistory struct {
 	nodes, quorum int
-	shared        int               // how many nodes any two quorums have in common at least
-	losses        []history.Episode // of counters
+	shared        int               // the minimum number of nodes that two quorums share
+	losses        []history.Episode // the faults that erased a node's counters
 	values        func() map[string][]counterValue
 }
 
-// A counterValue is a fence that a node had reached, as far as nodes were watched.
+// A counterValue records a fencing token that a node's counter had reached at a given time.
 type counterValue struct {
 	node  int
 	at    time.Duration
@@ -33,8 +33,9 @@ func (x *index) counterHistory() *counterHistory {
 	return m
 }
 
-// counterValues returns what nodes had reached, by name. A node that gives a number has reached it. One that
-// extends a lock, or is given its key again, must know the lock's fence from then on.
+// counterValues returns the recorded counter values, by lock name. A node's counter reaches a
+// fencing token when the node issues that token, and when it extends or repairs the key of a lock
+// that has that token.
 func (x *index) counterValues() map[string][]counterValue {
 	all := map[string][]counterValue{}
 	for i := range x.Events {
@@ -53,7 +54,6 @@ func (x *index) counterValues() map[string][]counterValue {
 	return all
 }
 
-// wipedNodes returns how many nodes lost their counters during s.
 func (m *counterHistory) wipedNodes(s history.Span) int {
 	var nodes []int
 	for i := range m.losses {
@@ -64,28 +64,29 @@ func (m *counterHistory) wipedNodes(s history.Span) int {
 	return len(nodes)
 }
 
-// tokenSurvived reports whether so many nodes had reached the fence of a when they gave b its number that
-// every quorum has one of them.
+// tokenSurvived reports whether, when b's fencing token was issued, every quorum included a node
+// whose counter had reached a's token.
 func (m *counterHistory) tokenSurvived(a, b *issuedToken, rule string) bool {
 	if m.shared <= 0 {
-		return false // A0 is broken
+		return false // quorums need not intersect, so assumption A0 is broken
 	}
-	// A quorum had reached it when a was granted. These nodes may be those that forgot.
+	// A quorum had reached a's token when a was granted. That quorum shares at least m.shared nodes
+	// with b's quorum, so the token survives if fewer nodes lost their counters.
 	if m.wipedNodes(history.Span{From: min(a.From, b.From), To: b.To}) < m.shared {
 		return true
 	}
 	by := b.From
 	switch rule {
 	case isDistinct:
-		return false // either may have been numbered first
+		return false // either token may have been issued first
 	case isSuccession:
-		by = b.To // a node that had the key of a had none of b yet
+		by = b.To // a node stores b's key only after a's key is gone
 	}
 	var nodes []int
 	issued := m.issuedAt(b)
 	for _, l := range m.values()[a.name] {
 		if l.fence != a.fence && l.at > issued {
-			continue // a third client raised the counter while b, already numbered, was delayed
+			continue // a third client raised the counter after b's token had been issued
 		}
 		if l.fence >= a.fence && l.at < by && !slices.Contains(nodes, l.node) && !m.lost(l.node, history.Span{From: l.at, To: b.To}) {
 			nodes = append(nodes, l.node)
@@ -108,7 +109,6 @@ func (m *counterHistory) issuedAt(b *issuedToken) time.Duration {
 	return b.To
 }
 
-// lost reports whether the node lost its counters during s.
 func (m *counterHistory) lost(node int, s history.Span) bool {
 	return slices.ContainsFunc(m.losses, func(e history.Episode) bool { return e.Node == node && e.Meets(s) })
 }

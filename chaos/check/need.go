@@ -9,7 +9,7 @@ import (
 // A need is a condition without which a check cannot examine a run.
 type need struct {
 	met    bool
-	reason string // why the check is skipped otherwise
+	reason string // why the check is skipped if the condition is not met
 }
 
 // Reasons that several checks share. Reports group the skipped checks by reason.
@@ -20,8 +20,9 @@ const (
 	unlimited  = "the plan sets no limit"
 )
 
-// lacks reports whether a need of the running check is not met, and keeps the first such reason for
-// the check's Outcome. A check that does not apply to a run must return early through lacks.
+// lacks reports whether any of the needs is unmet, and stores the first reason for the Outcome of
+// the running check. A check that does not apply to a run must call lacks before it returns early,
+// so that it is reported as skipped.
 func (x *index) lacks(needs ...need) bool {
 	i := slices.IndexFunc(needs, func(n need) bool { return !n.met })
 	if i >= 0 && x.skipped == "" {
@@ -39,7 +40,7 @@ func (x *index) guardedRestart() need {
 	return need{len(x.starts) > 0, "no node restarted under the restart guard"}
 }
 
-// has returns the need for an event of the given kind.
+// has returns a need that is met if the history contains an event of the given kind.
 func (x *index) has(kind history.Kind, reason string) need {
 	for i := range x.Events {
 		if x.Events[i].Kind == kind {

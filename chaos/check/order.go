@@ -13,11 +13,12 @@ import (
 // simulated time, and skips calls during or shortly after a fault.
 func Order(h *history.History) Findings { return newIndex(h).turns() }
 
-// A turn is a grant and the local handoffs that follow it. The later callers of one other client
-// may overtake a queued caller in two turns: one if that client joined the queue first, and another
-// if the caller's attempt outruns the previous holder's deletes, because its rollback wakes the
-// next waiter. Callers that do not queue can cause any number of such rollbacks, so beside them
-// only the grants are limited, to twice as many.
+// A turn is a grant and the handoffs within the same client that follow it. Later callers of
+// another client may overtake a queued caller for two turns. They get one turn if their client
+// joined the queue first. They get another if the caller's attempt arrives before the previous
+// holder's deletes, because the attempt's rollback wakes the next waiter. Callers that do not queue
+// can cause any number of such rollbacks. If a lock has such callers, only the number of grants is
+// limited, and that limit is doubled.
 const (
 	maxTurns = 2
 	maxRun   = 9 // grants in one turn
@@ -26,14 +27,15 @@ const (
 // An overtaking counts how often the later callers of one client got the lock before a waiter.
 type overtaking struct {
 	grants int
-	turns  int // after the waiter has had one NodeTimeout to join the queue
+	turns  int // counted only after the waiter has had a NodeTimeout to join the queue
 }
 
 func (x *index) turns() (wrong Findings) {
 	if x.lacks(x.exact(), x.reliable()) {
 		return Findings{}
 	}
-	calm := x.undisturbed(3 * x.maxIdle()) // a client that died in its turn may hold up the others of its queue for so long
+	// A client that crashes during its turn can delay the rest of the queue for this long.
+	calm := x.undisturbed(3 * x.maxIdle())
 	for _, l := range x.Locks {
 		mixed := slices.ContainsFunc(l.Calls, func(i int) bool { return x.Calls[i].Try || x.Calls[i].Polls })
 		for _, i := range l.Calls {
@@ -59,7 +61,8 @@ func (x *index) turns() (wrong Findings) {
 	return wrong
 }
 
-// passedBy returns the first client whose later callers overtook c more often than most, or 0.
+// passedBy returns the first client whose later callers overtook c more often than the limit most
+// allows, and its counts. It returns client 0 if there is none.
 func (x *index) passedBy(l *history.Lock, c *history.Call, most overtaking) (client int, got overtaking) {
 	by, previous := map[int]overtaking{}, &history.Belief{}
 	for _, i := range l.Beliefs {
@@ -99,7 +102,6 @@ func (x *index) callersBefore(l *history.Lock, c *history.Call) (ahead, gaveUp i
 	return ahead, gaveUp
 }
 
-// queues reports whether the lock was requested by a caller that queues.
 func (x *index) queues(b *history.Belief) bool {
 	c := x.CallOf(&history.Event{Call: b.Call, Client: b.Client})
 	return c != nil && !c.Try && !c.Polls && c.Set == 0

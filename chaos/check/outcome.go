@@ -10,7 +10,7 @@ import (
 
 // An Outcome is the result of one check in one run.
 type Outcome struct {
-	Name   string `json:"name"` // for people, such as "mutual exclusion"
+	Name   string `json:"name"` // a display name, such as "mutual exclusion"
 	Status Status `json:"status"`
 
 	// Detail is the first finding of a failed check, or the reason why a check was skipped or is
@@ -18,7 +18,7 @@ type Outcome struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// A Status says whether a check ran, and with what result.
+// A Status tells whether a check ran, and with what result.
 type Status string
 
 // The statuses of a check.
@@ -26,13 +26,13 @@ const (
 	Passed       Status = "passed"
 	Failed       Status = "failed"
 	Skipped      Status = "skipped"      // the check does not apply to this run
-	Inconclusive Status = "inconclusive" // the check applies, but the run was not good enough to decide
+	Inconclusive Status = "inconclusive" // the check applies, but this run cannot decide it
 )
 
-// outcomes returns an Outcome for each name in x.results. Of two results with the same name, the
-// first with findings counts.
+// outcomes returns an Outcome for each name in x.results. If two results have the same name, the
+// first result that has findings is used.
 func (x *index) outcomes(s *Stats) []Outcome {
-	// Updates that stale writes lost are not findings, but the check must not appear to pass.
+	// Lost updates caused by stale writes are not findings, but the check must not appear to pass.
 	stale := checked{name: lostUpdates, role: unavoidable}
 	if s.Damage.Lost > 0 {
 		stale.add(Finding{Text: "stale writes caused " + words.Plural(s.Damage.Lost, "lost update")})
@@ -70,7 +70,7 @@ func (x *index) outcome(c *checked) Outcome {
 	return Outcome{c.name, Failed, c.List[0].Text}
 }
 
-// activity returns the outcome of [Honesty], whose result is missing.
+// activity returns the outcome of the minimum activity check. missing is the result of [Honesty].
 func (x *index) activity(floors history.Floors, missing []string) Outcome {
 	const name = "minimum activity"
 	switch {

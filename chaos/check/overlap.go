@@ -7,10 +7,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Overlaps finds every pair of beliefs in the same lock that overlap in time, including two of the
-// same client. A belief that ends at the instant at which another begins does not overlap it.
+// Overlaps finds every pair of overlapping hold intervals ([history.Belief]) of the same lock,
+// including two intervals of the same client. An interval that ends at the instant at which another
+// begins does not overlap it.
 //
-// In simulated time the check is exact. In real time a recorded belief begins after the grant and
+// In simulated time the check is exact. In real time a recorded interval begins after the grant and
 // ends before the release, so the check may miss an overlap as short as scheduling noise, but it
 // has no false positives.
 func Overlaps(h *history.History) Findings { return newIndex(h).overlaps() }
@@ -38,14 +39,14 @@ func (x *index) overlaps() Findings {
 		for _, i := range n.Beliefs {
 			b := &x.Beliefs[i]
 			if b.From == b.To {
-				continue // it has no time in common with another
+				continue // an empty interval cannot overlap another
 			}
 			for len(live.of) > 0 && x.Beliefs[live.of[0]].To <= b.From {
 				heap.Pop(live)
 			}
 			for at, other := range live.of {
 				if len(found.List) == MaxFindings {
-					found.Count += len(live.of) - at // pairs may be many: they are only counted
+					found.Count += len(live.of) - at // count the other pairs without listing them
 					break
 				}
 				found.add(overlap(&x.Beliefs[other], b))
@@ -67,7 +68,7 @@ func overlap(a, b *history.Belief) Finding {
 	}
 }
 
-// byEnd is a heap of beliefs, the one that ends first on top.
+// byEnd is a min-heap of hold intervals, ordered by their end.
 type byEnd struct {
 	x  *index
 	of []int

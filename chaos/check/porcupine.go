@@ -15,47 +15,47 @@ type Result string
 
 // The results.
 const (
-	Legal   Result = "legal"   // the clients can have held the lock one after the other
-	Illegal Result = "illegal" // they cannot
-	Unknown Result = "unknown" // the search ended at its limit of steps
+	Legal   Result = "legal"   // the history is linearizable
+	Illegal Result = "illegal" // the history is not linearizable
+	Unknown Result = "unknown" // the search reached its step limit
 )
 
 // An Opinion is the result of [Porcupine].
 type Opinion struct {
 	Result     Result
 	Operations int
-	Segments   int // independent parts
-	Steps      int // of the model
+	Segments   int // the parts of the history that were checked independently
+	Steps      int // the model steps that the search took
 	Findings   Findings
 }
 
 const (
-	// segmentSize is how many beliefs are checked together, if they can be cut.
+	// segmentSize is the number of hold intervals after which a segment ends, as soon as the lock
+	// is free.
 	segmentSize = 32
-	// maxSteps limits the search in one segment. A legal segment takes at most about the
-	// third power of its size: for each position, which client comes next, and which
-	// operations cannot follow.
+	// maxSteps limits the search in one segment. For a linearizable segment, the number of steps is
+	// at most about the cube of its size: at each position the search may try every client, and
+	// then every operation that cannot follow.
 	maxSteps    = 1 << 18
 	searchLimit = "the linearizability check reached its limit"
 )
 
-// Porcupine asks a linearizability checker whether the history is possible with one lock
-// per name. It is a second opinion on Overlaps, by an independent algorithm.
+// Porcupine checks whether the history is linearizable with respect to one mutex per lock name. It
+// cross-checks [Overlaps] with an independent algorithm.
 //
-// Each belief becomes two operations on a lock that is free or held by one belief. Acquire
-// takes effect at some time between Begin and the belief's start; release at some time
-// between the belief's end and the return of Release, or at the belief's end if it ended in
-// another way. Acquire needs a free lock, release the lock of its own belief. The belief
-// itself lies between both, so there is an order exactly if no two beliefs overlap. Calls
-// that failed are not operations: a quorum lock may refuse although it is free.
+// Each hold interval becomes two operations. The acquire takes effect between the start of the call
+// and the start of the interval, and needs a free lock. The release takes effect between the end of
+// the interval and the return of Release, or at the end of the interval if the lock was not
+// released. The interval lies between its two operations, so the history is linearizable exactly if
+// no two intervals overlap. Failed calls are not operations, because a quorum lock may refuse a
+// caller even when it is free.
 //
-// The search is exponential at worst. So each name is searched by itself, and cut into
-// segments where the lock is free. Acquires and releases that reach across a cut end there;
-// this changes nothing, since they may take effect at the ends of the belief as well. If more
-// beliefs than segmentSize cannot be cut apart, their acquires and releases take no time at
-// all, for the same reason. Each segment has a limit of steps, which unlike a time limit
-// always gives the same answer for the same history. A segment that reaches the limit makes
-// the result Unknown, unless another one is Illegal.
+// The search takes exponential time in the worst case, so each lock's history is split into
+// segments at times when the lock is free. An operation that crosses a segment boundary is cut off
+// there. In a segment with more than segmentSize intervals, all operations are instantaneous.
+// Neither changes the result, because an operation can always take effect at the edge of its
+// interval. Each segment has a step limit, which is deterministic, unlike a time limit. A segment
+// that reaches the limit makes the result Unknown, unless another segment is Illegal.
 func Porcupine(h *history.History) Opinion { return newIndex(h).opinion() }
 
 func (x *index) opinion() Opinion {
@@ -81,8 +81,8 @@ func (x *index) opinion() Opinion {
 	return o
 }
 
-// disagreement returns a finding if porcupine and the overlap check disagree, which is a bug in one of
-// them.
+// disagreement returns a finding if porcupine and the overlap check disagree, which is a bug in one
+// of them.
 func (o *Opinion) disagreement(overlaps Findings) (f Findings) {
 	if o.Result != Unknown && (o.Result == Illegal) != (overlaps.Count > 0) {
 		f.add(Finding{Check: CheckPorcupine, Text: fmt.Sprintf("the linearizability check finds the history %s, but there are %d overlaps: one of the two checks is wrong",
@@ -98,16 +98,16 @@ func (x *index) illegal(n *history.Lock, s segment) Finding {
 	}
 }
 
-// A segment is a part of a lock's history before and after which it is free.
+// A segment is a part of a lock's history. The lock is free at both of its boundaries.
 type segment struct {
-	start, end time.Duration // from the first belief's start to the last one's end
-	since      time.Duration // the lock is free from here to start
-	until      time.Duration // and from end to here
+	start, end time.Duration // from the start of the first hold interval to the last end
+	since      time.Duration // the lock is free between since and start
+	until      time.Duration // the lock is free between end and until
 	beliefs    []int
 }
 
-// segments cuts the history of a lock. Beliefs that last no time are left out:
-// they overlap nothing, but a closed interval of a belief holds its ends.
+// segments splits the history of a lock into segments. It omits empty hold intervals. They overlap
+// nothing, but porcupine would reject one that lies inside another interval.
 func (x *index) segments(n *history.Lock) []segment {
 	var all []segment
 	var s segment
@@ -158,7 +158,7 @@ func (x *index) operations(s segment) []porcupine.Operation {
 	return all
 }
 
-// An operation is the beginning or the end of a belief.
+// An operation is the acquire or the release of one hold interval.
 type operation struct {
 	kind   string
 	belief int
@@ -167,7 +167,7 @@ type operation struct {
 const (
 	acquire = "acquire"
 	release = "release"
-	free    = -1 // the state of a lock that no belief has
+	free    = -1 // the model's state while the lock has no holder
 )
 
 // step is the lock's sequential specification.
@@ -182,13 +182,12 @@ func step(state, input any) (bool, any) {
 	return false, state
 }
 
-// check checks one segment within the limit of steps.
 func (x *index) check(s segment) (Result, int) {
 	steps := 0
 	model := x.model()
 	model.Step = func(state, input, _ any) (bool, any) {
 		if steps++; steps > maxSteps {
-			return false, state // no way on: the search ends soon
+			return false, state // rejecting every step ends the search quickly
 		}
 		return step(state, input)
 	}

@@ -17,7 +17,7 @@ func TestPorcupineOrdersWaitersThatOverlapInTime(t *testing.T) {
 	for i := range waiters {
 		s.asks(i, i+1)
 	}
-	for i := range waiters { // the last one first
+	for i := range waiters { // grant in the reverse order of the calls
 		client, at := waiters-i, 1000+10*i
 		s.holds(at, client, fmt.Sprint("token-", client), at+9).releases(at+5, client, fmt.Sprint("token-", client))
 	}
@@ -45,7 +45,7 @@ func TestPorcupineFindsAnOverlapInTheMiddleOfALongHistory(t *testing.T) {
 	require.Greater(t, f.To, ms(25011))
 }
 
-// Wherever a history is cut, an overlap is in one piece.
+// Both intervals of an overlap must be in the same segment, wherever the overlap occurs.
 func TestPorcupineDoesNotCutThroughAnOverlap(t *testing.T) {
 	for at := range 70 {
 		s := newStory()
@@ -60,7 +60,7 @@ func TestPorcupineDoesNotCutThroughAnOverlap(t *testing.T) {
 	}
 }
 
-// Beliefs that all overlap cannot be cut: one segment, as long as the history.
+// Each hold interval overlaps the next, so the whole history is a single segment.
 func TestPorcupineFinishesOnAHistoryThatCannotBeSplit(t *testing.T) {
 	s := newStory()
 	for i := range 20000 {

@@ -15,13 +15,13 @@ import (
 
 const tick = 100 * time.Millisecond
 
-// A generator makes up small histories, in which anything may happen at any time.
+// A generator produces small random histories, in which any event may occur at any time.
 type generator struct {
 	*rand.Rand
 	h        *history.History
 	now      time.Duration
 	calls    []history.Event // Begin events
-	tokens   []history.Event // the first Holds of each
+	tokens   []history.Event // the first Holds event of each token
 	versions map[string]int
 	calm     bool
 }
@@ -30,7 +30,7 @@ func (r *generator) one(of ...string) string      { return of[r.IntN(len(of))] }
 func (r *generator) chance(percent int) bool      { return r.IntN(100) < percent }
 func (r *generator) ticks(most int) time.Duration { return time.Duration(r.IntN(most+1)) * tick }
 
-// random tells a history. The same seed tells the same one.
+// random returns a random history. The same seed always gives the same history.
 func random(seed uint64) *history.History {
 	r := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), versions: map[string]int{}}
 	r.h = &history.History{Header: history.Header{
@@ -140,7 +140,7 @@ func (r *generator) event(faulty bool) (e history.Event, ok bool) {
 	return e, true
 }
 
-// recent draws an index, mostly one of the last.
+// recent returns a random index below n, usually one of the last three.
 func (r *generator) recent(n int) int {
 	if r.chance(75) {
 		return n - 1 - r.IntN(min(n, 3))
@@ -148,7 +148,7 @@ func (r *generator) recent(n int) int {
 	return r.IntN(n)
 }
 
-// listed writes findings as the reference does.
+// listed formats findings in the same way as the reference implementations.
 func listed(f check.Findings) (all []string) {
 	for _, one := range f.List {
 		all = append(all, found(one.Name, one.From, one.To))
@@ -156,8 +156,8 @@ func listed(f check.Findings) (all []string) {
 	return all
 }
 
-// TestChecksAgreeWithTheReferenceImplementations compares on random histories, and
-// requires that enough of them are good and bad for each checker.
+// The test uses random histories, and requires that each check sees enough histories both with and
+// without findings.
 func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 	count := uint64(6000)
 	if testing.Short() {

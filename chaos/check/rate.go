@@ -9,14 +9,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Rates compare the grants while no fault acted with those while faults acted on a minority
-// of the nodes.
+// Rates compares the grants during periods without faults (Calm) with the grants during faults on a
+// minority of the nodes (Struck).
 type Rates struct {
 	CalmGrants, StruckGrants int
-	CalmTime, StruckTime     time.Duration // from the first Begin to Healed
+	CalmTime, StruckTime     time.Duration // counted from the first call until the faults ended
 }
 
-// Add adds other.
+// Add adds the counts and times of other to r.
 func (r *Rates) Add(other Rates) {
 	r.CalmGrants += other.CalmGrants
 	r.StruckGrants += other.StruckGrants
@@ -24,13 +24,12 @@ func (r *Rates) Add(other Rates) {
 	r.StruckTime += other.StruckTime
 }
 
-// MaxCost is the share of the grants per second that a minority which is down or hangs may
-// cost.
+// MaxCost is the largest fraction of the grant rate that may be lost while a minority of the nodes
+// is down or hangs.
 const MaxCost = 0.2
 
-// Cost returns the share of the grants per second that the faults cost, negative if there
-// were more grants with faults. ok is false if either time is missing or nothing was granted
-// without faults.
+// Cost returns the fraction by which the faults reduced the grant rate. It is negative if the rate
+// was higher during faults. ok is false if CalmTime, StruckTime or CalmGrants is zero.
 func (r Rates) Cost() (cost float64, ok bool) {
 	if r.CalmGrants == 0 || r.CalmTime <= 0 || r.StruckTime <= 0 {
 		return 0, false
@@ -39,22 +38,23 @@ func (r Rates) Cost() (cost float64, ok bool) {
 	return 1 - float64(r.StruckGrants)/r.StruckTime.Seconds()/calm, true
 }
 
-// TooSlow reports whether the faults cost more than MaxCost beyond doubt: if they cost exactly
-// MaxCost, there are so few grants by chance in one of 700 runs.
+// TooSlow reports whether the cost exceeds MaxCost by a statistically significant amount (three
+// standard deviations). If the true cost is exactly MaxCost, about one run in 700 is a false
+// positive.
 func (r Rates) TooSlow() bool {
 	if _, ok := r.Cost(); !ok {
 		return false
 	}
 	struck := (1 - MaxCost) * r.StruckTime.Seconds()
-	share := struck / (struck + r.CalmTime.Seconds()) // of the grants, those during faults
+	share := struck / (struck + r.CalmTime.Seconds()) // expected share of grants during faults
 	n := float64(r.CalmGrants + r.StruckGrants)
 	return float64(r.StruckGrants) < n*share-3*math.Sqrt(n*share*(1-share))
 }
 
-// GrantRate counts grants while no fault acted and while faults acted on at most N - quorum
-// nodes. Other times do not count, nor do times in which a fault acted on a client. It is a
-// statistic, so Judge does not use it: a plan that kills or pauses a minority may require a
-// Cost of at most MaxCost over several runs.
+// GrantRate counts the grants during periods without faults, and during faults on at most N -
+// quorum nodes. It ignores all other periods, including those with a client fault. The result is
+// statistical, so Judge does not use it. A plan that kills or pauses a minority may require a Cost
+// of at most MaxCost over several runs.
 func GrantRate(h *history.History) Rates {
 	x := newIndex(h)
 	from, to := x.End, x.End
@@ -65,9 +65,9 @@ func GrantRate(h *history.History) Rates {
 		to = x.Healed
 	}
 	var r Rates
-	nodes, elsewhere := map[int]int{}, 0 // faults that act, by node and of others
+	nodes, elsewhere := map[int]int{}, 0 // active node faults by node, and other active faults
 	var since time.Duration
-	next := 0 // belief
+	next := 0 // index into x.Beliefs
 	pass := func(until time.Duration) {
 		grants := 0
 		for ; next < len(x.Beliefs) && x.Beliefs[next].From < until; next++ {
@@ -99,7 +99,7 @@ func GrantRate(h *history.History) Rates {
 	return r
 }
 
-// A change is the beginning of a fault, or its end.
+// A change is the start (by = 1) or the end (by = -1) of a fault or a key on a node.
 type change struct {
 	at       time.Duration
 	node, by int
@@ -115,7 +115,7 @@ func (x *index) changes() []change {
 	return all
 }
 
-// sortChanges sorts by time, what begins before what ends.
+// sortChanges sorts the changes by time. At equal times, starts come before ends.
 func sortChanges(all []change) {
 	slices.SortFunc(all, func(a, b change) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.by, a.by)) })
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// The obvious versions of what judges results, looks and durations.
+// This file holds the reference implementations of Looks, Lies, Outages and Durations.
 
-// hasExpired reports whether the lock that e is about had ended for certain at a time, given how much of
-// it may be left, and when.
+// hasExpired returns the expiry of e's lock, and reports whether the lock certainly had less than
+// left remaining at the time at.
 func (h reference) hasExpired(e history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	first, latest := -1, time.Duration(0)
 	for i, o := range h.Events {
@@ -29,7 +29,7 @@ func (h reference) hasExpired(e history.Event, at, left time.Duration) (end time
 		switch {
 		case o.Client != e.Client:
 		case o.Kind == history.Crash && !ended:
-			return 0, false // it may have been extended unseen
+			return 0, false // the crash may have hidden an extension
 		case o.Kind == history.Crash:
 			return latest, !h.extendedSince(e, first, at)
 		case o.Token == e.Token && (o.Kind == history.Release || o.Kind == history.Lost):
@@ -62,7 +62,7 @@ func (h reference) lies() (all []string) {
 		if e.Kind != history.Released || e.Class != history.OK || e.Called == 0 {
 			continue
 		}
-		first := e.Called // of all calls for the lock
+		first := e.Called // the earliest Release call for the lock
 		for _, o := range h.Events {
 			if o.Kind == history.Released && o.Called > 0 && o.Client == e.Client && o.Token == e.Token {
 				first = min(first, o.Called)
@@ -103,7 +103,7 @@ func (h reference) lies() (all []string) {
 	return all
 }
 
-// had reports whether the node had a token's key at some time between both.
+// had reports whether the node had the token's key at any time between from and to.
 func (h reference) had(node int, name, token string, from, to time.Duration) bool {
 	for i, e := range h.Events {
 		if e.Kind != history.Kept || e.Node != node || e.Name != name || e.Token != token {
@@ -126,14 +126,14 @@ func (h reference) had(node int, name, token string, from, to time.Duration) boo
 	return false
 }
 
-// stopped reports whether a fault touched the client.
+// stopped reports whether the client had a fault between from and to.
 func (h reference) stopped(client int, from, to time.Duration) bool {
 	return slices.ContainsFunc(h.faults(), func(f faultSpan) bool {
 		return f.node == 0 && f.client == client && f.from <= to && f.to >= from
 	})
 }
 
-// called returns when the call began that e reports the result of.
+// called returns the start time of the call whose result is e.
 func (h reference) called(e history.Event) time.Duration {
 	for _, c := range h.calls() {
 		if c.number == e.Call && c.client == e.Client {
@@ -143,7 +143,8 @@ func (h reference) called(e history.Event) time.Duration {
 	return e.Called
 }
 
-// isHealthy reports whether no fault touched the node, as the client sees it, nor the client.
+// isHealthy reports whether the node, the client and the link between them were free of faults
+// between from and to.
 func (h reference) isHealthy(node, client int, from, to time.Duration) bool {
 	return !slices.ContainsFunc(h.faults(), func(f faultSpan) bool {
 		return (f.node == 0 || f.node == node) && (f.client == 0 || f.client == client) && f.from <= to && f.to >= from

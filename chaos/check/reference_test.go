@@ -8,9 +8,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// The checkers once more, as slow and as plain as can be: for every thing to be
-// judged they look at the whole history again. They share no code with the real
-// ones. What they find is written as "name from-to".
+// reference reimplements the checks as simply as possible, by scanning the whole history for every
+// item that it checks. It shares no code with package check, and formats each finding as "name
+// from-to".
 
 type reference struct{ *history.History }
 
@@ -48,11 +48,11 @@ type holdInterval struct {
 	ttl             time.Duration
 	extended        bool
 	crashed         bool
-	event           int // that it begins with
+	event           int // the index of the interval's first event
 }
 
-// beliefs returns the beliefs in the order of their beginning, and how many of
-// them were revivals.
+// beliefs returns the hold intervals in the order in which they began, and the number of revivals
+// among them.
 func (h reference) beliefs() (all []holdInterval, revivals int) {
 	seen := map[string]bool{}
 	for i, e := range h.Events {
@@ -62,7 +62,7 @@ func (h reference) beliefs() (all []holdInterval, revivals int) {
 		}
 		seen[id] = true
 		b := h.first(i)
-		over, ended := false, e.At // no Holds any more; the event that did it
+		over, ended := false, e.At // whether the hold has ended, and when
 		done := func() { all = append(all, b) }
 		for j, later := range h.Events[i+1:] {
 			if later.Client != e.Client || (later.Token != e.Token && later.Kind != history.Crash) {
@@ -99,7 +99,7 @@ func (h reference) beliefs() (all []holdInterval, revivals int) {
 	return all, revivals
 }
 
-// first returns the belief that event i begins, as announced there.
+// first returns the hold interval that begins with event i, ignoring all later events.
 func (h reference) first(i int) holdInterval {
 	e := h.Events[i]
 	b := holdInterval{event: i, name: e.Name, token: e.Token, client: e.Client, asked: e.At, from: e.At, to: max(e.Until, e.At)}
@@ -167,13 +167,13 @@ func (h reference) overlaps() (all []string) {
 	return all
 }
 
-// store returns the violations, and how many updates were lost and writes stale.
+// store returns the violations, the number of lost updates and the number of stale writes.
 func (h reference) store() (all []string, lost, stale int) {
 	beliefs, _ := h.beliefs()
 	state := func(w history.Event) (granted, inTime bool) {
 		for _, b := range beliefs {
 			if b.client == w.Client && b.token == w.Token && b.name == w.Name && b.from <= w.At {
-				granted, inTime = true, b.to >= w.At // the last one counts
+				granted, inTime = true, b.to >= w.At // the latest matching interval decides
 			}
 		}
 		return granted, (inTime || !granted) && (w.Until == 0 || w.At <= w.Until)
@@ -220,7 +220,7 @@ type faultSpan struct {
 }
 
 func (h reference) faults() (all []faultSpan) {
-	healing := map[int]bool{} // Heal events that are used
+	healing := map[int]bool{} // the Heal events already matched to a fault
 	for i, e := range h.Events {
 		if e.Kind != history.Fault {
 			continue
@@ -248,8 +248,8 @@ func (h reference) faults() (all []faultSpan) {
 	return all
 }
 
-// nodeFaultsUntil reports whether a fault of nodes touches [from, to], and how long
-// faults go on from there without a gap.
+// nodeFaultsUntil reports whether a node fault overlaps [from, to], and returns the end of the
+// unbroken sequence of node faults that continues from there.
 func (h reference) nodeFaultsUntil(from, to time.Duration) (until time.Duration, any bool) {
 	until = -1
 	for again := true; again; {
@@ -276,13 +276,12 @@ func (h reference) last(kind history.Kind) time.Duration {
 	return last
 }
 
-// stuck looks at every piece of time between two moments at which anything
-// happens.
+// stuck returns the liveness findings. It examines the history one tick at a time.
 func (h reference) stuck(tick time.Duration) (all []string) {
 	beliefs, _ := h.beliefs()
 	healed := h.last(history.Healed)
 	for _, name := range h.names() {
-		asked := func(t time.Duration) bool { // from t to t+tick
+		asked := func(t time.Duration) bool { // whether the lock is requested from t to t+tick
 			before, after := time.Duration(-1), time.Duration(-1)
 			for _, c := range h.calls() {
 				if c.name != name {
@@ -352,7 +351,7 @@ func (h reference) stuck(tick time.Duration) (all []string) {
 // key is a time during which a node kept a client's key.
 type key struct {
 	name     string
-	client   int // -1: nobody knows
+	client   int // -1 if the owner is unknown
 	from, to time.Duration
 }
 
@@ -390,7 +389,7 @@ func (h reference) keys() (all []key) {
 	return all
 }
 
-// keysEnd returns until when keys of what was done from, to may be left.
+// keysEnd returns the time until which nodes may keep the keys that a client sent in [from, to].
 func (h reference) keysEnd(from, to time.Duration) time.Duration {
 	if until, any := h.nodeFaultsUntil(from, to); any {
 		to = max(to, until)
@@ -398,7 +397,8 @@ func (h reference) keysEnd(from, to time.Duration) time.Duration {
 	return to + h.lease() + h.Timeout
 }
 
-// skips returns the calls with wrong holders, and the groups that got nothing.
+// skips returns the calls that named a wrong holder, and the groups of concurrent calls in which no
+// call was granted.
 func (h reference) skips() (all, groups []string) {
 	beliefs, _ := h.beliefs()
 	calls := h.calls()
@@ -503,8 +503,8 @@ func (h reference) together(calls []acquisition, beliefs []holdInterval) (all []
 	return all
 }
 
-// allFailed reports whether all calls of the group failed, for no other
-// reason than each other.
+// allFailed reports whether all calls of the group failed only because they contended with each
+// other.
 func (h reference) allFailed(group []acquisition) bool {
 	for _, c := range group {
 		noQuorum := h.Exact && c.class == history.NoQuorum
@@ -575,7 +575,7 @@ func (h reference) nobodyElse(name string, from, to time.Duration, group, calls 
 	return true
 }
 
-// hygiene returns what hygiene finds.
+// hygiene returns the findings that check.Hygiene should report.
 func (h reference) hygiene() (orphans, foreign, withoutTTL []string) {
 	beliefs, _ := h.beliefs()
 	calm := h.last(history.Calm)

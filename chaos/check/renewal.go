@@ -9,7 +9,7 @@ import (
 // Renewals checks keep-alive. It applies only to simulated time. It finds
 //   - a lock that was extended more often, or for longer, than its client allowed;
 //   - a lock without such a limit that was lost although the network was reliable and no node had a
-//     fault for the length of a lease. TTLs below three times NodeTimeout are excluded, because a
+//     fault during the preceding TTL. TTLs below three times NodeTimeout are excluded, because a
 //     few slow replies use them up.
 //
 // A lock is exempt once its client has been paused or has had a clock fault since the acquire call.
@@ -17,11 +17,11 @@ func Renewals(h *history.History) Findings { return newIndex(h).renewals() }
 
 // A renewal is a lock that is kept alive.
 type renewal struct {
-	*history.Event     // Renews
-	times          int // it was extended since
+	*history.Event     // the Renews event that started the keep-alive
+	times          int // the number of extensions since that event
 }
 
-// exceeds reports whether the extension e exceeds the client's limit.
+// exceeds counts the extension e, and reports whether it exceeds the client's keep-alive limit.
 func (r *renewal) exceeds(e *history.Event) bool {
 	r.times++
 	return r.Count > 0 && r.times > r.Count || r.Until > 0 && e.Until > r.Until+timerSlack

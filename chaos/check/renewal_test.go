@@ -9,7 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// renewed is about a lock that is kept alive until then, and as often, at most.
+// renewed returns a history of a lock whose keep-alive is limited to the time until and to count
+// extensions. Zero means no limit.
 func renewed(until, count int) *story {
 	s := newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900)
 	return s.then(10, history.Event{Kind: history.Renews, Client: 1, Name: "job", Token: "a", Until: ms(until), Count: count})

@@ -9,11 +9,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Lies finds releases that returned nil although another client may have held the lock: it had
-// expired before the first call, or fewer than a quorum of nodes could still have had its key. The
-// second case applies if the history is Watched and Reliable. A node that had a lasting fault since
-// the lock was requested counts as having the key, because the client may not have learned of the
-// loss. These findings are violations even if an assumption is broken.
+// Lies finds releases that returned nil although another client may have held the lock: the lock
+// had expired before the first Release call, or fewer than a quorum of nodes could still have had
+// its key. The second case needs Header.Watched and Header.Reliable. A node that had a lasting
+// fault since the lock was requested counts as having the key, because the client may not have
+// learned of the loss. These findings are violations even if an assumption is broken.
 func Lies(h *history.History) Findings { return newIndex(h).lies(newIndex(h).ends()) }
 
 func (x *index) lies(ends *ends) (wrong Findings) {
@@ -43,9 +43,10 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 	return wrong
 }
 
-// mayHave returns the number of nodes that had the lock's key during its release, or may have had
-// it as far as the client knows. If masked is set, instant faults count too: the lock expired during
-// the release, so a lost key looks like an expired key, and the loss guard excludes another holder.
+// mayHave returns the number of nodes that had the lock's key during its release, or that had a
+// fault which may have hidden the loss of the key from the client. Instantaneous faults count only
+// if masked is set. That means that the lock expired during the release, so a lost key looks like
+// an expired key, and that the loss guard rules out another holder.
 func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span, masked bool) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}
@@ -63,8 +64,8 @@ func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.
 }
 
 // FalseLosses finds releases that wrongly reported a lost lock: it had not expired at the first
-// release, and a quorum of nodes had kept its key since the grant. It applies only to Watched
-// histories in simulated time.
+// release, and a quorum of nodes had kept its key since the grant. The check needs simulated time
+// and Header.Watched.
 func FalseLosses(h *history.History) Findings { return newIndex(h).falseLosses(newIndex(h).ends()) }
 
 func (x *index) falseLosses(ends *ends) (wrong Findings) {
@@ -84,7 +85,7 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 		}
 		kept := map[int]bool{}
 		for _, k := range keys()[e.Token] {
-			lost := k.Ended == "" && k.To < e.At // by the node, while the release was on its way
+			lost := k.Ended == "" && k.To < e.At // the key vanished during the release
 			if k.From <= b.From && k.To > called && !lost {
 				kept[k.Node] = true
 			}
@@ -97,19 +98,20 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 }
 
 // Outages finds calls that failed with "no quorum" although a quorum of nodes was healthy. It
-// applies only to simulated time, since a busy machine may exceed any timeout, and only if the
-// history is Quick and the client had no fault. A node is healthy if it had no fault during the
+// applies only to simulated time, since a busy machine may exceed any timeout, and only if
+// Header.Quick is set and the client had no fault. A node is healthy if it had no fault during the
 // call, nor for as long before it as a request can stay in flight. With the restart guard, the node
-// must also be old enough to count for an acquisition or an extension. See confirming for
-// extensions and releases. Resume, and a call that could not confirm a holder, are checked only if
-// all nodes are healthy, because the ticket or the holder may depend on any of them.
+// must also be old enough to count for an acquisition or an extension. For an extension or a
+// release, it must also be able to confirm the call (see index.confirming). Resume, and a call that
+// could not confirm a holder, are checked only if all nodes are healthy, because the ticket or the
+// holder may depend on any of them.
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
 	if x.lacks(x.exact(), x.quick()) {
 		return Findings{}
 	}
-	connecting := x.Clean - x.Timeout - time.Second // more than 0 where clients have to connect again after a fault
+	connecting := x.Clean - x.Timeout - time.Second // the time to reconnect, if any
 	healthyNodes := x.healthyNodes(max(2*x.Timeout, connecting) + time.Millisecond)
 	keys := sync.OnceValue(x.keysByToken)
 	for i := range x.Events {

@@ -9,12 +9,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// options sets what clients were configured with, on a quick and reliable network.
+// options sets the clients' ConnectTimeout and RetryMax, and marks the network as fast and
+// reliable.
 func options(h *history.Header) {
 	h.Quick, h.Reliable, h.Connect, h.RetryMax = true, true, ms(5000), ms(500)
 }
 
-// keptBy has nodes 1 to n keep the key of token a until 1000, and client 1 hold it.
+// keptBy returns a history in which client 1 holds the lock with token "a", and nodes 1 to n keep
+// its key until 1000 ms.
 func keptBy(n int) *story {
 	s := newStory().with(watched).with(options).asks(0, 1)
 	for node := 1; node <= n; node++ {
@@ -77,7 +79,7 @@ func TestAReleaseInTimeIsNoLoss(t *testing.T) {
 	}
 }
 
-// down begins a history in which the first nodes are down.
+// down returns a history in which the given number of nodes are down, starting with node 1.
 func down(nodes int) *story {
 	s := newStory().with(options)
 	for node := 1; node <= nodes; node++ {

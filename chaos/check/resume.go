@@ -15,7 +15,7 @@ const (
 	demandGap = 100 * time.Millisecond
 )
 
-// Resumption says how soon locking resumed after restarts that left no quorum of voting nodes.
+// Resumption records how soon locking resumed after restarts that left no quorum of voting nodes.
 // Judged and Slowest cover only runs in which the limit is 2 s.
 type Resumption struct {
 	Judged  int           // restarts after which only the restart guard prevented a grant
@@ -23,13 +23,15 @@ type Resumption struct {
 	Late    Findings
 }
 
-// Resume checks every restart after which fewer nodes than a quorum are old enough to vote, such
-// as the last restart of a full restart. Some lock must be granted within Header.MinUptime plus
-// 2 s. If the network is lossy by itself, that time starts no earlier than Healed. If the
-// uptime error, RetryMax and eight NodeTimeouts add up to more than 2 s, their sum is the limit.
+// Resume checks every restart after which fewer nodes than a quorum are old enough to vote, such as
+// the last restart of a full restart. Some lock must be granted within Header.MinUptime plus 2 s.
+// If the network loses messages even without a fault, that time starts no earlier than the end of
+// the faults. If the uptime error, RetryMax and eight NodeTimeouts add up to more than 2 s, their
+// sum is the limit.
 //
-// A restart is judged only in simulated time, and only if nothing else prevents a grant: no other
-// fault acts, clients keep asking, and no earlier holder outlasts the minimum uptime.
+// A restart is checked only in simulated time, and only if nothing else prevents a grant: no other
+// fault is active, clients keep requesting locks, and no earlier holder outlasts the minimum
+// uptime.
 func Resume(h *history.History) Resumption { return newIndex(h).resumption() }
 
 func (x *index) resumption() (r Resumption) {
@@ -71,7 +73,6 @@ func (x *index) resumption() (r Resumption) {
 	return r
 }
 
-// hasVotingQuorum reports whether a quorum of nodes has the minimum uptime at the given time.
 func (x *index) hasVotingQuorum(at time.Duration) bool {
 	return len(slices.DeleteFunc(x.allNodes(), func(node int) bool { return x.isYoung(node, at) })) >= x.Quorum
 }
@@ -92,7 +93,7 @@ func (x *index) isHeldAt(at, grantedBy time.Duration) bool {
 	return slices.ContainsFunc(x.Beliefs, func(b history.Belief) bool { return b.From <= grantedBy && b.To > at })
 }
 
-// demand returns the times during which clients asked for any lock.
+// demand returns the spans during which any lock was requested.
 func (x *index) demand() history.Spans {
 	calls := make([]history.Span, len(x.Calls))
 	for i := range x.Calls {

@@ -8,9 +8,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Sets finds calls for several names that failed and still held a lock. In simulated time, it also
-// finds calls that lost a name while they waited, although nothing prevented its extension; the
-// conditions are those of [Renewals].
+// Sets finds lock set acquisitions that failed but still held one of their locks. In simulated
+// time, it also finds calls that lost one lock while they waited for another, although nothing
+// prevented its extension. [Renewals] describes the conditions for that.
 func Sets(h *history.History) Findings { return newIndex(h).sets() }
 
 func (x *index) sets() (wrong Findings) {
@@ -33,14 +33,15 @@ func (x *index) sets() (wrong Findings) {
 	return wrong
 }
 
-// Waits says how long calls took once the faults had ended.
+// Waits records how long acquire calls took after the faults had ended.
 type Waits struct {
-	Longest time.Duration // from Healed, or from the beginning of a later call
+	Longest time.Duration // the longest call, not counting the time before the faults ended
 	Stuck   Findings
 }
 
-// Deadlocks finds calls that took longer than Header.MaxWait after Healed. It applies only to plans
-// with such a limit. Their callers' timeouts are longer, so no timeout hides a deadlock.
+// Deadlocks finds calls that took longer than Header.MaxWait after the faults had ended. It applies
+// only to plans that set this limit. In those plans the callers' timeouts are longer than the
+// limit, so a timeout cannot hide a deadlock.
 func Deadlocks(h *history.History) Waits { return newIndex(h).waits() }
 
 func (x *index) waits() (w Waits) {
@@ -62,7 +63,8 @@ func (x *index) waits() (w Waits) {
 	return w
 }
 
-// setWaitsDuring reports whether a call for a set with the lock's name waited at any time during s.
+// setWaitsDuring reports whether an acquisition of a lock set that includes l was waiting at any
+// time during s.
 func (x *index) setWaitsDuring(l *history.Lock, s history.Span) bool {
 	return x.MaxWait > 0 && slices.ContainsFunc(l.Calls, func(i int) bool {
 		c := &x.Calls[i]

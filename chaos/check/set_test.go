@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// waitingForASet returns a story in which client 1 has asked for a set that includes the lock.
+// waitingForASet returns a history in which client 1 has requested a set that includes the lock.
 func waitingForASet() *story {
 	s := newStory().with(func(h *history.Header) {
 		h.Watched, h.Reliable, h.Quick, h.MaxWait = true, true, true, ms(5000)
@@ -18,7 +18,7 @@ func waitingForASet() *story {
 	return s
 }
 
-// failsHolding ends that call while it holds count locks.
+// failsHolding makes client 1's call for the set fail while it still holds count locks.
 func (s *story) failsHolding(at, count int) *story {
 	return s.then(at, history.Event{Kind: history.Failed, Client: 1, Name: s.name, Call: 1, Set: 1, Class: history.Context, Count: count})
 }

@@ -6,27 +6,27 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Skips are the calls that ended because another client held the lock.
+// Skips is the result of [Skip].
 type Skips struct {
-	Held   int // calls that ended with "held"
-	Groups int // groups of clients that tried for a free lock together and could be judged
+	Held   int // calls that failed with class "held"
+	Groups int // checked groups of clients that raced for a free lock
 	Wrong  Findings
 }
 
 // Skip finds clients that were wrongly refused a lock. A call that fails with class "held", or
 // because it could not confirm a holder, names an owner. That owner must have held the lock at some
-// time during the call, or might have: it believed that it held the lock, its acquisition or release
-// was in progress, or nodes may have kept its key. The lifetime of a key is known
-//   - from the nodes, if the history is Watched: from Kept to Deleted, to the next key of that
-//     name, or to Until;
+// time during the call, or might have: it believed that it held the lock, its acquisition or
+// release was in progress, or nodes may have kept its key. The lifetime of a key is known
+//   - from the key events, if Header.Watched is set: a key lasts until it is deleted, is replaced
+//     or expires;
 //   - otherwise from the TTL: the longest TTL on the slowest clock plus NodeTimeout, counted from
-//     the failure of the call, the end of the belief, or the end of a node fault that was active
-//     then and may deliver messages late.
+//     the failure of the call, the end of the hold interval, or the end of a node fault that was
+//     active then and may deliver messages late.
 //
-// A client that names itself must refer to another lock of its own or of an earlier incarnation: a
-// key left by its own failed attempt is an orphan and has no holder. The client may fail to
-// recognize such a key only if the network can duplicate messages, or delay them for longer than
-// the client tracks orphans.
+// A client may name itself as the holder only because of another lock or call of its own, including
+// one from before a crash. A key left by its own failed attempt is an orphan and has no holder. The
+// client may fail to recognize such a key only if the network can duplicate messages, or delay them
+// for longer than the client tracks orphans.
 //
 // If several clients try for a free lock within NodeTimeout of each other without waiting, one of
 // them must acquire it. This applies if the network is reliable, no fault is active, the restart

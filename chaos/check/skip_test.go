@@ -12,7 +12,7 @@ import (
 func watched(h *history.Header)  { h.Watched = true }
 func reliable(h *history.Header) { h.Reliable = true }
 
-// A story's key lives 1.01 s, and is asked for within 50 ms.
+// In these histories, a key is set within 50 ms of its request and lives for up to 1.01 s.
 func TestARefusalMustNameAPossibleHolder(t *testing.T) {
 	held := history.IsHeld
 	for _, test := range []struct {
@@ -72,7 +72,7 @@ func TestOneOfSeveralConcurrentContendersMustAcquire(t *testing.T) {
 		return s.fails(2060, 1, class, 2).fails(2061, 2, class, 3).fails(2062, 3, class, 1)
 	}
 	real := func(h *history.Header) { h.Exact = false }
-	// Client 1 has its key on so many nodes, and its call ends without a lock.
+	// Client 1 sets its key on the given number of nodes, but its call fails.
 	slow := func(nodes int) *story {
 		s := start().with(watched)
 		for node := 1; node <= nodes; node++ {

@@ -7,12 +7,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// maxStall is the shortest stall after which a run cannot pass. Locks expire and whole faults go
-// by during such a stall, so the run did not carry out its plan.
+// maxStall is the shortest stall after which a run cannot pass. Locks expire and scheduled faults
+// are missed during such a stall, so the run did not follow its plan.
 const maxStall = 500 * time.Millisecond
 
-// Stalled reports whether a real-time run stalled for a NodeTimeout or longer, which makes
-// healthy nodes time out. A time limit that such a run missed proves nothing.
+// Stalled reports whether a real-time run stalled for a NodeTimeout or longer, which makes healthy
+// nodes time out. A missed time limit is inconclusive in such a run.
 func Stalled(h *history.Header) bool { return !h.Exact && h.Noise > 0 && h.Noise >= h.Timeout }
 
 // discountStall revises the verdict of a stalled run that has no safety violation.
@@ -24,7 +24,8 @@ func (r *Report) discountStall(stall time.Duration) {
 	r.Missing = append(r.Missing, r.Why)
 }
 
-// lateRecords counts the revivals that may be extensions whose event a stall delayed.
+// lateRecords counts the revivals that may really be valid extensions, recorded after the lock's
+// old expiry only because of a stall.
 func (x *index) lateRecords() (n int) {
 	for i := range x.Revivals {
 		if r := &x.Revivals[i]; r.Text == history.RevivedAfterExpiry && r.Length() <= x.Timeout+x.Noise {

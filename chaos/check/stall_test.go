@@ -17,7 +17,7 @@ func TestAStallNeverPassesARunOrHidesASafetyViolation(t *testing.T) {
 		name  string
 		class history.Class
 		s     *story
-		want  []check.Verdict // by stall
+		want  []check.Verdict // the verdict for each entry of stalls
 	}{
 		{"no finding", history.InModel, quiet(), []check.Verdict{pass, pass, unproven}},
 		{"slow call", history.InModel, endsAt(4300), []check.Verdict{fail, unproven, unproven}},

@@ -38,8 +38,8 @@ func (x *index) checkContenders(n *history.Lock, m *claims, nodeFaults history.S
 	}
 }
 
-// comparable reports whether the calls come from several clients that were able to acquire the lock
-// and did not wait for it.
+// comparable reports whether there are at least two calls, and all of them are non-waiting calls
+// that only contention can have caused to fail.
 func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 	if len(calls) < 2 {
 		return false
@@ -59,8 +59,9 @@ func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 	return true
 }
 
-// requireOneGrant requires that one of the calls was granted, or had a quorum and was too slow. Several
-// may be granted one after the other; Overlaps checks that they do not hold the lock at the same time.
+// requireOneGrant adds a finding unless one of the calls was granted, or reached a quorum too late.
+// Several calls may be granted in turn. Overlaps checks that they do not hold the lock at the same
+// time.
 func (x *index) requireOneGrant(n *history.Lock, calls []int, end time.Duration, s *Skips) {
 	var clients []int
 	for _, i := range calls {
@@ -77,14 +78,14 @@ func (x *index) requireOneGrant(n *history.Lock, calls []int, end time.Duration,
 }
 
 // wasTooSlow reports whether the call failed although a quorum of nodes had set its key, because
-// the replies arrived after the lease or NodeTimeout had passed. The other clients correctly see
-// its client as the holder, so nobody acquires the lock. This cannot happen in a Quick history.
+// the replies arrived after the TTL or NodeTimeout had passed. The other clients correctly see its
+// client as the holder, so nobody acquires the lock. This cannot happen if Header.Quick is set.
 func (x *index) wasTooSlow(c *history.Call) bool {
 	if x.Quick || !x.Watched || c.Class != history.NoQuorum {
 		return false
 	}
 	first, _ := slices.BinarySearchFunc(x.Events, c.From, func(e history.Event, at time.Duration) int { return cmp.Compare(e.At, at) })
-	set, nodes := map[place]bool{}, map[string]int{} // by token
+	set, nodes := map[place]bool{}, map[string]int{} // nodes counts the nodes that set each token
 	for i := first; i < len(x.Events) && x.Events[i].At <= c.To; i++ {
 		e := &x.Events[i]
 		at := place{e.Node, e.Token}

@@ -22,8 +22,8 @@ type Damage struct {
 // Store finds lost updates: writes that are not based on the previous version (Based is not
 // Version-1).
 //
-// Such a write overwrites every write between the version that it read and its own. A broken A4
-// explains this
+// Such a write overwrites every write between the version that it read and its own. A broken
+// assumption A4 (no pause past the lock's expiry) explains the loss
 //   - if the write is stale: its client wrote after it had lost the lock;
 //   - or if all overwritten writes are stale.
 //
@@ -42,7 +42,7 @@ func (x *index) store() Damage {
 }
 
 func (x *index) storeOf(n *history.Lock, d *Damage) {
-	inTime := make([]int, len(n.Writes)) // the latest write in time, up to and including this one; -1: none
+	inTime := make([]int, len(n.Writes)) // the last non-stale write up to each index, or -1
 	for i, at := range n.Writes {
 		e := &x.Events[at]
 		d.Writes++
@@ -83,8 +83,8 @@ func (x *index) storeOf(n *history.Lock, d *Damage) {
 	}
 }
 
-// writeFinding returns the finding for a write and the write that it overwrote. text is a format with a
-// verb for the name.
+// writeFinding returns the finding for a write and the write that it overwrote. text is a format
+// with a verb for the name.
 func writeFinding(e, other *history.Event, text string) Finding {
 	f := Finding{
 		Check: CheckStore, Name: e.Name, From: e.At, To: e.At,

@@ -10,18 +10,19 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A story is a history told line by line, in milliseconds. Clients are 1, 2, 3;
-// the lock is called job.
+// A story builds a history one event at a time, with times in milliseconds. It has clients 1 to 3,
+// and its lock is named "job".
 type story struct {
 	history.History
 	name  string
-	calls map[int]int // by client: the latest
+	calls map[int]int // the number of each client's latest call
 	next  int
 }
 
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// newStory begins a story of five nodes in simulated time and in model.
+// newStory returns an empty history of five nodes in simulated time, for a plan that keeps the
+// assumptions.
 func newStory() *story {
 	return &story{
 		name: "job", calls: map[int]int{},
@@ -38,7 +39,7 @@ func (s *story) with(change func(*history.Header)) *story {
 	return s
 }
 
-// otherLock makes the following lines be about another lock.
+// otherLock makes the following events use a different lock name.
 func (s *story) otherLock() *story {
 	s.name = "else"
 	return s
@@ -55,7 +56,7 @@ func (s *story) tries(at, client int) *story {
 	return s.begins(at, client, true)
 }
 
-// asksFor asks with a TTL of its own.
+// asksFor is like asks, with the given TTL instead of the default.
 func (s *story) asksFor(at, client, ttl int) *story {
 	s.asks(at, client)
 	s.Events[len(s.Events)-1].TTL = ms(ttl)
@@ -92,17 +93,17 @@ func (s *story) crashes(at, client int) *story {
 	return s.then(at, history.Event{Kind: history.Crash, Client: client})
 }
 
-// writes makes a version out of another one.
+// writes adds a write of the given version by a client that had read the version based.
 func (s *story) writes(at, client int, token string, until, version, based int) *story {
 	return s.then(at, history.Event{Kind: history.Write, Client: client, Name: s.name, Token: token, Until: ms(until), Version: version, Based: based})
 }
 
-// looks reads the store after a look at the lock.
+// looks adds a read of the store by a client that last checked its lock at the time looked.
 func (s *story) looks(at, client int, token string, looked int) *story {
 	return s.then(at, history.Event{Kind: history.Read, Client: client, Name: s.name, Token: token, Looked: ms(looked)})
 }
 
-// released has client 1 return from Release of token a, which it had called at the time called.
+// released adds the result of a Release that client 1 called for token "a" at the time called.
 func (s *story) released(at int, class string, called int) *story {
 	return s.then(at, history.Event{Kind: history.Released, Client: 1, Name: s.name, Token: "a", Class: class, Called: ms(called)})
 }
@@ -111,17 +112,18 @@ func (s *story) renews(at, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Renews, Client: client, Name: s.name, Token: token})
 }
 
-// extends has an automatic extension of client 1's token a return, which began at the time called.
+// extends adds the result of an automatic extension of client 1's token "a", which began at the
+// time called.
 func (s *story) extends(at int, class string, called int) *story {
 	return s.then(at, history.Event{Kind: history.Extended, Client: 1, Name: s.name, Token: "a", Class: class, Called: ms(called), Auto: true})
 }
 
-// misses has a node say that it lost the key which it is to prolong.
+// misses adds a node's reply that the key to extend does not exist.
 func (s *story) misses(at, node, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Missing, Node: node, Client: client, Name: s.name, Token: token})
 }
 
-// repairs has a client send a node its key again.
+// repairs adds a client's request to set its key again on a node.
 func (s *story) repairs(at, node, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Prolongs, Node: node, Client: client, Name: s.name, Token: token, Text: history.AHeal})
 }
@@ -165,13 +167,13 @@ func (s *story) ends(at, goroutines int) *story {
 	return s.then(at, history.Event{Kind: history.End, Count: goroutines})
 }
 
-// inOrder sorts what was told about one thing after the other.
+// inOrder sorts the events by time, so that a test can add them in any order.
 func (s *story) inOrder() *story {
 	slices.SortStableFunc(s.Events, func(a, b history.Event) int { return cmp.Compare(a.At, b.At) })
 	return s
 }
 
-// String is for failed tests.
+// String formats the history for failure messages.
 func (s *story) String() string { return print(&s.History) }
 
 func print(h *history.History) string {

@@ -9,7 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// detached returns a story in which client 1 holds token a on node 1 until 1 s, and has detached it at 20 ms.
+// detached returns a history in which client 1 acquires the lock with token "a" and detaches it at
+// 20 ms. Node 1 keeps the key until 1 s.
 func detached() *story {
 	return newStory().with(func(h *history.Header) { h.Watched, h.Reliable, h.Prompt, h.Quick = true, true, true, true }).
 		asks(0, 1).keeps(1, 1, 1, "a", 1000).holds(2, 1, "a", 990).
@@ -17,7 +18,7 @@ func detached() *story {
 		then(20, history.Event{Kind: history.Detached, Client: 1, Name: "job", Token: "a", Count: 2})
 }
 
-// presents has a client call Resume with ticket a.
+// presents adds a client's call of Resume with ticket "a".
 func (s *story) presents(at, client int) *story {
 	s.tries(at, client).Events[len(s.Events)-1].Ticket = "a"
 	return s
@@ -36,7 +37,7 @@ func (s *story) replaces(at, node int) *story {
 	return s.then(at, history.Event{Kind: history.Replaced, Node: node, Name: s.name, Token: "b", Ticket: "a"})
 }
 
-// A counted is a story and the number of findings that it must cause.
+// counted pairs a history with its expected number of findings.
 type counted struct {
 	story *story
 	want  int
@@ -95,7 +96,7 @@ func TestTheKeysOfAUsedTicketAreDeleted(t *testing.T) {
 }
 
 func TestOnlyAnUnusedTicketMayOutlastTheRun(t *testing.T) {
-	long := func(s *story) *story { // a key that outlives every other limit
+	long := func(s *story) *story { // keeps the key until 5 s, past the cleanup deadlines
 		return s.with(func(h *history.Header) { h.MaxTTL = ms(3000) }).keeps(900, 1, 1, "a", 3900).keeps(2900, 1, 1, "a", 5000)
 	}
 	unused := func() *story { return long(detached()) }

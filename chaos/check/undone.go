@@ -16,7 +16,7 @@ import (
 //   - the call returned, if the loss guard delayed the attempt and extended its key;
 //   - the last node or network fault ended, or the last pause or clock fault of the client.
 //
-// The check applies if the history is Watched, Reliable and Prompt, because a SET that arrives
+// The check needs Header.Watched, Header.Reliable and Header.Prompt, because a SET that arrives
 // after the rollback lives for its TTL. It skips the keys of locks that were never released. For
 // the keys of tickets and lock sets, [Leaks] describes which client is responsible, and from when.
 //
@@ -31,7 +31,7 @@ func (x *index) undone() (left Findings) {
 	}
 	type lockEnd struct {
 		over time.Duration
-		held bool // and never released
+		held bool // the lock was never released, so its keys may stay until they expire
 	}
 	lockEnds := map[string]lockEnd{}
 	for i := range x.Beliefs {
@@ -43,7 +43,7 @@ func (x *index) undone() (left Findings) {
 	nodeFaults, limit := x.nodeFaults(), x.Timeout+x.Clean
 	dutyFor, delayedUntil := x.duties(), x.delayedUntil()
 	for _, k := range x.Keys() {
-		f, known := lockEnds[k.Token] // known: the responsible process was running at f.over
+		f, known := lockEnds[k.Token] // if known, the responsible process was running at f.over
 		if d, ok := dutyFor(&k); ok {
 			f, k.Client, known = lockEnd{over: d.from, held: d.client == 0}, d.client, d.detached > 0
 		}

@@ -9,12 +9,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// prompt makes a story in which clients can know of all that they leave.
+// prompt returns an empty history on a network that neither loses, duplicates nor delays messages,
+// so that clients can clean up all of their keys.
 func prompt() *story {
 	return newStory().with(watched).with(reliable).with(longTTL).with(func(h *history.Header) { h.Prompt = true })
 }
 
-// delayed makes a story in which client 1 extends its key during a call that fails at 1,500 ms.
+// delayed returns a history in which client 1 extends its key during a call that fails at 1,500 ms.
 func delayed(lossWindow int) *story {
 	extension := history.Event{Kind: history.Prolongs, Client: 1, Node: 1, Name: "job", Token: "x", Text: history.AnExtension}
 	return prompt().with(func(h *history.Header) { h.LossWindow = ms(lossWindow) }).

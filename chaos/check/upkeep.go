@@ -9,18 +9,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// Upkeeps finds locks that were to be kept alive and were not extended in time: an automatic
-// extension begins at most a third of the TTL after the last one, also if that has failed. It judges
-// only simulated time, and skips intervals in which the client had a fault, and locks that are kept
-// alive up to a limit.
+// Upkeeps finds locks with keep-alive that were not extended in time. An automatic extension must
+// begin at most a third of the TTL after the previous extension, even if that extension failed. The
+// check applies only to simulated time. It skips periods in which the client had a fault, and locks
+// whose keep-alive has a limit.
 func Upkeeps(h *history.History) Findings { return newIndex(h).upkeep() }
 
-// An upkeep is a lock that is kept alive.
+// An upkeep records the extensions of a lock with keep-alive.
 type upkeep struct {
-	*history.Event                // Renews
-	extensions     []history.Span // also the one that was under way when the lock ended
-	ttl            time.Duration  // the longest that it was extended to by hand
-	ended          time.Duration  // by Release or Lost; 0: by neither
+	*history.Event                // the Renews event that started the keep-alive
+	extensions     []history.Span // includes an extension in flight when the lock ended
+	ttl            time.Duration  // the longest TTL of a manual extension
+	ended          time.Duration  // the time of the Release or Lost event, or 0
 }
 
 func (x *index) upkeep() (wrong Findings) {
@@ -30,18 +30,21 @@ func (x *index) upkeep() (wrong Findings) {
 	_, faultsOf := x.clientFaults()
 	for _, u := range x.upkeeps() {
 		if u.Count > 0 || u.Until > 0 {
-			continue // it may be left to run out
+			continue // a limited keep-alive may let the lock expire
 		}
 		ttl := x.MaxTTL
 		if b := x.BeliefOf(u.Event); b != nil && b.TTL > 0 {
 			ttl = max(b.TTL, u.ttl)
 		}
 		limit := x.withDrift(ttl/3) + time.Millisecond
-		slices.SortFunc(u.extensions, func(a, b history.Span) int { return cmp.Compare(a.From, b.From) }) // some waited for others
+		// Extensions are recorded when they return, which may differ from the order of their calls.
+		slices.SortFunc(u.extensions, func(a, b history.Span) int { return cmp.Compare(a.From, b.From) })
 		idle := history.Span{From: u.At}
 		for _, next := range append(u.extensions, history.Span{From: u.ended}) {
 			idle.To = min(next.From, u.ended)
-			reported := history.Span{From: idle.From, To: idle.To + x.Timeout} // an extension, at its end, if the client lives
+			// An extension is recorded only when it returns, so a crash shortly afterwards can hide
+			// it.
+			reported := history.Span{From: idle.From, To: idle.To + x.Timeout}
 			if idle.Length() > limit && faultsOf[u.Client].Count(reported) == 0 {
 				f := result(u.Event, fmt.Sprintf("kept %q (token %s) alive, but did not extend it for %v, want an extension every %v", u.Name, short(u.Token), idle.Length(), limit))
 				f.Check, f.From, f.To = CheckUpkeep, idle.From, idle.To
@@ -54,7 +57,7 @@ func (x *index) upkeep() (wrong Findings) {
 	return wrong
 }
 
-// upkeeps returns the locks that were kept alive until their clients noticed or made their end.
+// upkeeps returns the locks with keep-alive that were released or reported lost.
 func (x *index) upkeeps() (all []*upkeep) {
 	of := map[history.Holding]*upkeep{}
 	for i := range x.Events {

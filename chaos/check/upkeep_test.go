@@ -36,7 +36,8 @@ func TestALockThatIsKeptAliveIsExtendedEveryThirdOfItsTTL(t *testing.T) {
 }
 
 func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
-	// extended has nodes 1 to n agree to an extension, and node 5 miss the key.
+	// extended returns a history in which nodes 1 to n confirm an extension and node 5 lacks the
+	// key.
 	extended := func(n int) *story {
 		s := keptBy(4).misses(203, 5, 1, "a")
 		for node := 1; node <= n; node++ {
@@ -64,7 +65,7 @@ func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 }
 
 func TestANodeThatAnswersIsUsed(t *testing.T) {
-	// granted has client 1 get the lock on nodes 1 to n, again and again.
+	// granted returns a history in which client 1 repeatedly acquires the lock on nodes 1 to n.
 	granted := func(n, times int, before func(*story, int)) *story {
 		s := newStory().with(watched).with(options)
 		for i := range times {

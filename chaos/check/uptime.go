@@ -7,14 +7,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// uptimeError is how far below the truth a node may report its uptime.
+// uptimeError is how much lower than its real uptime a node's reported uptime may be.
 const uptimeError = time.Second
 
-// minUptimeToExtend returns the uptime from which a node counts for an extension.
+// minUptimeToExtend returns the uptime that a node needs for its vote to count for an extension.
 func (x *index) minUptimeToExtend() time.Duration { return min(time.Second, x.RestartGuard) }
 
-// reportsAt returns the time by which the process that began with start certainly reports at
-// least the given uptime.
+// reportsAt returns the time by which a node certainly reports at least the given uptime. start is
+// the node's Started event.
 func (x *index) reportsAt(start *history.Event, uptime time.Duration) time.Duration {
 	return start.At + x.withDrift(uptime+uptimeError)
 }
@@ -61,7 +61,6 @@ func (x *index) isYoung(node int, at time.Duration) bool {
 	return start != nil && at < start.Until-deadlineRounding && !x.maskedSteps[node].Meet(history.Span{From: start.At, To: at})
 }
 
-// allNodes returns the numbers of all nodes.
 func (x *index) allNodes() []int {
 	nodes := make([]int, x.Nodes)
 	for i := range nodes {

@@ -6,12 +6,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// YoungVotes finds grants that relied on a node that the restart guard should have excluded.
-// Before every grant, a quorum of nodes must have stored the lock's key at a time when their true
-// uptime was at least Header.MinUptime. That includes handoffs and grants to queued waiters.
+// YoungVotes finds grants that relied on a node that the restart guard should have excluded. Before
+// every grant, a quorum of nodes must have stored the lock's key at a time when their real uptime
+// was at least Header.MinUptime. That includes handoffs and grants to queued waiters.
 //
-// Unlike the overlap check, this check needs no second client to hold the lock at the right
-// moment. It needs simulated time and watched nodes.
+// Unlike the overlap check, this check needs no second client to hold the lock at the right moment.
+// It needs simulated time and Header.Watched.
 func YoungVotes(h *history.History) Findings { return newIndex(h).youngVotes() }
 
 func (x *index) youngVotes() (wrong Findings) {
@@ -34,7 +34,7 @@ func (x *index) youngVotes() (wrong Findings) {
 }
 
 // voters returns a function that lists the nodes that stored a lock's key before its grant, at a
-// time when they were not young.
+// time when the restart guard allowed them to vote.
 func (x *index) voters() func(*history.Belief) map[int]bool {
 	votes := map[string][]*history.Event{} // by token
 	for i := range x.Events {

@@ -9,7 +9,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// guarded begins a story whose clients have a restart guard of 1 s, on a quick, reliable network.
+// guarded returns an empty history whose clients have a restart guard of 1 s, on a fast and
+// reliable network.
 func guarded() *story {
 	return newStory().with(func(h *history.Header) {
 		h.RestartGuard, h.MinUptime, h.RetryMax = ms(1000), ms(1012), ms(500)
@@ -17,7 +18,7 @@ func guarded() *story {
 	})
 }
 
-// starts has the nodes start a new process.
+// starts adds a server restart on each of the nodes.
 func (s *story) starts(at int, nodes ...int) *story {
 	for _, node := range nodes {
 		s.then(at, history.Event{Kind: history.Started, Node: node, Until: ms(at) + s.MinUptime})
@@ -25,7 +26,7 @@ func (s *story) starts(at int, nodes ...int) *story {
 	return s
 }
 
-// votes has the nodes store the key of client 1's token "a".
+// votes makes each of the nodes store the key of client 1's token "a".
 func (s *story) votes(at int, nodes ...int) *story {
 	for _, node := range nodes {
 		s.keeps(at, node, 1, "a", at+1000)
