@@ -1,6 +1,5 @@
 package main
 
-// Settings shared by several runs.
 var (
 	threeAttempts = Setting{Nodes: 3, Attempts: 3}
 	threeLeased   = Setting{Nodes: 3, Attempts: 3, Leased: true}
@@ -10,10 +9,10 @@ var (
 	oneForgets    = Setting{Nodes: 3, Attempts: 2, Forgets: 1}
 )
 
-// A Group is a part of the table.
+// A Group is a set of runs with the same expected result, printed under one title.
 type Group struct {
 	Title   string
-	Refuted bool // whether every run must find a counterexample, or none may
+	Refuted bool // if true, every run must find a counterexample; if false, no run may
 	Runs    []Run
 }
 

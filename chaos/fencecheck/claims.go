@@ -2,18 +2,20 @@ package main
 
 import "strings"
 
-// claims are what is checked whenever a lock is granted.
+// claims is a set of properties that the model checks at every grant.
 type claims uint8
 
 const (
-	// Theorem 1: the fence is greater than that of every lock that was granted before the attempt began, if
-	// as many nodes as A5 asks for kept that fence all the time, or the attempt's clock was ahead of it.
+	// order: the fencing token is greater than the token of every lock granted before the attempt
+	// began. This is required only under assumption A5: enough nodes kept the earlier token
+	// throughout the attempt, or the attempt's clock was ahead of that token.
 	order claims = 1 << iota
-	// Theorem 2: no two locks have the same fence, if a node that numbered both did not forget in between.
+	// distinct: no two locks have the same token, provided that some node issued both tokens and
+	// did not lose its data in between.
 	distinct
-	// Theorem 3: the fence is greater than that of every lock whose hold was over.
+	// succession: the token is greater than the token of every lock that has ended.
 	succession
-	// One holder at a time: not about fences, but what Theorem 3 rests on.
+	// exclusion: there is at most one holder at a time. The succession property depends on this.
 	exclusion
 )
 
@@ -32,7 +34,7 @@ func (c claims) String() string {
 	return strings.Join(names, ", ")
 }
 
-// broken returns which claims break if the attempt is granted the lock with the fence.
+// broken returns the properties that are violated if attempt a is granted with the token fence.
 func (r *Run) broken(s *state, a int, fence uint8) (broken claims) {
 	for b := range r.Attempts {
 		if b == a || s.attempts[b].fence == 0 {
@@ -55,7 +57,8 @@ func (r *Run) broken(s *state, a int, fence uint8) (broken claims) {
 	return broken & r.claims()
 }
 
-// shareIssuer reports whether a node gave both fences and did not forget in between.
+// shareIssuer reports whether some node issued the tokens of both attempts and did not lose its
+// data in between.
 func (s *state) shareIssuer(a, b int) bool {
 	for n := range s.nodes {
 		if age := &s.nodes[n].age; age[a] > 0 && age[a] == age[b] {
@@ -65,7 +68,8 @@ func (s *state) shareIssuer(a, b int) bool {
 	return false
 }
 
-// recordEarlierTokens notes, as the attempt begins, which fences Theorem 1 says that it must exceed.
+// recordEarlierTokens runs when attempt a begins. It records the earlier tokens that the order
+// property requires the attempt's token to exceed.
 func (r *Run) recordEarlierTokens(s *state, a int) {
 	for b := range r.Attempts {
 		if s.attempts[b].fence > 0 {
@@ -86,7 +90,8 @@ func (r *Run) recordEarlierTokens(s *state, a int) {
 	r.exemptLostTokens(s, a)
 }
 
-// exemptLostTokens drops the fences that too few nodes have kept since the attempt began.
+// exemptLostTokens stops requiring attempt a to exceed an earlier token if too few nodes for
+// assumption A5 have kept that token since the attempt began.
 func (r *Run) exemptLostTokens(s *state, a int) {
 	at := &s.attempts[a]
 	for b := range r.Attempts {

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// decide lets the attempt's client do what it may.
+// decide adds an edge for each step that the client of attempt a can take next.
 func (x *expansion) decide(a int) {
 	switch x.from.attempts[a].phase {
 	case asking:
@@ -18,7 +18,8 @@ func (x *expansion) decide(a int) {
 	}
 }
 
-// endFirstRound ends the first round. The client may have heard any quorum of the nodes that set its key.
+// endFirstRound adds the possible results of the first round. The client may have received the
+// replies of any quorum of the nodes that set its key.
 func (x *expansion) endFirstRound(a int) {
 	for _, v := range x.votes(a, first) {
 		switch enough := v.atMost >= x.quorum(); {
@@ -39,7 +40,6 @@ func (x *expansion) endFirstRound(a int) {
 	}
 }
 
-// endSecondRound ends the second round.
 func (x *expansion) endSecondRound(a int) {
 	for _, v := range x.votes(a, second) {
 		if x.Fence == agreed && v.same >= x.agree() {
@@ -51,13 +51,14 @@ func (x *expansion) endSecondRound(a int) {
 	}
 }
 
-// votes says how many nodes gave an attempt a number, and how many that or less.
+// votes counts the nodes that issued exactly number to an attempt (same), and the nodes that issued
+// number or less (atMost).
 type votes struct {
 	number       uint8
 	same, atMost int
 }
 
-// votes counts each number that nodes gave the attempt in the round.
+// votes returns the counts for each distinct number that nodes issued to attempt a in the round.
 func (x *expansion) votes(a, round int) []votes {
 	x.counted = x.counted[:0]
 	for n := range x.Nodes {
@@ -100,7 +101,7 @@ func (x *expansion) settle(a int, above uint8) {
 	x.markObsolete(&e.state, a)
 }
 
-// grant gives the client its lock.
+// grant grants the lock to attempt a with the given fencing token, and checks the properties.
 func (x *expansion) grant(a int, fence uint8, round int) {
 	e := x.addEdge(grants, a, 0)
 	e.number = fence
@@ -120,8 +121,9 @@ func (x *expansion) grant(a int, fence uint8, round int) {
 	x.close(e)
 }
 
-// close drops what only matters while the edge's attempt is open, and the edge if it was the last such
-// attempt: claims are about locks that are granted.
+// close clears the state that is needed only while the edge's attempt can still be granted. It
+// drops the edge if it violates no property and no attempt remains open, because properties are
+// checked only at grants.
 func (x *expansion) close(e *edge) {
 	e.state.attempts[e.attempt].after = 0
 	for n := range x.Nodes {
@@ -133,7 +135,8 @@ func (x *expansion) close(e *edge) {
 	}
 }
 
-// giveUp ends an attempt without a lock. Where that changes nothing, the attempt just stays open.
+// giveUp ends an attempt without a grant. If the end of an attempt has no effect in this run, the
+// attempt stays open instead, which saves states.
 func (x *expansion) giveUp(a int) {
 	if !x.endMatters() {
 		return
@@ -146,7 +149,7 @@ func (x *expansion) giveUp(a int) {
 	x.close(e)
 }
 
-// hold lets a holder release its lock, and extend and heal it.
+// hold adds the steps in which a holder releases, extends or repairs its lock.
 func (x *expansion) hold(a int) {
 	if x.endMatters() {
 		x.addEdge(releases, a, 0).state.attempts[a].phase = over
@@ -163,7 +166,6 @@ func (x *expansion) hold(a int) {
 	}
 }
 
-// extend extends the lock on a node that has its key.
 func (x *expansion) extend(a, n int) {
 	if x.from.nodes[n].confirmed {
 		return
@@ -177,7 +179,7 @@ func (x *expansion) extend(a, n int) {
 	e.number = node.counter
 }
 
-// heal sets the key on a node that lacks it.
+// heal repairs the lock by setting its key on a node that lacks it.
 func (x *expansion) heal(a, n int) {
 	e := x.addEdge(heals, a, n)
 	node := &e.state.nodes[n]
@@ -188,8 +190,8 @@ func (x *expansion) heal(a, n int) {
 	e.number = node.counter
 }
 
-// dropKeys drops keys that make no difference any more, so that there are fewer states: nothing waits for
-// them to vanish, and no command asks for them.
+// dropKeys reduces the number of states by removing keys that have no further effect: they block no
+// other attempt, and no pending command checks for them.
 func (x *expansion) dropKeys(s *state) {
 	for n := range x.Nodes {
 		node := &s.nodes[n]

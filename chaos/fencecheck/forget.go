@@ -1,6 +1,6 @@
 package main
 
-// forget has the node lose its memory, if it may.
+// forget adds a step in which node n loses its data, if the setting allows that now.
 func (x *expansion) forget(n int) {
 	if x.from.left.forgets == 0 || x.When >= withinSlack && !x.hasSlack(n) {
 		return
@@ -19,7 +19,8 @@ func (x *expansion) forget(n int) {
 	}
 }
 
-// recordDataLoss notes what can no longer be claimed now that the node has forgotten.
+// recordDataLoss updates the bookkeeping for the order and distinct properties after node n has
+// lost its data.
 func (x *expansion) recordDataLoss(s *state, n int) {
 	node := &s.nodes[n]
 	node.kept = [maxAttempts]set{}
@@ -33,8 +34,8 @@ func (x *expansion) recordDataLoss(s *state, n int) {
 	}
 }
 
-// isCalm reports whether no attempt is under way and, unless RaiseFence comes next, enough nodes for A5 keep
-// each fence.
+// isCalm reports whether no attempt is in progress and enough nodes for assumption A5 keep each
+// token. The second condition is waived if a call of RaiseFence follows the data loss.
 func (x *expansion) isCalm(s *state) bool {
 	for a := range x.Attempts {
 		at := &s.attempts[a]
@@ -54,8 +55,8 @@ func (x *expansion) isCalm(s *state) bool {
 	return true
 }
 
-// hasSlack reports whether enough other nodes have the holder's key, and the node has none of an attempt
-// that is under way.
+// hasSlack reports whether a quorum of nodes other than n has the holder's key, and node n has no
+// key of an attempt that is still in progress.
 func (x *expansion) hasSlack(n int) bool {
 	key := x.from.nodes[n].key
 	if key > 0 && x.from.attempts[key-1].isOpen() {

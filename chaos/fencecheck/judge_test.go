@@ -1,10 +1,10 @@
 package main
 
-// A walk is a way through the states of a run: each step with the state that it leads to.
+// A walk is a path through the states of a run. Each edge has a step and the resulting state.
 type walk []edge
 
-// judge returns which claims the last step of the walk breaks. It reads the theorems off the whole history,
-// and looks at nothing that the model notes for them.
+// judge returns the properties that the last step of the walk violates. It evaluates them on the
+// whole walk, without using the model's own bookkeeping.
 func judge(r *Run, w walk) (broken claims) {
 	now := len(w) - 1
 	if w[now].kind != grants {
@@ -34,7 +34,7 @@ func judge(r *Run, w walk) (broken claims) {
 	return broken & r.claims()
 }
 
-// find returns the first step from the one given on for which is holds, -1 if there is none.
+// find returns the index of the first edge at or after from that satisfies is, or -1.
 func (w walk) find(from int, is func(edge) bool) int {
 	for i := from; i < len(w); i++ {
 		if is(w[i]) {
@@ -44,8 +44,8 @@ func (w walk) find(from int, is func(edge) bool) int {
 	return -1
 }
 
-// isKept reports whether Theorem 1 applies: the attempt's clock was ahead of the fence, or as many nodes as
-// A5 asks for have had it from just before the attempt began until now.
+// isKept reports whether assumption A5 holds for the earlier token fence: the attempt's clock was
+// ahead of that token, or enough nodes have kept it since just before the attempt began.
 func (w walk) isKept(r *Run, fence uint8, began int, attempt uint8) bool {
 	if w[began].state.attempts[attempt].floor > fence {
 		return true
@@ -59,8 +59,8 @@ func (w walk) isKept(r *Run, fence uint8, began int, attempt uint8) bool {
 	return keepers >= r.Nodes-r.quorum()+1
 }
 
-// shareIssuer reports whether Theorem 2 applies: a node gave the fence to both attempts, and has not
-// forgotten in between.
+// shareIssuer reports whether the distinct property applies: some node issued the token to both
+// attempts and did not lose its data in between.
 func (w walk) shareIssuer(r *Run, a, b, fence uint8) bool {
 	for n := range r.Nodes {
 		i, j := w.given(uint8(n), a, fence), w.given(uint8(n), b, fence)
@@ -75,7 +75,8 @@ func (w walk) shareIssuer(r *Run, a, b, fence uint8) bool {
 	return false
 }
 
-// given returns when the node gave the attempt the number last, -1 if it did not.
+// given returns the index of the last step in which the node issued the number to the attempt, or
+// -1.
 func (w walk) given(node, attempt, number uint8) int {
 	for i := len(w) - 1; i >= 0; i-- {
 		if e := w[i]; (e.kind == sets || e.kind == numbers) && e.node == node && e.attempt == attempt && e.number == number {

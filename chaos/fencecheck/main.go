@@ -20,7 +20,6 @@ import (
 	"os/signal"
 )
 
-// Exit statuses.
 const (
 	exitAsExpected = iota
 	exitUnexpected

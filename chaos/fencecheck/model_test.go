@@ -53,8 +53,8 @@ func TestEveryWeakerVariantHasAReplayableCounterexample(t *testing.T) {
 	}
 }
 
-// replay returns the walks that the steps may be: a step does not tell what an attempt's clock shows, nor
-// which of two replies a client hears.
+// replay returns all walks that match the steps. There can be several, because a step records
+// neither the client's clock nor which of two replies the client received.
 func replay(r *Run, steps []step) []walk {
 	x := expansion{Run: r}
 	walks := []walk{{{state: r.start()}}}
@@ -77,15 +77,16 @@ func TestAShortestTraceIsReadable(t *testing.T) {
 	require.Equal(t, "n1:A=1  A aborts  n1:B=2  n2:B=1  B granted 2  B releases  n2:C=2  n3:C=1  C granted 2", formatTrace(found.trace))
 }
 
-// What the model notes for the theorems must say the same as the theorems themselves, in runs that hold and
-// in those that do not.
+// On random walks, the model's incremental bookkeeping must find the same violations as judge,
+// which evaluates the properties directly.
 func TestTheModelAgreesWithTheTheorems(t *testing.T) {
 	const walks, steps = 150, 60
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[claims]int{}
 	for _, g := range Catalog() {
 		for _, r := range g.Runs {
-			r.Attempts = min(r.Attempts+1, maxAttempts) // the model drops the last grant unless it breaks something
+			// Add an attempt, because the model drops the last grant unless it violates a property.
+			r.Attempts = min(r.Attempts+1, maxAttempts)
 			x := expansion{Run: &r}
 			for range walks {
 				w := walk{{state: r.start()}}
@@ -125,7 +126,8 @@ func (w walk) String() string {
 	return formatTrace(steps)
 }
 
-// The slow, obvious search: whole states in one map, with their nodes in order.
+// The reference search stores whole states in one map, with their nodes sorted, and must find the
+// same number of states.
 func TestTheSearchMissesNoState(t *testing.T) {
 	for _, r := range []Run{
 		{Setting: Setting{Nodes: 3, Attempts: 2, Clocks: apart}},

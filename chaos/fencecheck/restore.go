@@ -1,9 +1,10 @@
 package main
 
-// isRestore reports whether it is a call of RaiseFence: those ask for no number.
+// isRestore reports whether a is a call of RaiseFence. Such a call has no first round, so its floor
+// is zero.
 func (a *attempt) isRestore() bool { return a.phase != idle && a.floor == 0 }
 
-// restore begins a call of RaiseFence, by a client that has read the greatest fence in the store.
+// restore begins a call of RaiseFence with the highest fencing token granted so far.
 func (x *expansion) restore(a int) {
 	e := x.addEdge(restores, a, 0)
 	e.number = x.from.greatestFence()
@@ -11,7 +12,8 @@ func (x *expansion) restore(a int) {
 	e.state.left.restoreDue = false
 }
 
-// restored ends the call. From then on its number is what Theorem 1 calls the fence of an earlier lock.
+// restored ends a call of RaiseFence once enough nodes have raised their counters. From then on,
+// the order property treats the call's value as the token of an earlier lock.
 func (x *expansion) restored(a int) {
 	need := x.quorum()
 	if x.RaiseLess {

@@ -12,9 +12,9 @@ type Run struct {
 	Shows string // description for -list
 	Setting
 	Rules
-	Claims     claims // 0: all that the setting allows
+	Claims     claims // the properties to check; 0 means all that apply to the setting
 	Regardless bool   // check order and distinct even if nodes lose more data than A5 allows
-	Full       bool   // has many millions of states: only with -full, or by name
+	Full       bool   // has millions of states, so it runs only with -full or -run
 }
 
 // A Setting defines the possible events. In every setting, attempts start at any time, and
@@ -26,7 +26,7 @@ type Setting struct {
 	// Leased keeps a node's key until its attempt has ended, as A1 and A2 guarantee. Otherwise
 	// keys may expire at any time.
 	Leased  bool
-	Renewed bool // holders extend and repair their lock
+	Renewed bool // holders extend and repair their locks
 	// Restored makes a client call RaiseFence with the highest token so far, after nodes have
 	// lost their data and before the next attempt. The call counts as an attempt.
 	Restored bool
@@ -35,7 +35,8 @@ type Setting struct {
 	Others  int // number of tokens issued to other locks that share the counter
 	Forgets int // number of times that a node loses all its data
 	When    when
-	Spread  bool // a token above the requested lower bound reaches all nodes before any other event
+	// Spread makes a token that exceeds the attempt's floor reach all nodes at the grant.
+	Spread bool
 }
 
 // clocks models the clients' wall clocks, with small numbers instead of microseconds.
@@ -44,7 +45,7 @@ type clocks uint8
 const (
 	equal clocks = iota // constant, so only the counters increase tokens
 	apart               // each attempt's clock is behind or ahead
-	right               // ahead of every fence so far
+	right               // ahead of every token granted so far
 )
 
 // when restricts the times at which nodes may lose their data.
@@ -52,8 +53,8 @@ type when uint8
 
 const (
 	anyTime         when = iota
-	betweenAttempts      // while no attempt is under way, and unless Restored only if enough nodes for A5 keep each fence
-	withinSlack          // while a quorum of other nodes has extended or healed the lock
+	betweenAttempts      // only when expansion.isCalm allows it, between attempts
+	withinSlack          // while a quorum of other nodes has extended or repaired the lock
 	withinKeys           // while a quorum of other nodes has the holder's key, as A2 allows
 )
 
@@ -63,24 +64,24 @@ const (
 // new number above all the numbers that the client has seen.
 type Rules struct {
 	Fence      fenceRule
-	Above      bool // Raised: a node counts only if it had not itself given a greater number
-	AnyKey     bool // the second round does not ask for the key
-	Repeats    bool // a node gives max(counter, floor)
-	Quorum     int  // number of nodes that grant a lock; 0: more than half
-	Agree      int  // number of nodes that must give the same number; 0: a quorum
-	Expires    bool // counters have a TTL: they are forgotten while the keys stay
-	HealOnly   bool // a heal sets the key and leaves the counter as it is
-	ExtendOnly bool // an extension leaves the counter as it is
-	RaiseLess  bool // RaiseFence returns when one node less than a quorum has answered
+	Above      bool // if Fence is raised, ignore nodes that first issued a higher number
+	AnyKey     bool // the second round does not check that the node has the key
+	Repeats    bool // a node issues max(counter, floor), without incrementing
+	Quorum     int  // nodes needed for a grant; 0 means a majority
+	Agree      int  // nodes that must issue the same number; 0 means a quorum
+	Expires    bool // counters have a TTL, so a node loses them but keeps its key
+	HealOnly   bool // a repair sets the key without raising the counter
+	ExtendOnly bool // an extension does not raise the counter
+	RaiseLess  bool // RaiseFence waits for one node fewer than a quorum
 }
 
-// A fenceRule says which number becomes the fence.
+// A fenceRule selects which of the numbers that the nodes issued becomes the fencing token.
 type fenceRule uint8
 
 const (
-	agreed   fenceRule = iota // one that a quorum gave
-	greatest                  // the greatest that a quorum gave
-	raised                    // the same, after a quorum has raised its counters to at least that
+	agreed   fenceRule = iota // a number that every node of a quorum issued
+	greatest                  // the highest number that any node of a quorum issued
+	raised                    // like greatest, but first written back to a quorum's counters
 )
 
 // String describes the setting in a line.
@@ -103,7 +104,6 @@ func (s Setting) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// quorum returns how many nodes grant a lock.
 func (r *Run) quorum() int {
 	if r.Quorum > 0 {
 		return r.Quorum
@@ -111,7 +111,7 @@ func (r *Run) quorum() int {
 	return r.Nodes/2 + 1
 }
 
-// agree returns how many nodes must give the same number.
+// agree returns how many nodes must issue the same number for it to become the token.
 func (r *Run) agree() int {
 	if r.Agree > 0 {
 		return r.Agree
@@ -119,10 +119,9 @@ func (r *Run) agree() int {
 	return r.quorum()
 }
 
-// keepers returns how many nodes must keep a fence by A5.
+// keepers returns how many nodes must keep a fencing token for assumption A5 to hold.
 func (r *Run) keepers() int { return r.Nodes - r.quorum() + 1 }
 
-// claims returns the properties to check.
 func (r *Run) claims() claims {
 	switch {
 	case r.Claims != 0:
@@ -133,17 +132,17 @@ func (r *Run) claims() claims {
 	return order | distinct
 }
 
-// endMatters reports whether the end of an attempt or a hold makes a difference.
+// endMatters reports whether the end of an attempt or a hold can affect the result of the run.
 func (r *Run) endMatters() bool {
 	return r.Leased || r.When == betweenAttempts || r.claims()&(succession|exclusion) != 0
 }
 
-// isConditional reports whether the claim, order or distinct, is made only where enough nodes remember.
+// isConditional reports whether the property c, order or distinct, is checked only if enough nodes
+// have kept their counters.
 func (r *Run) isConditional(c claims) bool {
 	return r.Forgets > 0 && !r.Regardless && r.claims()&c != 0
 }
 
-// start returns the state in which nothing has happened.
 func (r *Run) start() state {
 	return state{left: budget{doubled: uint8(r.Doubled), others: uint8(r.Others), forgets: uint8(r.Forgets)}}
 }

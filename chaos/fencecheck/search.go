@@ -8,53 +8,51 @@ import (
 	"time"
 )
 
-// A result is what a search found out.
 type result struct {
 	states     int
-	depth      int  // steps from the start to the last states that were looked at
-	exhaustive bool // there are no other states
+	depth      int  // the number of steps from the start to the deepest explored state
+	exhaustive bool // every reachable state was explored
 	broken     claims
-	trace      []step // the shortest that breaks them
+	trace      []step // a shortest trace that violates the broken properties
 	took       time.Duration
 }
 
-// A fingerprint stands for a state in little memory: two states of a run with ten million have the same one with
-// a probability of about 0.000003.
+// A fingerprint is a hash that represents a state, to save memory. In a run with ten million
+// states, the probability of any collision is about 0.000003.
 type fingerprint uint64
 
-// A search goes through the states of a run, breadth first, so that the first trace that breaks a claim is
-// a shortest one. The order, and so the trace, does not depend on processors or hashes.
+// A search explores the states of a run breadth first, so the first counterexample that it finds is
+// a shortest one. The search order, and therefore the trace, does not depend on the number of CPUs
+// or on the hash seed.
 type search struct {
 	*Run
 	seed  maphash.Seed
-	found [shards]map[fingerprint]fingerprint // every state, and the one that it was reached from
+	found [shards]map[fingerprint]fingerprint // maps each visited state to its predecessor
 
 	workers [parts]worker
-	layer   [][]state // those that are the same number of steps away, in blocks
+	layer   [][]state // the states at the current depth, in blocks
 	next    [][]state
-	free    [][]state // blocks that may be filled again
+	free    [][]state // empty blocks for reuse
 }
 
 const (
 	shards = 16
 	parts  = 16
-	block  = 1 << 13 // number of states that are expanded before what they lead to is sorted out
+	block  = 1 << 13 // states that are expanded before their successors are deduplicated
 )
 
-// A worker expands a part of a block.
 type worker struct {
 	expansion
 	reached []reached
 }
 
-// reached is a state that a step has led to.
+// reached is a successor state, with its fingerprint and the fingerprint of its predecessor.
 type reached struct {
 	edge
 	fingerprint, from fingerprint
 	isNew             bool
 }
 
-// newSearch prepares a search that has seen the start.
 func newSearch(r *Run) *search {
 	start := r.start()
 	s := &search{Run: r, seed: maphash.MakeSeed(), layer: [][]state{{start}}}
@@ -69,7 +67,8 @@ func newSearch(r *Run) *search {
 	return s
 }
 
-// fingerprint returns the same for states that differ only in the order of the nodes, which are alike.
+// fingerprint hashes a state. The nodes are interchangeable, so states that differ only in the
+// order of their nodes have the same fingerprint.
 func (s *search) fingerprint(at *state) fingerprint {
 	sum := maphash.Comparable(s.seed, nonNodeState{at.attempts, at.left})
 	for n := range s.Nodes {
@@ -79,14 +78,13 @@ func (s *search) fingerprint(at *state) fingerprint {
 	return fingerprint(sum)
 }
 
-// nonNodeState is a state without the nodes.
 type nonNodeState struct {
 	attempts [maxAttempts]attempt
 	left     budget
 }
 
-// run searches until a claim is broken, no state is left, or more than limit have been seen. It calls
-// progress now and then.
+// run searches until a property is violated, all states are explored, or limit states have been
+// found. It calls progress after each block.
 func (s *search) run(ctx context.Context, limit int, progress func(states, depth int)) (result, error) {
 	started := time.Now()
 	r := result{states: 1}
@@ -116,7 +114,6 @@ func (s *search) run(ctx context.Context, limit int, progress func(states, depth
 	return r, nil
 }
 
-// add puts a state into the next layer.
 func (s *search) add(at *state) {
 	last := len(s.next) - 1
 	if last < 0 || len(s.next[last]) == block {
@@ -129,7 +126,8 @@ func (s *search) add(at *state) {
 	s.next[last] = append(s.next[last], *at)
 }
 
-// advance expands a block. It returns how many states are new, and the first step that breaks a claim.
+// advance expands a block of states. It returns the number of new states, and the first step that
+// violates a property, if any.
 func (s *search) advance(part []state) (found int, broken *reached) {
 	size := (len(part) + parts - 1) / parts
 	each(parts, func(i int) {
@@ -150,7 +148,6 @@ func (s *search) advance(part []state) (found int, broken *reached) {
 	return found, nil
 }
 
-// expand fills what the worker has reached.
 func (s *search) expand(w *worker, part []state) {
 	w.reached = w.reached[:0]
 	for i := range part {
@@ -161,7 +158,8 @@ func (s *search) expand(w *worker, part []state) {
 	}
 }
 
-// markNew marks the states of a shard that are new.
+// markNew records the reached states that belong to the shard, and sets isNew on each state that
+// had not been visited.
 func (s *search) markNew(shard int) {
 	known := s.found[shard]
 	for i := range s.workers {

@@ -8,7 +8,6 @@ import (
 	"regexp"
 )
 
-// settings holds the parsed flags.
 type settings struct {
 	out io.Writer // results
 	err io.Writer // progress and errors

@@ -23,7 +23,7 @@ func TestTheExitStatusSaysWhetherRunsEndedAsExpected(t *testing.T) {
 		{right, true, 1e6, exitUnexpected, "UNEXPECTED, holds"},
 		{wrong, true, 1e6, exitAsExpected, "\n    n1:A=1  n2:A=1  A granted 1  n1:B=1  n2:B=1  B granted 1\n"},
 		{wrong, false, 1e6, exitUnexpected, "UNEXPECTED, violates: order, distinct"},
-		{wrong, true, 5, exitUnexpected, "UNEXPECTED, holds"}, // not found in so few states
+		{wrong, true, 5, exitUnexpected, "UNEXPECTED, holds"}, // the limit hides the counterexample
 		{right, false, 5, exitAsExpected, "1 stopped at the -states limit"},
 	} {
 		var out bytes.Buffer

@@ -1,74 +1,76 @@
 package main
 
-// What a state has room for.
 const (
 	maxNodes    = 5
 	maxAttempts = 4
 )
 
-// A state is everything that matters at one instant: the nodes, the attempts, and how much may still go
-// wrong. It has no pointers, so that == and a hash tell states apart.
+// A state is one state of the model: the nodes, the attempts, and the remaining fault budget. It
+// contains no pointers, so it can be compared with == and hashed.
 type state struct {
 	nodes    [maxNodes]node
 	attempts [maxAttempts]attempt
 	left     budget
 }
 
-// A budget says how often something may still happen.
+// A budget limits how many more times each kind of fault or interference may occur.
 type budget struct {
-	doubled uint8 // commands that a node carries out once more
-	others  uint8 // numbers that a node gives to other names of the same stripe
-	forgets uint8 // nodes that lose their memory
+	doubled uint8 // commands that a node executes a second time
+	others  uint8 // numbers issued to other locks that share the counter
+	forgets uint8 // data losses of a node
 
-	restoreDue bool // before the next attempt begins
+	restoreDue bool // RaiseFence must be called before the next attempt begins
 }
 
-// A node is a master, as far as one name and the counter of its stripe go.
+// A node models a Redis server with the key of one lock and that lock's fencing counter.
 type node struct {
-	key       uint8 // the attempt whose key it has, counted from 1; 0: none
-	confirmed bool  // the holder of the key has extended or healed it here
+	key       uint8 // 1 + the index of the key's attempt, or 0 for no key
+	confirmed bool  // the holder has extended or repaired the key on this node
 	counter   uint8
-	given     [rounds][maxAttempts]uint8 // numbers that it gave, 0: none
+	given     [rounds][maxAttempts]uint8 // the numbers that the node issued, or 0
 
-	// What the theorems speak of. Zero in runs in which no node forgets.
-	age  [maxAttempts]uint8 // of the number that may be, or is, the attempt's fence: 1 + how often the node has forgotten since
-	kept [maxAttempts]set   // for each attempt the fences that the counter has been at or above since the attempt began
+	// The remaining fields are bookkeeping, and stay zero in runs without data loss. For the
+	// distinct property, age[a] is 1 plus the node's data losses since it issued a number that is,
+	// or may become, the token of attempt a. For the order property, kept[a] holds the attempts
+	// whose tokens the counter has been at or above ever since attempt a began.
+	age  [maxAttempts]uint8
+	kept [maxAttempts]set
 }
 
 // The two rounds of an attempt.
 const (
-	first  = iota // the command that sets the key and gives a number
-	second        // the command that gives another number, or raises the counter
+	first  = iota // sets the key and issues a number
+	second        // issues another number, or raises the counter
 	rounds
 )
 
-// obsoleteToken stands in for a number that can no longer decide anything.
+// obsoleteToken replaces an issued number that can no longer affect the result.
 const obsoleteToken = 0xff
 
-// An attempt is a client's try to lock the name.
+// An attempt is one try of a client to acquire the lock.
 type attempt struct {
 	phase phase
-	floor uint8 // the least number that it asks for, in the first round
-	above uint8 // in the second round
-	fence uint8 // 0: none yet
-	after set   // the attempts whose fence this one's must exceed, by Theorem 1
+	floor uint8 // the lower bound that the first round requests
+	above uint8 // the lower bound that the second round requests
+	fence uint8 // the granted fencing token, or 0
+	after set   // the attempts whose tokens this attempt's token must exceed
 }
 
 type phase uint8
 
 const (
-	idle      phase = iota // no command of it has been carried out
+	idle      phase = iota // no node has executed a command of the attempt
 	asking                 // in the first round
 	settling               // in the second round
 	held                   // the lock is granted
 	over                   // released or given up; its commands may still arrive
-	restoring              // no attempt, but a call of RaiseFence
+	restoring              // a call of RaiseFence is in progress, instead of an acquisition
 )
 
 // isOpen reports whether the attempt may still be granted the lock.
 func (a attempt) isOpen() bool { return a.phase <= settling }
 
-// A set of attempts.
+// A set is a bit set of attempt indexes.
 type set uint8
 
 func (s set) has(a int) bool { return s&(1<<a) != 0 }

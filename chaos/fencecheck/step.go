@@ -5,7 +5,6 @@ import (
 	"slices"
 )
 
-// A step is one thing that happens.
 type step struct {
 	kind    kind
 	attempt uint8
@@ -16,25 +15,24 @@ type step struct {
 type kind uint8
 
 const (
-	sets     kind = iota // a node sets the attempt's key and gives it a number
-	numbers              // a node gives it another number, in the second round
+	sets     kind = iota // a node sets the attempt's key and issues a number
+	numbers              // a node issues another number in the second round
 	raises               // a node raises its counter to the number of the second round
-	settles              // the attempt begins its second round, for the number
-	grants               // the client has its lock, with the number as its fence
-	releases             // the hold is over
-	givesUp              // the attempt has failed
+	settles              // the attempt begins its second round, with number as the lower bound
+	grants               // the attempt is granted, with number as its fencing token
+	releases             // the holder releases the lock
+	givesUp              // the attempt fails
 	extends              // a node extends the held lock
 	heals                // a node that lacks the held lock's key sets it
-	restores             // a call of RaiseFence with the number begins
-	restored             // and returns
-	counts               // a node gives a number to another name of the stripe
-	forgets              // a node loses its memory
+	restores             // a call of RaiseFence(number) begins
+	restored             // the call of RaiseFence returns
+	counts               // a node issues a number to another lock that shares the counter
+	forgets              // a node loses its data
 )
 
-// An edge is a step and the state that it leads to.
 type edge struct {
 	step
-	broken claims // what the step refutes
+	broken claims // the properties that the step violates
 	state  state
 }
 
@@ -43,15 +41,15 @@ type expansion struct {
 	*Run
 	from    *state
 	edges   []edge
-	counted []votes // room for votes
+	counted []votes // a buffer that the votes method reuses
 }
 
-// expand returns everything that may happen next. The edges are valid until the next call.
+// expand returns all edges out of the state s. The edges are valid until the next call.
 func (x *expansion) expand(s *state) []edge {
 	x.from, x.edges = s, x.edges[:0]
 	for a := range x.Attempts {
 		if s.attempts[a].phase == idle {
-			x.begin(a) // attempts are alike, so the next one to begin is always the next in order
+			x.begin(a) // attempts are interchangeable, so they begin in index order
 			break
 		}
 		for n := range x.Nodes {
@@ -69,22 +67,23 @@ func (x *expansion) expand(s *state) []edge {
 	return x.edges
 }
 
-// addEdge adds an edge to a copy of the state, which the caller changes. It is valid until the next call.
+// addEdge adds an edge that leads to a copy of the current state, which the caller then modifies.
+// The returned pointer is valid until the next call.
 func (x *expansion) addEdge(kind kind, a, n int) *edge {
 	x.edges = append(x.edges, edge{step: step{kind: kind, attempt: uint8(a), node: uint8(n)}, state: *x.from})
 	return &x.edges[len(x.edges)-1]
 }
 
-// drop removes the last edge.
 func (x *expansion) drop() { x.edges = x.edges[:len(x.edges)-1] }
 
-// isFree reports whether the node may set a key: it has none, or one that may have vanished just before.
+// isFree reports whether node n can set a new key, because it has no key or its key may expire now.
 func (x *expansion) isFree(n int) bool {
 	key := x.from.nodes[n].key
 	return key == 0 || !x.Leased || x.from.attempts[key-1].phase == over
 }
 
-// begin carries out the attempt's first command, on any node and with any clock.
+// begin adds an edge for each way in which attempt a can start: on any free node, and with any
+// possible clock value.
 func (x *expansion) begin(a int) {
 	if x.from.left.restoreDue {
 		x.restore(a)
@@ -106,7 +105,7 @@ func (x *expansion) begin(a int) {
 	}
 }
 
-// floors returns what a client's clock may show.
+// floors returns the possible values of a client's clock, which is the lower bound for its token.
 func (x *expansion) floors() []uint8 {
 	switch x.Clocks {
 	case apart:
@@ -121,7 +120,8 @@ func (s *state) greatestFence() uint8 {
 	return slices.MaxFunc(s.attempts[:], func(a, b attempt) int { return cmp.Compare(a.fence, b.fence) }).fence
 }
 
-// deliver carries out the attempt's commands on the node, which may come at any time after they were sent.
+// deliver adds the steps in which node n executes a command of attempt a. A command may arrive at
+// any time after it was sent.
 func (x *expansion) deliver(a, n int) {
 	if x.from.attempts[a].isRestore() {
 		x.command(raises, a, n, second)
@@ -140,7 +140,8 @@ func (x *expansion) deliver(a, n int) {
 	}
 }
 
-// command carries out a command for the first time, or once more: then the client hears either reply.
+// command adds a step in which node n executes a command. If the command is a duplicate, the client
+// may receive either the first or the second reply, so command adds an edge for each.
 func (x *expansion) command(kind kind, a, n, round int) {
 	before := &x.from.nodes[n]
 	doubled := before.given[round][a] > 0
@@ -162,7 +163,7 @@ func (x *expansion) command(kind kind, a, n, round int) {
 	}
 }
 
-// execute has the edge's node carry out the attempt's command of the round.
+// execute applies the attempt's command for the given round to the edge's node.
 func (x *expansion) execute(e *edge, round int) {
 	at, node := &e.state.attempts[e.attempt], &e.state.nodes[e.node]
 	switch e.kind {
@@ -186,7 +187,7 @@ func (x *expansion) execute(e *edge, round int) {
 	}
 }
 
-// next returns the number that a node gives.
+// next returns the number that a node issues, given its counter and the requested lower bound.
 func (r *Run) next(counter, floor uint8) uint8 {
 	if r.Repeats {
 		return max(counter, floor)
@@ -194,7 +195,7 @@ func (r *Run) next(counter, floor uint8) uint8 {
 	return max(counter+1, floor)
 }
 
-// matters reports whether a number of the round can still decide anything.
+// matters reports whether a number issued in the round can still affect an attempt in phase p.
 func (r *Run) matters(p phase, round int) bool {
 	switch p {
 	case asking:
@@ -207,7 +208,8 @@ func (r *Run) matters(p phase, round int) bool {
 	return false
 }
 
-// markObsolete forgets numbers that no longer matter, so that states that differ in nothing else are one.
+// markObsolete replaces the attempt's numbers that can no longer affect the result with
+// obsoleteToken, so that states that differ only in those numbers become equal.
 func (x *expansion) markObsolete(s *state, a int) {
 	for n := range x.Nodes {
 		for round := range rounds {
@@ -218,7 +220,7 @@ func (x *expansion) markObsolete(s *state, a int) {
 	}
 }
 
-// count gives a number to another name of the stripe.
+// count adds the steps in which node n issues a number to another lock that shares the counter.
 func (x *expansion) count(n int) {
 	if x.from.left.others == 0 {
 		return

@@ -39,14 +39,12 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 	return s.conclude(total, time.Since(started).Round(time.Second)), nil
 }
 
-// A tally counts the results of the runs.
 type tally struct {
 	runs       int
 	truncated  int      // runs that reached the state limit without a counterexample
 	unexpected []string // names of runs
 }
 
-// conclude prints the verdict and returns the exit status.
 func (s *settings) conclude(t tally, took time.Duration) int {
 	runs := words.Plural(t.runs, "run")
 	if len(t.unexpected) > 0 {
@@ -93,7 +91,6 @@ func (s *settings) print(r *Run, found *result, refuted bool) bool {
 	return asExpected
 }
 
-// printList prints each run's description and setting.
 func (s *settings) printList() {
 	for _, g := range s.groups {
 		fmt.Fprintln(s.out, g.Title)

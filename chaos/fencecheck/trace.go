@@ -5,7 +5,6 @@ import (
 	"strings"
 )
 
-// legend explains the terms of the output.
 const legend = `Model check of the fencing token algorithm. Properties:
   order       a token is higher than those of all locks granted before its attempt started
   distinct    no two locks have the same token
@@ -19,7 +18,6 @@ Notation (docs/guarantees.md defines the assumptions A2 and A5):
   wipe         a node loses all its data
 `
 
-// formatTrace formats a trace on one line.
 func formatTrace(steps []step) string {
 	words := make([]string, len(steps))
 	for i, s := range steps {
