@@ -35,7 +35,8 @@ func Broken(p *plan.Plan) (broken []string) {
 	return slices.Compact(broken)
 }
 
-// rates returns every rate at which one of count clocks runs, by itself or during the fault.
+// rates returns every rate at which any of count clocks runs: each clock's base rate, and the rate
+// of each step that injects the given fault.
 func rates(p *plan.Plan, fault string, count int, own func(int) float64) (all []float64) {
 	for i := range max(count, 1) {
 		all = append(all, own(i+1))
@@ -57,9 +58,10 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 		isRestart(s) && s.For <= p.MaxTTL() && p.RestartGuard == 0:
 		return "A2"
 	case f == plan.PauseClient && !t.PauseBeforeLook && !t.PauseInHandoff &&
-		s.For+min(t.Hold.Max, ttl*3/4) >= ttl: // holders extend with a quarter left, at the latest
+		s.For+min(t.Hold.Max, ttl*3/4) >= ttl: // holders extend before 3/4 of the TTL has passed
 		return "A4"
-	case f == plan.LoseFences && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)): // correct wall clocks keep A5
+	// Lost counters break A5 only if the clients' wall clocks are wrong too.
+	case f == plan.LoseFences && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)):
 		return "A5"
 	}
 	return ""
@@ -71,7 +73,7 @@ func CanLoseKeys(fault string) bool {
 	return f.Forgets || f.On == plan.ServerClocks || fault == plan.Evict
 }
 
-// Describe names assumptions for people, as in "assumption A1 (clocks)".
+// Describe formats assumptions for display, as in "assumption A1 (clocks)".
 func Describe(assumptions []string) string {
 	names := make([]string, len(assumptions))
 	for i, a := range assumptions {

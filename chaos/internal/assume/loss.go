@@ -8,8 +8,8 @@ import (
 )
 
 // lossGuardHolds reports whether the plan stays within the guarantee of the loss guard: at most one
-// node loses keys in any window, no lost key can reappear, and no client's clock shortens the delay.
-// With the restart guard as well, restarts do not count.
+// node loses keys in any window, no lost key can reappear, and no client's clock shortens the
+// delay. With the restart guard as well, restarts do not count.
 func lossGuardHolds(p *plan.Plan) bool {
 	clientRates := rates(p, plan.ClientClockRate, p.Clients, p.ClientRate)
 	if p.LossGuard == 0 || p.Network.Duplicate > 0 || slices.Min(clientRates) < slices.Max(clientRates)*(1-p.ClientDrift().Factor) {

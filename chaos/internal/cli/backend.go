@@ -21,19 +21,18 @@ import (
 
 var backends = []string{"embedded", "sim", "wire", "process", "docker", "urls"}
 
-// A backend says where the nodes and clients run.
+// A backend describes where the nodes and clients run.
 type backend struct {
 	name     string
-	binaries []string // for process
-	images   []string // for docker
-	urls     []string // for urls
-	prefix   string   // of the keys, for urls
+	binaries []string // server binaries, for -backend process
+	images   []string // container images, for -backend docker
+	urls     []string // server URLs, for -backend urls
+	prefix   string   // key prefix, for -backend urls
 
 	clientProcesses bool
 	trace           *redlock.Trace // records the clients' metrics; may be nil
 }
 
-// isSimulated reports whether the backend runs in simulated time.
 func (b *backend) isSimulated() bool { return b.name == "sim" || b.name == "wire" }
 
 // commandLine returns the start of a command that uses this backend, without passwords.
@@ -61,7 +60,7 @@ func (b *backend) setup(p *plan.Plan, seed uint64) cluster.Setup {
 	return cluster.Setup{Plan: p, Seed: seed, Apart: b.clientProcesses, Log: log, Trace: b.trace}
 }
 
-// can returns an error if the cluster cannot do one of the plan's faults.
+// can returns an error if do, which checks one fault, rejects any of the plan's faults.
 func can(do func(fault string) error, p *plan.Plan) error {
 	for _, fault := range p.Faults() {
 		if err := do(fault); err != nil {
@@ -71,7 +70,6 @@ func can(do func(fault string) error, p *plan.Plan) error {
 	return nil
 }
 
-// canSimulate returns an error if a simulated backend does not support one of the plan's faults.
 func (b *backend) canSimulate(p *plan.Plan) error {
 	if b.name == "wire" {
 		return can(cluster.CanWire, p)
@@ -79,11 +77,10 @@ func (b *backend) canSimulate(p *plan.Plan) error {
 	return sim.CanRun(p)
 }
 
-// newCluster starts a real-time cluster.
 func (b *backend) newCluster(setup cluster.Setup) (cluster.Cluster, error) {
 	if b.name == "urls" {
 		setup.Plan.KeyPrefix = b.prefix
-		setup.Plan.Fencing = false // it would leave a key that never expires
+		setup.Plan.Fencing = false // fencing would leave a counter key that never expires
 	}
 	return launch.Cluster(b.name, b.servers(), setup)
 }
@@ -93,7 +90,6 @@ func (b *backend) servers() []string {
 	return map[string][]string{"process": b.binaries, "docker": b.images, "urls": b.urls}[b.name]
 }
 
-// simulate runs the plan in simulated time.
 func (b *backend) simulate(ctx context.Context, p *plan.Plan, seed uint64) (*history.History, error) {
 	if err := b.canSimulate(p); err != nil {
 		return nil, err
@@ -102,7 +98,7 @@ func (b *backend) simulate(ctx context.Context, p *plan.Plan, seed uint64) (*his
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = folder.Remove() }() // after a failure, the next run removes it
+	defer func() { _ = folder.Remove() }() // if this fails, the next run removes the folder
 	job := sim.Job{Wire: b.name == "wire", Data: p, First: seed, Count: 1, Write: filepath.Join(folder.Path(), report.HistoryFile)}
 	if err := sim.Start(ctx, job, func(sim.Result) {}); err != nil {
 		return nil, err

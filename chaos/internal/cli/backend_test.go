@@ -32,9 +32,10 @@ func TestDockerBackendRunsAPlanSafely(t *testing.T) {
 	runSafely(t, []string{plan.Pause}, "-backend", "docker", "-image", image)
 }
 
-// runSafely runs a short three-node plan in real time and returns the command's output. It
-// checks what holds at any machine speed: the run completes, its faults take effect, and no
-// safety property is violated. The verdict includes time limits, so soak tests check it.
+// runSafely runs a short three-node plan in real time and returns the command's output. It checks
+// only the properties that hold at any machine speed: the run completes, its faults take effect,
+// and no safety property is violated. The verdict also depends on time limits, so only soak tests
+// check the verdict.
 func runSafely(t *testing.T, faults []string, args ...string) string {
 	t.Helper()
 	maker, _ := plan.Named("calm")

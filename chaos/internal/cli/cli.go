@@ -58,7 +58,7 @@ func run(ctx context.Context, args []string, c console) int {
 		fmt.Fprintln(c.err, "chaos:", err)
 		o.status, o.reason, o.advice = exitCannotRun, "could not run", "fix the error above"
 	}
-	if f.list || f.check { // they have no verdict
+	if f.list || f.check { // -list and -check have no verdict
 		return o.status
 	}
 	if len(o.cases) == 0 {
@@ -67,7 +67,8 @@ func run(ctx context.Context, args []string, c console) int {
 			o.cases[0].reason = err.Error()
 		}
 	}
-	if err := writeJUnit(f.junit, o.cases); err != nil && o.status != exitCannotRun { // execute may have reported the same error
+	// With exitCannotRun, execute may already have reported the same write error.
+	if err := writeJUnit(f.junit, o.cases); err != nil && o.status != exitCannotRun {
 		fmt.Fprintln(c.err, "chaos:", err)
 		o = o.worse(outcome{status: exitCannotRun, reason: "could not write the results", report: o.report})
 	}
@@ -75,7 +76,8 @@ func run(ctx context.Context, args []string, c console) int {
 	return o.status
 }
 
-// execute runs the mode. It uses the user's servers only after describing the run, and with -yes.
+// execute runs the mode. With -backend urls, it first describes the run, and uses the user's
+// servers only if -yes is set.
 func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
 	if s, ok := m.(*scenarioMode); ok {
 		if err := s.load(); err != nil {
@@ -85,7 +87,8 @@ func execute(ctx context.Context, f *flags, m mode) (_ outcome, err error) {
 	if f.list || f.check {
 		return m.run(ctx)
 	}
-	// This replaces the results of an earlier run, and remains if the process is killed.
+	// This placeholder replaces the results of an earlier run, and remains if the process is
+	// killed.
 	if err := writeJUnit(f.junit, []testCase{{name: "chaos", status: exitCannotRun, reason: "the run has not finished"}}); err != nil {
 		return outcome{}, err
 	}

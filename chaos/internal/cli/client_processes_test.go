@@ -12,17 +12,16 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// Holders that are processes of their own are stopped by the kernel for longer
-// than their lock is valid. What they write when they wake is late, for nothing
-// stands between the look before it and the write; but no look afterwards finds
-// the lock valid.
+// Client processes are stopped with a signal for longer than their lock is valid. A process that
+// resumes may make one stale write, because it checked its lock before the pause. No later check
+// may report the lock as valid.
 func TestSoakAStoppedProcessDetectsItsLossAfterOneStaleWrite(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
 	folder := filepath.Join(t.TempDir(), "report")
 	status, out := command(t, "-backend", "process", "-client-processes", "-plan", "long-pause", "-out", folder)
 	require.NotEqual(t, exitCannotRun, status, out)
-	late, stopped := requireNoUseAfterExpiry(t, readHistory(t, folder)) // must hold in an inconclusive run too
+	late, stopped := requireNoUseAfterExpiry(t, readHistory(t, folder)) // also checked in an inconclusive run
 	requirePass(t, status, out)
 	require.Contains(t, out, "Plan long-pause, seed 1 (assumption broken): expected violation\n")
 	require.Positive(t, stopped, "locks whose end passed while their holder was stopped")
@@ -30,9 +29,9 @@ func TestSoakAStoppedProcessDetectsItsLossAfterOneStaleWrite(t *testing.T) {
 	t.Logf("%d locks ended while their holder was stopped, %d late writes\n%s", stopped, late, out)
 }
 
-// requireNoUseAfterExpiry requires of every lock whose end passed while its holder was stopped
-// that nothing was read under it afterwards, and that nothing was written but
-// what had been looked after before.
+// requireNoUseAfterExpiry checks every lock that expired while its holder was stopped. The holder
+// must not read under that lock afterwards, and may write only if it checked the lock before the
+// expiry. It returns the number of such writes and the number of such locks.
 func requireNoUseAfterExpiry(t *testing.T, h *history.History) (late, stopped int) {
 	type holding struct {
 		client int
@@ -70,8 +69,8 @@ func requireNoUseAfterExpiry(t *testing.T, h *history.History) (late, stopped in
 	return late, stopped
 }
 
-// Everything counts that a process has written before it is killed, and it believes in nothing
-// afterwards.
+// The history must include every event that a process recorded before it was killed, and the kill
+// must end the process's hold intervals.
 func TestSoakKilledClientProcessesCauseNoViolation(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)

@@ -9,7 +9,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A console is where the command prints.
 type console struct {
 	out io.Writer // results
 	err io.Writer // progress and errors
@@ -22,7 +21,6 @@ func (c console) say(format string, args ...any) {
 	}
 }
 
-// printDetails prints an indented list, such as the reasons why a run is inconclusive.
 func (c console) printDetails(details []string) {
 	for _, text := range details {
 		fmt.Fprintln(c.out, words.Paragraph("  ", text))

@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// Real machines, as far as one has them: addresses, networks and clocks of their
-// own.
+// Containers are the closest backend to separate machines: each node has its own address, network
+// and clock.
 func TestSoakAShortAttackOnContainers(t *testing.T) {
 	soak.Only(t)
 	image := docker.Need(t)

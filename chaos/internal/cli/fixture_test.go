@@ -19,7 +19,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// commandVariable makes this program the command instead of its tests.
+// commandVariable is the environment variable that makes the test binary run the chaos command
+// instead of the tests.
 const commandVariable = "REDLOCK_CHAOS_COMMAND"
 
 func TestMain(m *testing.M) {
@@ -60,8 +61,8 @@ func summary(t *testing.T, folder string) (s report.Summary) {
 	return s
 }
 
-// command runs the command as a process: its goroutines, which a run counts, are
-// not those of other tests.
+// command runs the command in a separate process, so that its goroutine leak check does not count
+// the goroutines of other tests.
 func command(t *testing.T, args ...string) (status int, out string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], args...)

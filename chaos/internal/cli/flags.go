@@ -16,9 +16,8 @@ import (
 	"github.com/quorumlock/redlock/internal/program"
 )
 
-// flags holds the parsed command line.
 type flags struct {
-	*runner // has the flags that all modes share
+	*runner // holds the flags that all modes share
 
 	clients   int
 	duration  time.Duration
@@ -42,7 +41,7 @@ type flags struct {
 	check      bool
 	skipExpiry bool
 
-	given map[string]bool // by name
+	given map[string]bool // the names of the flags on the command line
 	rest  []string        // arguments that are not flags
 }
 
@@ -157,7 +156,6 @@ func (f *flags) selectMode() (mode, error) {
 	return newDefaultMode(f)
 }
 
-// validate checks the rules that apply in every mode.
 func (f *flags) validate() error {
 	switch b := &f.backend; {
 	case len(f.rest) > 0 && f.given["command"]:
@@ -206,7 +204,6 @@ func (f *flags) validateForPlans() error {
 	return nil
 }
 
-// givenAmong returns the named flags that are on the command line.
 func (f *flags) givenAmong(names ...string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !f.given[name] })
 }

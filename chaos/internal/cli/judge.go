@@ -41,7 +41,8 @@ func judge(h *history.History, p *plan.Plan) (judged check.Report, rates check.R
 	return judged, rates
 }
 
-// pace describes the throughput lost while a minority was down or hung, or returns "" if it is unknown.
+// pace describes the throughput lost while a minority was down or hung, or returns "" if it is
+// unknown.
 func pace(r check.Rates) string {
 	cost, ok := r.Cost()
 	if !ok {
@@ -55,7 +56,8 @@ func pace(r check.Rates) string {
 	return line
 }
 
-// expectSafe revises the verdict on a plan with ExpectSafe, for which the checker expects a violation.
+// expectSafe revises the verdict for a plan that breaks an assumption but has ExpectSafe set. The
+// checker expects a violation from such a plan, whereas the plan passes only without one.
 func expectSafe(r *check.Report) {
 	switch r.Verdict {
 	case check.UnsafeDetected:

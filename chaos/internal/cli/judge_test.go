@@ -11,8 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A plan that is to keep its pace fails where a minority that is down stops the
-// granting; others may.
+// Grants stop while one node is down. That is a violation only if the plan has KeepsPace set.
 func TestAMinorityFaultThatStopsGrantsIsAViolation(t *testing.T) {
 	h := &history.History{Header: history.Header{Class: history.InModel, Nodes: 5, Quorum: 3, Clients: 1, MaxTTL: time.Second, Bound: time.Minute}}
 	add := func(at time.Duration, e history.Event) {

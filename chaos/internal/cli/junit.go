@@ -18,7 +18,7 @@ type testCase struct {
 	reason  string
 	output  string
 	took    time.Duration
-	skipped string // why it did not run; the fields other than name are then zero
+	skipped string // why the scenario did not run; if set, only name is valid
 }
 
 func (c *testCase) String() string {

@@ -14,7 +14,6 @@ import (
 	"github.com/quorumlock/redlock/internal/table"
 )
 
-// listMode lists the faults, scenarios and plans.
 type listMode struct{ *runner }
 
 func (m listMode) run(context.Context) (outcome, error) {

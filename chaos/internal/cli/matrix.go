@@ -51,10 +51,9 @@ var trials = []trial{
 	{"A5 broken: neither holds", "lost-fences"},
 }
 
-// matrixMode runs every trial and prints the table.
 type matrixMode struct {
 	*runner
-	seeds int // per trial
+	seeds int // the number of seeds per trial
 }
 
 func newMatrixMode(f *flags) mode {
@@ -109,7 +108,6 @@ func (m matrixMode) run(ctx context.Context) (outcome, error) {
 	return worst, nil
 }
 
-// writeMatrix writes the table as Markdown.
 func writeMatrix(path string, m report.Matrix) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 		return err

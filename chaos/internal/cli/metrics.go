@@ -24,7 +24,7 @@ func serveMetrics(addr string, w io.Writer) (*redlock.Trace, error) {
 	registry := prometheus.NewRegistry()
 	trace := redlockprom.New(registry, nil).Trace()
 	server := &http.Server{Handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}), ReadHeaderTimeout: time.Second}
-	server.SetKeepAlivesEnabled(false) // their goroutines would look like the lock's
+	server.SetKeepAlivesEnabled(false) // idle connection goroutines would be reported as leaks
 	go func() { _ = server.Serve(listener) }()
 	fmt.Fprintf(w, "metrics: http://%s/metrics\n", listener.Addr())
 	return trace, nil

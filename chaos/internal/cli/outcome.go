@@ -11,7 +11,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// Exit statuses.
 const (
 	exitPass         = verdict.Pass
 	exitFail         = verdict.Fail
@@ -19,7 +18,7 @@ const (
 	exitInconclusive = verdict.Inconclusive
 )
 
-// An outcome is how a run ended. Every mode returns one, and only [run] prints it.
+// An outcome describes how a run ended. Every mode returns an outcome, and only [run] prints it.
 type outcome struct {
 	status int
 	reason string
@@ -81,7 +80,7 @@ type result struct {
 	why     string        // see check.Report.Why
 	check   string        // the first check with a finding
 	grants  int           // successful acquisitions
-	stall   time.Duration // zero unless it was long enough to affect the verdict
+	stall   time.Duration // the longest stall, or zero if it was too short to matter
 }
 
 func resultOf(h *history.History, judged *check.Report) result {

@@ -25,7 +25,7 @@ type defaultMode struct {
 	*runner
 	clients  int
 	duration time.Duration
-	faults   []string // if empty, all that the backend supports
+	faults   []string // the faults to inject; empty means all that the backend supports
 }
 
 // newDefaultMode returns the default run, or a soak test if it lasts for two rounds or more.
@@ -53,7 +53,6 @@ func newDefaultMode(f *flags) (mode, error) {
 	return m, nil
 }
 
-// plansWith returns the names of the plans that use the fault.
 func plansWith(fault string) (names []string) {
 	const seeds = 20 // some plans choose their faults at random
 	for _, m := range plan.Catalog {
@@ -148,8 +147,8 @@ func (m defaultMode) runHighRTT(ctx context.Context) (outcome, error) {
 	return wire.runPlan(ctx, &p, m.seed, m.folder+"/"+p.Name)
 }
 
-// unsafePlan returns the plan for phase 2: one that breaks an assumption with faults that the backend
-// supports.
+// unsafePlan returns the plan for phase 2: one that breaks an assumption with faults that the
+// backend supports.
 func (m defaultMode) unsafePlan(can func(string) bool) (p plan.Plan) {
 	for _, name := range []string{"clock-jump", "restart-forget", "client-slow"} {
 		maker, _ := plan.Named(name)

@@ -21,7 +21,7 @@ func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
 	t.Parallel()
 	maker, _ := plan.Named("restart-forget")
 	p := maker.Make(1, 3)
-	p.Class, p.Breaks = history.InModel, "" // makes its overlaps violations
+	p.Class, p.Breaks = history.InModel, "" // so that the plan's overlaps count as violations
 	s := defaultMode{runner: &runner{console: console{io.Discard, io.Discard}, backend: backend{name: "sim"}, seed: 1, nodes: 3, folder: t.TempDir()}}
 	o, err := s.runPhases(t.Context(), &p, nil)
 	require.NoError(t, err)
@@ -33,7 +33,7 @@ func TestTheDefaultRunHasOnePageEvenIfPhase1Fails(t *testing.T) {
 		`.*failed</b></td><td>mutual exclusion.*<svg.*href="restart-forget/history.jsonl"`, string(page))
 }
 
-// The real client, go-redis and the scripts, in real time.
+// This test runs the real client, go-redis and the Lua scripts in real time.
 func TestSoakAShortAttackOnEmbeddedNodes(t *testing.T) {
 	soak.Only(t)
 	folder := filepath.Join(t.TempDir(), "report")

@@ -6,7 +6,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// planMode runs one built-in plan.
 type planMode struct {
 	*runner
 	maker plan.Maker

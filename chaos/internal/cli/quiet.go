@@ -15,11 +15,10 @@ import (
 // quietPlan is the plan that package quiet runs.
 const quietPlan = "quiet"
 
-// quietExpect is its expected result.
 const quietExpect = "every job runs once, and no call fails because of a stale connection"
 
-// quietTimeout is the NodeTimeout of its clients: all servers and clients are on one machine, which
-// may be too busy for the default of 50 ms.
+// quietTimeout is the NodeTimeout of the quiet plan's clients. All servers and clients share one
+// machine, which may be too busy for the default of 50 ms.
 const quietTimeout = 300 * time.Millisecond
 
 // quietMode runs jobs with idle periods between them, on its own servers.
@@ -66,7 +65,7 @@ func (m quietMode) run(ctx context.Context) (outcome, error) {
 		Progress: func(n int) {
 			select {
 			case progress <- n:
-			default: // the next call reports more
+			default: // drop this update; a later one supersedes it
 			}
 		},
 	})
@@ -92,8 +91,8 @@ func (m quietMode) run(ctx context.Context) (outcome, error) {
 	return outcome{status: exitPass, reason: words.Plural(m.jobs, "job") + " ran exactly once, and no call failed because of a stale connection"}, nil
 }
 
-// quietStalled reports whether the machine stalled for half the clients' timeout, which can make any
-// call fail.
+// quietStalled reports whether the machine stalled for half the clients' timeout, which can make
+// any call fail.
 func quietStalled(h *quiet.History, timeout time.Duration) bool { return h.Stall >= timeout/2 }
 
 // judgeQuiet returns the violations of a run, and the reasons why it is inconclusive.
@@ -105,7 +104,6 @@ func judgeQuiet(h *quiet.History, jobs int, timeout time.Duration) (wrong, missi
 	return nil, slices.Concat([]string{stalled(h.Stall).reason}, wrong, missing)
 }
 
-// printTotals prints the run's totals.
 func (m quietMode) printTotals(h *quiet.History) error {
 	outcomes := map[quiet.Outcome]int{}
 	var begun []time.Duration

@@ -15,7 +15,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// replayMode runs the plan in a file.
 type replayMode struct {
 	*runner
 	file                  string
@@ -73,8 +72,8 @@ func isSameFolder(a, b string) bool {
 	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
-// classify finds the assumptions that a plan breaks, unless the plan expects a violation. The checks
-// must know of them, or they would blame the library for effects such as a key that expires late.
+// classify records which assumptions a plan breaks, unless the plan already expects a violation.
+// Without this, the checks would blame the library for effects such as a key that expires late.
 func classify(p *plan.Plan) {
 	if p.Class == history.OutOfModel && !p.ExpectSafe {
 		return

@@ -23,7 +23,8 @@ func planFile(t *testing.T, text string) string {
 	return path
 }
 
-// replay runs the file in simulated time, and returns the report's folder too.
+// replay replays the file in simulated time. It returns the exit status, the output and the
+// report's folder.
 func replay(t *testing.T, path string, args ...string) (status int, out, folder string) {
 	t.Helper()
 	folder = filepath.Join(t.TempDir(), "report")
@@ -137,8 +138,8 @@ func TestAReplayKeepsTheHistoryThatItReplays(t *testing.T) {
 	}
 }
 
-// Each file has the header of a run of that release, and enough events to show every kind and field
-// of that run. Never regenerate the files.
+// Each file is named after a release. It has the header of a run of that release, and enough events
+// to cover every event kind and field of that run. Never regenerate the files.
 func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 	for _, test := range []struct {
 		file, output string

@@ -22,8 +22,8 @@ type runner struct {
 	backend     backend
 	nodes       int
 	seed        uint64
-	folder      string // for reports
-	folderGiven bool   // by -out
+	folder      string // the folder for reports
+	folderGiven bool   // the folder was set with -out
 }
 
 // reportPath returns the folder of -out if that flag was given, and otherwise the named subfolder
@@ -35,7 +35,6 @@ func (r *runner) reportPath(name string) string {
 	return filepath.Join(r.folder, name)
 }
 
-// introduce prints what a plan does and which result is expected.
 func (r *runner) introduce(p *plan.Plan) {
 	r.say("Plan %s on %s, backend %s: %s.", p.Name, words.Plural(p.Nodes, "node"), r.backend.name, cmp.Or(p.About, "no description"))
 	if p.Class == history.OutOfModel && !p.ExpectSafe {
@@ -95,7 +94,6 @@ func (r *runner) record(ctx context.Context, p *plan.Plan, seed uint64) (*histor
 	return h, err
 }
 
-// statusOf returns the progress of a real-time run.
 func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 	counts := log.Counts()
 	return report.Status{
@@ -104,7 +102,7 @@ func statusOf(log *history.Recorder, p *plan.Plan) report.Status {
 	}
 }
 
-// reported returns the input of the report.
+// reported returns the data from which the run's report is written.
 func (r *runner) reported(h *history.History, judged *check.Report, o outcome) report.Run {
 	return report.Run{
 		History: h, Marks: publish.Marks(judged.Findings), Verdict: string(judged.Verdict),

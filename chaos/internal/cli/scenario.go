@@ -22,23 +22,24 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// scenarioMode tests a command, or else our client, under one or more scenarios.
+// scenarioMode runs one or more scenarios against the user's -command, or against the redlock
+// client if there is no command.
 type scenarioMode struct {
 	*flags
-	config harness.Config // without the scenario and its report
+	config harness.Config // shared by all scenarios; Scenario and Report are set for each run
 
 	// Set by load.
 	runs    []scenarioRun
-	skipped []testCase // the shipped scenarios that "all" includes, but the backend cannot run
+	skipped []testCase // shipped scenarios in "all" that the backend cannot run
 	isList  bool       // each scenario has a subfolder, even with -out
 }
 
 // A scenarioRun is a scenario that has been checked, with the flags applied.
 type scenarioRun struct {
-	file     string // or the name of a shipped scenario
-	name     string // of its folder and test case
+	file     string // a file path, or the name of a shipped scenario
+	name     string // the name of the report folder and the test case
 	scenario harness.Scenario
-	resolved harness.Scenario // with its defaults
+	resolved harness.Scenario // the scenario with its defaults filled in
 	plan     *plan.Plan
 }
 
@@ -51,7 +52,8 @@ func newScenarioMode(f *flags) (mode, error) {
 		return nil, fmt.Errorf("-%s does not apply to -scenario", others[0])
 	case b.isSimulated():
 		return nil, fmt.Errorf("-scenario with -backend %s, want a real-time backend", b.name)
-	case f.nodes == 0 || f.clients == 0 || f.duration == 0 || f.given["ttl"] && f.ttl == 0: // the harness checks other values
+	// The harness validates all other values.
+	case f.nodes == 0 || f.clients == 0 || f.duration == 0 || f.given["ttl"] && f.ttl == 0:
 		return nil, errors.New("-nodes, -clients, -duration and -ttl must not be zero")
 	case f.check && f.junit != "":
 		return nil, errors.New("-check runs nothing, so -junit would have no results")
@@ -68,7 +70,7 @@ func newScenarioMode(f *flags) (mode, error) {
 
 // load reads and checks every scenario, and returns the errors of all of them.
 func (m *scenarioMode) load() error {
-	if isFile(m.scenario) { // its name may contain a comma
+	if isFile(m.scenario) { // do not split a file name that contains a comma
 		return m.add(m.scenario)
 	}
 	var errs []error
@@ -104,7 +106,6 @@ func (m *scenarioMode) addShipped() error {
 	return nil
 }
 
-// loadShipped returns a shipped scenario with its defaults, and its plan.
 func loadShipped(name string) (harness.Scenario, *plan.Plan, error) {
 	s, err := harness.Load(name)
 	if err != nil {
@@ -133,7 +134,7 @@ func (m *scenarioMode) add(file string) error {
 	}
 	r := scenarioRun{name: words.Clean(cmp.Or(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "scenario")), file: file, scenario: s}
 	switch i := slices.IndexFunc(m.runs, func(other scenarioRun) bool { return other.name == r.name }); {
-	case i >= 0 && m.runs[i].file == file: // as in "all,partition"
+	case i >= 0 && m.runs[i].file == file: // listed twice, as in "all,partition"
 		return nil
 	case i >= 0:
 		return fmt.Errorf("-scenario has two scenarios named %s, and their reports would share a folder", r.name)
@@ -216,8 +217,9 @@ func (m *scenarioMode) runOne(ctx context.Context, r *scenarioRun, folder string
 	return o, err
 }
 
-// ttlAdvice returns the flags with which a slow lock gets a verdict. They include -duration if
-// the user has set a duration, which -ttl would leave too short.
+// ttlAdvice suggests the flags that a lock needs for a conclusive run if it was too slow for the
+// TTL. The advice includes -duration if the user has set a duration, because -ttl does not scale
+// that duration.
 func (m *scenarioMode) ttlAdvice(r *scenarioRun, result *harness.Result) string {
 	advice := fmt.Sprintf("rerun with -ttl %v", result.NeededTTL)
 	if m.given["duration"] || r.scenario.Duration != 0 && !r.scenario.Scale {
@@ -227,7 +229,8 @@ func (m *scenarioMode) ttlAdvice(r *scenarioRun, result *harness.Result) string 
 	return advice
 }
 
-// runList runs all scenarios, unless one cannot run, and writes a page that shows them together.
+// runList runs the scenarios in order, and writes an index page for all of them. It stops at the
+// first scenario that cannot run.
 func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 	// This page replaces that of an earlier run, and remains if the run is interrupted.
 	if err := report.WriteIndex(m.folder, exitCannotRun, "the run has not finished", nil); err != nil {
@@ -240,7 +243,7 @@ func (m *scenarioMode) runList(ctx context.Context) (outcome, error) {
 		worst    outcome
 		sections []report.Section
 		lines    []string
-		names    = map[int][]string{} // by status
+		names    = map[int][]string{} // scenario names, by exit status
 		cases    = m.skipped
 	)
 	for i := range m.runs {

@@ -70,7 +70,8 @@ func TestFlagsOverrideAScenarioWithAnyValueThatItsFileCouldHave(t *testing.T) {
 	require.Contains(t, out, "This run uses 1 of your Redis servers")
 }
 
-// The wrappers write to a FIFO, which reaches its end when all of them have exited.
+// Every wrapper process keeps a FIFO open, so the reader gets EOF only when all of them have
+// exited.
 func TestAnInterruptedScenarioLeavesNoCommandRunning(t *testing.T) {
 	t.Parallel()
 	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGKILL} {

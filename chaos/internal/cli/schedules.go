@@ -64,7 +64,6 @@ func (m schedulesMode) run(ctx context.Context) (outcome, error) {
 	return outcome{status: exitPass, reason: fmt.Sprintf("%s in %s of plan %s", found, words.Plural(t.runs, "schedule"), p.Name)}, nil
 }
 
-// printTally prints the totals of all schedules.
 func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) error {
 	if len(t.seen) > 0 {
 		faults := table.New("fault", ">verified")
@@ -110,7 +109,8 @@ func (m schedulesMode) printTally(p *plan.Plan, t *tally, took time.Duration) er
 	return nil
 }
 
-// explainWorst prints how to replay the worst schedule. For a violation it also writes a minimized plan.
+// explainWorst prints how to replay the worst schedule. For a violation it also writes a minimized
+// plan.
 func (m schedulesMode) explainWorst(ctx context.Context, worst *sim.Result) (outcome, error) {
 	p := m.maker.Make(worst.Seed, m.nodes)
 	r := simulatedResult(p.Name, worst)

@@ -29,12 +29,12 @@ func TestSimulatedSchedulesHaveNoViolation(t *testing.T) {
 	t.Log(out)
 }
 
-// A violation is made smaller: the plan that is left still shows it.
+// The minimized plan must still reproduce the violation.
 func TestAViolationIsShrunk(t *testing.T) {
 	t.Parallel()
 	maker, _ := plan.Named("restart-forget")
 	p := maker.Make(1, 3)
-	p.Class, p.Breaks = history.InModel, "" // a lie, so that it counts as a violation
+	p.Class, p.Breaks = history.InModel, "" // so that the plan's overlaps count as violations
 	job := sim.Job{Data: &p, First: 1, Count: 1}
 	var bad sim.Result
 	require.NoError(t, sim.Start(context.Background(), job, func(r sim.Result) { bad = r }))

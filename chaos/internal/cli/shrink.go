@@ -12,11 +12,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// shrinkTries limits how many smaller plans are tried.
 const shrinkTries = 200
 
-// shrink looks for a smaller plan that still has the verdict, with fewer steps or clients or a shorter
-// time, and writes it to a file for -replay.
+// shrink searches for a plan with fewer steps, fewer clients or a shorter length that still has the
+// same verdict as bad. It writes the smallest such plan to a file for -replay.
 func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.Result) (path string, err error) {
 	smallest, tries := p, 0
 	reproduces := func(q *plan.Plan) bool {
@@ -25,12 +24,12 @@ func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.
 		}
 		job := sim.Job{Wire: backend == "wire", Data: q, First: bad.Seed, Count: 1}
 		runs := 1
-		if job.Wire { // no two are the same
+		if job.Wire { // the wire backend is not deterministic
 			runs = 3
 		}
 		shows := false
 		for ; runs > 0 && !shows; runs-- {
-			// A plan that cannot be run is not a smaller one.
+			// If the plan cannot run, shows stays false and the plan is rejected.
 			_ = sim.Start(ctx, job, func(r sim.Result) { shows = r.Verdict == bad.Verdict })
 		}
 		return shows
@@ -59,7 +58,7 @@ func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.
 	return path, os.WriteFile(path, append(header, '\n'), 0o666)
 }
 
-// smaller returns plans with one thing less each, those with the largest difference first.
+// smaller returns variants of p that are each reduced in one way, the largest reductions first.
 func smaller(p *plan.Plan) (plans []*plan.Plan) {
 	with := func(change func(q *plan.Plan)) {
 		q := *p

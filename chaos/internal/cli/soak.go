@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/traffic"
 )
 
-// warmRounds is the number of rounds that establish the usual resource use.
+// warmRounds is the number of warm-up rounds, which set the baseline for resource use.
 const warmRounds = 2
 
 // errSoakOver ends a soak at its first violation.
@@ -28,13 +28,13 @@ type soakMode struct {
 	rounds int
 
 	report *report.Folder
-	worst  outcome // of the reported round
-	why    string  // the details of worst, unless it is a pass
+	worst  outcome // the outcome of the round that the report describes
+	why    string  // the explanation of worst, unless it is a pass
 
 	ownUse, clientUse history.Use // peak use in the warm-up rounds
 
 	mu   sync.Mutex
-	plan *plan.Plan  // of this round; guarded by mu
+	plan *plan.Plan  // the current round's plan; guarded by mu
 	sum  report.Soak // guarded by mu
 }
 
@@ -136,8 +136,9 @@ func (m *soakMode) judge(r traffic.Round) error {
 	return nil
 }
 
-// resourceGrowth describes a leak, or returns "". It compares idle memory, and the goroutines of client
-// processes, with the warm-up rounds. Package check covers this process's goroutines.
+// resourceGrowth describes a resource leak, or returns "" if there is none. It compares the idle
+// heap sizes, and the goroutine counts of client processes, with the warm-up rounds. Package check
+// detects goroutine leaks in this process.
 func (m *soakMode) resourceGrowth(r *report.SoakRound) string {
 	if r.Round <= warmRounds {
 		m.ownUse, m.clientUse = m.ownUse.Most(r.Own), m.clientUse.Most(r.Clients)
@@ -156,7 +157,6 @@ func (m *soakMode) resourceGrowth(r *report.SoakRound) string {
 	return ""
 }
 
-// status returns the soak's progress and resource use.
 func (m *soakMode) status(log *history.Recorder) report.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,8 +16,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// What a soak leaves, in memory and on disk, is one round, however many there
-// were, and one line for each.
+// A soak test keeps the history of only one round, and one summary line for every round.
 func TestSoakIsJudgedRoundByRound(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)

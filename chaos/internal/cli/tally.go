@@ -16,7 +16,6 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// A tally adds up the results of schedules.
 type tally struct {
 	mu        sync.Mutex
 	runs      int
@@ -25,7 +24,7 @@ type tally struct {
 	seen      map[string]int
 	verdicts  map[check.Verdict]int
 	failed    []uint64    // the seeds that did not pass
-	worst     *sim.Result // the first with the worst verdict; nil if all passed
+	worst     *sim.Result // the first result with the worst verdict; nil if all passed
 }
 
 func newTally() *tally {
@@ -71,12 +70,11 @@ func (r *runner) runSeeds(ctx context.Context, t *tally, name string, count int)
 	return g.Wait()
 }
 
-// enoughSchedules is the number of schedules from which each injected fault must have taken effect
-// at least once.
+// enoughSchedules is the minimum number of schedules for the coverage check in [tally.missing].
 const enoughSchedules = 50
 
-// missing returns what the schedules as a whole failed to exercise: a fault that never took effect or,
-// if they transferred locks, a use of tickets or lock sets.
+// missing lists the coverage gaps of all schedules together: each fault that never took effect and,
+// if the schedules transferred locks, each ticket or lock set operation that never occurred.
 func (t *tally) missing() (missing []string) {
 	if t.runs < enoughSchedules {
 		return nil

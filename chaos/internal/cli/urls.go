@@ -15,7 +15,8 @@ import (
 // urlsEnv is an alternative to -urls, because other users of the machine can see a command line.
 const urlsEnv = "REDLOCK_CHAOS_URLS"
 
-// nodesEnv holds the nodes of the redlock command. It is used if urlsEnv is empty.
+// nodesEnv is the variable that configures the nodes of the redlock command. It is used if urlsEnv
+// is empty.
 const nodesEnv = "REDLOCK_NODES"
 
 // setURLs parses the value of -urls. For the backend urls, it also applies the defaults and
@@ -77,7 +78,8 @@ stopped or reconfigured.
 	return nil
 }
 
-// announceTraffic describes what redlock clients without fencing send, whatever the plan.
+// announceTraffic describes the keys and commands that redlock clients use without fencing. Its
+// text is true for every plan.
 func announceTraffic(w io.Writer, prefix string) {
 	fmt.Fprintf(w, `
 The clients acquire, extend and release locks. The plan or scenario sets the duration, the load and

@@ -59,7 +59,8 @@ func master(t *testing.T, s *process.Server) *redis.Client {
 	return client
 }
 
-// A consent is the parsed text of announceTraffic. Commands are spelled as in an ACL.
+// A consent is the parsed text of announceTraffic, to which the user agrees with -yes. Commands are
+// spelled as in an ACL.
 type consent struct {
 	prefix, channels         string
 	testTTL, queueTTL        time.Duration
@@ -98,9 +99,9 @@ func parseConsent(t *testing.T, out string) consent {
 // usage counts the commands that a server executed, by ACL name.
 type usage struct{ direct, scripted map[string]int }
 
-// requireAsAnnounced monitors the servers during run, which returns the command's output and takes
-// locks for at most maxTTL. It checks every command against the output, and requires that no
-// command was denied and that every remaining key expires.
+// requireAsAnnounced monitors the servers while it calls run. run must return the command's output,
+// and use TTLs of at most maxTTL. Every Redis command must match what the output announces, no
+// command may be denied, and every remaining key must have a TTL.
 func requireAsAnnounced(t *testing.T, servers []*process.Server, maxTTL time.Duration, run func([]*process.Monitor) string) (all []usage) {
 	t.Helper()
 	var monitors []*process.Monitor
@@ -218,8 +219,8 @@ func TestTheConsentTextAndACLMatchTheTraffic(t *testing.T) {
 	require.ElementsMatch(t, listed, append(promised.grants, "auth"), "AUTH needs no permission")
 }
 
-// useEveryCommand makes the client send each of its commands, which a short run does only on a
-// fast machine or with another plan.
+// useEveryCommand makes the client send every command that it can send. A short run alone may miss
+// some commands, depending on the plan and the speed of the machine.
 func useEveryCommand(t *testing.T, monitor *process.Monitor, url, prefix string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -232,7 +233,7 @@ func useEveryCommand(t *testing.T, monitor *process.Monitor, url, prefix string)
 	}
 	require.NoError(t, open(time.Hour).Connect(ctx))
 	c, err := cluster.NewURLs((&backend{}).setup(&plan.Plan{Nodes: 1, KeyPrefix: prefix}, 1), []string{url})
-	require.NoError(t, err) // it has run the connection test
+	require.NoError(t, err) // NewURLs has run the connection test
 	require.NoError(t, c.Close())
 
 	done := make(chan error, 1)

@@ -14,16 +14,16 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// A violation is the part of a run that is explained.
+// A violation holds the part of a run that an explanation covers.
 type violation struct {
 	*history.Intervals
 	transcript *Transcript
 
 	history.Span        // from the acquisition of the affected lock until the violation
-	clients      []int  // that are involved
-	title        string // of the violation's own step
+	clients      []int  // the clients involved
+	title        string // the text of the step that marks the violation
 
-	cited history.Event // the Extend or Release whose commands the sentence names, if any
+	cited history.Event // the Extend or Release whose commands the explanation names, if any
 }
 
 // First explains the run's first violation, or returns nil if there is none. The run must be over.
@@ -58,7 +58,8 @@ func First(run report.Run, t *Transcript) *report.Explanation {
 	return v.explanation(text + v.faultSummary())
 }
 
-// holdOf returns the last hold that the client had begun at the given time, other than except.
+// holdOf returns the client's last hold interval that began at or before the given time, skipping
+// the interval except.
 func (v *violation) holdOf(client int, at time.Duration, except *history.Belief) *history.Belief {
 	for i := len(v.Beliefs) - 1; i >= 0; i-- {
 		if b := &v.Beliefs[i]; b.Client == client && b.From <= at && b.Length() > 0 && b != except {
@@ -78,12 +79,11 @@ func (v *violation) lastCall(matches func(*history.Event) bool) *history.Event {
 	return nil
 }
 
-// lastExtend returns the last Extend of a hold that began before the violation, or nil.
 func (v *violation) lastExtend(b *history.Belief) *history.Event {
 	return v.lastCall(func(e *history.Event) bool { return e.Kind == history.Extended && e.Token == b.Token })
 }
 
-// overlap says what happened between the start of the first hold and the start of the second.
+// overlap describes what happened between the start of the first hold and the start of the second.
 func (v *violation) overlap(first, second *history.Belief) string {
 	holder, other, ttl := history.Owner(first.Client), history.Owner(second.Client), words.Length(v.MaxTTL)
 	if e := v.lastExtend(second); e != nil && e.Class == history.OK { // the second hold began with this call
@@ -98,7 +98,7 @@ func (v *violation) overlap(first, second *history.Belief) string {
 	}
 	renewed, how := v.lastRenewal(first, extend)
 	text := fmt.Sprintf("%s acquired the lock %s after %s's %s", other, words.Length(v.To-renewed), holder, how)
-	if v.To-renewed > v.MaxTTL*9/10 { // the nodes started the TTL a little before the call returned
+	if v.To-renewed > v.MaxTTL*9/10 { // nodes start the TTL shortly before the call returns
 		return fmt.Sprintf("%s. The TTL is %s, but %s still acted as the holder.", text, ttl, holder)
 	}
 	late := v.lastCall(func(e *history.Event) bool { return e.Token != first.Token && e.Called >= first.From })

@@ -12,11 +12,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// The numbers of steps that an explanation shows.
+// The maximum numbers of steps that an explanation shows.
 const (
-	maxBefore = 14 // of each involved client, up to the violation
-	maxAfter  = 3  // of each involved client, after the violation
-	maxOthers = 6  // of all other clients together
+	maxBefore = 14 // for each involved client, up to the violation
+	maxAfter  = 3  // for each involved client, after the violation
+	maxOthers = 6  // for all other clients together
 	maxFaults = 6
 )
 
@@ -25,7 +25,6 @@ const fanOut = 20 * time.Millisecond
 
 var callNames = map[history.Kind]string{history.Extended: "Extend", history.Released: "Release"}
 
-// A step is a row of the explanation.
 type step struct {
 	report.Step
 	at      time.Duration
@@ -111,15 +110,15 @@ func (v *violation) eachCall(add func(at time.Duration, client int, text string)
 	}
 }
 
-// merged gives the commands of a fan-out one step with a reply for each node, and counts retries
-// that have the same reply. A command never moves before a call or before another command on its
-// node, so each node's replies stay in order.
+// merged combines the same command sent to several nodes into one step with a reply for each node,
+// and collapses retries with the same reply into a count. It never moves a command before a call or
+// before another command to the same node, so each node's replies stay in order.
 func (v *violation) merged(steps []step) (rows []step) {
 	type cell struct {
 		*command
 		row, count int
 	}
-	latest := map[int]cell{} // by node, since the last step that is not a command
+	latest := map[int]cell{} // each node's last command since the last step of another kind
 	for _, s := range steps {
 		c := s.command
 		if c == nil {
@@ -144,7 +143,8 @@ func (v *violation) merged(steps []step) (rows []step) {
 	return rows
 }
 
-// fanOutOf returns the row in which the client sent the command to other nodes, or len(rows).
+// fanOutOf returns the index of the row in which the client sent the same command to other nodes,
+// or len(rows) if there is no such row.
 func fanOutOf(c *command, rows []step) int {
 	for i, row := range slices.Backward(rows) {
 		if row.command == nil || row.Replies[c.node-1] != "" || c.at-row.at > fanOut {

@@ -22,7 +22,8 @@ const (
 	maxScript   = 3000
 )
 
-// omitted are the commands that can contain credentials, or that only maintain a connection.
+// omitted lists the commands that are not recorded, because they can contain credentials or only
+// maintain a connection.
 var omitted = []string{"ACL", "AUTH", "CLIENT", "COMMAND", "CONFIG", "HELLO", "MIGRATE", "PING", "QUIT", "SCRIPT", "SELECT", "SENTINEL"}
 
 // A Transcript records the commands that pass through the proxies. Set its exported fields before
@@ -36,20 +37,19 @@ type Transcript struct {
 	scripts  map[string]*script // by digest; guarded by mu
 }
 
-// A command is a request to one node, and its reply.
 type command struct {
 	*request
 	client, node int
 	sent         time.Duration
-	at           time.Duration // when the server replied; equal to sent until then
+	at           time.Duration // when the server replied; equal to sent if it has not replied
 	reply        string
 }
 
-// A request is the text of a command. A fan-out shares one request.
+// A request is the text of a command. Consecutive identical commands share one request.
 type request struct {
 	name   string
 	script *script // nil unless the command runs a script
-	args   string  // that follow the name and the script
+	args   string  // the arguments after the name and the script
 }
 
 // A script is a Lua script. Its source is empty if the servers had it cached before the run.
@@ -127,9 +127,9 @@ func (t *Transcript) scriptLocked(digest string) *script {
 
 var redisCall = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\.p?call\s*\(\s*['"](\w{1,20})`) })
 
-// learnLocked returns the script that has the source.
+// learnLocked stores a script's source under its digest, and returns the script.
 func (t *Transcript) learnLocked(source string) *script {
-	s := t.scriptLocked(fmt.Sprintf("%x", sha1.Sum([]byte(source)))) //nolint:gosec // see the import
+	s := t.scriptLocked(fmt.Sprintf("%x", sha1.Sum([]byte(source)))) //nolint:gosec // Redis identifies scripts by SHA-1
 	if s.source != "" {
 		return s
 	}

@@ -21,7 +21,7 @@ func TestCredentialsAreLeftOut(t *testing.T) {
 	for _, line := range []string{"auth other", "HELLO 3 AUTH user other", "CONFIG SET requirepass other", "MIGRATE h 1 k 0 1 AUTH other"} {
 		assert.Nil(t, transcript.Add(1, 1, strings.Fields(line)), line)
 	}
-	padding := strings.Repeat("x", maxArgument-6) // puts the password where the argument is cut
+	padding := strings.Repeat("x", maxArgument-6) // the length limit falls inside the password
 	transcript.Add(1, 1, []string{"EVAL", "return 'secret'", "0", padding + "secret-and-more"})([]byte("$6\r\nsecret\r\n"), "")
 	require.Len(t, transcript.commands, 1)
 	c := transcript.commands[0]

@@ -36,9 +36,10 @@ const maxDelay = 4
 // or ctx ends, Run ends the active faults and returns the cause.
 //
 // In real time a fault can take longer than planned: a busy machine needs seconds to restart a
-// container. Consecutive steps must not overlap, or faults of minorities would add up to a fault
-// of a majority. A step is therefore delayed by as much as the steps before it ended late. Steps
-// that would start after maxDelay are dropped.
+// container. Consecutive steps must not overlap, because two faults that each affect a minority of
+// the nodes could together affect a majority. A step is therefore delayed by as much as the steps
+// before it ended late. A delayed step is dropped if it would start after maxDelay times the plan's
+// length.
 func (r *Schedule) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return Sleep(ctx, r.Plan.Length) })
@@ -56,10 +57,9 @@ func (r *Schedule) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// An ending is the end of a step.
 type ending struct {
 	known chan struct{} // closed when the step is over
-	late  time.Duration // may be read after known is closed
+	late  time.Duration // the delay past the planned end; valid once known is closed
 }
 
 // step runs step i. Each target has its own goroutine in g, so that an error ends the run at once.
@@ -95,7 +95,8 @@ func (r *Schedule) step(ctx context.Context, g *errgroup.Group, i int, start tim
 		})
 	}
 	episodes.Wait()
-	ends[i].late = (r.Log.Now() - (start + s.At + s.For)).Truncate(time.Millisecond) // without the offset
+	// Truncating removes the nanosecond offsets.
+	ends[i].late = (r.Log.Now() - (start + s.At + s.For)).Truncate(time.Millisecond)
 }
 
 // late waits for the node faults that are planned to end by the time s starts, and returns how late
@@ -127,7 +128,7 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 	if err != nil {
 		return fmt.Errorf("%s of %d: %w", s.Fault, target, err)
 	}
-	_ = Sleep(ctx, s.For) // the fault must end even if the run has
+	_ = Sleep(ctx, s.For) // end the fault even if the run is cancelled
 	end()
 	e.Kind = history.Heal
 	r.Log.Add(e)

@@ -8,18 +8,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/cluster"
 )
 
-// DefaultImage is the image of the backend docker.
+// DefaultImage is the default container image of the docker backend.
 const DefaultImage = "redis:8"
 
-// KeyPrefix starts every key on user-supplied servers, so that an ACL can restrict a run to these
-// keys.
+// KeyPrefix is the prefix of every key on user-supplied servers, so that an ACL can restrict a run
+// to these keys.
 const KeyPrefix = "redlock-chaos:"
 
 // NewKeyPrefix returns [KeyPrefix] with a random part, which keeps concurrent runs apart.
 func NewKeyPrefix() string { return KeyPrefix + strings.ToLower(rand.Text()[:8]) + ":" }
 
-// Cluster starts the nodes. The servers are binaries for the backend process, images for docker
-// and URLs for urls. Any other backend has embedded nodes.
+// Cluster starts the nodes. servers lists binaries for the process backend, images for the docker
+// backend, and URLs for the urls backend. Any other backend gets embedded nodes.
 func Cluster(backend string, servers []string, s cluster.Setup) (cluster.Cluster, error) {
 	switch backend {
 	case "process":

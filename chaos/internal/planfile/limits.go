@@ -17,13 +17,13 @@ import (
 const (
 	maxDuration = 48 * time.Hour
 	maxText     = 150
-	maxRequests = 200_000 // estimated; each can take 6 KB of memory
+	maxRequests = 200_000 // limit on the estimated requests of a run; each can take 6 KB
 )
 
 var classes = []string{string(history.InModel), string(history.Slack), string(history.OutOfModel)}
 
-// checkLimits returns an error for each value with which a hand-written plan would not do what
-// its author meant, or would make the run hang, panic or exhaust memory.
+// checkLimits returns an error for each value in a hand-written plan that is probably a mistake, or
+// that would make the run hang, panic or exhaust memory.
 func checkLimits(p *plan.Plan) error {
 	t, n := &p.Traffic, &p.Network
 	node, rate, share, workers := between(1, p.Nodes), between(0.01, 100), between(0.0, 1), between(1, 100)
@@ -88,8 +88,8 @@ func requests(p *plan.Plan) float64 {
 		workers += p.WorkersOf(client + 1)
 	}
 	mean := func(s plan.Span) float64 { return (s.Min + s.Max).Seconds() / 2 }
-	// A call that does not wait can fail at once. Any other waits for its turn, but retries and
-	// renewals send requests in the meantime.
+	// A call that does not wait can fail immediately. A waiting call takes as long as its turn, but
+	// retries and renewals still send requests in the meantime.
 	turn := (mean(t.Hold) + 4*mean(p.Network.Delay)) * float64(max(workers/p.Names, 1))
 	cycle := mean(t.Think) + t.Beat.Seconds() + (1-t.Try)*(1-t.Options)*min(turn, mean(t.Patience))
 	cycle = min(cycle, max(mean(t.Think), 0.25*float64(max(p.Slowdown, 1))))
@@ -97,7 +97,6 @@ func requests(p *plan.Plan) float64 {
 	return float64(workers*p.Nodes) * length.Seconds() / cycle
 }
 
-// A namedSpan is a span of a plan, with its path in a file.
 type namedSpan struct {
 	path string
 	*plan.Span
@@ -120,7 +119,8 @@ func between[T int | float64 | time.Duration](least, most T) func(string, T) err
 	}
 }
 
-// duration accepts zero, and values from least. Smaller values were meant in another unit.
+// duration returns a check that accepts zero, and durations from least to maxDuration. A smaller
+// value probably lacks a unit and was read as nanoseconds.
 func duration(least time.Duration) func(string, time.Duration) error {
 	return func(path string, d time.Duration) error {
 		if d > 0 && d < least {

@@ -19,27 +19,29 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// Read reads a plan and its seed from a file that starts with a header, as histories and
-// minimized plans do. Any other file is a plan by itself, with the default seed.
+// Read reads a plan and its seed from a file that starts with a header, as histories and minimized
+// plans do. Any other file is read as a bare plan, and gets the default seed.
 func Read(path string) (*plan.Plan, uint64, error) {
 	in, err := os.Open(path)
 	if err != nil {
 		return nil, 0, strict.Errorf("%w", err)
 	}
 	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, 2*strict.MaxSize)) // enough for a header with the largest plan
+	data, err := io.ReadAll(io.LimitReader(in, 2*strict.MaxSize)) // fits a header with the largest plan
 	if err != nil {
 		return nil, 0, strict.Errorf("%w", err)
 	}
 	header, p := history.Header{Seed: 1}, defaultPlan()
-	_ = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff")))).Decode(&header) // other files are decoded as plans
+	// Ignore the error, because a file without a valid header is decoded as a plan below.
+	_ = json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff")))).Decode(&header)
 	switch {
 	case header.Lock != "":
 		return nil, 0, strict.Errorf("%s: the history of a scenario contains no plan; rerun with the same -scenario and -seed %d", path, header.Seed)
 	case header.PlanData != nil:
 		before, _, _ := bytes.Cut(data, header.PlanData)
-		data = append(bytes.Repeat([]byte("\n"), bytes.Count(before, []byte("\n"))), header.PlanData...) // keeps the line numbers
-		p.Floors.EachFault = 0                                                                           // a header omits a zero
+		// Pad the plan with newlines, so that errors have the line numbers of the file.
+		data = append(bytes.Repeat([]byte("\n"), bytes.Count(before, []byte("\n"))), header.PlanData...)
+		p.Floors.EachFault = 0 // a recorded plan omits this field if it is zero
 	case header.Format != 0:
 		return nil, 0, strict.Errorf("%s: the file contains no plan; want a history.jsonl with plan_data, or a plan", path)
 	}
@@ -47,7 +49,7 @@ func Read(path string) (*plan.Plan, uint64, error) {
 	f.Validate = func() error {
 		complete(f, p)
 		err := matches("name", p.Name, `^[^./\\\p{Cc}][^/\\\p{Cc}]*$`, "a folder name without slashes, control characters or a leading dot")
-		if header.PlanData == nil { // a recorded plan has run before, perhaps in a release without these limits
+		if header.PlanData == nil { // recorded plans are exempt, as they may predate the limits
 			err = errors.Join(err, checkLimits(p))
 		}
 		return errors.Join(err, validate(*p))
@@ -58,7 +60,8 @@ func Read(path string) (*plan.Plan, uint64, error) {
 	return p, header.Seed, nil
 }
 
-// validate calls [plan.Plan.Validate], which stops at the first mistake, once for each step.
+// validate calls [plan.Plan.Validate] separately for each step, because Validate reports only the
+// first mistake.
 func validate(p plan.Plan) error {
 	steps := p.Steps
 	p.Steps = nil
@@ -102,7 +105,8 @@ func defaultPlan() *plan.Plan {
 	}
 }
 
-// complete normalizes the class and the fault names, and sets the defaults that depend on other values.
+// complete normalizes the class and the fault names, and sets the defaults that depend on other
+// values.
 func complete(f *strict.File, p *plan.Plan) {
 	name := filepath.Base(f.Name)
 	p.Name = cmp.Or(p.Name, strings.Trim(strings.TrimSuffix(name, filepath.Ext(name)), "."), "plan")

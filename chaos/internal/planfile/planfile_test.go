@@ -33,7 +33,7 @@ func TestEveryRecordedPlanLoadsUnchanged(t *testing.T) {
 		require.NoError(t, err)
 		header := history.Header{Format: history.Format, Plan: want.Name, Seed: uint64(i), PlanData: data}
 		file, err := json.Marshal(header)
-		if i%2 == 1 { // as a minimized plan is written
+		if i%2 == 1 { // the format of a minimized plan
 			file, err = json.MarshalIndent(header, "", "  ")
 		}
 		require.NoError(t, err)

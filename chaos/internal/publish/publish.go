@@ -19,7 +19,8 @@ func Write(folder *report.Folder, run report.Run) (report.Summary, error) {
 	})
 }
 
-// Marks returns the findings for the report, which finds stale writes and lost updates itself.
+// Marks converts findings to marks for the report. The report derives further marks for stale
+// writes and lost updates from the history.
 func Marks(findings []check.Finding) (marks []report.Mark) {
 	for _, f := range findings {
 		kind := report.Note
@@ -34,7 +35,7 @@ func Marks(findings []check.Finding) (marks []report.Mark) {
 	return marks
 }
 
-// Commit returns the version of the code, if the build knows it.
+// Commit returns the VCS revision of the binary, or "" if the build did not record it.
 func Commit() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

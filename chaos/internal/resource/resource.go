@@ -14,7 +14,7 @@ type Store struct {
 
 	mu       sync.Mutex
 	versions map[string]int   // guarded by mu
-	fences   map[string]int64 // the greatest that has claimed a name; guarded by mu
+	fences   map[string]int64 // the highest fencing token seen for each name; guarded by mu
 }
 
 // NewStore returns an empty store that records accesses in log.

@@ -1,5 +1,5 @@
-// Package stall measures how long this process goes without being scheduled. A real-time run
-// uses the measurement to report that it proved nothing, never to extend a time limit.
+// Package stall measures how long this process goes without being scheduled. A real-time run uses
+// the measurement to report that it is inconclusive, never to extend a time limit.
 package stall
 
 import (
@@ -18,7 +18,7 @@ type Meter struct {
 	done sync.WaitGroup
 
 	mu      sync.Mutex
-	last    time.Time     // of the latest sample; guarded by mu
+	last    time.Time     // the time of the latest sample; guarded by mu
 	longest time.Duration // guarded by mu
 	total   time.Duration // guarded by mu
 }

@@ -10,15 +10,17 @@ import (
 	"strings"
 )
 
-// Encode writes the struct v as YAML that [Decode] reads back into a zero T as an equal value,
-// provided that its strings are valid UTF-8. It omits zero values, including nil slices.
+// Encode writes the struct v as YAML. Decoding the output into a zero T with [Decode] gives a value
+// equal to v, provided that its strings are valid UTF-8. Encode omits zero values, including nil
+// slices.
 func Encode[T any](w io.Writer, v *T) error {
 	text := strings.Join(pairs(reflect.ValueOf(v).Elem(), true), "\n")
 	_, err := fmt.Fprintln(w, cmp.Or(text, "{}"))
 	return err
 }
 
-// pairs formats the nonzero fields of a struct. In block style, each item of a list has its own line.
+// pairs formats the nonzero fields of a struct. In block style, each item of a list has its own
+// line.
 func pairs(v reflect.Value, block bool) (list []string) {
 	fields, keys := keysOf(v.Type())
 	for i, field := range fields {
@@ -42,7 +44,8 @@ func items(v reflect.Value) (list []string) {
 // plain matches strings that need no quotes, except for "null".
 var plain = regexp.MustCompile(`^\w[\w.-]*( [\w.-]+)*$`)
 
-// flow formats v on one line. The YAML library would leave bidi overrides unescaped.
+// flow formats v on one line, in YAML flow style. It does not use the YAML library, which would
+// leave Unicode bidirectional overrides unescaped.
 func flow(v reflect.Value) string {
 	switch {
 	case v.Kind() == reflect.Struct:

@@ -10,7 +10,6 @@ import (
 	"strings"
 )
 
-// maxReported limits the number of mistakes that an error lists.
 const maxReported = 20
 
 // A mistake is an error in one value of a document.
@@ -87,7 +86,8 @@ func ancestry(path string) []string {
 	return append([]string{path}, ancestry(path[:max(strings.LastIndexAny(path, ".["), 0)])...)
 }
 
-// report lists the errors in err in line order. The line of an omitted value is that of its parent.
+// report lists the errors in err in line order. An error about an omitted value gets the line
+// number of the value's parent.
 func (f *File) report(err error) error {
 	list := split(err)
 	for i, m := range list {

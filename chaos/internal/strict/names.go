@@ -9,7 +9,7 @@ import (
 	"github.com/hbollon/go-edlib"
 )
 
-// synonyms lists, for a name in scenario and plan files, the words that people write instead.
+// synonyms maps each name in scenario and plan files to the words that users may write instead.
 var synonyms = map[string]string{
 	"at": "start begin after when time", "for": "duration length lasts", "every": "interval period repeat",
 	"by": "delay latency offset amount", "rate": "speed factor", "reply": "error message", "fault": "type kind name action",
@@ -26,7 +26,8 @@ var separators = strings.NewReplacer("-", "", "_", "", " ", "")
 // fold removes the differences between spellings of a name: case and word separators.
 func fold(word string) string { return separators.Replace(strings.ToLower(strings.TrimSpace(word))) }
 
-// Canonical returns the name that differs from word only in case and word separators, or else word.
+// Canonical returns the entry of names that equals word, ignoring case and word separators. It
+// returns word if there is no such entry.
 func Canonical(word string, names []string) string {
 	if i := slices.IndexFunc(names, func(name string) bool { return fold(name) == fold(word) }); i >= 0 {
 		return names[i]

@@ -14,8 +14,9 @@ import (
 	"github.com/quorumlock/redlock/internal/duration"
 )
 
-// decodeScalar sets v if n is a valid scalar for it, and describes the values that v accepts.
-// The YAML library would truncate 2.5 to an integer and read 010 as octal.
+// decodeScalar sets v if n is a valid scalar for it, and describes the values that v accepts. It
+// parses integers itself, because the YAML library would truncate 2.5 to an integer and read 010 as
+// octal.
 func (f *File) decodeScalar(path string, n *yaml.Node, v reflect.Value) (want string, ok bool) {
 	switch {
 	case v.Type() == reflect.TypeFor[time.Duration]():
@@ -64,8 +65,8 @@ var (
 	sharedUnit = regexp.MustCompile(`^[\d.]+-[\d.]+\s*(\pL+)$`)
 )
 
-// Range returns the ends of a range such as "1-3", "1s to 2s", "1..3" or "100-500ms", in which
-// the unit applies to both ends. Any other text is both ends.
+// Range splits a range such as "1-3", "1s to 2s", "1..3" or "100-500ms" into its ends. In the last
+// form, the unit applies to both ends. If text is not a range, Range returns it as both ends.
 func Range(text string) (first, last string) {
 	ends := rangeEnds.FindStringSubmatch(text)
 	if ends == nil {

@@ -22,20 +22,21 @@ const MaxSize = 1 << 20
 
 // A File is a hand-written file. Set its exported fields and call [Decode].
 type File struct {
-	Name        string // for errors
-	Nanoseconds bool   // a duration without a unit is in nanoseconds, instead of an error
+	Name        string // the file name to show in errors
+	Nanoseconds bool   // read a duration without a unit as nanoseconds instead of rejecting it
 
-	// Validate, if not nil, checks the decoded values and returns errors from [At], joined. It runs
-	// even if some values could not be decoded, so that one error lists all mistakes.
+	// Validate, if not nil, checks the decoded values and returns the joined errors from [At]. It
+	// runs even if some values could not be decoded, so that one error lists all mistakes.
 	Validate func() error
 
-	lines map[string]int // by path, such as "faults[0].nodes"
+	lines map[string]int // the line number of each value, by a path such as "faults[0].nodes"
 }
 
 // Decode reads one document from r into the struct v. Keys are the names in the fields' json tags,
 // in any spelling that [Canonical] accepts, and fields without a key in the document keep their
-// values. A string field with the tag `list:"true"` also accepts a list, which is joined with commas.
-// A struct of the durations min and max also accepts a [Range]. The error has a line for each mistake.
+// values. A string field with the tag `list:"true"` also accepts a list, which is joined with
+// commas. A struct whose keys are the durations min and max also accepts a [Range]. The error has a
+// line for each mistake.
 func Decode[T any](f *File, r io.Reader, v *T) error {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err != nil {
@@ -47,9 +48,10 @@ func Decode[T any](f *File, r io.Reader, v *T) error {
 	if json.Valid(data) {
 		data = toYAML(data)
 	}
-	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) { // the YAML library reads UTF-16
-		data = bytes.ToValidUTF8(data, []byte("\uFFFD"))             // such as a comment in Windows-1252
-		data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // text copied from a web page
+	// Leave files with a UTF-16 byte order mark to the YAML library, which decodes them.
+	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		data = bytes.ToValidUTF8(data, []byte("\uFFFD"))             // for example, a comment in Windows-1252
+		data = bytes.ReplaceAll(data, []byte("\u00A0"), []byte(" ")) // no-break spaces from a web page
 	}
 	var root, next yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(data))
@@ -79,7 +81,7 @@ func toYAML(data []byte) []byte {
 	data = bytes.ReplaceAll(data, []byte("\t"), []byte(" "))
 	return regexp.MustCompile(`"(\\.|[^"\\])*"`).ReplaceAllFunc(data, func(quoted []byte) []byte {
 		var s string
-		_ = json.Unmarshal(quoted, &s) // data is valid
+		_ = json.Unmarshal(quoted, &s) // cannot fail, because data is valid JSON
 		return strconv.AppendQuote(nil, s)
 	})
 }
@@ -87,7 +89,7 @@ func toYAML(data []byte) []byte {
 // Has reports whether the decoded document has a value at path.
 func (f *File) Has(path string) bool { return f.lines[path] > 0 }
 
-// atLine is like [At] for a decoding mistake.
+// atLine is like [At], but for a decoding error, whose line number is already known.
 func atLine(line int, path string, err error) error {
 	return mistake{error: At(path, err), path: path, line: line}
 }
@@ -125,7 +127,6 @@ func (f *File) decode(path string, n *yaml.Node, v reflect.Value) error {
 	return nil
 }
 
-// decodeField decodes one key and its value into the struct v.
 func (f *File) decodeField(parent string, key, value *yaml.Node, v reflect.Value, inBraces bool) error {
 	fields, keys := keysOf(v.Type())
 	pathOf := func(name string) string { return strings.TrimPrefix(fmt.Sprintf("%s.%.40s", parent, name), ".") }

@@ -24,20 +24,20 @@ type client struct {
 	*run
 	number   int
 	locker   driver.Locker
-	command  *Command // the locker, if it is a command
+	command  *Command // the same value as locker if it is a Command, or else nil
 	ctx      context.Context
 	cancel   context.CancelFunc
 	close    func()        // closes the locker once
-	halfTime atomic.Int64  // the middle of the current hold, as a time of the log; 0 between holds
+	halfTime atomic.Int64  // the middle of the current hold on the log's clock, or 0
 	fastest  time.Duration // the shortest successful acquisition
 
 	mu      sync.Mutex
 	crashed bool          // a crashed client records nothing; guarded by mu
-	pauses  int           // that are active; guarded by mu
+	pauses  int           // the number of active pauses; guarded by mu
 	resumed chan struct{} // closed when the last pause ends; nil unless paused; guarded by mu
 }
 
-// connect creates the client with that number, or replaces it.
+// connect creates the client with the given number, replacing any previous client with that number.
 func (r *run) connect(ctx context.Context, number int) (err error) {
 	c := &client{run: r, number: number, fastest: r.Recovery}
 	c.ctx, c.cancel = context.WithCancel(ctx)
@@ -96,16 +96,14 @@ func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	return nil
 }
 
-// describe returns the text of an error for the history.
 func (c *client) describe(err error) string { return words.Shortened(c.Redact(err.Error()), 200) }
 
-// record adds an event about the client's lock to the history.
 func (c *client) record(e history.Event) {
 	e.Client, e.Name = c.number, plan.NameOf(1)
 	c.unlessCrashed(func() { c.Log.Add(e) })
 }
 
-// unlessCrashed calls f, and delays a crash until f returns.
+// unlessCrashed calls f unless the client has crashed. The client cannot crash while f runs.
 func (c *client) unlessCrashed(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -33,7 +33,7 @@ type Command struct {
 	running sync.WaitGroup // counts the attempts whose processes have not ended
 
 	mu      sync.Mutex
-	current *session      // of the latest attempt, or nil; guarded by mu
+	current *session      // the latest attempt's session, or nil; guarded by mu
 	closed  bool          // guarded by mu
 	stderr  limitedBuffer // guarded by mu
 }
@@ -75,7 +75,7 @@ func (c *Command) start(j *job, name, addr string) error {
 	j.cmd.Env = append(append(os.Environ(), c.Env...),
 		"REDLOCK_NAME="+name, "REDLOCK_TTL="+j.ttl.String(), "REDLOCK_TTL_MS="+strconv.FormatInt(j.ttl.Milliseconds(), 10))
 	j.cmd.Stderr = &j.stderr
-	// A job that outlives its wrapper keeps stderr open, and is watched for this much longer.
+	// A job that outlives its wrapper keeps stderr open. Keep observing the job for up to two TTLs.
 	j.cmd.WaitDelay = 2 * j.ttl
 
 	c.mu.Lock()
@@ -123,7 +123,7 @@ type job struct {
 	session *session
 	probe   net.Conn
 	fence   int64
-	stopped bool // its processes have been sent SIGSTOP
+	stopped bool // the job's processes have been sent SIGSTOP
 
 	ended  context.Context // done when the processes have ended; stderr and err may then be read
 	stderr limitedBuffer
@@ -153,8 +153,8 @@ func (j *job) failure() error {
 	return errors.New(state)
 }
 
-// Remaining returns the TTL if the probe answers, because a wrapper claims no validity. It blocks
-// while the probe is stopped.
+// Remaining returns the full TTL if the probe responds, and zero otherwise, because a wrapper does
+// not report its lock's validity. It blocks while the probe is stopped.
 func (j *job) Remaining() time.Duration {
 	b := []byte{0}
 	if _, err := j.probe.Write(b); err != nil {

@@ -74,7 +74,9 @@ func TestNoProcessOfACommandSurvives(t *testing.T) {
 			fifo := filepath.Join(t.TempDir(), "fifo")
 			require.NoError(t, syscall.Mkfifo(fifo, 0o600))
 			wrapper := ""
-			if runtime.GOOS == "linux" && name != "the harness dies" { // which would need pkill
+			// If the harness dies, only pkill could end another process group, and it may be
+			// absent.
+			if runtime.GOOS == "linux" && name != "the harness dies" {
 				wrapper = "timeout 3600" // starts its own process group
 			}
 			c := script(t, fmt.Sprintf("%s sh -c 'sleep 3600 >%s' & wait", wrapper, fifo))
@@ -89,7 +91,7 @@ func TestNoProcessOfACommandSurvives(t *testing.T) {
 			require.NoError(t, err)
 			defer child.Close()
 			end(c, cancel)
-			_, err = io.ReadAll(child) // returns when that child has ended
+			_, err = io.ReadAll(child) // returns when the child has exited
 			require.NoError(t, err)
 			assert.Error(t, <-failed)
 		})

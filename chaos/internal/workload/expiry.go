@@ -10,16 +10,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// expire tests the end of a lock, which short holds never reach. The first client extends its lock
-// once and keeps it until the second client acquires it, which exposes an overstated validity. It
-// then extends and releases the expired lock and tries again, which exposes calls that affect
-// another holder's key. A command is stopped instead, so that it cannot extend its lock.
+// expire tests lock expiry, which the workload's short holds never reach. The first client extends
+// its lock once and keeps it until the second client acquires it. This detects a lock that
+// overstates its validity. The first client then extends and releases the expired lock, and tries
+// to acquire it again. This detects calls that modify another holder's key. A command is stopped
+// instead, so that it cannot extend its lock.
 //
-// The overlaps that this causes are in the history. The result says only whether the lock expired,
-// and whether the test was complete.
+// Any resulting overlaps are recorded in the history. The returned status covers only whether the
+// lock expired and whether the test completed.
 func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	one, other := r.clients[0].Load(), r.clients[1].Load()
-	_ = inject.Sleep(ctx, poll) // separates the test from the holds before it
+	_ = inject.Sleep(ctx, poll) // separates this test from the earlier holds
 	var first, second *hold
 	if !r.until(ctx, r.Recovery, func() bool { first = one.try(r.Recovery); return first != nil }) {
 		return check.Inconclusive, "client 1 did not get the free lock after the faults"
@@ -48,7 +49,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	switch {
 	case second == nil && renewed:
 		return check.Skipped, "the holder kept the lock beyond its TTL"
-	case second == nil && first.job != nil: // not a failure, because a command claims no validity
+	case second == nil && first.job != nil: // a command reports no validity, so this is no failure
 		return check.Inconclusive, "the lock of a stopped command did not expire; make the command use REDLOCK_TTL, or add -skip-expiry if the lock has no TTL"
 	case second == nil:
 		return check.Failed, "no grant within " + words.Length(r.Recovery) + " after the holder's validity ended"
@@ -61,7 +62,8 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	return check.Passed, "the lock expired, and its late release was tested"
 }
 
-// try makes one attempt and then pauses, which paces repeated attempts and gives a hold a length.
+// try makes one attempt and then sleeps briefly. The sleep limits the rate of repeated attempts,
+// and ensures that a hold has a nonzero length.
 func (c *client) try(timeout time.Duration) *hold {
 	h := c.acquire(false, timeout)
 	_ = inject.Sleep(c.ctx, c.ttl/100)
@@ -78,7 +80,7 @@ func (c *client) challenge(holder *hold) (conclusive bool) {
 		return false
 	}
 	h := c.try(timeout)
-	if h == nil { // a command that times out may be waiting for the lock, or still starting
+	if h == nil { // a command that timed out may have been waiting for the lock, or still starting
 		return left() > 0 || timeout > 2*c.fastest
 	}
 	defer h.release()

@@ -13,14 +13,15 @@ import (
 
 // A hold is a lock that a client has acquired.
 //
-// A library's hold lasts for the validity that the library claims. A command claims none, so its
-// hold ends when the last request that its job answered was sent. The job was therefore running for
-// the whole hold, even if it was killed or its answers were delayed.
+// For a library, the hold lasts as long as the validity that the library reports. A command reports
+// no validity, so the harness pings its job, and the hold ends at the send time of the last
+// answered ping. The job was therefore running during the whole hold, even if it was killed or its
+// replies were delayed.
 type hold struct {
 	*client
 	lock  driver.Lock
-	job   *job          // the lock, if it is a command's
-	event history.Event // has the fields that all events of the hold share
+	job   *job          // the same value as lock if it belongs to a command, or else nil
+	event history.Event // a template with the fields that all events of the hold share
 
 	since     time.Duration
 	confirmed time.Duration // the start of the last successful check
@@ -50,11 +51,12 @@ func (h *hold) eventOf(kind history.Kind) history.Event {
 	return e
 }
 
-// check reports whether the lock is still valid, and records a library's claim. It reads the clock
-// first, so a stall can only shorten the recorded hold.
+// check reports whether the lock is still valid, and records the validity that a library reports.
+// It reads the clock first, so a stall can only shorten the recorded hold.
 func (h *hold) check() (valid bool) {
 	asked := h.Log.Now()
-	left := min(max(h.lock.Remaining(), 0), 365*24*time.Hour) // a driver may report "forever" as the largest duration
+	// Cap the validity, because a driver may report "forever" as the largest duration.
+	left := min(max(h.lock.Remaining(), 0), 365*24*time.Hour)
 	if left > 0 {
 		h.confirmed = asked
 	}
@@ -83,7 +85,8 @@ func (h *hold) use(length time.Duration, extendEarly bool) {
 }
 
 // update reads and writes the store until the given time. Like a careful program, it checks the
-// lock before each write. A pause takes effect after that check, where no lock can protect the write.
+// lock before each write. A pause takes effect after that check, where no lock can protect the
+// write.
 func (h *hold) update(end time.Duration, extendEarly bool) {
 	for !h.lost {
 		write := h.eventOf(history.Write)
@@ -111,8 +114,9 @@ func (h *hold) watch(end time.Duration) {
 	}
 }
 
-// extend extends the lock if the library can. A library that fails may give the lock up at any
-// time during the call, so the hold then ends where the call began.
+// extend extends the lock if the library supports that. If the extension fails and the lock is
+// lost, the hold ends at the start of the call, because the library may have given up the lock at
+// any time during the call.
 func (h *hold) extend() {
 	extender, ok := h.lock.(driver.Extender)
 	if !ok || h.ctx.Err() != nil {

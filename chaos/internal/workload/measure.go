@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	measureAttempts = 3                // of each client
-	measureTimeout  = 30 * time.Second // of each call, at least
+	measureAttempts = 3                // attempts per client
+	measureTimeout  = 30 * time.Second // the minimum timeout of each call
 )
 
 // Measure makes all clients acquire and release the lock a few times, without faults. It returns
-// the median time of a successful pair, or zero if there was none. The clients run concurrently,
-// because they also compete for the CPU in a scenario.
+// the median time of a successful acquire and release, or zero if there was none. The clients run
+// concurrently, because they also compete for the CPU in a scenario.
 //
 // Measure returns an error if a command fails without ever connecting to a node.
 func Measure(ctx context.Context, config Config) (time.Duration, error) {
@@ -27,7 +27,7 @@ func Measure(ctx context.Context, config Config) (time.Duration, error) {
 	byClient := make([][]time.Duration, config.Plan.Clients)
 	r, err := withClients(ctx, config, func(r *run, ctx context.Context) error {
 		var running atomic.Int32
-		var finished atomic.Int64 // when the first client that got the lock was done, as a time of the log
+		var finished atomic.Int64 // when the first successful client finished, on the log's clock
 		for i := range r.clients {
 			running.Add(1)
 			r.workers.Go(func() {

@@ -27,11 +27,11 @@ var faultSignals = map[string]syscall.Signal{
 // harness, however the harness ends.
 const watchdogScript = `read -r id || exit; read -r _; kill -s KILL -- "-$id"; pkill -KILL -s "$id"`
 
-// A session has the processes of one run of a command. A process group would not do, because
-// wrappers such as timeout start their own.
+// A session is the Unix session that contains the processes of one run of a command. A process
+// group is not enough, because wrappers such as timeout create their own groups.
 type session struct {
 	watchdog *exec.Cmd
-	stdin    *os.File // of the watchdog
+	stdin    *os.File // the write end of the watchdog's standard input
 
 	mu sync.Mutex
 	id int // 0 when the session has ended; guarded by mu
@@ -49,7 +49,8 @@ func startInSession(cmd *exec.Cmd) (*session, error) {
 	if err := s.watchdog.Start(); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
-	// The shell sends its own ID to the watchdog, because the harness could die before it does.
+	// The shell sends its own process ID to the watchdog, because the harness could die before
+	// sending the ID.
 	cmd.Args[2] = "echo $$ >&3; exec 3>&-; " + cmd.Args[2]
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{w}, &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// poll is the interval at which the workload checks for a grant or asks a probe for a report.
+	// poll is the interval at which the workload checks for a grant or pings a command's probe.
 	poll = 2 * time.Millisecond
 	// hangAfter is how long a driver's call may outlast its context before the run gives up.
 	hangAfter = time.Minute
@@ -42,7 +42,7 @@ type Config struct {
 
 	SkipExpiry bool        // the lock has no TTL
 	Connected  func() bool // reports whether any client has connected to a node
-	Passwords  []string    // of the nodes, in each form in which a client gets them
+	Passwords  []string    // the nodes' passwords, in every encoding that clients receive
 }
 
 // Redact replaces the nodes' passwords in a text.
@@ -59,19 +59,19 @@ type run struct {
 	store *resource.Store
 	fail  context.CancelCauseFunc
 
-	clients   []atomic.Pointer[client] // by number - 1; a crash replaces the client
-	replace   chan struct{}            // full while a client is being replaced
+	clients   []atomic.Pointer[client] // indexed by client number - 1; a crash replaces the client
+	replace   chan struct{}            // a semaphore, held while a client is being replaced
 	result    Result                   // complete when the workers have returned
 	workers   sync.WaitGroup
-	closers   sync.WaitGroup // Close can hang like any other call
-	lastGrant atomic.Int64   // as a time of the log
-	over      atomic.Bool    // workers finish their current attempt and return
+	closers   sync.WaitGroup // tracks Close calls, which can hang like any driver call
+	lastGrant atomic.Int64   // the time of the latest grant, on the log's clock
+	over      atomic.Bool    // tells workers to return after their current attempt
 }
 
-// A Result has what the history of a run does not show.
+// A Result holds the results of a run that are not part of its history.
 type Result struct {
-	Stderr      []byte        // of the clients that are commands
-	Expiry      check.Outcome // without a name
+	Stderr      []byte        // the error output of the clients that are commands
+	Expiry      check.Outcome // the outcome of the expiry test; Name is empty
 	ExpiryStart time.Duration // when the expiry test began, or was skipped
 	TooSlow     bool          // the TTL was too short for the expiry test
 }
@@ -93,7 +93,8 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	return result, nil
 }
 
-// withClients connects the clients and calls f. It then closes the clients and waits for the workers.
+// withClients connects the clients and calls f. It then closes the clients and waits for the
+// workers.
 func withClients(ctx context.Context, config Config, f func(*run, context.Context) error) (*run, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	r := &run{
@@ -131,7 +132,7 @@ func (r *run) run(ctx context.Context) error {
 	healed := r.Log.Now()
 	recovered := r.until(ctx, r.Recovery, func() bool { return time.Duration(r.lastGrant.Load()) > healed })
 	r.over.Store(true)
-	if err := wait(ctx, 3*r.Recovery, &r.workers); err != nil { // an acquisition, an extension and a release
+	if err := wait(ctx, 3*r.Recovery, &r.workers); err != nil { // time to acquire, extend and release
 		return err
 	}
 	r.result = Result{Expiry: check.Outcome{Status: check.Skipped, Detail: "there was no grant after the faults"}, ExpiryStart: r.Log.Now()}
@@ -139,7 +140,7 @@ func (r *run) run(ctx context.Context) error {
 		r.result.Expiry.Detail = "-skip-expiry is set, so a holder that hangs may keep the lock forever"
 	} else if recovered {
 		r.workers.Go(func() { r.result.Expiry.Status, r.result.Expiry.Detail = r.expire(ctx) })
-		if err := wait(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // more than all its waits and timeouts
+		if err := wait(ctx, 12*(r.ttl+r.Recovery), &r.workers); err != nil { // exceeds all timeouts in expire
 			return err
 		}
 	}
@@ -159,7 +160,8 @@ func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) 
 
 var errHung = fmt.Errorf("a call to the driver has not returned %v after its context ended", hangAfter)
 
-// wait waits for goroutines that should return within d.
+// wait waits for the groups, which should finish within d. It returns errHung if they take
+// hangAfter longer, or the cause of ctx if ctx ends first.
 func wait(ctx context.Context, d time.Duration, groups ...*sync.WaitGroup) error {
 	done := make(chan struct{})
 	go func() {
@@ -193,7 +195,6 @@ func (r *run) holder(ctx context.Context, s *plan.Step) (nodes, clients []int) {
 	return nodes, clients
 }
 
-// begin starts a fault on a node or client.
 func (r *run) begin(ctx context.Context, s *plan.Step, target int) (end func(), err error) {
 	if fault, _ := plan.Find(s.Fault); fault.On != plan.Clients {
 		return r.Cluster.Begin(s, target)
