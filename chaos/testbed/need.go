@@ -1,5 +1,5 @@
-// Package testbed says which tests must run. The packages below it have servers and
-// networks that misbehave.
+// Package testbed decides whether a test is skipped or fails when a program that it needs is
+// missing. Its subpackages provide servers and networks with fault injection.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package testbed
@@ -11,12 +11,12 @@ import (
 	"testing"
 )
 
-// requireEnv names the layers, separated by commas, whose tests must run: a machine
-// that lacks something for them fails instead of skipping.
+// requireEnv holds a comma-separated list of test layers, such as "process,docker". Tests of these
+// layers fail instead of being skipped if a prerequisite is missing.
 const requireEnv = "REDLOCK_REQUIRE"
 
-// Need skips the test if err, the reason why the layer cannot run here, is not nil. It
-// fails the test instead if the environment variable REDLOCK_REQUIRE contains the layer.
+// Need skips the test if err is not nil. err says why tests of the layer, such as "docker", cannot
+// run here. If the environment variable REDLOCK_REQUIRE lists the layer, Need fails the test.
 func Need(tb testing.TB, layer string, err error) {
 	tb.Helper()
 	required := os.Getenv(requireEnv)

@@ -2,5 +2,5 @@ package testbed
 
 import "github.com/quorumlock/redlock/internal/race"
 
-// Race says whether the race detector is on, with which simulations take ten times as long.
+// Race reports whether the race detector is enabled. It makes simulations about ten times slower.
 const Race = race.Enabled

@@ -7,8 +7,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/stall"
 )
 
-// Stalls returns a function that reports the total time since the call for which this
-// process was not scheduled. It measures until the test ends.
+// Stalls measures, until the test ends, how long this process is not scheduled. The returned
+// function reports the total so far.
 //
 // Package soak uses it to mark a run as inconclusive. Do not use it to extend a time limit.
 func Stalls(tb testing.TB) (stalled func() time.Duration) {

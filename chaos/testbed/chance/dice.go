@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Dice draw numbers that depend on a seed and on what they are drawn for, not on what was drawn
-// before: each goroutine gets the same numbers, in whatever order the goroutines run.
+// Dice is a stateless source of random numbers. A result depends only on the seed and on the keys
+// passed to For and ForText, so it is the same in whatever order goroutines run.
 type Dice uint64
 
-// For returns the dice for something that numbers identify.
+// For derives new dice from d and the given numeric keys.
 func (d Dice) For(what ...uint64) Dice {
 	h := uint64(d)
 	for _, w := range what {
@@ -19,7 +19,7 @@ func (d Dice) For(what ...uint64) Dice {
 	return Dice(h)
 }
 
-// ForText returns the dice for something with a name.
+// ForText derives new dice from d and a string key.
 func (d Dice) ForText(s string) Dice {
 	h := uint64(14695981039346656037)
 	for i := range len(s) {
@@ -40,7 +40,7 @@ func (d Dice) Int(n int) int {
 	return int(high)
 }
 
-// In returns a duration from least to most, to the nanosecond; least, if that is more.
+// In returns a duration in [least, most]. It returns least if the range is empty.
 func (d Dice) In(least, most time.Duration) time.Duration {
 	if most <= least {
 		return least

@@ -1,6 +1,6 @@
-// Package daemon runs a database server in a temporary folder: as an unprivileged user
-// where this process is root, since such servers refuse to run as root, and without
-// leaving anything behind, whatever becomes of this process.
+// Package daemon runs a database server in a temporary folder. If this process is root, the server
+// runs as an unprivileged user, because such servers refuse to run as root. The server ends with
+// this process, even after a crash.
 package daemon
 
 import (
@@ -24,13 +24,13 @@ import (
 const (
 	startTimeout  = 3 * time.Minute // initdb needs seconds of CPU time
 	endTimeout    = time.Minute
-	outputTimeout = endTimeout / 2 // for a child of the program that keeps its output open
+	outputTimeout = endTimeout / 2 // in case a child process keeps the output pipe open
 )
 
 const pollEvery = 5 * time.Millisecond
 
-// Find returns the path of a program that is in PATH or in one of the folders, which
-// may be patterns; of several that match, the last.
+// Find looks for a program in PATH and then in the folders, which may be glob patterns. If a
+// pattern matches several programs, Find returns the last in lexical order.
 func Find(program string, folders ...string) (string, error) {
 	if runtime.GOOS != "linux" {
 		return "", fmt.Errorf("daemon: %s runs on Linux only", program)
@@ -40,7 +40,7 @@ func Find(program string, folders ...string) (string, error) {
 		return path, nil
 	}
 	for _, folder := range folders {
-		found, _ := filepath.Glob(filepath.Join(folder, program)) // the patterns are right
+		found, _ := filepath.Glob(filepath.Join(folder, program)) // fails only for a bad pattern
 		if len(found) > 0 {
 			return found[len(found)-1], nil
 		}
@@ -51,17 +51,17 @@ func Find(program string, folders ...string) (string, error) {
 // A Daemon is a folder and the programs that run in it, one at a time.
 type Daemon struct {
 	folder *scratch.Folder
-	user   *account // nil: this process's
+	user   *account // nil to run as the current user
 	end    syscall.Signal
 	log    process.Tail
-	child  *process.Child // the latest
+	child  *process.Child // the most recently started program
 }
 
 // An account is a user of this machine.
 type account struct{ uid, gid uint32 }
 
-// New makes the folder. end is the signal that ends the server at once; the kernel sends
-// it, too, when this process is gone. The caller must call Stop.
+// New creates the folder. end is the signal that stops the server immediately. The kernel also
+// sends that signal when this process exits. The caller must call Stop.
 func New(end syscall.Signal) (*Daemon, error) {
 	folder, err := scratch.New()
 	if err != nil {
@@ -74,7 +74,8 @@ func New(end syscall.Signal) (*Daemon, error) {
 	return d, nil
 }
 
-// prepare makes the server's folder, inside the one that stays this process's.
+// prepare creates the server's data folder inside the scratch folder. If this process is root, it
+// makes the unprivileged user the owner of the data folder.
 func (d *Daemon) prepare() error {
 	if err := os.Mkdir(d.Dir(), 0o700); err != nil || os.Geteuid() != 0 {
 		return err
@@ -102,10 +103,10 @@ func unprivileged() (*account, error) {
 	return &account{uint32(uid), uint32(gid)}, err
 }
 
-// Dir returns the server's folder, which nobody but its user and root can enter.
+// Dir returns the server's folder, which only the server's user and root can enter.
 func (d *Daemon) Dir() string { return filepath.Join(d.folder.Path(), "data") }
 
-// Run runs a program to its end; ctx bounds that.
+// Run runs a program and waits for it to exit. It kills the program if ctx ends first.
 func (d *Daemon) Run(ctx context.Context, command ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -152,7 +153,7 @@ func (d *Daemon) spawn(command []string) error {
 	return err
 }
 
-// explain adds to an error what the program has printed.
+// explain adds the program's output to a non-nil error.
 func (d *Daemon) explain(command []string, err error) error {
 	if err == nil {
 		return nil

@@ -18,8 +18,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/postgres"
 )
 
-// helperEnv makes the test binary a program that starts the server which it names,
-// prints its DSN, and ends with its standard input.
+// helperEnv names a server. If it is set, the test binary starts that server, prints its DSN, and
+// exits when standard input is closed.
 const helperEnv = "REDLOCK_DAEMON_HELPER"
 
 type server interface {
@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 	_, _ = io.ReadAll(os.Stdin)
 }
 
-// running returns the processes whose arguments or folders contain a path.
+// running returns the processes whose arguments or working directory contain path.
 func running(t *testing.T, path string) (found []string) {
 	t.Helper()
 	processes, err := filepath.Glob("/proc/[0-9]*")
@@ -64,7 +64,7 @@ func running(t *testing.T, path string) (found []string) {
 	return found
 }
 
-// folder returns that of the server, which its DSN names.
+// folder extracts the server's scratch folder from its DSN.
 func folder(t *testing.T, dsn string) string {
 	t.Helper()
 	at := strings.Index(dsn, os.TempDir())

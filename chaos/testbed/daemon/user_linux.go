@@ -2,7 +2,7 @@ package daemon
 
 import "syscall"
 
-// attributes makes a process run as a user, and end with this one by a signal.
+// attributes makes a child run as the given user and receive the signal end when its parent exits.
 func attributes(as *account, end syscall.Signal) *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Pdeathsig: end}
 	if as != nil {

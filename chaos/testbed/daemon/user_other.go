@@ -4,5 +4,5 @@ package daemon
 
 import "syscall"
 
-// attributes is not reached: process.StartChild works on Linux only, as Find says.
+// attributes is never called, because Find fails on systems other than Linux.
 func attributes(*account, syscall.Signal) *syscall.SysProcAttr { return nil }

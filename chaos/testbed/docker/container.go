@@ -22,20 +22,20 @@ const (
 	serverPort   = "6379/tcp"
 )
 
-// Config says what runs in a container.
+// Config describes the server in a container.
 type Config struct {
-	// Image is one whose entry point is a server, or passes arguments that
-	// begin with "-" to one, as the official images do.
+	// Image is the Docker image. Its entry point must be a server, or pass arguments that begin
+	// with "-" to a server, as the official images do.
 	Image string
 
-	// AppendOnly makes the server write every change to disk before it
-	// answers, so that a restart that keeps the data forgets nothing.
+	// AppendOnly makes the server sync every write to disk before it replies, so that Restart(true)
+	// loses no data.
 	AppendOnly bool
 
 	// Env is the environment, as "KEY=value".
 	Env []string
 
-	// Files are files of this machine by where they are mounted, read-only.
+	// Files maps paths in the container to host files, which are mounted there read-only.
 	Files map[string]string
 }
 
@@ -50,17 +50,17 @@ func (c *Config) arguments() []string {
 	return args
 }
 
-// A Container is a server in a container, over all its restarts. Its methods are
-// safe for concurrent use. Use [Engine.Start].
+// A Container is a server in a Docker container. It stays valid across restarts, and its methods
+// are safe for concurrent use. Create a Container with [Engine.Start].
 type Container struct {
 	engine   *Engine
 	config   Config
-	hostPort int                    // zero: Docker chooses at every start
-	addr     atomic.Pointer[string] // nil: nowhere
+	hostPort int                    // if zero, Docker picks a port at every start
+	addr     atomic.Pointer[string] // nil while the server is unreachable
 
-	mu     sync.Mutex // held by what changes the state, while it waits for the engine
+	mu     sync.Mutex // serializes state changes, including their Docker requests
 	id     string     // guarded by mu
-	server string     // guarded by mu: the run_id of the process that answered last
+	server string     // guarded by mu: the run_id from the last successful check
 }
 
 // Start runs a server and returns when it answers; ctx bounds that wait.
@@ -81,11 +81,12 @@ func (e *Engine) Start(ctx context.Context, config Config) (*Container, error) {
 	return c, nil
 }
 
-// createLocked makes a new container. What is left of a failure bears the label.
+// createLocked creates and starts a container. If it fails, any leftover container has the engine's
+// label, so Engine.Close removes it.
 func (c *Container) createLocked(ctx context.Context) error {
 	e := c.engine
 	repository, tag := c.config.Image, ""
-	// A colon before the last slash is that of a registry's port.
+	// A colon before the last slash separates a registry's port, not a tag.
 	if i := strings.LastIndexByte(repository, ':'); i > strings.LastIndexByte(repository, '/') {
 		repository, tag = repository[:i], repository[i+1:]
 	}
@@ -97,7 +98,7 @@ func (c *Container) createLocked(ctx context.Context) error {
 		PortBindings: map[api.Port][]api.PortBinding{serverPort: {{HostIP: "127.0.0.1", HostPort: strconv.Itoa(c.hostPort)}}},
 		Labels:       map[string]string{Label: e.run},
 	}, func(host *api.HostConfig) {
-		host.PublishAllPorts = false // on the loopback only
+		host.PublishAllPorts = false // publish on loopback only
 		for target, source := range c.config.Files {
 			host.Mounts = append(host.Mounts, api.HostMount{Type: "bind", Source: source, Target: target, ReadOnly: true})
 		}
@@ -109,7 +110,7 @@ func (c *Container) createLocked(ctx context.Context) error {
 	return c.readyLocked(ctx)
 }
 
-// readyLocked waits until the server answers, and finds out where.
+// readyLocked waits until the server answers, and records its address.
 func (c *Container) readyLocked(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -132,14 +133,14 @@ func (c *Container) readyLocked(ctx context.Context) error {
 	}
 }
 
-// identifyLocked asks the server for its run_id.
+// identifyLocked records the server's address and run_id if the server is ready.
 func (c *Container) identifyLocked(it *api.Container) error {
 	bindings := it.NetworkSettings.Ports[serverPort]
 	if len(bindings) == 0 {
 		return errors.New("no port is published")
 	}
 	addr := bindings[0].HostIP + ":" + bindings[0].HostPort
-	if _, err := process.Do(addr, "PING"); err != nil { // refused while data is being loaded, unlike INFO
+	if _, err := process.Do(addr, "PING"); err != nil { // unlike INFO, PING fails while data loads
 		return err
 	}
 	server, err := runID(addr)
@@ -151,7 +152,7 @@ func (c *Container) identifyLocked(it *api.Container) error {
 	return nil
 }
 
-// runID returns what a server calls itself, anew with every start.
+// runID returns the server's run_id, which changes with every start.
 func runID(addr string) (string, error) {
 	reply, err := process.Do(addr, "INFO", "server")
 	if err != nil {
@@ -166,7 +167,7 @@ func runID(addr string) (string, error) {
 	return id, nil
 }
 
-// log returns the end of what the container printed.
+// log returns the last 20 lines of the container's output.
 func (c *Container) log(ctx context.Context) string {
 	var b strings.Builder
 	_ = c.engine.pool.Client.Logs(api.LogsOptions{
@@ -175,8 +176,8 @@ func (c *Container) log(ctx context.Context) string {
 	return b.String()
 }
 
-// Addr returns host:port on this machine, which may change with every restart and
-// reconnection. Empty means that the container is down or cut off.
+// Addr returns the server's host:port on this machine, which may change after Restart or Join. It
+// returns "" while the container is down or disconnected.
 func (c *Container) Addr() string {
 	if addr := c.addr.Load(); addr != nil {
 		return *addr
@@ -184,8 +185,8 @@ func (c *Container) Addr() string {
 	return ""
 }
 
-// Kill ends the server with SIGKILL and returns when it is gone. One that has
-// ended already is no error.
+// Kill sends SIGKILL to the server and waits for it to exit. It returns nil if the server has
+// already exited.
 func (c *Container) Kill() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -208,10 +209,9 @@ func (c *Container) killLocked() error {
 	return nil
 }
 
-// Restart kills the server if it runs, and starts it with its data as the kill
-// left it or, unless keep is true, in a new container. With keep, too, a server
-// without AppendOnly has forgotten everything. It fails if what answers is
-// not a new server.
+// Restart kills the server if it is running and starts it again. If keep is true, the server keeps
+// its data folder; otherwise it gets a new container. A server without AppendOnly loses its keys
+// either way. Restart fails if the server's run_id has not changed.
 func (c *Container) Restart(keep bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -261,8 +261,8 @@ func (c *Container) Resume() error {
 	return nil
 }
 
-// Cut takes the container's network away: its connections end and its port is
-// gone, while the server runs on.
+// Cut disconnects the container from its network. The server keeps running, but its connections end
+// and its port becomes unreachable.
 func (c *Container) Cut() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,8 +274,8 @@ func (c *Container) Cut() error {
 	return nil
 }
 
-// Join gives the network back and returns when the server can be reached. It
-// fails if that is another one than before.
+// Join reconnects the container to its network and waits until the server answers. It fails if the
+// server has restarted since Cut.
 func (c *Container) Join() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -293,14 +293,14 @@ func (c *Container) Join() error {
 	return nil
 }
 
-// A State is what the engine says of a container.
+// A State is the state of a container as Docker reports it.
 type State struct {
-	Running bool // a paused one is
+	Running bool // also true while paused
 	Paused  bool
-	Joined  bool // it has a network
+	Joined  bool // connected to a network
 }
 
-// State asks the engine.
+// State returns the container's current state.
 func (c *Container) State() (State, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

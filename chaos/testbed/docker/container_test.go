@@ -13,7 +13,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// open makes the test parallel and returns an engine; after the test nothing of it may be left.
+// open marks the test as parallel and returns an engine. After the test, it checks that no
+// container or network of the engine remains.
 func open(t *testing.T) (e *docker.Engine, image string) {
 	t.Helper()
 	t.Parallel()
@@ -27,7 +28,7 @@ func open(t *testing.T) (e *docker.Engine, image string) {
 	return e, image
 }
 
-// resourcesOf returns the containers and networks of a run.
+// resourcesOf returns the names of the containers and networks of a run.
 func resourcesOf(t *testing.T, run string) (names []string) {
 	t.Helper()
 	client, err := api.NewClientFromEnv()
@@ -104,7 +105,7 @@ func TestAPausedContainerAnswersOnlyAfterThePause(t *testing.T) {
 	require.NoError(t, c.Pause())
 	require.True(t, state(t, c).Paused)
 	answer := make(chan error, 1)
-	go func() { // accepted, and carried out later
+	go func() { // the command is accepted now and executed after Resume
 		_, err := process.Do(c.Addr(), "SET", "k", "v")
 		answer <- err
 	}()

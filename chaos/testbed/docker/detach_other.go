@@ -4,5 +4,5 @@ package docker
 
 import "os/exec"
 
-// detach keeps signals of the terminal from the process, where there are any.
+// detach does nothing on systems without Unix sessions.
 func detach(*exec.Cmd) {}

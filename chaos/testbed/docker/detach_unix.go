@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// detach keeps signals of the terminal from the process.
+// detach runs cmd in its own session, so that terminal signals such as Ctrl-C do not reach it.
 func detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }

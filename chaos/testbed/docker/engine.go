@@ -1,13 +1,12 @@
-// Package docker runs Redis and Valkey servers in containers, each with an
-// address of its own, and does to them what happens to machines: they are
-// killed, paused, cut off and started again with or without their data.
+// Package docker runs Redis and Valkey servers in containers, each with its own address. A
+// container can be killed, paused, disconnected, and restarted with or without its data.
 //
 //	e, err := docker.Open()
 //	defer e.Close()
 //	c, err := e.Start(ctx, docker.Config{Image: "redis:8"})
 //
-// Everything that an [Engine] makes bears its label and is removed by Close, or
-// soon after the end of this process, whatever ended it. Nothing else is touched.
+// An [Engine] labels every container and network that it creates. They are removed by Close, or
+// soon after this process exits, even after a crash. Other Docker resources are never touched.
 package docker
 
 import (
@@ -26,8 +25,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
-// ErrUnavailable is the error of a machine without an engine, or of an engine
-// without the image, with what to do about it.
+// ErrUnavailable means that there is no usable Docker engine, or that the image is missing. The
+// error that wraps it gives the details.
 var ErrUnavailable = errors.New("docker: containers cannot run here")
 
 // Label is on every container and every network that this package makes. Its
@@ -41,10 +40,10 @@ const requestTimeout = 2 * time.Minute
 // concurrent use. Use [Open].
 type Engine struct {
 	pool    *dockertest.Pool
-	run     string // the label's value
+	run     string // the value of Label for this engine
 	network *dockertest.Network
 	reaper  *reaper
-	started atomic.Int64 // containers so far
+	started atomic.Int64 // number of containers created
 	ports   *hostPorts
 }
 
@@ -54,9 +53,8 @@ type hostPorts struct {
 	reserved []*port.Reservation // guarded by mu
 }
 
-// Open makes a network in the machine's engine (DOCKER_HOST, or the default
-// socket). The caller must call Close. Without an engine the error is
-// [ErrUnavailable].
+// Open connects to the local Docker engine (DOCKER_HOST, or the default socket) and creates a
+// network. The caller must call Close. Without an engine the error is [ErrUnavailable].
 func Open() (_ *Engine, err error) {
 	pool, err := connect()
 	if err != nil {
@@ -80,7 +78,7 @@ func connect() (*dockertest.Pool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	// Ports are published on the loopback, and files of this machine mounted.
+	// The engine must be local, because containers publish loopback ports and mount local files.
 	for _, far := range []string{"ssh://", "tcp://", "http://", "https://"} {
 		if strings.HasPrefix(pool.Client.Endpoint(), far) {
 			return nil, fmt.Errorf("%w: the engine at %s may be on another machine, want one with a socket on this one", ErrUnavailable, pool.Client.Endpoint())
@@ -93,11 +91,11 @@ func connect() (*dockertest.Pool, error) {
 	return pool, nil
 }
 
-// Run returns the value of the [Label] of what the engine makes.
+// Run returns the value of [Label] on the engine's containers and network.
 func (e *Engine) Run() string { return e.run }
 
-// Has returns nil if the image is on this machine, or [ErrUnavailable]. It never
-// pulls one: what runs here is for the user to choose.
+// Has returns nil if the image is on this machine, and otherwise [ErrUnavailable]. It never pulls
+// an image, so that the user decides which images run.
 func (e *Engine) Has(image string) error {
 	_, err := e.pool.Client.InspectImage(image)
 	if errors.Is(err, api.ErrNoSuchImage) {
@@ -109,13 +107,13 @@ func (e *Engine) Has(image string) error {
 	return nil
 }
 
-// Close removes all that the engine has made. Calling it again does no harm.
+// Close removes the engine's containers and network. It is safe to call more than once.
 func (e *Engine) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	_, err := remove(ctx, e.pool.Client, e.run)
 	if err != nil {
-		return err // the reaper goes on trying
+		return err // the reaper retries after this process exits
 	}
 	e.ports.release()
 	return e.reaper.dismiss()
@@ -147,8 +145,8 @@ func (h *hostPorts) release() {
 	h.reserved = nil
 }
 
-// remove removes what bears the label of the run: containers with their volumes,
-// and then networks. It returns how many there were.
+// remove removes the containers (with their volumes) and then the networks that have the run's
+// label. It returns how many it found.
 func remove(ctx context.Context, client *api.Client, run string) (found int, err error) {
 	label := map[string][]string{"label": {Label + "=" + run}}
 	containers, err := client.ListContainers(api.ListContainersOptions{All: true, Filters: label, Context: ctx})

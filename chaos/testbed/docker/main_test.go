@@ -18,8 +18,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/docker"
 )
 
-// helperEnv makes the test binary a program that starts a container of the
-// variable's image and then ends, or is ended.
+// helperEnv names an image. If it is set, the test binary calls runHelper instead of running tests.
 const helperEnv = "REDLOCK_DOCKER_HELPER"
 
 func TestMain(m *testing.M) {
@@ -29,7 +28,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// runHelper prints the engine's run, waits until its standard input ends, and panics.
+// runHelper starts a container, prints the engine's run ID, waits until standard input is closed,
+// and panics.
 func runHelper(image string) {
 	e, err := docker.Open()
 	if err == nil {
@@ -68,7 +68,7 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 				require.NoError(t, stdin.Close())
 			case "is killed":
 				require.NoError(t, helper.Process.Kill())
-			case "is interrupted": // nothing catches it
+			case "is interrupted": // the helper has no SIGINT handler
 				require.NoError(t, helper.Process.Signal(syscall.SIGINT))
 			}
 			_ = helper.Wait()
@@ -82,7 +82,7 @@ func TestNothingIsLeftBehindWhateverEndsTheProgram(t *testing.T) {
 	require.True(t, it.State.Running)
 }
 
-// startUnrelated returns a container that is none of ours.
+// startUnrelated starts a container without this package's label, which cleanup must not remove.
 func startUnrelated(t *testing.T, image string) (id string) {
 	t.Helper()
 	client, err := api.NewClientFromEnv()

@@ -12,21 +12,20 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// reaperRole is that of a reaper; its argument names the run.
+// reaperRole is the reexec role of the reaper process. Its argument is the engine's run ID.
 const reaperRole = "docker-reaper"
 
 func init() { reexec.Register(reaperRole, reap) }
 
-// A reaper is a process that removes what an engine has made once the engine's
-// process is gone: after a panic or SIGKILL nothing else could. It lives in a
-// session of its own, so that Ctrl-C does not reach it, and notices the end by its
-// standard input.
+// A reaper is a child process that removes an engine's containers and network if the parent exits
+// without calling Close, for example after a panic or SIGKILL. It detects the exit as EOF on its
+// standard input. It runs in its own session, so that Ctrl-C does not reach it.
 type reaper struct {
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
 }
 
-const dismissed = '.' // what a reaper is sent that has nothing to do
+const dismissed = '.' // sent to the reaper to make it exit without cleaning up
 
 func startReaper(run string) (*reaper, error) {
 	cmd, err := reexec.Command(reaperRole, run)
@@ -45,7 +44,7 @@ func startReaper(run string) (*reaper, error) {
 	return r, nil
 }
 
-// dismiss ends the reaper and returns when it has ended.
+// dismiss makes the reaper exit without cleaning up, and waits for it.
 func (r *reaper) dismiss() error {
 	if r.cmd.ProcessState != nil {
 		return nil
@@ -59,13 +58,13 @@ func (r *reaper) dismiss() error {
 }
 
 const (
-	reapFor   = time.Minute     // at most
-	reapQuiet = 3 * time.Second // so long nothing may appear any more
+	reapFor   = time.Minute     // time limit for the whole cleanup
+	reapQuiet = 3 * time.Second // cleanup ends after finding nothing for this long
 	reapEvery = 100 * time.Millisecond
 )
 
-// reap waits for the end of its parent and removes what there is of the run, also
-// what requests that were under way make of it.
+// reap waits for the parent to exit and removes the run's containers and networks. It keeps polling
+// for a while, because Docker requests that were in flight may still create more.
 func reap(run string) (status int) {
 	input, _ := io.ReadAll(os.Stdin)
 	if len(input) > 0 {

@@ -8,16 +8,15 @@ import (
 )
 
 const (
-	// imageEnv names the image that tests run, as docker-compose.yml does.
+	// imageEnv selects the image for tests. docker-compose.yml reads the same variable.
 	imageEnv = "REDLOCK_IMAGE"
 
-	testImage = "redlock-chaos:test" // what chaos/testbed/docker/image makes
+	testImage = "redlock-chaos:test" // built by chaos/testbed/docker/image
 )
 
-// Need returns the image to test with: the one that the environment variable
-// REDLOCK_IMAGE names, or the one that chaos/testbed/docker/image makes. It skips the test,
-// with the reason, on a machine without an engine or that image; it fails the test
-// if the environment variable REDLOCK_REQUIRE contains "docker".
+// Need returns the image for tests: the value of the environment variable REDLOCK_IMAGE, or by
+// default the image that chaos/testbed/docker/image builds. If Docker or the image is missing, Need
+// skips the test, or fails it if REDLOCK_REQUIRE contains "docker".
 func Need(tb testing.TB) (image string) {
 	tb.Helper()
 	if image = os.Getenv(imageEnv); image == "" {

@@ -1,5 +1,5 @@
-// Package mariadb runs a MariaDB server as a process of this machine, in a temporary
-// folder. It is reached through a socket in that folder, and through no network.
+// Package mariadb runs a local MariaDB server in a temporary folder. The server listens only on a
+// Unix socket in that folder.
 package mariadb
 
 import (
@@ -21,11 +21,11 @@ import (
 // A Server is a running MariaDB server. Use [Start].
 type Server struct{ daemon *daemon.Daemon }
 
-// find returns the path of the server's program. Its folder is in root's PATH only.
+// find returns the path of mariadbd. It also searches /usr/sbin, which is only in root's PATH.
 func find() (string, error) { return daemon.Find("mariadbd", "/usr/sbin") }
 
-// Need skips the test, with the reason, on a machine without a MariaDB server; it fails
-// the test if the environment variable REDLOCK_REQUIRE contains "mariadb".
+// Need skips the test if MariaDB is not installed, or fails it if the environment variable
+// REDLOCK_REQUIRE contains "mariadb".
 func Need(tb testing.TB) {
 	tb.Helper()
 	_, err := find()
@@ -60,32 +60,31 @@ func (s *Server) start(ctx context.Context, program string) error {
 	}
 	return s.daemon.Start(ctx, s.ready, program, "--no-defaults",
 		"--datadir="+s.daemon.Dir(), "--socket="+s.socket(), "--skip-networking",
-		"--skip-grant-tables", // there are none: the folder keeps others out
+		"--skip-grant-tables", // no accounts; the folder's permissions restrict access
 		"--init-file="+first,
-		"--innodb-flush-log-at-trx-commit=2", // only a crash of the machine could lose something
+		"--innodb-flush-log-at-trx-commit=2", // skip the fsync at each commit, for speed
 		"--innodb-log-file-size=8M",
 	)
 }
 
 func (s *Server) socket() string { return filepath.Join(s.daemon.Dir(), "socket") }
 
-// ready reports whether the server greets a new connection, with version 10 of the
-// protocol.
+// ready reports whether the server sends a protocol version 10 handshake on a new connection.
 func (s *Server) ready() bool {
 	conn, err := net.DialTimeout("unix", s.socket(), time.Second)
 	if err != nil {
 		return false
 	}
 	defer conn.Close()
-	var greeting [5]byte // length, number, version
+	var greeting [5]byte // 3-byte length, sequence number, protocol version
 	_ = conn.SetDeadline(time.Now().Add(time.Second))
 	_, err = io.ReadFull(conn, greeting[:])
 	return err == nil && greeting[4] == 10
 }
 
-// DSN returns how to connect to the database, with all rights: in the form that
-// go-sql-driver/mysql reads, to which settings can be added ("?clientFoundRows=true").
+// DSN returns a go-sql-driver/mysql connection string with full privileges. Callers may append
+// parameters, such as "?clientFoundRows=true".
 func (s *Server) DSN() string { return fmt.Sprintf("root@unix(%s)/redlock", s.socket()) }
 
-// Stop ends the server and removes what it has stored. Calling it again does nothing.
+// Stop stops the server and deletes its data. Calling it again does nothing.
 func (s *Server) Stop() error { return s.daemon.Stop() }

@@ -1,7 +1,6 @@
-// Package pipe has connections in memory that behave like those of TCP, for what runs in a
-// testing/synctest bubble: a write does not wait for the reader, one side can say that
-// nothing follows, a reset loses what was on its way, and a program that peeks at the socket
-// learns whether there is something to read.
+// Package pipe provides in-memory connections that behave like TCP, for use in a testing/synctest
+// bubble. Writes do not wait for the reader, either side can half-close, a reset discards unread
+// data, and peeking at the socket shows whether it is readable.
 package pipe
 
 import (
@@ -17,7 +16,7 @@ import (
 type Conn struct {
 	in, out *stream
 	addr    address
-	aborts  atomic.Bool // Close resets the connection
+	aborts  atomic.Bool // if true, Close resets the connection
 	closed  atomic.Bool // set before Close wakes a reader, whose next Write must fail
 }
 
@@ -33,8 +32,8 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, c.wrapError("read", err)
 }
 
-// Write implements [net.Conn]. It never waits. To what the other end does not read any more
-// it answers with a reset, as TCP does.
+// Write implements [net.Conn]. It never blocks. As with TCP, writing to a closed peer succeeds and
+// then resets the connection.
 func (c *Conn) Write(b []byte) (int, error) {
 	if c.closed.Load() {
 		return 0, c.wrapError("write", net.ErrClosed)
@@ -49,19 +48,19 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// CloseWrite tells the other end that nothing follows.
+// CloseWrite half-closes the connection. The peer reads io.EOF after the remaining data.
 func (c *Conn) CloseWrite() error {
 	c.out.end(io.EOF)
 	return nil
 }
 
-// SetLinger makes Close reset the connection if sec is 0, like that of a [net.TCPConn].
+// SetLinger makes Close reset the connection if sec is 0, like [net.TCPConn.SetLinger].
 func (c *Conn) SetLinger(sec int) error {
 	c.aborts.Store(sec == 0)
 	return nil
 }
 
-// Close implements [net.Conn]. It resets the connection if something arrived that was not read.
+// Close implements [net.Conn]. It resets the connection if there is unread data.
 func (c *Conn) Close() error {
 	c.closed.Store(true)
 	if unread := c.in.close(); unread || c.aborts.Load() {
@@ -95,7 +94,7 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 }
 
 func (c *Conn) wrapError(op string, err error) error {
-	if err == nil || errors.Is(err, io.EOF) { // as package net returns it
+	if err == nil || errors.Is(err, io.EOF) { // package net does not wrap io.EOF either
 		return err
 	}
 	return &net.OpError{Op: op, Net: c.addr.Network(), Addr: c.addr, Err: err}

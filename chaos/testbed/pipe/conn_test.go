@@ -18,7 +18,7 @@ import (
 func TestWrittenDataArrivesBeforeEOF(t *testing.T) {
 	client, server := pipe.New("server")
 	write(t, client, "one")
-	write(t, client, "two") // nobody reads meanwhile
+	write(t, client, "two") // must not block, although nothing has been read yet
 	require.NoError(t, client.CloseWrite())
 	all, err := io.ReadAll(server)
 	require.NoError(t, err)

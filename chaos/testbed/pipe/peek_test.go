@@ -25,7 +25,7 @@ func TestAPeekSeesWhetherThereIsSomethingToRead(t *testing.T) {
 	require.False(t, isQuiet(t, client))
 }
 
-// isQuiet peeks at the connection as clients do.
+// isQuiet reports whether a read would block. It uses MSG_PEEK, as Redis clients do.
 func isQuiet(t *testing.T, c net.Conn) (quiet bool) {
 	raw, err := c.(syscall.Conn).SyscallConn()
 	require.NoError(t, err)

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// A program that peeks at a socket asks the kernel. Two real sockets answer for all
-// connections: one on which nothing has arrived, and one whose other end is closed.
+// sockets returns two real sockets that stand in for every Conn, because peeking needs a file
+// descriptor. The first is never readable. The second is always readable, as its peer is closed.
 var sockets = sync.OnceValues(func() (quiet, readable int) {
 	pair := func() [2]int {
 		fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
@@ -26,7 +26,7 @@ var sockets = sync.OnceValues(func() (quiet, readable int) {
 	return pair()[0], ended[0]
 })
 
-// SyscallConn implements [syscall.Conn]. What it returns is for peeking only.
+// SyscallConn implements [syscall.Conn]. The result supports only peeking.
 func (c *Conn) SyscallConn() (syscall.RawConn, error) { return socket{c.in}, nil }
 
 type socket struct{ in *stream }

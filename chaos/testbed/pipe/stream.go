@@ -12,14 +12,14 @@ import (
 // A stream is one direction of a connection.
 type stream struct {
 	mu      sync.Mutex
-	changed sync.Cond // tells the reader
+	changed sync.Cond // wakes the reader
 
 	// guarded by mu
-	data          []byte    // written and not read
-	endErr        error     // what the reader gets after data: io.EOF, or a reset; nil: there may be more
-	closed        bool      // by the reader
-	readDeadline  time.Time // zero: none
-	writeDeadline time.Time // zero: none
+	data          []byte    // written but not yet read
+	endErr        error     // io.EOF or a reset, returned after data; nil while open
+	closed        bool      // the reader has closed its end
+	readDeadline  time.Time // zero means no deadline
+	writeDeadline time.Time // zero means no deadline
 }
 
 func newStream() *stream {
@@ -67,7 +67,7 @@ func (s *stream) write(b []byte) (delivered bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.endErr != nil: // the writer said so itself
+	case s.endErr != nil: // the writing end has already closed
 		return false, net.ErrClosed
 	case isPast(s.writeDeadline):
 		return false, os.ErrDeadlineExceeded
@@ -79,7 +79,8 @@ func (s *stream) write(b []byte) (delivered bool, err error) {
 	return true, nil
 }
 
-// end makes err what the reader gets after what was written. A reset loses that.
+// end ends the stream with err. With io.EOF the reader first gets the buffered data, and any other
+// error discards that data.
 func (s *stream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +94,7 @@ func (s *stream) end(err error) {
 	s.changed.Broadcast()
 }
 
-// close ends reading, and reports whether something was left.
+// close closes the reading end, and reports whether there was unread data.
 func (s *stream) close() (unread bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,5 @@
-// Package postgres runs a PostgreSQL server as a process of this machine, in a
-// temporary folder. It is reached through a socket in that folder, and through no
-// network.
+// Package postgres runs a local PostgreSQL server in a temporary folder. The server listens only on
+// a Unix socket in that folder.
 package postgres
 
 import (
@@ -20,11 +19,9 @@ import (
 // A Server is a running PostgreSQL server. Use [Start].
 type Server struct{ daemon *daemon.Daemon }
 
-// Folders is a pattern of the folders in which the server's program is looked for if it is not in
-// PATH, which Debian's are not.
+// Folders is a glob pattern of the folders to search if postgres is not in PATH, as on Debian.
 var Folders = "/usr/lib/postgresql/*/bin"
 
-// find returns the path of the server's program.
 func find() (string, error) {
 	path, err := daemon.Find("postgres", Folders)
 	if err != nil {
@@ -33,8 +30,8 @@ func find() (string, error) {
 	return path, nil
 }
 
-// Need skips the test, with the reason, on a machine without a PostgreSQL server; it
-// fails the test if the environment variable REDLOCK_REQUIRE contains "postgres".
+// Need skips the test if PostgreSQL is not installed, or fails it if the environment variable
+// REDLOCK_REQUIRE contains "postgres".
 func Need(tb testing.TB) {
 	tb.Helper()
 	_, err := find()
@@ -48,7 +45,7 @@ func Start(ctx context.Context) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := daemon.New(syscall.SIGQUIT) // with which it also ends its own processes
+	d, err := daemon.New(syscall.SIGQUIT) // immediate shutdown, including child processes
 	if err != nil {
 		return nil, err
 	}
@@ -68,24 +65,24 @@ func (s *Server) start(ctx context.Context, program string) error {
 	}
 	return s.daemon.Start(ctx, s.ready, program, "-D", dir, "-k", dir, "-p", "5432",
 		"-c", "listen_addresses=",
-		"-c", "fsync=off", // only a crash of the machine could lose something
-		"-c", "dynamic_shared_memory_type=mmap", // in the folder, where it does not outlive the server
+		"-c", "fsync=off", // faster; only a machine crash could lose data
+		"-c", "dynamic_shared_memory_type=mmap", // uses files in dir, which Stop removes
 	)
 }
 
-// ready reports whether the server accepts connections: the eighth line of its pid file
-// says so, which is where pg_ctl looks.
+// ready reports whether the server accepts connections. Like pg_ctl, it reads the status from the
+// eighth line of the pid file.
 func (s *Server) ready() bool {
 	text, err := os.ReadFile(filepath.Join(s.daemon.Dir(), "postmaster.pid"))
 	lines := strings.Split(string(text), "\n")
 	return err == nil && len(lines) > 7 && strings.TrimSpace(lines[7]) == "ready"
 }
 
-// DSN returns how to connect to the database, as a superuser: in the form that pgx, lib/pq
-// and psql read, to which more settings can be added (" application_name=job").
+// DSN returns a superuser connection string for pgx, lib/pq or psql. Callers may append settings,
+// such as " application_name=job".
 func (s *Server) DSN() string {
 	return fmt.Sprintf("host=%s port=5432 user=postgres dbname=postgres", s.daemon.Dir())
 }
 
-// Stop ends the server and removes what it has stored. Calling it again does nothing.
+// Stop stops the server and deletes its data. Calling it again does nothing.
 func (s *Server) Stop() error { return s.daemon.Stop() }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A recordingT is a test that hears how another would end.
+// A recordingT records the messages of Skipf and Fatalf instead of ending the test.
 type recordingT struct {
 	testing.TB
 	skipped, failed string

@@ -15,8 +15,7 @@ import (
 	"time"
 )
 
-// An Authority is a certificate for 127.0.0.1 that vouches for itself, for servers with
-// TLS.
+// An Authority is a self-signed certificate for 127.0.0.1, for TLS servers.
 type Authority struct {
 	PEM []byte // the certificate
 
@@ -25,18 +24,18 @@ type Authority struct {
 	certFile, keyFile string
 }
 
-// Client returns the configuration of a client that trusts the authority and nobody else.
+// Client returns a TLS client configuration that trusts only this certificate.
 func (a *Authority) Client() *tls.Config {
 	return &tls.Config{RootCAs: a.pool, MinVersion: tls.VersionTLS12}
 }
 
-// Server returns the configuration of a server with the authority's certificate, which asks
-// clients for none.
+// Server returns a TLS server configuration that presents the certificate and does not request
+// client certificates.
 func (a *Authority) Server() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{a.certificate}, MinVersion: tls.VersionTLS12}
 }
 
-// arguments returns those of a redis-server that does the same at a port.
+// arguments returns the redis-server arguments for serving TLS on port with this certificate.
 func (a *Authority) arguments(port int) []string {
 	return []string{
 		"--tls-port", strconv.Itoa(port), "--tls-auth-clients", "no",
@@ -44,7 +43,8 @@ func (a *Authority) arguments(port int) []string {
 	}
 }
 
-// NewAuthority makes an authority whose files are in a folder. It lasts for 30 days.
+// NewAuthority creates a certificate that is valid for 30 days, and writes it and its key to
+// folder.
 func NewAuthority(folder string) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

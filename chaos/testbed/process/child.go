@@ -9,28 +9,24 @@ import (
 	"time"
 )
 
-// A Child is a process of any program, which can be stopped, continued and
-// killed as servers can be, and which the kernel kills when this program ends, with
-// the Pdeathsig of the command's SysProcAttr if that is set.
-// Its methods are safe for concurrent use, but Pause and Resume for one caller
-// at a time.
+// A Child is a child process that can be paused, resumed and killed. When this program exits, the
+// kernel sends the child SIGKILL, or the Pdeathsig of the command's SysProcAttr if that is set. The
+// methods are safe for concurrent use, except that calls to Pause and Resume must not overlap.
 //
-// The methods of a nil Child, which never started, do as those of an ended one,
-// except for Ended and Status.
+// A nil Child behaves like a process that has exited, but Ended and Status must not be called on
+// it.
 type Child struct {
 	cmd    *exec.Cmd
 	ended  chan struct{} // closed when the process is gone
-	status error         // how it ended; read after ended is closed
+	status error         // result of cmd.Wait; valid after ended is closed
 }
 
-// StartChild starts cmd, whose Wait the Child calls: a pipe for its output has to
-// be the caller's own (os.Pipe), since that of StdoutPipe is closed when the
-// process ends, with what was not read yet.
+// StartChild starts cmd and calls cmd.Wait in the background. To read the output, use os.Pipe
+// instead of cmd.StdoutPipe, because Wait closes the latter and discards unread data.
 //
-// The kernel kills it with SIGKILL when its parent is gone, and takes for its
-// parent the thread that forked, not the whole program. Go ends threads when it
-// likes, so the process is started from one that is kept for it: the goroutine
-// is locked to its thread and waits there for the process to end.
+// Linux sends the parent-death signal when the forking thread exits, not the whole program, and Go
+// may end a thread at any time. So StartChild forks from a goroutine that stays locked to its
+// thread until the child exits.
 func StartChild(cmd *exec.Cmd) (*Child, error) {
 	if !supported {
 		return nil, fmt.Errorf("process: %s: processes are stopped and killed on Linux only", cmd.Path)
@@ -62,30 +58,28 @@ func (c *Child) Pid() int {
 	return c.cmd.Process.Pid
 }
 
-// Ended is closed when the process is gone.
+// Ended returns a channel that is closed when the process has exited.
 func (c *Child) Ended() <-chan struct{} { return c.ended }
 
-// Status returns how the process ended, nil for exit status 0. Only after Ended
-// was closed does it mean anything.
+// Status returns the result of cmd.Wait, which is nil for exit status 0. It is valid only after the
+// channel from Ended is closed.
 func (c *Child) Status() error { return c.status }
 
-// Kill ends the process with SIGKILL, also a paused one, and returns when it is
-// gone. One that has ended already is no error.
+// Kill sends SIGKILL and waits for the process to exit, even if it is paused. It returns nil if the
+// process has already exited.
 func (c *Child) Kill() error { return c.end(os.Kill, killTimeout) }
 
-// End sends the process a signal that asks it to end, and kills it if it is still there
-// after a time. It returns when the process is gone; one that has ended already is no
-// error.
+// End sends the signal and waits for the process to exit. After the timeout it kills the process.
+// It returns nil if the process has already exited.
 func (c *Child) End(signal os.Signal, timeout time.Duration) error {
-	_ = c.signal(signalContinue) // a stopped process takes no SIGTERM
+	_ = c.signal(signalContinue) // a stopped process cannot handle SIGTERM
 	if err := c.end(signal, timeout); err != nil {
 		return c.Kill()
 	}
 	return nil
 }
 
-// Pause stops the process with SIGSTOP and returns when the kernel says that it
-// is stopped.
+// Pause sends SIGSTOP and waits until the kernel reports the process as stopped.
 func (c *Child) Pause() error {
 	if err := c.signal(signalStop); err != nil {
 		return err
@@ -105,7 +99,7 @@ func (c *Child) Pause() error {
 	}
 }
 
-// Resume continues it with SIGCONT.
+// Resume continues the process with SIGCONT.
 func (c *Child) Resume() error { return c.signal(signalContinue) }
 
 func (c *Child) alive() bool {
@@ -132,8 +126,7 @@ func (c *Child) signal(signal os.Signal) error {
 	return nil
 }
 
-// end sends a signal and waits until the process is gone. One that is gone
-// already is no error.
+// end sends a signal and waits for the process to exit. It returns nil if it has already exited.
 func (c *Child) end(signal os.Signal, timeout time.Duration) error {
 	if err := c.signal(signal); err != nil && !errors.Is(err, ErrNotRunning) {
 		return err

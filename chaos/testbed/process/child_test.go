@@ -50,7 +50,7 @@ func TestChildPausesAndResumesAndItsOutputSurvivesItsExit(t *testing.T) {
 
 	ask("three")
 	require.NoError(t, out.Close())
-	<-c.Ended() // with "three" said, but not read
+	<-c.Ended() // the child exits before its last line is read
 	require.NoError(t, c.Status())
 	line, err = lines.ReadString('\n')
 	require.NoError(t, err)

@@ -9,32 +9,30 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/port"
 )
 
-// Config says which server to run and how. The zero value is a redis-server
-// that keeps nothing on disk, at a free port, with a data folder of its own.
+// Config says which server to run and how. The zero value runs redis-server without persistence, on
+// a free port and in a temporary data folder.
 type Config struct {
-	// Command is the program and its first arguments: a path, a name in PATH,
-	// or a wrapper that executes the server in its own place, as chroot and
-	// the dynamic loader do. Nil means redis-server.
+	// Command is the program, as a path or a name in PATH, and its first arguments. It may be a
+	// wrapper that execs the server, such as chroot or the dynamic loader. Nil means redis-server.
 	Command []string
 
-	// Port is where the server listens on 127.0.0.1, the same after every
-	// restart. Zero chooses one that no other process gets while the Server is
-	// in use.
+	// Port is the server's port on 127.0.0.1, which stays the same across restarts. Zero picks a
+	// free port and reserves it until Stop.
 	Port int
 
 	// Dir is an existing folder for the server's data. Empty means a
 	// temporary one, which Stop removes.
 	Dir string
 
-	// AppendOnly makes the server write every change to disk before it
-	// answers, so that a restart that keeps the data forgets nothing.
+	// AppendOnly makes the server sync every write to disk before it replies, so that Restart(true)
+	// loses no data.
 	AppendOnly bool
 
-	// TLS makes the server speak TLS too, at a second port: see [Server.SecureAddr]. Nil
-	// means that it does not. A server that was built without TLS does not start.
+	// TLS, if not nil, makes the server also accept TLS on a second port; see [Server.SecureAddr].
+	// A server that was built without TLS then fails to start.
 	TLS *Authority
 
-	// Args are appended to the server's arguments and win over ours.
+	// Args are appended to the server's arguments and override this package's defaults.
 	Args []string
 
 	// Env is added to the environment, as "KEY=value".
@@ -48,7 +46,7 @@ func (c *Config) command() []string {
 	return c.Command
 }
 
-// arguments returns what follows the command.
+// arguments returns the server's command-line arguments.
 func (c *Config) arguments(ports []*port.Reservation, dir string) []string {
 	args := []string{
 		"--bind", "127.0.0.1",
@@ -57,8 +55,7 @@ func (c *Config) arguments(ports []*port.Reservation, dir string) []string {
 		"--dir", dir,
 		"--save", "",
 		"--appendonly", "no",
-		// A test that fills a machine's memory fails in stranger ways than
-		// one whose server says that it is full.
+		// An OOM error from the server is easier to diagnose than a machine that is out of memory.
 		"--maxmemory", "64mb",
 		"--maxmemory-policy", "noeviction",
 	}
@@ -71,7 +68,7 @@ func (c *Config) arguments(ports []*port.Reservation, dir string) []string {
 	return append(args, c.Args...)
 }
 
-// find returns nil if there is a program to run, or why not.
+// find returns an error if the configured program cannot run on this machine.
 func (c *Config) find() error {
 	if !supported {
 		return errors.New("process: servers run on Linux only")

@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// snapshot is where a server writes its snapshots.
+// snapshot returns the path of the server's RDB file.
 func (s *Server) snapshot() string { return filepath.Join(s.dir, "dump.rdb") }
 
-// Fill makes the server unable to write a snapshot, as if its disk were full, and returns when it
-// knows: then it refuses to change keys, with MISCONF. (A full disk that the append-only file is on
-// ends a server which writes to it before each reply; for that see [Server.Kill].)
+// Fill simulates a full disk by making RDB snapshots fail, and waits until the server rejects
+// writes with MISCONF. To simulate a failed write to the append-only file, use [Server.Kill],
+// because a server with "appendfsync always" exits in that case.
 func (s *Server) Fill() error {
-	// No snapshot replaces a folder.
+	// The server cannot rename its snapshot over a directory, so saving fails.
 	if err := os.MkdirAll(s.snapshot(), 0o700); err != nil {
 		return fmt.Errorf("process: fill: %w", err)
 	}
 	if _, err := s.Do("CONFIG", "SET", "save", "3600 1"); err != nil {
 		return err
 	}
-	if full, err := s.Full(); full || err != nil { // from the last time
+	if full, err := s.Full(); full || err != nil { // still failing since an earlier Fill
 		return err
 	}
 	if _, err := s.Do("BGSAVE"); err != nil {
@@ -36,7 +36,7 @@ func (s *Server) Fill() error {
 	return fmt.Errorf("process: %s: its snapshot did not fail within %v", s, killTimeout)
 }
 
-// Free ends [Server.Fill].
+// Free undoes [Server.Fill].
 func (s *Server) Free() error {
 	if _, err := s.Do("CONFIG", "SET", "save", ""); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (s *Server) Free() error {
 
 // Full reports whether the server refuses to change keys because it cannot write to its disk.
 func (s *Server) Full() (bool, error) {
-	_, err := s.Do("PING") // which such a server refuses, too
+	_, err := s.Do("PING") // PING also fails with MISCONF
 	var failure ReplyError
 	if errors.As(err, &failure) && failure.Code() == "MISCONF" {
 		return true, nil

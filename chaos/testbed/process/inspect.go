@@ -6,29 +6,28 @@ import (
 	"time"
 )
 
-// What PTTL returns instead of a time.
+// Special results of [Server.PTTL].
 const (
 	NoExpiry time.Duration = -1 // the key never expires
 	NoKey    time.Duration = -2 // there is no such key
 )
 
-// Do sends one command to the server over a connection of its own; see the
-// function [Do].
+// Do sends one command to the server over a new connection; see the function [Do].
 func (s *Server) Do(args ...string) (any, error) { return Do(s.Addr(), args...) }
 
-// Get returns the string under key in database 0, and whether there is one.
+// Get returns the string value of key in database 0, and whether the key exists.
 func (s *Server) Get(key string) (string, bool, error) {
 	reply, err := s.Do("GET", key)
 	value, ok := reply.(string)
 	return value, ok, err
 }
 
-// lookScript reads both at one moment: a key may expire, or be replaced, between two commands.
+// lookScript reads a value and its TTL atomically, because a key may change between two commands.
 const lookScript = `local value = redis.call('GET', KEYS[1])
 return value and {value, redis.call('PTTL', KEYS[1])}`
 
-// Look returns the string under key in database 0 of the server at addr, how long the key will
-// live, or [NoExpiry], and whether there is one.
+// Look returns the string value of key in database 0 of the server at addr, its remaining TTL or
+// [NoExpiry], and whether the key exists.
 func Look(addr, key string) (value string, ttl time.Duration, ok bool, err error) {
 	reply, err := Do(addr, "EVAL", lookScript, "1", key)
 	if err != nil || reply == nil {
@@ -43,20 +42,20 @@ func Look(addr, key string) (value string, ttl time.Duration, ok bool, err error
 	return "", 0, false, fmt.Errorf("process: %s answered with %v, want a value and its TTL", addr, reply)
 }
 
-// Dbsize returns how many keys database 0 has, those counted that have expired
-// but that the server has not noticed yet.
+// Dbsize returns the number of keys in database 0, including expired keys that the server has not
+// yet removed.
 func (s *Server) Dbsize() (int, error) {
 	n, err := s.integer("DBSIZE")
 	return int(n), err
 }
 
-// PTTL returns how long key in database 0 will live, [NoExpiry] or [NoKey].
+// PTTL returns the remaining TTL of key in database 0, or [NoExpiry] or [NoKey].
 func (s *Server) PTTL(key string) (time.Duration, error) {
 	ms, err := s.integer("PTTL", key)
 	return durationFromPTTL(ms), err
 }
 
-// durationFromPTTL returns what PTTL said.
+// durationFromPTTL converts a PTTL reply to a duration, NoExpiry or NoKey.
 func durationFromPTTL(ms int64) time.Duration {
 	if ms < 0 {
 		return time.Duration(ms)
@@ -76,10 +75,10 @@ func (s *Server) integer(args ...string) (int64, error) {
 	return n, nil
 }
 
-// ping returns nil if the server at addr carries out commands, or refuses
-// them for want of a password, which Config.Args may have set.
+// ping returns nil if the server at addr is ready. A NOAUTH error counts as ready, because
+// Config.Args may have set a password.
 func ping(addr string) error {
-	_, err := Do(addr, "PING") // refused while data is being loaded
+	_, err := Do(addr, "PING") // fails while the server is loading data
 	var failure ReplyError
 	if errors.As(err, &failure) && failure.Code() == "NOAUTH" {
 		return nil

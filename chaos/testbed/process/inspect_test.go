@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// allBytes has every byte once.
+// allBytes contains each of the 256 byte values once.
 var allBytes = func() string {
 	b := make([]byte, 256)
 	for i := range b {
@@ -23,8 +23,8 @@ var allBytes = func() string {
 	return string(b)
 }()
 
-// serve answers the first command of every connection with the bytes, then
-// closes, like a server that dies.
+// serve starts a fake server that answers the first command of each connection with bytes and then
+// closes the connection.
 func serve(t *testing.T, bytes string) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func serve(t *testing.T, bytes string) (addr string) {
 				return
 			}
 			r := bufio.NewReader(c)
-			for range 3 { // lines of a command without arguments
+			for range 3 { // a command without arguments is three RESP lines
 				_, _ = r.ReadString('\n')
 			}
 			_, _ = c.Write([]byte(bytes))
@@ -114,7 +114,7 @@ func TestInspectionOfKeys(t *testing.T) {
 	require.Error(t, err)
 }
 
-// A key that expires while Look reads it has a TTL, or is absent.
+// If a key expires during Look, the result must be a valid TTL or a missing key.
 func TestLookReadsAtOneMoment(t *testing.T) {
 	s := start(t, process.Config{})
 	_, _, ok, err := process.Look(s.Addr(), "k")
@@ -127,7 +127,7 @@ func TestLookReadsAtOneMoment(t *testing.T) {
 	require.Equal(t, "v", value)
 	require.Equal(t, process.NoExpiry, ttl)
 
-	// TTLs are short so that many keys expire, and grow so that the loop always ends.
+	// Short TTLs make many keys expire mid-test. They grow so that a slow machine also finishes.
 	for seen, round := 0, 0; seen < 300; round++ {
 		_, err := s.Do("SET", "k", "v", "PX", fmt.Sprint(2+round/50))
 		require.NoError(t, err)
@@ -181,12 +181,12 @@ func TestMonitorOfAKilledServerReturnsAnError(t *testing.T) {
 	require.NoError(t, err)
 	defer monitor.Close()
 	set(t, s, "k", "v")
-	require.NoError(t, s.Restart(true)) // so that the mark itself is answered
+	require.NoError(t, s.Restart(true)) // breaks the MONITOR connection, but not later commands
 	_, err = monitor.Commands()
 	require.ErrorContains(t, err, "has ended")
 }
 
-// A server may answer a command before its monitors have the line.
+// A server may reply to a command before it sends that command to its MONITOR clients.
 func TestMonitorWaitsForCommandsThatWereAlreadyAnswered(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -16,8 +16,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// helperEnv makes the test binary a program that starts a server and then ends,
-// or is ended, in the way that the variable's value says.
+// helperEnv, if set, makes the test binary call runHelper with its value instead of running tests.
 const helperEnv = "REDLOCK_PROCESS_HELPER"
 
 // hangGuard limits the wait for an event that must happen.
@@ -30,8 +29,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// runHelper prints the server's pid, waits until its standard input
-// ends, and ends.
+// runHelper starts a server, prints its pid, and exits or panics when standard input is closed.
 func runHelper(how string) {
 	s, err := process.Start(context.Background(), process.Config{})
 	if err == nil && how == "killed while the server is paused" {
@@ -57,7 +55,8 @@ func TestNoServerIsLeftBehind(t *testing.T) {
 			self, err := os.Executable()
 			require.NoError(t, err)
 			helper := exec.Command(self)
-			helper.Env = append(os.Environ(), helperEnv+"="+how, "TMPDIR="+t.TempDir()) // its data folder stays
+			// The helper leaves its data folder behind, so it gets its own TMPDIR.
+			helper.Env = append(os.Environ(), helperEnv+"="+how, "TMPDIR="+t.TempDir())
 			stdin, err := helper.StdinPipe()
 			require.NoError(t, err)
 			stdout, err := helper.StdoutPipe()
@@ -81,8 +80,8 @@ func TestNoServerIsLeftBehind(t *testing.T) {
 	}
 }
 
-// gone reports whether the process has ended, with all its threads. Its entry
-// may stay as a zombie where nobody collects orphans.
+// gone reports whether the process and all its threads have exited. A zombie counts as gone,
+// because some containers have no init process that reaps orphans.
 func gone(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))

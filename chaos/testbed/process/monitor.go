@@ -12,19 +12,19 @@ import (
 	"time"
 )
 
-// maxCommands bounds what a Monitor records.
+// maxCommands is the maximum number of commands that a Monitor records.
 const maxCommands = 1 << 20
 
-// A Command is one that a server carried out.
+// A Command is a command that a server executed.
 type Command struct {
 	Time   time.Time // on the server's clock
 	DB     int
-	Client string   // its address, or "lua" for a call from a script
-	Args   []string // as sent: no escapes, the name in the client's spelling
+	Client string   // the client's address, or "lua" for a call from a script
+	Args   []string // the name and arguments exactly as the client sent them
 }
 
-// A Monitor records every command that a server carries out. Not seen are
-// administrative commands, and those that carry passwords.
+// A Monitor records the commands that a server executes, using MONITOR. Redis omits administrative
+// commands and commands that carry passwords.
 type Monitor struct {
 	addr  string
 	conn  *conn
@@ -32,15 +32,14 @@ type Monitor struct {
 
 	mu       sync.Mutex
 	commands []Command                // guarded by mu
-	marks    map[string]chan struct{} // guarded by mu: closed when seen
-	err      error                    // guarded by mu: why it ended
+	marks    map[string]chan struct{} // guarded by mu: by ECHO marker, closed on its arrival
+	err      error                    // guarded by mu: why recording ended
 }
 
 // Monitor starts recording; see [NewMonitor].
 func (s *Server) Monitor() (*Monitor, error) { return NewMonitor(s.Addr()) }
 
-// NewMonitor starts recording what the server at addr carries out from now on.
-// The caller must call Close.
+// NewMonitor starts recording the commands of the server at addr. The caller must call Close.
 func NewMonitor(addr string) (*Monitor, error) {
 	c, err := dial(addr)
 	if err != nil {
@@ -61,9 +60,8 @@ func NewMonitor(addr string) (*Monitor, error) {
 	return m, nil
 }
 
-// Commands returns what the server has carried out since the Monitor started,
-// in order: everything that was answered before Commands was called is in it.
-// With an error it may be incomplete.
+// Commands returns the recorded commands in order, including every command that the server answered
+// before this call. If the error is not nil, the list may be incomplete.
 func (m *Monitor) Commands() ([]Command, error) {
 	err := m.sync()
 	m.mu.Lock()
@@ -71,7 +69,7 @@ func (m *Monitor) Commands() ([]Command, error) {
 	return slices.Clone(m.commands), err
 }
 
-// sync waits until the record has reached a command sent now.
+// sync sends ECHO with a random marker and waits until the marker appears in the MONITOR stream.
 func (m *Monitor) sync() error {
 	mark, seen := rand.Text(), make(chan struct{})
 	m.mu.Lock()
@@ -92,7 +90,7 @@ func (m *Monitor) sync() error {
 	}
 }
 
-// Close ends the record. What was recorded stays.
+// Close stops recording. Commands still returns the recorded commands, with an error.
 func (m *Monitor) Close() error {
 	err := m.conn.Close()
 	<-m.ended
@@ -139,7 +137,7 @@ func (m *Monitor) add(line string) error {
 	return nil
 }
 
-// parseCommand reads a line of MONITOR's:
+// parseCommand parses a line of MONITOR output:
 //
 //	1339518083.107412 [0 127.0.0.1:60866] "set" "k" "\x00\"\n"
 func parseCommand(line string) (Command, error) {

@@ -15,9 +15,8 @@ const (
 	signalContinue = syscall.SIGCONT
 )
 
-// dieWithParent makes the kernel kill the process when the thread that starts
-// it ends, be it by a panic, by SIGKILL or by os.Exit of its process. A signal that cmd
-// asks for already is kept.
+// dieWithParent makes the kernel kill the child when the thread that started it exits, which
+// includes a panic, SIGKILL or os.Exit of this process. It keeps a Pdeathsig that is already set.
 func dieWithParent(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
@@ -27,14 +26,13 @@ func dieWithParent(cmd *exec.Cmd) {
 	}
 }
 
-// state returns the state of a process as ps shows it: 'T' is stopped, 'Z' has
-// ended.
+// state returns the state letter of a process as ps shows it: 'T' is stopped, 'Z' is a zombie.
 func state(pid int) (byte, error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, err
 	}
-	// "PID (NAME) STATE ...", where NAME may have blanks and brackets.
+	// The format is "PID (NAME) STATE ...", where NAME may contain spaces and parentheses.
 	end := bytes.LastIndexByte(stat, ')')
 	if end < 0 || len(stat) < end+3 {
 		return 0, fmt.Errorf("process: cannot read %q", stat)

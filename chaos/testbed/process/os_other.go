@@ -8,8 +8,7 @@ import (
 	"os/exec"
 )
 
-// The package compiles everywhere, so that `go vet ./...` works on any machine,
-// but nothing gets past Config.find where it is not supported.
+// supported is false, so starting a process fails. These stubs only let the package compile.
 const supported = false
 
 var (

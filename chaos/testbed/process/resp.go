@@ -24,7 +24,7 @@ type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
 
-// Code returns the first word.
+// Code returns the error's first word, such as "NOAUTH".
 func (e ReplyError) Code() string {
 	code, _, _ := strings.Cut(string(e), " ")
 	return code
@@ -54,7 +54,7 @@ type conn struct {
 	r *bufio.Reader
 }
 
-// dial returns a connection that is good for doTimeout.
+// dial returns a connection whose deadline is doTimeout from now.
 func dial(addr string) (*conn, error) {
 	c, err := net.DialTimeout("tcp", addr, doTimeout)
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *conn) do(args []string) (any, error) {
 	return readReply(c.r)
 }
 
-// readReply reads a reply of version 2 of the protocol.
+// readReply reads one RESP2 reply.
 func readReply(r *bufio.Reader) (any, error) {
 	line, err := readLine(r)
 	if err != nil {
@@ -120,7 +120,7 @@ func readString(r *bufio.Reader, n int) (any, error) {
 }
 
 func readArray(r *bufio.Reader, n int) (any, error) {
-	var fields []any // grown, because n is only a promise
+	var fields []any // not preallocated, because n is untrusted
 	for range n {
 		field, err := readReply(r)
 		if err != nil {

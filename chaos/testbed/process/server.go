@@ -1,9 +1,8 @@
-// Package process runs Redis and Valkey servers as processes of this machine and
-// does to them what happens to servers: they are killed, stopped, continued and
-// restarted with or without their data. It also looks into a server without any
-// client library, to check what a client did.
+// Package process runs Redis and Valkey servers as local processes, which can be killed, paused,
+// resumed, and restarted with or without their data. It can also inspect a server without a client
+// library, to verify what a client did.
 //
-// No process is left behind, whatever becomes of the program that started it.
+// The servers exit with the program that started them, even after a crash.
 package process
 
 import (
@@ -27,7 +26,7 @@ import (
 const (
 	startTimeout  = time.Minute
 	killTimeout   = time.Minute
-	outputTimeout = killTimeout / 2 // for a child of the server that keeps its output open
+	outputTimeout = killTimeout / 2 // in case a child process keeps the output pipe open
 )
 
 const (
@@ -35,26 +34,26 @@ const (
 	pollEvery   = time.Millisecond
 )
 
-// ErrNotRunning is the error of doing something to a process that has ended.
+// ErrNotRunning is returned by operations on a process that has exited.
 var ErrNotRunning = errors.New("process: the server is not running")
 
-// A Server is a server at one address with one data folder, over all its
-// restarts. Its methods are safe for concurrent use. Use [Start] or [Nodes].
+// A Server is a server process whose address and data folder stay the same across restarts. Its
+// methods are safe for concurrent use. Create a Server with [Start] or [Nodes].
 type Server struct {
 	config  Config
-	ports   []*port.Reservation // in clear, and with TLS
+	ports   []*port.Reservation // the plain port, then the TLS port if there is one
 	dir     string
-	tempDir *scratch.Folder // dir, if it is a temporary one
+	tempDir *scratch.Folder // nil if Config.Dir is set
 	log     Tail
-	child   atomic.Pointer[Child] // the latest
+	child   atomic.Pointer[Child] // the most recently started process
 
-	mu      sync.Mutex // held by what changes the state, while it waits for the process
+	mu      sync.Mutex // serializes state changes, including their waits for the process
 	stopped bool       // guarded by mu: Stop was called
 }
 
-// Start runs a server and returns once it answers; ctx bounds that wait. The
-// caller must call Stop; if it is killed first, the process is too, and what is left
-// is a temporary folder that the next Start removes.
+// Start runs a server and waits until it answers or ctx ends. The caller must call Stop. If the
+// calling program is killed first, the server dies too, and a later run removes its temporary
+// folder.
 func Start(ctx context.Context, config Config) (*Server, error) {
 	if err := config.find(); err != nil {
 		return nil, err
@@ -70,7 +69,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	return s, nil
 }
 
-// prepare gets the server's ports and its folder.
+// prepare reserves the server's ports and creates its temporary folder, if it needs one.
 func (s *Server) prepare() error {
 	numbers := []int{s.config.Port}
 	if s.config.TLS != nil {
@@ -93,8 +92,7 @@ func (s *Server) prepare() error {
 	return err
 }
 
-// launch starts the process and waits until it answers. If that fails no
-// process is left.
+// launch starts the process and waits until it answers. On failure it kills the process.
 func (s *Server) launch(ctx context.Context) error {
 	child, err := spawn(&s.config, s.ports, s.dir, &s.log)
 	if err != nil {
@@ -107,7 +105,6 @@ func (s *Server) launch(ctx context.Context) error {
 	return nil
 }
 
-// spawn starts a server.
 func spawn(config *Config, ports []*port.Reservation, dir string, log *Tail) (*Child, error) {
 	args := slices.Concat(config.command(), config.arguments(ports, dir))
 	cmd := exec.Command(args[0], args[1:]...)
@@ -154,10 +151,10 @@ func (s *Server) String() string { return s.Addr() }
 // Dir returns the data folder.
 func (s *Server) Dir() string { return s.dir }
 
-// Pid returns the process id, of the last process if none is running.
+// Pid returns the ID of the most recently started process, which may have exited.
 func (s *Server) Pid() int { return s.child.Load().Pid() }
 
-// Alive reports whether the process exists. A paused one does.
+// Alive reports whether the process is running or paused.
 func (s *Server) Alive() bool { return s.child.Load().alive() }
 
 // Paused reports whether the kernel has stopped the process.
@@ -166,36 +163,34 @@ func (s *Server) Paused() (bool, error) {
 	return state == 'T', err
 }
 
-// Log returns the end of what the server has printed, over all restarts.
+// Log returns the most recent output of the server, across restarts.
 func (s *Server) Log() string { return s.log.String() }
 
-// Kill ends the process with SIGKILL and returns when it is gone. A process
-// that has ended already is no error.
+// Kill sends SIGKILL and waits for the process to exit. It returns nil if it has already exited.
 func (s *Server) Kill() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.child.Load().Kill()
 }
 
-// Pause stops the process with SIGSTOP and returns when it is stopped: from then
-// on the kernel accepts connections and takes bytes, and nothing is answered.
+// Pause sends SIGSTOP and waits until the process has stopped. The kernel still accepts connections
+// and buffers requests, but the server does not reply.
 func (s *Server) Pause() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.child.Load().Pause()
 }
 
-// Resume continues a paused process, which then carries out what has arrived.
-// It does nothing to a process that is not paused.
+// Resume continues a paused process, which then executes the buffered requests. It does nothing to
+// a process that is not paused.
 func (s *Server) Resume() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.child.Load().Resume()
 }
 
-// Restart kills the process if there is one, and starts it at the same address,
-// with its data folder as the kill left it or, unless keep is true, without
-// data. With keep, too, a server without AppendOnly has forgotten everything.
+// Restart kills the process if it is running, and starts it at the same address. Unless keep is
+// true, it first deletes the data files. A server without AppendOnly loses its keys either way.
 func (s *Server) Restart(keep bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,8 +208,7 @@ func (s *Server) Restart(keep bool) error {
 	return s.launch(context.Background())
 }
 
-// removeData deletes what servers keep in their folder, and nothing else: it may be
-// the caller's.
+// removeData deletes only the server's data files, because dir may belong to the caller.
 func removeData(dir string) error {
 	for _, name := range []string{"appendonlydir", "appendonly.aof", "dump.rdb"} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
@@ -224,9 +218,8 @@ func removeData(dir string) error {
 	return nil
 }
 
-// Stop ends the process for good: SIGTERM, then SIGKILL if it takes too long. It
-// removes the data folder if that is a temporary one. Calling it again does
-// nothing.
+// Stop stops the server permanently with SIGTERM, followed by SIGKILL after a timeout. It removes
+// the data folder if that folder is temporary. Calling it again does nothing.
 func (s *Server) Stop() error { return s.stop(termTimeout) }
 
 func (s *Server) stop(grace time.Duration) error {

@@ -68,7 +68,7 @@ func TestStopKillsAServerThatIgnoresSIGTERM(t *testing.T) {
 	require.True(t, gone(s.Pid()))
 }
 
-// busy reports whether the process has used a tenth of a second of a processor.
+// busy reports whether the process has used at least 100 ms of CPU time.
 func busy(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -152,7 +152,7 @@ func TestRestartKeepsOrDeletesData(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			s := start(t, process.Config{AppendOnly: test.appendOnly})
 			set(t, s, "k", "v")
-			require.NoError(t, s.Restart(test.keep)) // kills it
+			require.NoError(t, s.Restart(test.keep)) // Restart kills the server first
 			_, kept, err := s.Get("k")
 			require.NoError(t, err)
 			require.Equal(t, test.kept, kept)
@@ -176,12 +176,11 @@ func TestServerOutlivesTheThreadThatStartedIt(t *testing.T) {
 	s := start(t, process.Config{})
 	done := make(chan error)
 	go func() {
-		runtime.LockOSThread() // and never unlock it, so that the thread ends
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		done <- s.Restart(true)
 	}()
 	require.NoError(t, <-done)
-	// Threads that come and go: had the server been started from one of
-	// these, it would be killed.
+	// End many threads. If one of them had started the server, the kernel would kill the server.
 	for range 50 {
 		go func() {
 			runtime.LockOSThread()
@@ -286,8 +285,7 @@ func TestWrapperEnvironmentAndArgumentsReachTheServer(t *testing.T) {
 	require.Equal(t, []any{"databases", "3"}, reply)
 }
 
-// For the race detector, and for the promise that any method may be called at
-// any time.
+// Run with the race detector, this test checks that any method may be called at any time.
 func TestMethodsAreSafeTogether(t *testing.T) {
 	s := start(t, process.Config{})
 	var calls sync.WaitGroup

@@ -2,8 +2,8 @@ package process
 
 import "sync"
 
-// A Tail is a writer that keeps the end of what was written, such as a process
-// prints: its log, or a panic's trace. It is safe for concurrent use.
+// A Tail is a writer that keeps only the most recent bytes, such as the end of a process's log. It
+// is safe for concurrent use.
 type Tail struct {
 	Size int // bytes kept; 0 means 64 KiB
 
@@ -11,7 +11,7 @@ type Tail struct {
 	end []byte // guarded by mu
 }
 
-// Write keeps p, and forgets what that leaves no room for. It never fails.
+// Write appends p and discards the oldest bytes beyond Size. It never fails.
 func (t *Tail) Write(p []byte) (int, error) {
 	size := t.Size
 	if size == 0 {
@@ -26,7 +26,7 @@ func (t *Tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String returns what is kept.
+// String returns the retained bytes.
 func (t *Tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,9 +8,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed"
 )
 
-// Need skips the test, with the reason, on a machine where the default server
-// cannot run; it fails the test if the environment variable REDLOCK_REQUIRE
-// contains "process".
+// Need skips the test if redis-server cannot run on this machine, or fails it if the environment
+// variable REDLOCK_REQUIRE contains "process".
 func Need(tb testing.TB) {
 	tb.Helper()
 	need(tb, &Config{})
@@ -25,9 +24,9 @@ func need(tb testing.TB, config *Config) {
 	testbed.Need(tb, "process", err)
 }
 
-// Nodes starts n servers that are stopped when the test ends; if it failed, the
-// ends of their logs are shown. It skips and fails as [Need] does. With more
-// than one server, config must leave Port and Dir to chance.
+// Nodes starts n servers that are stopped when the test ends. If the test failed, the ends of their
+// logs are printed. Nodes skips or fails the test as [Need] does. If n > 1, config.Port and
+// config.Dir must be unset.
 func Nodes(tb testing.TB, n int, config Config) []*Server {
 	tb.Helper()
 	need(tb, &config)
@@ -46,7 +45,7 @@ func Nodes(tb testing.TB, n int, config Config) []*Server {
 	return servers
 }
 
-// shownLog is how much of a log a failed test shows.
+// shownLog is the number of bytes of a server's log that a failed test prints.
 const shownLog = 4 << 10
 
 func (s *Server) end(tb testing.TB) {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// An outcome is a test that remembers how it ended.
+// An outcome is a testing.TB that records the message of Skipf or Fatalf.
 type outcome struct {
 	testing.TB
 	skipped, failed string

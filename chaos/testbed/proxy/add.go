@@ -2,9 +2,9 @@ package proxy
 
 import "slices"
 
-// Add makes the fault act from now on, also on open connections, and returns what
-// ends that; calling it again does nothing. What is delayed or lost stays so,
-// what Hold holds goes on. Add panics with the error of [Fault.Validate].
+// Add activates the fault, also on open connections, and returns an idempotent function that
+// removes it. Removal releases the messages that Hold has held, but delayed messages stay delayed
+// and lost messages stay lost. Add panics with the error of [Fault.Validate].
 func (p *Proxy) Add(f Fault) (remove func()) {
 	if err := f.Validate(); err != nil {
 		panic(err)
@@ -46,7 +46,7 @@ func (p *Proxy) removeLocked(which func(*rule) bool) {
 	p.setLocked(left)
 }
 
-// setLocked puts rules in force.
+// setLocked installs the rules, and closes or reopens the port depending on whether one is Refuse.
 func (p *Proxy) setLocked(rules []*rule) {
 	p.rules.Store(&rules)
 	refuses := slices.ContainsFunc(rules, func(r *rule) bool { return r.Kind == Refuse })

@@ -58,7 +58,7 @@ func dialProxy(ctx context.Context, p *proxy.Proxy) (net.Conn, error) {
 // optionsFor is like options, but also works for a proxy without a port.
 func optionsFor(p *proxy.Proxy) *redis.Options {
 	o := options(p.Addr())
-	o.MaintNotificationsConfig.EndpointType = "none" // or go-redis may look up the address
+	o.MaintNotificationsConfig.EndpointType = "none" // otherwise go-redis may do a DNS lookup
 	o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return dialProxy(ctx, p) }
 	return o
 }

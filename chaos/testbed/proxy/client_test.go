@@ -14,16 +14,15 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// What clients of this library see of each fault.
 func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 	server, _ := start(t)
-	const wait = 200 * time.Millisecond // as long as the client does
+	const wait = 200 * time.Millisecond // the client's timeout
 	set := []string{"SET"}
 	for _, test := range []struct {
 		fault   proxy.Fault
-		want    error // nil is OK
-		applied bool  // by the time that the client knows its result
-		later   bool  // afterwards
+		want    error // nil if the SET succeeds
+		applied bool  // the key is set when the SET call returns
+		later   bool  // the key is set eventually
 	}{
 		{proxy.Fault{Kind: proxy.Latency, Commands: set, Min: time.Millisecond}, nil, true, true},
 		{proxy.Fault{Kind: proxy.Latency, Commands: set, Min: 2 * wait, Direction: proxy.ToServer}, os.ErrDeadlineExceeded, false, true},
@@ -37,7 +36,7 @@ func TestFaultsAsGoRedisSeesThem(t *testing.T) {
 		{proxy.Fault{Kind: proxy.DropReply}, os.ErrDeadlineExceeded, true, true},
 		{proxy.Fault{Kind: proxy.EOFAfterApply}, io.EOF, true, true},
 		{proxy.Fault{Kind: proxy.Cut}, nil, true, true},
-		{proxy.Fault{Kind: proxy.Reset}, io.EOF, false, false}, // it ignores the first error of a read, and reads again
+		{proxy.Fault{Kind: proxy.Reset}, io.EOF, false, false}, // go-redis ignores the reset and reads again
 		{proxy.Fault{Kind: proxy.LateDeliver, Min: 2 * wait}, os.ErrDeadlineExceeded, false, true},
 		{proxy.Fault{Kind: proxy.Duplicate}, nil, true, true},
 		{proxy.Fault{Kind: proxy.Refuse}, nil, true, true},

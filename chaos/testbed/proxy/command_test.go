@@ -118,7 +118,7 @@ func TestResetOfACommand(t *testing.T) {
 	w := dial(t, p)
 	w.send("INCR n")
 	w.expect(":1\n")
-	w.send("SET k v", "SET k v", "SET k v") // of which only the first exists
+	w.send("SET k v", "SET k v", "SET k v") // the proxy handles only the first
 	w.reset()
 	requireReply(t, nil, server, "GET", "k")
 	requireCounts(t, p, proxy.Reset, 1)
@@ -145,7 +145,7 @@ func TestDuplicateIsCarriedOutTwiceAndAnsweredOnce(t *testing.T) {
 		synctest.Wait()
 		require.Zero(t, p.Kept())
 		w.send("EXISTS lock")
-		w.expect(":1\n") // a copy that came after the release
+		w.expect(":1\n") // the duplicate arrived after DEL and set the key again
 	})
 }
 
@@ -167,10 +167,10 @@ func TestLateDeliverStallsTheConnectionOfAClientThatStays(t *testing.T) {
 	})
 }
 
-// holdSet keeps a late SET back until the test has prepared for it, however long that takes.
+// holdSet holds back a late SET until the test removes the fault, so the test needs no timing.
 var holdSet = proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer, Commands: []string{"SET"}}
 
-// The SET arrives after the release.
+// A delayed SET must reach the server after its connection has ended and DEL has run.
 func TestLateDeliverOutlivesItsClientAndItsConnection(t *testing.T) {
 	for _, test := range []struct {
 		name string

@@ -10,68 +10,62 @@ import (
 // A Kind says what a [Fault] does.
 type Kind string
 
-// Faults of the network act on messages: requests, replies, and what a server
-// sends unasked. Several act together: delays add up, the lowest rate counts.
+// Network faults act on messages: requests, replies and server pushes. Several faults can act on
+// one message. Their delays add up, and the lowest rate applies.
 const (
-	// Latency delivers a message Min to Max later than it came, in order. Many
-	// messages are under way at once.
+	// Latency delays each message by Min to Max and preserves the order. The delays of consecutive
+	// messages overlap instead of accumulating.
 	Latency Kind = "latency"
 	// Bandwidth lets Rate bytes per second through, on each connection and in
 	// each direction.
 	Bandwidth Kind = "bandwidth"
-	// Slice delivers a message in pieces of Size bytes, with Min to Max between
-	// them.
+	// Slice delivers a message in pieces of Size bytes, with a pause of Min to Max between pieces.
 	Slice Kind = "slice"
-	// Blackhole loses a message. TCP delivers nothing after a gap, so the
-	// connection stays silent in that direction, also when the fault is
-	// removed. New connections are accepted; unless the direction is ToClient,
-	// the server does not hear of them. With both directions this is what
-	// others call a timeout.
+	// Blackhole drops a message. Because TCP delivers nothing after a gap, the connection stays
+	// silent in that direction even after the fault is removed. New connections are accepted, but
+	// they reach the server only if the direction is ToClient. In both directions, this fault is
+	// what other proxies call a timeout.
 	Blackhole Kind = "blackhole"
-	// Forget is Blackhole for requests that come Min or more after the one before on their
-	// connection, or after its beginning: a NAT or a balancer has forgotten it, and tells
-	// nobody.
+	// Forget acts like Blackhole on a request whose connection has been idle for at least Min. It
+	// simulates a NAT or load balancer that silently drops idle connections.
 	Forget Kind = "forget"
-	// Hold keeps messages until the fault is removed and delivers them then,
-	// also if their client has gone: what TCP's retransmission makes of a
-	// network that drops packets for a while.
+	// Hold queues messages until the fault is removed and then delivers them, even if the client
+	// has disconnected. It simulates TCP retransmission after a temporary network outage.
 	Hold Kind = "hold"
 )
 
-// Faults of commands act on a request that the network faults let through, one
-// on each: of several that match, the one added first.
+// Command faults act on requests that the network faults let through. If several match a request,
+// only the fault that was added first applies.
 const (
-	// DropRequest loses the request and, as TCP would, all that follow on its
-	// connection. What was sent before is answered.
+	// DropRequest drops the request and, as TCP would, all later requests on its connection.
+	// Earlier requests are still answered.
 	DropRequest Kind = "drop-request"
-	// DropReply has the request carried out and loses the reply and, as TCP
-	// would, every later one of its connection. Later requests arrive.
+	// DropReply forwards the request but drops its reply and, as TCP would, all later replies on
+	// its connection. Later requests still reach the server.
 	DropReply Kind = "drop-reply"
-	// EOFAfterApply has the request carried out and then, instead of replying,
-	// closes the connection; with a Size, in the middle of the reply: after so many
-	// bytes of it, and before its last one.
+	// EOFAfterApply forwards the request and closes the connection instead of sending the reply. If
+	// Size is set, it first sends up to Size bytes of the reply, but never the whole reply.
 	EOFAfterApply Kind = "eof-after-apply"
 	// Cut closes the connection after the reply to the request.
 	Cut Kind = "cut"
 	// Reset resets the connection (RST) instead of forwarding the request.
 	Reset Kind = "reset"
-	// LateDeliver keeps the request for Min to Max and delivers it then, also if
-	// its client has gone: on its connection to the server, or if that has
-	// ended on a new one after the same HELLO, AUTH and SELECT. What follows on
-	// the connection waits behind it. A server that is down then never gets it.
+	// LateDeliver delays the request by Min to Max and then delivers it, even if the client has
+	// disconnected. If the server connection has ended, the proxy opens a new connection and
+	// repeats HELLO, AUTH and SELECT first. Later requests on the connection wait behind the
+	// delayed request. The request is lost if the server is down when it is due.
 	LateDeliver Kind = "late-deliver"
-	// Duplicate sends the request twice in a row and swallows the second reply.
-	// With a delay the second copy comes that much later, as by LateDeliver
-	// over a new connection, and nothing waits for it.
+	// Duplicate sends the request twice in a row and discards the second reply. If Min or Max is
+	// set, the copy is sent after that delay over a new connection, and does not block later
+	// requests.
 	Duplicate Kind = "duplicate"
-	// ErrorReply answers the request with the error Reply; the server does not
-	// hear of it.
+	// ErrorReply answers the request with the error in Reply and does not forward it to the server.
 	ErrorReply Kind = "error-reply"
 )
 
-// Refuse closes the port, so that connecting is refused at once; no other process
-// gets the port. Open connections stay: a dead server is Refuse and then
-// [Proxy.Sever]. None but this field may be set.
+// Refuse makes the port refuse new connections, but keeps it reserved. Open connections are not
+// affected, so to simulate a dead server, add Refuse and then call [Proxy.Sever]. A Refuse fault
+// must set no field other than Kind.
 const Refuse Kind = "refuse"
 
 var (
@@ -84,7 +78,7 @@ func (k Kind) ofNetwork() bool { return slices.Contains(networkKinds, k) }
 // OfCommands reports whether the fault acts on single requests, as opposed to the network.
 func (k Kind) OfCommands() bool { return slices.Contains(commandKinds, k) }
 
-// A Direction is a way through the proxy.
+// A Direction selects requests, replies or both.
 type Direction string
 
 // The zero Direction is Both.
@@ -94,46 +88,44 @@ const (
 	ToClient Direction = "to-client"
 )
 
-// A Fault is what a [Proxy] does to some of what passes through it. Fields that
-// its kind does not mention are ignored, apart from those that say on what the
-// fault acts: Direction for the network, and the rest for everything but
-// [Refuse].
+// A Fault describes a failure that a [Proxy] injects, and the messages that it affects. The fields
+// from Commands to Probability select messages for every kind except [Refuse]. Min, Max, Rate, Size
+// and Reply are ignored unless the kind's documentation mentions them.
 type Fault struct {
 	Kind      Kind
-	Direction Direction // of the network's faults
+	Direction Direction // for network faults only
 
-	// Commands names the commands to act on, and on replies to which: "SET",
-	// "EVALSHA", "CLIENT SETINFO", in any case. None means all; but a fault of
-	// commands then spares what prepares a connection (HELLO, AUTH, SELECT,
-	// CLIENT, SCRIPT) unless Handshake is true.
+	// Commands limits the fault to these commands and their replies, such as "SET" or "CLIENT
+	// SETINFO". Case does not matter. Empty means all commands, except that a command fault then
+	// skips HELLO, AUTH, SELECT, CLIENT and SCRIPT unless Handshake is true.
 	Commands  []string
 	Handshake bool
 
-	// Match, if not nil, also has to accept the request: its name and arguments
-	// as sent. It is called from many goroutines.
+	// Match, if not nil, further limits the fault to requests for which it returns true. It
+	// receives the command name and arguments as sent, and must be safe for concurrent use.
 	Match func(args []string) bool `json:"-"`
 
-	After int // how many that it could act on pass first
-	Count int // how many it acts on at most; zero means all
+	After int // number of matching messages to let through first
+	Count int // maximum number of messages to affect; zero means no limit
 
-	// PerConn makes After and Count count for each connection by itself.
+	// PerConn applies After and Count to each connection separately.
 	PerConn bool
 
-	// Probability of acting on one, above 0 to 1; zero means 1. It is drawn from
-	// the seed and the number of the message, before Count.
+	// Probability is the chance, up to 1, of affecting a matching message. Zero means 1. The choice
+	// depends on the seed and the message's number. Skipped messages do not use up Count.
 	Probability float64
 
-	Min, Max time.Duration // a delay, drawn likewise; no Max means Min
+	Min, Max time.Duration // range of a random delay; if Max is zero, the delay is Min
 	Rate     int           // bytes per second
 	Size     int           // bytes, 0 or more
 
-	// Reply is an error reply without its "-": a line, or one of the codes
-	// LOADING, OOM, READONLY, NOSCRIPT, BUSY, MISCONF, NOPERM, CLUSTERDOWN and
-	// MOVED, which Redis' own words then follow.
+	// Reply is a one-line error reply without the leading "-". The bare codes LOADING, OOM,
+	// READONLY, NOSCRIPT, BUSY, MISCONF, NOPERM, CLUSTERDOWN and MOVED expand to Redis's full
+	// message.
 	Reply string
 }
 
-// Validate returns nil if f can be added, or which of its values makes no sense.
+// Validate returns an error that names an invalid value in f, or nil if f can be added.
 func (f *Fault) Validate() error {
 	var wrong string
 	switch {
@@ -165,7 +157,7 @@ func (f *Fault) Validate() error {
 	return nil
 }
 
-// missingField says what the fault's kind needs and f does not have.
+// missingField describes a value that the fault's kind requires and f lacks, or returns "".
 func (f *Fault) missingField() string {
 	switch {
 	case (f.Kind == Latency || f.Kind == LateDeliver || f.Kind == Forget) && f.Min == 0 && f.Max == 0:
@@ -180,7 +172,7 @@ func (f *Fault) missingField() string {
 	return ""
 }
 
-// errorLines are what Redis 7 says with an error.
+// errorLines maps error codes to the full messages of Redis 7.
 var errorLines = map[string]string{
 	"LOADING":     "LOADING Redis is loading the dataset in memory",
 	"OOM":         "OOM command not allowed when used memory > 'maxmemory'.",
@@ -193,7 +185,7 @@ var errorLines = map[string]string{
 	"MOVED":       "MOVED 0 127.0.0.1:1",
 }
 
-// errorReply returns the bytes of the fault's Reply.
+// errorReply returns the fault's Reply encoded as a RESP error.
 func (f *Fault) errorReply() []byte {
 	line := f.Reply
 	if full, ok := errorLines[line]; ok {

@@ -10,36 +10,36 @@ import (
 
 // Sizes in bytes.
 const (
-	bufferSize = 64 << 10 // of one read or write
-	memorySize = 1 << 10  // of one in memory
-	laneSize   = 16 << 20 // bytes that may wait in a lane before it stops reading
-	maxPiece   = 16 << 10 // of what goes through at once under Bandwidth
-	overhead   = 256      // what a parcel costs beside its bytes
+	bufferSize = 64 << 10 // I/O buffer for TCP connections
+	memorySize = 1 << 10  // I/O buffer for in-memory connections
+	laneSize   = 16 << 20 // queued bytes above which a lane's reader pauses
+	maxPiece   = 16 << 10 // largest single write under Bandwidth or Slice
+	overhead   = 256      // added to each parcel's length when counting toward laneSize
 )
 
-// errEnded is the error of something that its connection's end cut short.
+// errEnded means that the connection ended before an operation could finish.
 var errEnded = errors.New("proxy: the connection has ended")
 
 type operation int
 
 const (
-	deliver operation = iota // the bytes
-	connect                  // to the server
-	finish                   // say that nothing follows
+	deliver operation = iota // write the parcel's bytes
+	connect                  // dial the server
+	finish                   // half-close the connection
 	abort                    // reset the connection
 )
 
-// A parcel is something to be done at the end of a lane.
+// A parcel is an operation that is queued in a lane, with the network faults that apply to it.
 type parcel struct {
 	operation
 	raw []byte
 	effect
 
-	late  bool       // must be delivered whatever becomes of its connection
-	setup []*request // what a connection of its own has to begin with
+	late  bool       // must be delivered even if its connection ends
+	setup []*request // setup commands to send first on a new connection
 }
 
-// wait returns when the parcel may be delivered, or false when done is closed.
+// wait blocks until the parcel may be delivered. It returns false if done is closed first.
 func (p *parcel) wait(done <-chan struct{}) bool {
 	for _, gate := range p.gates {
 		select {
@@ -51,7 +51,7 @@ func (p *parcel) wait(done <-chan struct{}) bool {
 	return sleepUntil(p.due, done)
 }
 
-// sleepUntil returns at the time t, or false when done is closed.
+// sleepUntil blocks until t. It returns false if done is closed first.
 func sleepUntil(t time.Time, done <-chan struct{}) bool {
 	if !t.After(time.Now()) { // in a synctest bubble, a timer that is already due can crash the race detector
 		return true
@@ -66,16 +66,16 @@ func sleepUntil(t time.Time, done <-chan struct{}) bool {
 	}
 }
 
-// A lane is one direction of a connection: parcels in order, put in by readers
-// and taken out by the writer.
+// A lane is the FIFO queue for one direction of a connection. Reader goroutines add parcels, and
+// one writer goroutine removes them.
 type lane struct {
-	filled chan struct{} // tells the writer
-	freed  chan struct{} // tells the reader
+	filled chan struct{} // wakes the writer after parcels were added
+	freed  chan struct{} // wakes the reader after parcels were removed
 
 	mu       sync.Mutex
 	parcels  []parcel // guarded by mu
 	size     int      // guarded by mu
-	notified bool     // guarded by mu: the writer knows of all parcels
+	notified bool     // guarded by mu: filled was signaled after the last put
 	closed   bool     // guarded by mu
 }
 
@@ -86,12 +86,12 @@ func newLane() *lane {
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // has been told already, and looks at everything there is
+	default: // a signal is already pending
 	}
 }
 
-// waitForRoom waits until the lane can take more. It is asked before reading, so that
-// put never blocks.
+// waitForRoom blocks until the lane is within its size limit, and returns false if done is closed
+// first. Readers call it before each read, so that put never has to block.
 func (l *lane) waitForRoom(done <-chan struct{}) bool {
 	for {
 		if l.hasRoom() {
@@ -112,8 +112,7 @@ func (l *lane) hasRoom() bool {
 	return l.size <= laneSize
 }
 
-// put reports whether the lane took the parcel, which it does until it is
-// closed. The writer learns of it by the next wake.
+// put queues the parcel, or returns false if the lane is closed. It does not wake the writer.
 func (l *lane) put(p parcel) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,7 +125,7 @@ func (l *lane) put(p parcel) bool {
 	return true
 }
 
-// wake tells the writer of what was put.
+// wake signals the writer if parcels were added since the last call.
 func (l *lane) wake() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,8 +135,8 @@ func (l *lane) wake() {
 	}
 }
 
-// take returns the next parcel when it is due, or false when done is closed;
-// then the parcel stays.
+// take waits until the next parcel is due and removes it. If done is closed first, take returns
+// false and leaves the parcel in the lane.
 func (l *lane) take(done <-chan struct{}) (parcel, bool) {
 	for {
 		if p, ok := l.first(); ok {
@@ -168,7 +167,7 @@ func (l *lane) drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.size -= len(l.parcels[0].raw) + overhead
-	l.parcels[0] = parcel{} // its bytes can be freed
+	l.parcels[0] = parcel{} // let the garbage collector free its bytes
 	l.parcels = l.parcels[1:]
 	signal(l.freed)
 }
@@ -179,7 +178,7 @@ func (l *lane) ready() bool {
 	return ok && len(p.gates) == 0 && p.due.IsZero()
 }
 
-// close returns what is left. The lane takes nothing any more.
+// close makes the lane reject further parcels, and returns the parcels that are still queued.
 func (l *lane) close() []parcel {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -189,19 +188,19 @@ func (l *lane) close() []parcel {
 	return left
 }
 
-// A writer is the end of a lane.
+// A writer writes parcels to a connection, applying Bandwidth and Slice faults.
 type writer struct {
 	w    *bufio.Writer
 	done <-chan struct{}
-	free time.Time // when the bytes sent so far are through, under Bandwidth
+	free time.Time // under Bandwidth, when the bytes so far finish transmitting
 }
 
 func (s *session) newWriter(w io.Writer, done <-chan struct{}) *writer {
 	return &writer{w: bufio.NewWriterSize(w, s.proxy.buffer), done: done}
 }
 
-// write writes the parcel's bytes as slowly as the network lets it. They may
-// wait for a flush.
+// write writes the parcel's bytes, paced by its Bandwidth and Slice faults. Without such faults the
+// bytes may stay buffered until the caller flushes.
 func (w *writer) write(p *parcel) error {
 	if p.rate == 0 && p.size == 0 {
 		_, err := w.w.Write(p.raw)
@@ -236,7 +235,8 @@ func (p *parcel) piece() int {
 	return n
 }
 
-// pace waits until n bytes, piece i of the parcel, may be sent.
+// pace waits until piece i of the parcel, which has n bytes, may be sent. It returns false if
+// w.done is closed first.
 func (w *writer) pace(p *parcel, i uint64, n int) bool {
 	if p.size > 0 && i > 0 {
 		if !sleepUntil(time.Now().Add(p.pause.For(i).In(p.min, p.max)), w.done) {
@@ -244,8 +244,8 @@ func (w *writer) pace(p *parcel, i uint64, n int) bool {
 		}
 	}
 	if p.rate > 0 {
-		// Counted from when the last bytes were through, so that late timers
-		// do not add up.
+		// The piece starts transmitting when the previous piece has finished, or now if that is
+		// later.
 		if now := time.Now(); w.free.Before(now) {
 			w.free = now
 		}

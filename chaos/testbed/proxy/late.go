@@ -6,8 +6,8 @@ import (
 	"net"
 )
 
-// deliverLate delivers a request over a connection of its own if it has to be
-// delivered. It is called from goroutines that Close waits for.
+// deliverLate sends a parcel that is marked late over a new connection, and ignores other parcels.
+// It must be called from a goroutine that Close waits for.
 func (p *Proxy) deliverLate(out parcel) {
 	if !out.late {
 		return
@@ -19,7 +19,7 @@ func (p *Proxy) deliverLate(out parcel) {
 		}
 		conn, err := p.dial(p.ctx)
 		if err != nil {
-			return // the server is down, and so would be the one it was sent to
+			return // the server is down, so the request is lost
 		}
 		defer conn.Close()
 		defer context.AfterFunc(p.ctx, func() { _ = conn.Close() })()
@@ -31,8 +31,8 @@ func (p *Proxy) deliverLate(out parcel) {
 	})
 }
 
-// deliverTo sends requests and waits for the replies, all at once, so that a
-// server that hangs has them when it goes on.
+// deliverTo sends the requests and waits for the replies. It writes all requests first, so that a
+// paused server has received them all when it resumes.
 func deliverTo(conn net.Conn, requests [][]byte) {
 	buffers := net.Buffers(requests)
 	if _, err := buffers.WriteTo(conn); err != nil {

@@ -22,9 +22,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// TestMain fails if a closed proxy has left a goroutine.
+// TestMain fails the run if a proxy goroutine has leaked.
 func TestMain(m *testing.M) {
-	logging.Disable() // of every dial that is refused
+	logging.Disable() // go-redis would log every refused dial
 	code := m.Run()
 	var stacks bytes.Buffer
 	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
@@ -36,8 +36,8 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	hangGuard = time.Minute            // only guards against a hang
-	quiet     = 50 * time.Millisecond  // for nothing to happen
+	hangGuard = time.Minute            // limits the wait for an expected event
+	quiet     = 50 * time.Millisecond  // how long to check that nothing happens
 	late      = 400 * time.Millisecond // the delay of late deliveries
 )
 
@@ -45,7 +45,7 @@ const (
 func start(t *testing.T, args ...string) (*process.Server, *proxy.Proxy) {
 	t.Helper()
 	t.Parallel()
-	args = append(args, "--hz", "100") // how often it looks whether it is to stop
+	args = append(args, "--hz", "100") // makes the server notice SIGTERM sooner
 	server := process.Nodes(t, 1, process.Config{Args: args})[0]
 	return server, startProxy(t, server.Addr())
 }
@@ -58,7 +58,7 @@ func startProxy(t testing.TB, addr string) *proxy.Proxy {
 	return p
 }
 
-// options are those of a client that repeats nothing.
+// options returns go-redis options with retries disabled.
 func options(addr string) *redis.Options {
 	return &redis.Options{
 		Addr: addr, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
@@ -73,7 +73,7 @@ func connect(t testing.TB, o *redis.Options) *redis.Client {
 	return client
 }
 
-// A wire is a connection on which bytes are sent and compared.
+// A wire is a raw client connection with assertions on the bytes that it receives.
 type wire struct {
 	t *testing.T
 	net.Conn
@@ -92,7 +92,7 @@ func newWire(t *testing.T, conn net.Conn) *wire {
 	return &wire{t: t, Conn: conn, r: bufio.NewReader(conn)}
 }
 
-// send sends commands, whose words have no blanks.
+// send sends commands in RESP. Each command is split into arguments at spaces.
 func (w *wire) send(commands ...string) {
 	w.t.Helper()
 	_, err := io.WriteString(w, encode(commands...))
@@ -111,7 +111,7 @@ func encode(commands ...string) string {
 	return b.String()
 }
 
-// expect reads exactly these bytes; "\n" stands for the end of a line.
+// expect asserts that the next bytes are want, in which "\n" stands for "\r\n".
 func (w *wire) expect(want string) {
 	w.t.Helper()
 	want = strings.ReplaceAll(want, "\n", "\r\n")
@@ -121,7 +121,7 @@ func (w *wire) expect(want string) {
 	require.Equal(w.t, want, string(got[:n]), "%v", err)
 }
 
-// silent expects that nothing comes for a while.
+// silent asserts that no data arrives for a short time.
 func (w *wire) silent() {
 	w.t.Helper()
 	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(quiet)))
@@ -129,7 +129,7 @@ func (w *wire) silent() {
 	require.ErrorIs(w.t, err, os.ErrDeadlineExceeded, "got %q", b)
 }
 
-// eof expects the orderly end of the connection.
+// eof asserts that the next read returns io.EOF.
 func (w *wire) eof() {
 	w.t.Helper()
 	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(hangGuard)))
@@ -137,7 +137,7 @@ func (w *wire) eof() {
 	require.Equal(w.t, io.EOF, err)
 }
 
-// reset expects the end of the connection by RST.
+// reset asserts that the next read fails with a connection reset.
 func (w *wire) reset() {
 	w.t.Helper()
 	require.NoError(w.t, w.SetReadDeadline(time.Now().Add(hangGuard)))
@@ -145,7 +145,7 @@ func (w *wire) reset() {
 	require.ErrorIs(w.t, err, syscall.ECONNRESET)
 }
 
-// eventually waits for what a server says over a direct connection.
+// eventually repeats a command directly on the server until the reply is want.
 func eventually(t *testing.T, want any, server backend, command ...string) {
 	t.Helper()
 	var reply any
@@ -156,7 +156,7 @@ func eventually(t *testing.T, want any, server backend, command ...string) {
 	}, hangGuard, time.Millisecond, "%v: %v %v", command, reply, err)
 }
 
-// requireReply is what a server says over a direct connection.
+// requireReply sends a command directly to the server and asserts that the reply is want.
 func requireReply(t *testing.T, want any, server backend, command ...string) {
 	t.Helper()
 	reply, err := server.Do(command...)
@@ -164,14 +164,13 @@ func requireReply(t *testing.T, want any, server backend, command ...string) {
 	require.Equal(t, want, reply)
 }
 
-// requireCounts is what the proxy has done, and nothing else.
+// requireCounts asserts that faults of this kind acted n times, and that no other kind acted.
 func requireCounts(t *testing.T, p *proxy.Proxy, kind proxy.Kind, n int) {
 	t.Helper()
 	require.Equal(t, map[proxy.Kind]int{kind: n}, p.Counts())
 }
 
-// timed calls f and returns how long it took, or fails the test if it was not
-// soon.
+// timed calls f and returns how long it took. It fails the test if that exceeds hangGuard.
 func timed(t *testing.T, f func()) time.Duration {
 	t.Helper()
 	began := time.Now()

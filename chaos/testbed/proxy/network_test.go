@@ -116,7 +116,7 @@ func TestBlackholeSwallowsEverything(t *testing.T) {
 		w.send("SET k v")
 		w.silent()
 
-		client := connect(t, optionsFor(p)) // is accepted, and waits forever
+		client := connect(t, optionsFor(p)) // connects, but never gets a reply
 		ctx, cancel := context.WithTimeout(t.Context(), quiet)
 		defer cancel()
 		require.ErrorIs(t, client.Ping(ctx).Err(), os.ErrDeadlineExceeded)
@@ -139,7 +139,7 @@ func TestBlackholeInOneDirection(t *testing.T) {
 	w.send("SET k v", "SET k w")
 	eventually(t, "w", server, "GET", "k")
 	require.NoError(t, server.Kill())
-	w.silent() // not even that the server is dead
+	w.silent() // the client does not see the server's connection close either
 	require.NoError(t, server.Restart(true))
 	p.Heal()
 
@@ -152,7 +152,7 @@ func TestBlackholeInOneDirection(t *testing.T) {
 	p.Add(proxy.Fault{Kind: proxy.Blackhole, Direction: proxy.ToServer})
 	w.send("SET k v")
 	requireReply(t, int64(1), server, "RPUSH", "list", "x")
-	w.expect("*2\n$4\nlist\n$1\nx\n") // what was on its way
+	w.expect("*2\n$4\nlist\n$1\nx\n") // the reply to the earlier BLPOP still arrives
 	w.silent()
 	requireReply(t, nil, server, "GET", "k")
 }
@@ -193,7 +193,7 @@ func TestHoldOfRepliesHidesTheEndOfTheServer(t *testing.T) {
 	p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToClient})
 	w.send("SET k v")
 	eventually(t, "v", server, "GET", "k")
-	requireReply(t, "v", server, "GET", "k") // by now it has sent the reply to SET, too
+	requireReply(t, "v", server, "GET", "k") // ensures that the server has sent the reply to SET
 	require.NoError(t, server.Kill())
 	w.silent()
 	p.Heal()
@@ -217,7 +217,7 @@ func TestRefuseClosesThePortAndKeepsIt(t *testing.T) {
 	require.ErrorIs(t, bind(t, p.Addr()), syscall.EADDRINUSE)
 	requireCounts(t, p, proxy.Refuse, 1)
 
-	w.send("PING") // the open connection goes on
+	w.send("PING") // an open connection keeps working
 	w.expect("+PONG\n")
 	first()
 	refused()
@@ -228,7 +228,7 @@ func TestRefuseClosesThePortAndKeepsIt(t *testing.T) {
 	eventually(t, "v", server, "GET", "k")
 }
 
-// bind tries to take the port as who asks for any free one does.
+// bind tries to bind addr without SO_REUSEADDR, as a process that looks for a free port would.
 func bind(t *testing.T, addr string) error {
 	t.Helper()
 	tcp, err := net.ResolveTCPAddr("tcp", addr)
@@ -292,7 +292,7 @@ func TestCloseEndsConnectionsThatWait(t *testing.T) {
 }
 
 func TestQueuedBytesAreBounded(t *testing.T) {
-	const n, size = 64, 1 << 20 // more than a lane and the buffers of sockets hold
+	const n, size = 64, 1 << 20 // more than a lane and the socket buffers can hold
 	_, p := start(t)
 	p.Add(proxy.Fault{Kind: proxy.Hold, Direction: proxy.ToServer})
 	w := dial(t, p)

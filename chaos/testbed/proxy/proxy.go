@@ -1,20 +1,17 @@
-// Package proxy stands in front of a Redis server and fails in the ways of a
-// network and of a server, between commands: it reads requests and replies, so
-// that it can lose the reply to a SET and nothing else.
+// Package proxy is a fault-injecting proxy for a Redis server. It parses requests and replies, so
+// it can target single commands, for example by dropping only the reply to a SET.
 //
 //	p, err := proxy.Start(server.Addr(), 1)
 //	...
 //	remove := p.Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"SET"}, Count: 1})
 //
-// It never makes up what TCP could not do: bytes of one connection arrive in
-// order or not at all. Every random choice is a function of the seed, the fault
-// and the number of the message on its connection, and of nothing else: the same
-// faults added in the same order do the same to the same messages.
+// The proxy preserves TCP semantics: the bytes of a connection arrive in order or not at all.
+// Random choices depend only on the seed, the fault and the message's number on its connection, so
+// the same faults, added in the same order, have the same effect on the same messages.
 //
-// After SUBSCRIBE, MONITOR, SYNC or CLIENT REPLY, replies cannot be told apart,
-// and only the faults of the network act on the connection. The same holds for
-// TLS that the proxy does not terminate: it forwards each read as one message, so
-// that network faults also affect the TLS handshake.
+// After SUBSCRIBE, MONITOR, SYNC or CLIENT REPLY, replies cannot be matched to requests, so only
+// network faults act on the connection. The same holds for TLS that the proxy does not terminate:
+// it forwards each read as one message, so that network faults also affect the TLS handshake.
 package proxy
 
 import (
@@ -43,14 +40,14 @@ const dialTimeout = time.Minute
 type Proxy struct {
 	seed   chance.Dice
 	dial   func(context.Context) (net.Conn, error)
-	port   *port.Reservation // nil: clients connect by Dial
-	config *tls.Config       // nil: clients speak in clear text
+	port   *port.Reservation // nil if clients connect in memory, with Dial
+	config *tls.Config       // nil if clients do not use TLS
 	buffer int               // size of one read or write
-	ctx    context.Context   // ends with the proxy
+	ctx    context.Context   // cancelled by Close
 	cancel context.CancelFunc
 
-	rules  atomic.Pointer[[]*rule] // a new slice after every change
-	counts map[Kind]*atomic.Int64  // the map does not change
+	rules  atomic.Pointer[[]*rule] // copied on write
+	counts map[Kind]*atomic.Int64  // the map is read-only after newProxy
 	kept   atomic.Int64            // see Kept
 	work   sync.WaitGroup          // every goroutine of the proxy
 
@@ -60,16 +57,16 @@ type Proxy struct {
 
 	mu       sync.Mutex
 	open     bool                  // guarded by mu: clients can connect
-	listener net.Listener          // guarded by mu; nil while there is none
-	failed   error                 // guarded by mu: of the listener
-	added    uint64                // guarded by mu: faults so far
-	accepted uint64                // guarded by mu: connections so far
+	listener net.Listener          // guarded by mu; nil if not listening
+	failed   error                 // guarded by mu: the error from listening, if any
+	added    uint64                // guarded by mu: number of faults added
+	accepted uint64                // guarded by mu: number of connections accepted
 	sessions map[*session]struct{} // guarded by mu
 	closed   bool                  // guarded by mu
 }
 
-// Start listens on a free port of 127.0.0.1 and forwards what comes to the
-// address, which need not answer yet. The caller must call Close.
+// Start listens on a free port of 127.0.0.1 and forwards connections to upstream, which need not be
+// running yet. The caller must call Close.
 func Start(upstream string, seed uint64) (*Proxy, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	return StartDialer(func(ctx context.Context) (net.Conn, error) {
@@ -77,14 +74,14 @@ func Start(upstream string, seed uint64) (*Proxy, error) {
 	}, seed)
 }
 
-// StartDialer is Start with the server that dial connects to. It is called once
-// for each connection, and again for what is delivered late.
+// StartDialer is like Start, but connects to the server with dial. The proxy calls dial once for
+// each client connection, and for each late request that needs a new connection.
 func StartDialer(dial func(context.Context) (net.Conn, error), seed uint64) (*Proxy, error) {
 	return StartTLS(dial, nil, seed)
 }
 
-// StartTLS is StartDialer for clients that speak TLS; config is that of a server. To
-// speak it with the server behind the proxy is up to dial. A nil config means clear text.
+// StartTLS is like StartDialer, but serves TLS to clients with config, or plain text if config is
+// nil. If the server also needs TLS, dial must return a TLS connection.
 func StartTLS(dial func(context.Context) (net.Conn, error), config *tls.Config, seed uint64) (*Proxy, error) {
 	reserved, err := port.Reserve(0)
 	if err != nil {
@@ -102,8 +99,8 @@ func StartTLS(dial func(context.Context) (net.Conn, error), config *tls.Config, 
 	return p, nil
 }
 
-// New is StartDialer without a port: clients connect with [Proxy.Dial], in memory. A
-// proxy that is made in a testing/synctest bubble is used in that bubble only.
+// New is like StartDialer, but opens no port. Clients connect in memory with [Proxy.Dial]. A proxy
+// that is created in a testing/synctest bubble must be used only in that bubble.
 func New(dial func(context.Context) (net.Conn, error), seed uint64) *Proxy {
 	p := newProxy(dial, seed)
 	p.open, p.buffer = true, memorySize
@@ -128,7 +125,7 @@ func newProxy(dial func(context.Context) (net.Conn, error), seed uint64) *Proxy 
 	return p
 }
 
-// Addr returns host:port, the same as long as the proxy lives; "memory" if it has no port.
+// Addr returns the proxy's host:port, which never changes, or "memory" if it has no port.
 func (p *Proxy) Addr() string {
 	if p.port == nil {
 		return "memory"
@@ -139,7 +136,7 @@ func (p *Proxy) Addr() string {
 // String returns Addr.
 func (p *Proxy) String() string { return p.Addr() }
 
-// Dial connects a client in memory, unless connecting is refused.
+// Dial returns an in-memory client connection. It fails while a [Refuse] fault is active.
 func (p *Proxy) Dial(ctx context.Context) (net.Conn, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
@@ -164,9 +161,9 @@ func (p *Proxy) Observe(f func(args []string) (done func(reply []byte, fault Kin
 	p.observer.Store(&f)
 }
 
-// Counts returns how often each kind of fault has acted: on how many messages, or
-// for Refuse how often the port was closed, for Reset connections reset by
-// Sever, too. A reply counts as dropped when the server has given it.
+// Counts returns the number of messages that each kind of fault has affected. For Refuse it counts
+// how often the port was closed, and for Reset it includes the connections that Sever reset. A
+// dropped reply is counted when the server sends it.
 func (p *Proxy) Counts() map[Kind]int {
 	counts := map[Kind]int{}
 	for kind, n := range p.counts {
@@ -179,12 +176,11 @@ func (p *Proxy) Counts() map[Kind]int {
 
 func (p *Proxy) count(k Kind) { p.counts[k].Add(1) }
 
-// Kept returns how many requests [LateDeliver] and [Duplicate] have still to
-// deliver.
+// Kept returns the number of requests that [LateDeliver] and [Duplicate] have yet to deliver.
 func (p *Proxy) Kept() int { return int(p.kept.Load()) }
 
-// Sever resets every open connection (RST, to the client and to the server), as
-// the death of a server does. Requests that LateDeliver keeps are delivered.
+// Sever resets every open connection, to both the client and the server, as a server crash would.
+// Requests that LateDeliver has delayed are still delivered.
 func (p *Proxy) Sever() {
 	for _, s := range p.snapshot() {
 		if s.end(true) {
@@ -234,9 +230,9 @@ func (p *Proxy) snapshot() []*session {
 	return slices.Collect(maps.Keys(p.sessions))
 }
 
-// Close ends the proxy and its connections, and returns when nothing of it is
-// running. What was kept is lost. The error is that of a port that could not be
-// opened again after Refuse. Calling it again does nothing.
+// Close closes the proxy and its connections, and waits for its goroutines. Undelivered requests
+// are dropped. It returns an error if the port could not be reopened after Refuse. Calling it again
+// does nothing.
 func (p *Proxy) Close() error {
 	p.mu.Lock()
 	if p.closed {
@@ -272,7 +268,7 @@ func (p *Proxy) openLocked() {
 	if p.port == nil {
 		return
 	}
-	// Multipath TCP, Go's default for listeners, would have resets of its own.
+	// Go enables Multipath TCP for listeners by default, which changes how resets behave.
 	var config net.ListenConfig
 	config.SetMultipathTCP(false)
 	l, err := config.Listen(p.ctx, "tcp", p.port.Addr())
@@ -284,7 +280,7 @@ func (p *Proxy) openLocked() {
 	p.work.Go(func() { p.accept(l) })
 }
 
-// shutLocked refuses clients.
+// shutLocked makes new connections fail.
 func (p *Proxy) shutLocked() {
 	p.open = false
 	if p.listener != nil {
@@ -303,13 +299,12 @@ func (p *Proxy) accept(l net.Listener) {
 			p.serve(conn)
 		case errors.Is(err, net.ErrClosed):
 			return
-		default: // too many open files; it may get better
+		default: // probably out of file descriptors, so retry
 			sleepUntil(time.Now().Add(10*time.Millisecond), p.ctx.Done())
 		}
 	}
 }
 
-// serve forwards a connection.
 func (p *Proxy) serve(conn net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -327,7 +322,7 @@ func (p *Proxy) serveLocked(conn net.Conn) {
 	p.work.Go(s.run)
 }
 
-// forget drops a connection that has ended.
+// forget removes the state of a session that has ended.
 func (p *Proxy) forget(s *session) {
 	p.mu.Lock()
 	delete(p.sessions, s)

@@ -1,13 +1,13 @@
 package proxy
 
-// A slot is a reply that the client waits for.
+// A slot is a request that is waiting for its reply.
 type slot struct {
 	*message
-	rule *rule  // of the fault that acts on it, or nil
-	raw  []byte // the reply, if it does not come from the server
+	rule *rule  // the command fault that applies to the reply, or nil
+	raw  []byte // an injected reply, or nil if the server replies
 }
 
-// expect puts a slot behind the others.
+// expect appends a slot to the queue of pending replies.
 func (s *session) expect(next slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -15,8 +15,7 @@ func (s *session) expect(next slot) {
 	s.sendInjectedLocked()
 }
 
-// sendInjectedLocked sends replies that do not come from the server and whose turn it
-// is.
+// sendInjectedLocked sends the injected replies that have reached the front of the queue.
 func (s *session) sendInjectedLocked() {
 	for len(s.slots) > 0 && s.slots[0].raw != nil {
 		s.answerLocked(s.nextLocked(), nil)
@@ -30,15 +29,15 @@ func (s *session) nextLocked() slot {
 	return next
 }
 
-// reply takes one reply from the server.
+// reply handles one reply from the server.
 func (s *session) reply(raw []byte) {
-	if raw[0] == '>' { // unasked
+	if raw[0] == '>' { // a RESP3 push
 		s.forwardUnsolicited(raw)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.slots) == 0 { // streams
+	if len(s.slots) == 0 { // no pending request, as after SUBSCRIBE
 		s.forwardUnsolicitedLocked(raw)
 		return
 	}
@@ -46,7 +45,7 @@ func (s *session) reply(raw []byte) {
 	s.sendInjectedLocked()
 }
 
-// forwardUnsolicited passes on what belongs to no request.
+// forwardUnsolicited forwards server data that is not the reply to a request.
 func (s *session) forwardUnsolicited(raw []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,15 +56,15 @@ func (s *session) forwardUnsolicitedLocked(raw []byte) {
 	s.toClientLocked(&message{conn: s.number}, parcel{raw: raw})
 }
 
-// answerLocked does with a reply what the fault of its request says.
+// answerLocked forwards a reply to the client, applying the command fault of its request.
 func (s *session) answerLocked(to slot, raw []byte) {
 	switch {
-	case s.dropReplies && to.rule != nil && to.rule.Kind != DropReply: // nothing to act on
+	case s.dropReplies && to.rule != nil && to.rule.Kind != DropReply: // the reply is already lost
 	case to.rule == nil:
 		s.toClientLocked(to.message, parcel{raw: raw})
 	case to.rule.Kind == ErrorReply:
 		s.toClientLocked(to.message, parcel{raw: to.raw})
-	case to.rule.Kind == Duplicate: // the second reply
+	case to.rule.Kind == Duplicate: // discard the reply to the duplicate
 	case to.rule.Kind == DropReply:
 		s.proxy.count(DropReply)
 		s.dropReplies = true
@@ -90,13 +89,13 @@ func (s *session) answerLocked(to slot, raw []byte) {
 	}
 }
 
-// closeLocked ends the connection to the client, behind all that was sent.
+// closeLocked closes the client's connection after the replies that are already queued.
 func (s *session) closeLocked(m *message) {
 	s.toClientLocked(&message{conn: m.conn, number: m.number, event: true}, parcel{operation: finish})
 	s.dropReplies = true
 }
 
-// toClientLocked puts into the client's lane what the network does not lose.
+// toClientLocked applies network faults to p and queues it for the client, unless it is dropped.
 func (s *session) toClientLocked(m *message, p parcel) {
 	if s.dropReplies {
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// readRequests reads what the client sends until it ends the connection.
+// readRequests reads the client's requests until the client closes the connection.
 func (s *session) readRequests() {
 	begin := &message{conn: s.number, event: true}
 	if e := s.proxy.network(begin, ToServer); e.lost {
@@ -47,22 +47,21 @@ func (s *session) passRequests(r *bufio.Reader) {
 	_ = pass(r, s.toServer, s.done, func(raw []byte) { s.request(&request{raw: raw}) })
 }
 
-// clientEnded passes on that the client has ended the connection, behind all that
-// it has sent. No fault loses it: the server sees nothing in it that matters,
-// and connections would be left over.
+// clientEnded forwards the client's close to the server, after the queued requests. Faults never
+// drop the close, because it affects no keys and dropping it would leak connections.
 func (s *session) clientEnded() {
 	s.mu.Lock()
 	s.clientGone = true
 	over := s.serverGone && s.dropReplies || s.hungUp
 	s.mu.Unlock()
-	s.toServer.put(parcel{operation: finish}) // unless the server has ended it
+	s.toServer.put(parcel{operation: finish}) // ignored if the lane is closed
 	if over {
 		s.end(false)
 	}
 	s.toServer.wake()
 }
 
-// request takes one request from the client.
+// request handles one request from the client.
 func (s *session) request(q *request) {
 	s.mu.Lock()
 	over := s.hungUp || s.ended
@@ -104,7 +103,7 @@ func (s *session) request(q *request) {
 	}
 }
 
-// forward sends a request to the server; r says what becomes of the reply.
+// forward sends a request to the server. r is the fault to apply to the reply, or nil.
 func (s *session) forward(m *message, out parcel, r *rule) {
 	s.expect(slot{message: m, rule: r})
 	if !s.toServer.put(out) {
@@ -112,7 +111,7 @@ func (s *session) forward(m *message, out parcel, r *rule) {
 	}
 }
 
-// applyCommandFault does to a request what the fault says.
+// applyCommandFault handles a request that the command fault r has selected.
 func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out parcel) {
 	if r.Kind == DropRequest || r.Kind == Reset || r.Kind == ErrorReply {
 		m.report(nil, r.Kind)
@@ -122,7 +121,7 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 		s.proxy.count(r.Kind)
 		s.dropRequests = true
 	case Reset:
-		s.proxy.count(r.Kind) // before the client can see it
+		s.proxy.count(r.Kind) // count before the client can see the reset
 		s.end(true)
 	case ErrorReply:
 		s.proxy.count(r.Kind)
@@ -139,8 +138,7 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 			s.forward(m, out, r)
 		}
 	case EOFAfterApply, Cut:
-		// Whether the server would carry out what follows in a pipeline would
-		// be a matter of luck.
+		// Drop the rest of the pipeline. Otherwise timing would decide whether the server runs it.
 		s.dropRequests = true
 		s.forward(m, out, r)
 	case DropReply:
@@ -148,8 +146,7 @@ func (s *session) applyCommandFault(r *rule, dice chance.Dice, m *message, out p
 	}
 }
 
-// makeLate returns the request as one that is delivered d later, whatever becomes of
-// its connection.
+// makeLate returns the parcel delayed by d and marked for delivery even if its connection ends.
 func (s *session) makeLate(out parcel, d time.Duration) parcel {
 	s.proxy.kept.Add(1)
 	if out.due.IsZero() {
@@ -160,8 +157,8 @@ func (s *session) makeLate(out parcel, d time.Duration) parcel {
 	return out
 }
 
-// recordSetup notes a request that prepares the connection, instead of an earlier one
-// of its name. Those that were noted before are not changed.
+// recordSetup saves a HELLO, AUTH or SELECT for replay, replacing an earlier request of the same
+// name. It copies the slice, because late parcels may share the old slice.
 func (s *session) recordSetup(q *request) {
 	s.setup = slices.DeleteFunc(slices.Clone(s.setup), func(b *request) bool { return b.name == q.name })
 	s.setup = append(s.setup, q)

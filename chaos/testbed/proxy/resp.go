@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// Limits of what is taken for a message. Redis has the first as its own.
+// Parser limits. maxBulk is the same as Redis's limit.
 const (
 	maxBulk  = 512 << 20
 	maxLine  = 1 << 20
-	maxDepth = 64       // of replies inside replies
-	growth   = 1 << 20  // how much memory a length on its own can claim
-	maxArray = 16 << 20 // of fields in one array
+	maxDepth = 64       // nesting depth of a reply
+	growth   = 1 << 20  // bytes allocated at a time for a bulk string
+	maxArray = 16 << 20 // elements in one array
 )
 
-// errMalformed is the error of bytes that are no message. They are passed on:
-// it is for the other side to refuse them.
+// errMalformed means that the input is not valid RESP. The proxy forwards such input unchanged and
+// leaves it to the receiver to reject it.
 var errMalformed = errors.New("proxy: malformed message")
 
 // A request is one command as a client sent it.
 type request struct {
 	raw  []byte
-	name string   // in capitals
-	ends [][2]int // where the name and each argument begin and end; none if a server does not answer
+	name string   // in upper case
+	ends [][2]int // start and end in raw of the name and each argument; nil for an empty command
 }
 
 // args returns the name and the arguments as sent.
@@ -40,8 +40,8 @@ func (q *request) args() []string {
 	return args
 }
 
-// is reports whether the request is the command: "SET", or with the first
-// argument, "CLIENT REPLY".
+// is reports whether the request is the given command, which is a name such as "SET" or a name and
+// a subcommand such as "CLIENT REPLY".
 func (q *request) is(command string) bool {
 	name, sub, two := strings.Cut(command, " ")
 	if !strings.EqualFold(name, q.name) {
@@ -52,14 +52,14 @@ func (q *request) is(command string) bool {
 
 func (q *request) isAny(commands []string) bool { return slices.ContainsFunc(commands, q.is) }
 
-// handshake are the commands that prepare a connection.
+// handshake lists the commands that set up a connection.
 var handshake = []string{"HELLO", "AUTH", "SELECT", "CLIENT", "SCRIPT"}
 
-// streaming are the commands after which replies and requests do not alternate.
+// streaming lists the commands after which replies cannot be matched to requests.
 var streaming = []string{"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR", "SYNC", "PSYNC", "CLIENT REPLY"}
 
-// readRequest reads a command: an array of strings, or a line. With errMalformed
-// the request has the bytes that were read.
+// readRequest reads a RESP array or an inline command. If the error is errMalformed, the request
+// holds the bytes that were read.
 func readRequest(r *bufio.Reader) (*request, error) {
 	raw, err := readLine(r, make([]byte, 0, 128))
 	q := &request{raw: raw}
@@ -96,7 +96,7 @@ func readRequest(r *bufio.Reader) (*request, error) {
 	return q, nil
 }
 
-// inline finds the words of a command that is a line.
+// inline splits an inline command into its arguments.
 func (q *request) inline() {
 	for i := 0; i < len(q.raw); {
 		rest := q.raw[i:]
@@ -119,8 +119,8 @@ func (q *request) setName() {
 	}
 }
 
-// readReply appends one reply of version 2 or 3 of the protocol to raw. With
-// errMalformed, raw has the bytes that were read.
+// readReply appends one RESP2 or RESP3 reply to raw. If the error is errMalformed, the result holds
+// the bytes that were read.
 func readReply(r *bufio.Reader, raw []byte, depth int) ([]byte, error) {
 	start := len(raw)
 	raw, err := readLine(r, raw)
@@ -146,7 +146,7 @@ func readReply(r *bufio.Reader, raw []byte, depth int) ([]byte, error) {
 		case '%':
 			n *= 2
 		case '|':
-			n = 2*n + 1 // attributes, and then the reply that has them
+			n = 2*n + 1 // n attribute pairs, followed by the reply itself
 		}
 		for range n {
 			if raw, err = readReply(r, raw, depth+1); err != nil {
@@ -159,7 +159,7 @@ func readReply(r *bufio.Reader, raw []byte, depth int) ([]byte, error) {
 	}
 }
 
-// readLine appends a line with its end to raw.
+// readLine appends one line, including its terminator, to raw.
 func readLine(r *bufio.Reader, raw []byte) ([]byte, error) {
 	start := len(raw)
 	for {
@@ -176,7 +176,7 @@ func readLine(r *bufio.Reader, raw []byte) ([]byte, error) {
 	}
 }
 
-// length returns the number in the line "*3\r\n", -1 for what does not exist.
+// length parses the length in a header line such as "*3\r\n". A null value has length -1.
 func length(line []byte, limit int) (int, error) {
 	n, err := strconv.Atoi(string(bytes.TrimRight(line[1:], "\r\n")))
 	if err != nil || n < -1 || n > limit {
@@ -185,8 +185,8 @@ func length(line []byte, limit int) (int, error) {
 	return n, nil
 }
 
-// readBulk appends n bytes and the end of the line. Memory grows with what
-// arrives: n is only a promise.
+// readBulk appends n bytes and the trailing CRLF to raw. It allocates as data arrives, because n is
+// untrusted.
 func readBulk(r *bufio.Reader, raw []byte, n int) ([]byte, error) {
 	for left := n + len("\r\n"); left > 0; {
 		begin, part := len(raw), min(left, growth)

@@ -7,19 +7,19 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 )
 
-// A message is what a fault may act on.
+// A message is a request, a reply or a connection event to which faults may apply.
 type message struct {
-	conn    uint64   // the number of its connection, from 1
-	number  uint64   // of its request on the connection, from 1
-	request *request // nil for what has none: see event
-	event   bool     // the beginning or the end of a connection
+	conn    uint64   // the connection's number, from 1
+	number  uint64   // the request's number on the connection, from 1
+	request *request // nil for events and unsolicited server data
+	event   bool     // the connection is opening or closing
 
-	idle time.Duration // since the request before
+	idle time.Duration // time since the connection's previous request
 
-	done func(reply []byte, fault Kind) // of the proxy's observer; may be nil
+	done func(reply []byte, fault Kind) // the observer's callback; may be nil
 }
 
-// report tells the proxy's observer the result of a request, unless it has been told already.
+// report passes the result of a request to the proxy's observer, at most once.
 func (m *message) report(reply []byte, fault Kind) {
 	if m.done != nil {
 		m.done(reply, fault)
@@ -27,21 +27,21 @@ func (m *message) report(reply []byte, fault Kind) {
 	}
 }
 
-// A rule is a fault that was added.
+// A rule is an active fault and its state.
 type rule struct {
 	Fault
 	seed    chance.Dice
-	removed chan struct{} // closed when it is removed
+	removed chan struct{} // closed when the fault is removed
 
 	mu      sync.Mutex
-	tallies map[uint64]*tally // guarded by mu: of each connection, or of all under 0
+	tallies map[uint64]*tally // guarded by mu: by connection if PerConn, else under key 0
 }
 
-// A tally counts messages that a rule could act on, and those it acted on.
+// A tally counts the messages that matched a rule (seen) and that the rule affected (hits).
 type tally struct{ seen, hits int }
 
-// acts reports whether the rule acts on the message, and counts it. The draw is
-// for the rule's further choices.
+// acts reports whether the rule affects the message, and updates the tally. It also returns the
+// dice for the rule's other random choices, such as the delay.
 func (r *rule) acts(m *message, d Direction) (chance.Dice, bool) {
 	if !r.matches(m) {
 		return 0, false
@@ -94,30 +94,30 @@ func (r *rule) tallyLocked(conn uint64) *tally {
 	return t
 }
 
-// forget drops what is counted for a connection that has ended.
+// forget deletes the tally of a connection that has ended.
 func (r *rule) forget(conn uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.tallies, conn)
 }
 
-// delay draws the fault's delay.
+// delay returns a random delay from Min to Max.
 func (r *rule) delay(d chance.Dice) time.Duration { return d.In(r.Min, r.Max) }
 
-// An effect is what the network does to one message.
+// An effect is the combined result of the network faults on one message.
 type effect struct {
 	lost  bool
-	due   time.Time         // not delivered before; zero is at once
-	gates []<-chan struct{} // nor before all these are closed
+	due   time.Time         // earliest delivery time; zero means immediately
+	gates []<-chan struct{} // delivery also waits until all of these are closed
 
-	rate int // bytes per second; 0 is no limit
-	size int // of pieces; 0 is all at once
-	// Before a piece, but the first, from min to max passes.
+	rate int // bytes per second; 0 means no limit
+	size int // bytes per piece; 0 means unsliced
+	// pause picks the delay between pieces, from min to max.
 	pause    chance.Dice
 	min, max time.Duration
 }
 
-// network decides what the network does to the message, and counts it.
+// network returns the effect of the network faults on the message, and updates their counts.
 func (p *Proxy) network(m *message, d Direction) effect {
 	var e effect
 	for _, r := range *p.rules.Load() {
@@ -153,7 +153,7 @@ func (r *rule) affect(e *effect, dice chance.Dice) {
 	}
 }
 
-// commandFault returns the fault of commands that acts on a request, or nil.
+// commandFault returns the first command fault that affects the request, or nil.
 func (p *Proxy) commandFault(m *message) (*rule, chance.Dice) {
 	for _, r := range *p.rules.Load() {
 		if !r.Kind.OfCommands() {

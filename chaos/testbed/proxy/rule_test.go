@@ -22,8 +22,8 @@ func TestTheFirstFaultThatMatchesActs(t *testing.T) {
 	w.expect("-ERR 2\n-ERR 1\n+PONG\n")
 }
 
-// failures returns what 100 commands on each of two connections were answered,
-// the commands alternating or those of one connection first.
+// failures sends 100 commands on each of two connections, and returns the first letter of each
+// reply. The connections either alternate or run one after the other.
 func failures(t *testing.T, seed uint64, alternating bool) (seen [2]string) {
 	t.Helper()
 	nodes, stop := embedded.Start(1)

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A session is one connection of a client and the one to the server that belongs
-// to it. Four goroutines serve it: a reader and a writer for each direction.
+// A session is a client connection and its connection to the server. Four goroutines serve it: a
+// reader and a writer for each direction.
 type session struct {
 	proxy      *Proxy
 	number     uint64
@@ -20,22 +20,22 @@ type session struct {
 	toServer   *lane
 	toClient   *lane
 	done       chan struct{} // closed when the session has ended
-	serverDone chan struct{} // closed when nothing can be sent to the server any more
+	serverDone chan struct{} // closed when nothing more can be sent to the server
 	ending     sync.WaitGroup
 
-	// Of the reader of requests only.
+	// Only the readRequests goroutine uses these fields.
 	requests     uint64
-	latest       time.Time  // when the latest request came, or the connection
-	streams      bool       // replies are not matched to requests any more
-	dropRequests bool       // what the client sends is lost
-	setup        []*request // the requests that prepared the connection
+	latest       time.Time  // time of the last request, or of the accept
+	streams      bool       // replies cannot be matched to requests
+	dropRequests bool       // all further requests are dropped
+	setup        []*request // HELLO, AUTH and SELECT, to replay for late requests
 
 	mu          sync.Mutex
-	upstream    net.Conn // guarded by mu; nil before it is connected
-	slots       []slot   // guarded by mu: replies to come, in order
-	dropReplies bool     // guarded by mu: what the server sends is lost
-	silenced    bool     // guarded by mu: what the client sends is lost, by Proxy.Silence
-	hungUp      bool     // guarded by mu: the client was told that nothing follows
+	upstream    net.Conn // guarded by mu; nil until the server is connected
+	slots       []slot   // guarded by mu: pending replies, in order
+	dropReplies bool     // guarded by mu: all further replies are dropped
+	silenced    bool     // guarded by mu: Proxy.Silence was called
+	hungUp      bool     // guarded by mu: the proxy has sent EOF to the client
 	clientGone  bool     // guarded by mu
 	serverGone  bool     // guarded by mu
 	ended       bool     // guarded by mu
@@ -63,8 +63,8 @@ func (s *session) run() {
 	s.proxy.forget(s)
 }
 
-// end closes both connections at once, by a reset or not. It reports whether the
-// session had not ended before.
+// end closes both connections immediately, with RST if reset is true. It returns false if the
+// session had already ended.
 func (s *session) end(reset bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +75,7 @@ func (s *session) end(reset bool) bool {
 	close(s.done)
 	s.stopRequestsLocked()
 	for _, conn := range []net.Conn{s.client, s.upstream} {
-		if secure, ok := conn.(*tls.Conn); ok { // whose Close may wait to say goodbye
+		if secure, ok := conn.(*tls.Conn); ok { // tls.Conn.Close may block sending close_notify
 			conn = secure.NetConn()
 		}
 		if tcp, ok := conn.(interface{ SetLinger(sec int) error }); ok && reset {
@@ -92,7 +92,7 @@ func (s *session) end(reset bool) bool {
 // client's connection.
 func (s *session) connectedLocked() bool { return !s.clientGone && !s.hungUp && !s.ended }
 
-// stopRequestsLocked stops the writer of requests.
+// stopRequestsLocked stops the writeRequests goroutine.
 func (s *session) stopRequestsLocked() {
 	if !s.serverGone {
 		s.serverGone = true
@@ -100,10 +100,10 @@ func (s *session) stopRequestsLocked() {
 	}
 }
 
-// writeRequests carries requests to the server, to which it connects first.
+// writeRequests connects to the server and writes the queued requests to it.
 func (s *session) writeRequests() {
-	// The client never knows that a request was kept, so that nothing which
-	// ends the connection may lose it.
+	// Late requests must be delivered however this connection ends, so send any that are still
+	// queued over new connections.
 	defer func() {
 		for _, p := range s.toServer.close() {
 			s.proxy.deliverLate(p)
@@ -112,7 +112,7 @@ func (s *session) writeRequests() {
 	var w *writer
 	for {
 		if w != nil && w.w.Buffered() > 0 && !s.toServer.ready() {
-			_ = w.w.Flush() // the reader of replies sees what is wrong
+			_ = w.w.Flush() // readReplies detects a broken connection
 		}
 		p, ok := s.toServer.take(s.serverDone)
 		if !ok {
@@ -124,7 +124,7 @@ func (s *session) writeRequests() {
 				s.end(true)
 				return
 			}
-		case w == nil: // the client has gone before the server heard of it
+		case w == nil: // the client closed before the server was dialed
 			s.end(false)
 			return
 		case p.operation == finish:
@@ -142,7 +142,7 @@ func (s *session) writeRequests() {
 func (s *session) write(w *writer, p parcel) {
 	err := w.write(&p)
 	if !p.late {
-		return // the reader of replies sees what is wrong
+		return // readReplies detects a broken connection
 	}
 	if err = errors.Join(err, w.w.Flush()); err != nil {
 		s.proxy.deliverLate(p)
@@ -151,7 +151,7 @@ func (s *session) write(w *writer, p parcel) {
 	s.proxy.kept.Add(-1)
 }
 
-// connect returns the writer of a new connection to the server, or nil.
+// connect dials the server and returns a writer for the connection, or nil on failure.
 func (s *session) connect() *writer {
 	conn, err := s.proxy.dial(s.proxy.ctx)
 	if err != nil {
@@ -168,12 +168,12 @@ func (s *session) connect() *writer {
 	return s.newWriter(conn, s.serverDone)
 }
 
-// writeReplies carries replies to the client.
+// writeReplies writes the queued replies to the client.
 func (s *session) writeReplies() {
 	w := s.newWriter(s.client, s.done)
 	for {
 		if w.w.Buffered() > 0 && !s.toClient.ready() {
-			_ = w.w.Flush() // the reader of requests sees that the client has gone
+			_ = w.w.Flush() // readRequests detects a broken connection
 		}
 		p, ok := s.toClient.take(s.done)
 		if !ok {
@@ -192,9 +192,8 @@ func (s *session) writeReplies() {
 	}
 }
 
-// hangUp tells the client that nothing follows. The connection is closed when
-// the client does so or sends more: with bytes on their way to us, the kernel
-// would make a reset of it.
+// hangUp sends EOF to the client. The connection is fully closed only when the client closes it or
+// sends more, because closing a socket with incoming data would make the kernel send a reset.
 func (s *session) hangUp() {
 	s.mu.Lock()
 	s.hungUp = true
@@ -209,8 +208,7 @@ func (s *session) hangUp() {
 	}
 }
 
-// closeWrite tells the other end that nothing follows, if it can be told without
-// closing the connection; if not it is closed.
+// closeWrite half-closes conn, or closes it fully if it does not support half-closing.
 func closeWrite(conn net.Conn) {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite()
@@ -219,9 +217,8 @@ func closeWrite(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// A source is the end of a connection that is read. Before it waits for more it
-// has the writers write what came of what was read so far: a pipeline that came
-// in one piece goes on in one piece.
+// A source is a connection that wakes the session's writers before each read. The writers thus get
+// all messages of the previous read together, so a pipeline is forwarded in one write.
 type source struct {
 	net.Conn
 	session *session
@@ -233,7 +230,7 @@ func (s source) Read(b []byte) (int, error) {
 	return s.Conn.Read(b)
 }
 
-// readReplies reads what the server sends until it ends the connection.
+// readReplies reads the server's replies until the server closes the connection.
 func (s *session) readReplies(conn net.Conn) {
 	r := bufio.NewReaderSize(source{conn, s}, s.proxy.buffer)
 	switch encrypted, err := startsWithTLS(r); {
@@ -267,7 +264,7 @@ func startsWithTLS(r *bufio.Reader) (bool, error) {
 	return err == nil && (first[0] == alert || first[0] == handshake), err
 }
 
-// pass takes bytes as they come until there are no more.
+// pass calls take with each chunk that it reads from r, until reading fails or done is closed.
 func pass(r *bufio.Reader, l *lane, done <-chan struct{}, take func([]byte)) error {
 	raw := make([]byte, bufferSize)
 	for l.waitForRoom(done) {
@@ -282,7 +279,7 @@ func pass(r *bufio.Reader, l *lane, done <-chan struct{}, take func([]byte)) err
 	return errEnded
 }
 
-// serverEnded passes on that the server has ended the connection.
+// serverEnded forwards the server's close or reset to the client.
 func (s *session) serverEnded(err error) {
 	s.mu.Lock()
 	if s.connectedLocked() {

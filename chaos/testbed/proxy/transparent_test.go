@@ -29,7 +29,7 @@ func TestClientsDoNotNoticeAProxyWithoutFaults(t *testing.T) {
 		o.Protocol, o.PoolSize = protocol, 32
 		client, ctx := connect(t, o), t.Context()
 
-		big := strings.Repeat("\x00\r\n$5\r\n\xff", 1<<17) // 1 MiB, and looks like messages
+		big := strings.Repeat("\x00\r\n$5\r\n\xff", 1<<17) // 1 MiB that resembles RESP
 		require.NoError(t, client.Set(ctx, "big", big, 0).Err())
 		require.Equal(t, big, client.Get(ctx, "big").Val())
 
@@ -100,7 +100,7 @@ func TestRepliesOfEveryTypeArePassedOn(t *testing.T) {
 	require.NoError(t, err)
 	got, err := io.ReadAll(through)
 	require.NoError(t, err)
-	// They differ in the number of the client, which HELLO says.
+	// Skip the start of the HELLO reply, which has a different client ID on each connection.
 	cut := func(b []byte) string {
 		_, after, _ := strings.Cut(string(b), "mode")
 		return after
@@ -131,7 +131,7 @@ func TestStreamsArePassedOn(t *testing.T) {
 	require.Equal(t, []string{"GET", "a"}, commands[0].Args)
 	require.NoError(t, monitor.Close())
 
-	// A fault of commands would hit the wrong reply.
+	// Command faults must not act after SUBSCRIBE, because they could hit the wrong reply.
 	p.Add(proxy.Fault{Kind: proxy.ErrorReply, Reply: "ERR no"})
 	w = dial(t, p)
 	w.send("SUBSCRIBE x", "PING")
@@ -166,10 +166,10 @@ func TestTheEndOfEitherSideReachesTheOther(t *testing.T) {
 	require.NoError(t, w.Close())
 	require.Eventually(t, func() bool {
 		reply, err := server.Do("CLIENT", "LIST")
-		return err == nil && strings.Count(reply.(string), "\n") == 1 // which asks
+		return err == nil && strings.Count(reply.(string), "\n") == 1 // only this query's client
 	}, hangGuard, 1e6)
 
-	// Replies still come to a client that has only said that it sends no more.
+	// A client that has half-closed its connection still receives its replies.
 	w = dial(t, p)
 	w.send("PING", "GET k")
 	require.NoError(t, w.Conn.(*net.TCPConn).CloseWrite())
@@ -226,7 +226,7 @@ func TestAReaderThatComesLateLosesNothing(t *testing.T) {
 	w := dial(t, p)
 	value := strings.Repeat("v", 1<<20)
 	w.send("SET k " + value)
-	for range 12 { // far more than the buffers of sockets hold
+	for range 12 { // far more than the socket buffers can hold
 		w.send("GET k")
 	}
 	w.expect("+OK\n")
@@ -256,7 +256,7 @@ func dialAddr(t *testing.T, addr string) *wire {
 	return newWire(t, conn)
 }
 
-// What a proxy costs: the difference of the two is one round trip's.
+// BenchmarkRoundTrip measures the proxy's overhead by comparing direct and proxied commands.
 func BenchmarkRoundTrip(b *testing.B) {
 	server := process.Nodes(b, 1, process.Config{})[0]
 	p := startProxy(b, server.Addr())

@@ -1,4 +1,5 @@
-// Package reexec runs this program again, as a process with another role.
+// Package reexec starts the current executable as a child process that runs a registered function,
+// called a role, instead of main.
 package reexec
 
 import (
@@ -7,23 +8,22 @@ import (
 	"strings"
 )
 
-// variable has the role of a process and its argument.
+// variable is the environment variable that holds a child's role and argument.
 const variable = "REDLOCK_ROLE"
 
-// Register makes this process run the role, and exit with the status that run returns,
-// if it was started for it. A package calls Register in an init function: then each
-// program that links the package can have the role, tests included, and no main function
-// has to remember it.
+// Register calls run and exits with its status if this process was started in the given role.
+// Otherwise it does nothing. Call Register from an init function, so that every binary that links
+// the package supports the role, including test binaries.
 func Register(role string, run func(argument string) (status int)) {
 	name, argument, _ := strings.Cut(os.Getenv(variable), " ")
 	if name != role {
 		return
 	}
-	_ = os.Unsetenv(variable) // it is not for the process's own children
+	_ = os.Unsetenv(variable) // child processes must not inherit the role
 	os.Exit(run(argument))
 }
 
-// Variable returns the environment variable that gives a process the role.
+// Variable returns the "KEY=value" environment entry that starts a process in the role.
 func Variable(role, argument string) string { return variable + "=" + role + " " + argument }
 
 // Command returns a command that runs this program in the role.

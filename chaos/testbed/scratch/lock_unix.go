@@ -9,9 +9,8 @@ import (
 	"syscall"
 )
 
-// hold locks the folder until the file is closed, as the kernel does when the
-// process ends. While another process looks whether the folder is abandoned it
-// waits.
+// hold locks the folder with flock until the returned file is closed or the process exits. It
+// blocks while another process's sweep holds the lock.
 func hold(path string) (*os.File, error) {
 	lock, err := open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -30,7 +29,7 @@ func hold(path string) (*os.File, error) {
 	return lock, nil
 }
 
-// abandoned locks the folder if it is this user's and no process holds it.
+// abandoned locks the folder if the current user owns it and no process has locked it.
 func abandoned(path string) (lock *os.File, ok bool) {
 	lock, err := open(path)
 	if err != nil {
@@ -46,7 +45,7 @@ func abandoned(path string) (lock *os.File, ok bool) {
 	return nil, false
 }
 
-// open opens a folder, and nothing that a link leads to.
+// open opens a directory without following a symbolic link.
 func open(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 }

@@ -1,5 +1,5 @@
-// Package scratch makes temporary folders that do not pile up: what a process that
-// was killed left behind is removed by the next one that needs a folder.
+// Package scratch creates temporary folders that do not accumulate. If a process is killed, the
+// next process that creates a folder removes the leftovers.
 package scratch
 
 import (
@@ -10,16 +10,16 @@ import (
 	"sync"
 )
 
-// prefix begins the names of the folders.
+// prefix starts the name of every scratch folder.
 const prefix = "redlock-scratch-"
 
-// A Folder belongs to the process that made it.
+// A Folder is a temporary folder that belongs to the process that created it.
 type Folder struct {
 	path string
-	lock *os.File // held while the process lives, whatever ends it
+	lock *os.File // holds a flock, which the kernel releases when the process exits
 }
 
-// sweepOnce removes what others left behind.
+// sweepOnce removes abandoned folders, once per process.
 var sweepOnce = sync.OnceFunc(sweep)
 
 // New makes a folder. The caller must call Remove.
@@ -31,7 +31,7 @@ func New() (*Folder, error) {
 			return nil, fmt.Errorf("scratch: %w", err)
 		}
 		lock, err := hold(path)
-		if errors.Is(err, errGone) { // another process took it for an abandoned one
+		if errors.Is(err, errGone) { // another process swept the folder before it was locked
 			continue
 		}
 		if err != nil {
@@ -41,25 +41,25 @@ func New() (*Folder, error) {
 	}
 }
 
-// errGone means that a folder was removed before it was held.
+// errGone means that a folder was removed before it could be locked.
 var errGone = errors.New("the folder is gone")
 
-// Path returns where the folder is.
+// Path returns the folder's path.
 func (f *Folder) Path() string { return f.path }
 
 // Remove removes the folder with all that is in it. Calling it again does nothing.
 func (f *Folder) Remove() error {
 	err := os.RemoveAll(f.path)
-	_ = f.lock.Close() // of a folder that is gone, or that the next process is to remove
+	_ = f.lock.Close() // if RemoveAll failed, unlocking lets a later sweep retry
 	if err != nil {
 		return fmt.Errorf("scratch: %w", err)
 	}
 	return nil
 }
 
-// sweep removes the folders whose processes are gone. What cannot be removed stays.
+// sweep removes the folders of processes that have exited. It ignores errors.
 func sweep() {
-	paths, _ := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*")) // the pattern is right
+	paths, _ := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*")) // the pattern is valid
 	for _, path := range paths {
 		if lock, ok := abandoned(path); ok {
 			_ = os.RemoveAll(path)

@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ownerVariable makes the test binary a process that has a folder until it is killed.
+// ownerVariable, if set, makes the test binary create a folder, print its path and wait to be
+// killed.
 const ownerVariable = "REDLOCK_SCRATCH_OWNER"
 
 func TestMain(m *testing.M) {
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// owner starts a process that has a folder.
+// owner starts a process that holds a scratch folder.
 func owner(t *testing.T) (path string, kill func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -81,7 +82,7 @@ func TestSweepRemovesOnlyTheFoldersOfDeadProcesses(t *testing.T) {
 	require.NoError(t, own.Remove())
 }
 
-// A folder is never removed between its making and its use.
+// A concurrent sweep must not remove a folder that New has created but not yet locked.
 func TestNewFoldersAreSafeFromSweeps(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	stop := make(chan struct{})

@@ -86,7 +86,7 @@ func (g *Group) Options() *redis.FailoverOptions {
 
 // Failover makes the Sentinel promote the replica, and waits until it has. It may be called once.
 //
-// The Sentinel then forgets the old master instead of demoting it, as if a partition separated them.
+// Failover then resets the Sentinel, so that the old master is not demoted, as in a partition.
 func (g *Group) Failover() {
 	g.tb.Helper()
 	g.await("the Sentinel starts the failover", func() bool {

@@ -19,8 +19,7 @@ import (
 //go:embed shim/shim.c
 var source []byte
 
-// library returns the path of the preloaded library, which is compiled if this
-// machine has not done so before.
+// library returns the path of the LD_PRELOAD library, and compiles it if it is not cached.
 var library = sync.OnceValues(func() (string, error) {
 	path, err := compiled()
 	if err != nil {
@@ -29,9 +28,8 @@ var library = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// compiled finds the library in the cache or makes it. Any number of processes
-// may do so at once: the name stands for the content, and a file appears under
-// it only when complete.
+// compiled returns the cached library, or compiles it. Concurrent processes are safe, because the
+// file is named after a hash of its inputs and is renamed into place when it is complete.
 func compiled() (string, error) {
 	cc, err := exec.LookPath("cc")
 	if err != nil {
@@ -58,7 +56,7 @@ func compiled() (string, error) {
 	return path, compile(cc, path)
 }
 
-// compile makes the library at path. Nothing else stays, whatever fails.
+// compile builds the library at path. It leaves no temporary file behind if it fails.
 func compile(cc, path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -85,7 +83,7 @@ func compile(cc, path string) error {
 	return nil
 }
 
-// mapPage maps the file for writing.
+// mapPage maps the control file into memory for writing, and returns a function that unmaps it.
 func mapPage(f *os.File) (*page, func() error, error) {
 	b, err := syscall.Mmap(int(f.Fd()), 0, os.Getpagesize(), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
 )
 
-// inAnotherProcess makes a control there and returns its library.
+// inAnotherProcess calls skew.New in a child process and returns the path of its library.
 func inAnotherProcess(t *testing.T, env ...string) (string, error) {
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -69,10 +69,9 @@ func TestMachineThatCannotMoveClocksSaysWhy(t *testing.T) {
 	require.Empty(t, files)
 }
 
-// watch reads the wall clock in every way, at least a million times, and compares
-// each reading with the real time. It prints how often they were near, how often the
-// clock was 1,000 s ahead or more, how often it was anything else, and how often
-// the monotonic clock was off.
+// watch is a C program that reads the wall clock at least a million times, with every libc
+// function, and compares each reading with the real time. It prints four counts: readings near the
+// real time, readings at least 1,000 s ahead, other readings, and wrong monotonic readings.
 const watch = `
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -114,8 +113,8 @@ int main(void) {
 	printf("%ld %ld %ld %ld", near, away, wrong, (long)off);
 }`
 
-// Two settings alternate. The rate of one with the offset of the other would make
-// a clock that is some hundred seconds ahead.
+// The test alternates between two settings. A torn read, with the rate of one setting and the
+// offset of the other, would put the clock a few hundred seconds ahead.
 func TestChangesAreAtomicAndDoNotAffectTheMonotonicClock(t *testing.T) {
 	t.Parallel()
 	c := newControl(t)
@@ -139,7 +138,7 @@ func TestChangesAreAtomicAndDoNotAffectTheMonotonicClock(t *testing.T) {
 			} else {
 				c.Set(0, 1)
 			}
-			for began := time.Now(); time.Since(began) < 20*time.Microsecond; { // no timer is as short
+			for began := time.Now(); time.Since(began) < 20*time.Microsecond; { // spin; timers are too coarse
 			}
 		}
 	}()

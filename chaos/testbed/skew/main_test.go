@@ -14,11 +14,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
 )
 
-// helperEnv makes the test binary a program that makes a control and prints
-// where its library is, or why there is none.
+// helperEnv, if set, makes the test binary call skew.New and print the library's path or the error.
 const helperEnv = "REDLOCK_SKEW_HELPER"
 
-// TestMain fails if a strobe is left running.
+// TestMain fails the run if a strobe goroutine has leaked.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(helperEnv); dir != "" {
 		runHelper(dir)
@@ -47,7 +46,7 @@ func runHelper(dir string) {
 	os.Exit(0)
 }
 
-// hangGuard guards against a hang while waiting for an event.
+// hangGuard limits the wait for an event that must happen.
 const hangGuard = time.Minute
 
 func newControl(t *testing.T) *skew.Control {
@@ -66,24 +65,24 @@ func start(t *testing.T) (*process.Server, *skew.Control) {
 	return process.Nodes(t, 1, process.Config{Env: c.Env()})[0], c
 }
 
-// requireOffset expects that the server's clock is ahead by as much as it is meant to,
-// give or take what the measurement leaves open.
+// requireOffset asserts that the server's measured clock offset matches c.Offset, within the
+// measurement error.
 func requireOffset(t *testing.T, server *process.Server, c *skew.Control) {
 	t.Helper()
 	low := c.Offset()
 	offset, plusMinus, err := skew.Offset(server.Addr())
 	require.NoError(t, err)
 	high := c.Offset()
-	// The offset of a clock with a wrong rate changes meanwhile.
+	// If the rate is not 1, the offset changes during the measurement.
 	low, high = min(low, high), max(low, high)
 	require.GreaterOrEqual(t, offset, low-plusMinus-slack)
 	require.LessOrEqual(t, offset, high+plusMinus+slack)
 }
 
-// slack is for the microsecond that TIME counts in.
+// slack allows for the microsecond resolution of TIME.
 const slack = 2 * time.Microsecond
 
-// pttl is what is left of the key k.
+// pttl returns the remaining TTL of the key "k".
 func pttl(t *testing.T, server *process.Server) time.Duration {
 	t.Helper()
 	left, err := server.PTTL("k")

@@ -11,12 +11,11 @@ import (
 
 const (
 	measureTimeout = time.Minute // only guards against a hang
-	measurements   = 5           // of which the one with the shortest round trip counts
+	measurements   = 5           // Offset uses the sample with the shortest round trip
 )
 
-// Offset measures how far the clock of the Redis server at addr is ahead of this
-// machine's, by the command TIME. The truth is within plusMinus, which is half a
-// round trip and the microsecond that TIME counts in.
+// Offset uses TIME to measure how far the clock of the Redis server at addr is ahead of this
+// machine's clock. plusMinus bounds the error: half a round trip plus TIME's 1 µs resolution.
 func Offset(addr string) (offset, plusMinus time.Duration, err error) {
 	conn, err := net.DialTimeout("tcp", addr, measureTimeout)
 	if err != nil {
@@ -39,8 +38,8 @@ func Offset(addr string) (offset, plusMinus time.Duration, err error) {
 	return offset, plusMinus, nil
 }
 
-// measure takes both times from the wall clock. The other reading that Go's times
-// have is of a moment later, by as much as the process was not running between.
+// measure takes one sample, using only wall clock readings. time.Now reads the monotonic clock
+// separately, so mixing the two would add an error if the process is descheduled between the reads.
 func measure(w io.Writer, r *bufio.Reader) (offset, plusMinus time.Duration, err error) {
 	before := wall()
 	if _, err := io.WriteString(w, "*1\r\n$4\r\nTIME\r\n"); err != nil {

@@ -46,7 +46,7 @@ func TestAnswersThatAreNoTimeAreErrors(t *testing.T) {
 	}
 }
 
-// A slow answer is not taken for a fast clock.
+// A slow reply must widen the error bound, so that it is not mistaken for a clock offset.
 func TestPlusMinusIsHalfTheRoundTrip(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -1,15 +1,13 @@
-// Package skew moves the wall clocks of server processes, each by itself and
-// while it runs: steps, wrong rates, and a clock that jumps to and fro. A Redis
-// server's keys expire by that clock.
+// Package skew changes the wall clock of a running server process: it can step the clock, change
+// its rate, or make it jump back and forth. A Redis server's keys expire by that clock.
 //
 //	c, err := skew.New(dir)
 //	server, err := process.Start(ctx, process.Config{Env: c.Env()})
 //	c.Jump(20 * time.Second)
 //
-// It works by a preloaded library, which a C compiler makes once a machine: on
-// Linux, with 64 bits, for dynamically linked programs. Only what a program
-// asks its C library for is moved, and never CLOCK_MONOTONIC. Whether a server's
-// clock has really moved is what [Offset] measures.
+// The package uses an LD_PRELOAD library, which it compiles once per machine. It needs 64-bit
+// Linux, a C compiler and a dynamically linked server. It affects only times that the server reads
+// through libc, and never CLOCK_MONOTONIC. Use [Offset] to verify that a server's clock has moved.
 package skew
 
 import (
@@ -23,34 +21,32 @@ import (
 	"time"
 )
 
-// ErrUnavailable is the error of a machine where clocks cannot be moved, with the
-// reason.
+// ErrUnavailable means that clocks cannot be changed here. The error that wraps it says why.
 var ErrUnavailable = errors.New("skew: clocks cannot be moved here")
 
-// controlEnv names the control file to the library.
+// controlEnv is the environment variable that passes the control file's path to the library.
 const controlEnv = "REDLOCK_SKEW"
 
-// maxOffset keeps clocks after 1970 and before what a Duration can hold.
+// maxOffset keeps clocks after 1970 and within the range of a Duration.
 const maxOffset = 20 * 365 * 24 * time.Hour
 
-// A setting says that at the time anchor, in nanoseconds since 1970, the clock is
-// offset nanoseconds ahead, and which part of a second it goes on every second.
+// A setting defines a clock that is offset nanoseconds ahead at the Unix time anchor, also in
+// nanoseconds, and that advances rate seconds per real second.
 type setting struct {
 	offset, anchor int64
 	rate           uint64 // the bits of a float64
 }
 
-// A page is what is in the control file; see shim/shim.c.
+// A page is the layout of the control file. It must match struct control in shim/shim.c.
 type page struct {
-	current  uint64 // even if the first setting is in force
+	current  uint64 // settings[current%2] is active
 	_        [7]uint64
 	settings [2]setting
 }
 
-// A Control is the clock of one process, over all its restarts; several processes
-// may share it. The zero offset and the rate 1 are those of this machine's clock.
-// Changes act at once and are never seen half. Methods are safe for concurrent
-// use; after Close they do nothing. Use [New].
+// A Control sets the clock of the processes that run with its Env, across their restarts. Offset 0
+// and rate 1 match this machine's clock. Changes take effect immediately and atomically. The
+// methods are safe for concurrent use, and have no effect after Close. Create a Control with [New].
 type Control struct {
 	library string
 	file    string
@@ -61,11 +57,11 @@ type Control struct {
 
 	mu   sync.Mutex
 	page *page // guarded by mu; nil when closed
-	// As the library has them: the wall clock's, not a monotonic time.
-	offset       time.Duration // guarded by mu: at anchor
+	// The current setting. As in the library, anchor is a wall clock time, not a monotonic time.
+	offset       time.Duration // guarded by mu: the offset at anchor
 	anchor       time.Time     // guarded by mu
 	rate         float64       // guarded by mu
-	strobeOffset time.Duration // guarded by mu: what a strobe adds
+	strobeOffset time.Duration // guarded by mu: extra offset from the running strobe
 }
 
 // New returns a control whose file is in the folder. The caller must call Close.
@@ -85,7 +81,7 @@ func New(dir string) (*Control, error) {
 	return c, nil
 }
 
-// create makes the file and maps it.
+// create creates the control file and maps it into memory.
 func (c *Control) create(dir string) error {
 	f, err := os.CreateTemp(dir, "skew-")
 	if err != nil {
@@ -93,7 +89,7 @@ func (c *Control) create(dir string) error {
 	}
 	defer f.Close()
 	c.file = f.Name()
-	// Servers in containers run as another user.
+	// The file must be world-readable, because servers in containers run as another user.
 	err = errors.Join(f.Chmod(0o644), f.Truncate(int64(os.Getpagesize())))
 	if err == nil {
 		c.page, c.unmap, err = mapPage(f)
@@ -104,7 +100,7 @@ func (c *Control) create(dir string) error {
 	return nil
 }
 
-// Env returns what to add to the environment of a process.
+// Env returns the environment variables that make a process use this clock.
 func (c *Control) Env() []string {
 	preload := c.library
 	if others := os.Getenv("LD_PRELOAD"); others != "" {
@@ -113,8 +109,8 @@ func (c *Control) Env() []string {
 	return []string{"LD_PRELOAD=" + preload, controlEnv + "=" + c.file}
 }
 
-// Files returns the library and the control file, to be mounted into a container:
-// read-only will do. There, set LD_PRELOAD and REDLOCK_SKEW to where they are.
+// Files returns the paths of the library and the control file. To use them in a container, mount
+// both (read-only is enough) and set LD_PRELOAD and REDLOCK_SKEW to the mounted paths.
 func (c *Control) Files() (library, control string) { return c.library, c.file }
 
 // Jump moves the clock by d, backward if d is negative.
@@ -122,23 +118,21 @@ func (c *Control) Jump(d time.Duration) {
 	c.change(func(offset time.Duration) time.Duration { return offset + d }, nil)
 }
 
-// Rate makes the clock go r seconds per second from now on, without a jump. Zero
-// stops it.
+// Rate makes the clock advance r seconds per real second, without a jump. Zero stops the clock.
 func (c *Control) Rate(r float64) { c.change(nil, &r) }
 
-// Set makes the clock offset ahead of this machine's, from where it goes rate
-// seconds per second.
+// Set puts the clock offset ahead of this machine's clock, and sets its rate.
 func (c *Control) Set(offset time.Duration, rate float64) {
 	c.change(func(time.Duration) time.Duration { return offset }, &rate)
 }
 
-// Reset makes the clock right, and ends a strobe.
+// Reset ends any strobe and makes the clock match this machine's clock again.
 func (c *Control) Reset() {
 	c.Strobe(0, time.Hour)()
 	c.Set(0, 1)
 }
 
-// Offset returns how far the clock is meant to be ahead now.
+// Offset returns the clock's current offset, computed from the settings instead of measured.
 func (c *Control) Offset() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -149,8 +143,8 @@ func (c *Control) offsetLocked(now time.Time) time.Duration {
 	return c.offset + time.Duration((c.rate-1)*float64(now.Sub(c.anchor)))
 }
 
-// change applies what is not nil. It panics on a rate that is negative or no
-// number, and on an offset of more than 20 years.
+// change updates the offset and the rate, skipping a nil argument. It panics if the rate is
+// negative, NaN or huge, or if the offset exceeds 20 years.
 func (c *Control) change(offset func(time.Duration) time.Duration, rate *float64) {
 	if rate != nil && !(*rate >= 0 && *rate <= math.MaxInt32) {
 		panic(fmt.Sprintf("skew: rate %v, want 0 or more", *rate))
@@ -172,8 +166,8 @@ func (c *Control) change(offset func(time.Duration) time.Duration, rate *float64
 	c.storeLocked()
 }
 
-// storeLocked puts the setting in force: it is written where no process looks,
-// and then one store makes them look there.
+// storeLocked publishes the setting. It writes the inactive slot and then switches slots with one
+// atomic store, so that readers never see a partial update.
 func (c *Control) storeLocked() {
 	if c.page == nil {
 		return
@@ -202,7 +196,7 @@ func (c *Control) Close() error {
 	return nil
 }
 
-// String says how the clock is meant to go.
+// String describes the clock's offset, rate and strobe offset.
 func (c *Control) String() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

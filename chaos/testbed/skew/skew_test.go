@@ -81,7 +81,7 @@ func TestForwardJumpExpiresKeysEarly(t *testing.T) {
 	_, ok, err = server.Get("k")
 	require.NoError(t, err)
 	require.False(t, ok)
-	// Gone is gone, also when the clock goes back.
+	// An expired key stays deleted when the clock moves back.
 	c.Reset()
 	require.Equal(t, process.NoKey, pttl(t, server))
 }
@@ -94,7 +94,7 @@ func TestBackwardJumpKeepsKeysLonger(t *testing.T) {
 	c.Jump(-time.Hour)
 	began := time.Now()
 	c.Rate(1)
-	time.Sleep(700 * time.Millisecond) // also past the server's own search for keys that expired
+	time.Sleep(700 * time.Millisecond) // long enough for the server's active expiry cycle to run
 	left := pttl(t, server)
 	require.Greater(t, left, time.Hour-time.Since(began))
 	require.Less(t, left, time.Hour)
@@ -159,7 +159,7 @@ func TestStrobeGoesToAndFroAndEndsWhereItBegan(t *testing.T) {
 	requireOffset(t, server, c)
 
 	c.Strobe(time.Hour, time.Millisecond)
-	stop() // of one that has ended: does nothing to this one
+	stop() // the first strobe's stop must not end the new strobe
 	require.Eventually(t, func() bool { return c.Offset() > time.Hour }, hangGuard, 100*time.Microsecond)
 	c.Strobe(-time.Hour, time.Millisecond)
 	require.Eventually(t, func() bool { return c.Offset() < 0 }, hangGuard, 100*time.Microsecond)
@@ -181,7 +181,7 @@ func TestClocksOfSeveralServersAreIndependent(t *testing.T) {
 	for i := range servers {
 		requireOffset(t, servers[i], controls[i])
 	}
-	// A restarted server has the clock of its control, from its first command.
+	// A restarted server uses the skewed clock from its first command.
 	require.NoError(t, servers[1].Restart(false))
 	requireOffset(t, servers[1], controls[1])
 }
@@ -215,8 +215,7 @@ func TestClosedControlLeavesTheClockAndNoFile(t *testing.T) {
 	require.InDelta(t, time.Minute, offset, float64(plusMinus+slack))
 }
 
-// For the race detector, and for the promise that any method may be called at
-// any time.
+// Run with the race detector, this test checks that any method may be called at any time.
 func TestMethodsAreSafeTogether(t *testing.T) {
 	t.Parallel()
 	c := newControl(t)

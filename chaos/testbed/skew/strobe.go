@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-// A strobe is a goroutine that moves a clock to and fro.
+// A strobe is a goroutine that moves a clock back and forth.
 type strobe struct {
 	quit  chan struct{}
 	ended sync.WaitGroup
 }
 
-// Strobe moves the clock by amplitude after every period, and back after the
-// next, until stop is called, which moves it back and returns when it is done.
-// Jumps and rates add to it. There is one strobe at a time: the next ends it, as
-// do Reset and Close. Strobe panics if period is not positive.
+// Strobe alternately moves the clock by amplitude and back, once per period, in addition to any
+// jumps and rate changes. The function stop ends the strobe and undoes its offset. Another call to
+// Strobe, Reset or Close also ends it. Strobe panics if period is not positive.
 func (c *Control) Strobe(amplitude, period time.Duration) (stop func()) {
 	if period <= 0 {
 		panic(fmt.Sprintf("skew: strobe with period %v", period))
@@ -35,7 +34,7 @@ func (c *Control) Strobe(amplitude, period time.Duration) (stop func()) {
 	}
 }
 
-// endStrobeLocked needs c.strobes held.
+// endStrobeLocked stops the running strobe, if any. The caller must hold c.strobes.
 func (c *Control) endStrobeLocked() {
 	if s := c.strobe; s != nil {
 		close(s.quit)

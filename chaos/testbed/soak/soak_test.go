@@ -19,7 +19,8 @@ type recorder struct {
 func (r *recorder) Error(...any)          { r.failed = true }
 func (r *recorder) Errorf(string, ...any) { r.failed = true }
 
-// missLimit fails a timing assertion after a stall of the given length.
+// missLimit fails a timing assertion after a stall of the given length, and reports whether that
+// failed the test.
 func missLimit(t *testing.T, report string, stall time.Duration) (failed bool) {
 	t.Setenv(reportEnv, report)
 	r := &recorder{TB: t}

@@ -1,6 +1,6 @@
-// A preloaded library that moves the wall clock of a process by what a control file
-// says. CLOCK_MONOTONIC is left alone. It runs inside allocators and signal
-// handlers: raw system calls only, nothing allocated, no symbol looked up.
+// An LD_PRELOAD library that shifts a process's wall clock as a control file specifies.
+// CLOCK_MONOTONIC is not affected. Allocators and signal handlers call these functions,
+// so they use only raw system calls, and never allocate or look up symbols.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdint.h>
@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-struct setting { int64_t offset, anchor; double rate; };  // control.go writes it
+struct setting { int64_t offset, anchor; double rate; };  // written by skew.go
 struct control { uint64_t current, unused[7]; struct setting settings[2]; };
 static struct control *control;
 _Static_assert(sizeof(long) == 8, "the system call has another struct timespec on 32-bit machines");
@@ -25,9 +25,9 @@ __attribute__((constructor)) static void load(void) {
 	close(fd);
 }
 
-// The writer changes the setting that is not current and then makes it so. The
-// time is read again if that happened meanwhile, so that every reading is one of
-// a setting while it was in force; a writer that dies blocks nobody.
+// The writer fills the inactive setting and then increments current. If current changes
+// during a read, the loop retries, so the result always uses the setting that was active
+// at that time. There is no lock, so a writer that dies cannot block readers.
 int clock_gettime(clockid_t id, struct timespec *t) {
 	if (!control || (id != CLOCK_REALTIME && id != CLOCK_REALTIME_COARSE))
 		return syscall(SYS_clock_gettime, id, t);
