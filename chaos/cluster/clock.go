@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// setClock changes the server's clock. The fault is seen if the clock moved by more than
-// half of what it should have: any two measurements differ a little.
+// setClock injects a clock fault into a server. It records a Seen event only if the clock moved by
+// more than half of the expected amount, because measurements are noisy.
 func (c *proxied) setClock(s *plan.Step, node int) (end func(), err error) {
 	server, own := c.servers[node-1], c.Plan.NodeRate(node)
 	before, measured := c.measure(node)
@@ -52,7 +52,7 @@ func (c *proxied) setClock(s *plan.Step, node int) (end func(), err error) {
 	}, nil
 }
 
-// measure records how far the server's clock is ahead of the true one.
+// measure records and returns the offset of the server's clock from real time.
 func (c *proxied) measure(node int) (offset time.Duration, ok bool) {
 	offset, err := c.servers[node-1].offset()
 	if err == nil {
@@ -72,7 +72,7 @@ func (c *proxied) strobe(server server, by time.Duration) (end func()) {
 		for {
 			select {
 			case <-ticker.C:
-				step := by - 2*ahead // ahead, or back
+				step := by - 2*ahead // jump ahead, or back if already ahead
 				if ahead != 0 {
 					step = -by
 				}
@@ -87,7 +87,7 @@ func (c *proxied) strobe(server server, by time.Duration) (end func()) {
 	return func() { close(stop); <-ended }
 }
 
-// ClientClocks are the clocks of a plan's clients, which faults set.
+// ClientClocks holds the clocks of a plan's clients, which clock faults can change.
 type ClientClocks struct {
 	log    *history.Recorder
 	plan   *plan.Plan
@@ -97,8 +97,8 @@ type ClientClocks struct {
 	rates []float64 // guarded by mu
 }
 
-// bubbleOffset is how far clients' times of day are ahead of that of a testing/synctest bubble. It
-// begins at the first moment that the lock takes for right, and some have to be behind.
+// bubbleOffset is added to the clients' wall clocks in a testing/synctest bubble. A bubble starts
+// at the earliest time that the lock accepts as valid, and some clients' clocks must run behind.
 const bubbleOffset = 20 * 365 * 24 * time.Hour
 
 // NewClientClocks returns clocks that run at the plan's rates against base.
@@ -119,8 +119,9 @@ func NewClientClocks(s Setup, base clock.Clock) *ClientClocks {
 // Of returns the client's clock.
 func (c *ClientClocks) Of(client int) *clock.Skewed { return c.clocks[client-1] }
 
-// HasStrayed reports whether a clock that was to run at another rate than its own has done so:
-// it has strayed by more than half of what that makes, since any two measurements differ a little.
+// HasStrayed reports whether a change of a clock's rate from own to rate took effect. The clock's
+// offset changed by the amount by during the time passed. Because measurements are noisy, more than
+// half of the expected extra drift is enough.
 func HasStrayed(by, passed time.Duration, own, rate float64) bool {
 	return (float64(by)-(own-1)*float64(passed))/((rate-own)*float64(passed)) > 0.5
 }

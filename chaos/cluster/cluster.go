@@ -1,5 +1,5 @@
-// Package cluster has what plans run on in real time: nodes, the network between nodes and
-// clients, and the clients' clocks, with the faults that each backend can do.
+// Package cluster provides the backends on which plans run: the nodes, the network between nodes
+// and clients, and the clients' clocks. Each backend injects the faults that it supports.
 //
 // To test your own lock, use [github.com/quorumlock/redlock/chaos/harness].
 package cluster
@@ -16,47 +16,46 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// ErrCannot means that this kind of cluster cannot do that fault.
+// ErrCannot means that the backend does not support a fault.
 var ErrCannot = errors.New("not possible on this backend")
 
 // A Cluster is a set of nodes and the clients' connections to them. Clients and
 // nodes are numbered from 1.
 type Cluster interface {
-	// Client returns the connections of a new process that runs as a client, to
-	// the nodes that it is configured with, and its clock.
+	// Client returns new connections to the nodes that client i is configured with, as a newly
+	// started process would have, and the client's clock.
 	Client(i int) ([]node.Node, clock.Clock)
 
 	// ClientRate returns how fast the client's clock runs against true time.
 	ClientRate(i int) float64
 
-	// Can returns nil if the cluster can do the fault, or ErrCannot with the
-	// reason.
+	// Can returns nil if the cluster supports the fault, or an error that wraps ErrCannot.
 	Can(fault string) error
 
-	// Begin makes the step's fault act on one of the step's nodes or clients, and returns a
-	// function that ends it. It has to record Seen once an independent look shows the effect.
+	// Begin injects the step's fault into target, which is a node or a client, and returns a
+	// function that ends the fault. It must record a Seen event once it has verified the effect.
 	Begin(s *plan.Step, target int) (end func(), err error)
 
-	// Inspect looks for the keys of the locks with these names on every node that answers. It
-	// records Found for each, and returns these events.
+	// Inspect reads the keys of the named locks on every reachable node. It records a Found event
+	// for each key that exists, and returns these events.
 	Inspect(ctx context.Context, names []string) (found []history.Event)
 
 	// Close stops the nodes and the network.
 	Close() error
 }
 
-// A Setup is what every cluster is made from.
+// A Setup is the configuration that all backends share.
 type Setup struct {
 	Plan      *plan.Plan
 	Seed      uint64
 	Log       *history.Recorder
-	Simulated bool // in a testing/synctest bubble
-	Apart     bool // every client is a process of its own
+	Simulated bool // the cluster runs in a testing/synctest bubble
+	Apart     bool // every client runs in its own process
 	Plain     bool // no node uses TLS or RESP3, which other clients may not support
 
-	Trace *redlock.Trace // of the clients in this process; nil: none
+	Trace *redlock.Trace // hooks for the clients in this process; may be nil
 
-	// Gaps, if not nil, is told when a client uses a command or Lua feature that embedded nodes
+	// Gaps, if not nil, is notified when a client uses a command or Lua feature that embedded nodes
 	// lack, such as "BLPOP". A feature is optional if clients commonly try it and continue without
 	// it. Add must not block.
 	Gaps interface {

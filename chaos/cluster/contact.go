@@ -10,18 +10,18 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A Contact says how a client reaches a node, as data for clients that are processes of their
-// own.
+// A Contact holds the settings for connecting to a node. It can be sent as JSON to a client that
+// runs in another process.
 type Contact struct {
 	Addr     string `json:"addr"`
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
 	DB       int    `json:"db,omitempty"`
-	Protocol int    `json:"protocol,omitempty"` // 0: the lock chooses
-	CA       []byte `json:"ca,omitempty"`       // PEM; the node speaks TLS and has its certificate from here
+	Protocol int    `json:"protocol,omitempty"` // RESP version; 0 means the default
+	CA       []byte `json:"ca,omitempty"`       // CA certificate in PEM; nil means no TLS
 }
 
-// options returns how the lock is to connect.
+// options converts the contact to go-redis options.
 func (c *Contact) options() *redis.Options {
 	o := &redis.Options{Addr: c.Addr, Username: c.Username, Password: c.Password, DB: c.DB, Protocol: c.Protocol}
 	if c.CA != nil {
@@ -31,14 +31,14 @@ func (c *Contact) options() *redis.Options {
 	return o
 }
 
-// A guarded server requires a login, TLS, or a protocol.
+// A guarded server needs connection settings, such as credentials, TLS or a RESP version.
 type guarded interface {
-	contact() Contact // without Addr
+	contact() Contact // leaves Addr empty
 }
 
-// A secured server speaks TLS, and so do the proxies in front of it.
+// A secured server may use TLS, in which case its proxies use TLS too.
 type secured interface {
-	secure() *tls.Config // nil: it does not
+	secure() *tls.Config // returns nil if the server does not use TLS
 }
 
 // Connect returns the connections to the nodes.
@@ -54,10 +54,10 @@ func Connect(contacts []Contact) ([]node.Node, error) {
 	return nodes, nil
 }
 
-// Reachable is a [Cluster] whose nodes other processes of the machine can reach as well.
+// Reachable is a [Cluster] whose nodes other local processes can also connect to.
 type Reachable interface {
 	Cluster
 
-	// Contacts returns what Client connects to.
+	// Contacts returns the connection settings for each of the client's nodes.
 	Contacts(client int) []Contact
 }

@@ -11,7 +11,7 @@ import (
 type fillable interface {
 	fill() error
 	free() error
-	isFull() (bool, error) // it refuses to change keys
+	isFull() (bool, error) // reports whether the server rejects writes
 }
 
 // errNoDisk means that the backend cannot fill a server's disk.

@@ -23,7 +23,7 @@ func NewDocker(s Setup, images []string) (Cluster, error) {
 		return nil, err
 	}
 	servers := make([]server, s.Plan.Nodes)
-	var starting errgroup.Group // half a second each, most of it waiting
+	var starting errgroup.Group // in parallel, because each container takes half a second to start
 	for i := range servers {
 		n := &dockerServer{}
 		servers[i] = n
@@ -32,13 +32,13 @@ func NewDocker(s Setup, images []string) (Cluster, error) {
 	if err := starting.Wait(); err != nil {
 		return nil, errors.Join(err, engine.Close(), closeAll(servers))
 	}
-	servers[0].(*dockerServer).engine = engine // closed with the first
+	servers[0].(*dockerServer).engine = engine // closing the first server closes the engine
 	return newProxied(s, servers)
 }
 
 type dockerServer struct {
 	*docker.Container
-	engine *docker.Engine // nil: another server's
+	engine *docker.Engine // set only on the first server, which closes it
 	skewedClock
 	folder *scratch.Folder
 }
@@ -95,7 +95,7 @@ func (n *dockerServer) dial(ctx context.Context) (net.Conn, error) {
 
 func (n *dockerServer) kill() error { return n.Kill() }
 
-// start also makes sure that an empty server is empty.
+// start restarts the server. Unless keep is true, it verifies that the server has no keys.
 func (n *dockerServer) start(keep bool) error {
 	if err := n.Restart(keep); err != nil || keep {
 		return err
@@ -127,7 +127,7 @@ func (n *dockerServer) flushScripts() error {
 	return err
 }
 
-// isDown, isPaused and isCut ask the engine.
+// isDown queries Docker instead of the server, as do isPaused and isCut.
 func (n *dockerServer) isDown() (bool, error) {
 	state, err := n.State()
 	return !state.Running, err

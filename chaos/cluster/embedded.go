@@ -8,9 +8,8 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-// NewEmbedded returns a cluster of miniredis nodes inside the process, in real time: nothing
-// has to be installed. Clients reach them as they reach real servers, with go-redis, TCP and the
-// scripts.
+// NewEmbedded returns a cluster of in-process miniredis nodes that run in real time, so nothing has
+// to be installed. Clients use go-redis, TCP and the Lua scripts, as they do with real servers.
 func NewEmbedded(s Setup) (Cluster, error) {
 	servers := make([]server, s.Plan.Nodes)
 	for i, e := range startEmbedded(&s) {
@@ -35,7 +34,7 @@ func startEmbedded(s *Setup) (servers []*embeddedServer) {
 type embeddedServer struct {
 	*embedded.Node
 	paused bool
-	stop   func() // of all
+	stop   func() // stops all nodes; set only on the first server
 }
 
 func (e *embeddedServer) dial(ctx context.Context) (net.Conn, error) { return e.Dial(ctx) }

@@ -24,8 +24,8 @@ func (c *proxied) Can(fault string) error {
 	}
 }
 
-// Begin implements [Cluster]. A fault of a server waits until the server has recovered
-// from the one before, which may take longer than the plan allowed for.
+// Begin implements [Cluster]. A server fault waits until the server has recovered from its previous
+// fault, which may take longer than the plan allows for.
 func (c *proxied) Begin(s *plan.Step, target int) (end func(), err error) {
 	fault, _ := plan.Find(s.Fault)
 	switch fault.On {
@@ -49,7 +49,7 @@ func (c *proxied) Begin(s *plan.Step, target int) (end func(), err error) {
 	return nil, fmt.Errorf("%s: %w", s.Fault, ErrCannot)
 }
 
-// beginServerFault changes the state of a server.
+// beginServerFault injects a fault into the server itself, such as a kill, pause or flush.
 func (c *proxied) beginServerFault(s *plan.Step, node int) (end func(), err error) {
 	server := c.servers[node-1]
 	switch s.Fault {
@@ -99,15 +99,15 @@ func (c *proxied) seen(e history.Event, text string) {
 	c.Log.Add(e)
 }
 
-// report records an error of healing, which the checkers see the effect of.
+// report records a non-nil error from ending a fault as a Heal event in the history.
 func (c *proxied) report(err error) {
 	if err != nil {
 		c.Log.Add(history.Event{Kind: history.Heal, Text: err.Error()})
 	}
 }
 
-// addProxyFault adds the fault to the connections between a node and the step's
-// clients, all if it names none.
+// addProxyFault adds the fault to the proxies between a node and the step's clients, or all clients
+// if the step names none.
 func (c *proxied) addProxyFault(s *plan.Step, node int, fault proxy.Fault) (end func()) {
 	var proxies []*proxy.Proxy
 	for i := range c.proxies {
@@ -140,7 +140,7 @@ func (c *proxied) addProxyFault(s *plan.Step, node int, fault proxy.Fault) (end 
 	}
 }
 
-// kill ends the server, and refuses connections as its machine would.
+// kill kills the server, and makes its proxies reset open connections and refuse new connections.
 func (c *proxied) kill(s *plan.Step, node int) (end func(), err error) {
 	server := c.servers[node-1]
 	if err := server.kill(); err != nil {

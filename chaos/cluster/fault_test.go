@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A detachableServer is a server that can do everything, as a container can.
+// A detachableServer is an embedded server that also supports the Cut fault, as a container does.
 type detachableServer struct {
 	embeddedServer
 	isOff bool
@@ -27,7 +27,7 @@ func (m *detachableServer) join() error { m.isOff = false; return nil }
 //nolint:unparam // they implement detachable
 func (m *detachableServer) isCut() (bool, error) { return m.isOff, nil }
 
-// Ending and stopping clients is for package traffic.
+// Faults that crash or pause clients are skipped, because package traffic injects them.
 func TestEveryKnownFaultCanBeInjected(t *testing.T) {
 	for _, f := range plan.Faults {
 		if f.On == plan.Clients {
@@ -53,7 +53,7 @@ func TestEveryKnownFaultCanBeInjected(t *testing.T) {
 				s := f.Step(time.Second)
 				end, err := c.Begin(&s, 1)
 				require.NoError(t, err)
-				if f.On == plan.Messages { // it shows only when there is a message
+				if f.On == plan.Messages { // the fault is verified only if it affects a message
 					conn, err := c.(*proxied).proxies[0][0].Dial(t.Context())
 					require.NoError(t, err)
 					defer conn.Close()
@@ -65,7 +65,7 @@ func TestEveryKnownFaultCanBeInjected(t *testing.T) {
 				time.Sleep(20 * time.Millisecond)
 				synctest.Wait()
 				end()
-				if f.Name != plan.ClockStrobe { // its clock may just be right
+				if f.Name != plan.ClockStrobe { // a strobe may be measured while its offset is zero
 					require.Positive(t, log.Counts()[history.Seen])
 				}
 			})

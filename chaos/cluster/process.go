@@ -13,10 +13,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/skew"
 )
 
-// NewProcess returns a cluster of redis-server processes, which are killed and stopped by
-// signals. Their clocks can be set if there is a C compiler. The nodes run the binaries in turn;
-// without any, they run redis-server or valkey-server. Unless s.Plain is set, the clients speak
-// TLS with node 2, if its binary can, and RESP3 with node 3.
+// NewProcess returns a cluster of server processes, which are killed and paused with signals. Clock
+// faults need a C compiler. Binaries are assigned to nodes round-robin, and the default is
+// redis-server. Unless s.Plain is set, the clients use TLS with node 2, if its binary supports TLS,
+// and RESP3 with node 3.
 func NewProcess(s Setup, binaries []string) (Cluster, error) {
 	var servers []server
 	for i := range s.Plan.Nodes {
@@ -25,7 +25,7 @@ func NewProcess(s Setup, binaries []string) (Cluster, error) {
 			binary = binaries[i%len(binaries)]
 		}
 		n, err := startServer(binary, i == 1 && !s.Plain)
-		if err != nil && strings.Contains(err.Error(), "tls-port") { // as a directive that it does not know
+		if err != nil && strings.Contains(err.Error(), "tls-port") { // built without TLS
 			n, err = startServer(binary, false)
 		}
 		if err != nil {
@@ -43,8 +43,8 @@ type processServer struct {
 	*process.Server
 	skewedClock
 	folder    *scratch.Folder
-	authority *process.Authority // nil: it is spoken to in clear
-	protocol  int                // of the clients, if not 0
+	authority *process.Authority // nil if the server does not use TLS
+	protocol  int                // RESP version for clients; 0 means the default
 }
 
 func startServer(binary string, secure bool) (_ *processServer, err error) {

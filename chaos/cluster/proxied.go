@@ -14,28 +14,28 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A server is a node of a cluster in real time: anything that speaks the Redis protocol.
+// A server is a Redis-protocol node into which faults can be injected.
 type server interface {
 	dial(ctx context.Context) (net.Conn, error)
 
-	// can returns why the fault is not possible.
+	// can returns an error if the server does not support the fault.
 	can(fault string) error
 	kill() error
-	start(keep bool) error // after kill
+	start(keep bool) error // restarts after kill; keep preserves the data
 	pause() error
 	resume() error
 	flush() error
 	remove(keys []string) error
-	flushScripts() error         // the scripts
-	jump(by time.Duration) error // of the clock
-	rate(r float64) error        // of the clock, against true time
+	flushScripts() error
+	jump(by time.Duration) error // steps the clock
+	rate(r float64) error        // sets the clock's rate relative to real time
 
-	// These confirm a fault.
+	// These methods verify that a fault took effect.
 	isDown() (bool, error)
 	isPaused() (bool, error)
-	offset() (time.Duration, error) // of the clock, against true time
+	offset() (time.Duration, error) // how far the clock is ahead of real time
 
-	// get returns a key, with ttl -1 if it has none.
+	// get returns a key's value and TTL. The TTL is -1 if the key does not expire.
 	get(key string) (value string, ttl time.Duration, ok bool, err error)
 	close() error
 }
@@ -45,9 +45,9 @@ type server interface {
 type proxied struct {
 	Setup
 	servers []server
-	proxies [][]*proxy.Proxy // by client and node
+	proxies [][]*proxy.Proxy // indexed by client, then by node
 	clocks  *ClientClocks
-	busy    []chan struct{} // by node: full while a fault acts on the server
+	busy    []chan struct{} // one semaphore per node, held during a server fault
 
 	removeFaults []func() // see addNetworkFaults
 }
@@ -86,12 +86,12 @@ func newProxied(s Setup, servers []server) (_ Cluster, err error) {
 	}
 	for i := range servers {
 		c.measure(i + 1)
-		c.RecordStart(i + 1) // new servers are as young as restarted servers
+		c.RecordStart(i + 1) // the restart guard also applies to new servers
 	}
 	return c, nil
 }
 
-// startProxy starts a proxy in front of the server. Simulated time knows no ports.
+// startProxy starts a proxy in front of the server. In simulated time the proxy is in-memory.
 func (c *proxied) startProxy(s server, seed uint64) (*proxy.Proxy, error) {
 	if c.Simulated {
 		return proxy.New(s.dial, seed), nil
@@ -107,7 +107,7 @@ func (c *proxied) startProxy(s server, seed uint64) (*proxy.Proxy, error) {
 func (c *proxied) Client(client int) ([]node.Node, clock.Clock) {
 	nodes, err := Connect(c.Contacts(client))
 	if err != nil {
-		panic(err) // the address of a proxy that listens
+		panic(err) // unreachable, because the proxies' addresses are valid
 	}
 	return nodes, c.clocks.Of(client)
 }
@@ -139,8 +139,8 @@ func (c *proxied) Proxy(client, node int) *proxy.Proxy { return c.proxies[client
 // ClientRate implements [Cluster].
 func (c *proxied) ClientRate(client int) float64 { return c.clocks.Rate(client) }
 
-// Inspect implements [Cluster]. It also measures the clocks, as newProxied did: it is an
-// assumption, too, that clocks which no fault has set are right.
+// Inspect implements [Cluster]. It also measures each server's clock again, so that the checks can
+// detect a clock that moved without a fault.
 func (c *proxied) Inspect(_ context.Context, names []string) (found []history.Event) {
 	for i, server := range c.servers {
 		c.measure(i + 1)

@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A fakeClockServer is a server whose clock obeys, or does not, and whose offset is never
-// measured twice alike.
+// A fakeClockServer applies clock changes only if obeys is true. Each measurement of its offset
+// adds a little noise.
 type fakeClockServer struct {
 	server
 	obeys bool

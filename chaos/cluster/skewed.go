@@ -10,8 +10,8 @@ import (
 
 // A skewedClock is the clock of a server that loads package skew's library.
 type skewedClock struct {
-	control     *skew.Control // nil: none
-	unavailable error         // why it cannot be set
+	control     *skew.Control // nil if the library could not be set up
+	unavailable error         // why the clock cannot be changed, or nil
 }
 
 func (s *skewedClock) can(fault string) error {

@@ -99,7 +99,7 @@ func readRoots() (*x509.CertPool, error) {
 func (m Master) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, database %d", m.options.Addr, m.options.DB)
-	if m.options.Username != "" && m.options.Password != "" { // a name alone may be a password that lacks its colon
+	if m.options.Username != "" && m.options.Password != "" { // a lone name may be a password
 		fmt.Fprintf(&b, ", user %s", m.options.Username)
 	}
 	switch {
@@ -121,8 +121,8 @@ func (m Master) dial(ctx context.Context) (net.Conn, error) {
 	return secure.DialContext(ctx, network, m.options.Addr)
 }
 
-// directOptions returns options without the pool sizes and timeouts of the URL, for a client that sends
-// no commands of its own.
+// directOptions returns options for connecting without a proxy. They omit the URL's pool sizes and
+// timeouts, and disable retries and go-redis's optional setup commands.
 func (m Master) directOptions() *redis.Options {
 	o := m.options
 	return &redis.Options{
@@ -133,7 +133,7 @@ func (m Master) directOptions() *redis.Options {
 	}
 }
 
-// clientNodeTimeout is the clients' NodeTimeout, which is the default.
+// clientNodeTimeout is the default NodeTimeout, which the clients use.
 const clientNodeTimeout = 50 * time.Millisecond
 
 // preflight acquires and releases a lock on each server separately, to report in advance a server that
@@ -158,7 +158,7 @@ func preflight(masters []Master, prefix string) error {
 		if err != nil {
 			return fmt.Errorf("server %d (%v): %w", i+1, m, err)
 		}
-		defer func() { _ = lock.Release(ctx) }() // otherwise it expires
+		defer func() { _ = lock.Release(ctx) }() // if this fails, the lock expires
 		if err := lock.Extend(ctx, 10*time.Second); err != nil {
 			return fmt.Errorf("server %d (%v): %w", i+1, m, err)
 		}
@@ -168,7 +168,7 @@ func preflight(masters []Master, prefix string) error {
 		for tries := 0; tries < 5 && err == nil && (tries == 0 || fastest > clientNodeTimeout); tries++ {
 			start := time.Now()
 			_, ttl, ok, err = server.get(prefix + "hello")
-			fastest = time.Since(start) / 2 // GET and PTTL
+			fastest = time.Since(start) / 2 // the mean of two round trips, GET and PTTL
 		}
 		_ = server.close()
 		if err != nil || !ok || ttl <= 0 {
@@ -183,7 +183,7 @@ func preflight(masters []Master, prefix string) error {
 
 type urlServer struct {
 	Master
-	direct *redis.Client // not through the proxies
+	direct *redis.Client // bypasses the proxies
 }
 
 // contact implements [guarded].
@@ -218,7 +218,7 @@ func (u *urlServer) rate(float64) error       { return errNotOurs }
 func (u *urlServer) isDown() (bool, error)    { return false, errNotOurs }
 func (u *urlServer) isPaused() (bool, error)  { return false, errNotOurs }
 
-// offset would need TIME, a permission that the lock does not require.
+// offset is unsupported, because it needs permission for TIME, which the lock does not require.
 func (u *urlServer) offset() (time.Duration, error) { return 0, errNotOurs }
 
 func (u *urlServer) get(key string) (value string, ttl time.Duration, ok bool, err error) {
@@ -232,7 +232,7 @@ func (u *urlServer) get(key string) (value string, ttl time.Duration, ok bool, e
 		return "", 0, false, err
 	}
 	switch ttl, err = u.direct.PTTL(ctx, key).Result(); ttl {
-	case -2: // it has expired meanwhile
+	case -2: // the key expired after the GET
 		return "", 0, false, err
 	default:
 		return value, ttl, true, err

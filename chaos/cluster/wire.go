@@ -17,12 +17,12 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// wire is an embedded cluster in simulated time. Clients have the lock's own connections,
-// with go-redis and the scripts, but they lead to the proxies in memory.
+// wire is an embedded cluster in simulated time. Clients use the real transport, with go-redis and
+// the Lua scripts, over in-memory connections to the proxies.
 type wire struct{ *proxied }
 
-// NewWire returns a cluster like that of [NewEmbedded], for simulated time: it must be used
-// in a testing/synctest bubble. It also records the keys that the nodes keep.
+// NewWire is like [NewEmbedded], but must be used in a testing/synctest bubble. The cluster also
+// records every change to the nodes' keys in the history.
 func NewWire(s Setup) (Cluster, error) {
 	servers := make([]server, s.Plan.Nodes)
 	for i, e := range startEmbedded(&s) {
@@ -35,8 +35,8 @@ func NewWire(s Setup) (Cluster, error) {
 	return wire{c.(*proxied)}, nil
 }
 
-// CanWire returns nil if such a cluster can do the fault: all that needs neither a machine nor
-// a snapshot.
+// CanWire returns nil if a [NewWire] cluster supports the fault. It supports all faults except
+// disconnecting a node's network and restoring a snapshot.
 func CanWire(fault string) error {
 	switch fault {
 	case plan.Cut:
@@ -53,7 +53,7 @@ func (w wire) Client(client int) ([]node.Node, clock.Clock) {
 	var nodes []node.Node
 	for _, i := range w.Plan.MembersOf(client) {
 		n, err := redlock.RedisNode(&redis.Options{
-			Addr:   fmt.Sprintf("192.0.2.%d:6379", i), // reserved for documentation; nobody dials it
+			Addr:   fmt.Sprintf("192.0.2.%d:6379", i), // a placeholder that is never dialed
 			Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx, client, i) },
 		}, nil)
 		if err != nil {
@@ -69,13 +69,13 @@ func (w wire) Dial(ctx context.Context, client, node int) (net.Conn, error) {
 	return w.proxies[client-1][node-1].Dial(ctx)
 }
 
-// A watchedServer records which keys it keeps until when.
+// A watchedServer records each change to its keys, with their expiry times, in the history.
 type watchedServer struct {
 	*embeddedServer
 	number int
 	log    *history.Recorder
-	prefix string  // of keys, which names have not
-	speed  float64 // of its clock, against true time
+	prefix string  // removed from a key to get the lock's name
+	speed  float64 // the clock's rate relative to real time
 }
 
 func watched(e *embeddedServer, number int, s *Setup) *watchedServer {
@@ -84,7 +84,7 @@ func watched(e *embeddedServer, number int, s *Setup) *watchedServer {
 	return w
 }
 
-// record records what a command, a loss of data or a change of the clock did to a key.
+// record adds a history event for a key that a command, a data loss or a clock change affected.
 func (s *watchedServer) record(c embedded.Change) {
 	name := strings.TrimPrefix(c.Key, s.prefix)
 	if c.Command != nil && c.Left == 0 {
@@ -93,15 +93,15 @@ func (s *watchedServer) record(c embedded.Change) {
 		s.log.Add(e)
 		return
 	}
-	until := time.Duration(0) // it stays forever
+	until := time.Duration(0) // zero means that the key never expires
 	if c.Left >= 0 {
 		until = s.log.Now() + time.Duration(float64(c.Left)/s.speed)
 	}
 	s.log.Add(history.OfKey(history.Kept, s.number, name, c.Value, until))
 }
 
-// valueIn returns the value that a script is called with: EVALSHA name 1 key value. Those that delete
-// have one key.
+// valueIn returns the value argument of "EVALSHA sha 1 key value". The scripts that delete a lock
+// all take exactly one key.
 func valueIn(command []string) string {
 	if len(command) < 5 {
 		return ""

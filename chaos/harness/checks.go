@@ -23,7 +23,7 @@ const (
 	expiry          checkName = "expiry"
 )
 
-// violations says what the failure of a safety check means.
+// violations maps each safety check to the description of its failure.
 var violations = map[string]string{
 	string(mutualExclusion): "two clients held the lock",
 	string(lostUpdates):     "an update was lost",
@@ -37,8 +37,8 @@ func (n checkName) is(status check.Status, detail string) check.Outcome {
 }
 
 const (
-	minStall = 50 * time.Millisecond  // a stall of the machine that makes a missed time limit inconclusive
-	maxStall = 500 * time.Millisecond // a stall with which no run can pass
+	minStall = 50 * time.Millisecond  // a machine stall this long excuses a missed time limit
+	maxStall = 500 * time.Millisecond // a machine stall this long prevents a pass
 )
 
 // A checker runs the checks that apply to any lock. [check.Judge] would also require the errors
@@ -51,8 +51,8 @@ type checker struct {
 	overlaps int
 }
 
-// newChecker also removes the verification of faults on unused nodes from h, because those faults
-// did not exercise the lock.
+// newChecker returns a checker for h. It removes the Seen events of faults on unused nodes from h,
+// because those faults did not exercise the lock.
 func newChecker(h *history.History) *checker {
 	h.Events = slices.DeleteFunc(h.Events, func(e history.Event) bool {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)

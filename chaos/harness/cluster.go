@@ -23,13 +23,13 @@ import (
 // A Cluster is a set of running nodes, with a fault proxy between every client and every node.
 // Use it for tests that control the faults themselves.
 type Cluster struct {
-	scenario *Scenario // with its defaults
+	scenario *Scenario // with defaults applied
 	setup    cluster.Setup
 	backend  backend
 	gaps     gaps
 
 	mu       sync.Mutex
-	injected []*plan.Step // the faults of Inject; a healed one has no nodes; guarded by mu
+	injected []*plan.Step // guarded by mu: faults from Inject; Nodes is nil once healed
 }
 
 // A backend is a cluster whose nodes are behind proxies.
@@ -194,7 +194,7 @@ func (c *Cluster) unusedNodes() (unused []int) {
 	return unused
 }
 
-// passwords returns the nodes' passwords, both as they appear in URLs and as they are.
+// passwords returns the nodes' passwords, both URL-encoded and verbatim.
 func (c *Cluster) passwords() (all []string) {
 	for _, n := range c.Nodes(1) {
 		if n.Password != "" {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/workload"
 )
 
-// A connection tells [Redlock] and [Command] about the run that calls them. It is passed in the
+// A connection gives [Redlock] and [Command] access to the run that calls them. It is passed in the
 // context, so that both remain ordinary drivers.
 type connection struct {
 	*Cluster

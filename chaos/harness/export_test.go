@@ -15,7 +15,7 @@ func Simulate(ctx context.Context, config Config) (*Result, error) {
 	})
 }
 
-// Dialer returns the function with which the driver that got ctx connects to a simulated node.
+// Dialer returns a function that dials a simulated node. ctx is the context passed to the driver.
 func Dialer(ctx context.Context) func(ctx context.Context, node int) (net.Conn, error) {
 	conn := ctx.Value(connectionKey{}).(*connection)
 	wire := conn.backend.(interface {

@@ -17,7 +17,7 @@ import (
 type Fault struct {
 	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill", in any case
 	At    time.Duration `json:"at"`    // when it starts
-	For   time.Duration `json:"for"`   // by default, until the end; not for instant faults such as "flush"
+	For   time.Duration `json:"for"`   // its length, by default until the end; not for instant faults
 	Every time.Duration `json:"every"` // if not zero, the fault repeats at this interval while it fits
 
 	// Nodes selects the nodes of a node or network fault. It is a list of numbers from 1 and
@@ -30,8 +30,8 @@ type Fault struct {
 	Clients string `json:"clients" list:"true"`
 
 	By    time.Duration `json:"by"`    // the size of a clock step, or the delay of messages
-	Rate  float64       `json:"rate"`  // of a clock: 1.1 is 10% fast
-	Reply string        `json:"reply"` // of "error-reply", such as "LOADING"
+	Rate  float64       `json:"rate"`  // the clock's rate: 1.1 is 10% fast
+	Reply string        `json:"reply"` // the error for "error-reply", such as "LOADING"
 }
 
 // normalize replaces the fault's name and targets with their canonical spellings.
@@ -46,14 +46,15 @@ const maxSteps = 1000
 // A scheduler adds the steps of faults to a plan.
 type scheduler struct {
 	*plan.Plan
-	origins []string // for each step, the path of its fault
+	origins []string // for each step, its fault's key in the file, such as "faults[0]"
 }
 
 // schedule validates the faults, and adds their steps to a plan that has no steps yet.
 func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
 	s := scheduler{Plan: p}
 	var errs []error
-	// Faults whose nodes the seed picks come last, so that they can avoid the nodes of the others.
+	// Schedule faults with randomly picked nodes last, so that they can avoid nodes that are in
+	// use.
 	for _, picked := range []bool{false, true} {
 		for i, f := range faults {
 			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) == picked {
@@ -64,7 +65,8 @@ func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
 	return errors.Join(errs...)
 }
 
-// add adds a step for each repetition of the fault. path is the prefix of its keys.
+// add adds a step for each repetition of the fault. path, such as "faults[0].", prefixes the keys
+// in error messages.
 func (s *scheduler) add(f Fault, path string, dice chance.Dice) error {
 	kind, err := f.kind(path)
 	if !kind.Instant && f.Every == 0 {
@@ -102,7 +104,8 @@ func excludes(a, b string) bool {
 	return x.On == plan.Servers && y.On == plan.Servers
 }
 
-// end returns when the fault ends. An instant fault must also start before the scenario ends.
+// end returns when the fault ends. An instant fault counts as 1 ms long, so that it must start
+// before the scenario ends.
 func (f Fault) end() time.Duration { return f.At + max(f.For, time.Millisecond) }
 
 // step returns one repetition of the fault.

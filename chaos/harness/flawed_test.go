@@ -20,9 +20,9 @@ type flaws struct {
 	noNX                   bool
 	noExpiry               bool
 	deletesAnyKey          bool
-	nodes                  int           // it uses only the first nodes; 0 means all
+	nodes                  int           // use only this many nodes; 0 means all
 	quorum                 int           // 0 means a majority
-	claimsTooMuch          time.Duration // is added to the validity
+	claimsTooMuch          time.Duration // added to the validity that the lock reports
 	constantFences         bool
 	extendsLocally         bool
 	extendsAnyKey          bool
@@ -30,7 +30,7 @@ type flaws struct {
 	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
 	slowStart, slowRelease time.Duration // not bugs: delays before an attempt and after a release
 	slowExtend             time.Duration // delays the result of failedExtendDeletes
-	latency                time.Duration // not a bug: separates a command in time from the call that sends it
+	latency                time.Duration // not a bug: a delay before and after each command
 }
 
 func (f flaws) driver(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {

@@ -12,13 +12,13 @@ import (
 // gaps collects the features that a lock tried to use and the embedded backend lacks.
 type gaps struct {
 	mu       sync.Mutex
-	abort    context.CancelCauseFunc // ends the run; nil if there is none; guarded by mu
+	abort    context.CancelCauseFunc // guarded by mu: cancels the run; nil until watch is called
 	optional []string                // guarded by mu
 }
 
 const maxOptionalGaps = 5
 
-// Add notes an optional feature, and ends the run for any other.
+// Add records a missing optional feature, or aborts the run if the feature is required.
 func (g *gaps) Add(feature string, optional bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -43,7 +43,7 @@ import (
 type Config struct {
 	Scenario Scenario
 	Driver   driver.Driver // the lock under test; required
-	Name     string        // of the lock, for the report
+	Name     string        // the lock's name in the report
 	Seed     uint64        // selects targets such as "minority", and the hold times
 	Checks   []Check       // run in addition to the built-in checks
 	Report   string        // the folder for the report; if empty, Run writes no files
@@ -115,13 +115,13 @@ func run(ctx context.Context, config Config, newBackend backendFunc) (_ *Result,
 	return result, err
 }
 
-// A recording is what is known about a finished run.
+// A recording holds the raw data of a finished run.
 type recording struct {
 	history.History
 	work       workload.Result
 	transcript *explain.Transcript
 	speed      speed
-	scaled     bool // to fit the speed
+	scaled     bool // the scenario's times were scaled up for a slow lock
 }
 
 // record runs the scenario. The recording has no events yet, because closing the cluster may add some.

@@ -11,15 +11,16 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-// A releasedScenario is a scenario file and its meaning in a release.
+// A releasedScenario is a scenario file and the result of loading it in an earlier release.
 type releasedScenario struct {
 	Shipped  string // the name under which the release ships the file, if it does
 	File     string
-	Scenario *Scenario  // with its defaults
+	Scenario *Scenario  // with defaults applied
 	Plan     *plan.Plan // for seed 1
 }
 
-// The data has the files that the release ships, and a file with every key. Never regenerate it.
+// The test data holds the release's scenario files and a file that uses every key. Never regenerate
+// it, because it is the reference for backward compatibility.
 func TestScenarioFilesOfAReleaseKeepTheirMeaning(t *testing.T) {
 	data, err := os.Open("testdata/301a50e.jsonl")
 	require.NoError(t, err)

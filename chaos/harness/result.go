@@ -41,7 +41,7 @@ type Result struct {
 	History *history.History
 }
 
-// A Check is a user's own requirement on the history of a run.
+// A Check is a user-defined check of a run's history.
 type Check struct {
 	Name string
 

@@ -195,8 +195,8 @@ func (s *Scenario) check() error {
 	)
 }
 
-// compile validates a scenario that has its defaults, and returns its plan for a seed. The error
-// has a line for each mistake.
+// compile validates a scenario whose defaults have been applied, and returns its plan for a seed.
+// The error has a line for each mistake.
 func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	think := plan.Span{Min: time.Millisecond, Max: min(max(s.Hold.Max/4, 5*time.Millisecond), time.Second)}
 	p := &plan.Plan{
@@ -216,8 +216,8 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	return p, nil
 }
 
-// within returns an error for the key unless its value is in the range, which depends on the
-// values of the keys in inputs.
+// within returns an error for key unless value is from least to most. inputs names the keys from
+// which the range is derived, so that a mistake in those keys causes no follow-on error.
 func within[T cmp.Ordered](key string, value, least, most T, inputs ...string) error {
 	if least <= value && value <= most {
 		return nil

@@ -37,8 +37,9 @@ func (s Scenario) WithTTL(ttl time.Duration) Scenario {
 // of a command. It is zero if unknown.
 type speed time.Duration
 
-// neededTTL returns a round TTL with which the lock can get a verdict. The test of a late release
-// must fit a release and two acquisitions into half of the TTL. The rest is a margin for jitter.
+// neededTTL returns a TTL that is long enough for a conclusive run: six times the speed, rounded
+// up. The late-release test must fit a release and two acquisitions into half of the TTL, and the
+// rest is a margin for jitter.
 func (s speed) neededTTL() time.Duration {
 	ttl, unit := 6*time.Duration(s), time.Second
 	if ttl < unit {

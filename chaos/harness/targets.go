@@ -48,7 +48,7 @@ func checkSpelling(path, selector string, words []string) error {
 type targets struct {
 	dice chance.Dice
 	turn int   // the number of earlier repetitions
-	busy []int // nodes that have another fault of their server
+	busy []int // nodes that already have a server fault
 }
 
 // choose returns the numbers, from 1 to n, that a value of [Fault.Nodes] selects.

@@ -249,7 +249,7 @@ func TestADriverThatHangsEndsTheRunWithAnError(t *testing.T) {
 	})
 }
 
-// The bubble fails if a goroutine is left.
+// synctest.Test also fails this test if the run leaks a goroutine.
 func TestAnInterruptedRunStopsAtOnceDuringItsFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := short(harness.Fault{Name: "pause", At: 10 * ms}, harness.Fault{Name: "pause-client", At: 10 * ms})

@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// Check returns what is wrong with a history:
+// Check returns the violations in a history. While a quorum of nodes is up, each of these is a
+// violation:
 //
-//   - a job did not run exactly once, although a quorum of its nodes was up;
-//   - a call failed with ErrNoQuorum or another error, although a quorum of its nodes was up.
+//   - a job did not run exactly once;
+//   - a call failed with ErrNoQuorum or another error.
 func Check(h *History) (wrong []string) {
 	type key struct{ group, job string }
 	jobs := map[key][]*Call{}
@@ -23,7 +24,7 @@ func Check(h *History) (wrong []string) {
 			continue
 		}
 		if !hadQuorum {
-			continue // without a quorum anything may happen
+			continue // the lock guarantees nothing without a quorum
 		}
 		k := key{c.Group, c.Job}
 		jobs[k] = append(jobs[k], c)
@@ -34,7 +35,7 @@ func Check(h *History) (wrong []string) {
 	for _, k := range keys {
 		calls := jobs[k]
 		if len(calls) < h.Servers {
-			continue // a part of the calls was in an outage
+			continue // some of the job's calls had no quorum
 		}
 		ran := 0
 		for _, c := range calls {
@@ -69,7 +70,7 @@ func RanTwice(h *History) bool {
 	return false
 }
 
-// Jobs returns how many jobs have a call.
+// Jobs returns the number of distinct jobs in the history.
 func Jobs(h *History) int {
 	jobs := map[[2]string]bool{}
 	for _, c := range h.Calls {
@@ -80,8 +81,8 @@ func Jobs(h *History) int {
 	return len(jobs)
 }
 
-// Floors returns the minimum counts that a run with that many jobs did not reach. If there are any,
-// a history without violations is inconclusive.
+// Floors lists the minimum activity counts that a run of the given number of jobs did not reach. If
+// the list is not empty, a history without violations is inconclusive.
 func Floors(h *History, jobs int) (missing []string) {
 	calls := map[string]int{}
 	for _, c := range h.Calls {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/quiet"
 )
 
-// good is a history in which all is as promised.
+// good returns a history without violations.
 func good() *quiet.History {
 	call := func(server int, outcome quiet.Outcome) quiet.Call {
 		return quiet.Call{Group: "g", Job: "1", Server: server, Op: "job", From: 10 * time.Second, To: 11 * time.Second, Outcome: outcome}

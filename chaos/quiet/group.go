@@ -15,7 +15,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// Nodes are Redis masters; servers are programs that try to run the same jobs.
+// The size of a group. Nodes are Redis masters, and servers are application servers, each with a
+// lock client, that contend for the same jobs.
 const (
 	groupNodes   = 3
 	groupServers = 3
@@ -27,16 +28,16 @@ type node struct {
 	proxy  *proxy.Proxy
 }
 
-// A group has nodes and the servers that use them, all at the same distance.
+// A group is a set of nodes and their clients, with the same latency on every connection.
 type group struct {
 	name    string
 	nodes   []node
 	clients []*redlock.Client
-	config  *tls.Config // nil: plain text
+	config  *tls.Config // nil if the group does not use TLS
 }
 
-// newGroup starts nodes and creates clients. In each group some servers close idle connections, and
-// some proxies forget them.
+// newGroup starts nodes and creates clients. In each group, some nodes close idle connections, and
+// the proxies of the other nodes drop idle connections silently.
 func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Duration, a *process.Authority, o *redlock.Options) (*group, error) {
 	g := &group{name: fmt.Sprintf("group %d, %s, %v", number, map[bool]string{false: "clear", true: "TLS"}[secure], 2*delay)}
 	if secure {
@@ -62,8 +63,8 @@ func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Dur
 	return g, nil
 }
 
-// addNode starts a node whose server closes idle connections, or whose proxy forgets
-// them.
+// addNode starts a node. If closes is true, Redis closes idle connections. Otherwise the proxy
+// drops them silently.
 func (g *group) addNode(ctx context.Context, a *process.Authority, closes bool, delay, idle time.Duration) error {
 	config := process.Config{AppendOnly: true}
 	if closes {
@@ -76,7 +77,7 @@ func (g *group) addNode(ctx context.Context, a *process.Authority, closes bool, 
 	if err != nil {
 		return err
 	}
-	p, err := proxy.Start(cmp.Or(s.SecureAddr(), s.Addr()), 1) // the faults are not random
+	p, err := proxy.Start(cmp.Or(s.SecureAddr(), s.Addr()), 1) // no fault uses the seed
 	if err != nil {
 		return errors.Join(err, s.Stop())
 	}

@@ -11,21 +11,21 @@ type Outcome string
 
 // The outcomes.
 const (
-	Ran      Outcome = "ran"       // a job: its function ran; else: it succeeded
-	Held     Outcome = "held"      // a job: another server runs it, or contenders split the nodes
+	Ran      Outcome = "ran"       // the job's function ran, or the extend or release succeeded
+	Held     Outcome = "held"      // another server holds the job's lock, or the vote was split
 	NoQuorum Outcome = "no quorum" // ErrNoQuorum
 	Failed   Outcome = "failed"    // anything else
 )
 
-// A Call is the first command of a server after a silence.
+// A Call is a lock operation that an application server makes after an idle period.
 type Call struct {
-	Group  string // which nodes
-	Job    string // the calls of a job have it in common
+	Group  string // the name of the node group
+	Job    string // the same for all calls that contend for one job
 	Server int
 	Op     string // "job", "extend" or "release"
 
-	From, To time.Duration // since the beginning
-	Begun    time.Duration // of a job that ran: when its function began
+	From, To time.Duration // relative to the start of the run
+	Begun    time.Duration // when the job's function started; zero if it did not run
 	Outcome  Outcome
 	Err      string
 }
@@ -37,18 +37,18 @@ type Outage struct {
 	From, To time.Duration // To is 0 if it never ended
 }
 
-// A History is what happened in a soak.
+// A History is the record of one run.
 type History struct {
-	Servers int // that want each job
-	Nodes   int // of each group
+	Servers int // application servers that contend for each job
+	Nodes   int // nodes in each group
 	Calls   []Call
 	Outages []Outage
 
-	Closed    int // idle connections that servers ended
-	Forgotten int // idle flows that a proxy forgot
-	Restarts  int // of single nodes or minorities during silences
-	Blackouts int // silences in which all nodes of a group were down
-	Short     int // jobs with a minority away
+	Closed    int // idle connections that Redis closed
+	Forgotten int // idle connections that a proxy dropped silently
+	Restarts  int // single-node restarts during idle periods
+	Blackouts int // idle periods in which all nodes of a group were down
+	Short     int // jobs that ran while one node was down or paused
 	Dials     int
 
 	Stall time.Duration // the longest time for which the process was not scheduled

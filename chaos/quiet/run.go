@@ -16,58 +16,57 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// Times of a soak.
 const (
-	// idleMargin is how much longer a silence is than the idle timeouts of servers and proxies.
+	// idleMargin is how much longer an idle period lasts than the idle timeout.
 	idleMargin = 1200 * time.Millisecond
-	// idleJitter is how much a silence varies.
+	// idleJitter is the maximum random time that is added to an idle period.
 	idleJitter = 400 * time.Millisecond
-	// restartLead is how long before the next job nodes that were away are started again.
+	// restartLead is how long before the next job the nodes restart after a full outage.
 	restartLead = 500 * time.Millisecond
-	// maxJobTime limits the work of a job, which lasts until the other servers know that it is
-	// running: if it ended earlier, another server might rightly run it again.
+	// maxJobTime limits how long a job waits for the other servers to be refused. A job must hold
+	// its lock until then, because otherwise another server could legitimately run it again.
 	maxJobTime = 10 * time.Second
-	// roundTrip is the round trip time of the groups that are far away.
+	// roundTrip is the round-trip time in the groups that have network latency.
 	roundTrip = 26 * time.Millisecond
 
 	jobTTL  = 30 * time.Second
 	longTTL = time.Hour
 )
 
-// maxGroups limits the groups that run side by side, with three servers and three clients each.
+// maxGroups limits the number of concurrent groups. Each has three nodes and three clients.
 const maxGroups = 12
 
-// Settings of a soak.
+// Settings configure [Run].
 type Settings struct {
-	Jobs int    // how many, at least 1
-	Seed uint64 // for all randomness except that of real time
+	Jobs int    // total number of jobs, at least 1
+	Seed uint64 // seeds all random choices; timing still varies between runs
 
-	// NodeTimeout of the clients. The default of 50 ms would measure the machine on which all
-	// servers and clients run.
+	// NodeTimeout is the clients' NodeTimeout. It should exceed the default of 50 ms, because all
+	// nodes and clients compete for one machine's CPUs.
 	NodeTimeout time.Duration
 
-	// Progress is called now and then with the number of jobs that are done.
+	// Progress, if not nil, is called after each job with the number of finished jobs.
 	Progress func(jobs int)
 }
 
-// idle returns the idle timeout of servers and proxies, in whole seconds, instead of the 4 to 6 minutes
-// of a NAT or a load balancer. A call that waits for a node that hangs takes less than that.
+// idle returns the idle timeout of the nodes and proxies, in whole seconds. It stands in for the 4
+// to 6 minutes of a NAT or load balancer, and is longer than a call that waits for a paused node.
 func (s *Settings) idle() time.Duration {
 	return (3*s.NodeTimeout + time.Second - 1).Truncate(time.Second)
 }
 
-// A soak is the state of a soak under way.
+// A soak is the state of one call to Run.
 type soak struct {
 	settings Settings
 	started  time.Time
-	jobsDone atomic.Int64 // jobs
+	jobsDone atomic.Int64
 
 	mu      sync.Mutex
 	history History // guarded by mu
 }
 
-// Run runs a soak. It needs redis-server in PATH, with TLS. The error says why it could
-// not run to its end.
+// Run runs the jobs and returns their history. It needs a redis-server with TLS support in PATH. It
+// returns an error if the run could not finish.
 func Run(ctx context.Context, s Settings) (h *History, err error) {
 	folder, err := os.MkdirTemp("", "redlock-quiet-")
 	if err != nil {
@@ -97,8 +96,9 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 		if i/2%2 == 1 {
 			delay = roundTrip / 2
 		}
+		// With this TCPKeepAlive, clients check a connection with PING after half the idle timeout.
 		g, err := newGroup(ctx, i, i%2 == 1, delay, s.idle(), a, &redlock.Options{
-			NodeTimeout: s.NodeTimeout, TCPKeepAlive: 3 * s.idle(), // a connection is trusted for half of the idle timeout
+			NodeTimeout: s.NodeTimeout, TCPKeepAlive: 3 * s.idle(),
 		})
 		if err != nil {
 			return nil, err
@@ -123,16 +123,16 @@ func Run(ctx context.Context, s Settings) (h *History, err error) {
 
 func (k *soak) now() time.Duration { return time.Since(k.started) }
 
-// record changes the history.
+// record calls change with the history locked.
 func (k *soak) record(change func(h *History)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change(&k.history)
 }
 
-// runGroup runs the group's jobs, with silences between them.
+// runGroup runs the group's jobs, each after an idle period.
 func (k *soak) runGroup(ctx context.Context, g *group, jobs int, dice *rand.Rand) error {
-	var long *redlock.Lock // held by the first server, over silences
+	var long *redlock.Lock // held by the first client across idle periods
 	for job := range jobs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -141,7 +141,7 @@ func (k *soak) runGroup(ctx context.Context, g *group, jobs int, dice *rand.Rand
 		if err != nil {
 			return err
 		}
-		switch job % 4 { // the first command after the silence
+		switch job % 4 { // some idle periods end with an extend or a release
 		case 1:
 			long = k.callLongLock(g, job, "extend", long, func() error { return long.Extend(ctx, longTTL) })
 		case 3:
@@ -164,25 +164,25 @@ func (k *soak) runGroup(ctx context.Context, g *group, jobs int, dice *rand.Rand
 	return nil
 }
 
-// acquireLongLock acquires a long lock while all nodes are up. It returns nil if a node has not got the key:
-// a lock on a bare quorum may be lost when one node is down later.
+// acquireLongLock acquires a long-lived lock. It returns nil unless every node has the key, because
+// a lock on a bare quorum could be lost when one node goes down later.
 func (k *soak) acquireLongLock(ctx context.Context, g *group, job int) *redlock.Lock {
 	name := fmt.Sprint("long ", job)
 	l, err := g.clients[0].TryAcquire(ctx, name, longTTL)
 	if err != nil {
 		return nil
 	}
-	time.Sleep(2 * roundTrip) // the last SET
+	time.Sleep(2 * roundTrip) // let the last SET arrive
 	for _, n := range g.nodes {
 		if value, ok, err := n.server.Get(name); err != nil || !ok || value[:len(l.Token())] != l.Token() {
-			_ = l.Release(ctx) // the next job tries again
+			_ = l.Release(ctx) // runGroup tries again after the next job
 			return nil
 		}
 	}
 	return l
 }
 
-// callLongLock records a call for the long lock, if there is one, and returns the lock.
+// callLongLock calls do and records the result, unless long is nil. It returns long.
 func (k *soak) callLongLock(g *group, job int, op string, long *redlock.Lock, do func() error) *redlock.Lock {
 	if long == nil {
 		return nil
@@ -203,7 +203,7 @@ func (k *soak) callLongLock(g *group, job int, op string, long *redlock.Lock, do
 // job makes all servers try to run one job at the same time.
 func (k *soak) job(ctx context.Context, g *group, name string, dice *rand.Rand) {
 	var all sync.WaitGroup
-	refused := make(chan struct{}, groupServers) // servers that do not run it
+	refused := make(chan struct{}, groupServers) // signaled by servers that do not run the job
 	for i, client := range g.clients {
 		late := time.Duration(dice.IntN(5)) * time.Millisecond
 		all.Go(func() {
@@ -230,7 +230,7 @@ func (k *soak) job(ctx context.Context, g *group, name string, dice *rand.Rand) 
 				c.Outcome = Failed
 			case c.Outcome == Ran:
 			case errors.Is(err, redlock.ErrHeld), errors.Is(err, redlock.ErrSplit):
-				c.Outcome = Held // that one of them ran is checked for each job
+				c.Outcome = Held // Check verifies that exactly one server ran the job
 			case errors.Is(err, redlock.ErrNoQuorum):
 				c.Outcome = NoQuorum
 			default:
@@ -245,27 +245,27 @@ func (k *soak) job(ctx context.Context, g *group, name string, dice *rand.Rand) 
 	all.Wait()
 }
 
-// idlePeriod waits for a silence in which something may happen to the nodes. It returns a function to
-// be called after the job, or nil if all nodes are up.
+// idlePeriod waits for one idle period, and may inject a random node fault. It returns a function
+// that ends the fault after the job, or nil if all nodes are up.
 func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() error, err error) {
 	long := k.settings.idle() + idleMargin + time.Duration(dice.Int64N(int64(idleJitter)))
 	started := time.Now()
 	one := dice.IntN(groupNodes)
 	switch dice.IntN(10) {
-	case 0, 1: // a restart
+	case 0, 1: // one node restarts
 		if err := k.restartNode(g, one, func() error { return nil }); err != nil {
 			return nil, err
 		}
 		k.record(func(h *History) { h.Restarts++ })
-	case 2: // an outage of all, over most of the silence
+	case 2: // all nodes are down for most of the idle period
 		servers := &g.nodes
 		var down sync.WaitGroup
 		failed := make([]error, groupNodes)
 		for i := range *servers {
 			down.Go(func() {
 				failed[i] = k.restartNode(g, i, func() error {
-					if job > 0 && i == 0 { // one client tries meanwhile, and gets an error
-						_, _ = g.clients[dice.IntN(groupServers)].TryAcquire(context.Background(), "during", jobTTL) // it fails
+					if job > 0 && i == 0 { // one client makes a failing attempt during the outage
+						_, _ = g.clients[dice.IntN(groupServers)].TryAcquire(context.Background(), "during", jobTTL)
 					}
 					time.Sleep(time.Until(started.Add(long - restartLead)))
 					return nil
@@ -277,7 +277,7 @@ func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() erro
 			return nil, err
 		}
 		k.record(func(h *History) { h.Blackouts++ })
-	case 3: // one is down during the job
+	case 3: // one node is down during the job
 		n := g.nodes[one]
 		if err := n.server.Kill(); err != nil {
 			return nil, err
@@ -289,7 +289,7 @@ func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() erro
 			return err
 		}
 		k.record(func(h *History) { h.Short++ })
-	case 4: // one hangs during the job
+	case 4: // one node is paused during the job
 		n := g.nodes[one]
 		if err := n.server.Pause(); err != nil {
 			return nil, err
@@ -306,7 +306,7 @@ func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() erro
 	return after, nil
 }
 
-// restartNode kills a node, does something, and starts it again with its keys.
+// restartNode kills a node, calls do, and restarts the node with its data.
 func (k *soak) restartNode(g *group, i int, do func() error) error {
 	if err := g.nodes[i].server.Kill(); err != nil {
 		return err
@@ -318,7 +318,7 @@ func (k *soak) restartNode(g *group, i int, do func() error) error {
 	return err
 }
 
-// beginOutage records the beginning of an outage and returns its number, for back.
+// beginOutage records the start of an outage and returns its index, for endOutage.
 func (k *soak) beginOutage(g *group, i int) (number int) {
 	k.record(func(h *History) {
 		number = len(h.Outages)

@@ -1,4 +1,4 @@
-// Package words writes numbers, times and names for people.
+// Package words formats numbers, durations and names for human-readable output.
 package words
 
 import (
@@ -11,13 +11,13 @@ import (
 	"github.com/quorumlock/redlock/internal/table"
 )
 
-// Quoted returns a lock's name for people: in quotes, in one line, not longer
-// than fits a line. Names may have any bytes.
+// Quoted returns a lock's name in quotes, on one line and cut to 40 characters. The name may
+// contain any bytes.
 func Quoted(name string) string {
 	return `"` + Shortened(Clean(name), 40) + `"`
 }
 
-// Shortened returns s with at most limit characters.
+// Shortened truncates s to at most limit characters, ending in "..." if it was cut.
 func Shortened(s string, limit int) string {
 	r := []rune(s)
 	if len(r) <= limit {
@@ -26,17 +26,16 @@ func Shortened(s string, limit int) string {
 	return string(r[:limit-3]) + "..."
 }
 
-// Clean returns s as text that can be drawn in one line: no broken encoding, no
-// control characters.
+// Clean returns s as one printable line, replacing control characters and invalid UTF-8.
 func Clean(s string) string { return table.Clean(s) }
 
-// Short returns the part of a token that people compare.
+// Short abbreviates a lock token to at most 8 bytes of the part before its first slash.
 func Short(token string) string {
 	head, _, _ := strings.Cut(token, "/")
 	return Clean(head[:min(8, len(head))])
 }
 
-// Listed returns "a", "a and b", "a, b and c".
+// Listed joins words as an English list: "a", "a and b", or "a, b and c".
 func Listed(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
@@ -44,7 +43,7 @@ func Listed(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
-// Numbers returns "1", "1 and 2", "1-5".
+// Numbers formats ascending numbers as a list or a range: "1", "1 and 2", or "1-5".
 func Numbers(n []int) string {
 	if len(n) > 2 && n[len(n)-1]-n[0] == len(n)-1 {
 		return fmt.Sprintf("%d-%d", n[0], n[len(n)-1])
@@ -56,7 +55,7 @@ func Numbers(n []int) string {
 	return Listed(words)
 }
 
-// Plural returns "1 grant", "2 grants".
+// Plural formats a count and its noun: "1 grant" or "2 grants".
 func Plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -64,7 +63,7 @@ func Plural(n int, noun string) string {
 	return Thousands(n) + " " + noun + "s"
 }
 
-// Thousands returns n as people write it: 12,345.
+// Thousands formats n with thousands separators: "12,345".
 func Thousands(n int) string {
 	s := strconv.Itoa(n)
 	sign := ""
@@ -77,7 +76,7 @@ func Thousands(n int) string {
 	return sign + s
 }
 
-// Length returns a duration with three digits and the unit that suits it.
+// Length formats a duration with three significant digits and a suitable unit.
 func Length(d time.Duration) string {
 	switch a := d.Abs(); {
 	case a < time.Microsecond:
@@ -94,8 +93,7 @@ func Length(d time.Duration) string {
 	return Digits(d.Hours()) + " h"
 }
 
-// Digits returns f with three significant digits, without zeros that say
-// nothing.
+// Digits formats f with about three significant digits and no trailing zeros after the point.
 func Digits(f float64) string {
 	if math.Abs(f) >= 1000 && math.Abs(f) < 1e15 {
 		return Thousands(int(math.Round(f)))
@@ -111,14 +109,14 @@ func Digits(f float64) string {
 	return s
 }
 
-// Instant returns a moment of the run, to the microsecond at most.
+// Instant formats a time since the start of a run in seconds, with up to six decimals.
 func Instant(at time.Duration) string {
 	s := strconv.FormatFloat(at.Seconds(), 'f', 6, 64)
 	s = strings.TrimRight(strings.TrimRight(s, "0"), ".")
 	return s + " s"
 }
 
-// About returns a moment of a run of that length as one says it in a sentence.
+// About is like Instant, but rounds to milliseconds if the run is longer than 100 ms.
 func About(at, run time.Duration) string {
 	if run > 100*time.Millisecond {
 		at = at.Round(time.Millisecond)
@@ -126,7 +124,7 @@ func About(at, run time.Duration) string {
 	return Instant(at)
 }
 
-// Signed returns a clock's offset: "+20 s".
+// Signed formats a clock offset with its sign: "+20 s".
 func Signed(d time.Duration) string {
 	switch {
 	case d == 0:
