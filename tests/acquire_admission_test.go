@@ -40,7 +40,7 @@ func TestWaitingForAdmissionCostsNoValidity(t *testing.T) {
 		defer c.saturate(0, shortDelay, nil)()
 		c.delay.Store(nil)
 		const ttl = shortDelay / 2
-		assert.Equal(t, shortDelay, caseTakes(func() { assert.Equal(t, ttl-caseDrift(ttl), c.held(ttl).Remaining()) }))
+		assert.Equal(t, shortDelay, durationOf(func() { assert.Equal(t, ttl-driftOf(ttl), c.held(ttl).Remaining()) }))
 	})
 }
 
@@ -48,7 +48,7 @@ func TestExtendAndReleaseBypassWaitingAcquisitions(t *testing.T) {
 	withLocalDelay(t, 1, nil, func(t *testing.T, c *delayCase) {
 		lock := c.held(time.Minute)
 		defer c.saturate(10, shortDelay, nil)()
-		assert.Zero(t, caseTakes(func() {
+		assert.Zero(t, durationOf(func() {
 			require.NoError(t, lock.Extend(ctx, time.Minute))
 			require.NoError(t, lock.Release(ctx))
 		}))
@@ -64,7 +64,7 @@ func TestWaitingForAdmissionFailsAsOverloadedAtMaxLocalDelay(t *testing.T) {
 	withLocalDelay(t, 1, nil, func(t *testing.T, c *delayCase) {
 		wait := c.saturate(maxAttempts, redlock.MaxLocalDelay, nil)
 		var err error
-		assert.Equal(t, delayLimit, caseTakes(func() { _, err = c.client.TryAcquire(ctx, caseKey, time.Hour) }))
+		assert.Equal(t, delayLimit, durationOf(func() { _, err = c.client.TryAcquire(ctx, lockName, time.Hour) }))
 		wait()
 		requireOverloaded(t, err)
 		assert.Equal(t, 2*maxAttempts, c.sent(node.OpAcquire), "the refused caller sent nothing")
@@ -78,7 +78,7 @@ func TestWaitingForAdmissionEndsWithTheContext(t *testing.T) {
 		short, cancel := context.WithTimeout(ctx, shortDelay/2)
 		defer cancel()
 		var err error
-		assert.Equal(t, shortDelay/2, caseTakes(func() { _, err = c.client.TryAcquire(short, caseKey, time.Hour) }))
+		assert.Equal(t, shortDelay/2, durationOf(func() { _, err = c.client.TryAcquire(short, lockName, time.Hour) }))
 		wait()
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.NotErrorIs(t, err, redlock.ErrNoQuorum)
@@ -91,7 +91,7 @@ func TestWaitingForAdmissionEndsWithClose(t *testing.T) {
 	withLocalDelay(t, 1, nil, func(t *testing.T, c *delayCase) {
 		wait := c.saturate(10, shortDelay, redlock.ErrClosed)
 		go c.client.Close()
-		assert.Zero(t, caseTakes(wait))
+		assert.Zero(t, durationOf(wait))
 		time.Sleep(2 * shortDelay)
 		assert.Equal(t, maxAttempts, c.sent(node.OpAcquire), "the waiting callers sent nothing")
 	})
@@ -119,7 +119,7 @@ func TestEveryAttemptReturnsItsSlot(t *testing.T) {
 				c.delay.Store(&localDelay{read: test.delay, ops: []node.Op{node.OpAcquire}})
 				limited, cancel := context.WithTimeout(ctx, test.timeout)
 				defer cancel()
-				_, err := c.client.TryAcquire(limited, caseKey, time.Hour)
+				_, err := c.client.TryAcquire(limited, lockName, time.Hour)
 				require.ErrorIs(t, err, test.want)
 				c.assertAllSlotsFree()
 			})
@@ -129,11 +129,11 @@ func TestEveryAttemptReturnsItsSlot(t *testing.T) {
 
 func TestWaitersForAHeldLockKeepNoSlot(t *testing.T) {
 	withLocalDelay(t, 3, nil, func(t *testing.T, c *delayCase) {
-		held := caseLock(t, c.contender("other"), time.Hour)
+		held := mustAcquire(t, c.contender("other"), time.Hour)
 		var waiters sync.WaitGroup
 		for range 3 {
 			waiters.Go(func() {
-				if lock, err := c.client.Acquire(ctx, caseKey, time.Hour); assert.NoError(t, err) {
+				if lock, err := c.client.Acquire(ctx, lockName, time.Hour); assert.NoError(t, err) {
 					assert.NoError(t, lock.Release(ctx))
 				}
 			})
@@ -150,8 +150,8 @@ func TestCallsWithALongerNodeTimeoutHaveTheirOwnSlots(t *testing.T) {
 	withLocalDelay(t, 1, nil, func(t *testing.T, c *delayCase) {
 		defer c.saturate(10, shortDelay, nil)()
 		c.delay.Store(nil)
-		assert.Zero(t, caseTakes(func() {
-			_, err := c.client.TryAcquire(ctx, caseKey, time.Hour, func(o *redlock.Options) { o.NodeTimeout = 2 * caseTimeout })
+		assert.Zero(t, durationOf(func() {
+			_, err := c.client.TryAcquire(ctx, lockName, time.Hour, func(o *redlock.Options) { o.NodeTimeout = 2 * nodeTimeout })
 			require.NoError(t, err)
 		}))
 	})

@@ -23,7 +23,7 @@ import (
 
 // Servers whose timers fire at once must not all skip because each got a part of
 // the nodes: one of them runs, and the others know who.
-func TestOfContendersThatStartTogetherExactlyOneGetsTheLock(t *testing.T) {
+func TestExactlyOneOfSimultaneousContendersGetsTheLock(t *testing.T) {
 	const rounds = 1000 / race.Stride
 	for _, contenders := range []int{2, 3, 5, 10} {
 		for _, down := range []int{0, 1} {
@@ -98,7 +98,7 @@ func (s *server) after(d time.Duration) time.Duration {
 type wire struct {
 	node.Node // for its name, and to be closed
 	server    *server
-	way       time.Duration // one way, on average: half to one and a half times that
+	oneWay    time.Duration // one way, on average: half to one and a half times that
 	random    *rand.Rand    // guarded by mu
 
 	mu      sync.Mutex
@@ -131,7 +131,7 @@ func (w *wire) next() {
 func (w *wire) nextLocked() {
 	if w.severed && len(w.queue) > 0 {
 		w.severed = false
-		time.AfterFunc(2*w.way+w.server.after(w.server.connection), w.next)
+		time.AfterFunc(2*w.oneWay+w.server.after(w.server.connection), w.next)
 		return
 	}
 	var batch []*node.Request
@@ -196,7 +196,7 @@ func (w *wire) carryOut(r *node.Request) (answer node.Answer) {
 			answer = a
 			return
 		}
-		time.AfterFunc(2*w.way, func() { r.Answer(a) })
+		time.AfterFunc(2*w.oneWay, func() { r.Answer(a) })
 	}))
 	mu.Lock()
 	defer mu.Unlock()
@@ -205,21 +205,21 @@ func (w *wire) carryOut(r *node.Request) (answer node.Answer) {
 }
 
 func (w *wire) tripLocked() time.Duration {
-	return w.way/2 + time.Duration(w.random.Int64N(int64(w.way)))
+	return w.oneWay/2 + time.Duration(w.random.Int64N(int64(w.oneWay)))
 }
 
 // Each of many clients, on machines of their own, waits for the lock, releases it
 // and comes again. Nobody tells them that they are many.
-func TestCrowdOfClientsDoesNotBlockItself(t *testing.T) {
+func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
 	const (
 		contenders = 128
 		length     = 5 * time.Second
 	)
 	for name, c := range map[string]struct {
-		way, command, connection time.Duration
-		locks                    int     // at least
-		commands                 float64 // at most, for a lock on each node
-		polling                  bool
+		oneWay, command, connection time.Duration
+		locks                       int     // at least
+		commands                    float64 // at most, for a lock on each node
+		polling                     bool
 	}{
 		"far away": {5 * ms, time.Microsecond, 0, 180, 5, false},
 		// Attempts that overlap split the nodes: two round trips each.
@@ -243,7 +243,7 @@ func TestCrowdOfClientsDoesNotBlockItself(t *testing.T) {
 				for i := range contenders {
 					wires := make([]node.Node, len(servers))
 					for j, s := range servers {
-						wires[j] = &wire{Node: s.Conn(), server: s, way: c.way, random: rand.New(rand.NewPCG(uint64(i), uint64(j)))}
+						wires[j] = &wire{Node: s.Conn(), server: s, oneWay: c.oneWay, random: rand.New(rand.NewPCG(uint64(i), uint64(j)))}
 					}
 					client, err := redlock.NewFrom(wires, &redlock.Options{Polling: c.polling})
 					require.NoError(t, err)
@@ -281,8 +281,8 @@ func TestCrowdOfClientsDoesNotBlockItself(t *testing.T) {
 
 // All servers of a large fleet start the job at the same moment: one runs it, and all others
 // are told that it runs, not that the nodes are in trouble.
-func TestOfManyThatStartAtOnceOneRunsAndTheOthersKnow(t *testing.T) {
-	for name, way := range map[string]time.Duration{"near": 200 * time.Microsecond, "far away": 10 * ms} {
+func TestOneOfManySimultaneousJobsRunsAndTheOthersGetErrHeld(t *testing.T) {
+	for name, oneWay := range map[string]time.Duration{"near": 200 * time.Microsecond, "far away": 10 * ms} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				servers := make([]*server, 5)
@@ -295,7 +295,7 @@ func TestOfManyThatStartAtOnceOneRunsAndTheOthersKnow(t *testing.T) {
 				for i := range callers {
 					wires := make([]node.Node, len(servers))
 					for j, s := range servers {
-						wires[j] = &wire{Node: s.Conn(), server: s, way: way, random: rand.New(rand.NewPCG(uint64(i), uint64(j)))}
+						wires[j] = &wire{Node: s.Conn(), server: s, oneWay: oneWay, random: rand.New(rand.NewPCG(uint64(i), uint64(j)))}
 					}
 					client, err := redlock.NewFrom(wires, nil)
 					require.NoError(t, err)

@@ -21,19 +21,19 @@ import (
 
 // A token that with a silent node could have a quorum, and is gone before NodeTimeout is
 // over, was that of an attempt that failed.
-func TestPossibleHolderThatIsGoneSoonHeldNothing(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAShortLivedMinorityKeyIsNotReportedAsAHolder(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("failing", time.Hour, c.nodes[0])
 		c.nodes[1].Down()
-		time.AfterFunc(5*time.Millisecond, func() { c.nodes[0].Delete(caseKey) })
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		time.AfterFunc(5*time.Millisecond, func() { c.nodes[0].Delete(lockName) })
+		lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err, "nobody else would run")
 		require.NoError(t, lock.Release(t.Context()))
 	})
 }
 
 // A token that with silent nodes could have a quorum is looked at twice.
-func TestPossibleHolderIsHeldOnlyIfHeStays(t *testing.T) {
+func TestAPossibleHolderIsReportedOnlyIfItsKeyRemains(t *testing.T) {
 	const foreign = "0123456789012345678901234567890123456789/somebody"
 	for _, stays := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -64,29 +64,29 @@ func TestPossibleHolderIsHeldOnlyIfHeStays(t *testing.T) {
 // SET NX does not say what it found.
 type distant struct {
 	node.Node
-	way time.Duration
+	oneWay time.Duration
 }
 
 func (d distant) Send(r *node.Request) {
 	if !r.Begin() {
 		return
 	}
-	time.AfterFunc(d.way, func() {
+	time.AfterFunc(d.oneWay, func() {
 		d.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
 			if r.Op == node.OpAcquire {
 				a.Value = ""
 			}
-			time.AfterFunc(d.way, func() { r.Answer(a) })
+			time.AfterFunc(d.oneWay, func() { r.Answer(a) })
 		}))
 	})
 }
 
 // A round trip of 30 ms is within the NodeTimeout of 50 ms, two of them are not.
-func TestAHeldLockIsHeldAlsoFarAway(t *testing.T) {
+func TestAHeldLockIsReportedAsHeldOverASlowNetwork(t *testing.T) {
 	for name, acquire := range map[string]func(c *redlock.Client) (*redlock.Lock, error){
-		"TryAcquire": func(c *redlock.Client) (*redlock.Lock, error) { return c.TryAcquire(ctx, caseKey, time.Minute) },
+		"TryAcquire": func(c *redlock.Client) (*redlock.Lock, error) { return c.TryAcquire(ctx, lockName, time.Minute) },
 		"SkipHeld": func(c *redlock.Client) (*redlock.Lock, error) {
-			return c.Acquire(ctx, caseKey, time.Minute, redlock.SkipHeld())
+			return c.Acquire(ctx, lockName, time.Minute, redlock.SkipHeld())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +103,7 @@ func TestAHeldLockIsHeldAlsoFarAway(t *testing.T) {
 				require.NoError(t, err, "locks work at this distance")
 				require.NoError(t, free.Release(ctx))
 
-				job := caseLock(t, redlocktest.NewClient(t, nodes, nil), time.Minute)
+				job := mustAcquire(t, redlocktest.NewClient(t, nodes, nil), time.Minute)
 				time.AfterFunc(30*time.Second, func() { _ = job.Release(ctx) }) // it is done
 				began := time.Now()
 				_, err = acquire(client)
@@ -117,9 +117,9 @@ func TestAHeldLockIsHeldAlsoFarAway(t *testing.T) {
 // The value of another library has no owner, although it may have a slash.
 func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 	for _, value := range []string{"dGhpcyBp/cyBhIHRva2Vu+A==", "worker/1", strings.Repeat("A", 40) + "/who", strings.Repeat("a", 40)} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-			c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+			c.each(func(n *redlocktest.Node) { n.Set(lockName, value, time.Minute) })
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 			q := requireQuorumError(t, redlock.ErrHeld, err)
 			assert.Empty(t, q.Holder(), value)
 			assert.ErrorContains(t, err, fmt.Sprintf("held by value %q", value))
@@ -128,26 +128,26 @@ func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 }
 
 // An empty value holds as any other does.
-func TestAnEmptyValueHolds(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		c.each(func(n *redlocktest.Node) { n.Set(caseKey, "", time.Minute) })
-		took := caseTakes(func() {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+func TestAKeyWithAnEmptyValueCountsAsHeld(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		c.each(func(n *redlocktest.Node) { n.Set(lockName, "", time.Minute) })
+		took := durationOf(func() {
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 			requireClass(t, redlock.ErrHeld, err)
 			assert.ErrorContains(t, err, `held by value ""`)
 		})
-		assert.Less(t, took, caseTimeout)
+		assert.Less(t, took, nodeTimeout)
 	})
 }
 
-func TestOtherCallsSayThatTheHolderIsUnconfirmed(t *testing.T) {
-	withLeftover(t, time.Minute, func(t *testing.T, c *fieldCase) {
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+func TestCallsWithoutSkipHeldReportAnUnconfirmedHolder(t *testing.T) {
+	withLeftover(t, time.Minute, func(t *testing.T, c *fixture) {
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Second)
 		assert.ErrorContains(t, err, "possibly held by gone")
 		assert.True(t, requireQuorumError(t, redlock.ErrHeld, err).Unconfirmed)
 
 		for limit := 100 * time.Millisecond; limit < 1500*time.Millisecond; limit += 110 * time.Millisecond {
-			_, err = c.client.Acquire(t.Context(), caseKey, time.Second, redlock.WaitAtMost(limit))
+			_, err = c.client.Acquire(t.Context(), lockName, time.Second, redlock.WaitAtMost(limit))
 			var q *redlock.QuorumError
 			require.ErrorAs(t, err, &q)
 			assert.True(t, q.Unconfirmed || !errors.Is(err, redlock.ErrHeld), "%v", err)
@@ -156,7 +156,7 @@ func TestOtherCallsSayThatTheHolderIsUnconfirmed(t *testing.T) {
 }
 
 // A key that this client left behind is nobody's lock.
-func TestOwnOrphanIsNotSomebodyElsesLock(t *testing.T) {
+func TestAcquireSucceedsAfterACancelledAttemptLeftKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)
@@ -181,7 +181,7 @@ func TestOwnOrphanIsNotSomebodyElsesLock(t *testing.T) {
 
 // An attempt may meet the keys of an earlier one, which is being undone, and not hear that they
 // are gone: the simulation found that, as a client that was told that it held the lock itself.
-func TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt(t *testing.T) {
+func TestAnOwnOrphanIsStillRecognizedJustAfterItsDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true}) // then a refusal names the key's owner
@@ -212,7 +212,7 @@ func TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt(t *testing.T) {
 // An attempt leaves its key on all nodes. When it has been deleted on one, the client still knows the
 // others as its own.
 func TestAnOrphanIsKnownUntilItIsGoneFromAllNodes(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, n := range c.nodes {
 			n.DropReplies(1)
 		}
@@ -222,7 +222,7 @@ func TestAnOrphanIsKnownUntilItIsGoneFromAllNodes(t *testing.T) {
 				n.Down()
 			}
 		}()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Hour)
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Hour)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		c.nodes[0].Up()
 		for c.nodes[0].Len() > 0 {
@@ -237,26 +237,26 @@ func TestAnOrphanIsKnownUntilItIsGoneFromAllNodes(t *testing.T) {
 	})
 }
 
-func TestAKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
+func TestAnOwnKeyWhoseReplyWasLostIsNotReportedAsHeld(t *testing.T) {
 	for fault, lose := range lostReplies {
 		for _, count := range []int{1, 3, 5} {
 			t.Run(fmt.Sprint(fault, " ", count), func(t *testing.T) {
-				var trace caseTrace
-				inFieldCase(t, count, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+				var trace traceLog
+				withFixture(t, count, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 					for _, n := range c.nodes[:c.client.Quorum()] {
 						lose(n)
 					}
-					_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+					_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 					requireClass(t, redlock.ErrNoQuorum, err)
-					c.clean(2 * caseTimeout)
+					c.clean(2 * nodeTimeout)
 
 					for _, n := range c.nodes[:c.client.Quorum()] {
 						lose(n)
 					}
 					var lock *redlock.Lock
-					took := caseTakes(func() { lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute) })
+					took := durationOf(func() { lock, err = c.client.Acquire(t.Context(), lockName, time.Minute) })
 					require.NoError(t, err)
-					assert.Less(t, took, 3*caseTimeout)
+					assert.Less(t, took, 3*nodeTimeout)
 					assert.NoError(t, lock.Err())
 					assert.GreaterOrEqual(t, c.holding(lock), c.client.Quorum())
 					for _, err := range trace.attempts {
@@ -269,22 +269,22 @@ func TestAKeyOfOurOwnIsNeverSomebodyElses(t *testing.T) {
 }
 
 // Even on a quorum a key that the client knows for its own orphan is no holder.
-func TestOurOwnOrphanIsNoHolder(t *testing.T) {
+func TestAnOwnOrphanOnAQuorumIsNotReportedAsHeld(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
-			inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
-				time.AfterFunc(caseTimeout-1, func() { // the undo
+				time.AfterFunc(nodeTimeout-1, func() { // the undo
 					c.each(func(n *redlocktest.Node) { n.DeliverLate(1, time.Second) })
 				})
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 				requireClass(t, redlock.ErrNoQuorum, err)
 				c.each(func(n *redlocktest.Node) { require.Equal(t, 1, n.Len(), "the orphan") })
 
-				lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 				require.NotErrorIs(t, err, redlock.ErrHeld)
 				if err != nil {
-					lock, err = c.client.Acquire(t.Context(), caseKey, time.Minute)
+					lock, err = c.client.Acquire(t.Context(), lockName, time.Minute)
 				}
 				require.NoError(t, err)
 				time.Sleep(2 * time.Second)
@@ -295,7 +295,7 @@ func TestOurOwnOrphanIsNoHolder(t *testing.T) {
 }
 
 func TestTheHolderIsNeverTheCallersOwnLeftover(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var undeletable string
 		client := c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
 			if i == 0 && r.Op.Deletes() && r.Value == undeletable {
@@ -304,13 +304,13 @@ func TestTheHolderIsNeverTheCallersOwnLeftover(t *testing.T) {
 			}
 			conn.Send(r)
 		})
-		lock := caseLock(t, client, time.Minute)
-		undeletable, _, _ = c.nodes[0].Get(caseKey)
+		lock := mustAcquire(t, client, time.Minute)
+		undeletable, _, _ = c.nodes[0].Get(lockName)
 		require.NoError(t, lock.Release(t.Context()))
 		occupy("holder", time.Minute, c.nodes[1:]...)
 		c.nodes[2].Down()
 
-		_, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 		failure := requireQuorumError(t, redlock.ErrHeld, err)
 		rebuilt := &redlock.QuorumError{Class: failure.Class, Nodes: failure.Nodes} // as the CLI does after -wait
 		for _, e := range []*redlock.QuorumError{failure, rebuilt} {

@@ -17,8 +17,8 @@ import (
 )
 
 // The nodes are away for five seconds at the second at which the job starts.
-func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestSkipHeldWaitsThroughAnOutageButNotForAHolder(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
 		time.AfterFunc(5*time.Second, func() { c.each((*redlocktest.Node).Up) })
 		start := time.Now()
@@ -29,7 +29,7 @@ func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 			go func() {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				results <- toldByREADME(client.Do(ctx, caseKey, 10*time.Second, func(context.Context, *redlock.Lock) error {
+				results <- jobStatus(client.Do(ctx, lockName, 10*time.Second, func(context.Context, *redlock.Lock) error {
 					time.Sleep(20 * time.Second)
 					return nil
 				}, redlock.SkipHeld()))
@@ -46,13 +46,13 @@ func TestAnOutageIsWaitedOutAndAHolderIsNot(t *testing.T) {
 	})
 }
 
-func TestWithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestSkipHeldWaitsThroughAnOutageUntilItsContextEnds(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		start := time.Now()
-		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.SkipHeld())
+		_, err := c.client.Acquire(ctx, lockName, time.Minute, redlock.SkipHeld())
 		assert.Equal(t, 30*time.Second, time.Since(start))
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
@@ -60,40 +60,40 @@ func TestWithSkipHeldTheEndOfTheContextIsTheOnlyEndOfAnOutage(t *testing.T) {
 }
 
 // What an attempt leaves that fails itself looks like a holder for a moment.
-func TestATokenThatIsGoneAtTheSecondLookWasNoHolder(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("failing", time.Minute, c.nodes[:2]...)
-		time.AfterFunc(caseTimeout/2, func() {
+		time.AfterFunc(nodeTimeout/2, func() {
 			for _, n := range c.nodes {
-				n.Delete(caseKey)
+				n.Delete(lockName)
 			}
 		})
-		lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld())
+		lock, err := c.client.Acquire(t.Context(), lockName, time.Minute, redlock.SkipHeld())
 		require.NoError(t, err, "somebody must run")
 		require.NoError(t, lock.Release(t.Context()))
 
 		occupy("holder", time.Minute, c.nodes[:2]...)
-		took := caseTakes(func() { _, err = c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld()) })
+		took := durationOf(func() { _, err = c.client.Acquire(t.Context(), lockName, time.Minute, redlock.SkipHeld()) })
 		requireClass(t, redlock.ErrHeld, err)
-		assert.LessOrEqual(t, took, 3*caseTimeout/2+10*time.Millisecond)
+		assert.LessOrEqual(t, took, 3*nodeTimeout/2+10*time.Millisecond)
 
 		// Another holder at each look: each must stay.
-		c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
-		occupy("one", caseTimeout/2, c.nodes...)
-		time.AfterFunc(3*caseTimeout/4, func() {
+		c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
+		occupy("one", nodeTimeout/2, c.nodes...)
+		time.AfterFunc(3*nodeTimeout/4, func() {
 			for _, n := range c.nodes {
-				n.Set(caseKey, "2222222222222222222222222222222222222222/two", time.Minute)
+				n.Set(lockName, "2222222222222222222222222222222222222222/two", time.Minute)
 			}
 		})
-		took = caseTakes(func() { _, err = c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld()) })
+		took = durationOf(func() { _, err = c.client.Acquire(t.Context(), lockName, time.Minute, redlock.SkipHeld()) })
 		assert.Equal(t, "two", requireQuorumError(t, redlock.ErrHeld, err).Holder())
-		assert.Greater(t, took, 2*caseTimeout, "the second one is looked for again, too")
+		assert.Greater(t, took, 2*nodeTimeout, "the second one is looked for again, too")
 	})
 }
 
 func TestSkipHeldReportsAnOutageIfNoQuorumShowsTheHolder(t *testing.T) {
-	withLeftover(t, time.Minute, func(t *testing.T, c *fieldCase) {
-		_, err := c.client.Acquire(t.Context(), caseKey, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(3*time.Second))
+	withLeftover(t, time.Minute, func(t *testing.T, c *fixture) {
+		_, err := c.client.Acquire(t.Context(), lockName, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(3*time.Second))
 		q := requireQuorumError(t, redlock.ErrNoQuorum, err)
 		assert.Equal(t, 3*time.Second, q.WaitLimit)
 		assert.ErrorContains(t, err, "no quorum of nodes to confirm that it is held by gone")
@@ -101,26 +101,26 @@ func TestSkipHeldReportsAnOutageIfNoQuorumShowsTheHolder(t *testing.T) {
 }
 
 func TestSkipHeldRunsTheJobOnceALeftoverKeyHasExpired(t *testing.T) {
-	withLeftover(t, 2*time.Second, func(t *testing.T, c *fieldCase) {
+	withLeftover(t, 2*time.Second, func(t *testing.T, c *fixture) {
 		time.AfterFunc(time.Second, c.nodes[2].Up)
 		job := func(context.Context, *redlock.Lock) error { return nil }
-		require.NoError(t, c.client.Do(t.Context(), caseKey, time.Second, job, redlock.SkipHeld()))
+		require.NoError(t, c.client.Do(t.Context(), lockName, time.Second, job, redlock.SkipHeld()))
 	})
 }
 
 func TestSkipHeldSkipsForAMarkerOnOneNode(t *testing.T) {
-	withLeftover(t, time.Minute, func(t *testing.T, c *fieldCase) {
+	withLeftover(t, time.Minute, func(t *testing.T, c *fixture) {
 		occupy("done"+node.MarkSuffix, time.Minute, c.nodes[0])
-		_, err := c.client.Acquire(t.Context(), caseKey, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
+		_, err := c.client.Acquire(t.Context(), lockName, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
 		assert.Zero(t, requireQuorumError(t, redlock.ErrHeld, err).WaitLimit)
 	})
 }
 
 func TestSkipHeldSkipsForAKeyThatIsBeingExtended(t *testing.T) {
-	withLeftover(t, time.Minute, func(t *testing.T, c *fieldCase) {
+	withLeftover(t, time.Minute, func(t *testing.T, c *fixture) {
 		time.AfterFunc(2*time.Second, func() { occupy("gone", time.Minute, c.nodes[0]) })
-		took := caseTakes(func() {
-			_, err := c.client.Acquire(t.Context(), caseKey, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(10*time.Second))
+		took := durationOf(func() {
+			_, err := c.client.Acquire(t.Context(), lockName, time.Second, redlock.SkipHeld(), redlock.WaitAtMost(10*time.Second))
 			assert.Zero(t, requireQuorumError(t, redlock.ErrHeld, err).WaitLimit)
 		})
 		assert.Greater(t, took, 2*time.Second)

@@ -24,7 +24,7 @@ import (
 
 func TestAFreeLockTakesOneRoundTrip(t *testing.T) {
 	const roundTrip = 7 * time.Millisecond
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
 		for _, acquire := range []func(context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error){
 			c.client.TryAcquire, c.client.Acquire,
@@ -32,12 +32,12 @@ func TestAFreeLockTakesOneRoundTrip(t *testing.T) {
 			before := c.commands()
 			var lock *redlock.Lock
 			var err error
-			assert.Equal(t, roundTrip, caseTakes(func() { lock, err = acquire(t.Context(), caseKey, time.Minute) }))
+			assert.Equal(t, roundTrip, durationOf(func() { lock, err = acquire(t.Context(), lockName, time.Minute) }))
 			require.NoError(t, err)
 			assert.Equal(t, before+3, c.commands())
-			assert.Equal(t, roundTrip, caseTakes(func() { require.NoError(t, lock.Extend(t.Context(), time.Minute)) }))
+			assert.Equal(t, roundTrip, durationOf(func() { require.NoError(t, lock.Extend(t.Context(), time.Minute)) }))
 			assert.Equal(t, before+6, c.commands())
-			assert.Equal(t, roundTrip, caseTakes(func() { require.NoError(t, lock.Release(t.Context())) }))
+			assert.Equal(t, roundTrip, durationOf(func() { require.NoError(t, lock.Release(t.Context())) }))
 			time.Sleep(time.Second)
 			assert.Equal(t, before+9, c.commands(), "one for each node and step")
 		}
@@ -53,13 +53,13 @@ func TestTheQuorumIsTheMajorityOfAnyNumberOfNodes(t *testing.T) {
 				"broken": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING")) },
 			} {
 				t.Run(fmt.Sprint(missing, " of ", count, " ", how), func(t *testing.T) {
-					inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+					withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 						assert.Len(t, c.client.Nodes(), count)
 						assert.Equal(t, count/2+1, c.client.Quorum())
 						for _, n := range c.nodes[:missing] {
 							fail(n)
 						}
-						lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+						lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 						if count-missing < count/2+1 {
 							assert.Nil(t, lock)
 							q := requireQuorumError(t, redlock.ErrNoQuorum, err)
@@ -100,8 +100,8 @@ func (n cutNode) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// behindCuts returns a client and, for each node, the switch that cuts it off.
-func (c *fieldCase) behindCuts() (*redlock.Client, []*atomic.Bool) {
+// partitionableClient returns a client and, for each node, the switch that cuts it off.
+func (c *fixture) partitionableClient() (*redlock.Client, []*atomic.Bool) {
 	c.t.Helper()
 	conns := make([]node.Node, len(c.nodes))
 	cuts := make([]*atomic.Bool, len(c.nodes))
@@ -116,11 +116,11 @@ func (c *fieldCase) behindCuts() (*redlock.Client, []*atomic.Bool) {
 }
 
 // Whatever part of the nodes two clients see, at most one of them holds.
-func TestTheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
+func TestTheQuorumCountsUnreachableNodesToo(t *testing.T) {
 	for _, count := range []int{2, 3, 4, 5} {
-		inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
-			first, firstCuts := c.behindCuts()
-			second, secondCuts := c.behindCuts()
+		withFixture(t, count, nil, func(t *testing.T, c *fixture) {
+			first, firstCuts := c.partitionableClient()
+			second, secondCuts := c.partitionableClient()
 			both, none := 0, 0
 			for seen := 0; seen < 1<<(2*count); seen += race.Stride {
 				unseen := [2]int{}
@@ -133,9 +133,9 @@ func TestTheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
 						}
 					}
 				}
-				one, err := first.TryAcquire(t.Context(), caseKey, time.Minute)
+				one, err := first.TryAcquire(t.Context(), lockName, time.Minute)
 				assert.Equal(t, unseen[0] <= count-(count/2+1), err == nil, "%b: %v", seen, err)
-				two, err := second.TryAcquire(t.Context(), caseKey, time.Minute)
+				two, err := second.TryAcquire(t.Context(), lockName, time.Minute)
 				switch {
 				case one != nil && two != nil:
 					both++
@@ -160,7 +160,7 @@ func TestTheQuorumIsNotOfTheNodesThatCanBeReached(t *testing.T) {
 }
 
 func TestEveryRoundAsksEveryNodeOnce(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		conns := make([]node.Node, len(c.nodes))
 		for i, n := range c.nodes {
 			conns[i] = n.Conn()
@@ -200,10 +200,10 @@ func TestEveryRoundAsksEveryNodeOnce(t *testing.T) {
 }
 
 func TestALockIsNotReentrant(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		for range 3 {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Second)
 			requireClass(t, redlock.ErrHeld, err)
 		}
 		time.Sleep(2 * time.Second)

@@ -23,29 +23,29 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 			opts := &redlock.Options{Trace: &redlock.Trace{
 				Orphan: func(i redlock.OrphanInfo) { found = append(found, i.State) },
 			}}
-			inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 				occupy("other", time.Minute, c.nodes[0])
 				c.nodes[1].Down()
 				c.nodes[2].DeliverLate(1, delay)
 				start := time.Now()
-				_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+				_, err := c.client.TryAcquire(t.Context(), lockName, ttl)
 				// By design: with the silent nodes, the other could have a quorum.
 				requireClass(t, redlock.ErrHeld, err)
 
-				c.nodes[0].Delete(caseKey)
+				c.nodes[0].Delete(lockName)
 				c.nodes[1].Up()
-				next := caseLock(t, c.contender("next"), time.Minute)
+				next := mustAcquire(t, c.contender("next"), time.Minute)
 				require.NoError(t, next.Release(t.Context()))
 
 				time.Sleep(delay - time.Since(start) + time.Nanosecond)
 				synctest.Wait()
-				_, left, ok := c.nodes[2].Get(caseKey)
+				_, left, ok := c.nodes[2].Get(lockName)
 				require.True(t, ok, "the orphan")
 				assert.LessOrEqual(t, left, ttl)
-				next = caseLock(t, c.contender("another"), time.Minute)
+				next = mustAcquire(t, c.contender("another"), time.Minute)
 				time.Sleep(1001 * time.Millisecond) // a hunt's longest pause
 				synctest.Wait()
-				_, _, ok = c.nodes[2].Get(caseKey)
+				_, _, ok = c.nodes[2].Get(lockName)
 				assert.False(t, ok, "the orphan, or the next holder's heal")
 				assert.Contains(t, found, redlock.OrphanDeleted)
 				assert.NoError(t, next.Err())
@@ -57,13 +57,13 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 }
 
 // What the network delivers after everything else lives for its TTL.
-func TestASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
+func TestASetThatArrivesAfterCloseExpiresWithItsTTL(t *testing.T) {
 	const ttl = 10 * time.Second
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].Down()
 		c.nodes[1].Down()
 		c.nodes[2].Hang()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+		_, err := c.client.TryAcquire(t.Context(), lockName, ttl)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		require.NoError(t, c.client.Close())
 		time.Sleep(time.Hour)
@@ -75,7 +75,7 @@ func TestASetThatArrivesAfterTheClientLivesForItsTTL(t *testing.T) {
 
 // "Absent" from a node that has not answered the SET proves nothing: the SET may
 // come later.
-func TestSetThatIsDeliveredAfterItsUndoIsFoundAndDeleted(t *testing.T) {
+func TestASetThatArrivesAfterItsRollbackIsFoundAndDeleted(t *testing.T) {
 	for _, late := range []time.Duration{60 * ms, 500 * ms, 3 * time.Second, 9 * time.Second} {
 		t.Run(late.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -93,13 +93,13 @@ func TestSetThatIsDeliveredAfterItsUndoIsFoundAndDeleted(t *testing.T) {
 	}
 }
 
-// onHeal has something done to a node just before it is healed.
-type onHeal struct {
+// onRepair has something done to a node just before it is healed.
+type onRepair struct {
 	*redlocktest.Node
 	do func(n *redlocktest.Node)
 }
 
-func (o onHeal) Send(r *node.Request) {
+func (o onRepair) Send(r *node.Request) {
 	if r.Op == node.OpHeal {
 		o.do(o.Node)
 	}
@@ -108,24 +108,24 @@ func (o onHeal) Send(r *node.Request) {
 
 // A node that is healed has two SETs of one lock, and the first may arrive last:
 // that the release has deleted one key does not mean that none will follow.
-func TestSetThatIsDeliveredAfterTheReleaseOfAHealedLockIsHunted(t *testing.T) {
+func TestASetThatArrivesAfterTheReleaseOfARepairedLockIsCleanedUp(t *testing.T) {
 	const late = 500 * ms
 	for what, c := range map[string]struct {
-		heal, release func(n *redlocktest.Node) // what happens to each
+		repair, release func(n *redlocktest.Node) // what happens to each
 	}{
 		"the SET is late":             {},
-		"the heal is late, too":       {heal: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
+		"the heal is late, too":       {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
 		"the release is lost":         {release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
 		"its answer is lost":          {release: func(n *redlocktest.Node) { n.DropReplies(1) }},
-		"both SETs, and it, are late": {heal: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }, release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
-		"the heal's answer is lost":   {heal: func(n *redlocktest.Node) { n.DropReplies(1) }},
+		"both SETs, and it, are late": {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }, release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
+		"the heal's answer is lost":   {repair: func(n *redlocktest.Node) { n.DropReplies(1) }},
 	} {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes := redlocktest.Nodes(3)
 				voters := []node.Node{nodes[0], nodes[1], nodes[2]}
-				if c.heal != nil {
-					voters[2] = onHeal{nodes[2], c.heal}
+				if c.repair != nil {
+					voters[2] = onRepair{nodes[2], c.repair}
 				}
 				var log orphanLog
 				client, err := redlock.NewFrom(voters, &redlock.Options{Trace: log.trace()})
@@ -153,13 +153,13 @@ func TestSetThatIsDeliveredAfterTheReleaseOfAHealedLockIsHunted(t *testing.T) {
 }
 
 // A detour delivers requests of one kind late, and their answers, although their client has given them up.
-type detour struct {
+type delayingNode struct {
 	node.Node
 	op    node.Op
 	takes time.Duration
 }
 
-func (n detour) Send(r *node.Request) {
+func (n delayingNode) Send(r *node.Request) {
 	if r.Op != n.op {
 		n.Node.Send(r)
 		return
@@ -176,7 +176,7 @@ func TestAKeyIsDeletedAsSoonAsItsLateSetIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const late = 10 * time.Minute
 		nodes := redlocktest.Nodes(3)
-		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), detour{nodes[2].Conn(), node.OpAcquire, late}}, nil)
+		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), delayingNode{nodes[2].Conn(), node.OpAcquire, late}}, nil)
 		require.NoError(t, err)
 		defer client.Close()
 		require.NoError(t, client.Connect(t.Context()))
@@ -211,37 +211,37 @@ func TestASetThatArrivesAfterALongSilenceIsDeleted(t *testing.T) {
 }
 
 // More than 127 heals whose answers got lost: what one of them sets in the end is found.
-func TestHundredsOfLostHealsAreCounted(t *testing.T) {
+func TestCleanupAccountsForHundredsOfUnansweredRepairs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		third := &lostHeals{Node: nodes[2].Conn()}
+		third := &repairDropper{Node: nodes[2].Conn()}
 		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), third}, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		const heals = 200 // as an int8: -56
-		lock := caseLock(t, client, 24*time.Hour)
+		const repairs = 200 // as an int8: -56
+		lock := mustAcquire(t, client, 24*time.Hour)
 		time.Sleep(time.Second)
-		value, _, _ := nodes[2].Get(caseKey)
+		value, _, _ := nodes[2].Get(lockName)
 		nodes[2].Forget()
-		for third.lost < heals {
+		for third.lost < repairs {
 			require.NoError(t, lock.Extend(t.Context(), 24*time.Hour))
 			time.Sleep(2 * time.Second) // the probe is due again
 		}
 		require.NoError(t, lock.Release(t.Context()))
 		time.Sleep(time.Minute)
-		nodes[2].Set(caseKey, value, time.Hour) // what a lost heal does
+		nodes[2].Set(lockName, value, time.Hour) // what a lost heal does
 		time.Sleep(20 * time.Minute)
 		require.Zero(t, nodes[2].Len())
 	})
 }
 
-// A node of lostHeals never answers a heal.
-type lostHeals struct {
+// A node of repairDropper never answers a heal.
+type repairDropper struct {
 	node.Node
 	lost int
 }
 
-func (n *lostHeals) Send(r *node.Request) {
+func (n *repairDropper) Send(r *node.Request) {
 	if r.Op != node.OpHeal {
 		n.Node.Send(r)
 	} else if r.Begin() {
@@ -275,7 +275,7 @@ func TestLateReplyEndsCleanupRechecks(t *testing.T) {
 				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{Trace: log.trace()})
 				require.NoError(t, err)
 				defer client.Close()
-				assert.Equal(t, caseTimeout, caseTakes(func() { _, err = client.TryAcquire(ctx, caseKey, time.Hour) }))
+				assert.Equal(t, nodeTimeout, durationOf(func() { _, err = client.TryAcquire(ctx, lockName, time.Hour) }))
 				requireClass(t, redlock.ErrNoQuorum, err)
 				require.NotErrorIs(t, err, redlock.ErrOverloaded)
 				time.Sleep(time.Minute)

@@ -19,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestHuntEndsWhenTheTTLHasPassedSinceTheNodeAnswered(t *testing.T) {
+func TestCleanupEndsWhenTheTTLHasPassedSinceTheNodeAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log orphanLog
 		client, nodes := log.withOneNodeLeft(t)
@@ -36,7 +36,7 @@ func TestHuntEndsWhenTheTTLHasPassedSinceTheNodeAnswered(t *testing.T) {
 	})
 }
 
-func TestHuntsOfANodeAreBounded(t *testing.T) {
+func TestCleanupTasksPerNodeAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
 		var log orphanLog
@@ -71,7 +71,7 @@ func TestHuntsOfANodeAreBounded(t *testing.T) {
 }
 
 // A key that lives for an hour is not worth an undo a second for an hour.
-func TestHuntsOfLongLivedKeysPauseLonger(t *testing.T) {
+func TestCleanupOfLongLivedKeysBacksOffFurther(t *testing.T) {
 	for _, c := range []struct {
 		ttl, watched time.Duration
 		most         int
@@ -95,10 +95,10 @@ func TestHuntsOfLongLivedKeysPauseLonger(t *testing.T) {
 }
 
 // A node that comes back gets the undos that have piled up a few at a time.
-func TestUndosUnderWayAreBounded(t *testing.T) {
+func TestCleanupDeletesInFlightAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		counted := &underWay{Node: nodes[2].Conn()}
+		counted := &releaseCounter{Node: nodes[2].Conn()}
 		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), counted}, nil)
 		require.NoError(t, err)
 		defer client.Close()
@@ -126,13 +126,13 @@ func TestUndosUnderWayAreBounded(t *testing.T) {
 	})
 }
 
-// underWay counts releases that are sent and not answered.
-type underWay struct {
+// releaseCounter counts releases that are sent and not answered.
+type releaseCounter struct {
 	node.Node
 	now, most atomic.Int32
 }
 
-func (n *underWay) Send(r *node.Request) {
+func (n *releaseCounter) Send(r *node.Request) {
 	if r.Op != node.OpRelease {
 		n.Node.Send(r)
 		return
@@ -147,10 +147,10 @@ func (n *underWay) Send(r *node.Request) {
 	}
 }
 
-// A brokenOff is a node whose connection ends after each command: it may have carried it out.
-type brokenOff struct{ manual }
+// A resettingNode is a node whose connection ends after each command: it may have carried it out.
+type resettingNode struct{ manual }
 
-func (brokenOff) Send(r *node.Request) {
+func (resettingNode) Send(r *node.Request) {
 	if r.Begin() {
 		r.Answer(node.Answer{Vote: node.VoteUnknown, Err: errors.New("connection reset by peer")})
 	}
@@ -160,7 +160,7 @@ func (brokenOff) Send(r *node.Request) {
 // as adding one to an empty table. The benchmark fails on the ratio of the two medians.
 func BenchmarkCleanupTaskEviction(b *testing.B) {
 	for b.Loop() {
-		client, err := redlock.NewFrom([]node.Node{brokenOff{}}, nil)
+		client, err := redlock.NewFrom([]node.Node{resettingNode{}}, nil)
 		require.NoError(b, err)
 		const most, sample = 10_000, 1001
 		took := make([]time.Duration, most+sample)
@@ -182,7 +182,7 @@ func BenchmarkCleanupTaskEviction(b *testing.B) {
 	}
 }
 
-func TestOldestHuntIsDropped(t *testing.T) {
+func TestTheOldestCleanupTaskIsDroppedFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
 		dropped := make(map[string]bool)

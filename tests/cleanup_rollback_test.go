@@ -26,7 +26,7 @@ func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	for name, end := range map[string]ending{
 		"node timeout": {func(t *testing.T) (context.Context, context.CancelFunc) {
 			return context.WithCancel(t.Context())
-		}, caseTimeout, redlock.ErrNoQuorum},
+		}, nodeTimeout, redlock.ErrNoQuorum},
 		"deadline": {func(t *testing.T) (context.Context, context.CancelFunc) {
 			return context.WithTimeout(t.Context(), 10*time.Millisecond)
 		}, 10 * time.Millisecond, context.DeadlineExceeded},
@@ -41,34 +41,34 @@ func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 				continue // does not wait for a timeout
 			}
 			t.Run(name+", "+fault, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					lose(c.nodes[0])
 					lose(c.nodes[1])
 					ctx, cancel := end.ctx(t)
 					defer cancel()
-					assert.Equal(t, end.after, caseTakes(func() {
-						lock, err := c.client.TryAcquire(ctx, caseKey, 3*time.Minute)
+					assert.Equal(t, end.after, durationOf(func() {
+						lock, err := c.client.TryAcquire(ctx, lockName, 3*time.Minute)
 						assert.Nil(t, lock)
 						requireClass(t, end.class, err)
 						require.ErrorIs(t, err, end.class)
 					}))
-					c.clean(2 * caseTimeout)
-					caseLock(t, c.contender("next"), time.Minute)
+					c.clean(2 * nodeTimeout)
+					mustAcquire(t, c.contender("next"), time.Minute)
 				})
 			})
 		}
 	}
 }
 
-// A queueNode is a connection that is still being made: requests wait in it.
-type queueNode struct {
+// A connectingNode is a connection that is still being made: requests wait in it.
+type connectingNode struct {
 	node.Node
 	waiting []*node.Request
 }
 
-func (n *queueNode) Send(r *node.Request) { n.waiting = append(n.waiting, r) }
+func (n *connectingNode) Send(r *node.Request) { n.waiting = append(n.waiting, r) }
 
-func (n *queueNode) open() {
+func (n *connectingNode) open() {
 	for _, r := range n.waiting {
 		n.Node.Send(r)
 	}
@@ -77,22 +77,22 @@ func (n *queueNode) open() {
 
 // The best undo is one of what was never sent.
 func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
-	for name, end := range map[string]func(c *fieldCase, lock *redlock.Lock){
-		"release": func(c *fieldCase, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
+	for name, end := range map[string]func(c *fixture, lock *redlock.Lock){
+		"release": func(c *fixture, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
 		"undo":    nil, // the attempt fails
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				slow := &queueNode{Node: c.nodes[2].Conn()}
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				slow := &connectingNode{Node: c.nodes[2].Conn()}
 				client, err := redlock.NewFrom([]node.Node{c.nodes[0].Conn(), c.nodes[1].Conn(), slow}, nil)
 				require.NoError(t, err)
 				defer client.Close()
 				if end == nil {
 					occupy("holder", time.Hour, c.nodes[:2]...)
-					_, err = client.TryAcquire(t.Context(), caseKey, time.Minute)
+					_, err = client.TryAcquire(t.Context(), lockName, time.Minute)
 					requireClass(t, redlock.ErrHeld, err)
 				} else {
-					end(c, caseLock(t, client, time.Minute))
+					end(c, mustAcquire(t, client, time.Minute))
 				}
 				time.Sleep(10 * time.Millisecond)
 				slow.open()
@@ -105,21 +105,21 @@ func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
 	}
 }
 
-func TestAFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
+func TestAFailedAttemptIsRolledBackOnNodesThatDidNotReply(t *testing.T) {
 	for fault, lose := range lostReplies {
 		t.Run(fault, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				foreign := occupy("other", time.Minute, c.nodes[1])
 				lose(c.nodes[2])
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+				_, err := c.client.TryAcquire(t.Context(), lockName, time.Second)
 				if err == nil {
 					t.Skip("settled: it has the lock on the second try")
 				}
-				time.Sleep(2 * caseTimeout)
+				time.Sleep(2 * nodeTimeout)
 				synctest.Wait()
 				assert.Zero(t, c.nodes[0].Len())
 				assert.Zero(t, c.nodes[2].Len())
-				value, _, _ := c.nodes[1].Get(caseKey)
+				value, _, _ := c.nodes[1].Get(lockName)
 				assert.Equal(t, foreign, value)
 			})
 		})
@@ -131,21 +131,21 @@ func TestAFailedAttemptIsUndoneWhereverItMayBe(t *testing.T) {
 func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 	for name, retry := range map[string]func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error){
 		"TryAcquire": func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error) {
-			return c.TryAcquire(ctx, caseKey, time.Minute)
+			return c.TryAcquire(ctx, lockName, time.Minute)
 		},
 		"Acquire": func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error) {
-			return c.Acquire(ctx, caseKey, time.Minute)
+			return c.Acquire(ctx, lockName, time.Minute)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var trace caseTrace
-			inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+			var trace traceLog
+			withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 				first := c.nodes[0]
 				c.nodes[1].Down()
 				c.nodes[2].Down()
 				first.DropReplies(1)
-				time.AfterFunc(caseTimeout-1, first.Down)
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				time.AfterFunc(nodeTimeout-1, first.Down)
+				_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 				requireClass(t, redlock.ErrNoQuorum, err)
 				require.Equal(t, 1, first.Len(), "the orphan")
 				require.Zero(t, first.Count(node.OpRelease))
@@ -153,9 +153,9 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 				first.Up()
 				c.nodes[1].Up()
 				var lock *redlock.Lock
-				took := caseTakes(func() { lock, err = retry(t.Context(), c.client) })
+				took := durationOf(func() { lock, err = retry(t.Context(), c.client) })
 				require.NoError(t, err)
-				assert.Less(t, took, caseTimeout)
+				assert.Less(t, took, nodeTimeout)
 				assert.GreaterOrEqual(t, c.holding(lock), 2)
 				for _, err := range trace.attempts {
 					assert.False(t, errors.Is(err, redlock.ErrHeld), "%v", err)

@@ -23,7 +23,7 @@ import (
 // A node that was down has keys of several locks that were released meanwhile. With the first answer all
 // of them are deleted, not each after its own pause.
 func TestAllKeysAreDeletedWhenTheirNodeAnswersAgain(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var locks []*redlock.Lock
 		for i := range 5 {
 			lock, err := c.client.TryAcquire(t.Context(), fmt.Sprint("job ", i), 10*time.Hour)
@@ -47,7 +47,7 @@ func TestAllKeysAreDeletedWhenTheirNodeAnswersAgain(t *testing.T) {
 }
 
 // An undo that is never answered proves nothing, however long ago the key was set.
-func TestHuntEndsAsGoneOnlyWhenTheNodeSaysSo(t *testing.T) {
+func TestCleanupReportsAKeyAsGoneOnlyIfTheNodeConfirmsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log orphanLog
 		client, nodes := log.withOneNodeLeft(t)
@@ -95,18 +95,18 @@ func (n *reconnecting) set(away bool) {
 }
 
 // A command that was withdrawn was the probe of a suspect when a search there was due.
-func TestAWithdrawnProbeDoesNotEndASearch(t *testing.T) {
+func TestAWithdrawnProbeDoesNotEndCleanup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const way = 20 * time.Millisecond
+		const oneWay = 20 * time.Millisecond
 		nodes := redlocktest.Nodes(3)
 		third := &reconnecting{Node: nodes[2].Conn()}
-		client, err := redlock.NewFrom([]node.Node{far{nodes[0].Conn(), way}, far{nodes[1].Conn(), way}, third}, nil)
+		client, err := redlock.NewFrom([]node.Node{far{nodes[0].Conn(), oneWay}, far{nodes[1].Conn(), oneWay}, third}, nil)
 		require.NoError(t, err)
 		defer client.Close()
 
 		occupy("other", time.Minute, nodes[0], nodes[1])
 		nodes[2].DropReplies(1)
-		_, err = client.TryAcquire(ctx, caseKey, time.Hour)
+		_, err = client.TryAcquire(ctx, lockName, time.Hour)
 		require.ErrorIs(t, err, redlock.ErrHeld)
 		third.set(true)
 		require.Equal(t, 1, nodes[2].Len(), "an orphan")
@@ -114,8 +114,8 @@ func TestAWithdrawnProbeDoesNotEndASearch(t *testing.T) {
 
 		third.mu.Lock()
 		last := len(third.sent) - 1
-		pause := third.sent[last].Sub(third.sent[last-1]) - caseTimeout
-		next := third.sent[last].Add(caseTimeout + 2*pause)
+		pause := third.sent[last].Sub(third.sent[last-1]) - nodeTimeout
+		next := third.sent[last].Add(nodeTimeout + 2*pause)
 		third.mu.Unlock()
 		time.Sleep(time.Until(next) - 5*time.Millisecond)
 		brief, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
@@ -130,13 +130,13 @@ func TestAWithdrawnProbeDoesNotEndASearch(t *testing.T) {
 }
 
 // The keys of a lock that is released again are looked for from then on.
-func TestARepeatedReleaseIsNotGivenUpWithTheFirst(t *testing.T) {
+func TestARepeatedReleaseRestartsTheCleanupDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl = 10 * time.Second
 		var log orphanLog
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: log.trace()})
-		lock := caseLock(t, client, ttl)
+		lock := mustAcquire(t, client, ttl)
 		for _, n := range nodes {
 			n.Hang()
 		}
@@ -151,7 +151,7 @@ func TestARepeatedReleaseIsNotGivenUpWithTheFirst(t *testing.T) {
 }
 
 func TestCleanupLastsAsLongAsTheExtendedKey(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
 		c.each((*redlocktest.Node).Down)
@@ -172,7 +172,7 @@ func TestALaggingNodeIsSparedTheDeleteOfAKeyThatItNeverGot(t *testing.T) {
 		require.NoError(t, err)
 		defer client.Close()
 
-		require.NoError(t, caseLock(t, client, time.Minute).Release(t.Context()))
+		require.NoError(t, mustAcquire(t, client, time.Minute).Release(t.Context()))
 		time.Sleep(time.Second)
 		assert.Zero(t, keys(nodes))
 		assert.Empty(t, nodes[2].Commands())
@@ -181,8 +181,8 @@ func TestALaggingNodeIsSparedTheDeleteOfAKeyThatItNeverGot(t *testing.T) {
 
 // An extension that was carried out and not answered gives keys a whole TTL more, which
 // nobody holds when the lock is lost.
-func TestKeysOfALostLockAreUndone(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestKeysOfALostLockAreCleanedUp(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(2 * time.Second)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Hour))
@@ -196,7 +196,7 @@ func TestKeysOfALostLockAreUndone(t *testing.T) {
 		require.NoError(t, next.Release(t.Context()))
 		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
 	})
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		c.nodes[0].Forget()
 		c.nodes[1].Forget()
@@ -208,8 +208,8 @@ func TestKeysOfALostLockAreUndone(t *testing.T) {
 }
 
 // What ran out without a failure ends by itself: nothing is sent for it.
-func TestKeysOfALockThatRanOutStayToItsEnd(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAnExpiredLockSendsNoDeletes(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(2 * time.Second)
 		<-lock.Done()
 		time.Sleep(time.Minute)
@@ -218,7 +218,7 @@ func TestKeysOfALockThatRanOutStayToItsEnd(t *testing.T) {
 }
 
 // An extension that the handle does not count on may have given the keys a whole TTL more.
-func TestKeysOfALockThatIsLostDuringItsExtensionAreUndone(t *testing.T) {
+func TestKeysOfALockThatIsLostDuringItsExtensionAreCleanedUp(t *testing.T) {
 	impatient := func(lock *redlock.Lock) error {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Millisecond)
 		defer cancel()
@@ -237,14 +237,14 @@ func TestKeysOfALockThatIsLostDuringItsExtensionAreUndone(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(10 * time.Second)
 				c.each(func(n *redlocktest.Node) { n.Slow(20 * time.Millisecond) })
 				require.Error(t, extend(lock))
 				time.Sleep(11 * time.Second)
 				require.ErrorIs(t, lock.Err(), redlock.ErrLost)
 				require.Zero(t, lock.Remaining())
-				_, err := c.contender("next").TryAcquire(ctx, caseKey, 10*time.Second)
+				_, err := c.contender("next").TryAcquire(ctx, lockName, 10*time.Second)
 				assert.NoError(t, err, "nobody holds it")
 			})
 		})
@@ -253,10 +253,10 @@ func TestKeysOfALockThatIsLostDuringItsExtensionAreUndone(t *testing.T) {
 
 // Nodes that still had the key may have extended it before the others said that the lock was lost.
 func TestAnExtensionThatFindsTheLossLeavesNoKeyForItsNewTTL(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(10 * time.Second)
 		for _, n := range c.nodes[:3] {
-			n.Delete(caseKey)
+			n.Delete(lockName)
 		}
 		requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Hour))
 		assert.Equal(t, 2, c.holding(lock), "its holder may still be stopping")

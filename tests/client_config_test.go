@@ -29,11 +29,11 @@ func TestConstructionNeedsNoNode(t *testing.T) {
 			n.Up()
 		}
 		require.NoError(t, client.Connect(t.Context()))
-		caseLock(t, client, time.Minute)
+		mustAcquire(t, client, time.Minute)
 	})
 }
 
-func TestNodesThatAreMissingOrTwiceAreRefused(t *testing.T) {
+func TestMissingOrDuplicateNodesAreRefused(t *testing.T) {
 	server := redlocktest.NewNode("node", nil)
 	alias := redlocktest.NewNode("node", nil)
 	other := redlocktest.NewNode("other", nil)

@@ -86,18 +86,18 @@ func TestCallsUseAQuorumAsSoonAsItIsBackBesideAHungDial(t *testing.T) {
 			return err
 		},
 		"Look": func(c *redlock.Client, _ *redlock.Lock) error {
-			_, err := c.Look(ctx, caseKey)
+			_, err := c.Look(ctx, lockName)
 			return err
 		},
 	} {
 		for _, outage := range []time.Duration{200 * time.Millisecond, 3 * time.Second} {
 			t.Run(name+" after "+outage.String(), func(t *testing.T) {
 				inDialCase(t, nil, func(t *testing.T, c *dialCase) {
-					lock := caseLock(t, c.client, time.Minute)
+					lock := mustAcquire(t, c.client, time.Minute)
 					require.NoError(t, lock.Extend(ctx, time.Minute))
 					time.Sleep(time.Second) // the key reaches every node
 					c.loseQuorumFor(outage)
-					assert.Less(t, caseTakes(func() { assert.NoError(t, call(c.client, lock)) }), outage+retryWithin+caseTimeout)
+					assert.Less(t, durationOf(func() { assert.NoError(t, call(c.client, lock)) }), outage+retryWithin+nodeTimeout)
 				})
 			})
 		}
@@ -108,7 +108,7 @@ func TestDoKeepsItsLockThroughAShortOutageBesideAHungDial(t *testing.T) {
 	inDialCase(t, nil, func(t *testing.T, c *dialCase) {
 		require.NoError(t, c.client.Connect(ctx))
 		synctest.Wait()
-		require.NoError(t, c.client.Do(ctx, caseKey, 6*time.Second, func(context.Context, *redlock.Lock) error {
+		require.NoError(t, c.client.Do(ctx, lockName, 6*time.Second, func(context.Context, *redlock.Lock) error {
 			time.Sleep(1900 * time.Millisecond) // just before the first renewal
 			c.loseQuorumFor(200 * time.Millisecond)
 			time.Sleep(10 * time.Second)
@@ -121,13 +121,13 @@ func TestShutdownDeletesKeysOnANodeThatReturnsBesideAHungDial(t *testing.T) {
 	inDialCase(t, nil, func(t *testing.T, c *dialCase) {
 		require.NoError(t, c.client.Connect(ctx))
 		synctest.Wait()
-		lock := caseLock(t, c.client, time.Minute)
+		lock := mustAcquire(t, c.client, time.Minute)
 		synctest.Wait()
 		c.loseQuorumFor(300 * time.Millisecond)
 		ended, cancel := context.WithCancel(ctx)
 		cancel()
 		require.ErrorIs(t, lock.Release(ended), redlock.ErrNoQuorum)
-		assert.Less(t, caseTakes(func() { assert.NoError(t, c.client.Shutdown(ctx)) }), 2*time.Second)
+		assert.Less(t, durationOf(func() { assert.NoError(t, c.client.Shutdown(ctx)) }), 2*time.Second)
 		assert.Zero(t, c.servers[1].Len())
 	})
 }
@@ -177,7 +177,7 @@ func TestFailedConnectionsMarkNodesUntilTheyConnect(t *testing.T) {
 func TestADialThatFailsAfterAQuorumHasConnectedMarksItsNode(t *testing.T) {
 	inDialCase(t, nil, func(t *testing.T, c *dialCase) {
 		c.hangs.Store(true)
-		assert.Zero(t, caseTakes(func() { require.NoError(t, c.client.Connect(ctx)) }))
+		assert.Zero(t, durationOf(func() { require.NoError(t, c.client.Connect(ctx)) }))
 		time.Sleep(5 * time.Second)
 		assert.Equal(t, []redlock.NodeState{redlock.NodeDown}, c.changesOf(0))
 		assert.Empty(t, c.changesOf(1))
@@ -186,12 +186,12 @@ func TestADialThatFailsAfterAQuorumHasConnectedMarksItsNode(t *testing.T) {
 
 // The first acquisition of a client may have to wait for connections, too.
 func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Hang)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		assert.Equal(t, time.Second, caseTakes(func() {
-			_, err := c.client.Acquire(ctx, caseKey, time.Minute)
+		assert.Equal(t, time.Second, durationOf(func() {
+			_, err := c.client.Acquire(ctx, lockName, time.Minute)
 			assert.ErrorIs(t, err, context.DeadlineExceeded)
 		}))
 		assert.Zero(t, c.commands())

@@ -40,18 +40,18 @@ var contextEnds = map[string]struct {
 	}, []error{context.DeadlineExceeded, errShift}},
 }
 
-func TestTheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
+func TestAcquireWrapsTheContextErrorAndTheLastAttemptsError(t *testing.T) {
 	const after = 100 * time.Millisecond
 	for name, phase := range map[string]struct {
-		make  func(c *fieldCase)
+		make  func(c *fixture)
 		class error // nil: no attempt is decided by then
 	}{
-		"between attempts, held":      {func(c *fieldCase) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
-		"between attempts, no quorum": {func(c *fieldCase) { c.nodes[0].Down(); c.nodes[1].Down() }, redlock.ErrNoQuorum},
-		"in the middle of the first attempt": {func(c *fieldCase) {
+		"between attempts, held":      {func(c *fixture) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
+		"between attempts, no quorum": {func(c *fixture) { c.nodes[0].Down(); c.nodes[1].Down() }, redlock.ErrNoQuorum},
+		"in the middle of the first attempt": {func(c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(150 * time.Millisecond) })
 		}, nil},
-		"in the middle of the undo": {func(c *fieldCase) {
+		"in the middle of the undo": {func(c *fixture) {
 			occupy("holder", time.Hour, c.nodes[:1]...)
 			c.each(func(n *redlocktest.Node) { n.Slow(60 * time.Millisecond) })
 			c.nodes[2].Down()
@@ -60,14 +60,14 @@ func TestTheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
 		for how, ends := range contextEnds {
 			t.Run(name+", "+how, func(t *testing.T) {
 				opts := &redlock.Options{NodeTimeout: 200 * time.Millisecond, RetryMin: 5 * time.Second}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
-					require.NoError(t, caseLock(t, c.client, time.Minute).Release(t.Context()))
+				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
+					require.NoError(t, mustAcquire(t, c.client, time.Minute).Release(t.Context()))
 					phase.make(c)
 					ctx, cancel := ends.end(t.Context(), after)
 					defer cancel()
 					var err error
-					assert.Equal(t, after, caseTakes(func() {
-						_, err = c.client.Acquire(ctx, caseKey, time.Minute)
+					assert.Equal(t, after, durationOf(func() {
+						_, err = c.client.Acquire(ctx, lockName, time.Minute)
 					}))
 					for _, want := range ends.errs {
 						assert.ErrorIs(t, err, want)
@@ -77,7 +77,7 @@ func TestTheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
 					} else {
 						requireClass(t, context.Canceled, err) // of no class
 					}
-					c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
+					c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
 					c.clean(0) // of the holder's; ours are gone
 					time.Sleep(time.Second)
 					c.clean(0)
@@ -90,7 +90,7 @@ func TestTheErrorOfAnEndedContextNamesItAndWhatWasSeen(t *testing.T) {
 func TestAnEndedContextSendsNothing(t *testing.T) {
 	for how, ends := range contextEnds {
 		t.Run(how, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(time.Minute)
 				ctx, cancel := ends.end(t.Context(), time.Millisecond)
 				defer cancel()
@@ -117,7 +117,7 @@ func TestAnEndedContextSendsNothing(t *testing.T) {
 	}
 }
 
-func TestLastDecidedAttemptIsToldWhenTheContextEnds(t *testing.T) {
+func TestAcquireNamesTheHolderWhenItsContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		holder := redlocktest.NewClient(t, nodes, &redlock.Options{Owner: "holder"})
@@ -138,7 +138,7 @@ func TestLastDecidedAttemptIsToldWhenTheContextEnds(t *testing.T) {
 func TestTheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
 	for how, ends := range contextEnds {
 		t.Run(how, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				const ttl = 3 * time.Second
 				ctx, cancel := ends.end(t.Context(), time.Second)
 				var locks []*redlock.Lock
@@ -168,8 +168,8 @@ func TestTheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
 }
 
 // The work's own context is what a lock's context is made of.
-func TestAContextOfTheLockEndsWithEither(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestALockContextEndsWithItsParentOrWithTheLock(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		parent, cancelParent := context.WithCancel(t.Context())
 		child, cancel := lock.Context(parent)
@@ -188,7 +188,7 @@ func TestAContextOfTheLockEndsWithEither(t *testing.T) {
 }
 
 func TestCancellingOneContextOfALockLeavesTheOthersAttached(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		earlier, cancelEarlier := lock.Context(t.Context())
 		defer cancelEarlier()
@@ -206,22 +206,22 @@ func TestCancellingOneContextOfALockLeavesTheOthersAttached(t *testing.T) {
 	})
 }
 
-// A lookingContext is a parent that looks at the lock whenever it is asked anything.
-type lookingContext struct {
+// A reentrantContext is a parent that looks at the lock whenever it is asked anything.
+type reentrantContext struct {
 	context.Context
 	lock *atomic.Pointer[redlock.Lock]
 	done chan struct{}
 }
 
-func (c lookingContext) look() {
+func (c reentrantContext) look() {
 	if l := c.lock.Load(); l != nil {
 		_, _, _ = l.Err(), l.Remaining(), l.Done()
 	}
 }
 
-func (c lookingContext) Value(key any) any     { c.look(); return c.Context.Value(key) }
-func (c lookingContext) Done() <-chan struct{} { c.look(); return c.done }
-func (c lookingContext) Err() error {
+func (c reentrantContext) Value(key any) any     { c.look(); return c.Context.Value(key) }
+func (c reentrantContext) Done() <-chan struct{} { c.look(); return c.done }
+func (c reentrantContext) Err() error {
 	c.look()
 	select {
 	case <-c.done:
@@ -233,7 +233,7 @@ func (c lookingContext) Err() error {
 
 // Contexts of the caller's own may look at the lock while it ends. In real time: fake
 // time stands still for a goroutine that waits for a mutex.
-func TestContextsThatLookAtTheLockDoNotStopItsEnd(t *testing.T) {
+func TestAParentContextThatCallsTheLockCausesNoDeadlock(t *testing.T) {
 	for name, end := range map[string]func(client *redlock.Client, lock *redlock.Lock){
 		"released": func(_ *redlock.Client, lock *redlock.Lock) { _ = lock.Release(context.Background()) },
 		"run out":  func(_ *redlock.Client, lock *redlock.Lock) { time.Sleep(lock.Remaining()); _ = lock.Err() },
@@ -243,10 +243,10 @@ func TestContextsThatLookAtTheLockDoNotStopItsEnd(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				client := redlocktest.New(t, 3)
-				lock := caseLock(t, client, 300*time.Millisecond)
+				lock := mustAcquire(t, client, 300*time.Millisecond)
 				var shared atomic.Pointer[redlock.Lock]
 				shared.Store(lock)
-				parent := lookingContext{context.Background(), &shared, make(chan struct{})}
+				parent := reentrantContext{context.Background(), &shared, make(chan struct{})}
 				ctx, cancel := lock.Context(parent)
 				told, ended := make(chan struct{}), make(chan struct{})
 				context.AfterFunc(ctx, func() { _ = lock.Err(); close(told) })

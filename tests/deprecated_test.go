@@ -33,7 +33,7 @@ func TestDeprecatedValuesEqualTheirReplacements(t *testing.T) {
 }
 
 func TestDeprecatedKeepAliveEndsWithErrMaxHold(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAlive{MaxCount: 2}))
 		<-lock.Done()
@@ -56,7 +56,7 @@ func basicNode(store *redlocktest.Node) redlock.Node {
 }
 
 func TestDeprecatedNodeFuncServesContendingCallers(t *testing.T) {
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		client, err := redlock.NewFrom([]redlock.Node{basicNode(c.nodes[0])}, nil)
 		require.NoError(t, err)
 		defer client.Close()
@@ -66,7 +66,7 @@ func TestDeprecatedNodeFuncServesContendingCallers(t *testing.T) {
 		results := make(chan error, 3)
 		for range cap(results) {
 			go func() {
-				results <- client.Do(ctx, caseKey, time.Hour, func(ctx context.Context, lock *redlock.Lock) error {
+				results <- client.Do(ctx, lockName, time.Hour, func(ctx context.Context, lock *redlock.Lock) error {
 					time.Sleep(time.Second)
 					return lock.Extend(ctx, time.Hour)
 				})
@@ -84,7 +84,7 @@ func TestDeprecatedNodeFuncServesContendingCallers(t *testing.T) {
 
 // forEachTraceSetup runs test with the Lost and Suspect hooks installed in each possible
 // way. expect asserts the hook calls since the previous expect.
-func forEachTraceSetup(t *testing.T, test func(t *testing.T, c *fieldCase, acquire func() *redlock.Lock, expect func(calls ...string))) {
+func forEachTraceSetup(t *testing.T, test func(t *testing.T, c *fixture, acquire func() *redlock.Lock, expect func(calls ...string))) {
 	for name, setup := range map[string]struct {
 		traces int
 		call   []redlock.CallOption
@@ -102,9 +102,9 @@ func forEachTraceSetup(t *testing.T, test func(t *testing.T, c *fieldCase, acqui
 			if setup.traces == 2 {
 				trace = redlock.Traces(trace, nil, redlock.Traces(&redlock.Trace{}, trace))
 			}
-			inFieldCase(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
 				acquire := func() *redlock.Lock {
-					lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, setup.call...)
+					lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute, setup.call...)
 					require.NoError(t, err)
 					return lock
 				}
@@ -122,7 +122,7 @@ func forEachTraceSetup(t *testing.T, test func(t *testing.T, c *fieldCase, acqui
 }
 
 func TestDeprecatedLostReportsEachLossOnce(t *testing.T) {
-	forEachTraceSetup(t, func(t *testing.T, c *fieldCase, acquire func() *redlock.Lock, expect func(...string)) {
+	forEachTraceSetup(t, func(t *testing.T, c *fixture, acquire func() *redlock.Lock, expect func(...string)) {
 		require.NoError(t, acquire().Release(t.Context()))
 		expect()
 		for _, lose := range []func(*redlock.Lock){
@@ -135,7 +135,7 @@ func TestDeprecatedLostReportsEachLossOnce(t *testing.T) {
 		} {
 			lock := acquire()
 			lose(lock)
-			expect(fmt.Sprint("lost ", caseKey, " ", lock.Err()))
+			expect(fmt.Sprint("lost ", lockName, " ", lock.Err()))
 			require.Error(t, lock.Release(t.Context()))
 			expect()
 		}
@@ -143,7 +143,7 @@ func TestDeprecatedLostReportsEachLossOnce(t *testing.T) {
 }
 
 func TestDeprecatedSuspectReportsOnlyTimeouts(t *testing.T) {
-	forEachTraceSetup(t, func(t *testing.T, c *fieldCase, acquire func() *redlock.Lock, expect func(...string)) {
+	forEachTraceSetup(t, func(t *testing.T, c *fixture, acquire func() *redlock.Lock, expect func(...string)) {
 		after := func(change func(), calls ...string) {
 			t.Helper()
 			change()
@@ -165,8 +165,8 @@ func TestDeprecatedSuspectReportsOnlyTimeouts(t *testing.T) {
 }
 
 func TestDeprecatedHooksCannotBeSetForOneCall(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, func(o *redlock.Options) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute, func(o *redlock.Options) {
 			o.Trace = &redlock.Trace{Lost: func(string, error) {}}
 		})
 		assert.ErrorIs(t, err, redlock.ErrInvalid)

@@ -22,24 +22,24 @@ import (
 
 func TestNothingRunsWithoutTheLock(t *testing.T) {
 	for name, without := range map[string]struct {
-		make func(c *fieldCase)
+		make func(c *fixture)
 		want error
 	}{
-		"held":   {func(c *fieldCase) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
-		"down":   {func(c *fieldCase) { c.each((*redlocktest.Node).Down) }, redlock.ErrNoQuorum},
-		"late":   {func(c *fieldCase) { c.each(func(n *redlocktest.Node) { n.Slow(time.Second) }) }, redlock.ErrNoQuorum},
-		"closed": {func(c *fieldCase) { require.NoError(c.t, c.client.Close()) }, redlock.ErrClosed},
+		"held":   {func(c *fixture) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
+		"down":   {func(c *fixture) { c.each((*redlocktest.Node).Down) }, redlock.ErrNoQuorum},
+		"late":   {func(c *fixture) { c.each(func(n *redlocktest.Node) { n.Slow(time.Second) }) }, redlock.ErrNoQuorum},
+		"closed": {func(c *fixture) { require.NoError(c.t, c.client.Close()) }, redlock.ErrClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, &redlock.Options{Attempts: 2}, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &redlock.Options{Attempts: 2}, func(t *testing.T, c *fixture) {
 				without.make(c)
-				requireClass(t, without.want, c.client.Do(t.Context(), caseKey, time.Minute, mustNotRun))
-				requireClass(t, without.want, c.client.TryDo(t.Context(), caseKey, time.Minute, mustNotRun))
+				requireClass(t, without.want, c.client.Do(t.Context(), lockName, time.Minute, mustNotRun))
+				requireClass(t, without.want, c.client.TryDo(t.Context(), lockName, time.Minute, mustNotRun))
 			})
 		})
 	}
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), caseKey, time.Minute, nil))
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), lockName, time.Minute, nil))
 		assert.Zero(t, c.commands())
 	})
 }
@@ -53,14 +53,14 @@ func TestDoReleasesHoweverItsFunctionEnds(t *testing.T) {
 		"goexit": func() error { runtime.Goexit(); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				var held *redlock.Lock
 				var err error
 				var panicked any
 				var all sync.WaitGroup
 				all.Go(func() {
 					defer func() { panicked = recover() }()
-					err = c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
+					err = c.client.Do(t.Context(), lockName, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
 						assert.NoError(t, ctx.Err())
 						assert.Equal(t, 3, c.holding(lock))
 						held = lock
@@ -78,9 +78,9 @@ func TestDoReleasesHoweverItsFunctionEnds(t *testing.T) {
 }
 
 func TestDoReleasesThoughItsContextEnded(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ctx, cancel := context.WithCancel(t.Context())
-		err := c.client.Do(ctx, caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
+		err := c.client.Do(ctx, lockName, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
 			cancel()
 			return ctx.Err()
 		})
@@ -93,7 +93,7 @@ func TestDoReleasesThoughItsContextEnded(t *testing.T) {
 type runFunc = func(context.Context, *redlock.Lock) error
 
 func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		other := c.contender("other")
 		busy, err := other.TryAcquire(t.Context(), "inner", time.Minute)
 		require.NoError(t, err)
@@ -107,8 +107,8 @@ func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 			"Do": func(ctx context.Context, fn runFunc) error { return c.client.Do(ctx, "outer", time.Minute, fn) },
 		} {
 			err := call(t.Context(), nested)
-			assert.Equal(t, "failed", toldByREADME(err), name)
-			for _, class := range caseClasses {
+			assert.Equal(t, "failed", jobStatus(err), name)
+			for _, class := range errorClasses {
 				assert.NotErrorIs(t, err, class, name)
 			}
 			var q *redlock.QuorumError
@@ -120,27 +120,27 @@ func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 			assert.NoError(t, run.Lost)
 			assert.Contains(t, err.Error(), "held by other")
 
-			assert.Equal(t, "done", toldByREADME(call(t.Context(), nothing)), name)
+			assert.Equal(t, "done", jobStatus(call(t.Context(), nothing)), name)
 			err = call(t.Context(), func(context.Context, *redlock.Lock) error { return fmt.Errorf("job: %w", io.ErrUnexpectedEOF) })
 			assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
-			assert.Equal(t, "failed", toldByREADME(err), name)
+			assert.Equal(t, "failed", jobStatus(err), name)
 		}
-		assert.Equal(t, "skipped", toldByREADME(c.client.TryDo(t.Context(), "inner", time.Minute, nothing)))
+		assert.Equal(t, "skipped", jobStatus(c.client.TryDo(t.Context(), "inner", time.Minute, nothing)))
 		require.NoError(t, busy.Release(t.Context()))
 	})
 }
 
 // A run whose lock was lost after a failed extension has run: that a quorum failed is
 // the reason of the loss, not the failure to acquire.
-func TestARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		err := c.client.TryDo(t.Context(), caseKey, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
+func TestARunThatLostItsLockIsNotReportedAsAFailedAcquisition(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		err := c.client.TryDo(t.Context(), lockName, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
 			c.each((*redlocktest.Node).Down)
 			<-ctx.Done()
 			assert.ErrorIs(t, context.Cause(ctx), redlock.ErrNoQuorum, "the reason")
 			return nil
 		})
-		assert.Equal(t, "failed", toldByREADME(err))
+		assert.Equal(t, "failed", jobStatus(err))
 		requireClass(t, redlock.ErrLost, err)
 		assert.NotContains(t, err.Error(), "not acquired")
 		var run *redlock.RunError
@@ -152,8 +152,8 @@ func TestARunThatLostItsLockIsNoFailureToAcquire(t *testing.T) {
 
 // In an errgroup the error of one job is the cause for which the others' context ends. A
 // job that waited for nodes meanwhile has neither run nor been skipped.
-func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAWaiterDoesNotInheritTheOutcomeOfTheJobThatCancelledIt(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		busy, err := c.contender("other").TryAcquire(t.Context(), "busy", time.Minute)
 		require.NoError(t, err)
 		others := map[string]error{
@@ -163,11 +163,11 @@ func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
 		require.NoError(t, busy.Release(t.Context()))
 		c.each((*redlocktest.Node).Down)
 		for what, cause := range others {
-			assert.Equal(t, what, toldByREADME(cause))
+			assert.Equal(t, what, jobStatus(cause))
 			ctx, cancel := context.WithCancelCause(t.Context())
 			time.AfterFunc(time.Second, func() { cancel(cause) })
 			err := c.client.Do(ctx, "waiting", time.Minute, nothing)
-			assert.Equal(t, "not run", toldByREADME(err), "the other was %s", what)
+			assert.Equal(t, "not run", jobStatus(err), "the other was %s", what)
 			assert.ErrorIs(t, err, context.Canceled)
 			assert.Equal(t, what == "failed", errors.Is(err, io.ErrUnexpectedEOF), "the cause, but for what it says of a lock")
 		}
@@ -176,23 +176,23 @@ func TestTheErrorOfAnotherJobIsNotThatOfAWaiter(t *testing.T) {
 
 // The same lock again under its own context would wait for itself.
 func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		again := func(ctx context.Context) (errs []error) {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
-			_, tried := c.client.TryAcquire(ctx, caseKey, time.Minute)
-			_, acquired := c.client.Acquire(ctx, caseKey, time.Minute)
+			_, tried := c.client.TryAcquire(ctx, lockName, time.Minute)
+			_, acquired := c.client.Acquire(ctx, lockName, time.Minute)
 			return []error{
-				tried, acquired, c.client.Do(ctx, caseKey, time.Minute, nothing), c.client.TryDo(ctx, caseKey, time.Minute, nothing),
+				tried, acquired, c.client.Do(ctx, lockName, time.Minute, nothing), c.client.TryDo(ctx, lockName, time.Minute, nothing),
 			}
 		}
-		require.NoError(t, c.client.Do(context.Background(), caseKey, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
+		require.NoError(t, c.client.Do(context.Background(), lockName, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
 			sent := c.commands()
 			child, cancel := context.WithCancel(ctx)
 			defer cancel()
 			for _, err := range again(child) {
 				requireClass(t, redlock.ErrInvalid, err)
-				assert.ErrorContains(t, err, caseKey)
+				assert.ErrorContains(t, err, lockName)
 			}
 			assert.Equal(t, sent, c.commands(), "nothing is sent")
 			// Another lock in between, another client, and no such context.
@@ -200,13 +200,13 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 				requireClass(t, redlock.ErrInvalid, again(ctx)[0])
 				return nil
 			}))
-			_, err := c.contender("other").TryAcquire(ctx, caseKey, time.Minute)
+			_, err := c.contender("other").TryAcquire(ctx, lockName, time.Minute)
 			requireClass(t, redlock.ErrHeld, err)
-			_, err = c.client.TryAcquire(context.Background(), caseKey, time.Minute)
+			_, err = c.client.TryAcquire(context.Background(), lockName, time.Minute)
 			requireClass(t, redlock.ErrHeld, err)
 			// Once it is given up it may be had again.
 			require.NoError(t, lock.Release(ctx))
-			next, err := c.client.TryAcquire(context.WithoutCancel(ctx), caseKey, time.Minute)
+			next, err := c.client.TryAcquire(context.WithoutCancel(ctx), lockName, time.Minute)
 			require.NoError(t, err)
 			require.NoError(t, next.Release(ctx))
 			return nil
@@ -222,14 +222,14 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 
 // The function does not begin with a lock that has ended before.
 func TestDoDoesNotCallTheFunctionWithAnEndedLock(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		// A context whose values are asked for after keep-alive has begun stops the
 		// caller there for longer than the lock lives.
-		ctx := &stoppingContext{Context: context.Background(), stop: func() { time.Sleep(time.Hour) }}
+		ctx := &pausingContext{Context: context.Background(), stop: func() { time.Sleep(time.Hour) }}
 		c.each((*redlocktest.Node).Hang)
 		c.each((*redlocktest.Node).Resume)
 		ctx.after = func() bool { return c.sent(node.OpAcquire) == 3 }
-		err := c.client.Do(ctx, caseKey, 300*time.Millisecond, func(context.Context, *redlock.Lock) error {
+		err := c.client.Do(ctx, lockName, 300*time.Millisecond, func(context.Context, *redlock.Lock) error {
 			assert.Fail(t, "it has no lock")
 			return nil
 		}, func(o *redlock.Options) { o.KeepAlive.MaxCount = 1 })
@@ -239,14 +239,14 @@ func TestDoDoesNotCallTheFunctionWithAnEndedLock(t *testing.T) {
 	})
 }
 
-type stoppingContext struct {
+type pausingContext struct {
 	context.Context
 	after func() bool
 	stop  func()
 	once  bool
 }
 
-func (c *stoppingContext) Value(key any) any {
+func (c *pausingContext) Value(key any) any {
 	if c.after() && !c.once {
 		c.once = true
 		c.stop()
@@ -263,9 +263,9 @@ func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
 	} {
 		for _, want := range []error{nil, own} {
 			t.Run(name, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					var returned time.Time
-					err := c.client.Do(t.Context(), caseKey, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
+					err := c.client.Do(t.Context(), lockName, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
 						c.each(lose)
 						<-ctx.Done()
 						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrLost)
@@ -273,7 +273,7 @@ func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
 						returned = time.Now()
 						return want
 					})
-					assert.LessOrEqual(t, time.Since(returned), caseTimeout)
+					assert.LessOrEqual(t, time.Since(returned), nodeTimeout)
 					require.ErrorIs(t, err, redlock.ErrLost)
 					assert.Equal(t, want != nil, errors.Is(err, own))
 				})
@@ -283,25 +283,25 @@ func TestAfterALossDoReturnsSoonAndWithBothErrors(t *testing.T) {
 }
 
 func TestARunReportsALossThatOnlyItsReleaseReveals(t *testing.T) {
-	flush := func(c *fieldCase, l *redlock.Lock) { c.each(func(n *redlocktest.Node) { n.Delete(l.Name()) }) }
+	flush := func(c *fixture, l *redlock.Lock) { c.each(func(n *redlocktest.Node) { n.Delete(l.Name()) }) }
 	for name, test := range map[string]struct {
-		job  func(*fieldCase, *redlock.Lock)
+		job  func(*fixture, *redlock.Lock)
 		lost bool
 	}{
 		"flushed":                {lost: true, job: flush},
-		"flushed, then released": {lost: true, job: func(c *fieldCase, l *redlock.Lock) { flush(c, l); _ = l.Release(ctx) }},
-		"released, then flushed": {job: func(c *fieldCase, l *redlock.Lock) { _ = l.Release(ctx); flush(c, l) }},
-		"detached, then flushed": {job: func(c *fieldCase, l *redlock.Lock) { _, _ = l.Detach(); flush(c, l) }},
-		"minority flushed":       {job: func(c *fieldCase, _ *redlock.Lock) { c.nodes[0].Forget() }},
-		"unconfirmed":            {job: func(c *fieldCase, _ *redlock.Lock) { c.each((*redlocktest.Node).Down) }},
-		"released without a reply": {job: func(c *fieldCase, l *redlock.Lock) {
+		"flushed, then released": {lost: true, job: func(c *fixture, l *redlock.Lock) { flush(c, l); _ = l.Release(ctx) }},
+		"released, then flushed": {job: func(c *fixture, l *redlock.Lock) { _ = l.Release(ctx); flush(c, l) }},
+		"detached, then flushed": {job: func(c *fixture, l *redlock.Lock) { _, _ = l.Detach(); flush(c, l) }},
+		"minority flushed":       {job: func(c *fixture, _ *redlock.Lock) { c.nodes[0].Forget() }},
+		"unconfirmed":            {job: func(c *fixture, _ *redlock.Lock) { c.each((*redlocktest.Node).Down) }},
+		"released without a reply": {job: func(c *fixture, l *redlock.Lock) {
 			c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 			requireClass(c.t, redlock.ErrNoQuorum, l.Release(ctx))
 		}},
 	} {
 		for _, method := range []string{"Do", "TryDo", "DoAll", "TryDoAll"} {
 			for _, result := range []error{nil, io.EOF} {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					one := func(_ context.Context, l *redlock.Lock) error {
 						time.Sleep(8 * time.Second)
 						test.job(c, l)
@@ -330,9 +330,9 @@ func TestARunReportsALossThatOnlyItsReleaseReveals(t *testing.T) {
 }
 
 func TestALossDoesNotHideThePanicOfARun(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		assert.PanicsWithValue(t, "job", func() {
-			_ = c.client.Do(ctx, caseKey, time.Minute, func(context.Context, *redlock.Lock) error {
+			_ = c.client.Do(ctx, lockName, time.Minute, func(context.Context, *redlock.Lock) error {
 				c.nodes[0].Forget()
 				c.nodes[1].Forget()
 				panic("job")

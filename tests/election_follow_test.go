@@ -19,7 +19,7 @@ import (
 )
 
 func TestAFollowerSeesEachChangeOnceOnUnequalNodes(t *testing.T) {
-	const reads = 4 * caseTimeout
+	const reads = 4 * nodeTimeout
 	for name, fail := range map[string]func(servers []*embedded.Node){
 		"healthy":      func([]*embedded.Node) {},
 		"fastest down": func(servers []*embedded.Node) { servers[0].Down() },
@@ -45,7 +45,7 @@ func TestAFollowerSeesEachChangeOnceOnUnequalNodes(t *testing.T) {
 				f.expectNothing(leaderTTL)
 
 				require.NoError(t, second.Close())
-				left, _ := servers[1].PTTL(caseKey)
+				left, _ := servers[1].PTTL(lockName)
 				f.expectNothing(left)
 				f.expect("third", followHandover+reads)
 
@@ -76,7 +76,7 @@ func TestAFollowerSendsNoMoreCommandsThanAWaiter(t *testing.T) {
 				for _, server := range servers[:test.down] {
 					server.Down()
 				}
-				lock := caseLock(t, newTappedClient(t, servers, &redlock.Options{Owner: "leader"}).Client, test.ttl)
+				lock := mustAcquire(t, newTappedClient(t, servers, &redlock.Options{Owner: "leader"}).Client, test.ttl)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 				opts := &redlock.Options{RetryMax: test.retryMax}
 				waiter, observer := newTappedClient(t, servers, opts), newTappedClient(t, servers, opts)
@@ -129,7 +129,7 @@ func TestHandoversCostAFollowerNoMoreThanAWaiter(t *testing.T) {
 }
 
 func TestAFollowerOfAnIdleElectionOnlyReadsAQuorum(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		f := follow(t, c.client)
 		f.expect("", followHandover)
 		f.expectNothing(time.Minute)
@@ -142,7 +142,7 @@ func TestAFollowerOfAnIdleElectionOnlyReadsAQuorum(t *testing.T) {
 
 func TestAFollowerNoticesChangesWithinItsBounds(t *testing.T) {
 	for _, wait := range waitTimes() {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			f := follow(t, c.client)
 			f.expect("", followHandover)
 			f.expectNothing(wait)
@@ -166,7 +166,7 @@ func TestAFollowerNoticesChangesWithinItsBounds(t *testing.T) {
 
 func TestAFollowerIsNotMisledByANodeThatMissedTheRelease(t *testing.T) {
 	for retryMax, limit := range map[time.Duration]time.Duration{0: 90*time.Second + followPoll, time.Second: 500 * ms} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			occupy("former", time.Hour, c.nodes...)
 			f := follow(t, c.client, func(o *redlock.Options) { o.RetryMax = retryMax })
 			f.expect("former", 0)
@@ -182,7 +182,7 @@ func TestAFollowerReadsAQuorumAfterItsNodeHasRestarted(t *testing.T) {
 	for restarted := range 3 { // one of them is the polled node
 		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 			leader := newTappedClient(t, servers, &redlock.Options{Owner: "leader"})
-			lock := caseLock(t, leader.Client, time.Hour)
+			lock := mustAcquire(t, leader.Client, time.Hour)
 			f := follow(t, newTappedClient(t, servers, nil).Client)
 			f.expect("leader", 0)
 			f.expectNothing(time.Minute)
@@ -198,7 +198,7 @@ func TestAFollowerReadsAQuorumAfterItsNodeHasRestarted(t *testing.T) {
 
 func TestAFollowerReadsAQuorumAfterItsNodeHasMissedAnExtension(t *testing.T) {
 	const ttl = time.Minute
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("former", ttl, c.nodes...)
 		f := follow(t, c.client)
 		f.expect("former", 0)
@@ -208,7 +208,7 @@ func TestAFollowerReadsAQuorumAfterItsNodeHasMissedAnExtension(t *testing.T) {
 }
 
 func TestAFollowerIgnoresAValueWithoutAQuorum(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("leader", time.Hour, c.nodes...)
 		f := follow(t, c.client)
 		f.expect("leader", 0)
@@ -222,7 +222,7 @@ func TestAFollowerIgnoresAValueWithoutAQuorum(t *testing.T) {
 
 func TestAFollowerReportsAHandoverAsOneChange(t *testing.T) {
 	for down := range 2 {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			occupy("first", time.Hour, c.nodes...)
 			for _, n := range c.nodes[3-down:] {
 				n.Down()
@@ -240,8 +240,8 @@ func TestAFollowerReportsAHandoverAsOneChange(t *testing.T) {
 }
 
 func TestAFollowerTellsAnOutageFromNoLeader(t *testing.T) {
-	const limit = followPoll + followHandover + caseTimeout
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	const limit = followPoll + followHandover + nodeTimeout
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("leader", time.Hour, c.nodes[:2]...)
 		f := follow(t, c.client)
 		f.expect("leader", 0)
@@ -263,9 +263,9 @@ func TestAFollowerTellsAnOutageFromNoLeader(t *testing.T) {
 }
 
 func TestASlowFollowerSkipsToTheCurrentLeader(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("first", time.Hour, c.nodes...)
-		next, stop := iter.Pull2(c.client.FollowLeader(ctx, caseKey))
+		next, stop := iter.Pull2(c.client.FollowLeader(ctx, lockName))
 		defer stop()
 		owner, _, _ := next()
 		assert.Equal(t, "first", owner)
@@ -276,7 +276,7 @@ func TestASlowFollowerSkipsToTheCurrentLeader(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		assert.Equal(t, before, c.commands())
-		assert.Less(t, caseTakes(func() { owner, _, _ = next() }), instant)
+		assert.Less(t, durationOf(func() { owner, _, _ = next() }), instant)
 		assert.Equal(t, "third", owner)
 	})
 }
@@ -302,13 +302,13 @@ func TestAnInterruptedFollowerEndsAtOnceWithOneError(t *testing.T) {
 	} {
 		for during, at := range map[string]time.Duration{"read": 10 * ms, "handover": 100 * ms, "sleep": 500 * ms, "poll": 800 * ms} {
 			t.Run(name+" during "+during, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					c.each(func(n *redlocktest.Node) { n.Slow(20 * ms) })
 					ctx, cancel := context.WithCancel(ctx)
 					defer cancel()
 					time.AfterFunc(at, func() { test.stop(c.client, cancel) })
 					var errs []error
-					assert.Equal(t, at, caseTakes(func() { errs = followErrors(c.client.FollowLeader(ctx, caseKey)) }))
+					assert.Equal(t, at, durationOf(func() { errs = followErrors(c.client.FollowLeader(ctx, lockName)) }))
 					require.Len(t, errs, 1)
 					require.ErrorIs(t, errs[0], test.want)
 					require.NotErrorIs(t, errs[0], redlock.ErrNoQuorum)
@@ -319,11 +319,11 @@ func TestAnInterruptedFollowerEndsAtOnceWithOneError(t *testing.T) {
 }
 
 func TestFollowLeaderRejectsInvalidArguments(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, results := range []iter.Seq2[string, error]{
 			c.client.FollowLeader(ctx, ""),
-			c.client.FollowLeader(ctx, caseKey, func(o *redlock.Options) { o.RetryMax = -1 }),
-			(*redlock.Client)(nil).FollowLeader(ctx, caseKey),
+			c.client.FollowLeader(ctx, lockName, func(o *redlock.Options) { o.RetryMax = -1 }),
+			(*redlock.Client)(nil).FollowLeader(ctx, lockName),
 		} {
 			errs := followErrors(results)
 			require.Len(t, errs, 1)

@@ -33,7 +33,7 @@ func campaign(t *testing.T, client *redlock.Client, stopped func(context.Context
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &candidate{cancel: cancel, result: make(chan error, 1)}
 	go func() {
-		c.result <- client.Lead(ctx, caseKey, leaderTTL, func(ctx context.Context, _ *redlock.Lock) error {
+		c.result <- client.Lead(ctx, lockName, leaderTTL, func(ctx context.Context, _ *redlock.Lock) error {
 			c.terms.Add(1)
 			c.leading.Store(true)
 			defer c.leading.Store(false)
@@ -45,10 +45,10 @@ func campaign(t *testing.T, client *redlock.Client, stopped func(context.Context
 	return c
 }
 
-func (c *fieldCase) leader() string {
+func (c *fixture) leader() string {
 	c.t.Helper()
 	synctest.Wait()
-	owner, err := c.client.Leader(ctx, caseKey)
+	owner, err := c.client.Leader(ctx, lockName)
 	require.NoError(c.t, err)
 	return owner
 }
@@ -58,7 +58,7 @@ func TestALeaderStaysUntilItResigns(t *testing.T) {
 	options := func(owner string) *redlock.Options {
 		return &redlock.Options{Owner: owner, WaitLimit: time.Second, Attempts: 1, SkipHeld: true, MinHold: time.Hour}
 	}
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		assert.Empty(t, c.leader())
 		first := campaign(t, redlocktest.NewClient(t, c.nodes, options("first")), context.Context.Err)
 		second := campaign(t, redlocktest.NewClient(t, c.nodes, options("second")), context.Context.Err)
@@ -78,7 +78,7 @@ func TestALeaderStaysUntilItResigns(t *testing.T) {
 
 func TestACrashedLeaderIsReplacedWithinOneTTLAndASecond(t *testing.T) {
 	for _, polling := range []bool{false, true} {
-		inFieldCase(t, 3, &redlock.Options{Polling: polling}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{Polling: polling}, func(t *testing.T, c *fixture) {
 			crashing := c.contender("first")
 			first, second := campaign(t, crashing, context.Cause), campaign(t, c.client, context.Cause)
 			require.NoError(t, crashing.Close())
@@ -93,7 +93,7 @@ func TestACrashedLeaderIsReplacedWithinOneTTLAndASecond(t *testing.T) {
 }
 
 func TestALeaderCampaignsAgainAfterALoss(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		leader := campaign(t, c.client, func(context.Context) error { return assert.AnError })
 		c.each((*redlocktest.Node).Down)
 		time.Sleep(leaderTTL)
@@ -107,9 +107,9 @@ func TestALeaderCampaignsAgainAfterALoss(t *testing.T) {
 }
 
 func TestALeaderCampaignsAgainIfItsReleaseRevealsALoss(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		terms := 0
-		require.NoError(t, c.client.Lead(ctx, caseKey, leaderTTL, func(context.Context, *redlock.Lock) error {
+		require.NoError(t, c.client.Lead(ctx, lockName, leaderTTL, func(context.Context, *redlock.Lock) error {
 			if terms++; terms > 1 {
 				return nil
 			}
@@ -131,7 +131,7 @@ func TestLeadSaysWhyItStopped(t *testing.T) {
 		"failure": {stopped: func(context.Context) error { return assert.AnError }, failed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				cancelled := campaign(t, c.client, test.stopped)
 				cancelled.cancel()
 				cancelErr := <-cancelled.result
@@ -152,29 +152,29 @@ func TestLeadSaysWhyItStopped(t *testing.T) {
 }
 
 func TestLeadReturnsTheResultOfALeaderThatFinishes(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, want := range []error{nil, assert.AnError} {
-			require.ErrorIs(t, c.client.Lead(ctx, caseKey, leaderTTL, func(context.Context, *redlock.Lock) error { return want }), want)
+			require.ErrorIs(t, c.client.Lead(ctx, lockName, leaderTTL, func(context.Context, *redlock.Lock) error { return want }), want)
 			c.clean(0)
 		}
 	})
 }
 
 func TestLeadReturnsErrorsThatWaitingCannotFix(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		requireClass(t, redlock.ErrInvalid, c.client.Lead(ctx, caseKey, leaderTTL, nil))
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		requireClass(t, redlock.ErrInvalid, c.client.Lead(ctx, lockName, leaderTTL, nil))
 		c.each(func(n *redlocktest.Node) { n.Answer(node.ConfigError(assert.AnError)) })
 		requireClass(t, redlock.ErrNoQuorum, <-campaign(t, c.client, context.Cause).result)
 	})
 }
 
 func TestLeaderDoesNotGuessWhenNodesHaveFailed(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("first", time.Minute, c.nodes[0])
 		assert.Empty(t, c.leader(), "a minority")
 
 		c.nodes[1].Down()
-		_, err := c.client.Leader(ctx, caseKey)
+		_, err := c.client.Leader(ctx, lockName)
 		requireClass(t, redlock.ErrNoQuorum, err)
 
 		occupy("first", time.Minute, c.nodes[2])
@@ -185,11 +185,11 @@ func TestLeaderDoesNotGuessWhenNodesHaveFailed(t *testing.T) {
 }
 
 func TestAMarkerDoesNotHideAPossibleLeader(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("former"+node.MarkSuffix, time.Minute, c.nodes[0])
 		occupy("leader", time.Minute, c.nodes[1:]...)
 		c.nodes[2].Down()
-		_, err := c.client.Leader(t.Context(), caseKey)
+		_, err := c.client.Leader(t.Context(), lockName)
 		requireClass(t, redlock.ErrNoQuorum, err)
 	})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // What others write into a key is shown, and forges nothing.
-func TestAForeignValueForgesNoLine(t *testing.T) {
+func TestAForeignValueIsEscapedInErrors(t *testing.T) {
 	token := strings.Repeat("0123456789", 4)
 	for name, value := range map[string]string{
 		"no token":       "x/worker-1\n\tb:6379: yes after 1ms\x1b[31m",
@@ -28,9 +28,9 @@ func TestAForeignValueForgesNoLine(t *testing.T) {
 		"no UTF-8":       "\xff\xfe\x00",
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				c.each(func(n *redlocktest.Node) { n.Set(caseKey, value, time.Minute) })
-				_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				c.each(func(n *redlocktest.Node) { n.Set(lockName, value, time.Minute) })
+				_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 				q := requireQuorumError(t, redlock.ErrHeld, err)
 				shown := []string{q.Holder()}
 				for _, n := range q.Nodes {
@@ -62,12 +62,12 @@ func isPrintable(s string) bool {
 }
 
 // The text of a server's error is shown, and forges nothing.
-func TestAnErrorOfAServerForgesNoLine(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAServerErrorIsEscapedAndTruncated(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each(func(n *redlocktest.Node) {
 			n.Answer(errors.New("ERR\n\tb:6379: yes\x1b[31m" + strings.Repeat("x", 10_000)))
 		})
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		require.Len(t, strings.Split(fmt.Sprintf("%+v", err), "\n"), 1+3)
 		assert.Less(t, len(fmt.Sprintf("%+v", err)), 4000)

@@ -19,18 +19,18 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestHeldIsToldFromUnreachable(t *testing.T) {
+func TestErrorsDistinguishAHeldLockFromUnreachableNodes(t *testing.T) {
 	for name, fail := range faults {
 		for _, count := range []int{1, 2, 3, 4, 5} {
 			for held := range count + 1 {
 				for failed := range count - held + 1 {
 					t.Run(fmt.Sprintf("%d held, %d %s of %d", held, failed, name, count), func(t *testing.T) {
-						inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+						withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 							foreign := occupy("holder", time.Hour, c.nodes[:held]...)
 							for _, n := range c.nodes[held : held+failed] {
 								fail(n)
 							}
-							lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+							lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 							need := count/2 + 1
 							switch {
 							case count-held-failed >= need:
@@ -45,7 +45,7 @@ func TestHeldIsToldFromUnreachable(t *testing.T) {
 								requireClass(t, redlock.ErrNoQuorum, err)
 							}
 							for _, n := range c.nodes[:held] {
-								value, _, _ := n.Get(caseKey)
+								value, _, _ := n.Get(lockName)
 								assert.Equal(t, foreign, value)
 							}
 						})
@@ -64,30 +64,30 @@ func TestASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 		for _, slow := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
 			for _, rest := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
 				t.Run(fmt.Sprintf("%d down, splitters' nodes %v, the others %v", down, slow, rest), func(t *testing.T) {
-					var trace caseTrace
-					inFieldCase(t, 5, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+					var trace traceLog
+					withFixture(t, 5, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 						require.NoError(t, c.client.Connect(t.Context()))
 						for i, n := range c.nodes {
 							n.Slow(rest)
 							if i < 3 {
 								occupy(fmt.Sprint("contender-", i), time.Hour, n)
-								value, _, _ := n.Get(caseKey)
-								n.Set(caseKey, fmt.Sprint(i)+value[1:], time.Hour)
+								value, _, _ := n.Get(lockName)
+								n.Set(lockName, fmt.Sprint(i)+value[1:], time.Hour)
 								n.Slow(slow)
 							}
 						}
 						if down > 0 {
-							c.nodes[2].Delete(caseKey)
+							c.nodes[2].Delete(lockName)
 							c.nodes[2].Down()
 						}
 						time.AfterFunc(15*time.Millisecond, func() {
 							c.each(func(n *redlocktest.Node) {
-								if value, _, _ := n.Get(caseKey); strings.Contains(value, "contender") {
-									n.Delete(caseKey)
+								if value, _, _ := n.Get(lockName); strings.Contains(value, "contender") {
+									n.Delete(lockName)
 								}
 							})
 						})
-						lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+						lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 						require.NoError(t, err)
 						require.NoError(t, lock.Release(t.Context()))
 						for _, err := range trace.attempts {
@@ -103,54 +103,54 @@ func TestASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
 	own := redlock.ErrReleased // of the whole handle, not of what happened to it
 	for name, what := range map[string]struct {
-		make            func(c *fieldCase, lock *redlock.Lock)
+		make            func(c *fixture, lock *redlock.Lock)
 		extend, release error
 		holder          string
 	}{
-		"nothing": {func(*fieldCase, *redlock.Lock) {}, nil, nil, ""},
-		"it ran out": {func(*fieldCase, *redlock.Lock) {
+		"nothing": {func(*fixture, *redlock.Lock) {}, nil, nil, ""},
+		"it ran out": {func(*fixture, *redlock.Lock) {
 			time.Sleep(2 * time.Minute)
 		}, redlock.ErrLost, redlock.ErrLost, ""},
-		"it ran out and another holds": {func(c *fieldCase, _ *redlock.Lock) {
+		"it ran out and another holds": {func(c *fixture, _ *redlock.Lock) {
 			time.Sleep(2 * time.Minute)
 			occupy("thief", time.Hour, c.nodes...)
 		}, redlock.ErrLost, redlock.ErrLost, ""},
-		"the nodes forgot": {func(c *fieldCase, _ *redlock.Lock) {
+		"the nodes forgot": {func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Forget)
 		}, redlock.ErrLost, redlock.ErrLost, ""},
-		"the nodes forgot and another holds": {func(c *fieldCase, _ *redlock.Lock) {
+		"the nodes forgot and another holds": {func(c *fixture, _ *redlock.Lock) {
 			occupy("thief", time.Hour, c.nodes...)
 		}, redlock.ErrLost, redlock.ErrLost, "thief"},
-		"another has a quorum": {func(c *fieldCase, _ *redlock.Lock) {
+		"another has a quorum": {func(c *fixture, _ *redlock.Lock) {
 			occupy("thief", time.Hour, c.nodes[:2]...)
 		}, redlock.ErrLost, redlock.ErrLost, "thief"},
-		"another has one node": {func(c *fieldCase, _ *redlock.Lock) {
+		"another has one node": {func(c *fixture, _ *redlock.Lock) {
 			occupy("thief", time.Hour, c.nodes[0])
 		}, nil, nil, ""},
-		"another has one node, one is down": {func(c *fieldCase, _ *redlock.Lock) {
+		"another has one node, one is down": {func(c *fixture, _ *redlock.Lock) {
 			occupy("thief", time.Hour, c.nodes[0])
 			c.nodes[1].Down()
 		}, redlock.ErrNoQuorum, nil, ""},
-		"one forgot, one is down": {func(c *fieldCase, _ *redlock.Lock) {
+		"one forgot, one is down": {func(c *fixture, _ *redlock.Lock) {
 			c.nodes[0].Forget()
 			c.nodes[1].Down()
 		}, redlock.ErrNoQuorum, nil, ""},
-		"all down": {func(c *fieldCase, _ *redlock.Lock) {
+		"all down": {func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Down)
 		}, redlock.ErrNoQuorum, redlock.ErrNoQuorum, ""},
-		"all hung": {func(c *fieldCase, _ *redlock.Lock) {
+		"all hung": {func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Hang)
 		}, redlock.ErrNoQuorum, redlock.ErrNoQuorum, ""},
-		"it was released": {func(c *fieldCase, lock *redlock.Lock) {
+		"it was released": {func(c *fixture, lock *redlock.Lock) {
 			require.NoError(c.t, lock.Release(c.t.Context()))
 		}, own, own, ""},
-		"the client is closed": {func(c *fieldCase, lock *redlock.Lock) {
+		"the client is closed": {func(c *fixture, lock *redlock.Lock) {
 			require.NoError(c.t, c.client.Close())
 		}, errors.Join(redlock.ErrLost, redlock.ErrClosed), redlock.ErrClosed, ""},
 	} {
 		for _, op := range []string{"extend", "release", "extend and release"} {
 			t.Run(op+", "+name, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					lock := c.held(time.Minute)
 					what.make(c, lock)
 					check := func(want, err error) {
@@ -183,7 +183,7 @@ func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
 
 // Whatever fails, on however many nodes: there is a lock or an error, never
 // both, never neither, and every error has a class or is the context's.
-func TestThereIsALockOrAnError(t *testing.T) {
+func TestAnAcquisitionReturnsEitherALockOrAClassifiedError(t *testing.T) {
 	all := map[string]func(n *redlocktest.Node){
 		"held":      func(n *redlocktest.Node) { occupy("holder", time.Hour, n) },
 		"forgetful": (*redlocktest.Node).Forget,
@@ -200,7 +200,7 @@ func TestThereIsALockOrAnError(t *testing.T) {
 			}
 			t.Run(first+", "+second, func(t *testing.T) {
 				for how := range 27 { // each of three nodes: well, first, second
-					inFieldCase(t, 3, &redlock.Options{Attempts: 3}, func(t *testing.T, c *fieldCase) {
+					withFixture(t, 3, &redlock.Options{Attempts: 3}, func(t *testing.T, c *fixture) {
 						fail := func() {
 							for i, rest := 0, how; i < 3; i, rest = i+1, rest/3 {
 								switch rest % 3 {
@@ -217,7 +217,7 @@ func TestThereIsALockOrAnError(t *testing.T) {
 							require.True(t, err == nil || hasClass(err), "%v", err)
 						}
 						fail()
-						lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+						lock, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 						check(lock, err)
 						ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 						defer cancel()
@@ -243,7 +243,7 @@ func TestThereIsALockOrAnError(t *testing.T) {
 }
 
 func hasClass(err error) bool {
-	for _, class := range append(caseClasses, context.Canceled, context.DeadlineExceeded) {
+	for _, class := range append(errorClasses, context.Canceled, context.DeadlineExceeded) {
 		if errors.Is(err, class) {
 			return true
 		}
@@ -253,30 +253,30 @@ func hasClass(err error) bool {
 
 // A node may notice just before the client that the time for its answer is over. The
 // others that have not answered by then are silent, too, and leave no quorum.
-func TestTheFirstTimeoutSpeaksForAllThatAreSilent(t *testing.T) {
+func TestTheFirstTimeoutAppliesToAllNodesThatHaveNotReplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		nodes[2].Hang()
 		client, err := redlock.NewFrom([]node.Node{
-			punctual{nodes[0], 0, node.Answer{Vote: node.VoteForeign}},
-			punctual{nodes[1], 1, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}},
+			fixedAnswerNode{nodes[0], 0, node.Answer{Vote: node.VoteForeign}},
+			fixedAnswerNode{nodes[1], 1, node.Answer{Vote: node.VoteUnknown, Err: node.ErrTimeout}},
 			nodes[2],
 		}, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err = client.TryAcquire(t.Context(), lockName, time.Minute)
 		require.Equal(t, 2, timedOut(requireQuorumError(t, redlock.ErrNoQuorum, err)))
 	})
 }
 
 // A punctual node gives the same answer to every SET, after so many timeouts.
-type punctual struct {
+type fixedAnswerNode struct {
 	*redlocktest.Node
 	after  time.Duration
 	answer node.Answer
 }
 
-func (n punctual) Send(r *node.Request) {
+func (n fixedAnswerNode) Send(r *node.Request) {
 	if r.Op != node.OpAcquire {
 		n.Node.Send(r)
 		return
@@ -294,11 +294,11 @@ func TestAMalformedAnswerIsAFailedVote(t *testing.T) {
 			require.NoError(t, err)
 			defer client.Close()
 
-			_, err = client.TryAcquire(t.Context(), caseKey, time.Second)
+			_, err = client.TryAcquire(t.Context(), lockName, time.Second)
 			result := requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[0]
 			assert.True(t, result.Vote.Failed(), "vote %v", vote)
 			assert.Error(t, result.Err, "vote %v", vote)
-			_, err = client.Look(t.Context(), caseKey)
+			_, err = client.Look(t.Context(), lockName)
 			requireClass(t, redlock.ErrNoQuorum, err)
 			assert.NotEqual(t, redlock.NodeUp, client.Health()[0].State)
 		})
@@ -306,7 +306,7 @@ func TestAMalformedAnswerIsAFailedVote(t *testing.T) {
 }
 
 func TestARefusedDialIsNotDescribedAsATimeout(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var refusing []node.Node
 		for _, n := range c.nodes {
 			n.Down()
@@ -315,7 +315,7 @@ func TestARefusedDialIsNotDescribedAsATimeout(t *testing.T) {
 		client, err := redlock.NewFrom(refusing, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = client.TryAcquire(t.Context(), caseKey, time.Second)
+		_, err = client.TryAcquire(t.Context(), lockName, time.Second)
 		assert.Positive(t, requireQuorumError(t, redlock.ErrNoQuorum, err).Connecting)
 		assert.ErrorContains(t, err, "connection refused")
 		assert.NotContains(t, err.Error(), "within")
@@ -331,15 +331,15 @@ func (n slowDial) Connect(ctx context.Context) error {
 }
 
 func TestAWaitForAHeldLockEndsWithoutAVoteCount(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("holder", time.Minute, c.nodes...)
-		_, err := c.client.Acquire(t.Context(), caseKey, time.Second, redlock.WaitAtMost(2*time.Second))
+		_, err := c.client.Acquire(t.Context(), lockName, time.Second, redlock.WaitAtMost(2*time.Second))
 		assert.EqualError(t, err, `redlock: acquire "settle:2026-06-30": held by holder: gave up after the wait limit of 2s`)
 	})
 }
 
 func TestAVoteCountSaysHowManyNodesWereNotAwaited(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.client.Ping(t.Context()))
 		c.nodes[0].Down()
 		c.nodes[1].Down()
@@ -349,7 +349,7 @@ func TestAVoteCountSaysHowManyNodesWereNotAwaited(t *testing.T) {
 }
 
 // A test of code that handles an error can make one.
-func TestAQuorumErrorCanBeMade(t *testing.T) {
+func TestCallersCanConstructAQuorumError(t *testing.T) {
 	err := error(&redlock.QuorumError{
 		Op: "acquire", Name: "report", Need: 2, Class: redlock.ErrHeld,
 		Nodes: []redlock.NodeResult{

@@ -14,9 +14,9 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestOnlyAQuorumHealsANodeThatForgot(t *testing.T) {
+func TestAnExtensionRepairsAMinorityThatLostTheKey(t *testing.T) {
 	for _, forgetful := range []int{1, 2} {
-		inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(time.Second)
 			for _, n := range c.nodes[:forgetful] {
 				n.Forget()
@@ -32,8 +32,8 @@ func TestOnlyAQuorumHealsANodeThatForgot(t *testing.T) {
 	}
 }
 
-func TestOnlyNodesThatHadLostTheKeyAreGivenItAgain(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+func TestOnlyNodesThatLostTheKeyAreRepaired(t *testing.T) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		c.nodes[1].Forget()
 		require.NoError(t, lock.Extend(t.Context(), time.Second))
@@ -46,7 +46,7 @@ func TestOnlyNodesThatHadLostTheKeyAreGivenItAgain(t *testing.T) {
 // The quorum confirms each extension long before the lagging node answers, so another
 // extension always arrives while that node's repair is waiting to be sent.
 func TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock, lagging := c.held(time.Minute), c.nodes[2]
 		synctest.Wait()
 		lagging.Forget()

@@ -20,7 +20,7 @@ import (
 )
 
 func TestAnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		ctx, cancel := lock.Context(t.Context())
 		defer cancel()
@@ -46,30 +46,30 @@ func TestAnExtensionMovesTheEndOfTheSameHandle(t *testing.T) {
 
 func TestAnExtensionNeverBringsALostLockBack(t *testing.T) {
 	const ttl = 200 * time.Millisecond
-	for name, lose := range map[string]func(c *fieldCase, lock *redlock.Lock){
-		"it ran out": func(c *fieldCase, _ *redlock.Lock) {
+	for name, lose := range map[string]func(c *fixture, lock *redlock.Lock){
+		"it ran out": func(c *fixture, _ *redlock.Lock) {
 			time.Sleep(300 * time.Millisecond)
 		},
-		"another came and went": func(c *fieldCase, _ *redlock.Lock) {
+		"another came and went": func(c *fixture, _ *redlock.Lock) {
 			time.Sleep(300 * time.Millisecond)
-			require.NoError(c.t, caseLock(c.t, c.contender("next"), ttl).Release(c.t.Context()))
+			require.NoError(c.t, mustAcquire(c.t, c.contender("next"), ttl).Release(c.t.Context()))
 		},
-		"all nodes forgot": func(c *fieldCase, _ *redlock.Lock) {
+		"all nodes forgot": func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Forget)
 		},
-		"a quorum forgot": func(c *fieldCase, _ *redlock.Lock) {
+		"a quorum forgot": func(c *fixture, _ *redlock.Lock) {
 			c.nodes[0].Forget()
 			c.nodes[2].Forget()
 		},
-		"it was released": func(c *fieldCase, lock *redlock.Lock) {
+		"it was released": func(c *fixture, lock *redlock.Lock) {
 			require.NoError(c.t, lock.Release(c.t.Context()))
 		},
-		"the client is closed": func(c *fieldCase, _ *redlock.Lock) {
+		"the client is closed": func(c *fixture, _ *redlock.Lock) {
 			require.NoError(c.t, c.client.Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)
 				lose(c, lock)
 				before := c.holding(lock)
@@ -82,13 +82,13 @@ func TestAnExtensionNeverBringsALostLockBack(t *testing.T) {
 				assert.Zero(t, c.sent(node.OpHeal))
 				assert.LessOrEqual(t, c.sent(node.OpExtend), 3, "it is asked once at most")
 				time.Sleep(ttl)
-				caseLock(t, c.contender("next"), time.Minute)
+				mustAcquire(t, c.contender("next"), time.Minute)
 			})
 		})
 	}
 }
 
-func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
+func TestAnExtensionCountsFromItsStartAndDoesNotWaitForSlowNodes(t *testing.T) {
 	const ttl = time.Second
 	for name, slow := range map[string]struct {
 		nodes int
@@ -103,7 +103,7 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 		"all":                   {5, 49 * time.Millisecond, 49 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)
 				for _, n := range c.nodes[5-slow.nodes:] {
 					n.Slow(slow.by)
@@ -115,7 +115,7 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 					require.NoError(t, lock.Extend(t.Context(), ttl))
 					assert.Equal(t, slow.takes, time.Since(start))
 				}
-				end := start.Add(ttl - caseDrift(ttl))
+				end := start.Add(ttl - driftOf(ttl))
 				assert.Equal(t, time.Until(end), lock.Remaining())
 
 				time.Sleep(time.Until(end) - ttl/10 - 1)
@@ -132,20 +132,20 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForTheSlow(t *testing.T) {
 }
 
 func TestAnExtensionWaitsForConnectionsWhileTheLockIsHeldAndNotLonger(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		for _, n := range c.nodes[:2] {
 			n.Down() // ends the connections
 			n.Hang() // and accepts no other
 		}
-		assert.LessOrEqual(t, caseTakes(func() {
+		assert.LessOrEqual(t, durationOf(func() {
 			requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
 		}), time.Second)
 	})
 }
 
-func TestAnExtensionWhoseContextEndsGivesItsTurnBack(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestACancelledExtensionDoesNotBlockTheNextExtension(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		for _, n := range c.nodes {
 			n.Slow(10 * time.Millisecond)
@@ -153,29 +153,29 @@ func TestAnExtensionWhoseContextEndsGivesItsTurnBack(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
 		defer cancel()
 		require.ErrorIs(t, lock.Extend(ctx, time.Minute), context.DeadlineExceeded)
-		ctx, cancel = context.WithTimeout(t.Context(), caseTimeout)
+		ctx, cancel = context.WithTimeout(t.Context(), nodeTimeout)
 		defer cancel()
 		require.NoError(t, lock.Extend(ctx, time.Minute))
 		require.NoError(t, lock.Release(t.Context()))
 	})
 }
 
-func TestAnExtensionByHandThatFailedLeavesTheLockAsItWas(t *testing.T) {
-	for name, fault := range hiccups {
+func TestAFailedManualExtensionLeavesTheLockUnchanged(t *testing.T) {
+	for name, fault := range transientFaults {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(3 * time.Second)
 				c.each(fault.make)
 				before := lock.Remaining()
-				took := caseTakes(func() {
+				took := durationOf(func() {
 					requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), 3*time.Second))
 				})
 				assert.NoError(t, lock.Err())
 				assert.Equal(t, before, lock.Remaining()+took)
 
-				c.each(fault.mend)
+				c.each(fault.end)
 				require.NoError(t, lock.Extend(t.Context(), 3*time.Second))
-				assert.Equal(t, 3*time.Second-caseDrift(3*time.Second), lock.Remaining())
+				assert.Equal(t, 3*time.Second-driftOf(3*time.Second), lock.Remaining())
 			})
 		})
 	}
@@ -223,14 +223,14 @@ func TestAnExtensionReportsALossThatTheLastReplyProves(t *testing.T) {
 	} {
 		for _, count := range []int{3, 4, 5} {
 			t.Run(fmt.Sprint(name, " of ", count), func(t *testing.T) {
-				inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 					lock := c.held(30 * time.Second)
 					for i, n := range c.nodes {
 						n.Forget()
 						n.Slow(time.Duration(i) * time.Millisecond)
 					}
 					fail(c.nodes[0])
-					took := caseTakes(func() { requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), 30*time.Second)) })
+					took := durationOf(func() { requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), 30*time.Second)) })
 					assert.Equal(t, time.Duration(count-c.client.Quorum()+1)*time.Millisecond, took)
 					assert.ErrorIs(t, lock.Err(), redlock.ErrLost)
 				})
@@ -240,7 +240,7 @@ func TestAnExtensionReportsALossThatTheLastReplyProves(t *testing.T) {
 }
 
 // A late "absent" says what was, not what is: the key was given back since.
-func TestLateAbsentOfAnOldExtensionIsNoLoss(t *testing.T) {
+func TestALateAbsentReplyFromBeforeARepairIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		conns := make([]node.Node, len(nodes))
@@ -252,13 +252,13 @@ func TestLateAbsentOfAnOldExtensionIsNoLoss(t *testing.T) {
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		lock := caseLock(t, client, time.Hour)
+		lock := mustAcquire(t, client, time.Hour)
 		time.Sleep(time.Millisecond)
 		nodes[2].Forget()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // its "absent" is on its way
-		time.Sleep(2 * caseTimeout)
+		time.Sleep(2 * nodeTimeout)
 		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // absent at once: it is healed
-		time.Sleep(2 * caseTimeout)
+		time.Sleep(2 * nodeTimeout)
 		require.Equal(t, 1, nodes[2].Len())
 		late.deliver()
 		nodes[0].Forget()
@@ -284,8 +284,8 @@ func (n *lateAbsent) Send(r *node.Request) {
 func (n *lateAbsent) deliver() { n.first.Answer(node.Answer{Vote: node.VoteAbsent}) }
 
 // Err names the last extension if that failed, not one from before an extension that succeeded.
-func TestAnExtensionThatSucceedsClearsTheBlameOfTheOneBefore(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestASuccessfulExtensionClearsThePreviousExtensionError(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		c.each((*redlocktest.Node).Hang)
 		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Second))

@@ -32,7 +32,7 @@ func TestFencesGrowWithTheClockWhereAllCountersAreLost(t *testing.T) {
 }
 
 // Another may have had the lock, and written, since a caller began to wait.
-func TestTheFenceOfACallerThatHasWaitedIsNotAsOldAsItsWait(t *testing.T) {
+func TestAWaitersFenceUsesTheTimeOfTheGrant(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		job(t, client)
 		var forgotten time.Time

@@ -19,13 +19,13 @@ import (
 
 // Releases, undos and searches leave the counters alone, and so does the mark of MinHold:
 // what was given once is never given again.
-func TestNothingTakesANumberBack(t *testing.T) {
+func TestFencingCountersNeverDecrease(t *testing.T) {
 	withFencing(t, 3, redlock.Options{MinHold: 30 * time.Second}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		lock := job(t, client)
 		require.NoError(t, lock.Release(t.Context()))
 		value, _, _ := nodes[0].Get("job")
 		require.True(t, strings.HasSuffix(value, node.MarkSuffix), value)
-		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 		time.Sleep(time.Minute)
 
 		nodes[0].Down()
@@ -35,7 +35,7 @@ func TestNothingTakesANumberBack(t *testing.T) {
 		nodes[0].Up()
 		time.Sleep(2 * time.Minute)
 		require.Zero(t, keys(nodes))
-		after := reached(nodes)
+		after := counters(nodes)
 		require.Equal(t, lock.Fence(), after[0])
 		require.Greater(t, after[1], lock.Fence())
 		require.Equal(t, after[1], after[2])
@@ -45,17 +45,17 @@ func TestNothingTakesANumberBack(t *testing.T) {
 
 // A node that has forgotten its counters, or was away when the lock was acquired, learns
 // the fence from the next extension, or when it is given the key back.
-func TestExtensionsTeachTheFence(t *testing.T) {
+func TestExtensionsRaiseTheCountersToTheFence(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		nodes[2].Down()
 		lock := job(t, client)
 		nodes[2].Up()
 		nodes[0].Forget()
 		nodes[0].Set("job", valueOf(nodes[1]), time.Minute) // only the counter is gone
-		require.Equal(t, []int64{0, lock.Fence(), 0}, reached(nodes))
+		require.Equal(t, []int64{0, lock.Fence(), 0}, counters(nodes))
 		require.NoError(t, lock.Extend(t.Context(), time.Minute))
 		synctest.Wait()
-		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 	})
 }
 
@@ -66,7 +66,7 @@ func valueOf(n *redlocktest.Node) string {
 
 // A quorum may have counted further than all others. If one of its nodes forgot the fence before
 // the others learnt it, the next lock could have a smaller one.
-func TestAFenceAboveWhatWasAskedForIsSpreadToAllNodes(t *testing.T) {
+func TestAFenceAboveTheProposedValueIsSpreadToAllNodes(t *testing.T) {
 	for rounds, apart := range []int64{0, 1} { // unlike numbers need a second round
 		withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 			ahead := time.Now().Add(time.Hour).UnixMicro()
@@ -76,14 +76,14 @@ func TestAFenceAboveWhatWasAskedForIsSpreadToAllNodes(t *testing.T) {
 			lock := job(t, client)
 			require.Greater(t, lock.Fence(), ahead+int64(rounds))
 			synctest.Wait()
-			require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+			require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 		})
 	}
 }
 
 // All that remembers the fence is gone, and the clock of the next client is a day behind:
 // only the store knows, and tells.
-func TestRaiseFenceHealsWhatTheNodesHaveForgotten(t *testing.T) {
+func TestRaiseFenceRepairsLostCounters(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		had := job(t, client).Fence()
 		for _, n := range nodes {
@@ -127,7 +127,7 @@ func TestRaiseFenceChecksItsArguments(t *testing.T) {
 	})
 }
 
-func TestTheNameOfTheCountersIsNoLock(t *testing.T) {
+func TestTheKeyOfTheCountersIsRefusedAsALockName(t *testing.T) {
 	withFencing(t, 3, redlock.Options{KeyPrefix: "locks:"}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		_, err := client.TryAcquire(t.Context(), fences, time.Minute)
 		require.ErrorIs(t, err, redlock.ErrInvalid)

@@ -27,27 +27,27 @@ type grant struct {
 	fence            int64
 }
 
-// A fenceStorm is clients whose clocks are hours apart, on nodes that lose keys, messages
+// A fenceStress is clients whose clocks are hours apart, on nodes that lose keys, messages
 // and time, but no counters.
-type fenceStorm struct {
+type fenceStress struct {
 	*rand.Rand // of one goroutine
 	nodes      []*redlocktest.Node
 
-	events  atomic.Int64
-	again   atomic.Int64 // attempts with a second round
-	refused atomic.Int64 // acquisitions without a lock
+	events       atomic.Int64
+	secondRounds atomic.Int64 // attempts with a second round
+	refused      atomic.Int64 // acquisitions without a lock
 
 	mu     sync.Mutex
 	grants []grant // guarded by mu
 }
 
 // within returns a random time under d.
-func within(dice *rand.Rand, d time.Duration) time.Duration {
-	return time.Duration(dice.Int64N(int64(d)))
+func within(random *rand.Rand, d time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(d)))
 }
 
 // cousins are names with one counter.
-func cousins(n int) (names []string) {
+func namesSharingACounter(n int) (names []string) {
 	for i := 0; len(names) < n; i++ {
 		if name := fmt.Sprint("job-", i); crc32.ChecksumIEEE([]byte(name))%4096 == 0 {
 			names = append(names, name)
@@ -57,30 +57,30 @@ func cousins(n int) (names []string) {
 }
 
 // work acquires locks with one client until ctx ends.
-func (s *fenceStorm) work(ctx context.Context, client *redlock.Client, name string, dice *rand.Rand) {
+func (s *fenceStress) work(ctx context.Context, client *redlock.Client, name string, random *rand.Rand) {
 	for ctx.Err() == nil {
 		called := s.events.Add(1)
 		lock, err := client.TryAcquire(ctx, name, 200*time.Millisecond)
 		if err != nil {
 			s.refused.Add(1)
-			time.Sleep(within(dice, 5*time.Millisecond))
+			time.Sleep(within(random, 5*time.Millisecond))
 			continue
 		}
 		s.mu.Lock()
 		s.grants = append(s.grants, grant{called, s.events.Add(1), lock.Fence()})
 		s.mu.Unlock()
-		time.Sleep(within(dice, 5*time.Millisecond))
-		if dice.IntN(4) == 0 {
+		time.Sleep(within(random, 5*time.Millisecond))
+		if random.IntN(4) == 0 {
 			_ = lock.Extend(ctx, 200*time.Millisecond)
 		}
-		if dice.IntN(10) > 0 { // else it is lost
+		if random.IntN(10) > 0 { // else it is lost
 			_ = lock.Release(ctx)
 		}
 	}
 }
 
 // disturb makes one fault, some of which end by themselves.
-func (s *fenceStorm) disturb(names []string) {
+func (s *fenceStress) injectFault(names []string) {
 	n := s.nodes[s.IntN(len(s.nodes))]
 	switch s.IntN(7) {
 	case 0:
@@ -105,13 +105,13 @@ func (s *fenceStorm) disturb(names []string) {
 	}
 }
 
-func (s *fenceStorm) run(t *testing.T) {
-	names := cousins(2)
+func (s *fenceStress) run(t *testing.T) {
+	names := namesSharingACounter(2)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	trace := &redlock.Trace{Numbered: func(_ context.Context, i redlock.NumberedInfo) {
 		if i.Rounds > 1 {
-			s.again.Add(1)
+			s.secondRounds.Add(1)
 		}
 	}}
 	var workers sync.WaitGroup
@@ -120,12 +120,12 @@ func (s *fenceStorm) run(t *testing.T) {
 		c.StepWall(within(s.Rand, 2*time.Hour) - time.Hour)
 		client := redlocktest.NewClient(t, s.nodes, &redlock.Options{Fencing: true, Clock: c, Trace: trace})
 		for _, name := range names {
-			dice := rand.New(rand.NewPCG(s.Uint64(), uint64(i)))
-			workers.Go(func() { s.work(ctx, client, name, dice) })
+			random := rand.New(rand.NewPCG(s.Uint64(), uint64(i)))
+			workers.Go(func() { s.work(ctx, client, name, random) })
 		}
 	}
 	for ctx.Err() == nil {
-		s.disturb(names)
+		s.injectFault(names)
 		time.Sleep(within(s.Rand, 20*time.Millisecond))
 	}
 	workers.Wait()
@@ -136,35 +136,35 @@ func (s *fenceStorm) run(t *testing.T) {
 
 // judge fails the test unless every lock has a fence of its own, and one that is greater
 // than those of all locks that had been acquired when its acquisition was called.
-func (s *fenceStorm) judge(t *testing.T, says string) {
+func (s *fenceStress) checkOrder(t *testing.T, label string) {
 	seen := map[int64]grant{}
 	for _, g := range s.grants {
 		require.Positive(t, g.fence)
 		other, twice := seen[g.fence]
-		require.False(t, twice, "%s: %+v and %+v have the same fence", says, g, other)
+		require.False(t, twice, "%s: %+v and %+v have the same fence", label, g, other)
 		seen[g.fence] = g
 	}
 	for _, a := range s.grants {
 		for _, b := range s.grants {
-			require.False(t, a.returned < b.called && a.fence > b.fence, "%s: %+v came before %+v", says, a, b)
+			require.False(t, a.returned < b.called && a.fence > b.fence, "%s: %+v came before %+v", label, a, b)
 		}
 	}
 }
 
 func TestFencesAreOrderedWhateverHappensToNodesLocksAndClocks(t *testing.T) {
-	grants, again, refused := 0, int64(0), int64(0)
+	grants, secondRounds, refused := 0, int64(0), int64(0)
 	for seed := range uint64(3) {
 		for _, count := range []int{1, 3, 4, 5} {
 			synctest.Test(t, func(t *testing.T) {
-				s := &fenceStorm{Rand: rand.New(rand.NewPCG(seed, uint64(count))), nodes: redlocktest.Nodes(count)}
+				s := &fenceStress{Rand: rand.New(rand.NewPCG(seed, uint64(count))), nodes: redlocktest.Nodes(count)}
 				s.run(t)
-				s.judge(t, fmt.Sprintf("seed %d, %d nodes", seed, count))
-				grants, again, refused = grants+len(s.grants), again+s.again.Load(), refused+s.refused.Load()
+				s.checkOrder(t, fmt.Sprintf("seed %d, %d nodes", seed, count))
+				grants, secondRounds, refused = grants+len(s.grants), secondRounds+s.secondRounds.Load(), refused+s.refused.Load()
 			})
 		}
 	}
-	t.Logf("%d locks, %d second rounds, %d acquisitions refused", grants, again, refused)
+	t.Logf("%d locks, %d second rounds, %d acquisitions refused", grants, secondRounds, refused)
 	require.Greater(t, grants, 300)
-	require.Greater(t, again, int64(30))
+	require.Greater(t, secondRounds, int64(30))
 	require.Greater(t, refused, int64(100))
 }

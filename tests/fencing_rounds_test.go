@@ -25,7 +25,7 @@ func rounds() (*redlock.Trace, *[]redlock.NumberedInfo) {
 }
 
 // The validity counts from the first round: from then on keys may run out.
-func TestNodesWithUnlikeNumbersAreAskedOnceMore(t *testing.T) {
+func TestDifferentFencingTokensCauseASecondRound(t *testing.T) {
 	trace, numbered := rounds()
 	withFencing(t, 3, redlock.Options{Trace: trace}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
@@ -36,9 +36,9 @@ func TestNodesWithUnlikeNumbersAreAskedOnceMore(t *testing.T) {
 		}
 		lock := job(t, client)
 		require.Greater(t, lock.Fence(), ahead)
-		require.Equal(t, time.Minute-caseDrift(time.Minute)-20*time.Millisecond, lock.Remaining())
+		require.Equal(t, time.Minute-driftOf(time.Minute)-20*time.Millisecond, lock.Remaining())
 		require.Equal(t, []redlock.NumberedInfo{{Name: "job", Token: lock.Token(), Fence: lock.Fence(), Rounds: 2}}, *numbered)
-		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 
 		require.NoError(t, lock.Release(t.Context()))
 		next := job(t, client)
@@ -49,7 +49,7 @@ func TestNodesWithUnlikeNumbersAreAskedOnceMore(t *testing.T) {
 
 // The number that a node gives in the second round belongs to a key that it has: what is
 // asked for it comes after the SET has been answered.
-func TestANumberIsAskedForAfterTheKeyOnEachNode(t *testing.T) {
+func TestTheSecondFencingRoundFollowsTheSetOnEachNode(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		raise(nodes[0], time.Now().Add(time.Hour).UnixMicro())
 		nodes[2].Slow(30 * time.Millisecond)
@@ -65,27 +65,27 @@ func TestANumberIsAskedForAfterTheKeyOnEachNode(t *testing.T) {
 }
 
 // divided is a node that adds its own to every number.
-type divided struct {
+type offsetFenceNode struct {
 	node.Node
-	own int64
+	offset int64
 }
 
-func (n divided) Send(r *node.Request) {
+func (n offsetFenceNode) Send(r *node.Request) {
 	if r.Begin() {
 		n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
 			if a.Fence > 0 {
-				a.Fence += n.own
+				a.Fence += n.offset
 			}
 			r.Answer(a)
 		}))
 	}
 }
 
-func TestAQuorumThatAgreesOnNoNumberGivesNoLock(t *testing.T) {
+func TestAnAttemptFailsIfNoQuorumAgreesOnAFence(t *testing.T) {
 	trace, numbered := rounds()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		client, err := redlock.NewFrom([]node.Node{divided{nodes[0], 0}, divided{nodes[1], 1}, divided{nodes[2], 2}},
+		client, err := redlock.NewFrom([]node.Node{offsetFenceNode{nodes[0], 0}, offsetFenceNode{nodes[1], 1}, offsetFenceNode{nodes[2], 2}},
 			&redlock.Options{Fencing: true, Trace: trace})
 		require.NoError(t, err)
 		defer client.Close()
@@ -109,9 +109,9 @@ func TestAQuorumThatAgreesOnNoNumberGivesNoLock(t *testing.T) {
 }
 
 // robbed is a node whose lock becomes another's before it can be asked for a second number.
-type robbed struct{ *redlocktest.Node }
+type takeoverNode struct{ *redlocktest.Node }
 
-func (n robbed) Send(r *node.Request) {
+func (n takeoverNode) Send(r *node.Request) {
 	if r.Op == node.OpNumber {
 		n.Set(r.Key, "0123456789012345678901234567890123456789/another", time.Minute)
 	}
@@ -124,7 +124,7 @@ func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
 		var all []node.Node
 		for i, n := range redlocktest.Nodes(3) {
 			raise(n, time.Now().Add(time.Duration(i)*time.Hour).UnixMicro())
-			all = append(all, robbed{n})
+			all = append(all, takeoverNode{n})
 		}
 		client, err := redlock.NewFrom(all, &redlock.Options{Fencing: true})
 		require.NoError(t, err)
@@ -137,7 +137,7 @@ func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
 // What ends an acquisition between its rounds, and what it returns.
 func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
-	for says, c := range map[string]struct {
+	for name, c := range map[string]struct {
 		at   time.Duration // half a round trip later if zero
 		end  func(t *testing.T, client *redlock.Client, cancel func(), nodes []*redlocktest.Node)
 		want error
@@ -175,7 +175,7 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 			want: redlock.ErrNoQuorum,
 		},
 	} {
-		t.Run(says, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 				raise(nodes[0], time.Now().Add(time.Hour).UnixMicro())
 				raise(nodes[1], time.Now().Add(2*time.Hour).UnixMicro())
@@ -188,7 +188,7 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 				start := time.Now()
 				_, err := client.TryAcquire(ctx, "job", time.Minute)
 				require.ErrorIs(t, err, c.want)
-				require.LessOrEqual(t, time.Since(start), 2*caseTimeout, "an attempt takes two rounds at most")
+				require.LessOrEqual(t, time.Since(start), 2*nodeTimeout, "an attempt takes two rounds at most")
 				for _, n := range nodes {
 					require.Equal(t, 1, n.Count(node.OpNumber))
 				}
@@ -200,12 +200,12 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 }
 
 // A counting node gives numbers to other locks before it is asked for the second one of an attempt.
-type counting struct {
+type busyCounterNode struct {
 	*redlocktest.Node
 	next int64
 }
 
-func (n counting) Send(r *node.Request) {
+func (n busyCounterNode) Send(r *node.Request) {
 	if r.Op == node.OpNumber {
 		raise(n.Node, n.next)
 	}
@@ -213,14 +213,14 @@ func (n counting) Send(r *node.Request) {
 }
 
 // Names share counters. What others are given between the rounds of an attempt does not spoil its fence.
-func TestTheSecondRoundAsksForNumbersThatOthersHaveNotReached(t *testing.T) {
+func TestTheSecondRoundToleratesOtherLocksOnTheSameCounter(t *testing.T) {
 	trace, numbered := rounds()
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
 		var nodes []node.Node
 		for i, n := range redlocktest.Nodes(3) {
 			raise(n, ahead-int64(i)) // any two nodes differ
-			nodes = append(nodes, counting{n, ahead + 10*int64(i+1)})
+			nodes = append(nodes, busyCounterNode{n, ahead + 10*int64(i+1)})
 		}
 		client, err := redlock.NewFrom(nodes, &redlock.Options{Fencing: true, Trace: trace})
 		require.NoError(t, err)

@@ -25,7 +25,7 @@ func TestAFenceIsTheTimeOfDayInMicrosecondsAndGrows(t *testing.T) {
 		lock := job(t, client)
 		first := lock.Fence()
 		require.Equal(t, time.Now().UnixMicro(), first)
-		require.Equal(t, []int64{first, first, first, first, first}, reached(nodes))
+		require.Equal(t, []int64{first, first, first, first, first}, counters(nodes))
 		require.NoError(t, lock.Extend(t.Context(), 2*time.Minute))
 		require.NoError(t, lock.Release(t.Context()))
 		require.Equal(t, first, lock.Fence(), "the store is to refuse it")
@@ -58,13 +58,13 @@ func TestWithoutFencingNoCommandNamesACounter(t *testing.T) {
 }
 
 // A refused acquisition costs a node nothing, and learns at once who is in the way.
-func TestARefusalGivesNoNumberAndNamesTheHolder(t *testing.T) {
+func TestARefusedAttemptLeavesTheCountersAndTheHolderUnchanged(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		lock := job(t, client)
 		other := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true, Owner: "other"})
 		_, err := other.TryAcquire(t.Context(), "job", time.Minute)
 		require.ErrorIs(t, err, redlock.ErrHeld)
-		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, reached(nodes))
+		require.Equal(t, []int64{lock.Fence(), lock.Fence(), lock.Fence()}, counters(nodes))
 		found, err := client.Look(t.Context(), "job")
 		require.NoError(t, err)
 		holder, ok := found.Holder()
@@ -73,10 +73,10 @@ func TestARefusalGivesNoNumberAndNamesTheHolder(t *testing.T) {
 	})
 }
 
-// leavingNode loses the key that is in the way as soon as it has refused an acquisition.
-type leavingNode struct{ *redlocktest.Node }
+// vanishingKeyNode loses the key that is in the way as soon as it has refused an acquisition.
+type vanishingKeyNode struct{ *redlocktest.Node }
 
-func (n leavingNode) Send(r *node.Request) {
+func (n vanishingKeyNode) Send(r *node.Request) {
 	if r.Begin() {
 		n.Node.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) {
 			if r.Op == node.OpAcquire && a.Vote == node.VoteForeign {
@@ -89,12 +89,12 @@ func (n leavingNode) Send(r *node.Request) {
 
 // A refusal names a token that may be that of an attempt about to fail. A holder that is
 // gone when the attempt is undone holds nothing, and nobody may skip the job because of it.
-func TestAHolderThatIsGoneAtTheUndoIsNone(t *testing.T) {
+func TestAKeyThatIsGoneAtTheRollbackIsNotReportedAsAHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var nodes []node.Node
 		for _, n := range redlocktest.Nodes(3) {
 			n.Set("job", strings.Repeat("5", 40)+"/about to fail", time.Minute)
-			nodes = append(nodes, leavingNode{n})
+			nodes = append(nodes, vanishingKeyNode{n})
 		}
 		client, err := redlock.NewFrom(nodes, &redlock.Options{Fencing: true})
 		require.NoError(t, err)
@@ -103,7 +103,7 @@ func TestAHolderThatIsGoneAtTheUndoIsNone(t *testing.T) {
 	})
 }
 
-func TestTheFenceIsShownAndTold(t *testing.T) {
+func TestTheFenceAppearsInTracesStringsAndLogs(t *testing.T) {
 	var acquired atomic.Int64
 	trace := &redlock.Trace{AcquireDone: func(_ context.Context, i redlock.AcquireDoneInfo) { acquired.Store(i.Fence) }}
 	withFencing(t, 3, redlock.Options{Trace: trace}, func(t *testing.T, client *redlock.Client, _ []*redlocktest.Node) {
@@ -116,7 +116,7 @@ func TestTheFenceIsShownAndTold(t *testing.T) {
 	})
 }
 
-func TestAServerWithoutMemoryTakesNoFencedLock(t *testing.T) {
+func TestAServerThatIsOutOfMemoryCountsAsFailedWithFencing(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		full := errors.New("OOM command not allowed when used memory > 'maxmemory'")
 		nodes[0].Answer(full)
@@ -139,7 +139,7 @@ func (n plainNode) Send(r *node.Request) {
 	}
 }
 
-func TestAYesWithoutANumberIsAFault(t *testing.T) {
+func TestAYesWithoutAFencingTokenIsANodeFault(t *testing.T) {
 	for plain := range 4 {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := redlocktest.Nodes(3)

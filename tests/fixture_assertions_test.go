@@ -16,7 +16,7 @@ import (
 )
 
 // coversValidity fails unless a quorum of keys outlives the lock's validity.
-func (c *fieldCase) coversValidity(lock *redlock.Lock) {
+func (c *fixture) coversValidity(lock *redlock.Lock) {
 	c.t.Helper()
 	longer := 0
 	c.each(func(n *redlocktest.Node) {
@@ -39,7 +39,7 @@ func requireLost(t *testing.T, lock *redlock.Lock) {
 	assertDone(t, true, lock.Done())
 }
 
-var caseClasses = []error{
+var errorClasses = []error{
 	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
 }
 
@@ -47,7 +47,7 @@ var caseClasses = []error{
 func requireClass(t *testing.T, class, err error) {
 	t.Helper()
 	require.Error(t, err)
-	for _, other := range caseClasses {
+	for _, other := range errorClasses {
 		require.Equal(t, errors.Is(class, other), errors.Is(err, other), "is it %q?\n%v", other, err)
 	}
 	if errors.Is(class, redlock.ErrHeld) || errors.Is(class, redlock.ErrNoQuorum) {

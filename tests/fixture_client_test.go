@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	caseKey     = "settle:2026-06-30"
-	caseTimeout = 50 * time.Millisecond // the default NodeTimeout
+	lockName    = "settle:2026-06-30"
+	nodeTimeout = 50 * time.Millisecond // the default NodeTimeout
 )
 
-// caseDrift is what DefaultDrift takes off a TTL.
-func caseDrift(ttl time.Duration) time.Duration { return ttl/100 + 2*time.Millisecond }
+// driftOf is what DefaultDrift takes off a TTL.
+func driftOf(ttl time.Duration) time.Duration { return ttl/100 + 2*time.Millisecond }
 
-// A fieldCase is a client over nodes in memory, in a bubble of fake time: times
+// A fixture is a client over nodes in memory, in a bubble of fake time: times
 // are exact, and no goroutine may be left behind.
-type fieldCase struct {
+type fixture struct {
 	t      *testing.T
 	nodes  []*redlocktest.Node
 	client *redlock.Client
 }
 
-func inFieldCase(t *testing.T, count int, opts *redlock.Options, test func(t *testing.T, c *fieldCase)) {
+func withFixture(t *testing.T, count int, opts *redlock.Options, test func(t *testing.T, c *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(count)
-		test(t, &fieldCase{t, nodes, redlocktest.NewClient(t, nodes, opts)})
+		test(t, &fixture{t, nodes, redlocktest.NewClient(t, nodes, opts)})
 	})
 }
 
@@ -44,26 +44,26 @@ const instant = time.Microsecond
 
 // orderHandoffs delays replies by a nanosecond, so that a release reaches every node before it
 // wakes a waiter. Otherwise the waiter may outrun the deletes, and then misses a node or retries.
-func (c *fieldCase) orderHandoffs() {
+func (c *fixture) orderHandoffs() {
 	c.each(func(n *redlocktest.Node) { n.Slow(time.Nanosecond) })
 }
 
 // contender returns a further client of the same nodes.
-func (c *fieldCase) contender(owner string) *redlock.Client {
+func (c *fixture) contender(owner string) *redlock.Client {
 	c.t.Helper()
 	return redlocktest.NewClient(c.t, c.nodes, &redlock.Options{Owner: owner})
 }
 
 // held returns a lock of the client.
-func (c *fieldCase) held(ttl time.Duration) *redlock.Lock {
+func (c *fixture) held(ttl time.Duration) *redlock.Lock {
 	c.t.Helper()
-	return caseLock(c.t, c.client, ttl)
+	return mustAcquire(c.t, c.client, ttl)
 }
 
-// caseLock acquires what nobody may hold.
-func caseLock(t *testing.T, client *redlock.Client, ttl time.Duration) *redlock.Lock {
+// mustAcquire acquires what nobody may hold.
+func mustAcquire(t *testing.T, client *redlock.Client, ttl time.Duration) *redlock.Lock {
 	t.Helper()
-	lock, err := client.TryAcquire(t.Context(), caseKey, ttl)
+	lock, err := client.TryAcquire(t.Context(), lockName, ttl)
 	require.NoError(t, err)
 	require.NotNil(t, lock)
 	return lock
@@ -73,31 +73,31 @@ func caseLock(t *testing.T, client *redlock.Client, ttl time.Duration) *redlock.
 func occupy(owner string, ttl time.Duration, nodes ...*redlocktest.Node) (value string) {
 	value = strings.Repeat("0123456789abcdef", 3)[:40] + "/" + owner
 	for _, n := range nodes {
-		n.Set(caseKey, value, ttl)
+		n.Set(lockName, value, ttl)
 	}
 	return value
 }
 
-func (c *fieldCase) each(do func(n *redlocktest.Node)) {
+func (c *fixture) each(do func(n *redlocktest.Node)) {
 	for _, n := range c.nodes {
 		do(n)
 	}
 }
 
 // sent returns how many commands with this operation arrived at all nodes.
-func (c *fieldCase) sent(op node.Op) (count int) {
+func (c *fixture) sent(op node.Op) (count int) {
 	c.each(func(n *redlocktest.Node) { count += n.Count(op) })
 	return count
 }
 
 // commands returns how many commands arrived at all nodes.
-func (c *fieldCase) commands() (count int) {
+func (c *fixture) commands() (count int) {
 	c.each(func(n *redlocktest.Node) { count += len(n.Commands()) })
 	return count
 }
 
 // holding returns how many nodes hold the lock's key.
-func (c *fieldCase) holding(lock *redlock.Lock) (count int) {
+func (c *fixture) holding(lock *redlock.Lock) (count int) {
 	c.each(func(n *redlocktest.Node) {
 		if value, _, _ := n.Get(lock.Name()); strings.HasPrefix(value, lock.Token()) {
 			count++
@@ -107,7 +107,7 @@ func (c *fieldCase) holding(lock *redlock.Lock) (count int) {
 }
 
 // clean fails unless within some time no node has a key.
-func (c *fieldCase) clean(within time.Duration) {
+func (c *fixture) clean(within time.Duration) {
 	c.t.Helper()
 	const step = time.Millisecond
 	for waited := time.Duration(0); ; waited += step {
@@ -124,8 +124,8 @@ func (c *fieldCase) clean(within time.Duration) {
 	}
 }
 
-// caseTakes runs do and returns how long it took, in the bubble's time.
-func caseTakes(do func()) time.Duration {
+// durationOf runs do and returns how long it took, in the bubble's time.
+func durationOf(do func()) time.Duration {
 	start := time.Now()
 	do()
 	return time.Since(start)
@@ -133,7 +133,7 @@ func caseTakes(do func()) time.Duration {
 
 // withLeftover runs test with a key that nobody holds on the first of three nodes, and no quorum
 // of votes without that node.
-func withLeftover(t *testing.T, ttl time.Duration, test func(t *testing.T, c *fieldCase)) {
+func withLeftover(t *testing.T, ttl time.Duration, test func(t *testing.T, c *fixture)) {
 	for name, fail := range map[string]func(nodes []*redlocktest.Node){
 		"one down":    func(nodes []*redlocktest.Node) { nodes[0].Down() },
 		"one hung":    func(nodes []*redlocktest.Node) { nodes[0].Hang() },
@@ -141,7 +141,7 @@ func withLeftover(t *testing.T, ttl time.Duration, test func(t *testing.T, c *fi
 		"two restart": func(nodes []*redlocktest.Node) { restart(nodes...) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 				occupy("gone", ttl, c.nodes[0])
 				fail(c.nodes[1:])
 				test(t, c)

@@ -41,7 +41,7 @@ var faults = map[string]func(n *redlocktest.Node){
 }
 
 // hiccups are faults that go by; both make and mend act on every node.
-var hiccups = map[string]struct{ make, mend func(n *redlocktest.Node) }{
+var transientFaults = map[string]struct{ make, end func(n *redlocktest.Node) }{
 	"down": {(*redlocktest.Node).Down, (*redlocktest.Node).Up},
 	"hung": {(*redlocktest.Node).Hang, (*redlocktest.Node).Resume},
 	"loading": {
@@ -59,7 +59,7 @@ var hiccups = map[string]struct{ make, mend func(n *redlocktest.Node) }{
 }
 
 // mute makes node 3 a suspect with a long pause, although it answers again.
-func mute(t *testing.T, c *fieldCase) {
+func makeRecoveredSuspect(t *testing.T, c *fixture) {
 	t.Helper()
 	const many = 1_000_000
 	c.nodes[2].DropReplies(many)
@@ -68,12 +68,12 @@ func mute(t *testing.T, c *fieldCase) {
 }
 
 // probe gives the client the time and the opportunities to find out about its nodes.
-func probe(t *testing.T, c *fieldCase) {
+func probe(t *testing.T, c *fixture) {
 	t.Helper()
 	for i := range 100 {
 		lock, err := c.client.TryAcquire(t.Context(), fmt.Sprint("probe ", i), time.Second)
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
-		time.Sleep(caseTimeout)
+		time.Sleep(nodeTimeout)
 	}
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // reached returns what the nodes' counters for the name "job" have reached.
-func reached(nodes []*redlocktest.Node) []int64 {
+func counters(nodes []*redlocktest.Node) []int64 {
 	numbers := make([]int64, len(nodes))
 	for i, n := range nodes {
 		numbers[i] = n.Fence(fences, jobsCounter)

@@ -34,7 +34,7 @@ type follower struct {
 func follow(t *testing.T, client *redlock.Client, call ...redlock.CallOption) follower {
 	f := follower{t, make(chan string, 1000)}
 	go func() {
-		for owner, err := range client.FollowLeader(t.Context(), caseKey, call...) {
+		for owner, err := range client.FollowLeader(t.Context(), lockName, call...) {
 			if errors.Is(err, redlock.ErrNoQuorum) {
 				owner = unknownLeader
 			} else if err != nil {

@@ -15,7 +15,7 @@ import (
 )
 
 // stepNames are the names of a set. Only the last is contended, so a set can fail halfway.
-var stepNames = []string{"first", caseKey}
+var stepNames = []string{"first", lockName}
 
 // A stepCall is a public call.
 type stepCall struct {
@@ -36,10 +36,10 @@ var unconfirmedRelease = effects{outcomes: []string{"no_quorum"}, warnings: []st
 var stepCalls = map[string]stepCall{
 	"Connect": {call: func(c *stepCase) error { return c.client.Connect(c.ctx) }},
 	"Acquire": {acquires: true, call: func(c *stepCase) error {
-		return c.got(c.client.Acquire(c.ctx, caseKey, stepTTL, c.option))
+		return c.got(c.client.Acquire(c.ctx, lockName, stepTTL, c.option))
 	}},
 	"TryAcquire": {acquires: true, tries: true, call: func(c *stepCase) error {
-		return c.got(c.client.TryAcquire(c.ctx, caseKey, stepTTL, c.option))
+		return c.got(c.client.TryAcquire(c.ctx, lockName, stepTTL, c.option))
 	}},
 	"AcquireAll": {acquires: true, call: func(c *stepCase) error {
 		return c.got(c.client.AcquireAll(c.ctx, stepNames, stepTTL, c.option))
@@ -48,10 +48,10 @@ var stepCalls = map[string]stepCall{
 		return c.got(c.client.TryAcquireAll(c.ctx, stepNames, stepTTL, c.option))
 	}},
 	"Do": {acquires: true, runs: true, call: func(c *stepCase) error {
-		return c.client.Do(c.ctx, caseKey, stepTTL, c.job, c.option)
+		return c.client.Do(c.ctx, lockName, stepTTL, c.job, c.option)
 	}},
 	"TryDo": {acquires: true, tries: true, runs: true, call: func(c *stepCase) error {
-		return c.client.TryDo(c.ctx, caseKey, stepTTL, c.job, c.option)
+		return c.client.TryDo(c.ctx, lockName, stepTTL, c.job, c.option)
 	}},
 	"DoAll": {acquires: true, runs: true, call: func(c *stepCase) error {
 		return c.client.DoAll(c.ctx, stepNames, stepTTL, c.setJob, c.option)
@@ -60,17 +60,17 @@ var stepCalls = map[string]stepCall{
 		return c.client.TryDoAll(c.ctx, stepNames, stepTTL, c.setJob, c.option)
 	}},
 	"Lead": {acquires: true, call: func(c *stepCase) error {
-		return c.client.Lead(c.ctx, caseKey, stepTTL, c.job, c.option)
+		return c.client.Lead(c.ctx, lockName, stepTTL, c.job, c.option)
 	}},
 	"Leader": {setup: holdLock, call: func(c *stepCase) error {
-		_, err := c.client.Leader(c.ctx, caseKey)
+		_, err := c.client.Leader(c.ctx, lockName)
 		return err
 	}},
 	"Look": {setup: holdLock, call: func(c *stepCase) error {
-		_, err := c.client.Look(c.ctx, caseKey)
+		_, err := c.client.Look(c.ctx, lockName)
 		return err
 	}},
-	"RaiseFence": {call: func(c *stepCase) error { return c.client.RaiseFence(c.ctx, caseKey, 1) }},
+	"RaiseFence": {call: func(c *stepCase) error { return c.client.RaiseFence(c.ctx, lockName, 1) }},
 	"Extend":     {setup: holdLock, call: func(c *stepCase) error { return c.extend(c.ctx, c.lock) }},
 	"Extend under its lock": {setup: holdLock, call: func(c *stepCase) error {
 		ctx, cancel := c.lock.Context(c.ctx)
@@ -187,7 +187,7 @@ var stepObstacles = map[string]stepObstacle{
 }
 
 func holdBriefly(c *stepCase, client *redlock.Client) {
-	lock, err := client.Acquire(ctx, caseKey, stepTTL, redlock.HoldAtLeast(0))
+	lock, err := client.Acquire(ctx, lockName, stepTTL, redlock.HoldAtLeast(0))
 	require.NoError(c.t, err)
 	time.AfterFunc(stepWait, func() { _ = lock.Release(ctx) })
 }

@@ -162,7 +162,7 @@ type stepHandle interface {
 // A stepCase is one call, interrupted at one step. Its client has the options with the most
 // side effects, and its nodes are at different distances.
 type stepCase struct {
-	fieldCase
+	fixture
 	stepper
 	report   func(problem string, detail error)
 	allowed  effects
@@ -185,7 +185,7 @@ type stepCase struct {
 }
 
 func newStepCase(t *testing.T, report func(string, error)) *stepCase {
-	c := &stepCase{fieldCase: fieldCase{t: t, nodes: redlocktest.Nodes(3)}, report: report, clock: clock.NewSkewed(nil), ctx: t.Context()}
+	c := &stepCase{fixture: fixture{t: t, nodes: redlocktest.Nodes(3)}, report: report, clock: clock.NewSkewed(nil), ctx: t.Context()}
 	c.finished = make(chan struct{})
 	var nodes []node.Node
 	for i, n := range c.nodes {
@@ -242,7 +242,7 @@ func (c *stepCase) work(ctx context.Context) {
 	c.step()
 	select {
 	case <-ctx.Done():
-	case <-time.After(stepWait + caseTimeout):
+	case <-time.After(stepWait + nodeTimeout):
 	}
 	c.step()
 }

@@ -24,7 +24,7 @@ func numberedNames(count int) (names []string) {
 }
 
 // block makes another client hold name for an hour.
-func (c *fieldCase) block(name string) *redlock.Lock {
+func (c *fixture) block(name string) *redlock.Lock {
 	c.t.Helper()
 	lock, err := c.contender("other").TryAcquire(ctx, name, time.Hour)
 	require.NoError(c.t, err)
@@ -32,7 +32,7 @@ func (c *fieldCase) block(name string) *redlock.Lock {
 }
 
 // present returns those of a, b and c that exist on the first node.
-func (c *fieldCase) present() (names []string) {
+func (c *fixture) present() (names []string) {
 	synctest.Wait()
 	for _, name := range abc {
 		if _, _, ok := c.nodes[0].Get(name); ok {
@@ -43,7 +43,7 @@ func (c *fieldCase) present() (names []string) {
 }
 
 // awaitABC starts to acquire a, b and c, and returns a function that waits for the result.
-func (c *fieldCase) awaitABC(ctx context.Context) func() (*redlock.LockSet, error) {
+func (c *fixture) awaitABC(ctx context.Context) func() (*redlock.LockSet, error) {
 	var set *redlock.LockSet
 	var group errgroup.Group
 	group.Go(func() (err error) {

@@ -62,7 +62,7 @@ func (n selfTimedNode) Send(r *node.Request) {
 
 // A delayCase is a client of self-timed nodes.
 type delayCase struct {
-	fieldCase
+	fixture
 	delay atomic.Pointer[localDelay] // applies to new requests; nil means none
 }
 
@@ -70,7 +70,7 @@ type delayCase struct {
 func withLocalDelay(t *testing.T, count int, opts *redlock.Options, test func(*testing.T, *delayCase)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &delayCase{fieldCase: fieldCase{t: t, nodes: redlocktest.Nodes(count)}}
+		c := &delayCase{fixture: fixture{t: t, nodes: redlocktest.Nodes(count)}}
 		var nodes []node.Node
 		for _, n := range c.nodes {
 			nodes = append(nodes, selfTimedNode{n.Conn(), &c.delay})
@@ -97,6 +97,6 @@ func requireOverloaded(t *testing.T, err error) {
 }
 
 const (
-	shortDelay = 20 * caseTimeout                    // a local delay that calls must survive
-	delayLimit = caseTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
+	shortDelay = 20 * nodeTimeout                    // a local delay that calls must survive
+	delayLimit = nodeTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
 )

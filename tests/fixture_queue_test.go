@@ -21,9 +21,9 @@ import (
 )
 
 // A crowd is callers that want one lock, each with its own client or all with one.
-type crowd struct {
-	nodes   []*redlocktest.Node
-	trouble bool // nodes fail
+type queueCase struct {
+	nodes     []*redlocktest.Node
+	nodesFail bool // nodes fail
 
 	mu      sync.Mutex
 	order   []int         // who had the lock
@@ -32,13 +32,13 @@ type crowd struct {
 }
 
 // way is how long a message takes from a client of a crowd to a node, and back.
-const way = time.Millisecond
+const oneWay = time.Millisecond
 
 // client returns a client that is some way from the nodes.
-func (c *crowd) client(t *testing.T, opts *redlock.Options) *redlock.Client {
+func (c *queueCase) client(t *testing.T, opts *redlock.Options) *redlock.Client {
 	conns := make([]node.Node, len(c.nodes))
 	for i, n := range c.nodes {
-		conns[i] = far{n.Conn(), way}
+		conns[i] = far{n.Conn(), oneWay}
 	}
 	client, err := redlock.NewFrom(conns, opts)
 	require.NoError(t, err)
@@ -47,9 +47,9 @@ func (c *crowd) client(t *testing.T, opts *redlock.Options) *redlock.Client {
 }
 
 // take waits for the lock, holds it, and releases it.
-func (c *crowd) take(ctx context.Context, t *testing.T, caller int, client *redlock.Client, hold time.Duration) {
+func (c *queueCase) take(ctx context.Context, t *testing.T, caller int, client *redlock.Client, hold time.Duration) {
 	began := time.Now()
-	lock, err := client.Acquire(ctx, caseKey, time.Minute)
+	lock, err := client.Acquire(ctx, lockName, time.Minute)
 	if ctx.Err() != nil && err != nil {
 		return
 	}
@@ -66,41 +66,41 @@ func (c *crowd) take(ctx context.Context, t *testing.T, caller int, client *redl
 	c.mu.Lock()
 	c.holders--
 	c.mu.Unlock()
-	if err := lock.Release(context.WithoutCancel(ctx)); !c.trouble || !errors.Is(err, redlock.ErrNoQuorum) {
+	if err := lock.Release(context.WithoutCancel(ctx)); !c.nodesFail || !errors.Is(err, redlock.ErrNoQuorum) {
 		assert.NoError(t, err)
 	}
 }
 
 // queue lets a caller take the lock in its turn, and returns when it waits for that.
-func (c *crowd) queue(ctx context.Context, t *testing.T, all *sync.WaitGroup, caller int, client *redlock.Client, hold time.Duration) {
+func (c *queueCase) queue(ctx context.Context, t *testing.T, all *sync.WaitGroup, caller int, client *redlock.Client, hold time.Duration) {
 	all.Go(func() { c.take(ctx, t, caller, client, hold) })
-	time.Sleep(10 * way)
+	time.Sleep(10 * oneWay)
 }
 
 // grants returns how often somebody has had the lock.
-func (c *crowd) grants() int {
+func (c *queueCase) grants() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.order)
 }
 
 // lead returns the first node at which somebody waits, or -1.
-func (c *crowd) lead() int {
-	return slices.IndexFunc(c.nodes, func(n *redlocktest.Node) bool { return len(n.Waiting(caseKey)) > 0 })
+func (c *queueCase) lead() int {
+	return slices.IndexFunc(c.nodes, func(n *redlocktest.Node) bool { return len(n.Waiting(lockName)) > 0 })
 }
 
-// nothingLeft fails unless the nodes have no key and nobody waits there.
-func (c *crowd) nothingLeft(t *testing.T) {
+// assertNothingLeft fails unless the nodes have no key and nobody waits there.
+func (c *queueCase) assertNothingLeft(t *testing.T) {
 	t.Helper()
 	time.Sleep(time.Second)
 	for _, n := range c.nodes {
 		assert.Zero(t, n.Len(), "keys of %s", n)
-		assert.Empty(t, n.Waiting(caseKey), "who waits at %s", n)
+		assert.Empty(t, n.Waiting(lockName), "who waits at %s", n)
 	}
 }
 
 // commands returns how many commands the nodes got, per node.
-func (c *crowd) commands() float64 {
+func (c *queueCase) commands() float64 {
 	sent := 0
 	for _, n := range c.nodes {
 		sent += len(n.Commands())
@@ -108,22 +108,22 @@ func (c *crowd) commands() float64 {
 	return float64(sent) / float64(len(c.nodes))
 }
 
-func inCrowd(t *testing.T, count int, test func(t *testing.T, c *crowd)) {
+func withQueueCase(t *testing.T, count int, test func(t *testing.T, c *queueCase)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &crowd{nodes: redlocktest.Nodes(count)}
+		c := &queueCase{nodes: redlocktest.Nodes(count)}
 		for _, n := range c.nodes {
-			n.Slow(way)
+			n.Slow(oneWay)
 		}
 		test(t, c)
 	})
 }
 
-// givesUp has a caller that waits first give up so long after the holder's release, and checks that
+// checkWaiterGivesUp has a caller that waits first give up so long after the holder's release, and checks that
 // the next one, of another client, has the lock soon. meanwhile is called at the release.
-func (c *crowd) givesUp(t *testing.T, holds, waits *redlock.Client, after time.Duration, meanwhile func()) {
+func (c *queueCase) checkWaiterGivesUp(t *testing.T, holds, waits *redlock.Client, after time.Duration, meanwhile func()) {
 	t.Helper()
-	holder, err := holds.Acquire(t.Context(), caseKey, time.Minute)
+	holder, err := holds.Acquire(t.Context(), lockName, time.Minute)
 	require.NoError(t, err)
 	impatient, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -139,17 +139,17 @@ func (c *crowd) givesUp(t *testing.T, holds, waits *redlock.Client, after time.D
 	all.Wait()
 	assert.Equal(t, []int{2}, c.order)
 	assert.Less(t, time.Since(released), 50*time.Millisecond)
-	c.nothingLeft(t)
+	c.assertNothingLeft(t)
 }
 
 // hasty is a node that answers a node.OpQueue at once.
-type hasty struct {
+type instantQueueNode struct {
 	node.Node
 	asked  *atomic.Int64
 	answer node.Answer
 }
 
-func (n hasty) Send(r *node.Request) {
+func (n instantQueueNode) Send(r *node.Request) {
 	if r.Op != node.OpQueue {
 		n.Node.Send(r)
 		return
@@ -161,10 +161,10 @@ func (n hasty) Send(r *node.Request) {
 }
 
 // wrappedClient is like crowd.client, but passes the connection to each node through wrap.
-func (c *crowd) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
+func (c *queueCase) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
 	conns := make([]node.Node, len(c.nodes))
 	for i, n := range c.nodes {
-		conns[i] = far{wrap(i, n.Conn()), way}
+		conns[i] = far{wrap(i, n.Conn()), oneWay}
 	}
 	client, err := redlock.NewFrom(conns, nil)
 	require.NoError(t, err)
@@ -173,8 +173,8 @@ func (c *crowd) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) nod
 }
 
 // queueNode returns the node on which clients with the nodes' own names wait.
-func (c *crowd) queueNode(t *testing.T) int {
-	holder := caseLock(t, c.client(t, nil), time.Minute)
+func (c *queueCase) queueNode(t *testing.T) int {
+	holder := mustAcquire(t, c.client(t, nil), time.Minute)
 	var waiter sync.WaitGroup
 	c.queue(t.Context(), t, &waiter, 0, c.client(t, nil), 0)
 	i := c.lead()

@@ -16,7 +16,7 @@ import (
 
 const guard = 30 * time.Second
 
-var guardWindow = guard + caseDrift(guard)
+var guardWindow = guard + driftOf(guard)
 
 func guarded() *redlock.Options { return &redlock.Options{RestartGuard: guard} }
 
@@ -36,7 +36,7 @@ func (n intercepted) Send(r *node.Request) { n.send(r) }
 
 // interceptedClient returns another client of the nodes. Its requests go to send, which must
 // pass them to conn or answer them.
-func (c *fieldCase) interceptedClient(opts *redlock.Options, send func(i int, conn node.Node, r *node.Request)) *redlock.Client {
+func (c *fixture) interceptedClient(opts *redlock.Options, send func(i int, conn node.Node, r *node.Request)) *redlock.Client {
 	var nodes []node.Node
 	for i, n := range c.nodes {
 		conn := n.Conn().(node.UptimeReporter)
@@ -72,7 +72,7 @@ func inBackground(acquire func() (*redlock.Lock, error)) <-chan acquired {
 }
 
 func startWaiter(t *testing.T, client *redlock.Client) <-chan acquired {
-	return inBackground(func() (*redlock.Lock, error) { return client.Acquire(t.Context(), caseKey, guard) })
+	return inBackground(func() (*redlock.Lock, error) { return client.Acquire(t.Context(), lockName, guard) })
 }
 
 // requireAcquiredAfterWindow fails unless the waiter gets the lock right after the restart

@@ -56,8 +56,8 @@ func mustNotRun(context.Context, *redlock.Lock) error { return errors.New("it ra
 
 func nothing(context.Context, *redlock.Lock) error { return nil }
 
-// toldByREADME is what the README's program does with the result of a job.
-func toldByREADME(err error) string {
+// jobStatus is what the README's program does with the result of a job.
+func jobStatus(err error) string {
 	switch {
 	case redlock.Ran(err) && err == nil:
 		return "done"

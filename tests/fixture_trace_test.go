@@ -15,31 +15,31 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A caseTrace notes what a client tells. Its zero value is ready.
-type caseTrace struct {
+// A traceLog notes what a client tells. Its zero value is ready.
+type traceLog struct {
 	mu       sync.Mutex
 	attempts []error
-	waits    map[any][]time.Duration // by the value of caseWaiter in the context
+	waits    map[any][]time.Duration // by the value of waiterKey in the context
 	tries    map[any]int             // likewise
 	extended []error
 	lost     []error
 }
 
-type caseWaiter struct{}
+type waiterKey struct{}
 
-func (c *caseTrace) hooks() *redlock.Trace {
+func (c *traceLog) hooks() *redlock.Trace {
 	c.waits, c.tries = map[any][]time.Duration{}, map[any]int{}
 	return &redlock.Trace{
 		Attempt: func(ctx context.Context, i redlock.AttemptInfo) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.attempts = append(c.attempts, i.Err)
-			c.tries[ctx.Value(caseWaiter{})]++
+			c.tries[ctx.Value(waiterKey{})]++
 		},
 		Wait: func(ctx context.Context, i redlock.WaitInfo) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			who := ctx.Value(caseWaiter{})
+			who := ctx.Value(waiterKey{})
 			c.waits[who] = append(c.waits[who], i.Duration)
 		},
 		Extended: func(_ context.Context, i redlock.ExtendedInfo) {
@@ -58,7 +58,7 @@ func (c *caseTrace) hooks() *redlock.Trace {
 }
 
 // failedExtensions returns how many extensions failed.
-func (c *caseTrace) failedExtensions() (count int) {
+func (c *traceLog) failedExtensions() (count int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, err := range c.extended {

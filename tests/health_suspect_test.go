@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestSuspectGetsOneProbeAtATimeAndHoldsNobodyUp(t *testing.T) {
+func TestSuspectGetsOneProbeAtATimeAndDelaysNoCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		said := make(chan string, 10)
@@ -110,8 +110,8 @@ func TestSuspectThatWasClearedByALateAnswerIsProbedTheNextTime(t *testing.T) {
 // Nodes 4 and 5 did not answer for a while, and do again; node 1 has died. An attempt that met a
 // contender's key has waited for the two in vain, so the next does not. When the contender has gone,
 // there is a quorum.
-func TestNoQuorumIsNotSaidBeforeTheSuspectsWereAsked(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+func TestNoQuorumIsNotReportedBeforeTheSuspectsWereAsked(t *testing.T) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		const many = 1_000_000
 		c.nodes[3].DropReplies(many)
 		c.nodes[4].DropReplies(many)
@@ -119,10 +119,10 @@ func TestNoQuorumIsNotSaidBeforeTheSuspectsWereAsked(t *testing.T) {
 		c.nodes[0].Down()
 		contend := func() {
 			occupy("contender", time.Hour, c.nodes[1])
-			time.AfterFunc(1, func() { c.nodes[1].Delete(caseKey) })
+			time.AfterFunc(1, func() { c.nodes[1].Delete(lockName) })
 		}
 		contend()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		c.nodes[3].DropReplies(0)
 		c.nodes[4].DropReplies(0)
@@ -135,11 +135,11 @@ func TestNoQuorumIsNotSaidBeforeTheSuspectsWereAsked(t *testing.T) {
 // for the second time in a row, and the next one need not; but then node 1 has lost the contender's key
 // and hangs: 2 and 3 are the quorum.
 func TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		contend := func(after func()) {
 			occupy("contender", time.Hour, c.nodes[0])
 			time.AfterFunc(1, func() {
-				c.nodes[0].Delete(caseKey)
+				c.nodes[0].Delete(lockName)
 				after()
 			})
 		}
@@ -155,7 +155,7 @@ func TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone(t *testing.T
 
 func TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft(t *testing.T) {
 	for _, suspects := range []int{2, 3} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			for _, n := range c.nodes[:suspects] {
 				n.DropReplies(1000)
 			}
@@ -164,27 +164,27 @@ func TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft(t *testing.T) {
 			time.Sleep(3 * time.Second) // the probes back off
 			c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
 			c.nodes[2].Slow(time.Millisecond)
-			assert.Zero(t, caseTakes(func() { c.held(time.Minute) }), "%d suspects", suspects)
+			assert.Zero(t, durationOf(func() { c.held(time.Minute) }), "%d suspects", suspects)
 		})
 	}
 }
 
 // Node 1 has the key of a contender that crashed, node 3 hung and answers again, but its
 // probe is not due: 2 and 3 are a quorum.
-func TestSuspectWhoseVoteMattersIsAskedOutsideOfItsPause(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestSuspectWhoseVoteMattersIsAskedBeforeItsProbeIsDue(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		hung(t, c)
 		occupy("crashed", time.Hour, c.nodes[0])
 		c.nodes[2].Resume()
 		var lock *redlock.Lock
-		took := caseTakes(func() { lock = c.held(time.Minute) })
-		assert.Less(t, took, caseTimeout)
+		took := durationOf(func() { lock = c.held(time.Minute) })
+		assert.Less(t, took, nodeTimeout)
 		require.NoError(t, lock.Release(t.Context()))
 	})
 }
 
 // hung makes node 3 a suspect with a long pause.
-func hung(t *testing.T, c *fieldCase) {
+func hung(t *testing.T, c *fixture) {
 	t.Helper()
 	c.nodes[2].Hang()
 	probe(t, c)
@@ -193,7 +193,7 @@ func hung(t *testing.T, c *fieldCase) {
 // Node 1 died just now, as nobody knows yet, node 3 hung and answers again.
 func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 	for _, far := range []time.Duration{0, 26 * time.Millisecond} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			hung(t, c)
 			c.nodes[0].Down()
 			c.nodes[2].Resume()
@@ -201,7 +201,7 @@ func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 			lock := c.held(time.Minute)
 			require.NoError(t, lock.Release(t.Context()))
 		})
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			hung(t, c)
 			time.Sleep(2 * time.Second) // its probe is due: the SET is that
 			c.nodes[0].Down()
@@ -217,28 +217,28 @@ func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 // are a quorum, for a call that has no time to wait for node 1.
 func TestSuspectIsAskedWhenAnotherNodeIsSilent(t *testing.T) {
 	for _, far := range []time.Duration{0, 26 * time.Millisecond} {
-		for name, call := range map[string]func(c *fieldCase, lock *redlock.Lock) error{
-			"acquire": func(c *fieldCase, _ *redlock.Lock) error {
+		for name, call := range map[string]func(c *fixture, lock *redlock.Lock) error{
+			"acquire": func(c *fixture, _ *redlock.Lock) error {
 				_, err := c.client.TryAcquire(c.t.Context(), "another", time.Minute)
 				return err
 			},
-			"extend": func(c *fieldCase, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), time.Hour) },
+			"extend": func(c *fixture, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), time.Hour) },
 		} {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(time.Hour)
-				mute(t, c)
+				makeRecoveredSuspect(t, c)
 				c.nodes[0].Hang()
 				c.nodes[1].Slow(far)
 				c.nodes[2].Slow(far)
-				took := caseTakes(func() { require.NoError(t, call(c, lock), name) })
-				assert.Less(t, took, caseTimeout, name)
+				took := durationOf(func() { require.NoError(t, call(c, lock), name) })
+				assert.Less(t, took, nodeTimeout, name)
 			})
 		}
 	}
 }
 
 func TestExtensionAsksTheSuspectWhoseVoteMatters(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		hung(t, c)
 		c.nodes[0].Forget()
@@ -253,14 +253,14 @@ func TestExtensionAsksTheSuspectWhoseVoteMatters(t *testing.T) {
 // nobody knows yet: 2 and 3 can confirm the release.
 func TestReleaseAsksTheSuspectWhoseConfirmationMatters(t *testing.T) {
 	for _, pause := range []time.Duration{0, 2 * time.Second} { // its probe is not due, and due
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(time.Hour)
-			mute(t, c)
+			makeRecoveredSuspect(t, c)
 			time.Sleep(pause)
 			c.nodes[0].Down()
 			c.nodes[1].Slow(2 * time.Millisecond)
 			c.nodes[2].Slow(10 * time.Millisecond)
-			took := caseTakes(func() { require.NoError(t, lock.Release(t.Context())) })
+			took := durationOf(func() { require.NoError(t, lock.Release(t.Context())) })
 			assert.Equal(t, 10*time.Millisecond, took)
 			_, _, left := c.nodes[2].Get(lock.Name())
 			assert.False(t, left)
@@ -271,16 +271,16 @@ func TestReleaseAsksTheSuspectWhoseConfirmationMatters(t *testing.T) {
 // While another holds, a suspect's vote does not matter, and nobody waits for it.
 func TestWaitersBesideAHungNodeDoNotWaitForItsProbes(t *testing.T) {
 	for _, count := range []int{3, 5} {
-		inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 			hung(t, c)
 			other := c.contender("holder")
-			held, err := other.TryAcquire(t.Context(), caseKey, time.Hour)
+			held, err := other.TryAcquire(t.Context(), lockName, time.Hour)
 			require.NoError(t, err)
-			time.Sleep(2 * caseTimeout)
+			time.Sleep(2 * nodeTimeout)
 			slow, before := 0, len(c.nodes[2].Commands())
 			for range 200 {
-				if caseTakes(func() {
-					_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+				if durationOf(func() {
+					_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 					requireClass(t, redlock.ErrHeld, err)
 				}) > 0 {
 					slow++
@@ -295,19 +295,19 @@ func TestWaitersBesideAHungNodeDoNotWaitForItsProbes(t *testing.T) {
 }
 
 func TestARecoveredSuspectConfirmsAHolder(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		mute(t, c)
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		makeRecoveredSuspect(t, c)
 		occupy("holder", time.Minute, c.nodes[1:]...)
-		c.nodes[0].Set(caseKey, "leftover", time.Minute)
-		_, err := c.client.Acquire(t.Context(), caseKey, time.Minute, redlock.SkipHeld(), func(o *redlock.Options) { o.Attempts = 1 })
+		c.nodes[0].Set(lockName, "leftover", time.Minute)
+		_, err := c.client.Acquire(t.Context(), lockName, time.Minute, redlock.SkipHeld(), func(o *redlock.Options) { o.Attempts = 1 })
 		requireHeldBy(t, "holder", err)
 	})
 }
 
 func TestAContendedAttemptTurnsToARecoveredSuspectWhenAnotherNodeHangs(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.client = farClient(t, c.nodes, 0) // its nodes do not time their requests
-		mute(t, c)
+		makeRecoveredSuspect(t, c)
 		occupy("contender", 10*time.Millisecond, c.nodes[0])
 		c.nodes[1].Hang()
 		c.coversValidity(c.held(time.Minute))
@@ -316,16 +316,16 @@ func TestAContendedAttemptTurnsToARecoveredSuspectWhenAnotherNodeHangs(t *testin
 
 // The first attempts are lost to a contender and a young node, so the suspect's vote cannot matter.
 func TestAContenderDoesNotMakeARecoveredSuspectLookLikeAnOutage(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var contended atomic.Int32
 		c.client = c.interceptedClient(&redlock.Options{RestartGuard: guard, Polling: true}, func(i int, conn node.Node, r *node.Request) {
 			if i == 0 && r.Op == node.OpAcquire && contended.Add(-1) >= 0 {
 				occupy("contender", 0, c.nodes[0])
-				defer c.nodes[0].Delete(caseKey)
+				defer c.nodes[0].Delete(lockName)
 			}
 			conn.Send(r)
 		})
-		mute(t, c)
+		makeRecoveredSuspect(t, c)
 		c.nodes[1].Restart()
 		contended.Store(3)
 		c.held(guard)

@@ -48,7 +48,7 @@ func (l *healthLog) take() (told []string) {
 
 // A minority is broken; all goes well; and somebody hears of it before the next node
 // breaks.
-func TestABrokenMinorityIsToldOnceAndCanBeAskedFor(t *testing.T) {
+func TestAFailingMinorityIsTracedOnceAndShownByHealth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		conns := make([]node.Node, len(nodes))
@@ -113,7 +113,7 @@ func TestHealthOfNoClientIsEmpty(t *testing.T) {
 }
 
 func TestTheLatencyIsThatOfTheLatestAnswer(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].Slow(7 * time.Millisecond)
 		require.NoError(t, c.held(time.Minute).Release(t.Context()))
 		time.Sleep(time.Second)
@@ -128,7 +128,7 @@ func TestANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 		var log healthLog
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: log.trace()})
 		try := func() {
-			lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+			lock, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 			require.NoError(t, err)
 			require.NoError(t, lock.Release(t.Context()))
 			time.Sleep(3 * time.Second)
@@ -152,7 +152,7 @@ func TestANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 
 // A node that cannot be reached says so in two ways: it refuses, or takes longer to
 // connect than a command may. That is one trouble, not two that follow each other.
-func TestANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
+func TestAnUnreachableNodeWithAlternatingErrorsIsTracedOnce(t *testing.T) {
 	for _, c := range []struct {
 		first, then node.Answer
 		told        string
@@ -174,7 +174,7 @@ func TestANodeThatCannotBeReachedInTwoWaysIsToldOnce(t *testing.T) {
 			require.NoError(t, err)
 			defer client.Close()
 			for range 20 {
-				require.NoError(t, client.TryDo(t.Context(), caseKey, time.Minute, nothing))
+				require.NoError(t, client.TryDo(t.Context(), lockName, time.Minute, nothing))
 				time.Sleep(2 * time.Second)
 			}
 			require.Greater(t, sent.Load(), int32(10))
@@ -188,9 +188,9 @@ func TestHealthRecoversFromAnErrorToARareCommand(t *testing.T) {
 		redlock.NodeUp:     errors.New("LOADING Redis is loading the dataset in memory"),
 		redlock.NodeFaulty: node.ConfigError(errors.New("NOPERM this user has no permissions to run the 'pttl' command")),
 	} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			c.nodes[0].Answer(reply)
-			_, err := c.client.Look(t.Context(), caseKey)
+			_, err := c.client.Look(t.Context(), lockName)
 			require.NoError(t, err)
 			require.Equal(t, redlock.NodeFaulty, c.client.Health()[0].State)
 			c.nodes[0].Answer(nil)

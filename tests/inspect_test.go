@@ -16,9 +16,9 @@ import (
 )
 
 func TestLookNamesTheHolderAndTakesNothing(t *testing.T) {
-	inFieldCase(t, 5, &redlock.Options{Owner: "worker-1:77", KeyPrefix: "p:"}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, &redlock.Options{Owner: "worker-1:77", KeyPrefix: "p:"}, func(t *testing.T, c *fixture) {
 		other := redlocktest.NewClient(t, c.nodes, &redlock.Options{KeyPrefix: "p:"})
-		seen, err := other.Look(t.Context(), caseKey)
+		seen, err := other.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		assert.Empty(t, seen.Holdings)
 		_, held := seen.Holder()
@@ -28,7 +28,7 @@ func TestLookNamesTheHolderAndTakesNothing(t *testing.T) {
 		c.nodes[0].Forget()
 		time.Sleep(10 * time.Second)
 		before := c.nodes[1].Len()
-		seen, err = other.Look(t.Context(), caseKey)
+		seen, err = other.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		holder, held := seen.Holder()
 		require.True(t, held)
@@ -39,7 +39,7 @@ func TestLookNamesTheHolderAndTakesNothing(t *testing.T) {
 		assert.Equal(t, node.VoteAbsent, seen.Nodes[0].Vote)
 		assert.Equal(t, before, c.nodes[1].Len())
 
-		seen, err = c.client.Look(t.Context(), caseKey)
+		seen, err = c.client.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		assert.True(t, seen.Holdings[0].Own)
 		require.NoError(t, lock.Release(t.Context()))
@@ -47,12 +47,12 @@ func TestLookNamesTheHolderAndTakesNothing(t *testing.T) {
 }
 
 func TestLookTellsLeftoversFromAHolder(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		occupy("crashed", 40*time.Second, c.nodes[0])
-		c.nodes[1].Set(caseKey, "not ours\n", 0)
+		c.nodes[1].Set(lockName, "not ours\n", 0)
 		occupy("other", 10*time.Second, c.nodes[2])
 		occupy("other", 20*time.Second, c.nodes[3])
-		seen, err := c.client.Look(t.Context(), caseKey)
+		seen, err := c.client.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		_, held := seen.Holder()
 		assert.False(t, held)
@@ -65,7 +65,7 @@ func TestLookTellsLeftoversFromAHolder(t *testing.T) {
 		assert.Negative(t, seen.Holdings[2].Left)
 
 		occupy("other", 15*time.Second, c.nodes[4])
-		seen, err = c.client.Look(t.Context(), caseKey)
+		seen, err = c.client.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		holder, held := seen.Holder()
 		require.True(t, held)
@@ -74,10 +74,10 @@ func TestLookTellsLeftoversFromAHolder(t *testing.T) {
 }
 
 func TestLookSeesAMark(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{Owner: "w", MinHold: 30 * time.Second}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Owner: "w", MinHold: 30 * time.Second}, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.held(time.Minute).Release(t.Context()))
 		time.Sleep(time.Second)
-		seen, err := c.client.Look(t.Context(), caseKey)
+		seen, err := c.client.Look(t.Context(), lockName)
 		require.NoError(t, err)
 		holder, held := seen.Holder()
 		require.True(t, held)
@@ -91,13 +91,13 @@ func TestLookNeedsAQuorumAndIsBounded(t *testing.T) {
 	for name, fail := range faults {
 		for failed := range 6 {
 			t.Run(name, func(t *testing.T) {
-				inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 					for _, n := range c.nodes[:failed] {
 						fail(n)
 					}
 					var seen *redlock.LookResult
 					var err error
-					took := caseTakes(func() { seen, err = c.client.Look(t.Context(), caseKey) })
+					took := durationOf(func() { seen, err = c.client.Look(t.Context(), lockName) })
 					assert.LessOrEqual(t, took, 50*time.Millisecond+5*time.Second)
 					if failed <= 2 {
 						require.NoError(t, err)
@@ -113,20 +113,20 @@ func TestLookNeedsAQuorumAndIsBounded(t *testing.T) {
 }
 
 func TestLookRefusesWhatItCannotUse(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		_, err := c.client.Look(t.Context(), "")
 		require.ErrorIs(t, err, redlock.ErrInvalid)
-		_, err = (*redlock.Client)(nil).Look(t.Context(), caseKey)
+		_, err = (*redlock.Client)(nil).Look(t.Context(), lockName)
 		require.ErrorIs(t, err, redlock.ErrInvalid)
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		_, err = c.client.Look(ended, caseKey)
+		_, err = c.client.Look(ended, lockName)
 		require.ErrorIs(t, err, context.Canceled)
 		for _, n := range c.nodes {
 			require.Zero(t, n.Count(node.OpLook))
 		}
 		require.NoError(t, c.client.Close())
-		_, err = c.client.Look(t.Context(), caseKey)
+		_, err = c.client.Look(t.Context(), lockName)
 		require.ErrorIs(t, err, redlock.ErrClosed)
 	})
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // promptly is enough for a call to finish its round and send its deletes.
-const promptly = 2 * caseTimeout
+const promptly = 2 * nodeTimeout
 
 // effects are what an interruption may cause, according to the documentation.
 type effects struct {
@@ -67,7 +67,7 @@ var interruptions = map[string]interruption{
 	}},
 	"outer lock lost": {stops: true, effects: cancelEffects, prepare: func(c *stepCase) func() {
 		nodes := redlocktest.Nodes(1)
-		outer := caseLock(c.t, redlocktest.NewClient(c.t, nodes, nil), stepTTL)
+		outer := mustAcquire(c.t, redlocktest.NewClient(c.t, nodes, nil), stepTTL)
 		c.ctx, _ = outer.Context(c.ctx)
 		nodes[0].Forget()
 		return func() { _ = outer.Extend(ctx, stepTTL) }
@@ -96,7 +96,7 @@ var interruptions = map[string]interruption{
 // pause moves the client's clock into the stop margin of a new lock, which is then lost
 // although the nodes still have its keys.
 func (c *stepCase) pause() {
-	c.clock.Step(stepTTL - caseDrift(stepTTL) - stepMargin)
+	c.clock.Step(stepTTL - driftOf(stepTTL) - stepMargin)
 	_ = c.lock.Err() // do not wait for the timer
 }
 
@@ -129,7 +129,7 @@ func interruptEveryStep(t *testing.T, call stepCall, obstacle stepObstacle, how 
 			if call.setup != nil {
 				call.setup(c)
 			}
-			time.Sleep(caseTimeout) // so that the setup has no steps left
+			time.Sleep(nodeTimeout) // so that the setup has no steps left
 			obstacle.make(c)
 			reached = c.checkCall(call, obstacle, how) && c.count.Load() < stepLimit
 			c.checkAftermath()

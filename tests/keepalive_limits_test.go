@@ -38,7 +38,7 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 				if where == "call" {
 					opts = nil
 				}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 					start := time.Now()
 					stuck := func(ctx context.Context, lock *redlock.Lock) error { // a holder that never ends by itself
 						<-ctx.Done()
@@ -54,7 +54,7 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 						return nil
 					}
 					if where == "do" {
-						err := c.client.Do(t.Context(), caseKey, ttl, stuck)
+						err := c.client.Do(t.Context(), lockName, ttl, stuck)
 						requireClass(t, redlock.ErrLost, err)
 						assert.ErrorIs(t, err, redlock.ErrKeepAliveLimit)
 						return
@@ -75,9 +75,9 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 }
 
 // A cap that was raised is no reason for what happens later.
-func TestARaisedCapIsNotBlamed(t *testing.T) {
+func TestALossAfterACapWasRaisedIsNotAKeepAliveLimitError(t *testing.T) {
 	const ttl = 3 * time.Second
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(ttl)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
 		time.Sleep(2500 * time.Millisecond) // it is capped, and not lost yet
@@ -94,11 +94,11 @@ func TestARaisedCapIsNotBlamed(t *testing.T) {
 }
 
 // The TTL is the holder's, however much a cap cut off the last extension.
-func TestARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
+func TestRaisingACapRestoresTheFullTTL(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every, MaxHold: 57 * time.Second}))
 				time.Sleep(54 * time.Second)
@@ -114,8 +114,8 @@ func TestARaisedCapGivesTheWholeTTLAgain(t *testing.T) {
 }
 
 // A holder needs as long to stop, however much a cap cut off the last extension.
-func TestACapLeavesTheHolderItsTimeToStop(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestACapDoesNotShortenTheStopMargin(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(10 * time.Second)
 		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the second extension is for 2.5 s
 		require.NoError(t, lock.KeepAlive(caps))
@@ -126,11 +126,11 @@ func TestACapLeavesTheHolderItsTimeToStop(t *testing.T) {
 }
 
 // No cap, and an interval that is short against the TTL, or even its drift.
-func TestWithoutACapNothingIsCapped(t *testing.T) {
+func TestKeepAliveWithoutACapWorksAtAnyInterval(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, race.Stride * time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {
-			inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
 				time.Sleep(2 * ttl)
@@ -146,7 +146,7 @@ func TestCapRaisedDuringTheLastExtensionCounts(t *testing.T) {
 		"MaxCount": {{MaxCount: 1}, {MaxCount: 1000}},
 		"MaxHold":  {{MaxHold: 4 * time.Second}, {MaxHold: time.Hour}},
 	} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(3 * time.Second)
 			c.each(func(n *redlocktest.Node) { n.Slow(20 * time.Millisecond) })
 			require.NoError(t, lock.KeepAlive(caps[0]))
@@ -188,7 +188,7 @@ func TestMaxHoldCountsTheWaitForConnections(t *testing.T) {
 }
 
 func TestAFailedExtensionDoesNotCount(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(300 * time.Millisecond)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 100 * time.Millisecond, MaxCount: 1}))
 		time.Sleep(90 * time.Millisecond)
@@ -202,7 +202,7 @@ func TestAFailedExtensionDoesNotCount(t *testing.T) {
 
 // The longest durations are bounds that are never reached, or refused; none overflows.
 func TestLongestDurationsDoNotOverflow(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		time.Sleep(time.Hour) // the clock is far from its origin
 		lock := c.held(3 * time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: math.MaxInt64}))
@@ -218,7 +218,7 @@ func TestLongestDurationsDoNotOverflow(t *testing.T) {
 			"MinHold":         func(o *redlock.Options) { o.MinHold = math.MaxInt64 },
 			"KeepAlive.Every": func(o *redlock.Options) { o.KeepAlive.Every = math.MaxInt64 },
 		} {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, change)
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute, change)
 			requireClass(t, redlock.ErrInvalid, err)
 			assert.ErrorContains(t, err, field)
 		}
@@ -226,7 +226,7 @@ func TestLongestDurationsDoNotOverflow(t *testing.T) {
 			require.ErrorIs(t, o.Validate(), redlock.ErrInvalid)
 		}
 		assert.Equal(t, before, c.commands(), "nothing is sent")
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(math.MaxInt64))
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(math.MaxInt64))
 		require.NoError(t, err)
 	})
 }

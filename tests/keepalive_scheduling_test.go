@@ -19,7 +19,7 @@ import (
 
 // Locks that were acquired together are due together. Their extensions must not
 // all be sent at once: they would wait longer in queues than NodeTimeout.
-func TestManyLocksAreKeptAliveInTurns(t *testing.T) {
+func TestConcurrentRenewalsAreLimited(t *testing.T) {
 	const locks, limit = 3000 / race.Stride, 512
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -54,7 +54,7 @@ func TestManyLocksAreKeptAliveInTurns(t *testing.T) {
 }
 
 // Keep-alive that waits for its turn ends with the client.
-func TestLocksThatWaitForTheirTurnEndWithTheClient(t *testing.T) {
+func TestQueuedRenewalsEndWithTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)
@@ -77,9 +77,9 @@ func TestLocksThatWaitForTheirTurnEndWithTheClient(t *testing.T) {
 }
 
 // A deaf node never hears of the extensions of a crowd.
-type deaf struct{ node.Node }
+type extensionDropper struct{ node.Node }
 
-func (n deaf) Send(r *node.Request) {
+func (n extensionDropper) Send(r *node.Request) {
 	if r.Op != node.OpExtend || !strings.HasPrefix(r.Key, "crowd") {
 		n.Node.Send(r)
 	}
@@ -87,23 +87,23 @@ func (n deaf) Send(r *node.Request) {
 
 // The places that are kept free for urgent locks are free again after each of their extensions,
 // however many others wait.
-func TestUrgentLocksLeaveTheirPlacesToNobodyElse(t *testing.T) {
+func TestSlotsForUrgentRenewalsStayReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var nodes []node.Node
 		for _, n := range redlocktest.Nodes(3) {
-			nodes = append(nodes, deaf{n.Conn()})
+			nodes = append(nodes, extensionDropper{n.Conn()})
 		}
 		client, err := redlock.NewFrom(nodes, &redlock.Options{NodeTimeout: 2 * time.Second})
 		require.NoError(t, err)
 		defer client.Close()
-		const crowd, every = 900, 200 * time.Second
-		for i := range crowd {
+		const longLived, every = 900, 200 * time.Second
+		for i := range longLived {
 			lock, err := client.TryAcquire(t.Context(), fmt.Sprint("crowd ", i), 3*every)
 			require.NoError(t, err)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
 		}
 		time.Sleep(every - time.Millisecond)
-		short := caseLock(t, client, time.Second)
+		short := mustAcquire(t, client, time.Second)
 		require.NoError(t, short.KeepAlive(redlock.KeepAliveOptions{Every: 5 * time.Millisecond}))
 		time.Sleep(1900 * time.Millisecond) // the crowd's first extensions are still under way
 		require.NoError(t, short.Err())
@@ -113,9 +113,9 @@ func TestUrgentLocksLeaveTheirPlacesToNobodyElse(t *testing.T) {
 // Locks that have long to live, whose extensions are not answered, do not make one wait
 // that has not.
 func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{NodeTimeout: 700 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
-		const crowd = 600
-		for i := range crowd {
+	withFixture(t, 3, &redlock.Options{NodeTimeout: 700 * time.Millisecond}, func(t *testing.T, c *fixture) {
+		const longLived = 600
+		for i := range longLived {
 			lock, err := c.client.TryAcquire(t.Context(), fmt.Sprint("crowd ", i), 30*time.Second)
 			require.NoError(t, err)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
@@ -127,14 +127,14 @@ func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1_000_000) })
 		time.Sleep(10 * time.Millisecond)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
-		require.Zero(t, c.extended(caseKey))
+		require.Zero(t, c.extended(lockName))
 		time.Sleep(1500 * time.Millisecond)
 		require.NoError(t, short.Err(), "it was kept alive")
 	})
 }
 
 // extended returns how many extensions of a key arrived at the first node.
-func (c *fieldCase) extended(key string) (count int) {
+func (c *fixture) extended(key string) (count int) {
 	for _, r := range c.nodes[0].Commands() {
 		if r.Op == node.OpExtend && r.Key == key {
 			count++
@@ -144,7 +144,7 @@ func (c *fieldCase) extended(key string) (count int) {
 }
 
 // Twenty thousand extensions take longer than this lock has left, and it is the last to ask.
-func TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst(t *testing.T) {
+func TestTheLockThatExpiresFirstIsRenewedFirst(t *testing.T) {
 	const locks = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)

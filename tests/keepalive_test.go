@@ -19,7 +19,7 @@ import (
 
 func TestNothingIsExtendedAfterRelease(t *testing.T) {
 	const rounds = 500
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		random := rand.New(rand.NewPCG(26, 0))
 		upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d) + 1)) }
 		released := make(map[string]time.Time, rounds)
@@ -29,7 +29,7 @@ func TestNothingIsExtendedAfterRelease(t *testing.T) {
 			if i%4 == 0 {
 				time.AfterFunc(upTo(2*time.Millisecond), cancel)
 			}
-			lock, err := c.client.Acquire(ctx, caseKey, 300*time.Millisecond)
+			lock, err := c.client.Acquire(ctx, lockName, 300*time.Millisecond)
 			if err == nil {
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 5 * time.Millisecond}))
 				time.Sleep(upTo(60 * time.Millisecond))
@@ -57,17 +57,17 @@ func TestNothingIsExtendedAfterRelease(t *testing.T) {
 }
 
 func TestAFailedExtensionIsTriedAgainInTime(t *testing.T) {
-	for name, fault := range hiccups {
+	for name, fault := range transientFaults {
 		t.Run(name, func(t *testing.T) {
-			var trace caseTrace
-			inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+			var trace traceLog
+			withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 				lock := c.held(3 * time.Second)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 500 * time.Millisecond}))
 				for range 3 {
 					time.Sleep(550 * time.Millisecond)
 					c.each(fault.make)
 					time.Sleep(900 * time.Millisecond)
-					c.each(fault.mend)
+					c.each(fault.end)
 					time.Sleep(1550 * time.Millisecond)
 				}
 				assert.NoError(t, lock.Err())
@@ -83,16 +83,16 @@ func TestAFailedExtensionIsTriedAgainInTime(t *testing.T) {
 
 // Waiting a whole interval after a failure would be too late.
 func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
-	for name, fault := range hiccups {
+	for name, fault := range transientFaults {
 		t.Run(name, func(t *testing.T) {
-			var trace caseTrace
-			inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+			var trace traceLog
+			withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 				lock := c.held(3 * time.Second)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 2 * time.Second}))
 				time.Sleep(1900 * time.Millisecond)
 				c.each(fault.make)
 				time.Sleep(300 * time.Millisecond)
-				c.each(fault.mend)
+				c.each(fault.end)
 				time.Sleep(time.Minute)
 				assert.NoError(t, lock.Err())
 				assert.Positive(t, trace.failedExtensions(), "or the fault did nothing")
@@ -102,8 +102,8 @@ func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
 }
 
 // Acquire's least wait is not that of extensions.
-func TestExtensionsAreTriedAgainSoonWhateverAcquireWaits(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{RetryMin: 2 * time.Second}, func(t *testing.T, c *fieldCase) {
+func TestRetryMinDoesNotDelayTheRetryOfAnExtension(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{RetryMin: 2 * time.Second}, func(t *testing.T, c *fixture) {
 		lock := c.held(6 * time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 4 * time.Second}))
 		time.Sleep(4*time.Second - 10*time.Millisecond)
@@ -118,29 +118,29 @@ func TestExtensionsAreTriedAgainSoonWhateverAcquireWaits(t *testing.T) {
 
 func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
 	const ttl = 3 * time.Second
-	for name, lose := range map[string]func(c *fieldCase, lock *redlock.Lock){
-		"nodes down": func(c *fieldCase, _ *redlock.Lock) {
+	for name, lose := range map[string]func(c *fixture, lock *redlock.Lock){
+		"nodes down": func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Down)
 			time.Sleep(2 * ttl)
 			c.each((*redlocktest.Node).Up)
 		},
-		"nodes hung": func(c *fieldCase, _ *redlock.Lock) {
+		"nodes hung": func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Hang)
 			time.Sleep(2 * ttl)
 			c.each((*redlocktest.Node).Resume)
 		},
-		"nodes forgot": func(c *fieldCase, _ *redlock.Lock) {
+		"nodes forgot": func(c *fixture, _ *redlock.Lock) {
 			c.each((*redlocktest.Node).Forget)
 			time.Sleep(ttl / 2)
 		},
-		"a cap": func(c *fieldCase, lock *redlock.Lock) {
+		"a cap": func(c *fixture, lock *redlock.Lock) {
 			require.NoError(c.t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
 			time.Sleep(2 * ttl)
 		},
 	} {
 		for _, released := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					first := c.held(ttl)
 					require.NoError(t, first.KeepAlive(redlock.KeepAliveOptions{}))
 					lose(c, first)
@@ -148,7 +148,7 @@ func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
 					if released {
 						requireClass(t, redlock.ErrLost, first.Release(t.Context()))
 					}
-					second, err := c.client.Acquire(t.Context(), caseKey, ttl)
+					second, err := c.client.Acquire(t.Context(), lockName, ttl)
 					require.NoError(t, err)
 					require.NoError(t, second.KeepAlive(redlock.KeepAliveOptions{}))
 					time.Sleep(5 * ttl)
@@ -161,12 +161,12 @@ func TestTheLockAfterALostOneIsKeptAlive(t *testing.T) {
 	}
 }
 
-func TestKeepAliveOutlivesExtensionsByHand(t *testing.T) {
+func TestKeepAliveContinuesAfterManualExtensions(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, by := range []time.Duration{time.Second, 10 * time.Second, ttl, 5 * time.Minute} {
-		for name, at := range map[string]time.Duration{"between": time.Second, "at the same time": ttl/3 - caseDrift(ttl)} {
+		for name, at := range map[string]time.Duration{"between": time.Second, "at the same time": ttl/3 - driftOf(ttl)} {
 			t.Run(fmt.Sprint(by, " ", name), func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					lock := c.held(ttl)
 					require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 					time.Sleep(at)
@@ -183,7 +183,7 @@ func TestKeepAliveOutlivesExtensionsByHand(t *testing.T) {
 // An interval that the TTL of an extension by hand has no room for.
 func TestKeepAliveFitsItselfToAShorterTTL(t *testing.T) {
 	const ttl = 30 * time.Second
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(ttl)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 26 * time.Second}))
 		time.Sleep(25500 * time.Millisecond)
@@ -196,9 +196,9 @@ func TestKeepAliveFitsItselfToAShorterTTL(t *testing.T) {
 func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
 	const ttl = 3 * time.Second
 	for _, every := range []time.Duration{2668 * time.Millisecond, ttl, time.Hour} {
-		inFieldCase(t, 3, &redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: every}}, func(t *testing.T, c *fieldCase) {
-			requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), caseKey, ttl, mustNotRun))
-			requireClass(t, redlock.ErrInvalid, c.client.TryDo(t.Context(), caseKey, ttl, mustNotRun))
+		withFixture(t, 3, &redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: every}}, func(t *testing.T, c *fixture) {
+			requireClass(t, redlock.ErrInvalid, c.client.Do(t.Context(), lockName, ttl, mustNotRun))
+			requireClass(t, redlock.ErrInvalid, c.client.TryDo(t.Context(), lockName, ttl, mustNotRun))
 			assert.Zero(t, c.commands())
 
 			lock := c.held(ttl)
@@ -213,7 +213,7 @@ func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
 }
 
 // The default interval leaves room for tries whatever the margins are.
-func TestDefaultKeepAliveKeepsToItsOwnRule(t *testing.T) {
+func TestTheDefaultKeepAliveIntervalFitsAnyMarginAndDrift(t *testing.T) {
 	for _, o := range []*redlock.Options{
 		nil,
 		{StopMargin: 20 * time.Second},
@@ -221,7 +221,7 @@ func TestDefaultKeepAliveKeepsToItsOwnRule(t *testing.T) {
 		{Drift: &redlock.Drift{Factor: 0.57}},
 		{Drift: &redlock.Drift{Factor: 0.8}},
 	} {
-		inFieldCase(t, 3, o, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, o, func(t *testing.T, c *fixture) {
 			lock := c.held(30 * time.Second)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 			time.Sleep(5 * time.Minute)
@@ -231,8 +231,8 @@ func TestDefaultKeepAliveKeepsToItsOwnRule(t *testing.T) {
 	}
 }
 
-func TestKeepAliveWithoutRoomIsRefused(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{StopMargin: 900 * time.Millisecond, Drift: &redlock.Drift{Fixed: 99 * time.Millisecond}}, func(t *testing.T, c *fieldCase) {
+func TestKeepAliveIsRefusedIfMarginAndDriftUseUpTheTTL(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{StopMargin: 900 * time.Millisecond, Drift: &redlock.Drift{Fixed: 99 * time.Millisecond}}, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		err := lock.KeepAlive(redlock.KeepAliveOptions{})
 		requireClass(t, redlock.ErrInvalid, err)
@@ -240,7 +240,7 @@ func TestKeepAliveWithoutRoomIsRefused(t *testing.T) {
 		require.NoError(t, lock.Err())
 		require.NoError(t, lock.Release(t.Context()))
 		before := c.commands()
-		err = c.client.Do(t.Context(), caseKey, time.Second, nothing)
+		err = c.client.Do(t.Context(), lockName, time.Second, nothing)
 		requireClass(t, redlock.ErrInvalid, err)
 		assert.Equal(t, before, c.commands(), "nothing is sent")
 	})

@@ -26,7 +26,7 @@ import (
 
 func TestNamesLeaveNoKeys(t *testing.T) {
 	const names = 10_000 / race.Stride
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		touched := map[string]bool{}
 		for i := range names {
 			name := fmt.Sprintf("settle:%06d", i)
@@ -50,7 +50,7 @@ func TestNamesLeaveNoKeys(t *testing.T) {
 
 func TestWithFencingAllNamesShareOneKey(t *testing.T) {
 	const names = 10_000 / race.Stride
-	inFieldCase(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 		for i := range names {
 			lock, err := c.client.TryAcquire(t.Context(), fmt.Sprintf("settle:%06d", i), 10*time.Second)
 			require.NoError(t, err)
@@ -93,12 +93,12 @@ func TestNamesLeaveNothingInTheClient(t *testing.T) {
 }
 
 // A register is a node that notes the token of every attempt.
-type register struct {
+type tokenRecorder struct {
 	node.Node
 	tokens []string
 }
 
-func (n *register) Send(r *node.Request) {
+func (n *tokenRecorder) Send(r *node.Request) {
 	if r.Op == node.OpAcquire {
 		token, _, _ := strings.Cut(r.Value, "/")
 		n.tokens = append(n.tokens, token)
@@ -108,11 +108,11 @@ func (n *register) Send(r *node.Request) {
 
 // Each attempt is made on two of three nodes, of which one refuses now and then;
 // now one of them forgets everything, now two.
-func TestNoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
+func TestTokensAreUniqueAndUnordered(t *testing.T) {
 	const attempts = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		first := &register{Node: nodes[0]}
+		first := &tokenRecorder{Node: nodes[0]}
 		client, err := redlock.NewFrom([]node.Node{first, nodes[1], nodes[2]}, nil)
 		require.NoError(t, err)
 		defer client.Close()
@@ -130,7 +130,7 @@ func TestNoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
 			if i%4 == 0 {
 				other.Answer(errors.New("OOM command not allowed"))
 			}
-			lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+			lock, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 			if err != nil {
 				failed++
 			} else {
@@ -162,14 +162,14 @@ func TestNoTokenComesTwiceAndTokensAreNotOrdered(t *testing.T) {
 func TestEveryAttemptHasATokenOfItsOwn(t *testing.T) {
 	const goroutines = 60
 	opts := &redlock.Options{Owner: "one and the same", Polling: true, RetryMin: time.Millisecond, RetryMax: 5 * time.Millisecond}
-	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 		clients := []*redlock.Client{c.client, redlocktest.NewClient(t, c.nodes, opts)}
 		c.each(func(n *redlocktest.Node) { n.Slow(100 * time.Microsecond) })
 		var holders, grants atomic.Int32
 		var all sync.WaitGroup
 		for i := range goroutines {
 			all.Go(func() {
-				lock, err := clients[i%2].Acquire(t.Context(), caseKey, time.Minute)
+				lock, err := clients[i%2].Acquire(t.Context(), lockName, time.Minute)
 				if !assert.NoError(t, err) {
 					return
 				}

@@ -27,7 +27,7 @@ func TestEveryAcquisitionStartsAfresh(t *testing.T) {
 		"run out": func(t *testing.T, lock *redlock.Lock) { time.Sleep(2 * ttl) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				first := c.held(ttl)
 				require.NoError(t, first.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
 				time.Sleep(ttl / 2)
@@ -35,7 +35,7 @@ func TestEveryAcquisitionStartsAfresh(t *testing.T) {
 				was := first.Err()
 				second := c.held(ttl)
 				assert.NotEqual(t, first.Token(), second.Token())
-				assert.Equal(t, ttl-caseDrift(ttl), second.Remaining())
+				assert.Equal(t, ttl-driftOf(ttl), second.Remaining())
 				assertDone(t, false, second.Done())
 				require.NoError(t, second.KeepAlive(redlock.KeepAliveOptions{}))
 				time.Sleep(10 * ttl)
@@ -49,8 +49,8 @@ func TestEveryAcquisitionStartsAfresh(t *testing.T) {
 	}
 }
 
-func TestALockBelongsToNoGoroutine(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestALockCanBeUsedFromAnyGoroutine(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		const ttl = time.Second
 		c.each(func(n *redlocktest.Node) { n.Slow(time.Millisecond) })
 		first, second := make(chan *redlock.Lock), make(chan *redlock.Lock)
@@ -71,7 +71,7 @@ func TestALockBelongsToNoGoroutine(t *testing.T) {
 		for range 20 {
 			all.Go(func() { assert.NoError(t, lock.Extend(t.Context(), ttl)) })
 			all.Go(func() { assert.Positive(t, lock.Remaining()) })
-			all.Go(func() { assert.Contains(t, lock.String(), caseKey) })
+			all.Go(func() { assert.Contains(t, lock.String(), lockName) })
 			all.Go(func() { assert.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{})) })
 			all.Go(func() {
 				_, cancel := lock.Context(t.Context())

@@ -22,7 +22,7 @@ var fiveBatches = slices.Sorted(slices.Values(numberedNames(4*redlock.MaxNames +
 
 func TestAHeldNameStopsALargeSetAfterItsBatch(t *testing.T) {
 	for _, held := range []int{0, redlock.MaxNames - 1, redlock.MaxNames, len(fiveBatches) - 1} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			c.block(fiveBatches[held])
 			_, err := c.client.TryAcquireAll(ctx, fiveBatches, time.Minute)
 			assert.Equal(t, fiveBatches[held], requireQuorumError(t, redlock.ErrHeld, err).Name)
@@ -36,7 +36,7 @@ func TestAHeldNameStopsALargeSetAfterItsBatch(t *testing.T) {
 
 func TestALargeSetWaitsWithOnlyEarlierNamesUntilItIsCancelled(t *testing.T) {
 	const held = 250
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.block(fiveBatches[held])
 		waiting, cancel := context.WithCancel(ctx)
 		time.AfterFunc(2*time.Minute, func() {
@@ -51,7 +51,7 @@ func TestALargeSetWaitsWithOnlyEarlierNamesUntilItIsCancelled(t *testing.T) {
 }
 
 func TestANameLostFromAnEarlierBatchIsAcquiredAgain(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		blocker := c.block(fiveBatches[250])
 		time.AfterFunc(time.Second, func() { c.each(func(n *redlocktest.Node) { n.Delete(fiveBatches[150]) }) })
 		time.AfterFunc(15*time.Second, func() { assert.NoError(t, blocker.Release(ctx)) })
@@ -67,7 +67,7 @@ func TestANameLostFromAnEarlierBatchIsAcquiredAgain(t *testing.T) {
 func TestAllNamesOfASetShareTheLossGuardsDelays(t *testing.T) {
 	// After a flush, the name that fails first is retried first, and then all other names.
 	for flushes, limit := range []time.Duration{guard * 3 / 2, guard * 5 / 2} {
-		withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		withBareQuorum(t, func(t *testing.T, c *fixture) {
 			if flushes > 0 {
 				time.AfterFunc(time.Second, c.nodes[0].Forget)
 			}
@@ -79,18 +79,18 @@ func TestAllNamesOfASetShareTheLossGuardsDelays(t *testing.T) {
 
 func TestALargeSetIsExtendedInBatchesExceptInAnOutage(t *testing.T) {
 	const roundTrip, timeout = time.Millisecond, 50 * time.Millisecond
-	inFieldCase(t, 1, &redlock.Options{NodeTimeout: timeout}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, &redlock.Options{NodeTimeout: timeout}, func(t *testing.T, c *fixture) {
 		set, err := c.client.AcquireAll(ctx, fiveBatches, time.Minute)
 		require.NoError(t, err)
 		c.nodes[0].Slow(roundTrip)
-		assert.Equal(t, 5*roundTrip, caseTakes(func() { require.NoError(t, set.Extend(ctx, time.Minute)) }))
+		assert.Equal(t, 5*roundTrip, durationOf(func() { require.NoError(t, set.Extend(ctx, time.Minute)) }))
 		c.nodes[0].Hang()
-		assert.Equal(t, 2*timeout, caseTakes(func() { requireClass(t, redlock.ErrNoQuorum, set.Extend(ctx, time.Minute)) }))
+		assert.Equal(t, 2*timeout, durationOf(func() { requireClass(t, redlock.ErrNoQuorum, set.Extend(ctx, time.Minute)) }))
 	})
 }
 
 func TestShutdownWaitsForTheWholeReleaseOfALargeSet(t *testing.T) {
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		set, err := c.client.AcquireAll(ctx, fiveBatches, time.Minute)
 		require.NoError(t, err)
 		c.nodes[0].Slow(time.Millisecond)
@@ -102,7 +102,7 @@ func TestShutdownWaitsForTheWholeReleaseOfALargeSet(t *testing.T) {
 }
 
 func TestNoNameOfASetIsReentrant(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.client.DoAll(ctx, fiveBatches, time.Minute, func(ctx context.Context, _ *redlock.LockSet) error {
 			for _, name := range fiveBatches {
 				_, err := c.client.TryAcquire(ctx, name, time.Minute)
@@ -115,7 +115,7 @@ func TestNoNameOfASetIsReentrant(t *testing.T) {
 }
 
 // countPresent counts the keys of names on all nodes.
-func (c *fieldCase) countPresent(names []string) (count int) {
+func (c *fixture) countPresent(names []string) (count int) {
 	for _, n := range c.nodes {
 		for _, name := range names {
 			if _, _, ok := n.Get(name); ok {

@@ -22,13 +22,13 @@ import (
 func TestFreeNamesTakeOneRoundTrip(t *testing.T) {
 	const roundTrip = 10 * time.Millisecond
 	for _, count := range []int{1, 10, redlock.MaxNames} {
-		inFieldCase(t, 5, &redlock.Options{Fencing: true}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 5, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
 			began := time.Now()
 			set, err := c.client.AcquireAll(ctx, numberedNames(count), time.Minute)
 			require.NoError(t, err)
 			assert.Equal(t, roundTrip, time.Since(began))
-			assert.Equal(t, roundTrip, caseTakes(func() { require.NoError(t, set.Release(ctx)) }))
+			assert.Equal(t, roundTrip, durationOf(func() { require.NoError(t, set.Release(ctx)) }))
 			assert.Equal(t, 2*5*count, c.commands())
 			c.clean(0)
 		})
@@ -36,7 +36,7 @@ func TestFreeNamesTakeOneRoundTrip(t *testing.T) {
 }
 
 func TestASetHoldsEachNameOnceWithItsOwnFence(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 		names := []string{"c", "a", "c", "b"}
 		set, err := c.client.TryAcquireAll(ctx, names, time.Minute)
 		require.NoError(t, err)
@@ -71,7 +71,7 @@ func TestAFailedSetLeavesNoKeyAndNoMarker(t *testing.T) {
 			},
 		} {
 			t.Run(form+" "+held, func(t *testing.T) {
-				inFieldCase(t, 3, &redlock.Options{MinHold: time.Hour}, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, &redlock.Options{MinHold: time.Hour}, func(t *testing.T, c *fixture) {
 					c.block(held)
 					began := time.Now()
 					_, err := acquire(c.client)
@@ -85,8 +85,8 @@ func TestAFailedSetLeavesNoKeyAndNoMarker(t *testing.T) {
 }
 
 func TestHoldLimitsCountFromWhenTheSetWasComplete(t *testing.T) {
-	afterWaiting := func(t *testing.T, opts *redlock.Options, test func(t *testing.T, c *fieldCase, set *redlock.LockSet)) {
-		inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+	afterWaiting := func(t *testing.T, opts *redlock.Options, test func(t *testing.T, c *fixture, set *redlock.LockSet)) {
+		withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 			blocker, result := c.block("b"), c.awaitABC(ctx)
 			time.Sleep(30 * time.Minute)
 			require.NoError(t, blocker.Release(ctx))
@@ -95,13 +95,13 @@ func TestHoldLimitsCountFromWhenTheSetWasComplete(t *testing.T) {
 			test(t, c, set)
 		})
 	}
-	afterWaiting(t, &redlock.Options{MinHold: time.Minute}, func(t *testing.T, c *fieldCase, set *redlock.LockSet) {
+	afterWaiting(t, &redlock.Options{MinHold: time.Minute}, func(t *testing.T, c *fixture, set *redlock.LockSet) {
 		require.NoError(t, set.Release(ctx))
 		time.Sleep(time.Minute - time.Millisecond)
 		assert.Equal(t, abc, c.present())
 		c.clean(time.Millisecond)
 	})
-	afterWaiting(t, nil, func(t *testing.T, c *fieldCase, set *redlock.LockSet) {
+	afterWaiting(t, nil, func(t *testing.T, c *fixture, set *redlock.LockSet) {
 		require.NoError(t, set.KeepAlive(redlock.KeepAliveOptions{MaxHold: math.MaxInt64}))
 		time.Sleep(10 * time.Second)
 		require.NoError(t, set.KeepAlive(redlock.KeepAliveOptions{MaxHold: time.Minute}))
@@ -114,7 +114,7 @@ func TestHoldLimitsCountFromWhenTheSetWasComplete(t *testing.T) {
 
 func TestLosingOneNameEndsTheWholeRun(t *testing.T) {
 	for _, lost := range abc {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			err := c.client.DoAll(ctx, abc, 3*time.Second, func(ctx context.Context, set *redlock.LockSet) error {
 				time.Sleep(time.Minute)
 				require.NoError(t, set.Err(), "kept alive")
@@ -132,7 +132,7 @@ func TestLosingOneNameEndsTheWholeRun(t *testing.T) {
 }
 
 func TestExtendAndReleaseOfASetCanBeRetried(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var failing atomic.Bool
 		client := c.interceptedClient(nil, func(_ int, conn node.Node, r *node.Request) {
 			if failing.Load() && r.Key == "b" {
@@ -154,7 +154,7 @@ func TestExtendAndReleaseOfASetCanBeRetried(t *testing.T) {
 }
 
 func TestInvalidSetsSendNothing(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		under, cancel := c.held(time.Minute).Context(ctx)
 		defer cancel()
 		for want, names := range map[string][]string{
@@ -162,7 +162,7 @@ func TestInvalidSetsSendNothing(t *testing.T) {
 			"10001 distinct names, want 1 to 10000": numberedNames(10_001),
 			"name of 0 bytes":                       {"a", ""},
 			"reserved":                              {"a", "b" + node.QueueSuffix},
-			"not reentrant":                         {"a", caseKey},
+			"not reentrant":                         {"a", lockName},
 		} {
 			_, err := c.client.AcquireAll(under, names, time.Minute)
 			requireClass(t, redlock.ErrInvalid, err)

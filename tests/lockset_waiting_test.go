@@ -20,7 +20,7 @@ import (
 )
 
 func TestTheWaitLimitReportsTheHolderThatTheFirstTrySaw(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.block("a")
 		c.each(func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) })
 		_, err := c.client.AcquireAll(ctx, abc, time.Minute, redlock.WaitAtMost(25*time.Millisecond))
@@ -30,7 +30,7 @@ func TestTheWaitLimitReportsTheHolderThatTheFirstTrySaw(t *testing.T) {
 
 func TestAWaiterKeepsOnlyEarlierNamesAlive(t *testing.T) {
 	limited := &redlock.Options{KeepAlive: redlock.KeepAliveOptions{MaxHold: 5 * time.Second, MaxCount: 2}}
-	inFieldCase(t, 3, limited, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, limited, func(t *testing.T, c *fixture) {
 		blocker, result := c.block("b"), c.awaitABC(ctx)
 		time.Sleep(time.Minute + 900*time.Millisecond)
 		assert.Equal(t, []string{"a", "b"}, c.present())
@@ -38,7 +38,7 @@ func TestAWaiterKeepsOnlyEarlierNamesAlive(t *testing.T) {
 		require.NoError(t, blocker.Release(ctx))
 		set, err := result()
 		require.NoError(t, err)
-		assert.Equal(t, 3*time.Second-caseDrift(3*time.Second), set.Remaining(), "a was extended at the end")
+		assert.Equal(t, 3*time.Second-driftOf(3*time.Second), set.Remaining(), "a was extended at the end")
 
 		time.Sleep(3 * time.Second)
 		requireClass(t, redlock.ErrLost, set.Lock("a").Err())
@@ -47,7 +47,7 @@ func TestAWaiterKeepsOnlyEarlierNamesAlive(t *testing.T) {
 }
 
 func TestANameLostDuringTheWaitIsAcquiredAgain(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		first, result := c.block("b"), c.awaitABC(ctx)
 		c.each(func(n *redlocktest.Node) { n.Delete("a") })
 		second := c.block("a")
@@ -65,7 +65,7 @@ func TestANameLostDuringTheWaitIsAcquiredAgain(t *testing.T) {
 
 func TestASetThatKeepsLosingANameGivesUpWithoutErrLost(t *testing.T) {
 	for attempts, wantLosses := range map[int]int32{0: 1, 3: 3} { // 0 stands for TryAcquireAll
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			var losses atomic.Int32
 			client := c.interceptedClient(&redlock.Options{Attempts: attempts, WaitLimit: time.Hour}, func(i int, conn node.Node, r *node.Request) {
 				if r.Key != "b" || r.Op != node.OpAcquire {
@@ -93,7 +93,7 @@ func TestASetThatKeepsLosingANameGivesUpWithoutErrLost(t *testing.T) {
 }
 
 func TestASetDoesNotWaitForARenewalInProgress(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.client = c.interceptedClient(&redlock.Options{KeepAlive: redlock.KeepAliveOptions{Every: 10 * time.Millisecond}},
 			func(_ int, conn node.Node, r *node.Request) {
 				if r.Op == node.OpExtend {
@@ -106,7 +106,7 @@ func TestASetDoesNotWaitForARenewalInProgress(t *testing.T) {
 		time.Sleep(20 * time.Millisecond)
 		c.orderHandoffs()
 		require.NoError(t, blocker.Release(ctx))
-		assert.Less(t, caseTakes(func() {
+		assert.Less(t, durationOf(func() {
 			_, err := result()
 			require.NoError(t, err)
 		}), instant)
@@ -116,7 +116,7 @@ func TestASetDoesNotWaitForARenewalInProgress(t *testing.T) {
 
 func TestAnInterruptedWaitReleasesItsNames(t *testing.T) {
 	opts := &redlock.Options{MinHold: time.Hour, ReleaseOnShutdown: true}
-	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 		c.block("c")
 		cancelled, cancel := context.WithCancel(ctx)
 		result := c.awaitABC(cancelled)
@@ -135,7 +135,7 @@ func TestAnInterruptedWaitReleasesItsNames(t *testing.T) {
 }
 
 func TestASetWaitsThroughAnOutage(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
 		_, err := c.client.TryAcquireAll(ctx, abc, time.Minute)
 		requireClass(t, redlock.ErrNoQuorum, err)
@@ -149,7 +149,7 @@ func TestASetWaitsThroughAnOutage(t *testing.T) {
 }
 
 func TestOneOfTwoCallersThatSplitTheNamesGetsThemAll(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var group errgroup.Group
 		var ran atomic.Int32
 		for _, fast := range []string{"a", "b"} {
@@ -174,7 +174,7 @@ func TestOneOfTwoCallersThatSplitTheNamesGetsThemAll(t *testing.T) {
 
 func TestOverlappingSetsInAnyOrderNeitherDeadlockNorOverlap(t *testing.T) {
 	for seed := range uint64(10) {
-		inFieldCase(t, 3, &redlock.Options{Polling: seed%2 == 1}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{Polling: seed%2 == 1}, func(t *testing.T, c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(time.Millisecond) })
 			limited, cancel := context.WithTimeout(ctx, 10*time.Minute)
 			defer cancel()
@@ -212,7 +212,7 @@ func TestOverlappingSetsInAnyOrderNeitherDeadlockNorOverlap(t *testing.T) {
 
 func TestCallersOfABusySetQueueForItsFirstNameOnly(t *testing.T) {
 	const callers, turns, count = 4, 50, 10
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each(func(n *redlocktest.Node) { n.Slow(time.Millisecond) })
 		var group errgroup.Group
 		for i := range callers {
@@ -234,10 +234,10 @@ func TestCallersOfABusySetQueueForItsFirstNameOnly(t *testing.T) {
 }
 
 func TestALockSetNamesTheUnconfirmedHolderOfALaterName(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("gone", time.Minute, c.nodes[0])
 		c.nodes[1].Down()
-		_, err := c.client.TryAcquireAll(t.Context(), []string{"a", caseKey}, time.Minute)
+		_, err := c.client.TryAcquireAll(t.Context(), []string{"a", lockName}, time.Minute)
 		assert.True(t, requireQuorumError(t, redlock.ErrHeld, err).Unconfirmed)
 	})
 }

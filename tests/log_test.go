@@ -37,7 +37,7 @@ func logged(t *testing.T, level slog.Level, without string) string {
 	return b.String()
 }
 
-func TestALogTellsTheStoryWithoutDetails(t *testing.T) {
+func TestTheInfoLogHasOnlyTheMainEvents(t *testing.T) {
 	assert.Equal(t, strings.TrimLeft(`
 level=INFO msg="lock acquired" elapsed=4ms
 level=INFO msg="lock released" held=25s least_remaining=19.69s
@@ -66,7 +66,7 @@ level=INFO msg="lock released" held=0s least_remaining=982ms
 `, "\n"), logged(t, slog.LevelInfo, ""))
 }
 
-func TestADetailedLogHasEveryFunctionOfTheTrace(t *testing.T) {
+func TestTheDebugLogCoversEveryTraceHook(t *testing.T) {
 	lines := strings.Count(logged(t, slog.LevelDebug, ""), "\n")
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[redlock.Trace]()) {
 		if f.Name == "Lost" || f.Name == "Suspect" {

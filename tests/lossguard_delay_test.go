@@ -21,7 +21,7 @@ import (
 )
 
 func TestOneOfThreeSimultaneousCallersIsDelayedAndTheOthersAreRefused(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		began := time.Now()
 		var attempts []<-chan acquired
 		for i := range 3 {
@@ -45,7 +45,7 @@ func TestADelayEndsWhenTheMissingNodeVotes(t *testing.T) {
 	} {
 		for _, canSwap := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, " swap ", canSwap), func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					client := c.interceptedClient(&redlock.Options{LossGuard: guard, RestartGuard: guard}, func(_ int, conn node.Node, r *node.Request) {
 						if !canSwap && r.Op >= node.OpQueue {
 							r.Answer(node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported})
@@ -54,7 +54,7 @@ func TestADelayEndsWhenTheMissingNodeVotes(t *testing.T) {
 						conn.Send(r)
 					})
 					time.AfterFunc(500*time.Millisecond, fault(c.nodes[2]))
-					took := caseTakes(func() { assert.Equal(t, 3, c.holding(caseLock(t, client, guard))) })
+					took := durationOf(func() { assert.Equal(t, 3, c.holding(mustAcquire(t, client, guard))) })
 					assert.Less(t, took, 3*time.Second)
 				})
 			})
@@ -63,12 +63,12 @@ func TestADelayEndsWhenTheMissingNodeVotes(t *testing.T) {
 }
 
 func TestADelayTakesTheMissingNodeFromItsQueue(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		defer all.Wait()
 		defer cancel()
-		caseLock(t, c.client(t, nil), time.Second)
+		mustAcquire(t, c.client(t, nil), time.Second)
 		for i := range 32 {
 			c.queue(ctx, t, &all, i, c.client(t, &redlock.Options{LossGuard: time.Minute}), 0)
 		}
@@ -76,30 +76,30 @@ func TestADelayTakesTheMissingNodeFromItsQueue(t *testing.T) {
 		queueNode := c.nodes[c.lead()]
 		for _, n := range c.nodes {
 			if n != queueNode {
-				n.Delete(caseKey)
+				n.Delete(lockName)
 			}
 		}
-		_, left, _ := queueNode.Get(caseKey)
-		assert.Less(t, caseTakes(func() { caseLock(t, c.client(t, lossGuarded()), guard) }), left+caseTimeout)
+		_, left, _ := queueNode.Get(lockName)
+		assert.Less(t, durationOf(func() { mustAcquire(t, c.client(t, lossGuarded()), guard) }), left+nodeTimeout)
 	})
 }
 
 func TestAnInterruptedDelayLeavesNothingBehind(t *testing.T) {
 	for _, how := range []string{"cancel", "limit", "shutdown"} {
-		for _, names := range [][]string{nil, {"a", caseKey}} {
-			inFieldCase(t, 3, &redlock.Options{LossGuard: guard, WaitLimit: 2 * time.Second}, func(t *testing.T, c *fieldCase) {
+		for _, names := range [][]string{nil, {"a", lockName}} {
+			withFixture(t, 3, &redlock.Options{LossGuard: guard, WaitLimit: 2 * time.Second}, func(t *testing.T, c *fixture) {
 				occupy("forever", 0, c.nodes[2])
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				attempt := inBackground(func() (*redlock.Lock, error) {
 					if names == nil {
-						return c.client.Acquire(ctx, caseKey, guard)
+						return c.client.Acquire(ctx, lockName, guard)
 					}
 					_, err := c.client.AcquireAll(ctx, names, guard)
 					return nil, err
 				})
 				time.Sleep(time.Second)
-				require.Len(t, c.nodes[2].Waiting(caseKey), 1)
+				require.Len(t, c.nodes[2].Waiting(lockName), 1)
 
 				want := redlock.ErrNoQuorum
 				switch how {
@@ -109,9 +109,9 @@ func TestAnInterruptedDelayLeavesNothingBehind(t *testing.T) {
 					want = redlock.ErrClosed
 					require.NoError(t, c.client.Shutdown(t.Context()))
 				}
-				assert.LessOrEqual(t, caseTakes(func() { requireClass(t, want, (<-attempt).err) }), time.Second)
+				assert.LessOrEqual(t, durationOf(func() { requireClass(t, want, (<-attempt).err) }), time.Second)
 				synctest.Wait()
-				assert.Empty(t, c.nodes[2].Waiting(caseKey), how)
+				assert.Empty(t, c.nodes[2].Waiting(lockName), how)
 				assert.Equal(t, 1, keys(c.nodes), how)
 			})
 		}
@@ -119,7 +119,7 @@ func TestAnInterruptedDelayLeavesNothingBehind(t *testing.T) {
 }
 
 func TestTheErrorOfADelayNamesTheMissingNode(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		require.EqualError(t, (<-startAttempt(t, c.client, redlock.WaitAtMost(time.Second))).err,
 			`redlock: acquire "settle:2026-06-30": no quorum of nodes to end the loss guard's delay: `+
 				`gave up after the wait limit of 1s (2 of 3 nodes said yes, need 3); node-3: connection refused`)
@@ -127,7 +127,7 @@ func TestTheErrorOfADelayNamesTheMissingNode(t *testing.T) {
 }
 
 func TestADelayedJobRunsInEveryPeriod(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		call := []redlock.CallOption{redlock.SkipHeld(), redlock.WaitAtMost(time.Second), redlock.HoldAtLeast(45 * time.Second)}
 		job := func() error { return c.client.Do(t.Context(), "a", guard, nothing, call...) }
 		setJob := func() error {
@@ -144,47 +144,47 @@ func TestADelayedJobRunsInEveryPeriod(t *testing.T) {
 }
 
 func TestAJobWhoseDelayFailsAfterTheWaitLimitReportsWhy(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		time.AfterFunc(2*time.Second, c.nodes[0].Forget)
-		err := c.client.Do(t.Context(), caseKey, guard, mustNotRun, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
+		err := c.client.Do(t.Context(), lockName, guard, mustNotRun, redlock.SkipHeld(), redlock.WaitAtMost(time.Second))
 		assert.Equal(t, node.VoteAbsent, requireQuorumError(t, redlock.ErrNoQuorum, err).Nodes[0].Vote)
 		assert.ErrorContains(t, err, "1 of 3 nodes said yes")
 	})
 }
 
 func TestWaitingForAHungNodeDoesNotUseUpAShortTTL(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{LossGuard: caseTimeout}, func(_ *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{LossGuard: nodeTimeout}, func(_ *testing.T, c *fixture) {
 		c.nodes[2].Hang()
-		c.coversValidity(c.held(caseTimeout))
+		c.coversValidity(c.held(nodeTimeout))
 	})
 }
 
 func TestWithoutSkipHeldMinHoldCountsFromTheEndOfADelay(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
-		require.NoError(t, c.client.Do(t.Context(), caseKey, guard, nothing, redlock.HoldAtLeast(time.Minute)))
-		_, left, _ := c.nodes[0].Get(caseKey)
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
+		require.NoError(t, c.client.Do(t.Context(), lockName, guard, nothing, redlock.HoldAtLeast(time.Minute)))
+		_, left, _ := c.nodes[0].Get(lockName)
 		assert.Equal(t, time.Minute, left)
 	})
 }
 
 func TestDelayedAttemptsDoNotBlockOtherAttempts(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		var all sync.WaitGroup
 		for _, name := range numberedNames(600) {
 			all.Go(func() { assert.NoError(t, c.client.TryDo(t.Context(), name, guard, nothing)) })
 		}
-		assert.Equal(t, guardWindow, caseTakes(all.Wait))
+		assert.Equal(t, guardWindow, durationOf(all.Wait))
 	})
 }
 
 func TestASetThatLacksANameGivesUpItsDelayedNamesAtOnce(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		outcomes := make(chan string, 2)
 		client := redlocktest.NewClient(t, c.nodes, &redlock.Options{LossGuard: guard, Trace: &redlock.Trace{
 			AcquireDone: func(_ context.Context, i redlock.AcquireDoneInfo) { outcomes <- redlock.Outcome(i.Err) },
 		}})
 		c.block("a")
-		assert.Zero(t, caseTakes(func() {
+		assert.Zero(t, durationOf(func() {
 			_, err := client.TryAcquireAll(t.Context(), []string{"a", "b"}, guard)
 			requireClass(t, redlock.ErrHeld, err)
 		}))
@@ -194,7 +194,7 @@ func TestASetThatLacksANameGivesUpItsDelayedNamesAtOnce(t *testing.T) {
 }
 
 func TestASetWhoseDelayFailsWaitsWithoutItsLaterNames(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		first := c.block("a")
 		result := c.awaitABC(t.Context())
 		require.NoError(t, first.Release(t.Context()))
@@ -213,7 +213,7 @@ func TestASetWhoseDelayFailsWaitsWithoutItsLaterNames(t *testing.T) {
 
 func TestTryAcquireAllRetriesAFailedDelayAsOftenAsTryAcquire(t *testing.T) {
 	for flushes, want := range map[int]error{7: nil, 8: redlock.ErrNoQuorum} {
-		withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		withBareQuorum(t, func(t *testing.T, c *fixture) {
 			for i := range flushes {
 				time.AfterFunc(time.Duration(i+1)*10*time.Second, c.nodes[0].Forget)
 			}
@@ -239,7 +239,7 @@ func TestAcquireAllGivesUpOnFailingDelaysWhenAcquireDoes(t *testing.T) {
 					return err
 				},
 			} {
-				withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+				withBareQuorum(t, func(t *testing.T, c *fixture) {
 					defer time.Sleep(guard) // for the last outage
 					client := redlocktest.NewClient(t, c.nodes, &redlock.Options{LossGuard: guard, Trace: &redlock.Trace{
 						Delayed: func(context.Context, redlock.DelayedInfo) { delays[i].Add(1); go fail(c.nodes[0]) },
@@ -255,7 +255,7 @@ func TestAcquireAllGivesUpOnFailingDelaysWhenAcquireDoes(t *testing.T) {
 
 func TestTheLossGuardAddsNoCommandsOnHealthyNodes(t *testing.T) {
 	for _, count := range []int{3, 5} {
-		inFieldCase(t, count, lossGuarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, lossGuarded(), func(t *testing.T, c *fixture) {
 			for i, n := range c.nodes {
 				n.Slow(time.Duration(i+1) * time.Millisecond)
 			}
@@ -268,25 +268,25 @@ func TestTheLossGuardAddsNoCommandsOnHealthyNodes(t *testing.T) {
 
 func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
 	measure := func(lossGuard time.Duration) (commands float64, longest time.Duration) {
-		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 			random := rand.New(rand.NewPCG(1, 1))
 			var all sync.WaitGroup
 			for i := range 32 {
 				var conns []node.Node
 				for _, n := range c.nodes { // so unequal that a waiter often outruns a delete
-					conns = append(conns, far{n.Conn(), time.Duration(random.Int64N(int64(8 * way)))})
+					conns = append(conns, far{n.Conn(), time.Duration(random.Int64N(int64(8 * oneWay)))})
 				}
 				client, err := redlock.NewFrom(conns, &redlock.Options{LossGuard: lossGuard})
 				require.NoError(t, err)
 				t.Cleanup(func() { _ = client.Close() })
 				all.Go(func() {
 					for range 20 {
-						c.take(t.Context(), t, i, client, 8*way) // an earlier release would withdraw commands in transit
+						c.take(t.Context(), t, i, client, 8*oneWay) // an earlier release would withdraw commands in transit
 					}
 				})
 			}
 			all.Wait()
-			c.nothingLeft(t)
+			c.assertNothingLeft(t)
 			commands, longest = c.commands()/float64(c.grants()), c.longest
 		})
 		t.Logf("guard %v: %.2f commands per grant and node, longest wait %v", lossGuard, commands, longest)

@@ -22,27 +22,27 @@ func lossGuarded() *redlock.Options { return &redlock.Options{LossGuard: guard} 
 func withoutLossGuard(o *redlock.Options) { o.LossGuard = 0 }
 
 // withBareQuorum runs test with a guarded client of three nodes, of which the last is down.
-func withBareQuorum(t *testing.T, test func(t *testing.T, c *fieldCase)) {
+func withBareQuorum(t *testing.T, test func(t *testing.T, c *fixture)) {
 	t.Helper()
-	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, lossGuarded(), func(t *testing.T, c *fixture) {
 		c.nodes[2].Down()
 		test(t, c)
 	})
 }
 
 func startAttempt(t *testing.T, client *redlock.Client, call ...redlock.CallOption) <-chan acquired {
-	return inBackground(func() (*redlock.Lock, error) { return client.TryAcquire(t.Context(), caseKey, guard, call...) })
+	return inBackground(func() (*redlock.Lock, error) { return client.TryAcquire(t.Context(), lockName, guard, call...) })
 }
 
 func TestOnlyTheLossGuardSurvivesAFlushOfTheSharedNode(t *testing.T) {
 	for _, count := range []int{3, 5, 7} {
-		inFieldCase(t, count, lossGuarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, lossGuarded(), func(t *testing.T, c *fixture) {
 			occupy("leftover", time.Millisecond, c.nodes[count/2+1:]...)
-			holder := caseLock(t, c.contender("holder"), guard)
+			holder := mustAcquire(t, c.contender("holder"), guard)
 			time.Sleep(2 * time.Millisecond)
 			c.nodes[count/2].Forget()
 
-			unguarded := caseLock(t, c.contender("unguarded"), guard)
+			unguarded := mustAcquire(t, c.contender("unguarded"), guard)
 			require.NoError(t, holder.Err(), "both clients hold the lock")
 			require.NoError(t, unguarded.Release(t.Context()))
 
@@ -65,13 +65,13 @@ func TestTheLossGuardDelaysOnlyABareQuorum(t *testing.T) {
 			"foreign key": func(n *redlocktest.Node) { occupy("forever", 0, n) },
 		} {
 			t.Run(fmt.Sprintf("%d of %d %s", tc.faulty, tc.nodes, name), func(t *testing.T) {
-				inFieldCase(t, tc.nodes, lossGuarded(), func(t *testing.T, c *fieldCase) {
+				withFixture(t, tc.nodes, lossGuarded(), func(t *testing.T, c *fixture) {
 					for _, n := range c.nodes[:tc.faulty] {
 						fault(n)
 					}
-					took := caseTakes(func() { c.coversValidity(c.held(guard / 10)) })
+					took := durationOf(func() { c.coversValidity(c.held(guard / 10)) })
 					assert.GreaterOrEqual(t, took, tc.delay)
-					assert.LessOrEqual(t, took, tc.delay+min(tc.delay, caseTimeout))
+					assert.LessOrEqual(t, took, tc.delay+min(tc.delay, nodeTimeout))
 				})
 			})
 		}
@@ -80,34 +80,34 @@ func TestTheLossGuardDelaysOnlyABareQuorum(t *testing.T) {
 
 func TestEveryPathToALockObeysTheLossGuard(t *testing.T) {
 	afterRelease := func(t *testing.T, holder, waiter *redlock.Client) error {
-		lock, err := holder.Acquire(t.Context(), caseKey, guard, withoutLossGuard)
+		lock, err := holder.Acquire(t.Context(), lockName, guard, withoutLossGuard)
 		require.NoError(t, err)
 		got := startWaiter(t, waiter)
 		require.NoError(t, lock.Release(t.Context()))
 		return (<-got).err
 	}
-	for name, acquire := range map[string]func(*testing.T, *fieldCase) error{
-		"queue":   func(t *testing.T, c *fieldCase) error { return afterRelease(t, c.contender("holder"), c.client) },
-		"handoff": func(t *testing.T, c *fieldCase) error { return afterRelease(t, c.client, c.client) },
-		"lead":    func(t *testing.T, c *fieldCase) error { return c.client.Lead(t.Context(), caseKey, guard, nothing) },
-		"set": func(t *testing.T, c *fieldCase) error {
+	for name, acquire := range map[string]func(*testing.T, *fixture) error{
+		"queue":   func(t *testing.T, c *fixture) error { return afterRelease(t, c.contender("holder"), c.client) },
+		"handoff": func(t *testing.T, c *fixture) error { return afterRelease(t, c.client, c.client) },
+		"lead":    func(t *testing.T, c *fixture) error { return c.client.Lead(t.Context(), lockName, guard, nothing) },
+		"set": func(t *testing.T, c *fixture) error {
 			_, err := c.client.AcquireAll(t.Context(), numberedNames(10), guard)
 			return err
 		},
-		"resume": func(t *testing.T, c *fieldCase) error {
-			ticket := detach(t, caseLock(t, c.contender("holder"), guard))
+		"resume": func(t *testing.T, c *fixture) error {
+			ticket := detach(t, mustAcquire(t, c.contender("holder"), guard))
 			_, err := c.client.Resume(t.Context(), ticket, guard, redlock.WaitAtMost(time.Second))
 			return err
 		},
 	} {
 		for _, fencing := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, " fencing ", fencing), func(t *testing.T) {
-				inFieldCase(t, 3, &redlock.Options{LossGuard: guard, Fencing: fencing}, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, &redlock.Options{LossGuard: guard, Fencing: fencing}, func(t *testing.T, c *fixture) {
 					c.nodes[2].Down()
 					c.orderHandoffs()
 					began := time.Now()
 					require.NoError(t, acquire(t, c))
-					assert.WithinRange(t, time.Now(), began.Add(guardWindow), began.Add(guardWindow+caseTimeout))
+					assert.WithinRange(t, time.Now(), began.Add(guardWindow), began.Add(guardWindow+nodeTimeout))
 				})
 			})
 		}
@@ -116,7 +116,7 @@ func TestEveryPathToALockObeysTheLossGuard(t *testing.T) {
 
 func TestADelayCountsFromTheArrivalOfTheVotes(t *testing.T) {
 	const late = 10 * time.Second
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		client := c.interceptedClient(lossGuarded(), func(_ int, conn node.Node, r *node.Request) {
 			if r.Op == node.OpAcquire {
 				sendLate(conn, r, late)
@@ -124,19 +124,19 @@ func TestADelayCountsFromTheArrivalOfTheVotes(t *testing.T) {
 			}
 			conn.Send(r)
 		})
-		assert.Equal(t, late+guardWindow, caseTakes(func() { caseLock(t, client, guard) }))
+		assert.Equal(t, late+guardWindow, durationOf(func() { mustAcquire(t, client, guard) }))
 	})
 }
 
 func TestADelayStartsOverIfAVoterRestartsWithTheKey(t *testing.T) {
-	inFieldCase(t, 5, bothGuards(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, bothGuards(), func(t *testing.T, c *fixture) {
 		occupy("leftover", 4*time.Second, c.nodes[3:]...)
 		attempt := startWaiter(t, c.client)
-		value, left, _ := c.nodes[0].Get(caseKey)
+		value, left, _ := c.nodes[0].Get(lockName)
 		c.nodes[0].Restart()
-		c.nodes[0].Set(caseKey, value, left)
+		c.nodes[0].Set(lockName, value, left)
 
-		assert.Less(t, caseTakes(func() {
+		assert.Less(t, durationOf(func() {
 			got := <-attempt
 			require.NoError(t, got.err)
 			assert.NotContains(t, value, got.lock.Token())
@@ -145,23 +145,23 @@ func TestADelayStartsOverIfAVoterRestartsWithTheKey(t *testing.T) {
 }
 
 func TestADelayStartsOverIfAVoterLosesTheKey(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
 		attempt := startAttempt(t, c.client)
 		time.Sleep(guard / 2)
 		c.nodes[0].Forget()
-		took := caseTakes(func() { require.NoError(t, (<-attempt).err) })
+		took := durationOf(func() { require.NoError(t, (<-attempt).err) })
 		assert.GreaterOrEqual(t, took, guardWindow)
 		assert.Less(t, took, guardWindow+guard/3)
 	})
 }
 
 func TestADelayEndsWithAConfirmationByEveryVoter(t *testing.T) {
-	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, lossGuarded(), func(t *testing.T, c *fixture) {
 		occupy("leftover", guard*2, c.nodes[2])
 		attempt := startAttempt(t, c.client, func(o *redlock.Options) { o.Polling = true })
 		time.Sleep(guardWindow - 10*time.Millisecond)
 
-		c.nodes[2].Delete(caseKey)
+		c.nodes[2].Delete(lockName)
 		c.nodes[1].DeliverLate(1, 5*time.Millisecond)
 		rival := startAttempt(t, c.contender("rival"))
 		c.nodes[1].Forget()
@@ -172,7 +172,7 @@ func TestADelayEndsWithAConfirmationByEveryVoter(t *testing.T) {
 
 func TestADelaySurvivesAnOutageOnlyWithinItsValidity(t *testing.T) {
 	for outage, want := range map[time.Duration]error{guard * 8 / 10: nil, guard * 95 / 100: redlock.ErrNoQuorum} {
-		withBareQuorum(t, func(t *testing.T, c *fieldCase) {
+		withBareQuorum(t, func(t *testing.T, c *fixture) {
 			attempt := startAttempt(t, c.client, func(o *redlock.Options) { o.StopMargin = guard / 10 })
 			c.nodes[0].Down()
 			time.Sleep(outage)
@@ -183,7 +183,7 @@ func TestADelaySurvivesAnOutageOnlyWithinItsValidity(t *testing.T) {
 }
 
 func TestADelayStartsOverWithAnotherQuorumIfAVoterHangs(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		var first atomic.Pointer[string]
 		client := c.interceptedClient(lossGuarded(), func(i int, conn node.Node, r *node.Request) {
 			first.CompareAndSwap(nil, &r.Value)
@@ -197,13 +197,13 @@ func TestADelayStartsOverWithAnotherQuorumIfAVoterHangs(t *testing.T) {
 		})
 		c.nodes[4].Hang()
 		time.AfterFunc(time.Second, c.nodes[3].Hang)
-		assert.Equal(t, 3, c.holding(caseLock(t, client, guard)))
+		assert.Equal(t, 3, c.holding(mustAcquire(t, client, guard)))
 	})
 }
 
 func TestAFailedDelayUsesUpATicket(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
-		ticket := detach(t, caseLock(t, c.contender("holder"), guard))
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
+		ticket := detach(t, mustAcquire(t, c.contender("holder"), guard))
 		time.AfterFunc(time.Second, c.nodes[0].Down)
 		_, err := c.client.Resume(t.Context(), ticket, guard)
 		require.ErrorIs(t, err, redlock.ErrLost)
@@ -212,8 +212,8 @@ func TestAFailedDelayUsesUpATicket(t *testing.T) {
 }
 
 func TestTheLossGuardRejectsWhatItCannotProtect(t *testing.T) {
-	inFieldCase(t, 3, lossGuarded(), func(t *testing.T, c *fieldCase) {
-		_, tooLong := c.client.TryAcquire(t.Context(), caseKey, guard+time.Millisecond)
+	withFixture(t, 3, lossGuarded(), func(t *testing.T, c *fixture) {
+		_, tooLong := c.client.TryAcquire(t.Context(), lockName, guard+time.Millisecond)
 		_, oneNode := redlock.NewFrom([]node.Node{c.nodes[0].Conn()}, lossGuarded())
 		oneNodeCall := <-startAttempt(t, redlocktest.New(t, 1), func(o *redlock.Options) { o.LossGuard = guard })
 		for _, err := range []error{

@@ -46,7 +46,7 @@ func nodesAheadOfTheClock(count int) []*redlocktest.Node {
 
 // partitionedClient returns a client whose requests to node i fail unless reaches(i) is true.
 func partitionedClient(t *testing.T, list []*redlocktest.Node, opts redlock.Options, reaches func(i int) bool) *redlock.Client {
-	c := &fieldCase{t: t, nodes: list}
+	c := &fixture{t: t, nodes: list}
 	return c.interceptedClient(&opts, func(i int, conn node.Node, r *node.Request) {
 		if reaches(i) {
 			conn.Send(r)
@@ -109,7 +109,7 @@ func contendAcrossLists(t *testing.T, seed uint64, opts redlock.Options, lists [
 	for random := rand.New(rand.NewPCG(seed, 4)); opts.RestartGuard > 0 && ctx.Err() == nil; {
 		time.Sleep(time.Duration(random.Int64N(int64(4 * listTTL))))
 		i := random.IntN(len(lists[1]))
-		counter := reached(lists[1])[i]
+		counter := counters(lists[1])[i]
 		lists[1][i].Restart()
 		raise(lists[1][i], counter)
 	}

@@ -22,9 +22,9 @@ const minHold = time.Second
 
 // The job is over in 5 ms, and the other servers' timers are 20 and 40 ms late.
 func TestAShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		runs := 0
-		var trace caseTrace
+		var trace traceLog
 		hooks := trace.hooks()
 		var released []error
 		hooks.Released = func(_ context.Context, i redlock.ReleasedInfo) { released = append(released, i.Err) }
@@ -33,7 +33,7 @@ func TestAShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
 		}
 		server := func(owner string) error {
 			client := redlocktest.NewClient(t, c.nodes, &redlock.Options{Owner: owner, MinHold: minHold, Trace: hooks})
-			return client.TryDo(t.Context(), caseKey, 30*time.Second, func(context.Context, *redlock.Lock) error {
+			return client.TryDo(t.Context(), lockName, 30*time.Second, func(context.Context, *redlock.Lock) error {
 				runs++
 				time.Sleep(5 * time.Millisecond)
 				return nil
@@ -56,8 +56,8 @@ func TestAShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
 	})
 }
 
-func TestTheMinimumCountsFromTheAcquisition(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
+func TestMinHoldCountsFromTheAcquisition(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		other := c.contender("other")
 		for _, held := range []time.Duration{0, 400 * time.Millisecond, minHold, 2 * minHold} {
 			acquired := time.Now()
@@ -67,7 +67,7 @@ func TestTheMinimumCountsFromTheAcquisition(t *testing.T) {
 			requireClass(t, redlock.ErrReleased, lock.Err())
 			requireClass(t, redlock.ErrReleased, lock.Release(t.Context()))
 			requireClass(t, redlock.ErrReleased, lock.Extend(t.Context(), time.Minute))
-			next, err := other.Acquire(t.Context(), caseKey, time.Minute)
+			next, err := other.Acquire(t.Context(), lockName, time.Minute)
 			require.NoError(t, err)
 			assert.GreaterOrEqual(t, time.Since(acquired), minHold)
 			assert.Less(t, time.Since(acquired), max(held, minHold)+100*time.Millisecond)
@@ -79,13 +79,13 @@ func TestTheMinimumCountsFromTheAcquisition(t *testing.T) {
 
 // A release that has to be repeated leaves the mark that it has left.
 func TestARepeatedReleaseLeavesTheMark(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
 		require.NoError(t, lock.Release(t.Context()), "the mark that it finds is nobody's key")
 		c.each(func(n *redlocktest.Node) {
-			value, left, ok := n.Get(caseKey)
+			value, left, ok := n.Get(lockName)
 			assert.True(t, ok)
 			assert.Equal(t, lock.Token(), value[:40])
 			assert.True(t, strings.HasSuffix(value, " (finished)"), value)
@@ -99,14 +99,14 @@ func TestARepeatedReleaseLeavesTheMark(t *testing.T) {
 // A minority that is away does not matter; what the client hunts there is the key, never
 // a mark.
 func TestAQuorumOfMarksIsEnough(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{MinHold: 10 * minHold}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{MinHold: 10 * minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)
 		c.nodes[0].Hang()
 		require.NoError(t, lock.Release(t.Context()))
 		time.Sleep(minHold)
 		c.nodes[0].Resume()
 		time.Sleep(minHold)
-		_, err := c.contender("other").TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err := c.contender("other").TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrHeld, err)
 		time.Sleep(10 * minHold)
 		c.clean(time.Second)
@@ -115,18 +115,18 @@ func TestAQuorumOfMarksIsEnough(t *testing.T) {
 
 // What failed leaves no mark.
 func TestAFailedAttemptLeavesNoMark(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		occupy("holder", time.Hour, c.nodes[:2]...)
-		_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrHeld, err)
 		assert.Zero(t, c.nodes[2].Len())
 	})
 }
 
-func TestAnInvalidMinimumIsRefused(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAnInvalidMinHoldIsRefused(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, hold := range []time.Duration{-1, math.MaxInt64} {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(hold))
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.HoldAtLeast(hold))
 			requireClass(t, redlock.ErrInvalid, err)
 			assert.ErrorContains(t, err, "MinHold")
 		}
@@ -134,14 +134,14 @@ func TestAnInvalidMinimumIsRefused(t *testing.T) {
 	})
 }
 
-func TestTheMinimumMayExceedTheTTL(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestMinHoldMayExceedTheTTL(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		const hold = 2700 * time.Millisecond
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, 2*time.Second, redlock.HoldAtLeast(hold))
+		lock, err := c.client.TryAcquire(t.Context(), lockName, 2*time.Second, redlock.HoldAtLeast(hold))
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
 		time.Sleep(hold - time.Millisecond)
-		_, err = c.contender("other").TryAcquire(t.Context(), caseKey, time.Second)
+		_, err = c.contender("other").TryAcquire(t.Context(), lockName, time.Second)
 		requireClass(t, redlock.ErrHeld, err)
 		c.clean(time.Millisecond)
 	})
@@ -149,9 +149,9 @@ func TestTheMinimumMayExceedTheTTL(t *testing.T) {
 
 // The minimum is one of the acquisition: an extension may be shorter, as the last one
 // before a cap is.
-func TestTheMinimumDoesNotBoundExtensions(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, 9*time.Second, redlock.HoldAtLeast(9*time.Second))
+func TestMinHoldDoesNotBoundExtensions(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		lock, err := c.client.TryAcquire(t.Context(), lockName, 9*time.Second, redlock.HoldAtLeast(9*time.Second))
 		require.NoError(t, err)
 		require.NoError(t, lock.Extend(t.Context(), time.Second))
 		require.NoError(t, lock.Extend(t.Context(), 9*time.Second))
@@ -172,7 +172,7 @@ func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 		"after the hold":     {outage: 2 * time.Minute, free: 2 * time.Minute, shutdown: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, &redlock.Options{MinHold: time.Minute}, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &redlock.Options{MinHold: time.Minute}, func(t *testing.T, c *fixture) {
 				lock := c.held(time.Hour)
 				c.each((*redlocktest.Node).Down)
 				began := time.Now()
@@ -183,7 +183,7 @@ func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 					require.NoError(t, c.client.Shutdown(t.Context()))
 				}
 
-				_, err := c.contender("next").Acquire(t.Context(), caseKey, time.Minute)
+				_, err := c.contender("next").Acquire(t.Context(), lockName, time.Minute)
 				require.NoError(t, err)
 				assert.WithinRange(t, time.Now(), began.Add(test.free), began.Add(test.free+time.Second))
 			})
@@ -192,8 +192,8 @@ func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 }
 
 // Servers keep time in milliseconds, and refuse a key that is to live for none.
-func TestALockWhoseMinimumIsAllButOverLeavesNoMark(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fieldCase) {
+func TestLessThanAMillisecondOfMinHoldLeavesNoMark(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)
 		time.Sleep(minHold - time.Microsecond)
 		require.NoError(t, lock.Release(t.Context()))
@@ -205,9 +205,9 @@ func TestALockWhoseMinimumIsAllButOverLeavesNoMark(t *testing.T) {
 func TestAnOwnerIsNeverReadAsAMarker(t *testing.T) {
 	longest := strings.Repeat("x", redlock.MaxOwner-len(node.MarkSuffix)) + node.MarkSuffix
 	for _, owner := range []string{"job (finished)", "job (finished) ", "job (finished) (finished)", "job ", longest} {
-		inFieldCase(t, 3, &redlock.Options{Owner: owner, MinHold: time.Second}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{Owner: owner, MinHold: time.Second}, func(t *testing.T, c *fixture) {
 			look := func() string {
-				found, err := c.contender("other").Look(t.Context(), caseKey)
+				found, err := c.contender("other").Look(t.Context(), lockName)
 				require.NoError(t, err)
 				holder, _ := found.Holder()
 				return fmt.Sprintf("%q %v", holder.Owner, holder.Finished)

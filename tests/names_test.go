@@ -19,19 +19,19 @@ import (
 
 func TestThePrefixIsPartOfEveryKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
+		c := &fixture{t: t, nodes: redlocktest.Nodes(3)}
 		locks := map[string]*redlock.Lock{}
 		for _, prefix := range []string{"", "a:", "b:", "{a}:", "\x00"} {
 			c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{KeyPrefix: prefix})
 			locks[prefix] = c.held(time.Minute)
 		}
 		for prefix, lock := range locks {
-			assert.Equal(t, caseKey, lock.Name())
-			c.nodes[0].Delete(prefix + caseKey) // to be healed
+			assert.Equal(t, lockName, lock.Name())
+			c.nodes[0].Delete(prefix + lockName) // to be healed
 			require.NoError(t, lock.Extend(t.Context(), time.Hour))
 			c.nodes[2].Hang() // to be hunted
 			require.NoError(t, lock.Release(t.Context()))
-			time.Sleep(2 * caseTimeout)
+			time.Sleep(2 * nodeTimeout)
 			c.nodes[2].Resume()
 		}
 		c.clean(time.Second)
@@ -39,7 +39,7 @@ func TestThePrefixIsPartOfEveryKey(t *testing.T) {
 		for _, n := range c.nodes {
 			for _, r := range n.Commands() {
 				ops[r.Op]++
-				prefix, rest, ok := strings.Cut(r.Key, caseKey)
+				prefix, rest, ok := strings.Cut(r.Key, lockName)
 				assert.True(t, ok && rest == "" && strings.HasPrefix(r.Value, locks[prefix].Token()), "%v %q", r.Op, r.Key)
 			}
 		}
@@ -68,7 +68,7 @@ func TestANameMayHaveAnyBytes(t *testing.T) {
 	for _, b := range every {
 		names = append(names, string([]byte{b, b}))
 	}
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		locks := map[string]*redlock.Lock{}
 		for _, name := range names {
 			lock, err := c.client.TryAcquire(t.Context(), name, time.Minute)
@@ -90,9 +90,9 @@ func TestANameMayHaveAnyBytes(t *testing.T) {
 }
 
 func TestANameThatIsEmptyOrTooLongIsRefused(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, name := range []string{
-			"", strings.Repeat("n", redlock.MaxName+1), strings.Repeat("n", 1<<20), caseKey + " (waiting)",
+			"", strings.Repeat("n", redlock.MaxName+1), strings.Repeat("n", 1<<20), lockName + " (waiting)",
 		} {
 			_, tried := c.client.TryAcquire(t.Context(), name, time.Minute)
 			_, waited := c.client.Acquire(t.Context(), name, time.Minute)

@@ -19,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestTheOptionsOfTheCallerAreHis(t *testing.T) {
+func TestNewDoesNotModifyTheCallersOptions(t *testing.T) {
 	given := &redis.Options{Addr: "127.0.0.1:1", MaxRetries: 3, ReadTimeout: time.Hour, PoolSize: 7}
 	before := *given
 	opts := &redlock.Options{Drift: &redlock.Drift{Factor: 0.1}}
@@ -40,9 +40,9 @@ func TestOptionsAreCopied(t *testing.T) {
 		nodes := redlocktest.Nodes(1)
 		client := redlocktest.NewClient(t, nodes, opts)
 		opts.KeyPrefix, opts.Drift.Factor = "b:", 0.9
-		lock := caseLock(t, client, time.Minute)
+		lock := mustAcquire(t, client, time.Minute)
 		assert.Equal(t, 54*time.Second, lock.Remaining())
-		_, _, ok := nodes[0].Get("a:" + caseKey)
+		_, _, ok := nodes[0].Get("a:" + lockName)
 		assert.True(t, ok)
 	})
 }
@@ -54,7 +54,7 @@ func TestTheTraceOfTheOptionsIsCopied(t *testing.T) {
 		trace := &redlock.Trace{Attempt: func(context.Context, redlock.AttemptInfo) { told++ }}
 		client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Trace: trace})
 		trace.Attempt = func(context.Context, redlock.AttemptInfo) { assert.Fail(t, "changed afterwards") }
-		lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
 		assert.Equal(t, 1, told)
@@ -81,8 +81,8 @@ func TestDriftOutsideOfItsRangeIsRefusedAtConstruction(t *testing.T) {
 
 // One program has a short lock and a long one, one that it waits for and one that it
 // does not, over one set of connections.
-func TestSettingsAreThoseOfTheCall(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{Owner: "all"}, func(t *testing.T, c *fieldCase) {
+func TestCallOptionsApplyToOneCall(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{Owner: "all"}, func(t *testing.T, c *fixture) {
 		short, err := c.client.TryAcquire(t.Context(), "short", 200*time.Millisecond, func(o *redlock.Options) {
 			o.NodeTimeout, o.StopMargin, o.Owner = 5*time.Millisecond, 10*time.Millisecond, "short"
 		})
@@ -96,8 +96,8 @@ func TestSettingsAreThoseOfTheCall(t *testing.T) {
 		assert.Equal(t, long.Token()+"/all", value)
 
 		c.each((*redlocktest.Node).Hang)
-		assert.Equal(t, 5*time.Millisecond, caseTakes(func() { requireClass(t, redlock.ErrNoQuorum, short.Extend(t.Context(), time.Second)) }))
-		assert.Equal(t, caseTimeout, caseTakes(func() { requireClass(t, redlock.ErrNoQuorum, long.Extend(t.Context(), time.Hour)) }))
+		assert.Equal(t, 5*time.Millisecond, durationOf(func() { requireClass(t, redlock.ErrNoQuorum, short.Extend(t.Context(), time.Second)) }))
+		assert.Equal(t, nodeTimeout, durationOf(func() { requireClass(t, redlock.ErrNoQuorum, long.Extend(t.Context(), time.Hour)) }))
 		c.each((*redlocktest.Node).Resume)
 
 		before := c.commands()
@@ -119,26 +119,26 @@ func TestSettingsAreThoseOfTheCall(t *testing.T) {
 }
 
 func TestARoundTakesTheNodeTimeoutOfTheCall(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.client.Connect(t.Context()))
 		c.each(func(n *redlocktest.Node) { n.Slow(time.Second) })
-		const own = caseTimeout / 2
-		require.Equal(t, own, caseTakes(func() {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second, func(o *redlock.Options) { o.NodeTimeout = own })
+		const own = nodeTimeout / 2
+		require.Equal(t, own, durationOf(func() {
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Second, func(o *redlock.Options) { o.NodeTimeout = own })
 			requireClass(t, redlock.ErrNoQuorum, err)
 		}))
 	})
 }
 
 // A CallOption changes a copy of the client's Options for one call.
-func TestTheDriftOfACallIsItsOwn(t *testing.T) {
+func TestTheDriftOfACallDoesNotAffectLaterCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := redlocktest.New(t, 3)
 		_, err := client.TryAcquire(ctx, "a", 10*time.Second, func(o *redlock.Options) { o.Drift.Factor, o.Drift.Fixed = 0, 0 })
 		require.NoError(t, err)
 		lock, err := client.TryAcquire(ctx, "b", 10*time.Second)
 		require.NoError(t, err)
-		assert.Equal(t, 10*time.Second-caseDrift(10*time.Second), lock.Remaining())
+		assert.Equal(t, 10*time.Second-driftOf(10*time.Second), lock.Remaining())
 
 		_, err = client.TryAcquire(ctx, "c", 10*time.Second, func(o *redlock.Options) { o.Drift.Factor = 50 })
 		require.ErrorIs(t, err, redlock.ErrInvalid, "refused")

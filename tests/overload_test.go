@@ -40,15 +40,15 @@ func onEachDelayedCall(t *testing.T, d time.Duration, test func(*testing.T, node
 				test(t, op, func(ctx context.Context) (err error) {
 					switch op {
 					case node.OpAcquire:
-						lock, err = c.client.TryAcquire(ctx, caseKey, time.Hour)
+						lock, err = c.client.TryAcquire(ctx, lockName, time.Hour)
 					case node.OpExtend:
 						err = lock.Extend(ctx, time.Hour)
 					case node.OpRelease:
 						lock, err = nil, lock.Release(ctx)
 					case node.OpLook:
-						_, err = c.client.Look(ctx, caseKey)
+						_, err = c.client.Look(ctx, lockName)
 					default:
-						err = c.client.RaiseFence(ctx, caseKey, 1)
+						err = c.client.RaiseFence(ctx, lockName, 1)
 					}
 					return err
 				})
@@ -65,10 +65,10 @@ func onEachDelayedCall(t *testing.T, d time.Duration, test func(*testing.T, node
 }
 
 func TestLocalDelayFailsNoCall(t *testing.T) {
-	for _, d := range []time.Duration{caseTimeout, shortDelay, delayLimit - time.Millisecond} {
+	for _, d := range []time.Duration{nodeTimeout, shortDelay, delayLimit - time.Millisecond} {
 		t.Run(d.String(), func(t *testing.T) {
 			onEachDelayedCall(t, d, func(t *testing.T, _ node.Op, call func(context.Context) error) {
-				assert.Equal(t, d, caseTakes(func() { require.NoError(t, call(ctx)) }))
+				assert.Equal(t, d, durationOf(func() { require.NoError(t, call(ctx)) }))
 			})
 		})
 	}
@@ -76,7 +76,7 @@ func TestLocalDelayFailsNoCall(t *testing.T) {
 
 func TestCallsFailAsOverloadedAtMaxLocalDelay(t *testing.T) {
 	onEachDelayedCall(t, time.Minute, func(t *testing.T, _ node.Op, call func(context.Context) error) {
-		assert.Equal(t, delayLimit, caseTakes(func() { requireOverloaded(t, call(ctx)) }))
+		assert.Equal(t, delayLimit, durationOf(func() { requireOverloaded(t, call(ctx)) }))
 	})
 }
 
@@ -85,7 +85,7 @@ func TestCancellationEndsEveryDelayedCallExceptRelease(t *testing.T) {
 		cancelled, cancel := context.WithCancel(ctx)
 		time.AfterFunc(shortDelay/2, cancel)
 		var err error
-		took := caseTakes(func() { err = call(cancelled) })
+		took := durationOf(func() { err = call(cancelled) })
 		if op == node.OpRelease {
 			require.NoError(t, err)
 			return
@@ -98,15 +98,15 @@ func TestCancellationEndsEveryDelayedCallExceptRelease(t *testing.T) {
 
 func TestAcquireFailsAsOverloadedWhenLocalDelayUsesUpTheValidity(t *testing.T) {
 	const ttl = 2 * time.Second
-	for _, d := range []time.Duration{ttl - caseDrift(ttl), 2 * ttl} {
+	for _, d := range []time.Duration{ttl - driftOf(ttl), 2 * ttl} {
 		t.Run(d.String(), func(t *testing.T) {
 			onEachDelay(t, d, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
 				delay.ops = []node.Op{node.OpAcquire}
 				c.delay.Store(delay)
 				start := time.Now()
-				_, err := c.client.TryAcquire(ctx, caseKey, ttl)
+				_, err := c.client.TryAcquire(ctx, lockName, ttl)
 				requireOverloaded(t, err)
-				assert.Equal(t, min(d, ttl+caseDrift(ttl)), time.Since(start))
+				assert.Equal(t, min(d, ttl+driftOf(ttl)), time.Since(start))
 				time.Sleep(d - time.Since(start))
 				c.clean(0)
 			})
@@ -118,9 +118,9 @@ func TestValidityIncludesLocalDelay(t *testing.T) {
 	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
 		c.delay.Store(delay)
 		lock := c.held(time.Minute)
-		assert.Equal(t, time.Minute-caseDrift(time.Minute)-shortDelay, lock.Remaining())
+		assert.Equal(t, time.Minute-driftOf(time.Minute)-shortDelay, lock.Remaining())
 		require.NoError(t, lock.Extend(ctx, time.Hour))
-		assert.Equal(t, time.Hour-caseDrift(time.Hour)-shortDelay, lock.Remaining())
+		assert.Equal(t, time.Hour-driftOf(time.Hour)-shortDelay, lock.Remaining())
 	})
 }
 
@@ -138,7 +138,7 @@ func TestDelayedAcquireOfAHeldLockReportsTheHolder(t *testing.T) {
 	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
 		occupy("other", time.Hour, c.nodes[:2]...)
 		c.delay.Store(delay)
-		_, err := c.client.TryAcquire(ctx, caseKey, time.Minute)
+		_, err := c.client.TryAcquire(ctx, lockName, time.Minute)
 		assert.Equal(t, "other", requireQuorumError(t, redlock.ErrHeld, err).Holder())
 		require.NotErrorIs(t, err, redlock.ErrOverloaded)
 		synctest.Wait()
@@ -157,16 +157,16 @@ func TestSecondFencingRoundSurvivesLocalDelay(t *testing.T) {
 		require.NoError(t, err)
 		assert.Greater(t, lock.Fence(), ahead)
 		assert.Positive(t, c.sent(node.OpNumber))
-		assert.Equal(t, time.Minute-caseDrift(time.Minute)-2*shortDelay, lock.Remaining())
+		assert.Equal(t, time.Minute-driftOf(time.Minute)-2*shortDelay, lock.Remaining())
 	})
 }
 
 func TestHandoffSurvivesLocalDelay(t *testing.T) {
 	onEachDelay(t, shortDelay, nil, func(t *testing.T, c *delayCase, delay *localDelay) {
-		first, err := c.client.Acquire(ctx, caseKey, time.Minute)
+		first, err := c.client.Acquire(ctx, lockName, time.Minute)
 		require.NoError(t, err)
 		var second *redlock.Lock
-		go func() { second, err = c.client.Acquire(ctx, caseKey, time.Minute) }()
+		go func() { second, err = c.client.Acquire(ctx, lockName, time.Minute) }()
 		synctest.Wait()
 		c.delay.Store(delay)
 		require.NoError(t, first.Release(ctx))
@@ -175,6 +175,6 @@ func TestHandoffSurvivesLocalDelay(t *testing.T) {
 		require.NotNil(t, second)
 		assert.Equal(t, 3, c.sent(node.OpSwap))
 		assert.Equal(t, 3, c.holding(second))
-		assert.Equal(t, time.Minute-caseDrift(time.Minute)-shortDelay, second.Remaining())
+		assert.Equal(t, time.Minute-driftOf(time.Minute)-shortDelay, second.Remaining())
 	})
 }

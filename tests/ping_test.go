@@ -25,10 +25,10 @@ func TestPingSucceedsOnlyWhileAQuorumCanVote(t *testing.T) {
 		"read-only": func(n *redlocktest.Node) { n.Answer(errors.New("READONLY")) },
 	} {
 		for _, fencing := range []bool{false, true} {
-			inFieldCase(t, 3, &redlock.Options{RestartGuard: guard, Fencing: fencing}, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &redlock.Options{RestartGuard: guard, Fencing: fencing}, func(t *testing.T, c *fixture) {
 				require.NoError(t, c.client.Ping(t.Context()), name)
 				fail(c.nodes[0])
-				assert.Zero(t, caseTakes(func() { require.NoError(t, c.client.Ping(t.Context()), name) }), name)
+				assert.Zero(t, durationOf(func() { require.NoError(t, c.client.Ping(t.Context()), name) }), name)
 				fail(c.nodes[1])
 				err := c.client.Ping(t.Context())
 				assert.Equal(t, "ping", requireQuorumError(t, redlock.ErrNoQuorum, err).Op, name)
@@ -41,8 +41,8 @@ func TestPingSucceedsOnlyWhileAQuorumCanVote(t *testing.T) {
 }
 
 func TestPingIsNotAnAcquisitionAndLeavesNoKey(t *testing.T) {
-	var trace caseTrace
-	inFieldCase(t, 3, &redlock.Options{KeyPrefix: "locks:", Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+	var trace traceLog
+	withFixture(t, 3, &redlock.Options{KeyPrefix: "locks:", Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 		for range 2 {
 			require.NoError(t, c.client.Ping(t.Context()))
 		}
@@ -55,7 +55,7 @@ func TestPingIsNotAnAcquisitionAndLeavesNoKey(t *testing.T) {
 }
 
 func TestPingEndsWithItsContextAndWithTheClient(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.client.Ping(t.Context()))
 		c.each((*redlocktest.Node).Hang)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)

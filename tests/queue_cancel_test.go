@@ -21,8 +21,8 @@ import (
 
 // A caller gives up when it has just got its turn: the next one need not find out by itself.
 func TestAWaiterThatGivesUpInItsTurnWakesTheNext(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		c.givesUp(t, c.client(t, nil), c.client(t, nil), 5*way/2, nil) // it has been told, and asks the other nodes
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		c.checkWaiterGivesUp(t, c.client(t, nil), c.client(t, nil), 5*oneWay/2, nil) // it has been told, and asks the other nodes
 	})
 }
 
@@ -39,11 +39,11 @@ func TestACallerThatGivesUpAsItsTurnComesLeavesNothing(t *testing.T) {
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		all.Go(func() {
-			_, err := client.Acquire(ctx, caseKey, time.Minute)
+			_, err := client.Acquire(ctx, lockName, time.Minute)
 			assert.ErrorIs(t, err, context.Canceled)
 		})
 		synctest.Wait()
@@ -70,8 +70,8 @@ func (n onSwap) Send(r *node.Request) {
 
 // A client may have queued on a node that is none of the first any more when it gives up.
 func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		queue := func(client *redlock.Client) (lead int, leave func()) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -98,28 +98,28 @@ func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		leave()
 		time.Sleep(time.Second)
-		assert.Empty(t, c.nodes[third].Waiting(caseKey))
+		assert.Empty(t, c.nodes[third].Waiting(lockName))
 	})
 }
 
 // The next caller of the client gives up before the command has left that hands it the lock.
 // Another client waits, too.
 func TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
-		c.givesUp(t, client, client, way/2, nil)
+		c.checkWaiterGivesUp(t, client, client, oneWay/2, nil)
 	})
 }
 
 // A waiter whose turn came to nothing gives up before it has queued again.
 func TestAWaiterThatGivesUpAfterItsTurnWakesTheNext(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		c.givesUp(t, c.client(t, nil), c.client(t, nil), 6*way, func() {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		c.checkWaiterGivesUp(t, c.client(t, nil), c.client(t, nil), 6*oneWay, func() {
 			lead := c.lead()
-			time.AfterFunc(3*way/2, func() { // somebody who does not queue comes in between, for 5 ms
+			time.AfterFunc(3*oneWay/2, func() { // somebody who does not queue comes in between, for 5 ms
 				for i, n := range c.nodes {
 					if i != lead {
-						n.Set(caseKey, "a stranger", 5*way)
+						n.Set(lockName, "a stranger", 5*oneWay)
 					}
 				}
 			})
@@ -128,7 +128,7 @@ func TestAWaiterThatGivesUpAfterItsTurnWakesTheNext(t *testing.T) {
 }
 
 func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		occupy("holder", time.Hour, c.nodes...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
@@ -137,11 +137,11 @@ func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
 		queueNode.Answer(errors.New("LOADING"))
 		cancel()
 		all.Wait()
-		time.Sleep(100 * way)
-		require.NotEmpty(t, queueNode.Waiting(caseKey))
+		time.Sleep(100 * oneWay)
+		require.NotEmpty(t, queueNode.Waiting(lockName))
 		queueNode.Answer(nil)
 		time.Sleep(2 * time.Second)
-		assert.Empty(t, queueNode.Waiting(caseKey))
+		assert.Empty(t, queueNode.Waiting(lockName))
 	})
 }
 
@@ -150,13 +150,13 @@ func TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed(t *testing.T) {
 func TestAWaiterLeavesTheQueueAfterALongPartition(t *testing.T) {
 	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 		n := newNetwork(t, servers, farRoundTrip, 0)
-		holder := caseLock(t, n.client(t, nil), time.Hour)
+		holder := mustAcquire(t, n.client(t, nil), time.Hour)
 		isolated := newNetwork(t, servers, farRoundTrip, 0)
 		client := isolated.client(t, nil)
 		acquire := func(client *redlock.Client, limit time.Duration) <-chan error {
 			result := make(chan error, 1)
 			go func() {
-				_, err := client.Acquire(t.Context(), caseKey, 2*time.Second, redlock.WaitAtMost(limit))
+				_, err := client.Acquire(t.Context(), lockName, 2*time.Second, redlock.WaitAtMost(limit))
 				result <- err
 			}()
 			time.Sleep(20 * farRoundTrip)

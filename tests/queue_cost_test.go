@@ -18,8 +18,8 @@ import (
 )
 
 // A contended lock costs as much as an uncontended one, plus one command on the queue node.
-func TestALockThatManyWantCostsTwoCommandsANode(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+func TestAContendedLockCostsTwoCommandsPerNode(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		const callers, rounds = 16, 20
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
@@ -48,14 +48,14 @@ func TestALockThatManyWantCostsTwoCommandsANode(t *testing.T) {
 			}
 			assert.InDelta(t, grants/callers, got, 1, "of caller %d", caller)
 		}
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 // It takes a while until each has had the lock again, and none may forget meanwhile that the
 // others wait.
-func TestALongQueueCostsTwoCommandsANode(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+func TestALongQueueCostsTwoCommandsPerNode(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		for i := range 128 {
@@ -79,10 +79,10 @@ func TestALongQueueCostsTwoCommandsANode(t *testing.T) {
 
 // A holder may keep the lock for an hour. Waiters ask now and then whether a
 // message was lost, the seldomer the more are before them.
-func TestWaitersForALongHoldAskSeldom(t *testing.T) {
+func TestWaitersPollRarelyDuringALongHold(t *testing.T) {
 	const seconds = 3600 / race.Stride
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, 2*time.Hour)
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, 2*time.Hour)
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
 		defer cancel()
@@ -90,7 +90,7 @@ func TestWaitersForALongHoldAskSeldom(t *testing.T) {
 		for range 16 {
 			client := c.client(t, nil)
 			all.Go(func() {
-				_, err := client.Acquire(ctx, caseKey, time.Minute)
+				_, err := client.Acquire(ctx, lockName, time.Minute)
 				assert.ErrorIs(t, err, redlock.ErrHeld)
 				assert.ErrorIs(t, err, context.DeadlineExceeded)
 			})
@@ -102,24 +102,24 @@ func TestWaitersForALongHoldAskSeldom(t *testing.T) {
 		}
 		assert.Less(t, asked, 40*seconds, "40 a second, on one node")
 		require.NoError(t, holder.Release(t.Context()))
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 // A node may answer at once that somebody has the key, instead of keeping the request.
-func TestANodeThatKeepsNobodyWaitingIsAskedSeldom(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+func TestANodeThatAnswersPollsAtOnceCausesNoBusyLoop(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var asked atomic.Int64
 		conns := make([]node.Node, len(c.nodes))
 		for i, n := range c.nodes {
-			conns[i] = hasty{n.Conn(), &asked, node.Answer{Vote: node.VoteQueued, Value: "a stranger"}}
+			conns[i] = instantQueueNode{n.Conn(), &asked, node.Answer{Vote: node.VoteQueued, Value: "a stranger"}}
 		}
 		client, err := redlock.NewFrom(conns, &redlock.Options{RetryMin: 20 * time.Millisecond})
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(10*time.Second))
+		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(10*time.Second))
 		requireClass(t, redlock.ErrHeld, err)
 		assert.Positive(t, asked.Load())
 		assert.LessOrEqual(t, asked.Load(), int64(10*time.Second/(20*time.Millisecond)))
@@ -127,16 +127,16 @@ func TestANodeThatKeepsNobodyWaitingIsAskedSeldom(t *testing.T) {
 }
 
 // The node on which waiters queue has lost the key of a lock that is held for long.
-func TestAWaiterThatGetsTheKeyOfALockThatIsHeldAsksSeldom(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+func TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Hour)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		client := c.client(t, nil)
 		c.queue(ctx, t, &all, 1, client, 0)
 		lead := c.lead()
-		c.nodes[lead].Delete(caseKey)
+		c.nodes[lead].Delete(lockName)
 		time.Sleep(time.Second)
 		before := c.commands()
 		time.Sleep(10 * time.Second)

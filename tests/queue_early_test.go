@@ -36,7 +36,7 @@ func withHeldLock(t *testing.T, test func(t *testing.T, c *earlyCase)) {
 		for _, server := range servers {
 			admin := redis.NewClient(server.Options())
 			t.Cleanup(func() { _ = admin.Close() })
-			require.NoError(t, admin.Set(t.Context(), caseKey, "holder", time.Hour).Err())
+			require.NoError(t, admin.Set(t.Context(), lockName, "holder", time.Hour).Err())
 			c.admins = append(c.admins, admin)
 		}
 		test(t, c)
@@ -53,7 +53,7 @@ type acquireResult struct {
 func (c *earlyCase) wait(ctx context.Context, client *redlock.Client) <-chan acquireResult {
 	result := make(chan acquireResult, 1)
 	go func() {
-		lock, err := client.Acquire(ctx, caseKey, 10*time.Second)
+		lock, err := client.Acquire(ctx, lockName, 10*time.Second)
 		result <- acquireResult{lock, err}
 	}()
 	time.Sleep(10 * farRoundTrip)
@@ -63,7 +63,7 @@ func (c *earlyCase) wait(ctx context.Context, client *redlock.Client) <-chan acq
 // queue returns the queue node and its entries, or -1 if nobody is queued.
 func (c *earlyCase) queue() (int, []string) {
 	for i, admin := range c.admins {
-		entries, err := admin.ZRange(c.t.Context(), caseKey+node.QueueSuffix, 0, -1).Result()
+		entries, err := admin.ZRange(c.t.Context(), lockName+node.QueueSuffix, 0, -1).Result()
 		require.NoError(c.t, err)
 		if len(entries) > 0 {
 			return i, entries
@@ -92,7 +92,7 @@ func (c *earlyCase) announce() (queueNode int, others []*embedded.Node) {
 func (c *earlyCase) assertOnlyTheHolderIsLeft() {
 	c.t.Helper()
 	for _, server := range c.servers {
-		if value, ok := server.Get(caseKey); ok {
+		if value, ok := server.Get(lockName); ok {
 			assert.Equal(c.t, "holder", value)
 		}
 	}
@@ -103,8 +103,8 @@ func (c *earlyCase) assertOnlyTheHolderIsLeft() {
 // copiesFor returns how many servers will store lock for the rest of its validity.
 func copiesFor(lock *redlock.Lock, servers []*embedded.Node) (copies int) {
 	for _, server := range servers {
-		value, _ := server.Get(caseKey)
-		if left, _ := server.PTTL(caseKey); strings.HasPrefix(value, lock.Token()) && left >= lock.Remaining() {
+		value, _ := server.Get(lockName)
+		if left, _ := server.PTTL(lockName); strings.HasPrefix(value, lock.Token()) && left >= lock.Remaining() {
 			copies++
 		}
 	}
@@ -118,9 +118,9 @@ func TestAnEarlyLockIsValidFromBeforeItsLastRound(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		waiter := c.wait(t.Context(), c.client(t, withoutDrift()))
 		queueNode, others := c.announce()
-		others[0].Delete(caseKey) // the first round sets the key here, and a later round must renew it
+		others[0].Delete(lockName) // the first round sets the key here, and a later round must renew it
 		time.Sleep(2 * farRoundTrip)
-		c.servers[queueNode].Delete(caseKey)
+		c.servers[queueNode].Delete(lockName)
 
 		got := <-waiter
 		require.NoError(t, got.err)
@@ -134,7 +134,7 @@ func TestAnAnnouncementIsNotAVote(t *testing.T) {
 		defer cancel()
 		waiter := c.wait(ctx, c.client(t, nil))
 		_, others := c.announce()
-		others[0].Delete(caseKey)
+		others[0].Delete(lockName)
 		assert.ErrorIs(t, (<-waiter).err, redlock.ErrHeld)
 	})
 }
@@ -180,7 +180,7 @@ func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 					return fate{}
 				})
 				time.Sleep(test.freeAt)
-				free.Delete(caseKey)
+				free.Delete(lockName)
 				time.Sleep(2 * farRoundTrip)
 				require.Equal(t, 1, free.Len())
 				time.Sleep(test.goneBy - test.freeAt - 2*farRoundTrip)
@@ -202,20 +202,20 @@ func TestTheQueueRestoresNoKeyThatIsLostDuringADelay(t *testing.T) {
 		c.wait(t.Context(), c.client(t, &redlock.Options{LossGuard: guard}))
 		queueNode, others := c.announce()
 		voter := c.servers[queueNode]
-		voter.Delete(caseKey)
-		others[0].Delete(caseKey)
+		voter.Delete(lockName)
+		others[0].Delete(lockName)
 		time.Sleep(20 * farRoundTrip)
-		delayed, ok := voter.Get(caseKey)
+		delayed, ok := voter.Get(lockName)
 		require.True(t, ok)
 
-		voter.Delete(caseKey)
+		voter.Delete(lockName)
 		other := c.client(t, nil)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*farRoundTrip) // enough for one attempt
 		defer cancel()
-		_, err := other.TryAcquire(ctx, caseKey, time.Second) // its rollback wakes the queue
+		_, err := other.TryAcquire(ctx, lockName, time.Second) // its rollback wakes the queue
 		require.Error(t, err)
 		time.Sleep(2 * farRoundTrip)
-		value, _ := voter.Get(caseKey)
+		value, _ := voter.Get(lockName)
 		assert.NotEqual(t, delayed, value)
 	})
 }
@@ -227,7 +227,7 @@ func TestCancellingAnEarlyAttemptReportsTheHolderAndLeavesNothing(t *testing.T) 
 				ctx, cancel := context.WithCancel(t.Context())
 				waiter := c.wait(ctx, c.client(t, nil))
 				_, others := c.announce()
-				others[0].Delete(caseKey)
+				others[0].Delete(lockName)
 				time.Sleep(after * time.Millisecond)
 				cancel()
 				err := (<-waiter).err
@@ -245,10 +245,10 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		waiter := c.wait(t.Context(), c.client(t, nil))
 		queueNode, others := c.announce()
-		others[0].Delete(caseKey)
-		others[1].Delete(caseKey)
+		others[0].Delete(lockName)
+		others[1].Delete(lockName)
 		time.Sleep(2 * farRoundTrip)
-		c.servers[queueNode].Delete(caseKey)
+		c.servers[queueNode].Delete(lockName)
 
 		got := <-waiter
 		require.NoError(t, got.err)
@@ -272,7 +272,7 @@ func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {
 		time.Sleep(2 * farRoundTrip)
 		c.setFault(func(packet) fate { return fate{} })
 		for _, server := range c.servers {
-			server.Delete(caseKey)
+			server.Delete(lockName)
 		}
 
 		got := <-waiter
@@ -284,9 +284,9 @@ func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {
 func TestAGrantEndsTheWaitForAnAnnouncedHold(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		for _, server := range c.servers {
-			server.Delete(caseKey)
+			server.Delete(lockName)
 		}
-		holder := caseLock(t, c.client(t, nil), time.Minute)
+		holder := mustAcquire(t, c.client(t, nil), time.Minute)
 		waiter := c.wait(t.Context(), c.client(t, nil))
 		c.publish("next 1000000 ")
 		released := time.Now()
@@ -320,7 +320,7 @@ func unreliable(n *network) func(packet) fate {
 			return fate{delay: n.upTo(4 * farRoundTrip)}
 		case dice < 0.007:
 			return fate{cut: true}
-		case dice < 0.01 && p.toServer && p.contains(caseKey):
+		case dice < 0.01 && p.toServer && p.contains(lockName):
 			return fate{replay: n.upTo(4 * farRoundTrip)}
 		default:
 			return fate{}
@@ -343,7 +343,7 @@ func TestAQuorumStoresEveryEarlyLockForItsValidity(t *testing.T) {
 				for _, client := range clients {
 					all.Go(func() {
 						for grants.Load() < 500/race.Stride {
-							lock, err := client.Acquire(t.Context(), caseKey, 2*time.Second)
+							lock, err := client.Acquire(t.Context(), lockName, 2*time.Second)
 							if !assert.NoError(t, err) {
 								return
 							}

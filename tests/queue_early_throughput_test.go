@@ -128,7 +128,7 @@ func (c contest) compete(t *testing.T, n *network, clients []*redlock.Client) []
 		all.Go(func() {
 			for {
 				called := time.Now()
-				lock, err := client.Acquire(ctx, caseKey, 10*time.Second)
+				lock, err := client.Acquire(ctx, lockName, 10*time.Second)
 				if err != nil {
 					assert.ErrorIs(t, err, context.Canceled)
 					return

@@ -16,7 +16,7 @@ import (
 
 func TestFewWaitersPollWhenAKeyExpires(t *testing.T) {
 	const waiters, ttl = 64, time.Second
-	inCrowd(t, 1, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 1, func(t *testing.T, c *queueCase) {
 		expiry := time.Now().Add(ttl)
 		occupy("crashed", ttl, c.nodes...)
 		var all sync.WaitGroup
@@ -36,18 +36,18 @@ func TestFewWaitersPollWhenAKeyExpires(t *testing.T) {
 func TestAWaiterNoticesAnExpiryAfterEarlierWaitersHaveLeft(t *testing.T) {
 	const earlier = 4
 	for ttl := 10 * time.Second; ttl < 15*time.Second; ttl += race.Stride * time.Second / 2 {
-		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 			expiry := time.Now().Add(ttl)
 			occupy("crashed", ttl, c.nodes...)
-			impatient, cancel := context.WithTimeout(t.Context(), ttl-10*way)
+			impatient, cancel := context.WithTimeout(t.Context(), ttl-10*oneWay)
 			defer cancel()
 			var all sync.WaitGroup
 			for caller := range earlier {
 				c.queue(impatient, t, &all, caller, c.client(t, nil), 0)
 			}
-			_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+			_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 			require.NoError(t, err)
-			assert.Less(t, time.Since(expiry), earlier*50*time.Millisecond+20*way)
+			assert.Less(t, time.Since(expiry), earlier*50*time.Millisecond+20*oneWay)
 			all.Wait()
 		})
 	}

@@ -23,7 +23,7 @@ import (
 func TestWaitersKeepTheirPlacesDuringLongHolds(t *testing.T) {
 	for _, hold := range []time.Duration{time.Second, 2500 * time.Millisecond, 6 * time.Second} {
 		t.Run(hold.String(), func(t *testing.T) {
-			inCrowd(t, 5, func(t *testing.T, c *crowd) {
+			withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 				const callers = 20
 				for _, n := range c.nodes {
 					n.Slow(0) // a release reaches all nodes at once, so no check sees half of it
@@ -47,8 +47,8 @@ func TestAWaiterOnAFallbackNodeIsNotStarvedAfterRecovery(t *testing.T) {
 	for name, fail := range faults {
 		for failed := 1; failed <= 3; failed++ {
 			t.Run(fmt.Sprint(failed, " ", name), func(t *testing.T) {
-				inCrowd(t, 2*failed+1, func(t *testing.T, c *crowd) {
-					holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+				withQueueCase(t, 2*failed+1, func(t *testing.T, c *queueCase) {
+					holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Hour)
 					require.NoError(t, err)
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
@@ -77,9 +77,9 @@ func TestAWaiterOnAFallbackNodeIsNotStarvedAfterRecovery(t *testing.T) {
 
 // failQueueNodes fails the node on which the only waiter queues, count times in a row,
 // and then restores the nodes.
-func (c *crowd) failQueueNodes(t *testing.T, count int, fail func(*redlocktest.Node)) {
+func (c *queueCase) failQueueNodes(t *testing.T, count int, fail func(*redlocktest.Node)) {
 	t.Helper()
-	healthy := &crowd{nodes: slices.Clone(c.nodes)}
+	healthy := &queueCase{nodes: slices.Clone(c.nodes)}
 	for range count {
 		lead := healthy.lead()
 		require.GreaterOrEqual(t, lead, 0)
@@ -95,11 +95,11 @@ func (c *crowd) failQueueNodes(t *testing.T, count int, fail func(*redlocktest.N
 // A release returns at a quorum, before a distant queue node reports that it woke a waiter.
 func TestALoopDoesNotOvertakeAWaiterOnADistantQueueNode(t *testing.T) {
 	for distant := range 3 {
-		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 			for _, n := range c.nodes {
 				n.Slow(0)
 			}
-			c.nodes[distant].Slow(way)
+			c.nodes[distant].Slow(oneWay)
 			looper := redlocktest.NewClient(t, c.nodes, nil)
 			var all sync.WaitGroup
 			all.Go(func() {
@@ -116,15 +116,15 @@ func TestALoopDoesNotOvertakeAWaiterOnADistantQueueNode(t *testing.T) {
 }
 
 func TestOnlyALongHoldMakesTheNextCallWaitForTheQueueNode(t *testing.T) {
-	for hold, most := range map[time.Duration]time.Duration{0: 0, 9 * way: 0, time.Second: 3 * way} {
+	for hold, most := range map[time.Duration]time.Duration{0: 0, 9 * oneWay: 0, time.Second: 3 * oneWay} {
 		for distant := range 3 {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-				c.nodes[distant].Slow(way)
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				c.nodes[distant].Slow(oneWay)
 				lock := c.held(time.Minute)
 				time.Sleep(hold)
 				c.nodes[distant].Hang()
-				assert.Zero(t, caseTakes(func() { require.NoError(t, lock.Release(t.Context())) }))
-				assert.LessOrEqual(t, caseTakes(func() { c.held(time.Minute) }), most, "after a hold of %v", hold)
+				assert.Zero(t, durationOf(func() { require.NoError(t, lock.Release(t.Context())) }))
+				assert.LessOrEqual(t, durationOf(func() { c.held(time.Minute) }), most, "after a hold of %v", hold)
 			})
 		}
 	}
@@ -135,14 +135,14 @@ func TestOnlyALongHoldMakesTheNextCallWaitForTheQueueNode(t *testing.T) {
 func TestALoopYieldsToWaitersThatOccupyTheQueueNode(t *testing.T) {
 	for occupied := range 3 {
 		for _, changing := range []bool{false, true} {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				for i := range 3 {
 					if changing || i == 0 {
-						occupy(fmt.Sprint("waiter-", i), 40*way, c.nodes[occupied])
+						occupy(fmt.Sprint("waiter-", i), 40*oneWay, c.nodes[occupied])
 					}
-					lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+					lock, err := c.client.Acquire(t.Context(), lockName, time.Minute)
 					require.NoError(t, err)
-					time.Sleep(10 * way)
+					time.Sleep(10 * oneWay)
 					require.NoError(t, lock.Release(t.Context()))
 				}
 				assert.Equal(t, changing && occupied == queueNodeOf(t, c), c.nodes[occupied].Count(node.OpQueue) > 0)
@@ -152,17 +152,17 @@ func TestALoopYieldsToWaitersThatOccupyTheQueueNode(t *testing.T) {
 }
 
 // queueNodeOf returns the index of the node on which a new client queues.
-func queueNodeOf(t *testing.T, c *fieldCase) int {
-	probe := &crowd{nodes: redlocktest.Nodes(len(c.nodes))}
+func queueNodeOf(t *testing.T, c *fixture) int {
+	probe := &queueCase{nodes: redlocktest.Nodes(len(c.nodes))}
 	occupy("holder", time.Second, probe.nodes...)
-	_, err := redlocktest.NewClient(t, probe.nodes, nil).Acquire(t.Context(), caseKey, time.Second)
+	_, err := redlocktest.NewClient(t, probe.nodes, nil).Acquire(t.Context(), lockName, time.Second)
 	require.NoError(t, err)
 	return slices.IndexFunc(probe.nodes, func(n *redlocktest.Node) bool { return n.Count(node.OpQueue) > 0 })
 }
 
 // One client with many callers does not keep another out.
-func TestACrowdOfOneClientLetsOthersIn(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+func TestManyCallersOfOneClientDoNotStarveAnotherClient(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		crowded := c.client(t, nil)
@@ -182,12 +182,12 @@ func TestACrowdOfOneClientLetsOthersIn(t *testing.T) {
 		}
 		cancel()
 		all.Wait()
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
-	for _, way := range []struct {
+	for _, method := range []struct {
 		name    string
 		acquire func(*redlock.Client, context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error)
 		within  time.Duration
@@ -195,14 +195,14 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 		{"Acquire", (*redlock.Client).Acquire, 300 * time.Millisecond},
 		{"TryAcquire", (*redlock.Client).TryAcquire, 5 * time.Second}, // it does not queue, and may come in between
 	} {
-		t.Run(way.name, func(t *testing.T) {
-			inCrowd(t, 3, func(t *testing.T, c *crowd) {
+		t.Run(method.name, func(t *testing.T) {
+			withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var all sync.WaitGroup
 				greedy := c.client(t, nil)
 				all.Go(func() {
 					for ctx.Err() == nil {
-						lock, err := way.acquire(greedy, ctx, caseKey, time.Minute)
+						lock, err := method.acquire(greedy, ctx, lockName, time.Minute)
 						if err != nil {
 							time.Sleep(time.Millisecond)
 							continue
@@ -217,10 +217,10 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 					c.take(ctx, t, 1, other, 0)
 				}
 				assert.Len(t, c.order, 20)
-				assert.Less(t, c.longest, way.within)
+				assert.Less(t, c.longest, method.within)
 				cancel()
 				all.Wait()
-				c.nothingLeft(t)
+				c.assertNothingLeft(t)
 			})
 		})
 	}
@@ -229,17 +229,17 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 // Somebody who does not queue may get the other nodes first. The one whose turn it was stays
 // the next.
 func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		client := c.client(t, nil)
 		c.queue(t.Context(), t, &all, 1, client, 0)
 		lead := c.lead()
-		time.AfterFunc(3*way/2, func() {
+		time.AfterFunc(3*oneWay/2, func() {
 			for i, n := range c.nodes {
 				if i != lead {
-					n.Set(caseKey, "a stranger", 20*time.Millisecond)
+					n.Set(lockName, "a stranger", 20*time.Millisecond)
 				}
 			}
 		})
@@ -260,17 +260,17 @@ func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
 // TryAcquire does not queue. Right after its client has given a lock to another one, it would
 // come in between.
 func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		greedy := c.client(t, &redlock.Options{RetryMin: 100 * time.Millisecond})
-		lock, err := greedy.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := greedy.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		other := c.client(t, nil)
 		var all sync.WaitGroup
 		c.queue(t.Context(), t, &all, 1, other, time.Second)
 		require.NoError(t, lock.Release(t.Context()))
-		time.Sleep(2 * way) // the node that has given the lock to the other has said so
+		time.Sleep(2 * oneWay) // the node that has given the lock to the other has said so
 		began := time.Now()
-		_, err = greedy.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err = greedy.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrHeld, err)
 		assert.GreaterOrEqual(t, time.Since(began), 90*time.Millisecond)
 		all.Wait()
@@ -279,23 +279,23 @@ func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 
 // Those who do not queue get the lock again and again at the moment of a handover.
 func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		first := occupy("first", time.Hour, c.nodes...)
 		var all sync.WaitGroup
 		client := c.client(t, nil)
 		c.queue(t.Context(), t, &all, 1, client, 0)
 		lead := c.lead()
-		c.nodes[lead].Delete(caseKey)
+		c.nodes[lead].Delete(lockName)
 		others := slices.Delete(slices.Clone(c.nodes), lead, lead+1)
 		for i := range 300 {
 			for _, n := range others {
-				n.Set(caseKey, fmt.Sprint(first, i), time.Hour)
+				n.Set(lockName, fmt.Sprint(first, i), time.Hour)
 			}
-			time.Sleep(3 * way)
+			time.Sleep(3 * oneWay)
 		}
 		tries := c.nodes[lead].Count(node.OpQueue)
 		for _, n := range others {
-			n.Delete(caseKey)
+			n.Delete(lockName)
 		}
 		all.Wait()
 		assert.Greater(t, tries, 30, "in 900 ms, of which it waits 250 for its first turn")
@@ -304,7 +304,7 @@ func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
 
 // Callers of one client hand the lock on up to eight times in a row, but not for longer than a second.
 func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client, other := c.client(t, nil), c.client(t, nil)
 		var all sync.WaitGroup
 		for i := range 8 {
@@ -313,6 +313,6 @@ func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
 		c.queue(t.Context(), t, &all, 8, other, 0)
 		all.Wait()
 		assert.Equal(t, 3, slices.Index(c.order, 8), "%v: the third has it until 1.2 s are over", c.order)
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }

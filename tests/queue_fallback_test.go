@@ -19,9 +19,9 @@ import (
 )
 
 // One client cannot reach the node on which the others queue, and queues on the next.
-func TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+func TestAWaiterOnTheSecondQueueNodeIsNotifiedToo(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		others := c.client(t, nil)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -44,31 +44,31 @@ func TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo(t *testing.T) {
 		require.NoError(t, err)
 		defer apart.Close()
 		all.Go(func() { c.take(t.Context(), t, 2, apart, 0) })
-		time.Sleep(100 * way)
-		require.Empty(t, c.nodes[lead].Waiting(caseKey))
+		time.Sleep(100 * oneWay)
+		require.Empty(t, c.nodes[lead].Waiting(lockName))
 		released := time.Now()
 		require.NoError(t, holder.Release(t.Context()))
 		all.Wait()
 		assert.Equal(t, []int{2}, c.order)
-		assert.Less(t, time.Since(released), 20*way)
+		assert.Less(t, time.Since(released), 20*oneWay)
 	})
 }
 
 // The client that the first node of the order gave the key has died, and those who have the lock do
 // without that node.
-func TestAWaiterLeavesANodeThatTheOthersGoOnWithout(t *testing.T) {
+func TestAWaiterLeavesAQueueNodeThatHasAStaleKey(t *testing.T) {
 	for retryMax, limit := range map[time.Duration]time.Duration{time.Second: 1500 * time.Millisecond, 0: 5 * time.Second} {
-		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 			occupy("holder", time.Hour, c.nodes...)
 			var all sync.WaitGroup
 			client := c.client(t, &redlock.Options{RetryMax: retryMax})
 			c.queue(t.Context(), t, &all, 1, client, 0)
 			lead := c.lead()
-			c.nodes[lead].Set(caseKey, "dead", time.Hour)
+			c.nodes[lead].Set(lockName, "dead", time.Hour)
 			time.Sleep(5 * time.Minute)
 			for i, n := range c.nodes {
 				if i != lead {
-					n.Delete(caseKey)
+					n.Delete(lockName)
 				}
 			}
 			all.Wait()
@@ -79,27 +79,27 @@ func TestAWaiterLeavesANodeThatTheOthersGoOnWithout(t *testing.T) {
 
 func TestAWaiterDoesNotQueueBehindEachAbandonedKeyOfAFreeLock(t *testing.T) {
 	for other := 1; other < 5; other++ {
-		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 			occupy("holder", time.Hour, c.nodes...)
 			var all sync.WaitGroup
 			c.queue(t.Context(), t, &all, 1, c.client(t, &redlock.Options{RetryMax: 4 * time.Second}), 0)
 			lead := c.lead()
 			for i, n := range c.nodes {
 				if i != lead && i != (lead+other)%5 {
-					n.Delete(caseKey)
+					n.Delete(lockName)
 				}
 			}
 			all.Wait()
 			assert.Zero(t, c.nodes[(lead+other)%5].Count(node.OpQueue))
-			assert.Less(t, c.longest, 2*time.Second+50*way, "one poll")
+			assert.Less(t, c.longest, 2*time.Second+50*oneWay, "one poll")
 		})
 	}
 }
 
 // A plain node knows no queue.
-type plain struct{ node.Node }
+type queuelessNode struct{ node.Node }
 
-func (p plain) Send(r *node.Request) {
+func (p queuelessNode) Send(r *node.Request) {
 	if r.Op == node.OpQueue || r.Op == node.OpSwap {
 		r.Answer(node.Answer{Vote: node.VoteError, Err: errors.New("ERR unknown command")})
 		return
@@ -107,9 +107,9 @@ func (p plain) Send(r *node.Request) {
 	p.Node.Send(r)
 }
 
-func TestANodeThatCannotQueueHasTheLocksOfARunToo(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		conns := []node.Node{plain{c.nodes[0].Conn()}, c.nodes[1].Conn(), c.nodes[2].Conn()}
+func TestANodeThatCannotQueueStillGetsTheKeyInHandoffs(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		conns := []node.Node{queuelessNode{c.nodes[0].Conn()}, c.nodes[1].Conn(), c.nodes[2].Conn()}
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
@@ -118,12 +118,12 @@ func TestANodeThatCannotQueueHasTheLocksOfARunToo(t *testing.T) {
 		const callers = 8
 		for range callers {
 			all.Go(func() {
-				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 				if !assert.NoError(t, err) {
 					return
 				}
-				time.Sleep(10 * way)
-				if value, _, _ := c.nodes[0].Get(caseKey); strings.HasPrefix(value, lock.Token()) {
+				time.Sleep(10 * oneWay)
+				if value, _, _ := c.nodes[0].Get(lockName); strings.HasPrefix(value, lock.Token()) {
 					had.Add(1)
 				}
 				assert.NoError(t, lock.Release(t.Context()))
@@ -131,23 +131,23 @@ func TestANodeThatCannotQueueHasTheLocksOfARunToo(t *testing.T) {
 		}
 		all.Wait()
 		assert.GreaterOrEqual(t, int(had.Load()), callers-1, "it refuses one, which shows what it is")
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 func TestANodeThatCannotQueueIsAskedOnceAMinute(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Hour)
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Hour)
 		require.NoError(t, err)
 		var asked atomic.Int64
 		conns := make([]node.Node, len(c.nodes))
 		for i, n := range c.nodes {
-			conns[i] = hasty{n.Conn(), &asked, node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}}
+			conns[i] = instantQueueNode{n.Conn(), &asked, node.Answer{Vote: node.VoteError, Err: node.ErrUnsupported}}
 		}
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(10*time.Minute-time.Second))
+		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(10*time.Minute-time.Second))
 		requireClass(t, redlock.ErrHeld, err)
 		assert.Positive(t, asked.Load())
 		assert.LessOrEqual(t, asked.Load(), int64(10*len(c.nodes)))

@@ -34,39 +34,39 @@ func (f freezable) Send(r *node.Request) {
 }
 
 func TestAFrozenWaiterBlocksAFreeLockOnlyBriefly(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		c.nodes[(c.queueNode(t)+1)%3].Down()
-		holder := caseLock(t, c.client(t, nil), time.Minute)
+		holder := mustAcquire(t, c.client(t, nil), time.Minute)
 		var frozen atomic.Bool
 		waiter := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return freezable{conn, &frozen} })
-		go waiter.Acquire(t.Context(), caseKey, 10*time.Minute) //nolint:errcheck // it never wakes up
+		go waiter.Acquire(t.Context(), lockName, 10*time.Minute) //nolint:errcheck // it never wakes up
 		time.Sleep(100 * time.Millisecond)
 		require.GreaterOrEqual(t, c.lead(), 0)
 		frozen.Store(true)
 		require.NoError(t, holder.Release(t.Context()))
 
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(2*time.Second))
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(2*time.Second))
 		assert.NoError(t, err)
 	})
 }
 
 func TestAQueuedLockHasItsFullTTLOnEveryNode(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		holder := caseLock(t, c.client(t, nil), time.Minute)
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		holder := mustAcquire(t, c.client(t, nil), time.Minute)
 		time.AfterFunc(220*time.Millisecond, func() { assert.NoError(t, holder.Release(t.Context())) })
-		lock, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
-		assert.Equal(t, time.Minute-caseDrift(time.Minute)-2*way, lock.Remaining())
+		assert.Equal(t, time.Minute-driftOf(time.Minute)-2*oneWay, lock.Remaining())
 		for _, n := range c.nodes {
-			_, left, _ := n.Get(caseKey)
+			_, left, _ := n.Get(lockName)
 			assert.Greater(t, left, lock.Remaining(), "on %s", n)
 		}
 	})
 }
 
 func TestWaitersKeepTheirOrderBehindAHoldMarker(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.HoldAtLeast(10*time.Second))
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute, redlock.HoldAtLeast(10*time.Second))
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		for caller := range 3 {
@@ -80,11 +80,11 @@ func TestWaitersKeepTheirOrderBehindAHoldMarker(t *testing.T) {
 }
 
 func TestAWaiterBacksOffFromAPersistentSplit(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		queueNode := c.queueNode(t)
 		occupy("one", time.Hour, c.nodes[(queueNode+1)%3])
 		occupy("another", time.Hour, c.nodes[(queueNode+2)%3])
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(5*time.Second))
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(5*time.Second))
 		requireClass(t, redlock.ErrSplit, err)
 		assert.Less(t, c.commands(), 200.0)
 	})
@@ -104,19 +104,19 @@ func (n lateRefresh) Send(r *node.Request) {
 }
 
 func TestALateRefreshDoesNotShortenAnExtendedLock(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		queueNode := c.queueNode(t)
-		holder := caseLock(t, c.client(t, nil), time.Minute)
+		holder := mustAcquire(t, c.client(t, nil), time.Minute)
 		time.AfterFunc(100*time.Millisecond, func() { assert.NoError(t, holder.Release(t.Context())) })
 		client := c.wrappedClient(t, func(i int, conn node.Node) node.Node { return lateRefresh{conn, c.nodes[i]} })
-		lock, err := client.Acquire(t.Context(), caseKey, 400*time.Millisecond)
+		lock, err := client.Acquire(t.Context(), lockName, 400*time.Millisecond)
 		require.NoError(t, err)
 		time.Sleep(60 * time.Millisecond)
 		c.nodes[(queueNode+1)%3].Down() // the extension needs the queue node
 		require.NoError(t, lock.Extend(t.Context(), 10*time.Second))
 
 		time.Sleep(time.Second)
-		_, left, _ := c.nodes[queueNode].Get(caseKey)
+		_, left, _ := c.nodes[queueNode].Get(lockName)
 		assert.Greater(t, left, lock.Remaining())
 	})
 }
@@ -152,7 +152,7 @@ func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 		for _, others := range []int{1, 3} {
 			for spelling := 0; spelling < 4; spelling += race.Stride {
 				t.Run(fmt.Sprint("legacy ", legacy, " others ", others, " spelling ", spelling), func(t *testing.T) {
-					inCrowd(t, 5, func(t *testing.T, c *crowd) {
+					withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 						shares := c.contendWithOtherNames(t, legacy, others, spelling)
 						t.Log("locks per client:", shares)
 						assert.Greater(t, slices.Min(shares), slices.Max(shares)/4)
@@ -165,7 +165,7 @@ func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 
 // contendWithOtherNames returns how many locks each client gets in ten seconds. Client 0
 // has its own names for the nodes.
-func (c *crowd) contendWithOtherNames(t *testing.T, legacy bool, others, spelling int) []int {
+func (c *queueCase) contendWithOtherNames(t *testing.T, legacy bool, others, spelling int) []int {
 	queueNode := c.queueNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -185,7 +185,7 @@ func (c *crowd) contendWithOtherNames(t *testing.T, legacy bool, others, spellin
 				c.take(ctx, t, caller, client, 5*time.Millisecond)
 			}
 		})
-		time.Sleep(10 * way)
+		time.Sleep(10 * oneWay)
 	}
 	all.Wait()
 	shares := make([]int, others+1)

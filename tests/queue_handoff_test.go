@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestCallersOfOneClientHandTheLockOnWithOneCommandANode(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+func TestALocalHandoffCostsOneCommandPerNode(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		const callers = 90
 		client := c.client(t, nil)
 		var all sync.WaitGroup
@@ -30,15 +30,15 @@ func TestCallersOfOneClientHandTheLockOnWithOneCommandANode(t *testing.T) {
 		assert.Len(t, c.order, callers)
 		assert.True(t, slices.IsSorted(c.order), "%v", c.order)
 		assert.LessOrEqual(t, c.commands()/callers, 1.2, "commands per lock and node")
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 // The node on which a client queues may lag behind the callers, and delete the key of one that
 // has given the lock on long ago. Then it must not forget the next one.
 func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
-	for _, lag := range []time.Duration{2 * way, 8 * way, 11 * way} {
-		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+	for _, lag := range []time.Duration{2 * oneWay, 8 * oneWay, 11 * oneWay} {
+		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 			client := c.client(t, nil)
 			come := func() {
 				var all sync.WaitGroup
@@ -54,31 +54,31 @@ func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
 				come()
 			}
 			assert.Less(t, c.longest, 250*time.Millisecond, "lag %v: a caller that is forgotten asks again after so long", lag)
-			c.nothingLeft(t)
+			c.assertNothingLeft(t)
 		})
 	}
 }
 
 // A node that is slower than the callers does not wake another client for each of them.
-func TestNobodyIsToldWhileTheLockGoesOnWithinAClient(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+func TestLocalHandoffsWakeNoOtherClient(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
-		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		other := c.client(t, nil)
 		all.Go(func() { c.take(t.Context(), t, 9, other, 0) })
 		for i := range 8 {
 			all.Go(func() { c.take(t.Context(), t, i, client, 0) })
-			time.Sleep(4 * way)
+			time.Sleep(4 * oneWay)
 		}
 		lead := c.lead()
-		c.nodes[lead].Slow(5 * way)
+		c.nodes[lead].Slow(5 * oneWay)
 		require.NoError(t, lock.Release(t.Context()))
 		all.Wait()
 		assert.True(t, slices.IsSorted(c.order), "%v", c.order)
 		assert.Equal(t, 3, c.nodes[(lead+1)%3].Count(node.OpAcquire), "the first lock, the other's first try, and its turn")
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
@@ -87,14 +87,14 @@ type slowSwap struct{ node.Node }
 
 func (n slowSwap) Send(r *node.Request) {
 	if r.Op == node.OpSwap {
-		far{n.Node, 5 * way}.Send(r)
+		far{n.Node, 5 * oneWay}.Send(r)
 		return
 	}
 	n.Node.Send(r)
 }
 
 func TestUnsentHandoffsWakeAnotherClientOnlyAfterTheLastLocalHolder(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		queueNode := c.queueNode(t)
 		client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
 			if i == queueNode {
@@ -102,7 +102,7 @@ func TestUnsentHandoffsWakeAnotherClientOnlyAfterTheLastLocalHolder(t *testing.T
 			}
 			return conn
 		})
-		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		for caller := range 8 {
@@ -114,15 +114,15 @@ func TestUnsentHandoffsWakeAnotherClientOnlyAfterTheLastLocalHolder(t *testing.T
 		require.NoError(t, lock.Release(t.Context()))
 		all.Wait()
 		assert.Equal(t, attempts+1, other.Count(node.OpAcquire), "the other client needs one attempt")
-		assert.Less(t, time.Since(released), 100*way, "the other client does not wait for its next poll")
-		c.nothingLeft(t)
+		assert.Less(t, time.Since(released), 100*oneWay, "the other client does not wait for its next poll")
+		c.assertNothingLeft(t)
 	})
 }
 
 // Each token replaces the one before, where that is: what a node in trouble has missed, or
 // kept, is cleaned up all the same.
-func TestHandoversLeaveNothingOnANodeInTrouble(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
+func TestHandoffsLeaveNoKeyOnAFailingNode(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
 		var all sync.WaitGroup
 		for i := range 300 {
@@ -134,7 +134,7 @@ func TestHandoversLeaveNothingOnANodeInTrouble(t *testing.T) {
 			switch n := c.nodes[i%5]; i % 3 {
 			case 0:
 				n.Slow(20 * time.Millisecond)
-				time.AfterFunc(15*time.Millisecond, func() { n.Slow(way) })
+				time.AfterFunc(15*time.Millisecond, func() { n.Slow(oneWay) })
 			case 1:
 				n.Forget()
 			case 2:
@@ -143,12 +143,12 @@ func TestHandoversLeaveNothingOnANodeInTrouble(t *testing.T) {
 		}
 		all.Wait()
 		assert.Len(t, c.order, 300)
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 // Nodes that cannot replace a key delete it, and the next caller asks for it.
-func TestWhereNodesCannotSwapALockIsReleased(t *testing.T) {
+func TestAHandoffFallsBackToAReleaseIfNodesCannotSwap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		conns := make([]node.Node, len(nodes))
@@ -161,7 +161,7 @@ func TestWhereNodesCannotSwapALockIsReleased(t *testing.T) {
 		var all sync.WaitGroup
 		for range 3 {
 			all.Go(func() {
-				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 				if !assert.NoError(t, err) {
 					return
 				}
@@ -191,12 +191,12 @@ func (n noSwap) Send(r *node.Request) {
 // The queue node answers each handoff after the other nodes have decided it. If it were empty
 // meanwhile, a newcomer would make it wake a waiter, whose attempt would fail.
 func TestALaggingQueueNodeGrantsNothingDuringHandoffs(t *testing.T) {
-	for _, latency := range []time.Duration{3 * way / 2, 4 * way, 6 * way} {
-		for arrival := way / 4; arrival < 12*way; arrival += way {
-			inCrowd(t, 5, func(t *testing.T, c *crowd) {
+	for _, latency := range []time.Duration{3 * oneWay / 2, 4 * oneWay, 6 * oneWay} {
+		for arrival := oneWay / 4; arrival < 12*oneWay; arrival += oneWay {
+			withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 				queueNode := c.queueNode(t)
 				client, newcomer := c.client(t, nil), c.client(t, nil)
-				lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+				lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 				require.NoError(t, err)
 				var all sync.WaitGroup
 				for caller := range 8 {
@@ -215,7 +215,7 @@ func TestALaggingQueueNodeGrantsNothingDuringHandoffs(t *testing.T) {
 				all.Wait()
 				assert.Equal(t, 3, other.Count(node.OpAcquire)-before,
 					"the newcomer's first attempt and two turns, with latency %v and arrival %v", latency, arrival)
-				c.nothingLeft(t)
+				c.assertNothingLeft(t)
 			})
 		}
 	}
@@ -224,23 +224,23 @@ func TestALaggingQueueNodeGrantsNothingDuringHandoffs(t *testing.T) {
 // A node that has refused a key needs no delete for it, however late the refusal arrives.
 func TestHandoffsSendOneCommandEachToALaggingNode(t *testing.T) {
 	for _, occupied := range []bool{false, true} {
-		inCrowd(t, 5, func(t *testing.T, c *crowd) {
+		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 			lagging, client := c.nodes[0], c.client(t, nil)
 			if occupied {
-				leftover := node.Command{Op: node.OpAcquire, Key: caseKey, Value: "leftover", TTL: time.Second}
+				leftover := node.Command{Op: node.OpAcquire, Key: lockName, Value: "leftover", TTL: time.Second}
 				lagging.Conn().Send(node.NewRequest(&leftover, time.Second, func(node.Answer) {}))
 			}
-			lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+			lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 			require.NoError(t, err)
 			var all sync.WaitGroup
 			for caller := range 8 {
 				c.queue(t.Context(), t, &all, caller, client, 0)
 			}
 			before := len(lagging.Commands())
-			lagging.Slow(4 * way)
+			lagging.Slow(4 * oneWay)
 			require.NoError(t, lock.Release(t.Context()))
 			all.Wait()
-			c.nothingLeft(t)
+			c.assertNothingLeft(t)
 			assert.Equal(t, 9, len(lagging.Commands())-before, "eight swaps and a delete, occupied: %v", occupied)
 		})
 	}
@@ -248,8 +248,8 @@ func TestHandoffsSendOneCommandEachToALaggingNode(t *testing.T) {
 
 // A swap can overtake the request that sets the previous key. The delete is still needed then.
 func TestAHandoffThatOvertakesThePreviousSetLeavesNothing(t *testing.T) {
-	for _, delay := range []time.Duration{7 * way / 2, 5 * way, 10 * way} {
-		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	for _, delay := range []time.Duration{7 * oneWay / 2, 5 * oneWay, 10 * oneWay} {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 			client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
 				if i == 0 {
 					return lateOp{conn, node.OpAcquire, delay}
@@ -261,7 +261,7 @@ func TestAHandoffThatOvertakesThePreviousSetLeavesNothing(t *testing.T) {
 				all.Go(func() { c.take(t.Context(), t, caller, client, 0) })
 			}
 			all.Wait()
-			c.nothingLeft(t)
+			c.assertNothingLeft(t)
 		})
 	}
 }
@@ -284,33 +284,33 @@ func (n lateOp) Send(r *node.Request) {
 
 // An extension that a swap overtook would find the next holder's key, and report a loss.
 func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpExtend, 10 * way} })
-		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpExtend, 10 * oneWay} })
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
-		c.queue(t.Context(), t, &all, 0, client, 20*way)
+		c.queue(t.Context(), t, &all, 0, client, 20*oneWay)
 		all.Go(func() { _ = lock.Extend(t.Context(), time.Minute) })
-		time.Sleep(2 * way)
+		time.Sleep(2 * oneWay)
 		assert.NoError(t, lock.Release(t.Context()))
 		all.Wait()
-		c.nothingLeft(t)
+		c.assertNothingLeft(t)
 	})
 }
 
 // An extension keeps the queue node out of a handoff, so that node gets a late delete. The delete
 // must wake another client only if the next local caller has already released the lock.
 func TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder(t *testing.T) {
-	for _, hold := range []time.Duration{0, 50 * way} {
-		inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	for _, hold := range []time.Duration{0, 50 * oneWay} {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 			queueNode := c.queueNode(t)
 			client := c.wrappedClient(t, func(i int, conn node.Node) node.Node {
 				if i == queueNode {
-					return lateOp{conn, node.OpExtend, 20 * way}
+					return lateOp{conn, node.OpExtend, 20 * oneWay}
 				}
 				return conn
 			})
-			lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+			lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 			require.NoError(t, err)
 			var all sync.WaitGroup
 			c.queue(t.Context(), t, &all, 0, client, hold)
@@ -323,29 +323,29 @@ func TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder(t *testing.
 			require.NoError(t, lock.Release(t.Context()))
 			all.Wait()
 			assert.Equal(t, 1, other.Count(node.OpAcquire)-before, "attempts of the other client, with a hold of %v", hold)
-			assert.Less(t, time.Since(released), hold+50*way)
-			c.nothingLeft(t)
+			assert.Less(t, time.Since(released), hold+50*oneWay)
+			c.assertNothingLeft(t)
 		})
 	}
 }
 
 // The client's deletes are slow, so its next poll finds the key that it is releasing.
 func TestAWaiterDoesNotNameItsOwnReleasedKeyAsTheHolder(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpRelease, 20 * way} })
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		client := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return lateOp{conn, node.OpRelease, 20 * oneWay} })
 		other := c.client(t, &redlock.Options{Owner: "other"})
 		var all sync.WaitGroup
-		lock := caseLock(t, client, time.Minute)
+		lock := mustAcquire(t, client, time.Minute)
 		c.queue(t.Context(), t, &all, 0, other, 0)
 		require.NoError(t, lock.Release(t.Context())) // the client learns that the lock is contended
 		all.Wait()
 
-		lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		c.queue(t.Context(), t, &all, 0, other, time.Second)
 		all.Go(func() { assert.NoError(t, lock.Release(t.Context())) })
-		time.Sleep(way)
-		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(570*time.Millisecond))
+		time.Sleep(oneWay)
+		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(570*time.Millisecond))
 		var failure *redlock.QuorumError
 		require.ErrorAs(t, err, &failure)
 		assert.Contains(t, []string{"", "other"}, failure.Holder())

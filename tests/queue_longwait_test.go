@@ -29,7 +29,7 @@ func withLongWait(t *testing.T, opts *redlock.Options, test func(t *testing.T, w
 	t.Helper()
 	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 		w := longWait{servers: servers, holder: newTappedClient(t, servers, opts), waiter: newTappedClient(t, servers, opts)}
-		w.lock = caseLock(t, w.holder.Client, 30*time.Second)
+		w.lock = mustAcquire(t, w.holder.Client, 30*time.Second)
 		require.NoError(t, w.lock.KeepAlive(redlock.KeepAliveOptions{}))
 		synctest.Wait()
 		test(t, w)
@@ -52,7 +52,7 @@ func (w longWait) releaseSilently(t *testing.T) time.Time {
 	require.NoError(t, w.holder.Close()) // a concurrent extension could repair the key
 	synctest.Wait()
 	for _, server := range w.servers {
-		server.Delete(caseKey)
+		server.Delete(lockName)
 	}
 	return time.Now()
 }
@@ -67,7 +67,7 @@ func waitTimes() (times []time.Duration) {
 
 func TestAMinuteOfWaitingSendsAtMost45Commands(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		acquired := w.waiter.wait(t, caseKey)
+		acquired := w.waiter.wait(t, lockName)
 		time.Sleep(time.Minute)
 		assert.Zero(t, w.holder.pings.Load(), "before the holder's extensions")
 		notified := w.release(t)
@@ -97,7 +97,7 @@ func TestWaitersOnManyNamesCostNoMoreEach(t *testing.T) {
 func TestASilentReleaseIsNoticedWithinAQuarterOfTheWait(t *testing.T) {
 	for _, waited := range waitTimes() {
 		withLongWait(t, nil, func(t *testing.T, w longWait) {
-			acquired := w.waiter.wait(t, caseKey)
+			acquired := w.waiter.wait(t, lockName)
 			time.Sleep(waited)
 			released := w.releaseSilently(t)
 			assert.LessOrEqual(t, (<-acquired).Sub(released), min(max(waited/4, 500*time.Millisecond), 5*time.Second), "after %v", waited)
@@ -107,7 +107,7 @@ func TestASilentReleaseIsNoticedWithinAQuarterOfTheWait(t *testing.T) {
 
 func TestRetryMaxLimitsThePollsOfALongWait(t *testing.T) {
 	withLongWait(t, &redlock.Options{RetryMax: time.Second}, func(t *testing.T, w longWait) {
-		acquired := w.waiter.wait(t, caseKey)
+		acquired := w.waiter.wait(t, lockName)
 		time.Sleep(time.Minute)
 		released := w.releaseSilently(t)
 		assert.LessOrEqual(t, (<-acquired).Sub(released), 500*time.Millisecond)
@@ -118,7 +118,7 @@ func TestRetryMaxLimitsThePollsOfALongWait(t *testing.T) {
 func TestOnlyAPollingWaiterPausesForLongerThanTenSeconds(t *testing.T) {
 	const span = 10 * time.Minute
 	for _, polling := range []bool{false, true} {
-		inFieldCase(t, 3, &redlock.Options{RetryMax: span, Polling: polling}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{RetryMax: span, Polling: polling}, func(t *testing.T, c *fixture) {
 			occupy("holder", 0, c.nodes...)
 			startWaiter(t, c.client)
 			time.Sleep(time.Hour)
@@ -137,7 +137,7 @@ func TestRetryMinDoesNotDelayAWaiterThatHasConfirmedTheHolder(t *testing.T) {
 	opts := &redlock.Options{RetryMin: time.Second, RetryMax: 4 * time.Second}
 	for waited := 500 * time.Millisecond; waited < opts.RetryMax; waited += 500 * time.Millisecond {
 		withLongWait(t, opts, func(t *testing.T, w longWait) {
-			acquired := w.waiter.wait(t, caseKey)
+			acquired := w.waiter.wait(t, lockName)
 			time.Sleep(waited)
 			notified := w.release(t)
 			assert.Zero(t, (<-acquired).Sub(notified), "after %v", waited)
@@ -155,7 +155,7 @@ func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
 		for retryMax, limit := range limits {
 			for kept := range 3 {
 				withLongWait(t, &redlock.Options{RetryMax: retryMax}, func(t *testing.T, w longWait) {
-					acquired := w.waiter.wait(t, caseKey)
+					acquired := w.waiter.wait(t, lockName)
 					time.Sleep(waited)
 					w.servers = slices.Concat(w.servers[:kept], w.servers[kept+1:])
 					released := w.releaseSilently(t)
@@ -172,12 +172,12 @@ func TestASilentReleaseIsNoticedAfterEarlierWaitersHaveLeft(t *testing.T) {
 			for range 8 {
 				earlier := newTappedClient(t, w.servers, &redlock.Options{WaitLimit: waited - time.Millisecond})
 				go func() {
-					_, err := earlier.Acquire(t.Context(), caseKey, time.Minute)
+					_, err := earlier.Acquire(t.Context(), lockName, time.Minute)
 					assert.ErrorIs(t, err, redlock.ErrHeld)
 				}()
 			}
 			synctest.Wait()
-			acquired := w.waiter.wait(t, caseKey)
+			acquired := w.waiter.wait(t, lockName)
 			time.Sleep(waited)
 			released := w.releaseSilently(t)
 			assert.Less(t, (<-acquired).Sub(released), 5*time.Second, "after %v", waited)
@@ -188,10 +188,10 @@ func TestASilentReleaseIsNoticedAfterEarlierWaitersHaveLeft(t *testing.T) {
 func TestALongWaitEndsWhenTheKeyOfACrashedHolderExpires(t *testing.T) {
 	for _, waited := range waitTimes() {
 		withLongWait(t, nil, func(t *testing.T, w longWait) {
-			acquired := w.waiter.wait(t, caseKey)
+			acquired := w.waiter.wait(t, lockName)
 			time.Sleep(waited)
 			require.NoError(t, w.holder.Close())
-			left, ok := w.servers[0].PTTL(caseKey)
+			left, ok := w.servers[0].PTTL(lockName)
 			require.True(t, ok)
 			expiry := time.Now().Add(left)
 			assert.WithinDuration(t, expiry, <-acquired, 20*time.Millisecond, "after %v", waited)
@@ -203,11 +203,11 @@ func TestALongWaitEndsWhenAShortHoldMarkerExpires(t *testing.T) {
 	for _, waited := range waitTimes() {
 		hold := waited + 50*time.Millisecond
 		withLongWait(t, &redlock.Options{MinHold: hold}, func(t *testing.T, w longWait) {
-			acquired := w.waiter.wait(t, caseKey)
+			acquired := w.waiter.wait(t, lockName)
 			time.Sleep(waited)
 			require.NoError(t, w.lock.Release(t.Context()))
 			synctest.Wait()
-			left, ok := w.servers[0].PTTL(caseKey)
+			left, ok := w.servers[0].PTTL(lockName)
 			require.True(t, ok)
 			expiry := time.Now().Add(left)
 			assert.WithinDuration(t, expiry, <-acquired, 20*time.Millisecond, "after %v", waited)
@@ -217,7 +217,7 @@ func TestALongWaitEndsWhenAShortHoldMarkerExpires(t *testing.T) {
 
 func TestAWaiterPollsAtOnceWhenItsSubscriptionIsClosed(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		acquired := w.waiter.wait(t, caseKey)
+		acquired := w.waiter.wait(t, lockName)
 		time.Sleep(time.Minute)
 		released := w.releaseSilently(t)
 		require.NoError(t, w.waiter.subscription.Load().Close())
@@ -227,7 +227,7 @@ func TestAWaiterPollsAtOnceWhenItsSubscriptionIsClosed(t *testing.T) {
 
 func TestASilentSubscriptionIsReplacedDuringALongWait(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		acquired := w.waiter.wait(t, caseKey)
+		acquired := w.waiter.wait(t, lockName)
 		time.Sleep(time.Minute)
 		w.waiter.subscription.Load().deaf.Store(true)
 		time.Sleep(41 * time.Second)
@@ -240,7 +240,7 @@ func TestALongWaitSurvivesTheFailureOfAnyNode(t *testing.T) {
 	for _, fail := range []func(*embedded.Node){(*embedded.Node).Down, (*embedded.Node).Hang} {
 		for i := range 3 {
 			withLongWait(t, nil, func(t *testing.T, w longWait) {
-				acquired := w.waiter.wait(t, caseKey)
+				acquired := w.waiter.wait(t, lockName)
 				time.Sleep(15 * time.Second)
 				fail(w.servers[i])
 				time.Sleep(time.Minute)
@@ -253,9 +253,9 @@ func TestALongWaitSurvivesTheFailureOfAnyNode(t *testing.T) {
 
 func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		first := w.waiter.wait(t, caseKey)
+		first := w.waiter.wait(t, lockName)
 		time.Sleep(time.Second)
-		second := newTappedClient(t, w.servers, nil).wait(t, caseKey)
+		second := newTappedClient(t, w.servers, nil).wait(t, lockName)
 		time.Sleep(time.Minute)
 		w.waiter.resetIdle.Store(true)
 		notified := w.release(t)
@@ -266,9 +266,9 @@ func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
 
 func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereDropped(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		first := w.waiter.wait(t, caseKey)
+		first := w.waiter.wait(t, lockName)
 		time.Sleep(time.Second)
-		second := newTappedClient(t, w.servers, nil).wait(t, caseKey)
+		second := newTappedClient(t, w.servers, nil).wait(t, lockName)
 		time.Sleep(time.Minute)
 		w.waiter.dropIdle.Store(true)
 		notified := w.release(t)

@@ -23,31 +23,31 @@ import (
 func TestClientsGetTheLockInTheOrderInWhichTheyCame(t *testing.T) {
 	for _, count := range []int{1, 2, 3, 5} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
-			inCrowd(t, count, func(t *testing.T, c *crowd) {
+			withQueueCase(t, count, func(t *testing.T, c *queueCase) {
 				const callers = 20
 				var all sync.WaitGroup
 				for i := range callers {
 					client := c.client(t, nil)
 					all.Go(func() { c.take(t.Context(), t, i, client, 100*time.Millisecond) })
-					time.Sleep(4 * way) // the first has the lock until the last has come
+					time.Sleep(4 * oneWay) // the first has the lock until the last has come
 				}
 				all.Wait()
 				assert.Len(t, c.order, callers)
 				assert.True(t, slices.IsSorted(c.order), "%v", c.order)
-				c.nothingLeft(t)
+				c.assertNothingLeft(t)
 			})
 		})
 	}
 }
 
 // Callers that give up, nodes that are in trouble: the lock goes on, and nothing is left.
-func TestACrowdInTroubleLeavesNothingAndGoesOn(t *testing.T) {
+func TestTheQueueSurvivesCancellationsAndNodeFaults(t *testing.T) {
 	for seed := uint64(0); seed < 12; seed += race.Stride {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			count := 3 + 2*int(seed%2)
-			inCrowd(t, count, func(t *testing.T, c *crowd) {
-				c.trouble = true
+			withQueueCase(t, count, func(t *testing.T, c *queueCase) {
+				c.nodesFail = true
 				ctx, cancel := context.WithCancel(t.Context())
 				var all sync.WaitGroup
 				for i := range 8 {
@@ -88,16 +88,16 @@ func TestACrowdInTroubleLeavesNothingAndGoesOn(t *testing.T) {
 				cancel()
 				all.Wait()
 				time.Sleep(time.Minute)
-				c.nothingLeft(t)
+				c.assertNothingLeft(t)
 			})
 		})
 	}
 }
 
 // A waiter finds the lock free soon after the keys of a holder that died have run out.
-func TestAWaiterFollowsAHolderThatDied(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		_, err := c.client(t, nil).Acquire(t.Context(), caseKey, 10*time.Second)
+func TestAWaiterGetsTheLockWhenACrashedHoldersKeysExpire(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		_, err := c.client(t, nil).Acquire(t.Context(), lockName, 10*time.Second)
 		require.NoError(t, err)
 		began := time.Now()
 		var all sync.WaitGroup
@@ -111,15 +111,15 @@ func TestAWaiterFollowsAHolderThatDied(t *testing.T) {
 }
 
 // A process may die just after the node on which it queued has given it the key.
-func TestAWaiterGoesOnWhereOneThatDiedGotTheKey(t *testing.T) {
-	inCrowd(t, 5, func(t *testing.T, c *crowd) {
-		holder, err := c.client(t, nil).Acquire(t.Context(), caseKey, time.Minute)
+func TestAGrantToACrashedWaiterDoesNotBlockTheNextWaiter(t *testing.T) {
+	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
+		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		client := c.client(t, nil)
 		c.queue(t.Context(), t, &all, 1, client, 0)
 		lead := c.lead()
-		dead := node.Command{Op: node.OpQueue, Key: caseKey, Value: "dead", TTL: time.Minute, Wait: node.MaxWait, First: true}
+		dead := node.Command{Op: node.OpQueue, Key: lockName, Value: "dead", TTL: time.Minute, Wait: node.MaxWait, First: true}
 		c.nodes[lead].Conn().Send(node.NewRequest(&dead, time.Second, func(node.Answer) {}))
 		require.NoError(t, holder.Release(t.Context()))
 		all.Wait()
@@ -127,35 +127,35 @@ func TestAWaiterGoesOnWhereOneThatDiedGotTheKey(t *testing.T) {
 	})
 }
 
-func TestACallerBehindAnotherOfItsClientIsToldWhy(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+func TestACallerBehindALocalHolderGetsErrHeldWithoutARequest(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
-		_, err := client.Acquire(t.Context(), caseKey, time.Minute)
+		_, err := client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		before := c.commands()
-		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(time.Second))
+		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(time.Second))
 		requireClass(t, redlock.ErrHeld, err)
 		assert.Equal(t, before, c.commands(), "no node was asked")
 	})
 }
 
-func TestACallerIsNotToldOfAHolderThatWentBeforeItCame(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+func TestAnErrorDoesNotNameAHolderThatReleasedBeforeTheCall(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		first := c.client(t, &redlock.Options{Owner: "first"})
-		gone, err := first.Acquire(t.Context(), caseKey, time.Minute)
+		gone, err := first.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		var all sync.WaitGroup
 		ctx, cancel := context.WithCancel(t.Context())
 		waits := func(client *redlock.Client) {
-			all.Go(func() { _, _ = client.Acquire(ctx, caseKey, time.Minute) })
-			time.Sleep(5 * way)
+			all.Go(func() { _, _ = client.Acquire(ctx, lockName, time.Minute) })
+			time.Sleep(5 * oneWay)
 		}
 		waits(c.client(t, &redlock.Options{Owner: "second"}))
 		client := c.client(t, nil)
 		waits(client)
 		require.NoError(t, gone.Release(t.Context()))
-		time.Sleep(5 * way) // the second has the lock, and the client was told of the first
-		_, err = client.Acquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(10*way))
+		time.Sleep(5 * oneWay) // the second has the lock, and the client was told of the first
+		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(10*oneWay))
 		requireClass(t, redlock.ErrHeld, err)
 		assert.NotContains(t, err.Error(), "first")
 		cancel()
@@ -164,9 +164,9 @@ func TestACallerIsNotToldOfAHolderThatWentBeforeItCame(t *testing.T) {
 }
 
 // The node answers a waiter after a while, with the holder that it found at first.
-func TestACallerIsNotToldOfAHolderFromBeforeItCame(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
-		former, err := c.client(t, &redlock.Options{Owner: "former"}).Acquire(t.Context(), caseKey, time.Minute)
+func TestAnErrorDoesNotNameAFormerHolderFromALatePollReply(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		former, err := c.client(t, &redlock.Options{Owner: "former"}).Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
@@ -174,9 +174,9 @@ func TestACallerIsNotToldOfAHolderFromBeforeItCame(t *testing.T) {
 		c.queue(ctx, t, &all, 1, next, time.Second)
 		c.queue(ctx, t, &all, 2, last, 0)
 		require.NoError(t, former.Release(t.Context()))
-		time.Sleep(10 * way)
+		time.Sleep(10 * oneWay)
 		for range 20 {
-			_, err = last.Acquire(ctx, caseKey, time.Minute, redlock.WaitAtMost(40*time.Millisecond))
+			_, err = last.Acquire(ctx, lockName, time.Minute, redlock.WaitAtMost(40*time.Millisecond))
 			requireClass(t, redlock.ErrHeld, err)
 			require.NotContains(t, err.Error(), "former")
 		}
@@ -186,7 +186,7 @@ func TestACallerIsNotToldOfAHolderFromBeforeItCame(t *testing.T) {
 }
 
 func TestFencesGrowWithTheQueue(t *testing.T) {
-	inCrowd(t, 3, func(t *testing.T, c *crowd) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		var mu sync.Mutex
 		var fences []int64
 		var all sync.WaitGroup
@@ -195,7 +195,7 @@ func TestFencesGrowWithTheQueue(t *testing.T) {
 			for range 3 {
 				all.Go(func() {
 					for range 10 {
-						lock, err := client.Acquire(t.Context(), caseKey, time.Minute)
+						lock, err := client.Acquire(t.Context(), lockName, time.Minute)
 						if !assert.NoError(t, err) {
 							return
 						}
@@ -216,25 +216,25 @@ func TestFencesGrowWithTheQueue(t *testing.T) {
 
 // The nodes are back. A caller that comes then need not wait until the one before it has slept
 // enough.
-func TestACallerDoesNotWaitForThePauseOfAnother(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{RetryMax: time.Hour}, func(t *testing.T, c *fieldCase) {
+func TestACallerDoesNotWaitForAnotherCallersBackoff(t *testing.T) {
+	withFixture(t, 3, &redlock.Options{RetryMax: time.Hour}, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
 		go func() {
-			if lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute); err == nil {
+			if lock, err := c.client.Acquire(t.Context(), lockName, time.Minute); err == nil {
 				_ = lock.Release(ctx)
 			}
 		}()
 		time.Sleep(24 * time.Hour) // it pauses for longer and longer
 		c.each((*redlocktest.Node).Up)
 		require.NoError(t, c.held(time.Minute).Release(ctx), "it is free, and the nodes are well")
-		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.WaitAtMost(2*time.Second))
+		_, err := c.client.Acquire(ctx, lockName, time.Minute, redlock.WaitAtMost(2*time.Second))
 		assert.NoError(t, err)
 	})
 }
 
 // A client forgets the lines of locks that nobody wants any more, when it has many.
 func TestCallersWaitBehindEachOtherHoweverManyLocksTheirClientHas(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for i := range 250 {
 			_, err := c.client.Acquire(t.Context(), fmt.Sprint(i), time.Minute)
 			require.NoError(t, err)

@@ -17,9 +17,9 @@ import (
 )
 
 // The keys run out while their deletion is on its way: that is no loss. Before the end it is one.
-func TestAReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
+func TestATimelyReleaseSucceedsIfTheKeysExpireMeanwhile(t *testing.T) {
 	for before, want := range map[time.Duration]error{time.Millisecond: nil, 100 * time.Millisecond: redlock.ErrLost} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(200 * time.Millisecond)
 			time.Sleep(lock.Remaining() - before)
 			if want != nil {
@@ -34,8 +34,8 @@ func TestAReleaseInTimeIsNoLossThoughTheKeysRunOutMeanwhile(t *testing.T) {
 
 // An extension is on its way before the deletion, and is the first to find that the key has run
 // out.
-func TestAReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestATimelyReleaseSucceedsIfAnExtensionFindsTheKeyExpired(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("another", time.Hour, c.nodes[2])
 		lock := c.held(200 * time.Millisecond)
 		time.Sleep(lock.Remaining() - 25*time.Millisecond) // before StopMargin
@@ -49,7 +49,7 @@ func TestAReleaseInTimeBehindAnExtensionIsNoLoss(t *testing.T) {
 	})
 }
 
-func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
+func TestAReleaseAfterExpiryTakesOneRoundAndReturnsErrLost(t *testing.T) {
 	for name, fault := range map[string]struct {
 		make func(n *redlocktest.Node)
 		took time.Duration
@@ -57,23 +57,23 @@ func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 		"nodes are well":   {func(n *redlocktest.Node) {}, 0},
 		"nodes are slow":   {func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) }, 10 * time.Millisecond},
 		"nodes are down":   {(*redlocktest.Node).Down, 0},
-		"nodes hang":       {(*redlocktest.Node).Hang, caseTimeout},
+		"nodes hang":       {(*redlocktest.Node).Hang, nodeTimeout},
 		"nodes forgot":     {(*redlocktest.Node).Forget, 0},
 		"nodes are broken": {func(n *redlocktest.Node) { n.Answer(errors.New("MISCONF no disk")) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(100 * time.Millisecond)
 				time.Sleep(200 * time.Millisecond)
 				c.each(fault.make)
-				assert.Equal(t, fault.took, caseTakes(func() {
+				assert.Equal(t, fault.took, durationOf(func() {
 					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
 				}))
 				synctest.Wait()
 				c.each(func(n *redlocktest.Node) {
 					assert.LessOrEqual(t, n.Count(node.OpRelease), 1, "nothing is retried")
 				})
-				assert.Zero(t, caseTakes(func() {
+				assert.Zero(t, durationOf(func() {
 					requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
 				}), "the answer is final")
 			})
@@ -83,7 +83,7 @@ func TestAReleaseAfterTheEndIsOneRoundAndSaysLost(t *testing.T) {
 
 // A node that never granted the lock does not know that others lost it, however
 // soon it answers.
-func TestReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
+func TestReleaseDetectsALossFromTheNodesThatGrantedTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		client := redlocktest.NewClient(t, nodes, nil)
@@ -104,7 +104,7 @@ func TestReleaseHearsOfTheLossFromTheNodesThatGranted(t *testing.T) {
 }
 
 // A node that was known to have lost the lock confirms nothing either.
-func TestReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
+func TestReleaseDetectsALossAfterAnExtensionFoundAForeignKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
 		lock, err := redlocktest.NewClient(t, nodes, nil).TryAcquire(ctx, "job", time.Minute)
@@ -122,11 +122,11 @@ func TestReleaseHearsOfTheLossAlthoughAnExtensionHadMetAnother(t *testing.T) {
 
 // The SET to node 3 is still on its way when node 1 loses the key: both say so to the extension, which
 // ends the lock. The release may not call that a success because the SET might have arrived.
-func TestAReleaseDoesNotForgetThatTheLockWasDenied(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestReleaseReportsALossThatAnExtensionDetected(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[2].DeliverLate(1, time.Hour)
 		lock := c.held(time.Minute)
-		time.Sleep(2 * caseTimeout)
+		time.Sleep(2 * nodeTimeout)
 		c.nodes[0].Forget()
 		requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
 		c.nodes[2].Down() // so that it cannot deny again
@@ -135,10 +135,10 @@ func TestAReleaseDoesNotForgetThatTheLockWasDenied(t *testing.T) {
 }
 
 func TestAReleaseDoesNotCountANodeThatDeniesAfterItsSetTimedOut(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].DropReplies(1)
 		lock := c.held(time.Minute)
-		time.Sleep(2 * caseTimeout)
+		time.Sleep(2 * nodeTimeout)
 		c.nodes[0].Forget()
 		c.nodes[1].Forget()
 		c.nodes[2].Slow(time.Millisecond)
@@ -147,22 +147,22 @@ func TestAReleaseDoesNotCountANodeThatDeniesAfterItsSetTimedOut(t *testing.T) {
 }
 
 // A denial by one node of three and a suspect: what the third says decides.
-func TestReleaseBesideASuspectHearsAllOtherNodes(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestReleaseWaitsForAllNodesExceptASuspect(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		c.nodes[0].Hang()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
-		time.Sleep(2 * caseTimeout) // node-1 is suspect
+		time.Sleep(2 * nodeTimeout) // node-1 is suspect
 		c.nodes[1].Forget()
 		c.nodes[2].Slow(2 * time.Millisecond)
-		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context()), "nothing is left on two of three") })
+		took := durationOf(func() { require.NoError(t, lock.Release(t.Context()), "nothing is left on two of three") })
 		assert.Equal(t, 2*time.Millisecond, took, "the third was heard, the suspect not waited for")
 	})
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		c.nodes[0].Hang()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
-		time.Sleep(2 * caseTimeout)
+		time.Sleep(2 * nodeTimeout)
 		c.nodes[1].Forget()
 		c.nodes[2].Forget()
 		c.nodes[3].Forget()
@@ -172,8 +172,8 @@ func TestReleaseBesideASuspectHearsAllOtherNodes(t *testing.T) {
 }
 
 // Node 1 has lost the key and node 2 deletes it: whether the lock was lost is for node 3 to say.
-func TestReleaseAfterALossHearsAllNodes(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestReleaseWaitsForTheReplyThatDecidesALoss(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
 		c.nodes[0].Forget()
 		c.nodes[2].Forget()

@@ -20,41 +20,41 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestWhatALateHolderDoesLeavesTheNextHolderAlone(t *testing.T) {
-	for name, act := range map[string]func(t *testing.T, c *fieldCase, late *redlock.Lock){
-		"release": func(t *testing.T, c *fieldCase, late *redlock.Lock) {
+func TestCallsOfAnExpiredHolderLeaveTheNextHolderAlone(t *testing.T) {
+	for name, act := range map[string]func(t *testing.T, c *fixture, late *redlock.Lock){
+		"release": func(t *testing.T, c *fixture, late *redlock.Lock) {
 			requireClass(t, redlock.ErrLost, late.Release(t.Context()))
 		},
-		"release again and again": func(t *testing.T, c *fieldCase, late *redlock.Lock) {
+		"release again and again": func(t *testing.T, c *fixture, late *redlock.Lock) {
 			for range 3 {
 				requireClass(t, redlock.ErrLost, late.Release(t.Context()))
 			}
 		},
-		"extend": func(t *testing.T, c *fieldCase, late *redlock.Lock) {
+		"extend": func(t *testing.T, c *fixture, late *redlock.Lock) {
 			requireClass(t, redlock.ErrLost, late.Extend(t.Context(), time.Minute))
 		},
-		"keep alive": func(t *testing.T, c *fieldCase, late *redlock.Lock) {
+		"keep alive": func(t *testing.T, c *fixture, late *redlock.Lock) {
 			requireClass(t, redlock.ErrLost, late.KeepAlive(redlock.KeepAliveOptions{}))
 		},
-		"acquire": func(t *testing.T, c *fieldCase, _ *redlock.Lock) {
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Minute)
+		"acquire": func(t *testing.T, c *fixture, _ *redlock.Lock) {
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
 			requireClass(t, redlock.ErrHeld, err)
 		},
-		"close": func(t *testing.T, c *fieldCase, _ *redlock.Lock) {
+		"close": func(t *testing.T, c *fixture, _ *redlock.Lock) {
 			require.NoError(t, c.client.Close())
 		},
-		"shutdown": func(t *testing.T, c *fieldCase, _ *redlock.Lock) {
+		"shutdown": func(t *testing.T, c *fixture, _ *redlock.Lock) {
 			require.NoError(t, c.client.Shutdown(t.Context()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				late := c.held(200 * time.Millisecond)
 				time.Sleep(300 * time.Millisecond)
-				next := caseLock(t, c.contender("next"), 10*time.Second)
+				next := mustAcquire(t, c.contender("next"), 10*time.Second)
 				act(t, c, late)
 				time.Sleep(time.Second) // whatever still goes on
-				c.keeps(next, 9*time.Second)
+				c.requireStillHeld(next, 9*time.Second)
 			})
 		})
 	}
@@ -62,7 +62,7 @@ func TestWhatALateHolderDoesLeavesTheNextHolderAlone(t *testing.T) {
 
 // keeps fails unless the lock is on all nodes for some time and nobody else can
 // acquire it.
-func (c *fieldCase) keeps(lock *redlock.Lock, left time.Duration) {
+func (c *fixture) requireStillHeld(lock *redlock.Lock, left time.Duration) {
 	c.t.Helper()
 	synctest.Wait()
 	require.NoError(c.t, lock.Err())
@@ -77,14 +77,14 @@ func (c *fieldCase) keeps(lock *redlock.Lock, left time.Duration) {
 
 // The network is what is late here: the release was in time.
 func TestAReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(200 * time.Millisecond)
 		c.each(func(n *redlocktest.Node) { n.DeliverLate(1, 500*time.Millisecond) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
 		c.clean(200 * time.Millisecond)
-		next := caseLock(t, c.contender("next"), 10*time.Second)
+		next := mustAcquire(t, c.contender("next"), 10*time.Second)
 		time.Sleep(2 * time.Second)
-		c.keeps(next, 8*time.Second)
+		c.requireStillHeld(next, 8*time.Second)
 	})
 }
 
@@ -103,12 +103,12 @@ func TestReleaseIgnoresThatTheContextEnded(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(time.Minute)
 				c.each(func(n *redlocktest.Node) { n.Slow(5 * time.Millisecond) })
 				ctx, cancel := ended(t.Context())
 				defer cancel()
-				assert.Equal(t, 5*time.Millisecond, caseTakes(func() {
+				assert.Equal(t, 5*time.Millisecond, durationOf(func() {
 					require.NoError(t, lock.Release(ctx))
 				}))
 				c.clean(0)
@@ -121,7 +121,7 @@ func TestOnlyOneReleaseSucceeds(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond} {
 		for _, callers := range []int{2, 50} {
 			t.Run(fmt.Sprint(slow, callers), func(t *testing.T) {
-				inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 					lock := c.held(time.Minute)
 					c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 					results := make([]error, callers)
@@ -129,7 +129,7 @@ func TestOnlyOneReleaseSucceeds(t *testing.T) {
 					for i := range results {
 						all.Go(func() { results[i] = lock.Release(t.Context()) })
 					}
-					assert.Equal(t, slow, caseTakes(all.Wait))
+					assert.Equal(t, slow, durationOf(all.Wait))
 					succeeded := 0
 					for _, err := range results {
 						if err == nil {
@@ -140,7 +140,7 @@ func TestOnlyOneReleaseSucceeds(t *testing.T) {
 					}
 					assert.Equal(t, 1, succeeded)
 
-					next := caseLock(t, c.contender("next"), 10*time.Second)
+					next := mustAcquire(t, c.contender("next"), 10*time.Second)
 					requireClass(t, redlock.ErrReleased, lock.Release(t.Context()))
 					requireClass(t, redlock.ErrReleased, lock.Extend(t.Context(), time.Minute))
 					requireClass(t, redlock.ErrReleased, lock.KeepAlive(redlock.KeepAliveOptions{}))
@@ -155,7 +155,7 @@ func TestOnlyOneReleaseSucceeds(t *testing.T) {
 }
 
 func TestAReleaseThatWasNotConfirmedCanBeRepeated(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
@@ -169,7 +169,7 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 	for _, count := range []int{3, 5} {
 		for hung := range count + 1 {
 			t.Run(fmt.Sprint(hung, " of ", count), func(t *testing.T) {
-				inFieldCase(t, count, nil, func(t *testing.T, c *fieldCase) {
+				withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 					lock := c.held(time.Minute)
 					c.each(func(n *redlocktest.Node) { n.Slow(2 * time.Millisecond) })
 					for _, n := range c.nodes[:hung] {
@@ -180,10 +180,10 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 					if took := time.Since(start); hung <= count/2 {
 						require.NoError(t, err)
 						assert.Equal(t, 2*time.Millisecond, took)
-						caseLock(t, c.contender("next"), time.Minute)
+						mustAcquire(t, c.contender("next"), time.Minute)
 						return
 					}
-					assert.Equal(t, caseTimeout, time.Since(start))
+					assert.Equal(t, nodeTimeout, time.Since(start))
 					q := requireQuorumError(t, redlock.ErrNoQuorum, err)
 					assert.GreaterOrEqual(t, timedOut(q), count-count/2)
 					for i, n := range q.Nodes {
@@ -199,22 +199,22 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 }
 
 // A parted node keeps extensions, unsent, until its connection is back.
-type parted struct {
+type disconnectedNode struct {
 	*redlocktest.Node
 	away *atomic.Bool
 	kept []*node.Request
 }
 
-func (n *parted) Ready() bool { return !n.away.Load() }
+func (n *disconnectedNode) Ready() bool { return !n.away.Load() }
 
-func (n *parted) Connect(ctx context.Context) error {
+func (n *disconnectedNode) Connect(ctx context.Context) error {
 	if n.away.Load() {
 		<-ctx.Done()
 	}
 	return ctx.Err()
 }
 
-func (n *parted) Send(r *node.Request) {
+func (n *disconnectedNode) Send(r *node.Request) {
 	if r.Op == node.OpExtend {
 		n.kept = append(n.kept, r)
 		return
@@ -226,16 +226,16 @@ func (n *parted) Send(r *node.Request) {
 func TestAnExtensionThatWaitsForItsConnectionIsWithdrawnByTheRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var away atomic.Bool
-		nodes := make([]*parted, 3)
+		nodes := make([]*disconnectedNode, 3)
 		conns := make([]node.Node, 3)
 		for i, n := range redlocktest.Nodes(3) {
-			nodes[i] = &parted{Node: n, away: &away}
+			nodes[i] = &disconnectedNode{Node: n, away: &away}
 			conns[i] = nodes[i]
 		}
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		lock := caseLock(t, client, time.Second)
+		lock := mustAcquire(t, client, time.Second)
 		var all sync.WaitGroup
 		all.Go(func() { assert.Error(t, lock.Extend(t.Context(), time.Minute)) })
 		synctest.Wait()
@@ -258,14 +258,14 @@ func TestAnExtensionThatWaitsForItsConnectionIsWithdrawnByTheRelease(t *testing.
 // the place of the release, which waits for an earlier command on a node.
 func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
-		moment := &momentClock{Clock: clock.System()}
+		c := &fixture{t: t, nodes: redlocktest.Nodes(3)}
+		moment := &triggerClock{Clock: clock.System()}
 		c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{Clock: moment})
 		lock := c.held(time.Hour)
 		released := false
 		for reading := 1; !released; reading++ { // at each reading of the clock by Extend, until there is none
 			c.nodes[2].Slow(20 * time.Millisecond) // its answer to the SET is under way
-			lock := caseLockOf(t, c.client, fmt.Sprint("job ", reading))
+			lock := mustAcquireName(t, c.client, fmt.Sprint("job ", reading))
 			done := false
 			moment.at(reading, func() {
 				done = true
@@ -286,28 +286,28 @@ func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
 	})
 }
 
-func caseLockOf(t *testing.T, client *redlock.Client, name string) *redlock.Lock {
+func mustAcquireName(t *testing.T, client *redlock.Client, name string) *redlock.Lock {
 	t.Helper()
 	lock, err := client.TryAcquire(t.Context(), name, time.Hour)
 	require.NoError(t, err)
 	return lock
 }
 
-// A momentClock does something at one of its next readings.
-type momentClock struct {
+// A triggerClock does something at one of its next readings.
+type triggerClock struct {
 	clock.Clock
 	mu   sync.Mutex
 	left int
 	do   func()
 }
 
-func (c *momentClock) at(reading int, do func()) {
+func (c *triggerClock) at(reading int, do func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.left, c.do = reading, do
 }
 
-func (c *momentClock) Now() time.Duration {
+func (c *triggerClock) Now() time.Duration {
 	c.mu.Lock()
 	c.left--
 	do := c.do
@@ -320,28 +320,28 @@ func (c *momentClock) Now() time.Duration {
 }
 
 // Node 3 never got the lock, because it was a suspect: there is nothing on it to be confirmed.
-func TestReleaseNeedsNoWordOfANodeThatNeverGotTheLock(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		mute(t, c)
+func TestReleaseNeedsNoReplyFromANodeThatNeverGotTheLock(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		makeRecoveredSuspect(t, c)
 		asked := len(c.nodes[2].Commands())
 		lock := c.held(time.Hour)
 		require.Len(t, c.nodes[2].Commands(), asked, "it was to be left out")
 		c.nodes[0].Down()
 		c.nodes[1].Slow(2 * time.Millisecond)
-		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context())) })
+		took := durationOf(func() { require.NoError(t, lock.Release(t.Context())) })
 		assert.Equal(t, 2*time.Millisecond, took)
 	})
 }
 
 // Node 3 was down when the lock was acquired, and is the first to say that it has nothing.
 func TestReleaseWaitsForTheNodeThatHasTheLock(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[2].Down()
 		lock := c.held(time.Hour)
 		c.nodes[2].Up()
 		c.nodes[0].Down()
 		c.nodes[1].Slow(2 * time.Millisecond)
-		took := caseTakes(func() { require.NoError(t, lock.Release(t.Context())) })
+		took := durationOf(func() { require.NoError(t, lock.Release(t.Context())) })
 		assert.Equal(t, 2*time.Millisecond, took)
 	})
 }
@@ -350,12 +350,12 @@ func TestReleaseWaitsForTheNodeThatHasTheLock(t *testing.T) {
 // before releases it when the other has said that it waits: in between nobody else may
 // come if both order themselves by the store, as they must anyway.
 func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		first := c.held(time.Minute)
 		next := c.contender("next")
 		got := make(chan *redlock.Lock)
 		go func() {
-			lock, err := next.Acquire(t.Context(), caseKey, time.Minute)
+			lock, err := next.Acquire(t.Context(), lockName, time.Minute)
 			assert.NoError(t, err)
 			got <- lock
 		}()

@@ -21,9 +21,9 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// caseGoroutines returns the number of goroutines in bubbles, and waits until
+// bubbleGoroutines returns the number of goroutines in bubbles, and waits until
 // nothing moves there.
-func caseGoroutines() int {
+func bubbleGoroutines() int {
 	synctest.Wait()
 	stacks := make([]byte, 1<<20)
 	return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "synctest bubble")
@@ -31,9 +31,9 @@ func caseGoroutines() int {
 
 func TestLocksLeaveNoGoroutines(t *testing.T) {
 	const rounds = 1500
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.held(time.Second).Release(t.Context()))
-		baseline := caseGoroutines()
+		baseline := bubbleGoroutines()
 		for i := range rounds {
 			switch i % 500 {
 			case 100:
@@ -41,7 +41,7 @@ func TestLocksLeaveNoGoroutines(t *testing.T) {
 			case 400:
 				c.nodes[2].Resume()
 			}
-			lock, err := c.client.Acquire(t.Context(), caseKey, 30*time.Millisecond)
+			lock, err := c.client.Acquire(t.Context(), lockName, 30*time.Millisecond)
 			require.NoError(t, err)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 			ctx, cancel := lock.Context(t.Context())
@@ -61,17 +61,17 @@ func TestLocksLeaveNoGoroutines(t *testing.T) {
 			_ = cancel // some callers forget
 		}
 		c.nodes[2].Resume()
-		time.Sleep(caseTimeout + time.Second)
-		assert.LessOrEqual(t, caseGoroutines(), baseline)
+		time.Sleep(nodeTimeout + time.Second)
+		assert.LessOrEqual(t, bubbleGoroutines(), baseline)
 		c.clean(0)
 	})
 }
 
 func TestAHeldLockHasNoGoroutine(t *testing.T) {
 	const locks = 1000
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		require.NoError(t, c.held(time.Second).Release(t.Context()))
-		baseline := caseGoroutines()
+		baseline := bubbleGoroutines()
 		for i := range locks {
 			lock, err := c.client.TryAcquire(t.Context(), strings.Repeat("x", i+1), 3*time.Second)
 			require.NoError(t, err)
@@ -79,29 +79,29 @@ func TestAHeldLockHasNoGoroutine(t *testing.T) {
 			_ = lock.Done()
 		}
 		time.Sleep(1500 * time.Millisecond) // every one has been extended
-		assert.LessOrEqual(t, caseGoroutines(), baseline)
+		assert.LessOrEqual(t, bubbleGoroutines(), baseline)
 		assert.Equal(t, locks, c.nodes[0].Count(node.OpExtend))
 
 		require.NoError(t, c.client.Close())
 		time.Sleep(4 * time.Second)
-		assert.LessOrEqual(t, caseGoroutines(), baseline)
+		assert.LessOrEqual(t, bubbleGoroutines(), baseline)
 		c.clean(0)
 	})
 }
 
 // Nothing of the client refers to a lock that has ended.
-func TestAnEndedLockIsForgotten(t *testing.T) {
+func TestAnEndedLockIsGarbageCollected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := redlocktest.New(t, 3)
 		forget := map[string]func() weak.Pointer[redlock.Lock]{
 			"released": func() weak.Pointer[redlock.Lock] {
-				lock := caseLock(t, client, time.Minute)
+				lock := mustAcquire(t, client, time.Minute)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 				require.NoError(t, lock.Release(t.Context()))
 				return weak.Make(lock)
 			},
 			"lost": func() weak.Pointer[redlock.Lock] {
-				lock := caseLock(t, client, 20*time.Millisecond)
+				lock := mustAcquire(t, client, 20*time.Millisecond)
 				<-lock.Done()
 				_ = lock.Release(t.Context()) // in time or not
 				return weak.Make(lock)
@@ -153,22 +153,22 @@ func (t *countedTimer) Reset(d time.Duration) bool {
 }
 
 func TestALockLeavesNoTimer(t *testing.T) {
-	for name, end := range map[string]func(c *fieldCase, lock *redlock.Lock){
-		"released": func(c *fieldCase, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
-		"denied": func(c *fieldCase, lock *redlock.Lock) {
+	for name, end := range map[string]func(c *fixture, lock *redlock.Lock){
+		"released": func(c *fixture, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
+		"denied": func(c *fixture, lock *redlock.Lock) {
 			c.each((*redlocktest.Node).Forget)
 			requireClass(c.t, redlock.ErrLost, lock.Extend(c.t.Context(), time.Minute))
 		},
-		"run out": func(c *fieldCase, lock *redlock.Lock) {
+		"run out": func(c *fixture, lock *redlock.Lock) {
 			c.each((*redlocktest.Node).Down)
 			<-lock.Done()
 		},
-		"closed": func(c *fieldCase, _ *redlock.Lock) { require.NoError(c.t, c.client.Close()) },
+		"closed": func(c *fixture, _ *redlock.Lock) { require.NoError(c.t, c.client.Close()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				timers := &timerCount{Clock: clock.System()}
-				c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
+				c := &fixture{t: t, nodes: redlocktest.Nodes(3)}
 				c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{Clock: timers})
 				lock := c.held(time.Minute)
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))

@@ -55,7 +55,7 @@ func TestLookAllocatesNoMoreWhileTheClientHoldsManyLocks(t *testing.T) {
 		least := uint64(math.MaxUint64) // other goroutines allocate too
 		for range 20 {
 			runtime.ReadMemStats(&before)
-			result, err := client.Look(ctx, caseKey)
+			result, err := client.Look(ctx, lockName)
 			runtime.ReadMemStats(&after)
 			require.NoError(t, err)
 			require.True(t, result.Holdings[0].Own)
@@ -63,7 +63,7 @@ func TestLookAllocatesNoMoreWhileTheClientHoldsManyLocks(t *testing.T) {
 		}
 		return least
 	}
-	caseLock(t, client, time.Hour)
+	mustAcquire(t, client, time.Hour)
 	alone := allocated()
 	_, err := client.TryAcquireAll(ctx, numberedNames(1000), time.Hour)
 	require.NoError(t, err)

@@ -18,14 +18,14 @@ import (
 )
 
 func TestErrorsNameEachRestartedNodeAndWhenItVotes(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 		var want []time.Time
 		for _, n := range c.nodes {
 			n.Restart()
 			want = append(want, time.Now().Add(guardWindow))
 			time.Sleep(time.Second)
 		}
-		_, err := c.client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := c.client.TryAcquire(t.Context(), lockName, guard)
 		assert.EqualError(t, err, `redlock: acquire "settle:2026-06-30": no quorum of nodes (0 of 3 nodes said yes, need 2)`+
 			"; node-1: restarted recently: votes again in 27.4s"+
 			"; node-2: restarted recently: votes again in 28.4s"+
@@ -39,37 +39,37 @@ func TestErrorsNameEachRestartedNodeAndWhenItVotes(t *testing.T) {
 }
 
 func TestErrorsNameARestartedNodeThatHasAContendersKey(t *testing.T) {
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].Restart()
 		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
 			occupy("contender", guard, c.nodes...)
 			if r.Op.Deletes() { // the contender has rolled back
-				c.nodes[0].Delete(caseKey)
+				c.nodes[0].Delete(lockName)
 			}
 			conn.Send(r)
 		})
-		_, err := client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := client.TryAcquire(t.Context(), lockName, guard)
 		require.ErrorIs(t, err, redlock.ErrRestarted)
 		assert.ErrorContains(t, err, "node-1: restarted recently: votes again in 30.4s")
 	})
 }
 
 func TestAnOutageIsNotBlamedOnARestart(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 		c.nodes[0].Restart()
 		c.nodes[1].Down()
 		c.nodes[2].Down()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := c.client.TryAcquire(t.Context(), lockName, guard)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		assert.NotErrorIs(t, err, redlock.ErrRestarted)
 	})
 }
 
 func TestAHolderWhoseKeyARestartErasedStillCountsAsTheHolder(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 		occupy("worker-7", guard, c.nodes[:2]...)
 		c.nodes[0].Restart()
-		_, err := c.client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := c.client.TryAcquire(t.Context(), lockName, guard)
 		assert.Equal(t, "worker-7", requireQuorumError(t, redlock.ErrHeld, err).Holder())
 	})
 }
@@ -78,7 +78,7 @@ func TestHealthAndLogsFollowARestartedNode(t *testing.T) {
 	var log strings.Builder
 	handler := slog.NewTextHandler(&log, nil)
 	opts := &redlock.Options{RestartGuard: guard, Trace: &redlock.Trace{NodeChanged: redlock.LogTrace(slog.New(handler)).NodeChanged}}
-	inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 		use := func() { require.NoError(t, c.held(guard).Release(t.Context())) }
 		for range 2 {
 			c.nodes[0].Restart()
@@ -103,11 +103,11 @@ func TestHealthAndLogsFollowARestartedNode(t *testing.T) {
 }
 
 func TestATTLAboveTheGuardIsInvalid(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
-		_, err := c.client.Acquire(t.Context(), caseKey, guard+time.Millisecond)
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
+		_, err := c.client.Acquire(t.Context(), lockName, guard+time.Millisecond)
 		requireClass(t, redlock.ErrInvalid, err)
 		require.ErrorContains(t, err, "TTL 30.001s, want at most Options.RestartGuard, which is 30s")
-		_, err = c.client.Acquire(t.Context(), caseKey, time.Second, func(o *redlock.Options) { o.RestartGuard = 0 })
+		_, err = c.client.Acquire(t.Context(), lockName, time.Second, func(o *redlock.Options) { o.RestartGuard = 0 })
 		requireClass(t, redlock.ErrInvalid, err)
 		assert.Zero(t, c.commands())
 
@@ -131,9 +131,9 @@ func TestTheGuardRejectsNodesThatReportNoUptime(t *testing.T) {
 	requireClass(t, redlock.ErrInvalid, err)
 	require.ErrorContains(t, err, "node custom does not implement node.UptimeReporter")
 
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		client := c.interceptedClient(guarded(), func(_ int, _ node.Node, r *node.Request) { custom.Send(r) })
-		_, err := client.Acquire(t.Context(), caseKey, guard)
+		_, err := client.Acquire(t.Context(), lockName, guard)
 		q := requireQuorumError(t, redlock.ErrNoQuorum, err)
 		assert.ErrorIs(t, q.Nodes[0].Err, node.ErrConfig)
 		assert.ErrorContains(t, err, "no run ID and uptime")
@@ -144,6 +144,6 @@ func TestNewHeldNodesWorkWithTheGuard(t *testing.T) {
 	client, err := redlock.NewFrom([]node.Node{redlocktest.Held("other"), redlocktest.Held("other")}, guarded())
 	require.NoError(t, err)
 	defer client.Close()
-	_, err = client.TryAcquire(t.Context(), caseKey, guard)
+	_, err = client.TryAcquire(t.Context(), lockName, guard)
 	requireClass(t, redlock.ErrHeld, err)
 }

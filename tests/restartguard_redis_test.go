@@ -27,7 +27,7 @@ func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {
 				withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
 					server := servers[0]
 					client := guardedRedisClient(t, server.Options())
-					caseLock(t, client, guard) // on a connection that knows the old uptime
+					mustAcquire(t, client, guard) // on a connection that knows the old uptime
 
 					time.Sleep(startsAt)
 					server.Down()
@@ -36,7 +36,7 @@ func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {
 					votesAt := time.Now().Add(guardWindow)
 					time.Sleep(askedAfter)
 
-					_, err := client.Acquire(t.Context(), caseKey, guard)
+					_, err := client.Acquire(t.Context(), lockName, guard)
 					require.NoError(t, err)
 					assert.WithinRange(t, time.Now(), votesAt, votesAt.Add(time.Second+20*time.Millisecond))
 				})
@@ -56,7 +56,7 @@ func TestACommandHasTheUptimeOfWhenItWasSent(t *testing.T) {
 		time.Sleep(time.Second)
 		servers[0].Hang()
 		answers := make(chan node.Answer, 1)
-		n.Send(node.NewRequest(&node.Command{Op: node.OpLook, Key: caseKey}, time.Minute, func(a node.Answer) { answers <- a }))
+		n.Send(node.NewRequest(&node.Command{Op: node.OpLook, Key: lockName}, time.Minute, func(a node.Answer) { answers <- a }))
 		time.Sleep(time.Second)
 		servers[0].Resume()
 		assert.Equal(t, 2*guard, (<-answers).Uptime, "the first second does not count")
@@ -67,13 +67,13 @@ func TestTheErrorNamesANegativeUptime(t *testing.T) {
 	withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
 		servers[0].Clock().Step(-time.Hour - 2*guard)
 		client := guardedRedisClient(t, servers[0].Options())
-		_, err := client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := client.TryAcquire(t.Context(), lockName, guard)
 		require.ErrorIs(t, err, redlock.ErrRestarted)
 		assert.Regexp(t, `negative uptime of -1h0m0s; only this connection votes in [\d.ms]+$`, err.Error())
 		assert.ErrorContains(t, client.Health()[0].Err, "negative uptime")
 
 		time.Sleep(guardWindow)
-		caseLock(t, client, guard)
+		mustAcquire(t, client, guard)
 	})
 }
 
@@ -88,7 +88,7 @@ func TestTwoAddressesOfOneServerCountOnce(t *testing.T) {
 		withOldServers(t, 2, func(t *testing.T, servers []*embedded.Node) {
 			client := guardedRedisClient(t, aliasOf(servers[0], "a.invalid:1", 0), aliasOf(servers[0], "b.invalid:1", db), servers[1].Options())
 			for range 20 {
-				lock := caseLock(t, client, guard)
+				lock := mustAcquire(t, client, guard)
 				synctest.Wait() // or the release may withdraw the request to an alias before it is sent
 				require.NoError(t, lock.Release(t.Context()))
 			}
@@ -103,7 +103,7 @@ func TestTwoAddressesOfOneServerCountOnce(t *testing.T) {
 			require.Len(t, faulty, 1)
 			assert.Regexp(t, `^[ab].invalid:1: faulty: same server as [ab].invalid:1`, faulty[0])
 
-			lock := caseLock(t, client, guard)
+			lock := mustAcquire(t, client, guard)
 			servers[1].Down()
 			requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), guard))
 			_, err := client.TryAcquire(t.Context(), "other", guard)
@@ -117,7 +117,7 @@ func TestOneServerUnderEveryAddressIsAConfigurationError(t *testing.T) {
 		withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
 			s := servers[0]
 			client := guardedRedisClient(t, aliasOf(s, "a.invalid:1", dbs[0]), aliasOf(s, "b.invalid:1", dbs[1]), aliasOf(s, "c.invalid:1", dbs[2]))
-			_, err := client.Acquire(t.Context(), caseKey, guard, redlock.WaitAtMost(time.Second))
+			_, err := client.Acquire(t.Context(), lockName, guard, redlock.WaitAtMost(time.Second))
 			assert.Zero(t, requireQuorumError(t, redlock.ErrNoQuorum, err).WaitLimit, "waiting cannot help")
 			assert.ErrorContains(t, err, "same server as")
 			synctest.Wait()

@@ -17,25 +17,25 @@ import (
 )
 
 func TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 		lock := c.held(guard)
 		restart(c.nodes[:2]...)
 
-		_, err := redlocktest.NewClient(t, c.nodes, guarded()).TryAcquire(t.Context(), caseKey, guard)
+		_, err := redlocktest.NewClient(t, c.nodes, guarded()).TryAcquire(t.Context(), lockName, guard)
 		require.Error(t, err)
 		assert.Equal(t, 1, keys(c.nodes), "restarted nodes still receive the rollback")
 
-		caseLock(t, c.contender("unguarded"), guard)
+		mustAcquire(t, c.contender("unguarded"), guard)
 		assert.NoError(t, lock.Err(), "two holders")
 	})
 }
 
 func TestARestartedNodeVotesAfterTheGuardPlusDrift(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
-		inFieldCase(t, count, guarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, guarded(), func(t *testing.T, c *fixture) {
 			restart(c.nodes[:c.client.Quorum()]...)
 			time.Sleep(guardWindow - time.Nanosecond)
-			_, err := c.client.TryAcquire(t.Context(), caseKey, time.Second)
+			_, err := c.client.TryAcquire(t.Context(), lockName, time.Second)
 			requireClass(t, redlock.ErrNoQuorum, err)
 			require.ErrorIs(t, err, redlock.ErrRestarted)
 
@@ -46,10 +46,10 @@ func TestARestartedNodeVotesAfterTheGuardPlusDrift(t *testing.T) {
 }
 
 func TestARestartedMinorityDelaysNobody(t *testing.T) {
-	inFieldCase(t, 5, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, guarded(), func(t *testing.T, c *fixture) {
 		restart(c.nodes[:2]...)
 		var lock *redlock.Lock
-		assert.Zero(t, caseTakes(func() { lock = c.held(guard) }))
+		assert.Zero(t, durationOf(func() { lock = c.held(guard) }))
 		assert.Equal(t, 5, c.holding(lock))
 		require.NoError(t, lock.Release(t.Context()))
 		c.clean(0)
@@ -59,7 +59,7 @@ func TestARestartedMinorityDelaysNobody(t *testing.T) {
 
 func TestAcquireWaitsOutTheRestartWindow(t *testing.T) {
 	for _, polling := range []bool{false, true} {
-		inFieldCase(t, 3, &redlock.Options{RestartGuard: guard, Polling: polling}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{RestartGuard: guard, Polling: polling}, func(t *testing.T, c *fixture) {
 			restart(c.nodes...)
 			requireAcquiredAfterWindow(t, time.Now(), startWaiter(t, c.client))
 			assert.Less(t, c.sent(node.OpAcquire), 3*100, "the waiter backs off")
@@ -68,7 +68,7 @@ func TestAcquireWaitsOutTheRestartWindow(t *testing.T) {
 }
 
 func TestAHandoffObeysTheGuard(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 		lock, waiter := c.held(guard), startWaiter(t, c.client)
 		require.NoError(t, lock.Release(t.Context()))
 		first := <-waiter
@@ -83,7 +83,7 @@ func TestAHandoffObeysTheGuard(t *testing.T) {
 }
 
 func TestAQueueGrantObeysTheGuard(t *testing.T) {
-	inFieldCase(t, 1, guarded(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, guarded(), func(t *testing.T, c *fixture) {
 		c.nodes[0].Restart()
 		occupy("other", time.Second, c.nodes...)
 		requireAcquiredAfterWindow(t, time.Now(), startWaiter(t, c.client))
@@ -102,22 +102,22 @@ func TestAFencingTokenNeedsAQuorumOfOldNodes(t *testing.T) {
 		conn.Send(r)
 	}
 	t.Run("first round", func(t *testing.T) {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			c.nodes[0].Restart()
-			caseLock(t, c.interceptedClient(opts, raiseOne), guard)
+			mustAcquire(t, c.interceptedClient(opts, raiseOne), guard)
 			assert.NotZero(t, c.sent(node.OpNumber), "the restarted node must not settle the disagreement")
 		})
 	})
 	t.Run("second round", func(t *testing.T) {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			c.nodes[0].Restart()
 			client := c.interceptedClient(opts, func(i int, conn node.Node, r *node.Request) {
 				if i == 2 && r.Op == node.OpNumber {
-					c.nodes[i].Delete(caseKey)
+					c.nodes[i].Delete(lockName)
 				}
 				raiseOne(i, conn, r)
 			})
-			_, err := client.TryAcquire(t.Context(), caseKey, guard)
+			_, err := client.TryAcquire(t.Context(), lockName, guard)
 			require.Error(t, err)
 			assert.NotZero(t, c.sent(node.OpNumber))
 		})
@@ -126,7 +126,7 @@ func TestAFencingTokenNeedsAQuorumOfOldNodes(t *testing.T) {
 
 func TestAHolderSurvivesARollingRestart(t *testing.T) {
 	for _, count := range []int{3, 5} {
-		inFieldCase(t, count, guarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, guarded(), func(t *testing.T, c *fixture) {
 			lock := c.held(3 * time.Second)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 			for _, n := range c.nodes {
@@ -145,16 +145,16 @@ func TestAHolderSurvivesARollingRestart(t *testing.T) {
 func TestAVoteThatARestartErasedMakesNoSecondHolder(t *testing.T) {
 	for ttl, holderSurvives := range map[time.Duration]bool{300 * time.Millisecond: false, 3 * time.Second: true} {
 		t.Run(fmt.Sprint("TTL ", ttl), func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				var cutOff atomic.Bool
-				holder := caseLock(t, c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
+				holder := mustAcquire(t, c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
 					if i == 2 && cutOff.Load() {
 						r.Withdraw(assert.AnError)
 						return
 					}
 					conn.Send(r)
 				}), ttl)
-				c.nodes[0].Delete(caseKey)
+				c.nodes[0].Delete(lockName)
 
 				var delayed atomic.Bool
 				contender := c.interceptedClient(guarded(), func(i int, conn node.Node, r *node.Request) {
@@ -164,7 +164,7 @@ func TestAVoteThatARestartErasedMakesNoSecondHolder(t *testing.T) {
 					}
 					conn.Send(r)
 				})
-				attempt := inBackground(func() (*redlock.Lock, error) { return contender.TryAcquire(t.Context(), caseKey, guard) })
+				attempt := inBackground(func() (*redlock.Lock, error) { return contender.TryAcquire(t.Context(), lockName, guard) })
 
 				c.nodes[0].Restart()
 				require.NoError(t, holder.Extend(t.Context(), ttl))
@@ -182,12 +182,12 @@ func TestAVoteThatARestartErasedMakesNoSecondHolder(t *testing.T) {
 }
 
 func TestASlowAttemptSucceedsOnceItsVotesAreConfirmed(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
 			sendLate(conn, r, time.Second)
 		})
-		lock := caseLock(t, client, guard)
-		assert.Equal(t, guard-caseDrift(guard)-2*time.Second, lock.Remaining())
+		lock := mustAcquire(t, client, guard)
+		assert.Equal(t, guard-driftOf(guard)-2*time.Second, lock.Remaining())
 		time.Sleep(guard - time.Second)
 		assert.Equal(t, 2, c.sent(node.OpExtend))
 		assert.Zero(t, keys(c.nodes), "the confirmation does not prolong the keys")
@@ -195,7 +195,7 @@ func TestASlowAttemptSucceedsOnceItsVotesAreConfirmed(t *testing.T) {
 }
 
 func TestAnAttemptIsRetriedIfAVoterFailsBeforeItConfirms(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		began := time.Now()
 		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
 			if time.Since(began) == 0 {
@@ -205,14 +205,14 @@ func TestAnAttemptIsRetriedIfAVoterFailsBeforeItConfirms(t *testing.T) {
 			c.nodes[0].Hang()
 			conn.Send(r)
 		})
-		caseLock(t, client, guard)
+		mustAcquire(t, client, guard)
 		assert.NotZero(t, c.sent(node.OpExtend))
 	})
 }
 
 // The node's snapshot has the attempt's key, but another client may have had the key meanwhile.
 func TestANodeThatRestartedSinceItsVoteCannotConfirmIt(t *testing.T) {
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {
 			if r.Op == node.OpExtend {
 				c.nodes[0].Restart()
@@ -220,14 +220,14 @@ func TestANodeThatRestartedSinceItsVoteCannotConfirmIt(t *testing.T) {
 			}
 			sendLate(conn, r, 2*time.Second)
 		})
-		_, err := client.TryAcquire(t.Context(), caseKey, guard)
+		_, err := client.TryAcquire(t.Context(), lockName, guard)
 		assert.ErrorIs(t, err, redlock.ErrRestarted)
 	})
 }
 
 func TestRestartsShortenMinHoldToNoLessThanTheGuard(t *testing.T) {
-	inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
-		lock, err := c.client.TryAcquire(t.Context(), caseKey, time.Second, redlock.HoldAtLeast(time.Hour))
+	withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
+		lock, err := c.client.TryAcquire(t.Context(), lockName, time.Second, redlock.HoldAtLeast(time.Hour))
 		require.NoError(t, err)
 		require.NoError(t, lock.Release(t.Context()))
 		restart(c.nodes...)

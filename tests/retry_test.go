@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-func TestWaitersDoNotRetryInStep(t *testing.T) {
+func TestRetryDelaysAreJittered(t *testing.T) {
 	for name, opts := range map[string]redlock.Options{
 		"defaults": {RetryMin: 10 * time.Millisecond, RetryMax: time.Second},
 		"narrow":   {RetryMin: 50 * time.Millisecond, RetryMax: 200 * time.Millisecond},
@@ -28,16 +28,16 @@ func TestWaitersDoNotRetryInStep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			const waiters = 50
-			var trace caseTrace
+			var trace traceLog
 			opts.Trace, opts.Polling = trace.hooks(), true
-			inFieldCase(t, 3, &opts, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &opts, func(t *testing.T, c *fixture) {
 				occupy("holder", time.Hour, c.nodes...)
 				var all sync.WaitGroup
 				for i := range waiters {
 					all.Go(func() {
-						ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), caseWaiter{}, i), 12*opts.RetryMax)
+						ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), waiterKey{}, i), 12*opts.RetryMax)
 						defer cancel()
-						_, err := c.client.Acquire(ctx, caseKey, time.Minute)
+						_, err := c.client.Acquire(ctx, lockName, time.Minute)
 						assert.ErrorIs(t, err, redlock.ErrHeld)
 					})
 				}
@@ -73,17 +73,17 @@ func TestEveryCallHasItsOwnAttempts(t *testing.T) {
 	const callers = 64
 	for _, attempts := range []int{1, 2, 4} {
 		t.Run(fmt.Sprint(attempts), func(t *testing.T) {
-			var trace caseTrace
+			var trace traceLog
 			opts := &redlock.Options{Attempts: attempts, Trace: trace.hooks()} // shared by all
-			inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 				occupy("holder", time.Hour, c.nodes...)
 				clients := []*redlock.Client{c.client, redlocktest.NewClient(t, c.nodes, opts)}
 				for range 2 { // a call does not use up another's
 					var all sync.WaitGroup
 					for i := range callers {
 						all.Go(func() {
-							ctx := context.WithValue(t.Context(), caseWaiter{}, i)
-							_, err := clients[i%2].Acquire(ctx, caseKey, time.Minute)
+							ctx := context.WithValue(t.Context(), waiterKey{}, i)
+							_, err := clients[i%2].Acquire(ctx, lockName, time.Minute)
 							requireHeldBy(t, "holder", err)
 						})
 					}
@@ -103,9 +103,9 @@ func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 	for _, attempts := range []int{1, 3} {
 		for _, free := range []bool{true, false} {
 			t.Run(fmt.Sprint(attempts, free), func(t *testing.T) {
-				var trace caseTrace
+				var trace traceLog
 				opts := &redlock.Options{Attempts: attempts, RetryMin: time.Second, Trace: trace.hooks()}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 					c.each(func(n *redlocktest.Node) { n.Slow(roundTrip) })
 					if free {
 						c.nodes[0].Down()
@@ -113,8 +113,8 @@ func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 					} else {
 						occupy("holder", time.Hour, c.nodes...)
 					}
-					took := caseTakes(func() {
-						_, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+					took := durationOf(func() {
+						_, err := c.client.Acquire(t.Context(), lockName, time.Minute)
 						require.Error(t, err)
 					})
 					waits := trace.waits[nil]
@@ -132,18 +132,18 @@ func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 
 // Whatever keeps a waiter from the lock, it tries as often as its waits allow. What
 // that costs its process is measured in tests/integration/redis.
-func TestAWaiterIsNoBusyLoop(t *testing.T) {
+func TestAWaiterBacksOffBetweenAttempts(t *testing.T) {
 	const wait = 10 * time.Second
 	readOnly := errors.New("READONLY You can't write against a read only replica")
 	for name, c := range map[string]struct {
-		block func(c *fieldCase)
+		block func(c *fixture)
 		tries int // of one turn of Acquire, at most
 	}{
-		"held":      {func(c *fieldCase) { occupy("holder", time.Hour, c.nodes...) }, 1},
-		"read only": {func(c *fieldCase) { c.each(func(n *redlocktest.Node) { n.Answer(readOnly) }) }, 1},
-		"down":      {func(c *fieldCase) { c.each((*redlocktest.Node).Down) }, 1},
-		"hung":      {func(c *fieldCase) { c.each((*redlocktest.Node).Hang) }, 1},
-		"split": {func(c *fieldCase) {
+		"held":      {func(c *fixture) { occupy("holder", time.Hour, c.nodes...) }, 1},
+		"read only": {func(c *fixture) { c.each(func(n *redlocktest.Node) { n.Answer(readOnly) }) }, 1},
+		"down":      {func(c *fixture) { c.each((*redlocktest.Node).Down) }, 1},
+		"hung":      {func(c *fixture) { c.each((*redlocktest.Node).Hang) }, 1},
+		"split": {func(c *fixture) {
 			for i, n := range c.nodes {
 				occupy(fmt.Sprint("contender-", i), time.Hour, n)
 			}
@@ -158,16 +158,16 @@ func TestAWaiterIsNoBusyLoop(t *testing.T) {
 			{redlock.Options{RetryMin: 100 * time.Millisecond, RetryMax: 100 * time.Millisecond}, 101},
 		} {
 			t.Run(fmt.Sprint(name, opts.RetryMax), func(t *testing.T) {
-				var trace caseTrace
+				var trace traceLog
 				opts.Trace, opts.Polling = trace.hooks(), true
-				inFieldCase(t, 3, &opts.Options, func(t *testing.T, f *fieldCase) {
+				withFixture(t, 3, &opts.Options, func(t *testing.T, f *fixture) {
 					require.NoError(t, f.held(time.Minute).Release(t.Context())) // it has connected
 					trace.attempts = nil
 					c.block(f)
 					before := f.nodes[0].Count(node.OpAcquire)
 					ctx, cancel := context.WithTimeout(t.Context(), wait)
 					defer cancel()
-					_, err := f.client.Acquire(ctx, caseKey, time.Minute)
+					_, err := f.client.Acquire(ctx, lockName, time.Minute)
 					require.ErrorIs(t, err, context.DeadlineExceeded)
 
 					most := opts.turns * c.tries
@@ -186,33 +186,33 @@ func TestAWaiterIsNoBusyLoop(t *testing.T) {
 func TestTheWaitEndsWithItsContext(t *testing.T) {
 	const limit = time.Second
 	for name, fault := range map[string]struct {
-		make  func(c *fieldCase)
+		make  func(c *fixture)
 		class error
 	}{
-		"all well": {func(c *fieldCase) {}, redlock.ErrHeld},
-		"one hung": {func(c *fieldCase) { c.nodes[2].Hang() }, redlock.ErrHeld},
-		"one down": {func(c *fieldCase) { c.nodes[0].Down() }, redlock.ErrHeld},
-		"all slow": {func(c *fieldCase) {
+		"all well": {func(c *fixture) {}, redlock.ErrHeld},
+		"one hung": {func(c *fixture) { c.nodes[2].Hang() }, redlock.ErrHeld},
+		"one down": {func(c *fixture) { c.nodes[0].Down() }, redlock.ErrHeld},
+		"all slow": {func(c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(49 * time.Millisecond) })
 		}, redlock.ErrHeld},
-		"all too slow": {func(c *fieldCase) {
+		"all too slow": {func(c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(time.Second) })
 		}, redlock.ErrNoQuorum},
-		"all hung": {func(c *fieldCase) { c.each((*redlocktest.Node).Hang) }, redlock.ErrNoQuorum},
-		"all down": {func(c *fieldCase) { c.each((*redlocktest.Node).Down) }, redlock.ErrNoQuorum},
+		"all hung": {func(c *fixture) { c.each((*redlocktest.Node).Hang) }, redlock.ErrNoQuorum},
+		"all down": {func(c *fixture) { c.each((*redlocktest.Node).Down) }, redlock.ErrNoQuorum},
 	} {
 		for _, retry := range []time.Duration{10 * time.Millisecond, 200 * time.Millisecond, 700 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, retry), func(t *testing.T) {
 				opts := &redlock.Options{RetryMin: retry, RetryMax: 2 * retry}
-				inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 					require.NoError(t, c.client.Connect(t.Context()))
-					require.NoError(t, caseLock(t, c.client, time.Minute).Release(t.Context())) // it has connected
+					require.NoError(t, mustAcquire(t, c.client, time.Minute).Release(t.Context())) // it has connected
 					occupy("holder", time.Minute, c.nodes...)
 					fault.make(c)
 					ctx, cancel := context.WithTimeout(t.Context(), limit)
 					defer cancel()
-					assert.Equal(t, limit, caseTakes(func() {
-						_, err := c.client.Acquire(ctx, caseKey, time.Minute)
+					assert.Equal(t, limit, durationOf(func() {
+						_, err := c.client.Acquire(ctx, lockName, time.Minute)
 						requireClass(t, fault.class, err)
 						assert.ErrorIs(t, err, context.DeadlineExceeded)
 					}))
@@ -224,25 +224,25 @@ func TestTheWaitEndsWithItsContext(t *testing.T) {
 
 func TestNoWaitIsBoundedByTheTTL(t *testing.T) {
 	for _, ttl := range []time.Duration{20 * time.Millisecond, 500 * time.Millisecond} {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			occupy("holder", time.Minute, c.nodes...)
 			var lock *redlock.Lock
-			took := caseTakes(func() {
+			took := durationOf(func() {
 				var err error
-				lock, err = c.client.Acquire(context.Background(), caseKey, ttl)
+				lock, err = c.client.Acquire(context.Background(), lockName, ttl)
 				require.NoError(t, err)
 			})
 			assert.GreaterOrEqual(t, took, time.Minute)
 			assert.LessOrEqual(t, took, time.Minute+time.Second, "RetryMax")
-			assert.LessOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl))
-			assert.GreaterOrEqual(t, lock.Remaining(), ttl-caseDrift(ttl)-ttl/8)
+			assert.LessOrEqual(t, lock.Remaining(), ttl-driftOf(ttl))
+			assert.GreaterOrEqual(t, lock.Remaining(), ttl-driftOf(ttl)-ttl/8)
 		})
 	}
 }
 
 func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		require.NoError(t, c.client.Do(t.Context(), caseKey, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		require.NoError(t, c.client.Do(t.Context(), lockName, time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
 			time.Sleep(time.Hour)
 			return ctx.Err()
 		}, redlock.WaitAtMost(5*time.Second)), "the job lives on")
@@ -250,15 +250,15 @@ func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 		occupy("holder", time.Hour, c.nodes...)
 		for name, acquire := range map[string]func(limit redlock.CallOption) error{
 			"Acquire": func(limit redlock.CallOption) error {
-				_, err := c.client.Acquire(t.Context(), caseKey, time.Minute, limit)
+				_, err := c.client.Acquire(t.Context(), lockName, time.Minute, limit)
 				return err
 			},
 			"Do": func(limit redlock.CallOption) error {
-				return c.client.Do(t.Context(), caseKey, time.Minute, nothing, limit)
+				return c.client.Do(t.Context(), lockName, time.Minute, nothing, limit)
 			},
 		} {
 			var err error
-			took := caseTakes(func() { err = acquire(redlock.WaitAtMost(5 * time.Second)) })
+			took := durationOf(func() { err = acquire(redlock.WaitAtMost(5 * time.Second)) })
 			assert.Equal(t, 5*time.Second, took, name)
 			assert.Equal(t, 5*time.Second, requireQuorumError(t, redlock.ErrHeld, err).WaitLimit, name)
 			assert.NotErrorIs(t, err, context.DeadlineExceeded, "%s: the caller has no deadline", name)
@@ -266,26 +266,26 @@ func TestTheWaitLimitDoesNotBoundTheWork(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := c.client.Acquire(ctx, caseKey, time.Minute, redlock.WaitAtMost(5*time.Second))
+		_, err := c.client.Acquire(ctx, lockName, time.Minute, redlock.WaitAtMost(5*time.Second))
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.ErrorIs(t, err, redlock.ErrHeld)
-		c.each(func(n *redlocktest.Node) { n.Delete(caseKey) })
+		c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
 
 		c.each((*redlocktest.Node).Hang)
-		took := caseTakes(func() {
-			_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(20*time.Millisecond))
+		took := durationOf(func() {
+			_, err = c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(20*time.Millisecond))
 		})
 		assert.Equal(t, 20*time.Millisecond, took)
 		requireClass(t, redlock.ErrNoQuorum, err)
 		c.each((*redlocktest.Node).Resume)
 		c.clean(time.Second)
 
-		_, err = c.client.TryAcquire(t.Context(), caseKey, time.Minute, redlock.WaitAtMost(-1))
+		_, err = c.client.TryAcquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(-1))
 		requireClass(t, redlock.ErrInvalid, err)
 	})
 }
 
-func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestAConfigurationErrorOnAQuorumEndsTheWait(t *testing.T) {
 	noperm := "NOPERM this user has no permissions to run the 'set' command"
 	for name, c := range map[string]struct {
 		err   error
@@ -296,15 +296,15 @@ func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 	} {
 		for failed := range 4 {
 			t.Run(fmt.Sprint(failed, " of 3 ", name), func(t *testing.T) {
-				var trace caseTrace
-				inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, fc *fieldCase) {
+				var trace traceLog
+				withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, fc *fixture) {
 					for _, n := range fc.nodes[:failed] {
 						n.Answer(c.err)
 					}
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 					defer cancel()
 					start := time.Now()
-					_, err := fc.client.Acquire(ctx, caseKey, time.Minute)
+					_, err := fc.client.Acquire(ctx, lockName, time.Minute)
 					if failed < 2 {
 						require.NoError(t, err)
 						return
@@ -326,17 +326,17 @@ func TestWhatWaitingCannotCureEndsTheWait(t *testing.T) {
 }
 
 // One node that is set up wrongly does not keep anybody from waiting.
-func TestOneWrongNodeDoesNotEndTheWait(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestOneMisconfiguredNodeDoesNotEndTheWait(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].Answer(errors.New("NOPERM"))
 		occupy("holder", 5*time.Second, c.nodes[1:]...)
-		lock, err := c.client.Acquire(t.Context(), caseKey, time.Minute)
+		lock, err := c.client.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		assert.Equal(t, 2, c.holding(lock))
 	})
 }
 
-func TestSetThatIsNotPermittedOutranksTheHolder(t *testing.T) {
+func TestAPermissionErrorTakesPrecedenceOverErrHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		conns := make([]node.Node, len(nodes))
@@ -347,8 +347,8 @@ func TestSetThatIsNotPermittedOutranksTheHolder(t *testing.T) {
 		client, err := redlock.NewFrom(conns, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		assert.Less(t, caseTakes(func() {
-			_, err := client.Acquire(context.Background(), caseKey, time.Minute)
+		assert.Less(t, durationOf(func() {
+			_, err := client.Acquire(context.Background(), lockName, time.Minute)
 			requireClass(t, redlock.ErrNoQuorum, err)
 			assert.ErrorContains(t, err, "NOPERM")
 		}), time.Second, "it would wait for a lock that it may not have")
@@ -357,10 +357,10 @@ func TestSetThatIsNotPermittedOutranksTheHolder(t *testing.T) {
 
 // Without SkipHeld the servers that were not first take over from one that crashed.
 func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("crashed", 10*time.Second, c.nodes...)
 		start := time.Now()
-		err := c.client.Do(t.Context(), caseKey, time.Minute, nothing, redlock.WaitAtMost(time.Minute))
+		err := c.client.Do(t.Context(), lockName, time.Minute, nothing, redlock.WaitAtMost(time.Minute))
 		require.NoError(t, err)
 		assert.Less(t, time.Since(start), 12*time.Second)
 	})

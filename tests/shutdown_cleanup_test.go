@@ -64,7 +64,7 @@ func disconnectedLock(t *testing.T, redials ...time.Duration) (*redlock.Client, 
 	}
 	client, err := redlock.NewFrom(conns, nil)
 	require.NoError(t, err)
-	return client, caseLock(t, client, time.Hour), nodes
+	return client, mustAcquire(t, client, time.Hour), nodes
 }
 
 func TestShutdownDeletesKeysThatACancelledReleaseLeft(t *testing.T) {
@@ -96,7 +96,7 @@ func TestShutdownReportsKeysThatStillBlockALock(t *testing.T) {
 		requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
 		err := client.Shutdown(t.Context())
 		assert.ErrorIs(t, err, redlock.ErrNoQuorum)
-		assert.ErrorContains(t, err, caseKey)
+		assert.ErrorContains(t, err, lockName)
 		assert.Equal(t, 2, keys(nodes))
 	})
 }
@@ -106,7 +106,7 @@ func TestShutdownGivesAnUnreachableMinorityOneSecond(t *testing.T) {
 		client, lock, _ := disconnectedLock(t, 0, 0, time.Hour)
 		require.NoError(t, lock.Release(t.Context()))
 		time.Sleep(time.Second)
-		assert.Equal(t, time.Second, caseTakes(func() { assert.NoError(t, client.Shutdown(t.Context())) }))
+		assert.Equal(t, time.Second, durationOf(func() { assert.NoError(t, client.Shutdown(t.Context())) }))
 	})
 }
 
@@ -120,7 +120,7 @@ func TestShutdownWaitsForAReleaseThatHasSentNothingYet(t *testing.T) {
 		}}
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: trace})
-		go caseLock(t, client, time.Hour).Release(t.Context()) //nolint:errcheck // the keys tell
+		go mustAcquire(t, client, time.Hour).Release(t.Context()) //nolint:errcheck // the keys tell
 		<-ended
 		assert.NoError(t, client.Shutdown(t.Context()))
 		assert.Zero(t, keys(nodes))
@@ -128,13 +128,13 @@ func TestShutdownWaitsForAReleaseThatHasSentNothingYet(t *testing.T) {
 }
 
 func TestShutdownDeletesKeysThatAFailedExtensionProlonged(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(10 * time.Second)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Hour))
 		<-lock.Done()
 		margin := lock.Remaining()
-		assert.Equal(t, margin, caseTakes(func() { assert.NoError(t, c.client.Shutdown(t.Context())) }))
+		assert.Equal(t, margin, durationOf(func() { assert.NoError(t, c.client.Shutdown(t.Context())) }))
 		assert.Zero(t, keys(c.nodes))
 	})
 }
@@ -147,7 +147,7 @@ func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 		var loop sync.WaitGroup
 		loop.Go(func() {
 			for {
-				lock, err := client.TryAcquire(ctx, caseKey, time.Hour)
+				lock, err := client.TryAcquire(ctx, lockName, time.Hour)
 				if err != nil || lock.Release(ctx) != nil {
 					return
 				}
@@ -163,7 +163,7 @@ func TestShutdownAtAnyMomentLeavesNoKeyUnreported(t *testing.T) {
 			require.NoError(t, err)
 			require.Zero(t, keys(nodes))
 		} else {
-			require.Equal(t, &redlock.LeftError{Names: []string{caseKey}}, err)
+			require.Equal(t, &redlock.LeftError{Names: []string{lockName}}, err)
 		}
 	}
 }

@@ -25,12 +25,12 @@ import (
 func TestShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 30 * time.Millisecond} {
 		for after := time.Duration(0); after < 2*slow+time.Millisecond; after += slow/3 + time.Microsecond {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 				client := c.contender("stopped")
 				ended := make(chan error)
 				go func() {
-					lock, err := client.Acquire(context.Background(), caseKey, time.Hour, func(o *redlock.Options) { o.ReleaseOnShutdown = true })
+					lock, err := client.Acquire(context.Background(), lockName, time.Hour, func(o *redlock.Options) { o.ReleaseOnShutdown = true })
 					if err == nil {
 						assert.NotNil(t, lock)
 					}
@@ -40,7 +40,7 @@ func TestShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 				require.NoError(t, client.Shutdown(t.Context()))
 				if err := <-ended; err != nil {
 					requireClass(t, redlock.ErrClosed, err)
-					assert.ErrorContains(t, err, caseKey, "it names the lock")
+					assert.ErrorContains(t, err, lockName, "it names the lock")
 				}
 				c.each(func(n *redlocktest.Node) { n.Slow(0); assert.Zero(t, n.Len(), "after %v of %v", after, slow) })
 			})
@@ -48,30 +48,30 @@ func TestShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestAWaiterIsToldThatItWasBrokenOff(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestShutdownInterruptsAWaiterWithErrClosed(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("holder", time.Hour, c.nodes...)
 		ended := make(chan error)
 		go func() {
-			_, err := c.client.Acquire(context.Background(), caseKey, time.Hour)
+			_, err := c.client.Acquire(context.Background(), lockName, time.Hour)
 			ended <- err
 		}()
 		synctest.Wait()
 		require.NoError(t, c.client.Shutdown(t.Context()))
 		err := <-ended
 		requireClass(t, redlock.ErrClosed, err)
-		assert.ErrorContains(t, err, `acquire "`+caseKey+`": interrupted by shutdown`)
-		_, err = c.client.Acquire(context.Background(), caseKey, time.Hour)
+		assert.ErrorContains(t, err, `acquire "`+lockName+`": interrupted by shutdown`)
+		_, err = c.client.Acquire(context.Background(), lockName, time.Hour)
 		requireClass(t, redlock.ErrClosed, err)
-		assert.ErrorContains(t, err, caseKey)
-		err = c.client.Do(context.Background(), caseKey, time.Hour, nothing)
+		assert.ErrorContains(t, err, lockName)
+		err = c.client.Do(context.Background(), lockName, time.Hour, nothing)
 		requireClass(t, redlock.ErrClosed, err)
 		assert.False(t, redlock.Ran(err))
 	})
 }
 
 func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := c.contender("deployed")
 		release := func(o *redlock.Options) { o.ReleaseOnShutdown = true }
 		for i := range 3 {
@@ -92,7 +92,7 @@ func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 		requireClass(t, redlock.ErrLost, err)
 		assert.ErrorContains(t, err, `"left0", "left1", "left2"`)
 		for i := range 3 {
-			assert.Zero(t, caseTakes(func() {
+			assert.Zero(t, durationOf(func() {
 				_, err := c.client.TryAcquire(t.Context(), fmt.Sprint("released", i), time.Hour)
 				assert.NoError(t, err, "a second client gets in at once")
 			}))
@@ -104,35 +104,35 @@ func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 
 // The lock of a run is not taken away from its function.
 func TestShutdownWaitsForARunAlsoWithReleaseOnShutdown(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := redlocktest.NewClient(t, c.nodes, &redlock.Options{ReleaseOnShutdown: true})
 		ran := make(chan error, 1)
 		go func() {
-			ran <- client.Do(context.Background(), caseKey, time.Hour, func(ctx context.Context, lock *redlock.Lock) error {
+			ran <- client.Do(context.Background(), lockName, time.Hour, func(ctx context.Context, lock *redlock.Lock) error {
 				<-ctx.Done()
 				time.Sleep(time.Minute)
 				return lock.Err()
 			})
 		}()
 		synctest.Wait()
-		assert.Equal(t, time.Minute, caseTakes(func() { require.NoError(t, client.Shutdown(t.Context())) }))
+		assert.Equal(t, time.Minute, durationOf(func() { require.NoError(t, client.Shutdown(t.Context())) }))
 		require.NoError(t, <-ran, "it is held to the end")
 		c.clean(0)
 	})
 }
 
 func TestShutdownUnderTheContextOfARunIsRefused(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := c.contender("mistaken")
-		require.NoError(t, client.Do(context.Background(), caseKey, time.Hour, func(ctx context.Context, _ *redlock.Lock) error {
-			assert.Zero(t, caseTakes(func() {
+		require.NoError(t, client.Do(context.Background(), lockName, time.Hour, func(ctx context.Context, _ *redlock.Lock) error {
+			assert.Zero(t, durationOf(func() {
 				err := client.Shutdown(ctx)
 				requireClass(t, redlock.ErrInvalid, err)
-				assert.ErrorContains(t, err, caseKey)
+				assert.ErrorContains(t, err, lockName)
 			}))
 			return nil
 		}))
-		lock, err := client.TryAcquire(context.Background(), caseKey, time.Hour)
+		lock, err := client.TryAcquire(context.Background(), lockName, time.Hour)
 		require.NoError(t, err, "it did nothing")
 		ctx, cancel := lock.Context(context.Background())
 		defer cancel()
@@ -141,11 +141,11 @@ func TestShutdownUnderTheContextOfARunIsRefused(t *testing.T) {
 }
 
 func TestShutdownThatRunsOutOfTimeSaysWhatIsLeft(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := c.contender("slow")
 		ended := make(chan error)
 		go func() {
-			ended <- client.Do(context.Background(), caseKey, time.Hour, func(context.Context, *redlock.Lock) error {
+			ended <- client.Do(context.Background(), lockName, time.Hour, func(context.Context, *redlock.Lock) error {
 				time.Sleep(time.Minute)
 				return nil
 			})
@@ -157,7 +157,7 @@ func TestShutdownThatRunsOutOfTimeSaysWhatIsLeft(t *testing.T) {
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		var left *redlock.LeftError
 		require.ErrorAs(t, err, &left)
-		assert.Equal(t, []string{caseKey}, left.Names)
+		assert.Equal(t, []string{lockName}, left.Names)
 		err = <-ended
 		assert.ErrorIs(t, err, redlock.ErrLost)
 		assert.ErrorIs(t, err, redlock.ErrClosed)
@@ -166,7 +166,7 @@ func TestShutdownThatRunsOutOfTimeSaysWhatIsLeft(t *testing.T) {
 }
 
 // Shutdown comes when Do has just got its lock.
-func TestDoThatShutdownBreaksOffIsClosed(t *testing.T) {
+func TestDoReturnsErrClosedIfShutdownInterruptsItsStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var client *redlock.Client
 		var once sync.Once
@@ -180,7 +180,7 @@ func TestDoThatShutdownBreaksOffIsClosed(t *testing.T) {
 				})
 			}},
 		})
-		err := client.TryDo(ctx, caseKey, 10*time.Second, nothing)
+		err := client.TryDo(ctx, lockName, 10*time.Second, nothing)
 		down.Wait()
 		assert.False(t, redlock.Ran(err))
 		assert.ErrorIs(t, err, redlock.ErrClosed)

@@ -20,7 +20,7 @@ import (
 )
 
 // A meter counts what Trace tells, as a program's metrics would.
-type meter struct {
+type metrics struct {
 	mu sync.Mutex // guards all below
 
 	waiting, held int
@@ -31,16 +31,16 @@ type meter struct {
 	answers       map[node.Op]int
 }
 
-type meterKey struct{}
+type metricsKey struct{}
 
 // now returns a copy.
-func (m *meter) now() (waiting, held int, waited map[string]time.Duration) {
+func (m *metrics) now() (waiting, held int, waited map[string]time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.waiting, m.held, maps.Clone(m.waited)
 }
 
-func (m *meter) trace() *redlock.Trace {
+func (m *metrics) trace() *redlock.Trace {
 	m.waited, m.byToken, m.values, m.answers = map[string]time.Duration{}, map[string][]string{}, map[string][]any{}, map[node.Op]int{}
 	count := func(change func()) {
 		m.mu.Lock()
@@ -49,7 +49,7 @@ func (m *meter) trace() *redlock.Trace {
 	}
 	note := func(ctx context.Context, event, token string) {
 		m.byToken[token] = append(m.byToken[token], event)
-		m.values[event] = append(m.values[event], ctx.Value(meterKey{}))
+		m.values[event] = append(m.values[event], ctx.Value(metricsKey{}))
 	}
 	return &redlock.Trace{
 		AcquireStart: func(context.Context, redlock.AcquireStartInfo) { count(func() { m.waiting++ }) },
@@ -83,10 +83,10 @@ func (m *meter) trace() *redlock.Trace {
 }
 
 func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
-	var m meter
-	inFieldCase(t, 3, &redlock.Options{Trace: m.trace(), RetryMax: 20 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
-		ctx := context.WithValue(t.Context(), meterKey{}, "caller")
-		first, err := c.client.Acquire(ctx, caseKey, time.Minute)
+	var m metrics
+	withFixture(t, 3, &redlock.Options{Trace: m.trace(), RetryMax: 20 * time.Millisecond}, func(t *testing.T, c *fixture) {
+		ctx := context.WithValue(t.Context(), metricsKey{}, "caller")
+		first, err := c.client.Acquire(ctx, lockName, time.Minute)
 		require.NoError(t, err)
 		require.NoError(t, first.KeepAlive(redlock.KeepAliveOptions{Every: 400 * time.Millisecond}))
 		_, held, _ := m.now()
@@ -94,13 +94,13 @@ func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
 
 		second := make(chan *redlock.Lock)
 		go func() {
-			lock, err := c.client.Acquire(ctx, caseKey, time.Second)
+			lock, err := c.client.Acquire(ctx, lockName, time.Second)
 			assert.NoError(t, err)
 			second <- lock
 		}()
 		impatient, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 		defer cancel()
-		_, err = c.client.Acquire(impatient, caseKey, time.Minute)
+		_, err = c.client.Acquire(impatient, lockName, time.Minute)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		_, _, waited := m.now()
 		assert.Equal(t, 200*time.Millisecond, waited["failed"])
@@ -136,8 +136,8 @@ func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
 }
 
 // A lock that ends before its acquirer is told of it ends in the right order.
-func TestTraceIsToldOfNoEndBeforeTheBeginning(t *testing.T) {
-	var m meter
+func TestTraceReportsTheAcquisitionBeforeTheEnd(t *testing.T) {
+	var m metrics
 	trace := m.trace()
 	var client *redlock.Client
 	done := trace.AcquireDone
@@ -145,9 +145,9 @@ func TestTraceIsToldOfNoEndBeforeTheBeginning(t *testing.T) {
 		time.Sleep(2 * time.Minute) // a stall
 		done(ctx, i)
 	}
-	inFieldCase(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
 		client = c.client
-		lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+		lock, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		require.ErrorIs(t, lock.Err(), redlock.ErrLost)
 		assert.Equal(t, []string{"acquired", "lost"}, m.byToken[lock.Token()])
@@ -155,11 +155,11 @@ func TestTraceIsToldOfNoEndBeforeTheBeginning(t *testing.T) {
 	})
 }
 
-func TestTraceCostsNothingWhereNobodyListens(t *testing.T) {
+func TestAnEmptyTraceAddsNoAllocations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := func(client *redlock.Client) float64 {
 			return testing.AllocsPerRun(200, func() {
-				lock, err := client.TryAcquire(t.Context(), caseKey, time.Minute)
+				lock, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 				if err != nil || lock.Release(t.Context()) != nil {
 					t.Fatal(err)
 				}
@@ -172,14 +172,14 @@ func TestTraceCostsNothingWhereNobodyListens(t *testing.T) {
 }
 
 // The client gives the request up, and later the connection does.
-func TestARequestWithoutAnAnswerIsToldOnce(t *testing.T) {
+func TestAnUnansweredRequestIsTracedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := redlocktest.NewNode("node-1", nil)
 		hung.Hang()
-		var m meter
+		var m metrics
 		client, err := redlock.NewFrom([]node.Node{far{hung, 10 * time.Millisecond}}, &redlock.Options{Trace: m.trace()})
 		require.NoError(t, err)
-		_, err = client.TryAcquire(t.Context(), caseKey, time.Minute)
+		_, err = client.TryAcquire(t.Context(), lockName, time.Minute)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		time.Sleep(40 * time.Millisecond)
 		m.mu.Lock()
@@ -192,10 +192,10 @@ func TestARequestWithoutAnAnswerIsToldOnce(t *testing.T) {
 
 // A node that had another's key when the lock was acquired gets the lock's later; it has
 // forgotten nothing.
-func TestHealedTellsWhetherTheNodeHadForgotten(t *testing.T) {
+func TestATracedRepairReportsWhetherTheNodeHadLostTheKey(t *testing.T) {
 	var forgot []bool
 	trace := &redlock.Trace{Healed: func(_ context.Context, i redlock.HealedInfo) { forgot = append(forgot, i.Forgot) }}
-	inFieldCase(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
 		occupy("somebody", time.Second, c.nodes[2])
 		lock := c.held(time.Minute)
 		time.Sleep(2 * time.Second)

@@ -20,7 +20,7 @@ import (
 
 func TestResumeGivesANewTokenFenceAndValidity(t *testing.T) {
 	for _, ttl := range []time.Duration{time.Second, time.Hour} {
-		inFieldCase(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, &redlock.Options{Fencing: true}, func(t *testing.T, c *fixture) {
 			first := c.held(time.Minute)
 			ticket := detach(t, first)
 			c.each(func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) })
@@ -28,12 +28,12 @@ func TestResumeGivesANewTokenFenceAndValidity(t *testing.T) {
 
 			second, err := worker.Resume(ctx, ticket, ttl)
 			require.NoError(t, err)
-			assert.Equal(t, caseKey, second.Name())
+			assert.Equal(t, lockName, second.Name())
 			assert.NotEqual(t, first.Token(), second.Token())
 			assert.Greater(t, second.Fence(), first.Fence())
-			assert.Equal(t, ttl-10*time.Millisecond-caseDrift(ttl), second.Remaining())
+			assert.Equal(t, ttl-10*time.Millisecond-driftOf(ttl), second.Remaining())
 
-			_, err = c.client.TryAcquire(ctx, caseKey, time.Second)
+			_, err = c.client.TryAcquire(ctx, lockName, time.Second)
 			assert.Equal(t, "worker", requireQuorumError(t, redlock.ErrHeld, err).Holder())
 			require.NoError(t, second.Release(ctx))
 			assert.Greater(t, c.held(time.Second).Fence(), second.Fence())
@@ -42,16 +42,16 @@ func TestResumeGivesANewTokenFenceAndValidity(t *testing.T) {
 }
 
 func TestAnExpiredOrUsedTicketIsLost(t *testing.T) {
-	for name, spend := range map[string]func(c *fieldCase, ticket string) error{
-		"expired":  func(*fieldCase, string) error { time.Sleep(time.Minute); return nil },
-		"released": func(c *fieldCase, ticket string) error { return c.client.ReleaseTicket(ctx, ticket) },
-		"resumed": func(c *fieldCase, ticket string) error {
+	for name, spend := range map[string]func(c *fixture, ticket string) error{
+		"expired":  func(*fixture, string) error { time.Sleep(time.Minute); return nil },
+		"released": func(c *fixture, ticket string) error { return c.client.ReleaseTicket(ctx, ticket) },
+		"resumed": func(c *fixture, ticket string) error {
 			_, err := c.client.Resume(ctx, ticket, time.Hour)
 			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 				ticket := detach(t, c.held(time.Minute))
 				require.NoError(t, spend(c, ticket))
 				synctest.Wait()
@@ -72,7 +72,7 @@ func TestAnExpiredOrUsedTicketIsLost(t *testing.T) {
 
 func TestOfTwoSimultaneousResumesExactlyOneWins(t *testing.T) {
 	for firstOn := range 1 << 5 { // the nodes on which the first client is faster
-		inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(time.Minute))
 			resume := func(fast int) <-chan acquired {
 				client := c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
@@ -99,7 +99,7 @@ func TestOfTwoSimultaneousResumesExactlyOneWins(t *testing.T) {
 }
 
 // duringExchange returns a client that calls before just before its first exchange command.
-func (c *fieldCase) duringExchange(opts *redlock.Options, before func()) *redlock.Client {
+func (c *fixture) duringExchange(opts *redlock.Options, before func()) *redlock.Client {
 	var done atomic.Bool
 	return c.interceptedClient(opts, func(_ int, conn node.Node, r *node.Request) {
 		if r.MustExist && !done.Swap(true) {
@@ -110,7 +110,7 @@ func (c *fieldCase) duringExchange(opts *redlock.Options, before func()) *redloc
 }
 
 func TestResumeNeverCreatesAKey(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
 		client := c.duringExchange(nil, func() { c.each((*redlocktest.Node).Forget) })
 		_, err := client.Resume(ctx, ticket, time.Minute)
@@ -122,7 +122,7 @@ func TestResumeNeverCreatesAKey(t *testing.T) {
 }
 
 func TestAKeyCreatedByANodeThatIgnoresMustExistIsNoVote(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
 		client := c.interceptedClient(nil, func(i int, conn node.Node, r *node.Request) {
 			if r.MustExist && r.Begin() {
@@ -146,7 +146,7 @@ func TestATicketSurvivesAnOutageThatBeganBeforeResume(t *testing.T) {
 		"hung": {(*redlocktest.Node).Hang, (*redlocktest.Node).Resume},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				lock := c.held(time.Minute)
 				ticket := detach(t, lock)
 				outage.begin(c.nodes[0])
@@ -166,7 +166,7 @@ func TestATicketSurvivesAnOutageThatBeganBeforeResume(t *testing.T) {
 
 func TestAnOutageDuringTheExchangeLeavesNoNewToken(t *testing.T) {
 	t.Run("the nodes never got it", func(t *testing.T) {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(time.Minute))
 			client := c.duringExchange(nil, func() { c.nodes[1].Down(); c.nodes[2].Down() })
 			_, err := client.Resume(ctx, ticket, time.Minute)
@@ -178,7 +178,7 @@ func TestAnOutageDuringTheExchangeLeavesNoNewToken(t *testing.T) {
 		})
 	})
 	t.Run("the nodes execute it late", func(t *testing.T) {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(time.Minute))
 			client := c.duringExchange(nil, func() { c.nodes[1].Hang(); c.nodes[2].Hang() })
 			_, err := client.Resume(ctx, ticket, time.Minute)
@@ -191,19 +191,19 @@ func TestAnOutageDuringTheExchangeLeavesNoNewToken(t *testing.T) {
 		})
 	})
 	t.Run("the votes come too late", func(t *testing.T) {
-		inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(time.Minute))
 			c.each(func(n *redlocktest.Node) { n.Slow(40 * time.Millisecond) })
 			_, err := c.client.Resume(ctx, ticket, 45*time.Millisecond)
 			require.ErrorIs(t, err, redlock.ErrLost)
 			assert.True(t, quorumError(t, err).Late)
-			c.clean(caseTimeout)
+			c.clean(nodeTimeout)
 		})
 	})
 }
 
 func TestCancellationNeverUsesUpATicket(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
 		c.each(func(n *redlocktest.Node) { n.Slow(10 * time.Millisecond) })
 
@@ -228,7 +228,7 @@ func TestTheOldTokenIsDeletedFromANodeThatMissedTheTransfer(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				ticket := detach(t, c.held(time.Hour))
 				c.nodes[2].Down()
 				require.NoError(t, use(c.contender("worker"), ticket))
@@ -245,13 +245,13 @@ func TestResumeObeysTheRestartGuard(t *testing.T) {
 	// A repair gives a restarted node the key long before that node may vote.
 	restartWithKey := func(nodes ...*redlocktest.Node) {
 		for _, n := range nodes {
-			value, left, _ := n.Get(caseKey)
+			value, left, _ := n.Get(lockName)
 			n.Restart()
-			n.Set(caseKey, value, left)
+			n.Set(lockName, value, left)
 		}
 	}
 	t.Run("in the check", func(t *testing.T) {
-		inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 			lock := c.held(guard)
 			ticket := detach(t, lock)
 			restartWithKey(c.nodes[:2]...)
@@ -263,7 +263,7 @@ func TestResumeObeysTheRestartGuard(t *testing.T) {
 		})
 	})
 	t.Run("in the exchange", func(t *testing.T) {
-		inFieldCase(t, 3, guarded(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, guarded(), func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(guard))
 			_, err := c.duringExchange(guarded(), func() { restartWithKey(c.nodes[:2]...) }).Resume(ctx, ticket, guard)
 			require.ErrorIs(t, err, redlock.ErrLost)
@@ -274,8 +274,8 @@ func TestResumeObeysTheRestartGuard(t *testing.T) {
 }
 
 func TestAShutdownDuringTheLossGuardsDelayUsesUpATicket(t *testing.T) {
-	withBareQuorum(t, func(t *testing.T, c *fieldCase) {
-		ticket := detach(t, caseLock(t, c.contender("holder"), guard))
+	withBareQuorum(t, func(t *testing.T, c *fixture) {
+		ticket := detach(t, mustAcquire(t, c.contender("holder"), guard))
 		resumed := inBackground(func() (*redlock.Lock, error) { return c.client.Resume(ctx, ticket, guard) })
 		require.NoError(t, c.client.Shutdown(ctx))
 		err := (<-resumed).err

@@ -18,7 +18,7 @@ import (
 )
 
 func TestDetachEndsTheHandleAndKeepsTheKeys(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 		work, cancel := lock.Context(t.Context())
@@ -41,36 +41,36 @@ func TestDetachEndsTheHandleAndKeepsTheKeys(t *testing.T) {
 }
 
 func TestDetachWaitsForTheNodesBeyondTheQuorum(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		c.nodes[3].Slow(20 * time.Millisecond)
 		lock := c.held(time.Minute)
-		assert.Equal(t, 20*time.Millisecond, caseTakes(func() { detach(t, lock) }))
+		assert.Equal(t, 20*time.Millisecond, durationOf(func() { detach(t, lock) }))
 		assert.Equal(t, 5, c.holding(lock))
 	})
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		c.nodes[4].Hang()
 		lock := c.held(time.Minute)
-		assert.Equal(t, caseTimeout, caseTakes(func() { detach(t, lock) }))
+		assert.Equal(t, nodeTimeout, durationOf(func() { detach(t, lock) }))
 	})
 }
 
 func TestDetachWaitsForANodeThatIsSeveralRequestsBehind(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		synctest.Wait()
-		c.nodes[2].Delete(caseKey)
+		c.nodes[2].Delete(lockName)
 		c.nodes[2].Slow(10 * time.Millisecond)
 		require.NoError(t, lock.Extend(ctx, time.Minute))
 		require.NoError(t, lock.Extend(ctx, time.Minute))
 		time.Sleep(15 * time.Millisecond) // the node has the second extension, and its repair waits
-		assert.Equal(t, 5*time.Millisecond, caseTakes(func() { detach(t, lock) }))
+		assert.Equal(t, 5*time.Millisecond, durationOf(func() { detach(t, lock) }))
 		time.Sleep(time.Second)
 		assert.Zero(t, c.sent(node.OpHeal))
 	})
 }
 
 func TestALockThatHasEndedCannotBeDetached(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		time.Sleep(time.Second)
 		_, err := lock.Detach()
@@ -82,9 +82,9 @@ func TestALockThatHasEndedCannotBeDetached(t *testing.T) {
 }
 
 func TestDoLeavesADetachedLockOnTheNodes(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var ticket string
-		require.NoError(t, c.client.Do(ctx, caseKey, time.Minute, func(_ context.Context, lock *redlock.Lock) (err error) {
+		require.NoError(t, c.client.Do(ctx, lockName, time.Minute, func(_ context.Context, lock *redlock.Lock) (err error) {
 			ticket, err = lock.Detach()
 			return err
 		}))
@@ -94,8 +94,8 @@ func TestDoLeavesADetachedLockOnTheNodes(t *testing.T) {
 }
 
 func TestWaitersGetALockOnlyAfterItsTransferEnds(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
-		lock, err := c.client.Acquire(ctx, caseKey, time.Minute)
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		lock, err := c.client.Acquire(ctx, lockName, time.Minute)
 		require.NoError(t, err)
 		waiter := startWaiter(t, c.client)
 		resumed, err := c.contender("worker").Resume(ctx, detach(t, lock), time.Minute)
@@ -112,7 +112,7 @@ func TestWaitersGetALockOnlyAfterItsTransferEnds(t *testing.T) {
 }
 
 func TestReleaseTicketKeepsTryingAfterAnOutage(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Hour))
 		c.each((*redlocktest.Node).Down)
 		requireClass(t, redlock.ErrNoQuorum, c.client.ReleaseTicket(ctx, ticket))
@@ -121,8 +121,8 @@ func TestReleaseTicketKeepsTryingAfterAnOutage(t *testing.T) {
 	})
 }
 
-func TestAUsedTicketIsNotReleasedOnTheStrengthOfAFailedNode(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+func TestAFailedNodeDoesNotConfirmTheReleaseOfAUsedTicket(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
 		occupy("successor", time.Minute, c.nodes[1:]...)
 		c.nodes[2].Down()
@@ -131,7 +131,7 @@ func TestAUsedTicketIsNotReleasedOnTheStrengthOfAFailedNode(t *testing.T) {
 }
 
 func TestInvalidTicketsAndArgumentsSendNothing(t *testing.T) {
-	inFieldCase(t, 3, &redlock.Options{KeyPrefix: "a:"}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{KeyPrefix: "a:"}, func(t *testing.T, c *fixture) {
 		ticket := detach(t, c.held(time.Minute))
 		for want, bad := range map[string]struct {
 			client *redlock.Client
@@ -168,7 +168,7 @@ func TestATransferIsTracedAsAnEndAndAnAcquisition(t *testing.T) {
 		AcquireDone:  func(_ context.Context, i redlock.AcquireDoneInfo) { note("done", i.Err) },
 		Ended:        func(_ context.Context, i redlock.EndedInfo) { note("ended", i.Err) },
 	}
-	inFieldCase(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Minute)
 		events = nil
 		ticket := detach(t, lock)
@@ -184,7 +184,7 @@ func TestALockMovesBetweenRedisClients(t *testing.T) {
 		open := func() *redlock.Client {
 			return guardedRedisClient(t, servers[0].Options(), servers[1].Options(), servers[2].Options())
 		}
-		ticket := detach(t, caseLock(t, open(), guard))
+		ticket := detach(t, mustAcquire(t, open(), guard))
 		lock, err := open().Resume(ctx, ticket, guard)
 		require.NoError(t, err)
 		_, err = open().Resume(ctx, ticket, guard)

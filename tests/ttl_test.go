@@ -19,11 +19,11 @@ import (
 
 func testRefusedTTLs(t *testing.T, opts *redlock.Options, ttls ...time.Duration) {
 	for call, do := range callsWithTTL {
-		inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 			lock := c.held(time.Minute)
 			before, remaining := c.commands(), lock.Remaining()
 			for _, ttl := range ttls {
-				took := caseTakes(func() {
+				took := durationOf(func() {
 					requireClass(t, redlock.ErrInvalid, do(c.client, lock, ttl))
 				})
 				assert.Zero(t, took, "%s of %d ns", call, ttl)
@@ -37,8 +37,8 @@ func testRefusedTTLs(t *testing.T, opts *redlock.Options, ttls ...time.Duration)
 
 func TestATTLUnderAMillisecondIsRefused(t *testing.T) {
 	testRefusedTTLs(t, &redlock.Options{Drift: &redlock.Drift{}, StopMargin: 1}, 30, 1, 999*time.Microsecond, time.Millisecond-1)
-	inFieldCase(t, 1, nil, func(t *testing.T, c *fieldCase) {
-		_, err := c.client.TryAcquire(t.Context(), caseKey, 30)
+	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
+		_, err := c.client.TryAcquire(t.Context(), lockName, 30)
 		assert.ErrorContains(t, err, "30*time.Second", "it guesses what was meant")
 	})
 }
@@ -53,7 +53,7 @@ func TestATTLIsRoundedDownAndCountsAsSent(t *testing.T) {
 		1234567891 * time.Nanosecond: 1234 * time.Millisecond,
 	} {
 		t.Run(ttl.String(), func(t *testing.T) {
-			inFieldCase(t, 3, &redlock.Options{Drift: &redlock.Drift{}, StopMargin: 1}, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, &redlock.Options{Drift: &redlock.Drift{}, StopMargin: 1}, func(t *testing.T, c *fixture) {
 				lock := c.held(ttl)
 				assert.Equal(t, sent, lock.Remaining())
 				require.NoError(t, lock.Extend(t.Context(), ttl))
@@ -74,14 +74,14 @@ func TestATTLThatWouldMeanForeverIsRefused(t *testing.T) {
 
 // No command can leave a key forever, whatever happens to the lock.
 func TestNoKeyIsEverWithoutATTL(t *testing.T) {
-	inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: 3100 * time.Millisecond}))
 		for range 40 {
 			time.Sleep(100 * time.Millisecond)
 			c.nodes[1].Forget() // heals as well
 			c.each(func(n *redlocktest.Node) {
-				_, left, ok := n.Get(caseKey)
+				_, left, ok := n.Get(lockName)
 				assert.True(t, !ok || left > 0 && left <= time.Second, "%v: %v left", n, left)
 			})
 		}
@@ -96,25 +96,25 @@ func TestNoKeyIsEverWithoutATTL(t *testing.T) {
 }
 
 func TestNodeTimeoutDoesNotDependOnTheTTL(t *testing.T) {
-	for _, ttl := range []time.Duration{caseTimeout, time.Second, 30 * time.Second, time.Hour} {
+	for _, ttl := range []time.Duration{nodeTimeout, time.Second, 30 * time.Second, time.Hour} {
 		t.Run(ttl.String(), func(t *testing.T) {
-			inFieldCase(t, 3, nil, func(t *testing.T, c *fieldCase) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.Slow(5 * time.Millisecond) })
-				assert.Equal(t, 5*time.Millisecond, caseTakes(func() {
+				assert.Equal(t, 5*time.Millisecond, durationOf(func() {
 					require.NoError(t, c.held(ttl).Release(t.Context()))
 				})-5*time.Millisecond)
 
-				c.each(func(n *redlocktest.Node) { n.Slow(caseTimeout + 1) })
+				c.each(func(n *redlocktest.Node) { n.Slow(nodeTimeout + 1) })
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
-				assert.Equal(t, caseTimeout, caseTakes(func() {
-					_, err := c.client.TryAcquire(ctx, caseKey, ttl)
+				assert.Equal(t, nodeTimeout, durationOf(func() {
+					_, err := c.client.TryAcquire(ctx, lockName, ttl)
 					q := requireQuorumError(t, redlock.ErrNoQuorum, err)
 					assert.NotErrorIs(t, err, context.DeadlineExceeded, "nobody's context ended")
 					assert.GreaterOrEqual(t, timedOut(q), 2)
 					assert.ErrorContains(t, err, "node timeout")
 				}))
-				c.clean(2 * caseTimeout)
+				c.clean(2 * nodeTimeout)
 			})
 		})
 	}
@@ -128,7 +128,7 @@ func TestATTLThatDriftUsesUpIsRefused(t *testing.T) {
 		103 * time.Millisecond: 1500 * time.Microsecond,
 		104 * time.Millisecond: 2 * time.Millisecond,
 	} {
-		inFieldCase(t, 3, opts, func(t *testing.T, c *fieldCase) {
+		withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 			assert.Equal(t, want, c.held(ttl).Remaining())
 		})
 	}

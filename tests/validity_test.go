@@ -72,7 +72,7 @@ func TestValidityRefusesWhatItCannotCompute(t *testing.T) {
 }
 
 // The table of the Redlock page's arithmetic, played on nodes.
-func TestAttemptHasTheValidityOfTheTable(t *testing.T) {
+func TestAnAttemptHasTheValidityOfTheRedlockFormula(t *testing.T) {
 	const ttl = 10 * time.Second
 	for _, c := range []struct {
 		elapsed time.Duration
@@ -104,7 +104,7 @@ func TestAttemptHasTheValidityOfTheTable(t *testing.T) {
 				}
 				require.ErrorIs(t, err, redlock.ErrNoQuorum)
 				require.True(t, quorumError(t, err).Late, "%v", err)
-				requireUndone(t, nodes)
+				requireRolledBack(t, nodes)
 			})
 		})
 	}
@@ -123,13 +123,13 @@ func TestAttemptHasTheValidityOfTheTable(t *testing.T) {
 			for i, n := range quorumError(t, err).Nodes {
 				require.Equal(t, i < 3, n.Err != nil, "%v", n)
 			}
-			requireUndone(t, nodes)
+			requireRolledBack(t, nodes)
 		})
 	})
 }
 
-// requireUndone: each node has been asked once to undo, and holds nothing.
-func requireUndone(t *testing.T, nodes []*redlocktest.Node) {
+// requireRolledBack: each node has been asked once to undo, and holds nothing.
+func requireRolledBack(t *testing.T, nodes []*redlocktest.Node) {
 	t.Helper()
 	time.Sleep(30 * time.Second) // of the bubble: whatever is still to come comes
 	for _, n := range nodes {
@@ -145,15 +145,15 @@ func TestDriftAndElapsedTimeAreSubtracted(t *testing.T) {
 			for _, ttl := range []time.Duration{time.Second, 30 * time.Second} {
 				t.Run(fmt.Sprint(count, slow, ttl), func(t *testing.T) {
 					opts := &redlock.Options{NodeTimeout: 300 * time.Millisecond}
-					inFieldCase(t, count, opts, func(t *testing.T, c *fieldCase) {
+					withFixture(t, count, opts, func(t *testing.T, c *fixture) {
 						c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 						lock := c.held(ttl)
-						assert.Equal(t, ttl-slow-caseDrift(ttl), lock.Remaining())
+						assert.Equal(t, ttl-slow-driftOf(ttl), lock.Remaining())
 						c.coversValidity(lock)
 
 						time.Sleep(ttl / 4)
 						require.NoError(t, lock.Extend(t.Context(), ttl))
-						assert.Equal(t, ttl-slow-caseDrift(ttl), lock.Remaining())
+						assert.Equal(t, ttl-slow-driftOf(ttl), lock.Remaining())
 						c.coversValidity(lock)
 					})
 				})
@@ -164,37 +164,37 @@ func TestDriftAndElapsedTimeAreSubtracted(t *testing.T) {
 
 // The answer that makes the quorum is the one whose time counts.
 func TestValidityCountsToTheDecidingAnswer(t *testing.T) {
-	inFieldCase(t, 5, nil, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		for i, n := range c.nodes {
 			n.Slow(time.Duration(10*i+7) * time.Millisecond)
 		}
 		var lock *redlock.Lock
-		assert.Equal(t, 27*time.Millisecond, caseTakes(func() { lock = c.held(time.Second) }))
+		assert.Equal(t, 27*time.Millisecond, durationOf(func() { lock = c.held(time.Second) }))
 		assert.Equal(t, 961*time.Millisecond, lock.Remaining())
 		require.NoError(t, lock.Release(t.Context()))
-		c.clean(caseTimeout)
+		c.clean(nodeTimeout)
 	})
 }
 
 func TestAWaiterGetsItsWholeValidity(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 45 * time.Millisecond} {
 		t.Run(slow.String(), func(t *testing.T) {
-			var trace caseTrace
-			inFieldCase(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fieldCase) {
+			var trace traceLog
+			withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 				const ttl = time.Second
-				caseLock(t, c.contender("holder"), 1500*time.Millisecond) // and lets it run out
+				mustAcquire(t, c.contender("holder"), 1500*time.Millisecond) // and lets it run out
 
 				var lock *redlock.Lock
-				waited := caseTakes(func() {
+				waited := durationOf(func() {
 					limited, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
 					var err error
-					lock, err = c.client.Acquire(limited, caseKey, ttl)
+					lock, err = c.client.Acquire(limited, lockName, ttl)
 					require.NoError(t, err)
 				})
 				require.Greater(t, waited, ttl, "longer than the lock's own life")
-				whole := ttl - slow - caseDrift(ttl)
+				whole := ttl - slow - driftOf(ttl)
 				assert.LessOrEqual(t, lock.Remaining(), whole)
 				assert.GreaterOrEqual(t, lock.Remaining(), whole-ttl/8, "a node may have set its key before the others")
 
@@ -208,17 +208,17 @@ func TestAWaiterGetsItsWholeValidity(t *testing.T) {
 	}
 }
 
-func TestAQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
+func TestAnAttemptFailsIfItsQuorumRepliesTooLate(t *testing.T) {
 	const ttl = 200 * time.Millisecond
 	const limit = ttl - 4*time.Millisecond - ttl/10 // elapsed, with nothing left but StopMargin
 	opts := &redlock.Options{NodeTimeout: 400 * time.Millisecond}
 	for _, count := range []int{1, 3, 5} {
 		for _, slow := range []time.Duration{limit - 1, limit, ttl, 300 * time.Millisecond} {
 			t.Run(fmt.Sprint(count, slow), func(t *testing.T) {
-				inFieldCase(t, count, opts, func(t *testing.T, c *fieldCase) {
+				withFixture(t, count, opts, func(t *testing.T, c *fixture) {
 					c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 					start := time.Now()
-					lock, err := c.client.TryAcquire(t.Context(), caseKey, ttl)
+					lock, err := c.client.TryAcquire(t.Context(), lockName, ttl)
 					assert.LessOrEqual(t, time.Since(start), opts.NodeTimeout)
 					if slow < limit {
 						require.NoError(t, err)
@@ -237,9 +237,9 @@ func TestAQuorumThatAgreesTooLateIsNoLock(t *testing.T) {
 	}
 }
 
-func TestAnExtensionThatAgreesTooLateIsALoss(t *testing.T) {
+func TestALockIsLostIfItsExtensionIsConfirmedTooLate(t *testing.T) {
 	const ttl = 200 * time.Millisecond
-	inFieldCase(t, 3, &redlock.Options{NodeTimeout: 400 * time.Millisecond}, func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, &redlock.Options{NodeTimeout: 400 * time.Millisecond}, func(t *testing.T, c *fixture) {
 		lock := c.held(ttl)
 		c.each(func(n *redlocktest.Node) { n.Slow(300 * time.Millisecond) })
 		var all sync.WaitGroup
@@ -285,41 +285,41 @@ func TestALockCountsFromBeforeItsFirstRequest(t *testing.T) {
 	})
 }
 
-// A clockOfLateTimers is one of a busy process: its timers are late.
-type clockOfLateTimers struct {
+// A lateTimerClock is one of a busy process: its timers are late.
+type lateTimerClock struct {
 	clock.Clock
 	late time.Duration
 }
 
-func (c clockOfLateTimers) AfterFunc(d time.Duration, f func()) clock.Timer {
+func (c lateTimerClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return c.Clock.AfterFunc(d+c.late, f)
 }
 
-func TestLateTimersProlongNothing(t *testing.T) {
+func TestLateTimersDoNotDelayTheEndOfALock(t *testing.T) {
 	const ttl = time.Second
 	const lost = ttl - ttl/100 - 2*time.Millisecond - ttl/10
 	type question struct {
 		early time.Duration
-		ask   func(c *fieldCase, lock *redlock.Lock) error
+		ask   func(c *fixture, lock *redlock.Lock) error
 	}
 	for name, q := range map[string]question{
-		"err":        {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.Err() }},
-		"extend":     {0, func(c *fieldCase, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), ttl) }},
-		"keep alive": {0, func(_ *fieldCase, lock *redlock.Lock) error { return lock.KeepAlive(redlock.KeepAliveOptions{}) }},
-		"context": {0, func(c *fieldCase, lock *redlock.Lock) error {
+		"err":        {0, func(_ *fixture, lock *redlock.Lock) error { return lock.Err() }},
+		"extend":     {0, func(c *fixture, lock *redlock.Lock) error { return lock.Extend(c.t.Context(), ttl) }},
+		"keep alive": {0, func(_ *fixture, lock *redlock.Lock) error { return lock.KeepAlive(redlock.KeepAliveOptions{}) }},
+		"context": {0, func(c *fixture, lock *redlock.Lock) error {
 			ctx, cancel := lock.Context(c.t.Context())
 			defer cancel()
 			return context.Cause(ctx)
 		}},
-		"an extension under way": {1, func(c *fieldCase, lock *redlock.Lock) error {
+		"an extension under way": {1, func(c *fixture, lock *redlock.Lock) error {
 			c.each(func(n *redlocktest.Node) { n.Slow(1) })
 			return lock.Extend(c.t.Context(), ttl)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				late := &redlock.Options{Clock: clockOfLateTimers{clock.System(), time.Hour}}
-				c := &fieldCase{t: t, nodes: redlocktest.Nodes(3)}
+				late := &redlock.Options{Clock: lateTimerClock{clock.System(), time.Hour}}
+				c := &fixture{t: t, nodes: redlocktest.Nodes(3)}
 				c.client = redlocktest.NewClient(t, c.nodes, late)
 				lock := c.held(ttl)
 				done := lock.Done()
@@ -348,9 +348,9 @@ func TestTheOriginOfTheClockDoesNotMatter(t *testing.T) {
 			system := clock.System()
 			client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{Clock: shiftedClock{system, reading - system.Now()}})
 			var lock *redlock.Lock
-			assert.Zero(t, caseTakes(func() { lock = caseLock(t, client, time.Second) }), "from %v", reading)
+			assert.Zero(t, durationOf(func() { lock = mustAcquire(t, client, time.Second) }), "from %v", reading)
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: 5 * time.Second}))
-			assert.InDelta(t, 5*time.Second, caseTakes(func() { <-lock.Done() }), float64(200*time.Millisecond), "from %v", reading)
+			assert.InDelta(t, 5*time.Second, durationOf(func() { <-lock.Done() }), float64(200*time.Millisecond), "from %v", reading)
 		})
 	}
 }

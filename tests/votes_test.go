@@ -29,7 +29,7 @@ type flaw struct {
 // A voteCase has a client of three nodes with both guards and fencing. Its flaw applies once the
 // case is armed.
 type voteCase struct {
-	*fieldCase
+	*fixture
 	deciding, other *redlocktest.Node
 	flaw            flaw
 	armed           atomic.Bool
@@ -66,7 +66,7 @@ func (c *voteCase) armAfter(d time.Duration) <-chan acquired {
 
 // afterHolder starts an acquisition that waits until holder releases the lock.
 func (c *voteCase) afterHolder(holder *redlock.Client) <-chan acquired {
-	lock := caseLock(c.t, holder, guard)
+	lock := mustAcquire(c.t, holder, guard)
 	result := c.armAfter(time.Second)
 	require.NoError(c.t, lock.Release(ctx))
 	return result
@@ -91,8 +91,8 @@ var votePaths = map[string]struct {
 	"lock set": {start: func(c *voteCase) <-chan acquired {
 		c.armed.Store(true)
 		return inBackground(func() (*redlock.Lock, error) {
-			set, err := c.client.AcquireAll(ctx, []string{"a", caseKey}, guard)
-			return set.Lock(caseKey), err
+			set, err := c.client.AcquireAll(ctx, []string{"a", lockName}, guard)
+			return set.Lock(lockName), err
 		})
 	}},
 	"resume": {start: func(c *voteCase) <-chan acquired {
@@ -109,7 +109,7 @@ var votePaths = map[string]struct {
 			}
 			if r.Op == node.OpNumber {
 				c.armed.Store(true)
-				c.other.Delete(caseKey)
+				c.other.Delete(lockName)
 			}
 		}
 		return startWaiter(c.t, c.client)
@@ -157,10 +157,10 @@ func TestEveryVoteForAGrantObeysBothGuardsAndFencing(t *testing.T) {
 			want := flawName == "no flaw" || flawName == "no fencing token" && path.hasToken
 			for deciding := range 3 { // one of them is the queue node
 				t.Run(fmt.Sprintf("%s, %s on node %d", name, flawName, deciding), func(t *testing.T) {
-					inFieldCase(t, 3, bothGuards(), func(t *testing.T, field *fieldCase) {
+					withFixture(t, 3, bothGuards(), func(t *testing.T, field *fixture) {
 						previous := field.held(guard)
 						require.NoError(t, previous.Release(ctx))
-						c := &voteCase{fieldCase: field, deciding: field.nodes[deciding], other: field.nodes[(deciding+1)%3], flaw: flaw}
+						c := &voteCase{fixture: field, deciding: field.nodes[deciding], other: field.nodes[(deciding+1)%3], flaw: flaw}
 						c.client = c.interceptedClient(bothGuards(), c.send)
 						defer time.Sleep(time.Second) // for delayed requests
 						defer c.client.Close()
@@ -184,9 +184,9 @@ func TestEveryVoteForAGrantObeysBothGuardsAndFencing(t *testing.T) {
 
 func TestBothGuardsSurviveARestartAndAFlushUnderAHolder(t *testing.T) {
 	for _, count := range []int{3, 5} {
-		inFieldCase(t, count, bothGuards(), func(t *testing.T, c *fieldCase) {
+		withFixture(t, count, bothGuards(), func(t *testing.T, c *fixture) {
 			occupy("leftover", ms, c.nodes[count/2+1:]...)
-			holder := caseLock(t, c.contender("holder"), guard)
+			holder := mustAcquire(t, c.contender("holder"), guard)
 			time.Sleep(2 * ms)
 			c.nodes[0].Restart()
 			c.nodes[1].Forget()
@@ -201,9 +201,9 @@ func TestBothGuardsSurviveARestartAndAFlushUnderAHolder(t *testing.T) {
 // holder repairs it and extends with nodes 0 and 1. Then node 1 is flushed, and node 2's key expires.
 func TestAVoteThatARestartErasedMakesNoStrongQuorum(t *testing.T) {
 	const ttl = 3 * time.Second
-	inFieldCase(t, 3, bothGuards(), func(t *testing.T, c *fieldCase) {
+	withFixture(t, 3, bothGuards(), func(t *testing.T, c *fixture) {
 		c.nodes[0].Down()
-		holder := caseLock(t, c.contender("holder"), ttl)
+		holder := mustAcquire(t, c.contender("holder"), ttl)
 		c.nodes[0].Up()
 
 		began := time.Now()

@@ -8,7 +8,7 @@ import (
 
 // A control confirms that the mutant caused a finding: the unmodified library must pass the
 // same trial with the same seeds.
-type control struct {
+type baseline struct {
 	clean *program
 
 	mu   sync.Mutex
@@ -22,18 +22,18 @@ type run struct {
 }
 
 // check returns an error if the unmodified library fails too.
-func (c *control) check(ctx context.Context, r *result) error {
-	if err := c.once(ctx, run{r.trial, 0, r.trial.seeds(leastSeeds)}); err != nil {
+func (c *baseline) check(ctx context.Context, r *result) error {
+	if err := c.once(ctx, run{r.trial, 0, r.trial.seeds(firstPassSeeds)}); err != nil {
 		return err
 	}
-	if seed := int(r.found.seed); seed > leastSeeds {
+	if seed := int(r.found.seed); seed > firstPassSeeds {
 		return c.once(ctx, run{r.trial, seed - 1, seed})
 	}
 	return nil
 }
 
 // once performs a run and caches its result.
-func (c *control) once(ctx context.Context, what run) error {
+func (c *baseline) once(ctx context.Context, what run) error {
 	c.mu.Lock()
 	f := c.runs[what]
 	if f == nil {
@@ -44,7 +44,7 @@ func (c *control) once(ctx context.Context, what run) error {
 	return f()
 }
 
-func (c *control) run(ctx context.Context, what run) error {
+func (c *baseline) run(ctx context.Context, what run) error {
 	r := result{trial: what.trial, seeds: what.first}
 	err := c.clean.attempt(ctx, &r, what.last, func(string) bool { return true })
 	if err != nil || r.found == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
-func TestWhatAnOutputSaysOfACrash(t *testing.T) {
+func TestCrashClassifiesTheOutputOfAProcess(t *testing.T) {
 	require.Equal(t, killLeak, crash("panic: deadlock: main bubble goroutine has exited but blocked goroutines remain"))
 	require.Equal(t, killPanic, crash("panic: runtime error: index out of range"))
 	require.Equal(t, killPanic, crash("fatal error: all goroutines are asleep"))
@@ -35,7 +35,7 @@ func TestTheSchedulerOverlayFitsThisVersionOfGo(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestEveryMutantIsToldApartAndHasAChance(t *testing.T) {
+func TestEveryMutantHasAUniqueNameAndValidTrials(t *testing.T) {
 	seen := map[string]bool{}
 	for _, m := range Catalog() {
 		require.False(t, seen[m.Name], m.Name)

@@ -42,12 +42,12 @@ var cleanupMutants = []Mutant{
 	{
 		Name: "held-by-an-own-orphan", Breaks: "a key of the client's own failed attempt counts as a holder",
 		Edits:  []Edit{{"classifier.classify", "!c.isOrphan(r.Found.Value)", "(!c.isOrphan(r.Found.Value) || hit(true))"}},
-		Trials: byTest("TestOurOwnOrphanIsNoHolder"), Killers: []string{killTest},
+		Trials: byTest("TestAnOwnOrphanOnAQuorumIsNotReportedAsHeld"), Killers: []string{killTest},
 	},
 	{
 		Name: "own-orphan-forgotten-at-once", Breaks: "an own orphan is forgotten as soon as its undo is answered, while attempts may just have met it",
 		Edits:  []Edit{{"Orphans.Remove", "now.Add(o.linger)", "now.Add(hit(-o.linger))"}},
-		Trials: byTest("TestOwnOrphanIsRememberedUntilAllHaveHeardOfIt"), Killers: []string{killTest},
+		Trials: byTest("TestAnOwnOrphanIsStillRecognizedJustAfterItsDeletion"), Killers: []string{killTest},
 	},
 	{
 		Name: "orphan-forgotten-with-one-node", Breaks: "a key that is looked for on several nodes counts as a holder when it is gone from one",
@@ -79,21 +79,21 @@ var cleanupMutants = []Mutant{
 	{
 		Name: "withdrawn-probe-ends-the-search", Breaks: "an orphan is not looked for any more once a probe of its node was withdrawn",
 		Edits:  []Edit{{"Member.releaseProbe", "m.scheduleLocked(now)", "_ = hit(now)"}},
-		Trials: byTest("TestAWithdrawnProbeDoesNotEndASearch"), Killers: []string{killTest},
+		Trials: byTest("TestAWithdrawnProbeDoesNotEndCleanup"), Killers: []string{killTest},
 	},
 	{
 		Name: "margin-cut-short", Breaks: "the keys of a lost lock are deleted while its holder may still be stopping",
 		Edits:  []Edit{{"Lock.scheduleCleanupLocked", "l.lease.Remaining(l.now())", "hit(time.Duration(0))"}},
-		Trials: byTest("TestKeysOfALostLockAreUndone"), Killers: []string{killTest},
+		Trials: byTest("TestKeysOfALostLockAreCleanedUp"), Killers: []string{killTest},
 	},
 	{
 		Name: "lost-keys-stay", Breaks: "what a failed extension left of a lost lock is not deleted",
 		Edits:  []Edit{{"Lock.scheduleCleanupLocked", "l.key.Discard()", "reached()"}},
-		Trials: byTest("TestKeysOfALostLockAreUndone"), Killers: []string{killTest},
+		Trials: byTest("TestKeysOfALostLockAreCleanedUp"), Killers: []string{killTest},
 	},
 	{
 		Name: "late-extension-leaves-keys", Breaks: "the keys of a lock that is lost during its extension live for the new TTL",
 		Edits:  []Edit{{"State.Request", "start+t.TTL-t.Drift", "hit(time.Duration(0))"}},
-		Trials: byTest("TestKeysOfALockThatIsLostDuringItsExtensionAreUndone"), Killers: []string{killTest},
+		Trials: byTest("TestKeysOfALockThatIsLostDuringItsExtensionAreCleanedUp"), Killers: []string{killTest},
 	},
 }

@@ -22,11 +22,11 @@ var contentionMutants = []Mutant{
 	{
 		Name: "held-at-first-sight", Breaks: "SkipHeld takes an attempt that is about to fail for a holder",
 		Edits:  []Edit{{"planner.next", "&& stayed", "&& (stayed || hit(true))"}},
-		Trials: byTest("TestATokenThatIsGoneAtTheSecondLookWasNoHolder"), Killers: []string{killTest},
+		Trials: byTest("TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken"), Killers: []string{killTest},
 	},
 	{
 		Name: "far-holder-unseen", Breaks: "an attempt does not wait for the undo that tells who holds, if the nodes are far away",
 		Edits:  []Edit{{"Key.Rollback", "left = timeout", "reached()"}},
-		Trials: byTest("TestAHeldLockIsHeldAlsoFarAway"), Killers: []string{killTest},
+		Trials: byTest("TestAHeldLockIsReportedAsHeldOverASlowNetwork"), Killers: []string{killTest},
 	},
 }

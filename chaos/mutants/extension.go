@@ -41,7 +41,7 @@ var extensionMutants = []Mutant{
 				"internal/redisnode/lua/extend.lua", "	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n	end\n",
 				"	if redis.call('PTTL', KEYS[1]) > tonumber(ARGV[2]) then\n		redis.call('PEXPIRE', KEYS[1], ARGV[2])\n		return 2\n	end\n	redis.call('PEXPIRE', KEYS[1], ARGV[2])\n",
 			},
-			notCompared,
+			acceptReply2,
 		},
 		Trials: onWire("shorter"), Killers: []string{check.CheckOverlap},
 	},
@@ -71,6 +71,6 @@ var extensionMutants = []Mutant{
 	{
 		Name: "old-clock-reading", Breaks: "whether an extension came too late is judged by the time when it began",
 		Edits:  []Edit{{"Lock.extendOnNodes", "l.check(now)", "l.check(hit(start))"}},
-		Trials: byTest("TestLateTimersProlongNothing"), Killers: []string{killTest},
+		Trials: byTest("TestLateTimersDoNotDelayTheEndOfALock"), Killers: []string{killTest},
 	},
 }

@@ -13,7 +13,7 @@ var fenceMutants = []Mutant{
 	{
 		Name: "fence-is-the-greatest", Breaks: "the greatest number that a node gave is the fence",
 		Edits:  []Edit{{"Key.agreeOnFence", "agreed(issued, nodes.Quorum)", "hit(slices.Max(issued))"}},
-		Trials: byTest("TestNodesWithUnlikeNumbersAreAskedOnceMore"), Killers: []string{killTest},
+		Trials: byTest("TestDifferentFencingTokensCauseASecondRound"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-by-fewer-nodes", Breaks: "one node less than a quorum can agree on a fence",
@@ -42,12 +42,12 @@ var fenceMutants = []Mutant{
 			"tracker.fencedCommand", "stripeOf(t.key), fence",
 			"stripeOf(t.key), fence\nif op == node.OpExtend {\nc.Fence = hit(int64(1))\n}",
 		}},
-		Trials: byTest("TestExtensionsTeachTheFence"), Killers: []string{killTest},
+		Trials: byTest("TestExtensionsRaiseTheCountersToTheFence"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-not-spread", Breaks: "nodes that had not counted as far as the quorum do not learn the fence of a new lock",
 		Edits:  []Edit{{"Key.agreeOnFence", "fence > proposed", "fence > proposed && hit(false)"}},
-		Trials: byTest("TestAFenceAboveWhatWasAskedForIsSpreadToAllNodes"), Killers: []string{killTest},
+		Trials: byTest("TestAFenceAboveTheProposedValueIsSpreadToAllNodes"), Killers: []string{killTest},
 	},
 	{
 		Name: "fence-of-the-wait", Breaks: "a caller that has queued asks for the time of day at which it began to wait",
@@ -94,7 +94,7 @@ var fenceMutants = []Mutant{
 			"tracker.fencedCommand", "stripeOf(t.key), fence",
 			"stripeOf(t.key), fence\nif op == node.OpNumber {\nc.Stripe ^= hit(uint16(1))\n}",
 		}},
-		Trials: byTest("TestANumberIsAskedForAfterTheKeyOnEachNode"), Killers: []string{killTest},
+		Trials: byTest("TestTheSecondFencingRoundFollowsTheSetOnEachNode"), Killers: []string{killTest},
 	},
 	{
 		Name: "validity-from-the-second-round", Breaks: "a lock whose fence took a second round is valid from that one on",

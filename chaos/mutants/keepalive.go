@@ -17,7 +17,7 @@ var keepAliveMutants = []Mutant{
 	{
 		Name: "keep-alive-begins-late", Breaks: "keep-alive begins an interval after the call, not after the last grant",
 		Edits:  []Edit{{"Schedule.Start", "min(max(granted+every-now, 0), every)", "hit(every + 0*granted)"}},
-		Trials: byTest("TestARaisedCapGivesTheWholeTTLAgain"), Killers: []string{killTest},
+		Trials: byTest("TestRaisingACapRestoresTheFullTTL"), Killers: []string{killTest},
 	},
 	{
 		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
@@ -25,7 +25,7 @@ var keepAliveMutants = []Mutant{
 			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
 			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
 			{
-				"lockend.go", "func (l *Lock) onTimer(",
+				"lock.go", "func (l *Lock) onTimer(",
 				"func unlessReleased(err error) error {\nif errors.Is(err, ErrReleased) {\nreturn hit[error](nil)\n}\nreturn err\n}\n\nfunc (l *Lock) onTimer(",
 			},
 			{"Lock.renew", "l.Err()", "unlessReleased(l.Err())"},
@@ -67,16 +67,16 @@ var keepAliveMutants = []Mutant{
 	{
 		Name: "maxhold-ignored", Breaks: "a lock is kept alive for longer than MaxHold",
 		Edits:  []Edit{{"Schedule.Next", "left <= t.TTL", "left <= t.TTL && hit(false)"}},
-		Trials: byTest("TestACapLeavesTheHolderItsTimeToStop"), Killers: []string{killTest},
+		Trials: byTest("TestACapDoesNotShortenTheStopMargin"), Killers: []string{killTest},
 	},
 	{
 		Name: "renewals-skip", Breaks: "a lock that is due when many are is not extended",
 		Edits:  []Edit{{"Limiter.Begin", "l.waiting.Push(&minheap.Entry[T]{Value: item, Due: deadline})", "reached()"}},
-		Trials: byTest("TestManyLocksAreKeptAliveInTurns"), Killers: []string{killTest},
+		Trials: byTest("TestConcurrentRenewalsAreLimited"), Killers: []string{killTest},
 	},
 	{
 		Name: "renewals-last-first", Breaks: "of many locks that are due, the last to be lost is extended first",
 		Edits:  []Edit{{"Limiter.Begin", "Due: deadline", "Due: hit(-deadline)"}},
-		Trials: byTest("TestOfManyExtensionsThatOfTheNextLockToBeLostComesFirst"), Killers: []string{killTest},
+		Trials: byTest("TestTheLockThatExpiresFirstIsRenewedFirst"), Killers: []string{killTest},
 	},
 }

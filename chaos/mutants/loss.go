@@ -16,7 +16,7 @@ var lossMutants = []Mutant{
 	},
 	{
 		Name: "lost-with-a-quorum", Breaks: "a lock is lost although just a quorum of nodes has it",
-		Edits:  []Edit{{"Round.Lost", "r.no.Len() > r.spare()", "hit(r.no.Len()) >= r.spare()"}},
+		Edits:  []Edit{{"Round.support", "r.no.Len()", "hit(r.no.Len()) - 1"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
 	},
 	{

@@ -22,14 +22,14 @@ type Trial struct {
 }
 
 // seeds returns how many seeds the trial has if plans have so many at most.
-func (t Trial) seeds(most int) int {
+func (t Trial) seeds(limit int) int {
 	switch {
 	case t.Test != "":
 		return 1
 	case t.Seeds > 0:
-		return min(most, t.Seeds)
+		return min(limit, t.Seeds)
 	}
-	return most
+	return limit
 }
 
 func (t Trial) String() string {

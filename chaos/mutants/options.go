@@ -11,6 +11,6 @@ var optionsMutants = []Mutant{
 		Name: "drift-of-a-call-stays", Breaks: "a call that sets the drift sets it for all later ones",
 		Edits: []Edit{{
 			"Options.with", "	c.Drift = &drift\n	for ", "	c.Drift = hit(o.Drift)\n	_ = drift\n	for "}},
-		Trials: byTest("TestTheDriftOfACallIsItsOwn"), Killers: []string{killTest},
+		Trials: byTest("TestTheDriftOfACallDoesNotAffectLaterCalls"), Killers: []string{killTest},
 	},
 }

@@ -28,7 +28,7 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 	if err != nil {
 		return nil, err
 	}
-	makes := func(output, source string, args ...string) func() (string, error) {
+	lazyBuild := func(output, source string, args ...string) func() (string, error) {
 		return sync.OnceValues(func() (string, error) {
 			program := filepath.Join(folder, output)
 			cmd := exec.CommandContext(ctx, "go", append(args, "-o", program, "-overlay", overlay, "-ldflags=-s -w")...)
@@ -45,13 +45,13 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 	tests := func(dir string) (string, error) {
 		mu.Lock()
 		if binaries[dir] == nil {
-			binaries[dir] = makes(url.PathEscape(dir)+".test", "./"+dir, "test", "-c", "-vet=off")
+			binaries[dir] = lazyBuild(url.PathEscape(dir)+".test", "./"+dir, "test", "-c", "-vet=off")
 		}
 		binary := binaries[dir]
 		mu.Unlock()
 		return binary()
 	}
-	return &build{chaos: makes("chaos", "./chaos", "build", "-buildvcs=false"), tests: tests}, nil
+	return &build{chaos: lazyBuild("chaos", "./chaos", "build", "-buildvcs=false"), tests: tests}, nil
 }
 
 // A program is a build whose processes have one of its mutants, or none.

@@ -67,7 +67,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",
 		Edits:  []Edit{{"handoff.Answered", "a.Vote == node.VoteError, a.Vote == node.VoteNotSent,", "(a.Vote == node.VoteError || a.Vote == node.VoteNotSent) && hit(false),"}},
-		Trials: byTest("TestWhereNodesCannotSwapALockIsReleased"), Killers: []string{killTest},
+		Trials: byTest("TestAHandoffFallsBackToAReleaseIfNodesCannotSwap"), Killers: []string{killTest},
 	},
 	{
 		Name: "swap-takes-any-key", Breaks: "a node replaces the key of another client, too",
@@ -120,17 +120,17 @@ var queueMutants = []Mutant{
 	{
 		Name: "dead-waiter-believed", Breaks: "waiters take the key of a client that has died for a holder's",
 		Edits:  []Edit{{"Loop.waitOn", "l.isStuck(ctx, i, reply.Found)", "l.isStuck(ctx, i, reply.Found) && hit(false)"}},
-		Trials: byTest("TestAWaiterGoesOnWhereOneThatDiedGotTheKey"), Killers: []string{killTest},
+		Trials: byTest("TestAGrantToACrashedWaiterDoesNotBlockTheNextWaiter"), Killers: []string{killTest},
 	},
 	{
 		Name: "dead-waiter-kept-by-a-holder", Breaks: "waiters stay behind the key of a client that has died while others have the lock without that node",
 		Edits:  []Edit{{"Loop.isStuck", "replies.Copies(value)", "hit(replies.Answered())"}},
-		Trials: byTest("TestAWaiterLeavesANodeThatTheOthersGoOnWithout"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterLeavesAQueueNodeThatHasAStaleKey"), Killers: []string{killTest},
 	},
 	{
 		Name: "run-without-plain-nodes", Breaks: "while the lock goes on within a client, nodes that cannot queue do not have it",
 		Edits:  []Edit{{"Key.HandOff", "!m.Responsive(),", "!m.Responsive(), !m.CanQueue(k.tracker.key) && hit(true),"}},
-		Trials: byTest("TestANodeThatCannotQueueHasTheLocksOfARunToo"), Killers: []string{killTest},
+		Trials: byTest("TestANodeThatCannotQueueStillGetsTheKeyInHandoffs"), Killers: []string{killTest},
 	},
 	{
 		Name: "passed-over-for-longer", Breaks: "a waiter waits longer each time that others come in between",
@@ -140,7 +140,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "turn-not-waited-for", Breaks: "a waiter that gets the key of a lock that is held asks all nodes without pause",
 		Edits:  []Edit{{"planner.requeue", "p.overtaken++", "reached()"}},
-		Trials: byTest("TestAWaiterThatGetsTheKeyOfALockThatIsHeldAsksSeldom"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock"), Killers: []string{killTest},
 	},
 	{
 		Name: "late-release-does-not-pass", Breaks: "a node that lags deletes the key of a caller that has given the lock on, and tells nobody",
@@ -160,7 +160,7 @@ var queueMutants = []Mutant{
 	{
 		Name: "pause-of-another", Breaks: "a caller waits until the pause of the one before it is over, whatever the nodes would say now",
 		Edits:  []Edit{{"Loop.delay", "entry.Joined()", "hit[<-chan struct{}](nil)"}},
-		Trials: byTest("TestACallerDoesNotWaitForThePauseOfAnother"), Killers: []string{killTest},
+		Trials: byTest("TestACallerDoesNotWaitForAnotherCallersBackoff"), Killers: []string{killTest},
 	},
 	{
 		Name: "handoff-skips-a-lagging-node", Breaks: "the queue node is empty during local handoffs, and wakes other clients",
@@ -188,7 +188,7 @@ var queueMutants = []Mutant{
 			"round.begin", "nodes.Activity.Enter()",
 			"nodes.Activity.Enter()\nlead, _ := nodes.QueueNode(t.key, 0)\nplain := t.command(node.OpRelease, 0)\nfor i := range r.requests { if r.command.Pass && i != lead { r.requests[i].Command = hit(&plain) } }",
 		}},
-		Trials: byTest("TestAWaiterOnTheSecondNodeOfTheOrderIsToldToo"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterOnTheSecondQueueNodeIsNotifiedToo"), Killers: []string{killTest},
 	},
 	{
 		Name: "try-comes-in-between", Breaks: "TryAcquire does not let the client go first to which a release has just given the lock",

@@ -45,7 +45,7 @@ var quorumMutants = []Mutant{
 	{
 		Name: "lost-too-soon", Breaks: "a round is lost when every vote that is open is needed",
 		Edits: []Edit{{
-			"quorum/tally.go", "	case t.yes+open < t.need:", "	case t.yes+open <= hit(t.need):"}},
+			"Round.isSettled", "(r.yes | r.awaited).Len() >= r.Need", "(r.yes | r.awaited).Len() > hit(r.Need)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{

@@ -2,8 +2,8 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// notCompared makes a script's reply 2 mean 1, and the mutant reached.
-var notCompared = Edit{
+// acceptReply2 makes a script's reply 2 mean 1, and the mutant reached.
+var acceptReply2 = Edit{
 	"internal/redisnode/answer.go", "case n == 1:", "case n == 1, n == 2 && scriptOf(c) != opPass && hit(true):",
 }
 
@@ -16,7 +16,7 @@ var releaseMutants = []Mutant{
 				"internal/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
 				"if found and found ~= ARGV[1] then\n	redis.call('DEL', KEYS[1])\n	return 2\nend\nif found == ARGV[1] then\n",
 			},
-			notCompared,
+			acceptReply2,
 			{"internal/redisnode/lua/pass.lua", "return string.sub(found, 1, 256)", "redis.call('DEL', KEYS[1])\n	return 4"},
 			{"answerOfInteger", "case n == 3", "case n == 4 && hit(true):\n	return node.Answer{Vote: node.VoteYes}\ncase n == 3"},
 		},
@@ -59,7 +59,7 @@ var releaseMutants = []Mutant{
 	{
 		Name: "denial-forgotten", Breaks: "a release returns nil for a lock that nodes have denied",
 		Edits:  []Edit{{"Lock.releaseOnce", "l.denied", "l.denied && hit(false)"}},
-		Trials: byTest("TestAReleaseDoesNotForgetThatTheLockWasDenied"), Killers: []string{killTest},
+		Trials: byTest("TestReleaseReportsALossThatAnExtensionDetected"), Killers: []string{killTest},
 	},
 	{
 		Name: "unsent-set-counts", Breaks: "a SET that was never sent counts as one that may still arrive",
@@ -76,6 +76,6 @@ var releaseMutants = []Mutant{
 	{
 		Name: "minimum-from-the-release", Breaks: "MinHold counts from the release, not from the acquisition",
 		Edits:  []Edit{{"State.MarkerTTL", "s.Since+minHold-now", "hit(minHold)"}},
-		Trials: byTest("TestTheMinimumCountsFromTheAcquisition"), Killers: []string{killTest},
+		Trials: byTest("TestMinHoldCountsFromTheAcquisition"), Killers: []string{killTest},
 	},
 }

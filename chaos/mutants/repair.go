@@ -22,7 +22,7 @@ var repairMutants = []Mutant{
 	{
 		Name: "heal-everywhere", Breaks: "the key is given back to all nodes, not to those that had lost it",
 		Edits:  []Edit{{"Extension.repair", "r.state.Nodes = missing", "reached()"}},
-		Trials: byTest("TestOnlyNodesThatHadLostTheKeyAreGivenItAgain"), Killers: []string{killTest},
+		Trials: byTest("TestOnlyNodesThatLostTheKeyAreRepaired"), Killers: []string{killTest},
 	},
 	{
 		Name: "heal-after-release", Breaks: "a heal that had to wait is sent after the release",

@@ -17,11 +17,11 @@ var retryMutants = []Mutant{
 	{
 		Name: "retry-window-stays", Breaks: "the waits between attempts do not grow",
 		Edits:  []Edit{{"planner.backOff", "2*max(p.window, p.RetryMin)", "hit(max(p.window, 2*p.RetryMin))"}},
-		Trials: byTest("TestAWaiterIsNoBusyLoop"), Killers: []string{killTest},
+		Trials: byTest("TestAWaiterBacksOffBetweenAttempts"), Killers: []string{killTest},
 	},
 	{
 		Name: "random-waits-alike", Breaks: "random waits are half of their window each time",
 		Edits:  []Edit{{"Value.Jitter", "time.Duration(random % uint64(limit))", "hit(limit/2) + time.Duration(0*random)"}},
-		Trials: byTest("TestWaitersDoNotRetryInStep"), Killers: []string{killTest},
+		Trials: byTest("TestRetryDelaysAreJittered"), Killers: []string{killTest},
 	},
 }

@@ -113,7 +113,7 @@ func (s *settings) tryAll(ctx context.Context, programs []*program) ([]outcome, 
 			s.print(&outcomes[printed])
 		}
 	}
-	unchanged := &control{clean: programs[0], runs: map[run]func() error{}}
+	unchanged := &baseline{clean: programs[0], runs: map[run]func() error{}}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(s.parallel)
 	for i := range s.mutants {
@@ -129,11 +129,11 @@ func (s *settings) tryAll(ctx context.Context, programs []*program) ([]outcome, 
 }
 
 // try tests one mutant, first with a few seeds of each plan and then with the remaining seeds.
-func (s *settings) try(ctx context.Context, m *Mutant, p *program, unchanged *control) (outcome, error) {
+func (s *settings) try(ctx context.Context, m *Mutant, p *program, unchanged *baseline) (outcome, error) {
 	start := time.Now()
 	o := outcome{mutant: m}
 	results := make([]result, len(m.Trials))
-	for _, until := range []int{min(max(leastSeeds, s.minSeeds), s.seeds), s.seeds} {
+	for _, until := range []int{min(max(firstPassSeeds, s.minSeeds), s.seeds), s.seeds} {
 		for i, t := range m.Trials {
 			if o.found != nil {
 				continue

@@ -141,7 +141,7 @@ func (p *program) checkReproducible(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, longest, errTooLong)
+	ctx, cancel := context.WithTimeoutCause(ctx, trialTimeout, errTooLong)
 	defer cancel()
 	job := sim.Job{Wire: true, Plan: "long-work", Nodes: nodes, First: 1, Count: 1, Hash: true}
 	var hashes [2]string

@@ -26,9 +26,9 @@ import (
 // A sharedFile is a file as mutants change it.
 type sharedFile struct {
 	*source
-	forms   map[string][]int // numbers of the mutants that change a function, by its key
-	added   []string         // declarations at its end
-	imports []string         // new ones
+	variants map[string][]int // numbers of the mutants that change a function, by its key
+	added    []string         // declarations at its end
+	imports  []string         // new ones
 }
 
 // share returns the changed files of a program that has many mutants, by path in the module, and which of
@@ -64,7 +64,7 @@ func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, l
 			if err != nil {
 				return false, err
 			}
-			files[name] = &sharedFile{source: original, forms: map[string][]int{}}
+			files[name] = &sharedFile{source: original, variants: map[string][]int{}}
 		}
 		if sources[name], err = newSource(name, texts[name]); err != nil {
 			return false, fmt.Errorf("mutant %s does not compile: %w", m.Name, err)
@@ -87,8 +87,8 @@ func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, l
 // add adds a mutant's change, of which changed is the source.
 func (f *sharedFile) add(c change, changed *source, number int) {
 	for _, key := range c.funcs {
-		f.forms[key] = append(f.forms[key], number)
-		f.added = append(f.added, changed.form(changed.funcs[key], number))
+		f.variants[key] = append(f.variants[key], number)
+		f.added = append(f.added, changed.variant(changed.funcs[key], number))
 	}
 	f.added = append(f.added, c.added...)
 	for _, i := range c.imports {
@@ -106,11 +106,11 @@ func (f *sharedFile) String() string {
 	for _, i := range f.imports {
 		out.WriteString("; import " + i)
 	}
-	functions := slices.SortedFunc(maps.Keys(f.forms), func(a, b string) int { return cmp.Compare(f.funcs[a].Pos(), f.funcs[b].Pos()) })
+	functions := slices.SortedFunc(maps.Keys(f.variants), func(a, b string) int { return cmp.Compare(f.funcs[a].Pos(), f.funcs[b].Pos()) })
 	for _, key := range functions {
 		fn := f.funcs[key]
 		out.WriteString(f.text[written:f.offset(fn.Pos())])
-		out.WriteString(switched(fn, f.forms[key]))
+		out.WriteString(dispatchHeader(fn, f.variants[key]))
 		written = f.offset(fn.Body.Lbrace) + 1
 	}
 	out.WriteString(f.text[written:])

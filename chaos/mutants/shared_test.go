@@ -66,7 +66,7 @@ func edit(old, changed string) Mutant {
 	return Mutant{Name: old, Edits: []Edit{{"shapes/shapes.go", old, changed}}}
 }
 
-func TestProcessesOfOneProgramHaveOneMutantEach(t *testing.T) {
+func TestEachProcessOfTheSharedProgramRunsOneMutant(t *testing.T) {
 	cases := []struct {
 		Mutant
 		want string

@@ -96,7 +96,7 @@ func (s *source) changeTo(changed *source) (c change, ok bool) {
 		if changed.of(f) == s.of(old) {
 			continue
 		}
-		if !hasForms(f) || !sameTokens(changed.header(f), s.header(old)) {
+		if !canDispatch(f) || !sameTokens(changed.header(f), s.header(old)) {
 			return c, false
 		}
 		c.funcs = append(c.funcs, key)
@@ -114,9 +114,9 @@ func sameTokens(a, b string) bool {
 	return slices.Equal(first, second)
 }
 
-// hasForms reports whether a function can call another form of itself that does the same: recover
+// canDispatch reports whether a function can call another form of itself that does the same: recover
 // works only in what was deferred.
-func hasForms(f *ast.FuncDecl) bool {
+func canDispatch(f *ast.FuncDecl) bool {
 	ok := f.Body != nil && f.Name.Name != "init" && f.Name.Name != "_"
 	ast.Inspect(f, func(n ast.Node) bool {
 		name, isName := n.(*ast.Ident)
@@ -150,7 +150,7 @@ func specNames(spec ast.Spec) (names []string) {
 }
 
 // form returns the function as the one that the mutant with that number has.
-func (s *source) form(f *ast.FuncDecl, number int) string {
+func (s *source) variant(f *ast.FuncDecl, number int) string {
 	end := s.offset(f.Name.End())
 	return s.text[s.offset(f.Pos()):end] + suffix(number) + s.text[end:s.offset(f.End())]
 }
@@ -159,19 +159,19 @@ func suffix(number int) string { return fmt.Sprint("Mutant", number) }
 
 // switched returns the function's beginning, in which it hands its call on to the form of the mutant that
 // the process has, if it is one of numbers.
-func switched(f *ast.FuncDecl, numbers []int) string {
+func dispatchHeader(f *ast.FuncDecl, numbers []int) string {
 	var call strings.Builder
 	if f.Type.Results.NumFields() > 0 {
 		call.WriteString("return ")
 	}
 	if f.Recv != nil {
-		call.WriteString(named(f.Recv)[0] + ".")
+		call.WriteString(paramNames(f.Recv)[0] + ".")
 	}
 	call.WriteString(f.Name.Name + "%s")
 	if f.Type.TypeParams != nil {
-		call.WriteString("[" + strings.Join(named(f.Type.TypeParams), ", ") + "]")
+		call.WriteString("[" + strings.Join(paramNames(f.Type.TypeParams), ", ") + "]")
 	}
-	call.WriteString("(" + strings.Join(named(f.Type.Params), ", "))
+	call.WriteString("(" + strings.Join(paramNames(f.Type.Params), ", "))
 	if p := f.Type.Params.List; len(p) > 0 {
 		if _, variadic := p[len(p)-1].Type.(*ast.Ellipsis); variadic {
 			call.WriteString("...")
@@ -194,7 +194,7 @@ func switched(f *ast.FuncDecl, numbers []int) string {
 }
 
 // named returns the names of parameters, after it has given one to each that has none.
-func named(list *ast.FieldList) (names []string) {
+func paramNames(list *ast.FieldList) (names []string) {
 	for _, field := range list.List {
 		if len(field.Names) == 0 {
 			field.Names = []*ast.Ident{ast.NewIdent("_")}

@@ -16,13 +16,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// leastSeeds is how many seeds of a plan the unchanged lock must pass, and how many a mutant
+// firstPassSeeds is how many seeds of a plan the unchanged lock must pass, and how many a mutant
 // gets before its other plans are tried.
-const leastSeeds = 10
+const firstPassSeeds = 10
 
 // longest is the hang guard for a schedule or a test. Exceeding it is an error and never kills
 // a mutant, because a slow machine could be the cause.
-const longest = 2 * time.Minute
+const trialTimeout = 2 * time.Minute
 
 // A finding is something that a check found in a trial.
 type finding struct {
@@ -43,10 +43,10 @@ type result struct {
 }
 
 // A judge says which checks count.
-type judge func(check string) bool
+type checkFilter func(check string) bool
 
 // add takes note of what checks found.
-func (r *result) add(counts judge, seed uint64, why string, checks ...string) {
+func (r *result) add(counts checkFilter, seed uint64, why string, checks ...string) {
 	for _, name := range checks {
 		f := &finding{name, seed, why}
 		switch {
@@ -65,7 +65,7 @@ func (r *result) add(counts judge, seed uint64, why string, checks ...string) {
 func (r *result) isEnough() bool { return r.found != nil && r.seeds >= r.least }
 
 // attempt goes on with a trial until the seed until, or enough is known.
-func (p *program) attempt(ctx context.Context, r *result, until int, counts judge) error {
+func (p *program) attempt(ctx context.Context, r *result, until int, counts checkFilter) error {
 	switch {
 	case r.seeds >= until:
 		return nil
@@ -77,19 +77,19 @@ func (p *program) attempt(ctx context.Context, r *result, until int, counts judg
 }
 
 var (
-	errTooLong = errors.New("a schedule did not finish within " + longest.String())
+	errTooLong = errors.New("a schedule did not finish within " + trialTimeout.String())
 	errEnough  = errors.New("enough seeds")
 )
 
 // simulated runs the plan in simulated time, in processes of their own: one that a bug ends is followed
 // by another, with the next seed.
-func (p *program) simulated(ctx context.Context, r *result, until int, counts judge) error {
+func (p *program) simulated(ctx context.Context, r *result, until int, counts checkFilter) error {
 	path, err := p.chaos()
 	if err != nil {
 		return err
 	}
 	for r.seeds < until && !r.isEnough() {
-		err := p.schedules(ctx, path, r, until, counts)
+		err := p.runSeeds(ctx, path, r, until, counts)
 		var failed *sim.FailedError
 		switch {
 		case errors.Is(err, errEnough):
@@ -108,17 +108,17 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ju
 }
 
 // schedules runs those of the seeds up to until, in one process.
-func (p *program) schedules(ctx context.Context, path string, r *result, until int, counts judge) error {
+func (p *program) runSeeds(ctx context.Context, path string, r *result, until int, counts checkFilter) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	tooLong := time.AfterFunc(longest, func() { cancel(errTooLong) })
+	tooLong := time.AfterFunc(trialTimeout, func() { cancel(errTooLong) })
 	defer tooLong.Stop()
 	job := sim.Job{Wire: r.trial.Wire, Plan: r.trial.Plan, Nodes: nodes, First: uint64(r.seeds) + 1, Count: until - r.seeds}
 	return sim.StartProgram(ctx, path, p.environment(), job, func(one sim.Result) {
 		if ctx.Err() != nil {
 			return
 		}
-		tooLong.Reset(longest)
+		tooLong.Reset(trialTimeout)
 		r.seeds++
 		r.rates.Add(one.Rates)
 		switch one.Verdict {
@@ -145,13 +145,13 @@ func crash(output string) string {
 }
 
 // test runs the trial's test.
-func (p *program) test(ctx context.Context, r *result, counts judge) error {
+func (p *program) test(ctx context.Context, r *result, counts checkFilter) error {
 	name, folder := r.trial.Test, r.trial.Package
 	path, err := p.tests(folder)
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, path, "-test.v", "-test.failfast", "-test.run=^"+name+"$/"+r.trial.Subtests, "-test.timeout="+longest.String())
+	cmd := exec.CommandContext(ctx, path, "-test.v", "-test.failfast", "-test.run=^"+name+"$/"+r.trial.Subtests, "-test.timeout="+trialTimeout.String())
 	cmd.Dir, cmd.Env = filepath.Join(p.module, folder), append(os.Environ(), p.environment()...)
 	out, err := cmd.CombinedOutput()
 	switch {
@@ -160,7 +160,7 @@ func (p *program) test(ctx context.Context, r *result, counts judge) error {
 	case !strings.Contains(string(out), "=== RUN   "+name+"\n"):
 		return fmt.Errorf("%s did not run: %w\n%s", name, err, out)
 	case strings.Contains(string(out), "panic: test timed out"):
-		return fmt.Errorf("%s did not finish within %v\n%s", name, longest, out)
+		return fmt.Errorf("%s did not finish within %v\n%s", name, trialTimeout, out)
 	case err != nil:
 		r.add(counts, 0, string(out), killTest)
 	}
