@@ -22,7 +22,7 @@ func skewed(t *testing.T, test func(t *testing.T, s *clock.Skewed)) {
 	synctest.Test(t, func(t *testing.T) { test(t, clock.NewSkewed(clock.System())) })
 }
 
-func TestSkewedAgreesWithItsBaseUntilToldOtherwise(t *testing.T) {
+func TestSkewedInitiallyAgreesWithItsBase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		base := clock.System()
 		time.Sleep(time.Hour)
@@ -34,7 +34,7 @@ func TestSkewedAgreesWithItsBaseUntilToldOtherwise(t *testing.T) {
 	})
 }
 
-func TestTheTimeOfDayIsMovedByItsOwnStepsAlone(t *testing.T) {
+func TestOnlyStepWallMovesTheWallTime(t *testing.T) {
 	skewed(t, func(t *testing.T, s *clock.Skewed) {
 		require.Equal(t, time.Now(), clock.WallOf(s))
 		s.Step(time.Hour)
@@ -94,7 +94,7 @@ func TestSetRateChangesTheSpeedWithoutAJump(t *testing.T) {
 	})
 }
 
-func TestSkewedStopsAtTheEndsOfDuration(t *testing.T) {
+func TestSkewedSaturatesOnOverflow(t *testing.T) {
 	skewed(t, func(t *testing.T, s *clock.Skewed) {
 		s.SetRate(math.MaxFloat64)
 		time.Sleep(time.Second)
@@ -166,7 +166,7 @@ func TestSkewedRefusesMisuseAndNamesTheValue(t *testing.T) {
 	s.SetRate(math.MaxFloat64)
 }
 
-func TestASkewedOverASkewedIsWrongTwice(t *testing.T) {
+func TestNestedSkewedClocksCombineTheirErrors(t *testing.T) {
 	skewed(t, func(t *testing.T, inner *clock.Skewed) {
 		outer := clock.NewSkewed(inner)
 		inner.SetRate(2)

@@ -202,21 +202,21 @@ func TestATimersFunctionMayUseItsClockAndItself(t *testing.T) {
 	})
 }
 
-// stubborn is a clock whose timers are always about to run when somebody stops
+// unstoppableClock is a clock whose timers are always about to run when somebody stops
 // them, too late to be prevented.
-type stubborn struct{ clock.Clock }
+type unstoppableClock struct{ clock.Clock }
 
-func (s stubborn) AfterFunc(d time.Duration, f func()) clock.Timer {
-	return stubbornTimer{s.Clock.AfterFunc(d, f)}
+func (s unstoppableClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return unstoppableTimer{s.Clock.AfterFunc(d, f)}
 }
 
-type stubbornTimer struct{ clock.Timer }
+type unstoppableTimer struct{ clock.Timer }
 
-func (stubbornTimer) Stop() bool { return false }
+func (unstoppableTimer) Stop() bool { return false }
 
 func TestABaseTimerThatRunsAfterItsStopDoesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		timer, ran := arm(clock.NewSkewed(stubborn{clock.System()}), time.Hour)
+		timer, ran := arm(clock.NewSkewed(unstoppableClock{clock.System()}), time.Hour)
 		require.True(t, timer.Stop())
 		time.Sleep(2 * time.Hour)
 		synctest.Wait()
@@ -224,26 +224,26 @@ func TestABaseTimerThatRunsAfterItsStopDoesNothing(t *testing.T) {
 	})
 }
 
-// hasty is a clock whose timers run a nanosecond before their time.
-type hasty struct {
+// earlyClock is a clock whose timers run a nanosecond before their time.
+type earlyClock struct {
 	clock.Clock
 	wakes int // read after the timers are done
 }
 
-func (h *hasty) AfterFunc(d time.Duration, f func()) clock.Timer {
-	return hastyTimer{h.Clock.AfterFunc(sooner(d), func() { h.wakes++; f() })}
+func (h *earlyClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return earlyTimer{h.Clock.AfterFunc(sooner(d), func() { h.wakes++; f() })}
 }
 
-type hastyTimer struct{ clock.Timer }
+type earlyTimer struct{ clock.Timer }
 
-func (h hastyTimer) Reset(d time.Duration) bool { return h.Timer.Reset(sooner(d)) }
+func (h earlyTimer) Reset(d time.Duration) bool { return h.Timer.Reset(sooner(d)) }
 
 func sooner(d time.Duration) time.Duration { return max(d-1, 1) }
 
 func TestABaseTimerThatWakesEarlyIsSetAgain(t *testing.T) {
 	for rate, base := range map[float64]time.Duration{1: 1000, 1e-9: 1e12, 1e6: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			early := &hasty{Clock: clock.System()}
+			early := &earlyClock{Clock: clock.System()}
 			s := clock.NewSkewed(early)
 			s.SetRate(rate)
 			_, ran := arm(s, 1000)

@@ -36,7 +36,7 @@ func TestAnUnknownClockReadsZero(t *testing.T) {
 }
 
 // Both ways of asking must tell the same suspend: they differ by a constant.
-func TestOneAndTwoSystemCallsTellTheSameSuspends(t *testing.T) {
+func TestSuspendedSinceAgreesWithTheKernelClocks(t *testing.T) {
 	const clockMonotonic = 1
 	start := time.Now()
 	least, most := time.Duration(1<<62), time.Duration(-1<<62)

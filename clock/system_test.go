@@ -82,7 +82,7 @@ func BenchmarkTimeSince(b *testing.B) {
 }
 
 // A timer of zero would run on the goroutine that sets it, in the one race context of the bubble.
-func TestTimersThatAreDueAtOnceAreSetSideBySideInABubble(t *testing.T) {
+func TestZeroTimersCanBeSetConcurrentlyInABubble(t *testing.T) {
 	for range 1000 {
 		synctest.Test(t, func(*testing.T) {
 			system := clock.System()

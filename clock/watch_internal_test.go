@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// asked returns a watch, what the kernel says to it, and how often it was asked.
-func asked() (w *watch, slept *time.Duration, times *int) {
+// countingWatch returns a watch, what the kernel says to it, and how often it was asked.
+func countingWatch() (w *watch, slept *time.Duration, times *int) {
 	slept, times = new(time.Duration), new(int)
 	w = &watch{start: time.Now(), ask: func() time.Duration { *times++; return *slept }}
 	return w, slept, times
 }
 
-func TestTheKernelIsAskedOnceAWhile(t *testing.T) {
-	w, slept, times := asked()
+func TestKernelReadingIsCachedForAnInterval(t *testing.T) {
+	w, slept, times := countingWatch()
 	now := w.start.Add(time.Minute) // so that no look takes long, whatever this machine does
 	for range 1000 {
 		now = now.Add(askEvery/100 + 1)
@@ -31,7 +31,7 @@ func TestTheKernelIsAskedOnceAWhile(t *testing.T) {
 // A suspend moves the wall clock alone, by its length.
 func TestTheKernelIsAskedAtOnceWhenTheWallClockMoves(t *testing.T) {
 	for _, d := range []time.Duration{time.Second, time.Hour, -time.Second} {
-		w, slept, times := asked()
+		w, slept, times := countingWatch()
 		now := w.start.Add(time.Minute)
 		w.suspended(now)
 		equal(t, 1, *times)
@@ -50,8 +50,8 @@ func TestTheKernelIsAskedAtOnceWhenTheWallClockMoves(t *testing.T) {
 
 // Between the kernel's two clocks the process may lose its core: what it hears
 // then is too little, and must not hide a suspend from the readings that follow.
-func TestALookThatTookLongIsNotRemembered(t *testing.T) {
-	w, slept, _ := asked()
+func TestSlowKernelReadingIsNotCached(t *testing.T) {
+	w, slept, _ := countingWatch()
 	now := w.start.Add(-time.Second) // the look ends a second after it began
 	equal(t, 0, w.suspended(now))
 	*slept = time.Hour

@@ -18,20 +18,20 @@ const (
 	ttl     = 10 * time.Second
 )
 
-// An asked is a request sent to a node, and when it was.
-type asked struct {
+// A sentRequest is a request sent to a node, and when it was.
+type sentRequest struct {
 	*node.Request
 	start   time.Time
-	answers chan told
+	answers chan timedAnswer
 }
 
-// A told is an answer, and how long it took.
-type told struct {
+// A timedAnswer is an answer, and how long it took.
+type timedAnswer struct {
 	node.Answer
 	after time.Duration
 }
 
-func ask(n node.Node, op node.Op, key, value string) *asked {
+func ask(n node.Node, op node.Op, key, value string) *sentRequest {
 	c := &node.Command{Op: op, Key: key, Value: value}
 	if op != node.OpRelease {
 		c.TTL = ttl
@@ -39,16 +39,16 @@ func ask(n node.Node, op node.Op, key, value string) *asked {
 	return askFor(n, c)
 }
 
-func askFor(n node.Node, c *node.Command) *asked {
-	a := &asked{start: time.Now(), answers: make(chan told, 2)}
+func askFor(n node.Node, c *node.Command) *sentRequest {
+	a := &sentRequest{start: time.Now(), answers: make(chan timedAnswer, 2)}
 	a.Request = node.NewRequest(c, timeout, func(answer node.Answer) {
-		a.answers <- told{answer, time.Since(a.start)}
+		a.answers <- timedAnswer{answer, time.Since(a.start)}
 	})
 	n.Send(a.Request)
 	return a
 }
 
-func (a *asked) vote(t *testing.T, want node.Vote, after time.Duration) told {
+func (a *sentRequest) vote(t *testing.T, want node.Vote, after time.Duration) timedAnswer {
 	t.Helper()
 	got := <-a.answers
 	assert.Equal(t, want, got.Vote, "%v: %v", a.Op, got.Err)
@@ -56,7 +56,7 @@ func (a *asked) vote(t *testing.T, want node.Vote, after time.Duration) told {
 	return got
 }
 
-func (a *asked) timesOut(t *testing.T) {
+func (a *sentRequest) timesOut(t *testing.T) {
 	t.Helper()
 	assert.ErrorIs(t, a.vote(t, node.VoteUnknown, timeout).Err, node.ErrTimeout)
 }

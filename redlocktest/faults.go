@@ -18,10 +18,10 @@ const (
 //
 // Keys are kept and continue to expire; see [Node.Restart] for a restart that loses
 // them. Queues are also kept, but a waiter is skipped until its client sends another OpQueue.
-func (n *Node) Down() { n.turn(to(down)) }
+func (n *Node) Down() { n.changeMode(to(down)) }
 
 // Up restores the node after Down or Hang. After Hang, it is equivalent to [Node.Resume].
-func (n *Node) Up() { n.turn(to(up)) }
+func (n *Node) Up() { n.changeMode(to(up)) }
 
 // Hang makes the node unresponsive, like a server stopped by SIGSTOP. The node buffers requests
 // without executing or answering them, so they time out with VoteUnknown and [node.ErrTimeout].
@@ -29,13 +29,13 @@ func (n *Node) Up() { n.turn(to(up)) }
 //
 // When the node resumes, it executes all buffered commands in order, including those that timed
 // out long ago. This can create a key that no client holds.
-func (n *Node) Hang() { n.turn(to(hung)) }
+func (n *Node) Hang() { n.changeMode(to(hung)) }
 
 // Resume ends a Hang and executes the buffered commands, whose TTLs start now. Requests that
 // have not timed out are answered before Resume returns, unless Slow delays them. Resume does
 // nothing if the node is not hung.
 func (n *Node) Resume() {
-	n.turn(func(now mode) mode {
+	n.changeMode(func(now mode) mode {
 		if now == hung {
 			return up
 		}
@@ -43,8 +43,8 @@ func (n *Node) Resume() {
 	})
 }
 
-// turn changes the mode and delivers the resulting answers.
-func (n *Node) turn(next func(now mode) mode) {
+// changeMode changes the mode and delivers the resulting answers.
+func (n *Node) changeMode(next func(now mode) mode) {
 	n.mu.Lock()
 	n.mode = next(n.mode)
 	n.wakeLocked()

@@ -35,7 +35,7 @@ func TestDownRefusesAtOnceAndKeepsTheKeys(t *testing.T) {
 	})
 }
 
-func TestDownResetsConnectionsAndLosesWhatAHungNodeHad(t *testing.T) {
+func TestDownResetsConnectionsAndDropsBufferedCommands(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Slow(20 * time.Millisecond)
 		applied := ask(n, node.OpAcquire, "applied", "a")
@@ -52,7 +52,7 @@ func TestDownResetsConnectionsAndLosesWhatAHungNodeHad(t *testing.T) {
 	})
 }
 
-func TestAHungNodeCarriesOutOnResumeWhatWasGivenUp(t *testing.T) {
+func TestResumeExecutesCommandsThatTimedOutDuringTheHang(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Hang()
 		ask(n, node.OpAcquire, "k", "a").timesOut(t)
@@ -79,7 +79,7 @@ func TestAHungNodeCarriesOutOnResumeWhatWasGivenUp(t *testing.T) {
 	})
 }
 
-func TestABrokenConnectionIsToldInTheOrderOfTheRequests(t *testing.T) {
+func TestBrokenConnectionFailsItsRequestsInOrder(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Hang()
 		var told, want []int
@@ -186,7 +186,7 @@ func TestALateRequestTimesOutAlthoughItArrivesBefore(t *testing.T) {
 	})
 }
 
-func TestWhatALateRequestFindsOnArrival(t *testing.T) {
+func TestLateRequestDependsOnTheNodeStateAtArrival(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(n *redlocktest.Node)
 		afterUp   int // keys
@@ -260,7 +260,7 @@ func TestConnectWaitsForAHungNode(t *testing.T) {
 	})
 }
 
-func TestCloseAnswersWhatWaitsAndLeavesNoTimer(t *testing.T) {
+func TestCloseAnswersPendingRequestsAndLeavesNoTimer(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		other := n.Conn()
 		defer other.Close()
@@ -273,7 +273,7 @@ func TestCloseAnswersWhatWaitsAndLeavesNoTimer(t *testing.T) {
 
 		require.NoError(t, n.Close())
 		require.NoError(t, n.Close())
-		for _, a := range []*asked{slow, late, silent} {
+		for _, a := range []*sentRequest{slow, late, silent} {
 			assert.ErrorIs(t, a.vote(t, node.VoteUnknown, 0).Err, redlock.ErrClosed)
 		}
 		assert.ErrorIs(t, ask(n, node.OpRelease, "slow", "a").vote(t, node.VoteNotSent, 0).Err, redlock.ErrClosed)
@@ -303,7 +303,7 @@ func TestFaultsMayChangeUnderLoad(t *testing.T) {
 			}
 			n.Up()
 		}()
-		var all []*asked
+		var all []*sentRequest
 		for time.Now().Before(stop) {
 			for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpRelease, node.OpRelease} {
 				all = append(all, ask(n, op, "k", "a"))

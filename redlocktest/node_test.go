@@ -95,7 +95,7 @@ func TestAStepBackKeepsKeysLonger(t *testing.T) {
 	})
 }
 
-func TestAStepForwardAndBackBringsBackOnlyWhatNoCommandAskedFor(t *testing.T) {
+func TestStepBackRevivesOnlyExpiredKeysThatNoCommandAccessed(t *testing.T) {
 	skewed(t, func(t *testing.T, n *redlocktest.Node, c *clock.Skewed) {
 		ask(n, node.OpAcquire, "asked", "a").vote(t, node.VoteYes, 0)
 		c.Step(ttl)
@@ -130,7 +130,7 @@ func TestASkewedClockMovesNoTimeouts(t *testing.T) {
 	})
 }
 
-func TestSetAndDeleteDoNotAskWhoseKeyItIs(t *testing.T) {
+func TestSetAndDeleteIgnoreTheOwner(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		ask(n, node.OpAcquire, "k", "a").vote(t, node.VoteYes, 0)
 		n.Set("k", "b", time.Second)
@@ -187,7 +187,7 @@ func TestCommandsAreTheLastHundredThousand(t *testing.T) {
 	})
 }
 
-func TestARecordSaysWhatArrivedAndWhatCameOfIt(t *testing.T) {
+func TestRecordHasTheCommandAndItsResult(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		assert.Empty(t, n.Commands())
 		ask(n, node.OpAcquire, "k", "a").vote(t, node.VoteYes, 0)
@@ -202,7 +202,7 @@ func TestARecordSaysWhatArrivedAndWhatCameOfIt(t *testing.T) {
 	})
 }
 
-func TestForgottenCountersBeginAnew(t *testing.T) {
+func TestForgetResetsTheFencingCounters(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		number := func(key string, fence int64) (got node.Answer) {
 			c := &node.Command{Op: node.OpAcquire, Key: key, Value: "a", TTL: ttl, Fences: "fences", Stripe: 7, Fence: fence}

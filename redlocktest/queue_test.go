@@ -16,17 +16,17 @@ import (
 // wait is for how long one request may wait in a queue here, and for each ahead of it.
 const wait = time.Second
 
-func queue(n node.Node, value string) *asked {
+func queue(n node.Node, value string) *sentRequest {
 	return askFor(n, &node.Command{Op: node.OpQueue, Key: "k", Value: value, TTL: ttl, Wait: wait})
 }
 
 // pass releases a value and hands the key on.
-func pass(n node.Node, value string) *asked {
+func pass(n node.Node, value string) *sentRequest {
 	return askFor(n, &node.Command{Op: node.OpRelease, Key: "k", Value: value, TTL: ttl, Pass: true})
 }
 
 // With no fault all is decided before Send returns.
-func TestAReleaseAnswersTheNextBeforeItsSendReturns(t *testing.T) {
+func TestReleaseAnswersTheNextWaiterBeforeSendReturns(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		queue(n, "a").vote(t, node.VoteYes, 0)
 		b, c := queue(n, "b"), queue(n, "c")
@@ -75,7 +75,7 @@ func TestHowLongARequestWaits(t *testing.T) {
 	})
 }
 
-func TestOnlyThoseWhoseConnectionHasEndedArePassedOver(t *testing.T) {
+func TestOnlyDisconnectedWaitersAreSkipped(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(n *redlocktest.Node, conn node.Node, r *node.Request)
 		next      string
@@ -107,7 +107,7 @@ func TestOnlyThoseWhoseConnectionHasEndedArePassedOver(t *testing.T) {
 }
 
 // As on Redis: no command, no change.
-func TestTheNextToAskHandsOnAKeyThatHasExpired(t *testing.T) {
+func TestNextRequestPassesAnExpiredKeyToTheFirstWaiter(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Set("k", "a", 10*time.Millisecond)
 		b := queue(n, "b")
@@ -125,7 +125,7 @@ func TestTheNextToAskHandsOnAKeyThatHasExpired(t *testing.T) {
 	})
 }
 
-func TestReleaseTakesBackOnlyWhatWasQueuedWithItsTTL(t *testing.T) {
+func TestReleaseRemovesAQueueEntryOnlyIfTheTTLMatches(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Set("k", "a", 0)
 		queue(n, "b")
@@ -137,48 +137,48 @@ func TestReleaseTakesBackOnlyWhatWasQueuedWithItsTTL(t *testing.T) {
 	})
 }
 
-func TestFaultsActOnTheAnswerToTheNext(t *testing.T) {
+func TestFaultsAffectTheGrantToTheNextWaiter(t *testing.T) {
 	const late = 20 * time.Millisecond
-	next := func(test func(t *testing.T, n *redlocktest.Node, b *asked)) {
+	next := func(test func(t *testing.T, n *redlocktest.Node, b *sentRequest)) {
 		bubble(t, func(t *testing.T, n *redlocktest.Node) {
 			n.Set("k", "a", 0)
 			test(t, n, queue(n, "b"))
 		})
 	}
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Slow(late)
 		time.Sleep(2 * timeout) // which does not count for a request that is parked
 		pass(n, "a")
 		assert.Equal(t, "b", get(t, n, "k"))
 		b.vote(t, node.VoteYes, 2*timeout+late)
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.DropReplies(2)
 		pass(n, "a").timesOut(t)
 		b.vote(t, node.VoteQueued, wait)
 		queue(n, "b").vote(t, node.VoteYes, 0)
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Hang()
 		pass(n, "a")
 		time.Sleep(late)
 		n.Resume()
 		b.vote(t, node.VoteYes, late)
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.DeliverLate(1, late)
 		pass(n, "a")
 		b.vote(t, node.VoteYes, late)
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Down()
 		assert.EqualError(t, b.vote(t, node.VoteQueued, 0).Err, "connection reset by peer")
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Close()
 		assert.ErrorIs(t, b.vote(t, node.VoteQueued, 0).Err, node.ErrClosed)
 	})
-	next(func(t *testing.T, n *redlocktest.Node, b *asked) {
+	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Forget()
 		assert.Empty(t, n.Waiting("k"))
 		queue(n, "c").vote(t, node.VoteYes, 0)
@@ -218,7 +218,7 @@ func TestASlowNodeParksARequestLate(t *testing.T) {
 	})
 }
 
-func TestAnOldRequestThatArrivesLateTakesNoTurn(t *testing.T) {
+func TestLateOlderRequestDoesNotReplaceTheNewerQueueEntry(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Set("k", "a", 0)
 		n.DeliverLate(1, 2*timeout)

@@ -44,8 +44,8 @@ func (n *wrongNode) Close() error {
 	return n.Node.Close()
 }
 
-// instead gives the node another request, whose answer is passed on.
-func instead(n *redlocktest.Node, r *node.Request, c node.Op, value string, ttl time.Duration) bool {
+// sendInstead gives the node another request, whose answer is passed on.
+func sendInstead(n *redlocktest.Node, r *node.Request, c node.Op, value string, ttl time.Duration) bool {
 	if r.Begin() {
 		n.Send(node.NewRequest(&node.Command{Op: c, Key: r.Key, Value: value, TTL: ttl}, r.Timeout, func(a node.Answer) {
 			r.Answer(a)
@@ -54,8 +54,8 @@ func instead(n *redlocktest.Node, r *node.Request, c node.Op, value string, ttl 
 	return true
 }
 
-// counting carries out a changed command, and changes the answer.
-func counting(n *redlocktest.Node, r *node.Request, command func(*node.Command), answer func(*node.Answer)) bool {
+// sendChanged carries out a changed command, and changes the answer.
+func sendChanged(n *redlocktest.Node, r *node.Request, command func(*node.Command), answer func(*node.Answer)) bool {
 	c := *r.Command
 	command(&c)
 	if r.Begin() {
@@ -108,19 +108,19 @@ var wrongNodes = []struct {
 	}}, "acquire leaves a key that is taken as it is"},
 
 	{"a TTL is taken for seconds", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpAcquire && instead(n, r, r.Op, r.Value, 1000*r.TTL)
+		return r.Op == node.OpAcquire && sendInstead(n, r, r.Op, r.Value, 1000*r.TTL)
 	}}, "a key expires after its TTL and not before"},
 
 	{"a key expires early", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpAcquire && instead(n, r, r.Op, r.Value, r.TTL/2)
+		return r.Op == node.OpAcquire && sendInstead(n, r, r.Op, r.Value, r.TTL/2)
 	}}, "a key expires after its TTL and not before"},
 
 	{"heal is unknown", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpHeal && instead(n, r, 99, r.Value, r.TTL)
+		return r.Op == node.OpHeal && sendInstead(n, r, 99, r.Value, r.TTL)
 	}}, "heal does as acquire does"},
 
 	{"extend does nothing", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpExtend && instead(n, r, r.Op, r.Value, time.Millisecond)
+		return r.Op == node.OpExtend && sendInstead(n, r, r.Op, r.Value, time.Millisecond)
 	}}, "extend prolongs a key that holds our value"},
 
 	{"extend shortens", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -142,7 +142,7 @@ var wrongNodes = []struct {
 
 	{"release deletes whatever is there", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
 		value, _, ok := n.Get(r.Key)
-		return r.Op == node.OpRelease && ok && instead(n, r, r.Op, value, 0)
+		return r.Op == node.OpRelease && ok && sendInstead(n, r, r.Op, value, 0)
 	}}, "release leaves a key of another as it is"},
 
 	{"release does nothing", wrongNode{send: func(_ *redlocktest.Node, r *node.Request) bool {
@@ -150,7 +150,7 @@ var wrongNodes = []struct {
 	}}, "release deletes a key that holds our value"},
 
 	{"mark deletes", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpMark && instead(n, r, node.OpRelease, r.Value, 0)
+		return r.Op == node.OpMark && sendInstead(n, r, node.OpRelease, r.Value, 0)
 	}}, "mark replaces a key that holds our value, for its TTL"},
 
 	{"mark keeps the old expiry", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -168,15 +168,15 @@ var wrongNodes = []struct {
 		}
 		raise(n, r)
 		number := n.Fence(r.Fences, r.Stripe) // which another may have
-		return counting(n, r, func(c *node.Command) { c.Fences = "" }, func(a *node.Answer) { a.Fence = number })
+		return sendChanged(n, r, func(c *node.Command) { c.Fences = "" }, func(a *node.Answer) { a.Fence = number })
 	}}, "acquire and heal give the next number, or more if asked to"},
 
 	{"the number asked for does not matter", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Fences != "" && counting(n, r, func(c *node.Command) { c.Fence = 0 }, nil)
+		return r.Fences != "" && sendChanged(n, r, func(c *node.Command) { c.Fence = 0 }, nil)
 	}}, "acquire and heal give the next number, or more if asked to"},
 
 	{"there is one counter", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Fences != "" && counting(n, r, func(c *node.Command) { c.Stripe = 0 }, nil)
+		return r.Fences != "" && sendChanged(n, r, func(c *node.Command) { c.Stripe = 0 }, nil)
 	}}, "the counters of fences do not depend on each other"},
 
 	{"a refused acquire counts", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -194,7 +194,7 @@ var wrongNodes = []struct {
 	}}, "number numbers only a key that holds our value"},
 
 	{"extend does not raise the counter", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpExtend && r.Fences != "" && counting(n, r, func(c *node.Command) { c.Fence = 0 }, nil)
+		return r.Op == node.OpExtend && r.Fences != "" && sendChanged(n, r, func(c *node.Command) { c.Fence = 0 }, nil)
 	}}, "extend raises the counter and gives no number"},
 
 	{"raise does nothing", wrongNode{send: func(_ *redlocktest.Node, r *node.Request) bool {
@@ -206,15 +206,15 @@ var wrongNodes = []struct {
 	}}, "swap replaces the old value or nothing"},
 
 	{"swap replaces nothing", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpSwap && instead(n, r, node.OpAcquire, r.Value, r.TTL)
+		return r.Op == node.OpSwap && sendInstead(n, r, node.OpAcquire, r.Value, r.TTL)
 	}}, "swap replaces the old value or nothing"},
 
 	{"swap does not say that it has replaced", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpSwap && counting(n, r, func(*node.Command) {}, func(a *node.Answer) { a.Replaced = false })
+		return r.Op == node.OpSwap && sendChanged(n, r, func(*node.Command) {}, func(a *node.Answer) { a.Replaced = false })
 	}}, "swap replaces the old value or nothing"},
 
 	{"swap gives no number", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpSwap && counting(n, r, func(c *node.Command) { c.Fences = "" }, nil)
+		return r.Op == node.OpSwap && sendChanged(n, r, func(c *node.Command) { c.Fences = "" }, nil)
 	}}, "swap gives numbers as acquire does"},
 
 	{"a refused swap counts", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -230,7 +230,7 @@ var wrongNodes = []struct {
 	}}, "swap with MustExist sets only a key that holds the old value"},
 
 	{"swap with MustExist issues no fencing token", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.MustExist && counting(n, r, func(c *node.Command) { c.Fences = "" }, nil)
+		return r.MustExist && sendChanged(n, r, func(c *node.Command) { c.Fences = "" }, nil)
 	}}, "swap with MustExist issues fencing tokens"},
 
 	{"queue takes our own key for another's", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -239,23 +239,23 @@ var wrongNodes = []struct {
 	}}, "queue gives a key that is free at once"},
 
 	{"who came last is the first", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpQueue && counting(n, r, func(c *node.Command) { c.First = true }, nil)
+		return r.Op == node.OpQueue && sendChanged(n, r, func(c *node.Command) { c.First = true }, nil)
 	}}, "queue waits in order, and release with pass hands the key on"},
 
 	{"release hands nothing on", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpRelease && instead(n, r, r.Op, r.Value, 0)
+		return r.Op == node.OpRelease && sendInstead(n, r, r.Op, r.Value, 0)
 	}}, "queue waits in order, and release with pass hands the key on"},
 
 	{"the next gets the key for as long as the last had it", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpQueue && counting(n, r, func(c *node.Command) { c.TTL = time.Minute }, nil)
+		return r.Op == node.OpQueue && sendChanged(n, r, func(c *node.Command) { c.TTL = time.Minute }, nil)
 	}}, "queue waits in order, and release with pass hands the key on"},
 
 	{"release takes nothing out of the queue", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpRelease && counting(n, r, func(c *node.Command) { c.TTL = 0 }, nil)
+		return r.Op == node.OpRelease && sendChanged(n, r, func(c *node.Command) { c.TTL = 0 }, nil)
 	}}, "a value that waits is passed over after its release"},
 
 	{"a request that waits cannot be withdrawn", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpQueue && counting(n, r, func(*node.Command) {}, nil)
+		return r.Op == node.OpQueue && sendChanged(n, r, func(*node.Command) {}, nil)
 	}}, "a value that waits is passed over after its release"},
 
 	{"who asks again is the last", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -267,13 +267,13 @@ var wrongNodes = []struct {
 	}}, "asking again keeps the place and finds a key that came meanwhile"},
 
 	{"first is ignored", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.First && counting(n, r, func(c *node.Command) { c.First = false }, nil)
+		return r.First && sendChanged(n, r, func(c *node.Command) { c.First = false }, nil)
 	}}, "queue with first waits before all others"},
 
 	{"a request that waits holds up the next", wrongNode{send: oneAfterTheOther()}, "a request that waits holds up no other"},
 
 	{"queue does not wait", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpQueue && counting(n, r, func(c *node.Command) { c.Wait = 0 }, nil)
+		return r.Op == node.OpQueue && sendChanged(n, r, func(c *node.Command) { c.Wait = 0 }, nil)
 	}}, "a request that waits is answered when its time is over"},
 
 	{"queue does not look at how long the key lives", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -287,7 +287,7 @@ var wrongNodes = []struct {
 	}}, "a request that waits is answered when its time is over"},
 
 	{"each release hands the key on", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return r.Op == node.OpRelease && counting(n, r, func(c *node.Command) { c.Pass = true }, nil)
+		return r.Op == node.OpRelease && sendChanged(n, r, func(c *node.Command) { c.Pass = true }, nil)
 	}}, "release without pass hands nothing on, the next queue does"},
 
 	{"close forgets requests that wait", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -297,7 +297,7 @@ var wrongNodes = []struct {
 
 	{"a beginning of the value is enough", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
 		value, _, ok := n.Get(r.Key)
-		return r.Op == node.OpRelease && ok && strings.HasPrefix(value, r.Value) && instead(n, r, r.Op, value, 0)
+		return r.Op == node.OpRelease && ok && strings.HasPrefix(value, r.Value) && sendInstead(n, r, r.Op, value, 0)
 	}}, "extend and release compare the whole value"},
 
 	{"keys end at a zero byte", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
@@ -310,7 +310,7 @@ var wrongNodes = []struct {
 	}}, "a key is any bytes"},
 
 	{"values are cut", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return instead(n, r, r.Op, r.Value[:min(len(r.Value), 60)], r.TTL)
+		return sendInstead(n, r, r.Op, r.Value[:min(len(r.Value), 60)], r.TTL)
 	}}, "a value is kept whole"},
 
 	{"an unknown operation is a yes", wrongNode{send: func(_ *redlocktest.Node, r *node.Request) bool {
@@ -368,7 +368,7 @@ var wrongNodes = []struct {
 		"close answers what waits and refuses what follows"},
 
 	{"silence has no end", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {
-		return instead(n, node.NewRequest(r.Command, time.Hour, func(a node.Answer) { r.Answer(a) }), r.Op, r.Value, r.TTL)
+		return sendInstead(n, node.NewRequest(r.Command, time.Hour, func(a node.Answer) { r.Answer(a) }), r.Op, r.Value, r.TTL)
 	}}, "a silent node is answered for in time"},
 
 	{"silence is an error", wrongNode{send: func(n *redlocktest.Node, r *node.Request) bool {

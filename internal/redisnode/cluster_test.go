@@ -136,7 +136,7 @@ func TestMovedChangesTheRouteAndAskDoesNot(t *testing.T) {
 	})
 }
 
-func TestRedirectionsEnd(t *testing.T) {
+func TestRedirectionsAreLimited(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		answer := c.acquire("job", "ours")
 		for range 1 + 8 {
@@ -158,7 +158,7 @@ func TestARedirectionAfterTheTimeoutIsNotFollowed(t *testing.T) {
 	})
 }
 
-func TestAHolderDoesWithoutTheSecondKey(t *testing.T) {
+func TestExtendAndReleaseAreRetriedWithOnlyTheLockKey(t *testing.T) {
 	release := node.Command{Op: node.OpRelease, Key: "job", Value: "ours", Pass: true}
 	for _, tc := range []struct {
 		command       node.Command
@@ -181,7 +181,7 @@ func TestAHolderDoesWithoutTheSecondKey(t *testing.T) {
 }
 
 // Otherwise the entry would stay in the queue, and later block the lock for a whole grant.
-func TestAWaiterHasNotLeftWhileItsQueueMigrates(t *testing.T) {
+func TestLeavingAQueueFailsWhileTheQueueMigrates(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		answer := c.send(node.Command{Op: node.OpRelease, Key: "job", Value: "waiter", Pass: true, TTL: time.Second})
 		c.peer(shardA).reply(replyTryAgain)

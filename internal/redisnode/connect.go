@@ -177,7 +177,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	case err == nil:
 		s.conn, c.checked, installed = c, d.since, true
 		s.connections.Add(1)
-		s.redial.made(time.Since(d.since))
+		s.redial.dialSucceeded(time.Since(d.since))
 		s.changeLocked()
 		c.markHeardLocked()
 		go c.readLoop()
@@ -185,7 +185,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 		results = s.reviewQueueLocked(nil)
 	default:
 		d.err = err
-		s.redial.missed(err, time.Now())
+		s.redial.dialFailed(err, time.Now())
 		if s.redial.latest == nil {
 			results = s.reviewQueueLocked(err)
 		}

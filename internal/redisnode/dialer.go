@@ -15,18 +15,18 @@ import (
 )
 
 // How long a server may take to show what it speaks. It is asked in clear when a TLS
-// handshake has taken clearProbe, or half of what it may take: the attempt is over before
+// handshake has taken plaintextProbe, or half of what it may take: the attempt is over before
 // the next begins. It is asked for TLS when it has refused the first connection in clear
 // without a word, which holds up that answer.
 const (
-	clearProbe = maxRedial / 2
-	tlsProbe   = maxRedial / 10
+	plaintextProbe = maxRedial / 2
+	tlsProbe       = maxRedial / 10
 )
 
 // Errors of a server that is configured for something else than its client.
 var (
-	errWantsTLS   = errors.New("the server speaks TLS, the client does not: use rediss:// or TLSConfig")
-	errWantsClear = errors.New("the server does not speak TLS, the client does: use redis:// or no TLSConfig")
+	errWantsTLS       = errors.New("the server speaks TLS, the client does not: use rediss:// or TLSConfig")
+	errWantsPlaintext = errors.New("the server does not speak TLS, the client does: use redis:// or no TLSConfig")
 )
 
 // dialer returns the Dialer of a node.
@@ -75,15 +75,15 @@ func tlsDialer(plain *net.Dialer, config *tls.Config, connectTimeout time.Durati
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		probe := time.AfterFunc(min(clearProbe, connectTimeout/2), func() {
-			if speaksClear(ctx, plain, network, addr) {
-				cancel(errWantsClear)
+		probe := time.AfterFunc(min(plaintextProbe, connectTimeout/2), func() {
+			if speaksPlaintext(ctx, plain, network, addr) {
+				cancel(errWantsPlaintext)
 			}
 		})
 		defer probe.Stop()
 		c, err := dialTLS(ctx, plain, config, network, addr)
-		if err != nil && errors.Is(context.Cause(ctx), errWantsClear) {
-			return nil, errWantsClear
+		if err != nil && errors.Is(context.Cause(ctx), errWantsPlaintext) {
+			return nil, errWantsPlaintext
 		}
 		return c, err
 	}
@@ -119,9 +119,9 @@ func isDefaultDialer(dial func(context.Context, string, string) (net.Conn, error
 	return strings.HasPrefix(name, "github.com/redis/go-redis/v9.") && strings.Contains(name, "NewDialer.func")
 }
 
-// speaksClear reports whether a Redis server answers without TLS.
-func speaksClear(ctx context.Context, d *net.Dialer, network, addr string) bool {
-	ctx, cancel := context.WithTimeout(ctx, clearProbe)
+// speaksPlaintext reports whether a Redis server answers without TLS.
+func speaksPlaintext(ctx context.Context, d *net.Dialer, network, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, plaintextProbe)
 	defer cancel()
 	c, err := d.DialContext(ctx, network, addr)
 	if err != nil {

@@ -38,11 +38,11 @@ func (t *turns) listen() {
 		return
 	}
 	t.watch(c, false, ListenerPolls*node.MaxWait) // the first beat sends a PING
-	err = t.hear(c)
+	err = t.readMessages(c)
 	if t.sender.closeCtx.Err() != nil {
 		err = node.ErrClosed
 	}
-	t.lose(c, nodeError(err))
+	t.closeListener(c, nodeError(err))
 }
 
 // subscribe makes a connection that is subscribed to the channel. An error that wraps
@@ -105,8 +105,8 @@ func (t *turns) begin(c *socket, err error) {
 	}
 }
 
-// hear delivers queue grants until the connection ends, and returns the cause.
-func (t *turns) hear(c *socket) error {
+// readMessages delivers queue grants until the connection ends, and returns the cause.
+func (t *turns) readMessages(c *socket) error {
 	for {
 		v, _, err := c.receive()
 		if err != nil {
@@ -114,7 +114,7 @@ func (t *turns) hear(c *socket) error {
 		}
 		t.heard.Store(true) // an error reply counts: the user may lack permission to PING
 		if m, ok := v.Tuple(resp.String, resp.String, resp.String); ok && string(m[0].Data) == "message" {
-			t.tell(string(m[2].Data))
+			t.handleMessage(string(m[2].Data))
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 	time.AfterFunc(beat, func() {
 		switch {
 		case t.retire(c) || pinged && !c.hasInput() && !t.heard.Load():
-			t.lose(c, node.ErrTimeout)
+			t.closeListener(c, node.ErrTimeout)
 		case t.needsPing(unchecked + beat):
 			t.heard.Store(false)
 			_, _ = c.Write(resp.AppendCommand(nil, "ping")) // hear gets the error, too
@@ -167,8 +167,8 @@ func (t *turns) retire(c *socket) bool {
 	return true
 }
 
-// lose gives up the listener c, because of cause.
-func (t *turns) lose(c *socket, cause error) {
+// closeListener gives up the listener c, because of cause.
+func (t *turns) closeListener(c *socket, cause error) {
 	c.cancel()
 	t.mu.Lock()
 	counts := t.listener == c

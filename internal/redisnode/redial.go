@@ -105,13 +105,13 @@ func (r *redial) ended(d *dialing) {
 	}
 }
 
-// made takes note of a new connection.
-func (r *redial) made(took time.Duration) {
+// dialSucceeded takes note of a new connection.
+func (r *redial) dialSucceeded(took time.Duration) {
 	*r = redial{latest: r.latest, dials: r.dials, pause: r.pause, known: true, took: took, progress: r.progress}
 }
 
-// missed records a failed dial.
-func (r *redial) missed(err error, now time.Time) {
+// dialFailed records a failed dial.
+func (r *redial) dialFailed(err error, now time.Time) {
 	r.backOff(err, now)
 	r.silentAt = time.Time{}
 	if isTimeout(err) || errors.Is(err, errNotConnected) {

@@ -128,7 +128,7 @@ func isTLSConfig(err error) bool {
 		record      tls.RecordHeaderError
 		alert       *net.OpError // an alert of either side is one
 	)
-	return errors.Is(err, errWantsTLS) || errors.Is(err, errWantsClear) ||
+	return errors.Is(err, errWantsTLS) || errors.Is(err, errWantsPlaintext) ||
 		errors.As(err, &certificate) || errors.As(err, &invalid) || errors.As(err, &host) || errors.As(err, &authority) ||
 		errors.As(err, &roots) || errors.As(err, &record) || errors.As(err, &alert) && isAlert(alert)
 }

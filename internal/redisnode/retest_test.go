@@ -92,7 +92,7 @@ func TestForbiddenKeyDoesNotKeepReplacingTheConnection(t *testing.T) {
 	})
 }
 
-func TestDemotedMasterIsLeft(t *testing.T) {
+func TestConnectionToADemotedMasterIsReplaced(t *testing.T) {
 	for _, reply := range []string{
 		"-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.\r\n",
 		"-ERR Error running script (call to f_1): @user_script:1: -MASTERDOWN Link with MASTER is down\r\n",

@@ -130,6 +130,6 @@ func (t *turns) follow(master string) {
 	listener := t.listener
 	t.mu.Unlock()
 	if listener != nil && listener.master != master {
-		t.lose(listener, errMasterMoved)
+		t.closeListener(listener, errMasterMoved)
 	}
 }

@@ -35,11 +35,11 @@ type turns struct {
 
 // A turn is a request that waits.
 type turn struct {
-	r     *node.Request
-	timer clock.Timer   // ends the wait for a listener, or in the server's queue; whatever stops it answers
-	told  node.Vote     // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
-	hold  time.Duration // set by a holder's announcement, which can also overtake the reply
-	found node.Answer   // that reply
+	r         *node.Request
+	timer     clock.Timer   // ends the wait for a listener, or in the server's queue; whatever stops it answers
+	earlyVote node.Vote     // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
+	hold      time.Duration // set by a holder's announcement, which can also overtake the reply
+	found     node.Answer   // that reply
 }
 
 var errMissed = errors.New("no connection on which the server could tell whose turn it is")
@@ -120,9 +120,9 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		if a.Vote == node.VoteQueued {
 			a.Err = errMissed
 		}
-	case a.Vote != node.VoteQueued || r.IsAnswered() || w.told == node.VoteQueued:
+	case a.Vote != node.VoteQueued || r.IsAnswered() || w.earlyVote == node.VoteQueued:
 		delete(t.expected, r.Value)
-	case w.told == node.VoteYes:
+	case w.earlyVote == node.VoteYes:
 		// Were that older than the request, the reply would be a yes, or the key's TTL
 		// over, and with it that of the request.
 		delete(t.expected, r.Value)
@@ -156,9 +156,9 @@ func (t *turns) drop(w *turn) {
 	}
 }
 
-// tell handles a message from the server: the value that has been granted its key, or "poll "
+// handleMessage handles a message from the server: the value that has been granted its key, or "poll "
 // and a value whose wait must end early. See turns.lua and mark.lua.
-func (t *turns) tell(message string) {
+func (t *turns) handleMessage(message string) {
 	if announcement, ok := strings.CutPrefix(message, "next "); ok {
 		t.reschedule(announcement)
 		return
@@ -173,7 +173,7 @@ func (t *turns) tell(message string) {
 	switch {
 	case w == nil: // its client has given up, and takes the key back
 	case w.timer == nil:
-		w.told = vote
+		w.earlyVote = vote
 		w = nil
 	default:
 		delete(t.expected, value)

@@ -30,19 +30,19 @@ var acquire = &operation{
 }
 
 func (r *run) tryAcquire() {
-	hit := r.meets("SET")
+	hit := r.effectOn("SET")
 	var lock *redlock.Lock
 	var err error
-	r.under(r.limit(hit), "TryAcquire", func() {
+	r.withFault(r.limit(hit), "TryAcquire", func() {
 		lock, err = r.client.TryAcquire(context.Background(), r.key, leaseTTL)
 	})
-	r.either(lock, err)
-	r.verdict("TryAcquire", err, r.want(hit)...)
+	r.checkLockOrError(lock, err)
+	r.checkError("TryAcquire", err, r.want(hit)...)
 	if lock != nil {
-		r.honest(lock, leaseTTL)
-		r.letGo(lock)
+		r.checkValidity(lock, leaseTTL)
+		r.releaseLock(lock)
 	}
-	r.heal()
+	r.removeFault()
 }
 
 // acquireCancelled: the caller goes away while nodes are silent, which must leave
@@ -53,50 +53,50 @@ func (r *run) acquireCancelled() {
 	var lock *redlock.Lock
 	var err error
 	done := make(chan struct{})
-	r.strike()
+	r.injectFault()
 	go func() {
 		defer close(done)
 		lock, err = r.client.TryAcquire(ctx, r.key, leaseTTL)
 	}()
-	r.hasActed(r.targets.nodes)
+	r.checkFaultActed(r.targets.nodes)
 	cancel()
 	r.within(0, "a cancelled TryAcquire", func() { <-done })
-	r.either(lock, err)
-	r.verdict("TryAcquire", err, context.Canceled)
-	r.heal()
+	r.checkLockOrError(lock, err)
+	r.checkError("TryAcquire", err, context.Canceled)
+	r.removeFault()
 }
 
 // acquireWaiting: the caller waits until the fault is gone.
 func (r *run) acquireWaiting() {
-	hit := r.meets("SET")
+	hit := r.effectOn("SET")
 	var lock *redlock.Lock
 	var err error
-	var healing sync.WaitGroup
-	r.strike()
-	healing.Go(func() {
-		if r.decisive(hit) {
-			until(patience, func() bool { return r.heard.decided() > 0 })
+	var removal sync.WaitGroup
+	r.injectFault()
+	removal.Go(func() {
+		if r.breaksQuorum(hit) {
+			until(patience, func() bool { return r.traced.decided() > 0 })
 		}
-		r.awaitActed(second)
-		r.heal()
+		r.awaitActed(maxBackoff)
+		r.removeFault()
 	})
 	// An attempt fails, the client connects anew, the next one succeeds.
 	limit := r.fault.delay
-	if r.decisive(hit) {
-		limit = second + 3*nodeTimeout + retryMax
+	if r.breaksQuorum(hit) {
+		limit = maxBackoff + 3*nodeTimeout + retryMax
 	}
 	r.within(limit, "Acquire", func() { lock, err = r.client.Acquire(context.Background(), r.key, leaseTTL) })
-	healing.Wait()
-	r.hasActed(r.targets.nodes)
-	r.either(lock, err)
-	if r.decisive(hit) && r.fault.isConfig() {
-		r.verdict("Acquire, which waiting cannot help", err, redlock.ErrNoQuorum)
+	removal.Wait()
+	r.checkFaultActed(r.targets.nodes)
+	r.checkLockOrError(lock, err)
+	if r.breaksQuorum(hit) && r.fault.isConfig() {
+		r.checkError("Acquire, which waiting cannot help", err, redlock.ErrNoQuorum)
 		return
 	}
-	r.verdict("Acquire", err, nil)
+	r.checkError("Acquire", err, nil)
 	if lock != nil {
-		r.honest(lock, leaseTTL)
-		r.letGo(lock)
+		r.checkValidity(lock, leaseTTL)
+		r.releaseLock(lock)
 	}
-	r.heal()
+	r.removeFault()
 }

@@ -102,10 +102,10 @@ func majority(n int) int { return n/2 + 1 }
 func (c *cell) need() int  { return majority(c.n) }
 func (c *cell) spare() int { return c.n - c.need() }
 
-// meets returns what the fault does to the operation's first command of this
+// effectOn returns what the fault does to the operation's first command of this
 // name.
-func (c *cell) meets(command string) effect {
-	if c.variant.commands != nil && !slices.Contains(c.variant.commands, command) && !c.fault.ofPort() {
+func (c *cell) effectOn(command string) effect {
+	if c.variant.commands != nil && !slices.Contains(c.variant.commands, command) && !c.fault.isConnectionLevel() {
 		return harmless
 	}
 	// The client sends the script's source at once, and that only a fault on
@@ -116,13 +116,13 @@ func (c *cell) meets(command string) effect {
 	return c.fault.command
 }
 
-// decisive reports whether so many nodes meet the effect that no quorum is left.
-func (c *cell) decisive(e effect) bool { return e != harmless && len(c.targets.nodes) > c.spare() }
+// breaksQuorum reports whether so many nodes meet the effect that no quorum is left.
+func (c *cell) breaksQuorum(e effect) bool { return e != harmless && len(c.targets.nodes) > c.spare() }
 
 // possible reports whether there is such a cell.
 func (c *cell) possible() bool {
 	switch {
-	case c.fault.ofPort() && c.variant.first: // it acts on no command
+	case c.fault.isConnectionLevel() && c.variant.first: // it acts on no command
 		return false
 	case c.op.name == "connect" && c.fault.sever: // nothing is open
 		return false
@@ -131,7 +131,7 @@ func (c *cell) possible() bool {
 	case c.op.name == "connect" && c.variant.first && c.fault.slowOnlyInBulk(): // HELLO is short
 		return false
 	case c.variant.name == "cancel": // which needs something to wait for
-		return c.decisive(c.meets("SET")) && c.fault.command == silent
+		return c.breaksQuorum(c.effectOn("SET")) && c.fault.command == silent
 	}
 	return true
 }

@@ -41,32 +41,32 @@ func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 	return count
 }
 
-// honest checks that a quorum keeps the key for as long as the lock believes, and
+// checkValidity checks that a quorum keeps the key for as long as the lock believes, and
 // the drift of its TTL longer.
-func (r *run) honest(lock *redlock.Lock, ttl time.Duration) {
+func (r *run) checkValidity(lock *redlock.Lock, ttl time.Duration) {
 	drift, err := redlock.DefaultDrift().For(ttl)
 	require.NoError(r, err)
 	rounding := r.fleet.tolerance.rounding
 	for {
 		start, before := time.Now(), lock.Remaining()
-		var believed time.Duration
+		var remaining time.Duration
 		count := r.holders(lock, func() time.Duration {
-			believed = lock.Remaining()
-			return believed + drift - rounding
+			remaining = lock.Remaining()
+			return remaining + drift - rounding
 		})
 		if err := lock.Err(); err != nil { // the lock claims nothing any more
 			require.True(r, r.mayHaveExpired(), "the lock ended early: %v", err)
 			r.timing.Errorf("the lock is not held: %v", err)
 			return
 		}
-		if believed > before-time.Since(start)+rounding {
+		if remaining > before-time.Since(start)+rounding {
 			continue // keep-alive has extended it meanwhile
 		}
 		if count < r.need() {
-			r.Errorf("%d nodes keep the key for the %v that the lock believes to have left, and the drift of %v", count, believed, drift)
+			r.Errorf("%d nodes keep the key for the %v that the lock believes to have left, and the drift of %v", count, remaining, drift)
 		}
-		if believed <= 0 || believed > ttl-drift {
-			r.Errorf("%v are left of a TTL of %v", believed, ttl)
+		if remaining <= 0 || remaining > ttl-drift {
+			r.Errorf("%v are left of a TTL of %v", remaining, ttl)
 		}
 		return
 	}
@@ -79,13 +79,13 @@ func (r *run) hold(ttl time.Duration) *redlock.Lock {
 	require.True(r.timing, until(nodeTimeout, func() bool {
 		return r.holders(lock, func() time.Duration { return 0 }) == r.n
 	}), "before the fault every node has the key")
-	r.heardAll()
+	r.drainReplies()
 	return lock
 }
 
-// heardAll waits until the client has every answer of what it sent before, so that
+// drainReplies waits until the client has every answer of what it sent before, so that
 // what a fault meets is part of the operation.
-func (r *run) heardAll() {
+func (r *run) drainReplies() {
 	answers := make(chan node.Answer, r.n)
 	for _, server := range r.nodes {
 		nothing := &node.Command{Op: node.OpRelease, Key: r.key + "/nothing", Value: "nobody's"}
@@ -96,30 +96,30 @@ func (r *run) heardAll() {
 	}
 }
 
-// letGo releases a lock whether the fault is still there or not. Where it may
+// releaseLock releases a lock whether the fault is still there or not. Where it may
 // keep a quorum from confirming that, nothing may be left all the same.
-func (r *run) letGo(lock *redlock.Lock) {
-	r.delivered()
+func (r *run) releaseLock(lock *redlock.Lock) {
+	r.awaitDuplicates()
 	err := lock.Release(context.Background())
 	if len(r.targets.nodes) > r.spare() {
-		r.verdict("release at the end", err, nil, redlock.ErrNoQuorum)
+		r.checkError("release at the end", err, nil, redlock.ErrNoQuorum)
 		return
 	}
-	r.verdict("release at the end", err, nil)
+	r.checkError("release at the end", err, nil)
 }
 
-// again calls f until it succeeds, as it must once the fault is gone and the
+// retryUntilSuccess calls f until it succeeds, as it must once the fault is gone and the
 // client has connected anew.
-func (r *run) again(what string, f func() error) {
+func (r *run) retryUntilSuccess(what string, f func() error) {
 	var err error
-	if !until(second+2*nodeTimeout+retryMax+r.fleet.tolerance.scheduling, func() bool { err = f(); return err == nil }) {
+	if !until(maxBackoff+2*nodeTimeout+retryMax+r.fleet.tolerance.scheduling, func() bool { err = f(); return err == nil }) {
 		r.timing.Errorf("%s does not succeed after the fault: %v", what, err)
 		r.timing.FailNow()
 	}
 }
 
-// over notes that the operation is over.
-func (r *run) over() { r.calm = time.Now() }
+// markFinished notes that the operation is over.
+func (r *run) markFinished() { r.finishedAt = time.Now() }
 
 const foreignTTL = 10 * time.Minute
 
@@ -150,8 +150,8 @@ func (r *run) plant(server int, key string) {
 	r.planted[plant{server, key}] = span{before, time.Now()}
 }
 
-// untouched checks that the strangers' keys are as they were.
-func (r *run) untouched() {
+// checkPlantedKeys checks that the strangers' keys are as they were.
+func (r *run) checkPlantedKeys() {
 	for p, at := range r.planted {
 		before := time.Now()
 		e := r.look(p.server, p.key)
@@ -164,8 +164,8 @@ func (r *run) untouched() {
 	}
 }
 
-// uproot deletes a stranger's key.
-func (r *run) uproot(key string) {
+// removePlanted deletes a stranger's key.
+func (r *run) removePlanted(key string) {
 	for p := range r.planted {
 		if p.key == key {
 			r.remove(key, p.server)
@@ -188,18 +188,18 @@ func (r *run) allNodes() []int {
 	return all
 }
 
-// clean checks that soon after the fault nothing of the lock is left.
-func (r *run) clean() {
+// checkNoKeysLeft checks that soon after the fault nothing of the lock is left.
+func (r *run) checkNoKeysLeft() {
 	// What is still under way may arrive after a look, which then proves nothing.
 	// Only time tells: the proxy does not.
-	time.Sleep(time.Until(r.calm.Add(r.fault.lingers + resolution)))
-	r.delivered()
-	limit := max(r.fault.lingers, r.lives) + nodeTimeout + second - time.Since(r.calm)
-	dirty := r.allNodes()
+	time.Sleep(time.Until(r.finishedAt.Add(r.fault.lingers + resolution)))
+	r.awaitDuplicates()
+	limit := max(r.fault.lingers, r.duplicateLifetime) + nodeTimeout + maxBackoff - time.Since(r.finishedAt)
+	nodesWithKey := r.allNodes()
 	var left []entry
 	r.soon(max(limit, 0), "no key is left", func() bool {
 		left = left[:0]
-		dirty = slices.DeleteFunc(dirty, func(server int) bool {
+		nodesWithKey = slices.DeleteFunc(nodesWithKey, func(server int) bool {
 			e := r.look(server, r.key)
 			gone := e.value == "" || e.value == stranger
 			if !gone {
@@ -207,16 +207,16 @@ func (r *run) clean() {
 			}
 			return gone
 		})
-		return len(dirty) == 0
+		return len(nodesWithKey) == 0
 	})
-	if len(dirty) > 0 {
-		r.timing.Errorf("left on nodes %v: %v", dirty, left)
+	if len(nodesWithKey) > 0 {
+		r.timing.Errorf("left on nodes %v: %v", nodesWithKey, left)
 	}
 }
 
-// delivered waits until the copies of commands have been delivered: a SET that
+// awaitDuplicates waits until the copies of commands have been delivered: a SET that
 // comes again after the release lives for its TTL, which nobody can prevent.
-func (r *run) delivered() {
+func (r *run) awaitDuplicates() {
 	if r.fault.repeats {
 		r.soon(r.fault.lingers, "all copies are delivered", func() bool {
 			return !slices.ContainsFunc(r.proxies, func(p *proxy.Proxy) bool { return p.Kept() > 0 })
@@ -224,36 +224,36 @@ func (r *run) delivered() {
 	}
 }
 
-// afterwards checks what must be so when the operation is over and the fault is
+// checkRecovery checks what must be so when the operation is over and the fault is
 // gone.
-func (r *run) afterwards() {
-	r.clean()
-	r.next("another client", r.fleet.others[r.n])
-	r.again("an acquisition by the same client", func() error {
+func (r *run) checkRecovery() {
+	r.checkNoKeysLeft()
+	r.checkAcquirable("another client", r.fleet.others[r.n])
+	r.retryUntilSuccess("an acquisition by the same client", func() error {
 		lock, err := r.client.TryAcquire(context.Background(), r.key, leaseTTL)
-		r.either(lock, err)
+		r.checkLockOrError(lock, err)
 		if err == nil {
-			r.honest(lock, leaseTTL)
-			r.verdict("release by the same client", lock.Release(context.Background()), nil)
+			r.checkValidity(lock, leaseTTL)
+			r.checkError("release by the same client", lock.Release(context.Background()), nil)
 		}
 		return err
 	})
-	r.calm = time.Now()
-	r.clean()
+	r.finishedAt = time.Now()
+	r.checkNoKeysLeft()
 }
 
-// next checks that the name is free.
-func (r *run) next(who string, client *redlock.Client) {
+// checkAcquirable checks that the name is free.
+func (r *run) checkAcquirable(who string, client *redlock.Client) {
 	var lock *redlock.Lock
 	var err error
 	r.within(0, who+" acquires", func() { lock, err = client.TryAcquire(context.Background(), r.key, leaseTTL) })
-	r.either(lock, err)
+	r.checkLockOrError(lock, err)
 	if lock == nil {
 		r.timing.Errorf("%s cannot acquire: %v", who, err)
 		return
 	}
-	r.honest(lock, leaseTTL)
-	r.verdict(who+" releases", lock.Release(context.Background()), nil)
-	r.calm = time.Now()
-	r.clean()
+	r.checkValidity(lock, leaseTTL)
+	r.checkError(who+" releases", lock.Release(context.Background()), nil)
+	r.finishedAt = time.Now()
+	r.checkNoKeysLeft()
 }

@@ -22,27 +22,27 @@ var connect = &operation{
 			return
 		}
 		var err error
-		r.under(r.connectLimit(), "Connect", func() { err = r.client.Connect(context.Background()) })
-		r.verdict("Connect", err, r.wantConnected()...)
-		r.heal()
+		r.withFault(r.connectLimit(), "Connect", func() { err = r.client.Connect(context.Background()) })
+		r.checkError("Connect", err, r.wantConnected()...)
+		r.removeFault()
 		limit := r.fault.delay
 		switch {
 		case r.variant.mid || r.variant.first: // some may still be connecting
 			limit = connectTimeout
 		case r.fault.connecting == silent: // the latest attempt hangs, and gets company
 			limit = time.Second
-		case r.decisive(r.fault.connecting) && r.fault.connecting == broken:
+		case r.breaksQuorum(r.fault.connecting) && r.fault.connecting == broken:
 			limit = firstRedial
 		}
 		r.within(limit, "Connect after the fault", func() { err = r.client.Connect(context.Background()) })
-		r.verdict("Connect after the fault", err, nil)
+		r.checkError("Connect after the fault", err, nil)
 	},
 }
 
 func (r *run) wantConnected() []error {
 	e := r.fault.connecting
 	switch {
-	case !r.decisive(e), e == slow:
+	case !r.breaksQuorum(e), e == slow:
 		return []error{nil}
 	case e == silent && (r.variant.first || r.variant.mid): // a second attempt meets no fault
 		return []error{nil, redlock.ErrNoQuorum}
@@ -59,10 +59,10 @@ func (r *run) connectLimit() time.Duration {
 	case e == harmless && r.fault.Kind == proxy.Bandwidth:
 		const handshakeBytes = 7000 // an upper bound; mostly the scripts
 		return handshakeBytes * time.Second / time.Duration(r.fault.Rate)
-	case !r.decisive(e):
+	case !r.breaksQuorum(e):
 		return 2 * r.fault.delay
 	case e == slow:
-		return 2 * beyond // HELLO and the scripts
+		return 2 * longDelay // HELLO and the scripts
 	case e == silent:
 		return connectTimeout
 	default:
@@ -73,7 +73,7 @@ func (r *run) connectLimit() time.Duration {
 func (r *run) acquireCold() {
 	limit, want := r.connectLimit(), []error{nil}
 	reached := r.fault.connecting == harmless || r.fault.connecting == slow
-	if r.decisive(r.fault.command) || r.decisive(r.fault.connecting) {
+	if r.breaksQuorum(r.fault.command) || r.breaksQuorum(r.fault.connecting) {
 		want = []error{redlock.ErrNoQuorum}
 		if r.fault.command == silent {
 			limit += nodeTimeout
@@ -83,11 +83,11 @@ func (r *run) acquireCold() {
 	}
 	var lock *redlock.Lock
 	var err error
-	r.under(limit, "TryAcquire", func() { lock, err = r.client.TryAcquire(context.Background(), r.key, leaseTTL) })
-	r.either(lock, err)
-	r.verdict("TryAcquire", err, want...)
+	r.withFault(limit, "TryAcquire", func() { lock, err = r.client.TryAcquire(context.Background(), r.key, leaseTTL) })
+	r.checkLockOrError(lock, err)
+	r.checkError("TryAcquire", err, want...)
 	if lock != nil {
-		r.letGo(lock)
+		r.releaseLock(lock)
 	}
-	r.heal()
+	r.removeFault()
 }

@@ -16,9 +16,9 @@ var classes = []error{
 	context.Canceled, context.DeadlineExceeded,
 }
 
-// verdict checks that err is of one of the classes, and of no other. A nil class
+// checkError checks that err is of one of the classes, and of no other. A nil class
 // is success.
-func (r *run) verdict(what string, err error, allowed ...error) {
+func (r *run) checkError(what string, err error, allowed ...error) {
 	var found []error
 	for _, class := range classes {
 		if errors.Is(err, class) {
@@ -33,7 +33,7 @@ func (r *run) verdict(what string, err error, allowed ...error) {
 	default:
 		r.Errorf("%s: %v, want one of %v", what, err, allowed)
 	}
-	r.account(err)
+	r.checkQuorumError(err)
 }
 
 // stallCanCause reports whether a correct client can return err, instead of one of the
@@ -56,11 +56,11 @@ func (r *run) stallCanCause(err error, allowed []error) bool {
 
 // mayHaveExpired reports whether the cell has run long enough for its lock to expire.
 func (r *run) mayHaveExpired() bool {
-	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-second
+	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-maxBackoff
 }
 
-// account checks what a QuorumError says of the nodes.
-func (r *run) account(err error) {
+// checkQuorumError checks what a QuorumError says of the nodes.
+func (r *run) checkQuorumError(err error) {
 	var e *redlock.QuorumError
 	if !errors.As(err, &e) || e.Nodes == nil {
 		return
@@ -73,8 +73,8 @@ func (r *run) account(err error) {
 	}
 }
 
-// either checks that there is a lock or an error.
-func (r *run) either(lock *redlock.Lock, err error) {
+// checkLockOrError checks that there is a lock or an error.
+func (r *run) checkLockOrError(lock *redlock.Lock, err error) {
 	if (lock == nil) == (err == nil) {
 		r.Errorf("a lock or an error, not %v and %v", lock, err)
 	}
@@ -84,7 +84,7 @@ func (r *run) either(lock *redlock.Lock, err error) {
 // effect.
 func (r *run) want(e effect) []error {
 	switch {
-	case !r.decisive(e):
+	case !r.breaksQuorum(e):
 		return []error{nil}
 	case r.variant.mid && r.fault.reversible():
 		return []error{nil, redlock.ErrNoQuorum}
@@ -96,7 +96,7 @@ func (r *run) want(e effect) []error {
 // limit returns how long one round may take whose commands meet the effect.
 func (r *run) limit(e effect) time.Duration {
 	switch {
-	case !r.decisive(e):
+	case !r.breaksQuorum(e):
 		return r.fault.delay // nobody waits for a minority
 	case e == silent || r.variant.mid && r.fault.reversible():
 		return nodeTimeout

@@ -17,22 +17,22 @@ var extend = &operation{
 	play: func(r *run) {
 		const longer = 2 * leaseTTL
 		lock := r.hold(leaseTTL)
-		hit := r.meets("EVALSHA")
+		hit := r.effectOn("EVALSHA")
 		before := lock.Remaining()
 		var err error
-		r.under(r.limit(hit), "Extend", func() { err = lock.Extend(context.Background(), longer) })
-		r.verdict("Extend", err, r.want(hit)...)
+		r.withFault(r.limit(hit), "Extend", func() { err = lock.Extend(context.Background(), longer) })
+		r.checkError("Extend", err, r.want(hit)...)
 		if err == nil {
 			assert.Greater(r.timing, lock.Remaining(), leaseTTL, "extended")
-			r.honest(lock, longer)
+			r.checkValidity(lock, longer)
 		} else {
 			assert.LessOrEqual(r, lock.Remaining(), before, "not extended")
-			r.honest(lock, leaseTTL)
+			r.checkValidity(lock, leaseTTL)
 		}
-		r.heal()
-		r.again("an extension", func() error { return lock.Extend(context.Background(), longer) })
-		r.honest(lock, longer)
-		r.letGo(lock)
-		r.over()
+		r.removeFault()
+		r.retryUntilSuccess("an extension", func() error { return lock.Extend(context.Background(), longer) })
+		r.checkValidity(lock, longer)
+		r.releaseLock(lock)
+		r.markFinished()
 	},
 }

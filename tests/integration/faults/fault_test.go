@@ -11,9 +11,9 @@ const (
 	nodeTimeout    = 400 * time.Millisecond
 	connectTimeout = 3 * time.Second // where connecting is what the cell is about
 	retryMax       = 100 * time.Millisecond
-	beyond         = nodeTimeout * 3 / 2   // a delay after which nobody waits any more
+	longDelay      = nodeTimeout * 3 / 2   // a delay after which nobody waits any more
 	firstRedial    = 30 * time.Millisecond // the longest backoff after one failed dial
-	below          = 20 * time.Millisecond
+	shortDelay     = 20 * time.Millisecond
 )
 
 // An effect is what a fault does to one command, or to connecting, as its sender
@@ -46,8 +46,8 @@ type fault struct {
 	repeats bool          // a command may be carried out again, long after it was answered
 }
 
-// ofPort reports whether the fault is none of commands or messages.
-func (f *fault) ofPort() bool { return f.Kind == proxy.Refuse || f.Kind == "" }
+// isConnectionLevel reports whether the fault is none of commands or messages.
+func (f *fault) isConnectionLevel() bool { return f.Kind == proxy.Refuse || f.Kind == "" }
 
 // reversible reports whether removing the fault at once undoes what it did.
 func (f *fault) reversible() bool {
@@ -79,9 +79,9 @@ func (f *fault) counts() []proxy.Kind {
 }
 
 var faults = append([]fault{
-	{name: "latency-below", Fault: proxy.Fault{Kind: proxy.Latency, Min: below / 2, Max: below}, delay: 2 * below},
-	{name: "latency-request", Fault: proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: beyond}, command: silent, connecting: slow, lingers: beyond},
-	{name: "latency-reply", Fault: proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: beyond}, command: silent, connecting: slow, lingers: beyond},
+	{name: "latency-below", Fault: proxy.Fault{Kind: proxy.Latency, Min: shortDelay / 2, Max: shortDelay}, delay: 2 * shortDelay},
+	{name: "latency-request", Fault: proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToServer, Min: longDelay}, command: silent, connecting: slow, lingers: longDelay},
+	{name: "latency-reply", Fault: proxy.Fault{Kind: proxy.Latency, Direction: proxy.ToClient, Min: longDelay}, command: silent, connecting: slow, lingers: longDelay},
 	{name: "bandwidth", Fault: proxy.Fault{Kind: proxy.Bandwidth, Rate: 20_000}, delay: 100 * time.Millisecond},
 	{name: "bandwidth-slow", Fault: proxy.Fault{Kind: proxy.Bandwidth, Rate: 200}, command: silent, connecting: silent, lingers: 1500 * time.Millisecond},
 	{name: "slice", Fault: proxy.Fault{Kind: proxy.Slice, Size: 40, Max: time.Millisecond}, delay: 100 * time.Millisecond},
@@ -89,7 +89,7 @@ var faults = append([]fault{
 	{name: "blackhole", Fault: proxy.Fault{Kind: proxy.Blackhole}, command: silent, connecting: silent},
 	{name: "blackhole-request", Fault: proxy.Fault{Kind: proxy.Blackhole, Direction: proxy.ToServer}, command: silent, connecting: silent},
 	{name: "blackhole-reply", Fault: proxy.Fault{Kind: proxy.Blackhole, Direction: proxy.ToClient}, command: silent, connecting: silent},
-	{name: "hold", Fault: proxy.Fault{Kind: proxy.Hold}, command: silent, connecting: silent, lingers: below},
+	{name: "hold", Fault: proxy.Fault{Kind: proxy.Hold}, command: silent, connecting: silent, lingers: shortDelay},
 	{name: "refuse", Fault: proxy.Fault{Kind: proxy.Refuse}, connecting: broken},
 	{name: "refuse-sever", Fault: proxy.Fault{Kind: proxy.Refuse}, sever: true, command: broken, connecting: broken},
 	{name: "sever", sever: true},
@@ -98,9 +98,9 @@ var faults = append([]fault{
 	{name: "eof-after-apply", Fault: proxy.Fault{Kind: proxy.EOFAfterApply}, command: broken, connecting: broken},
 	{name: "cut", Fault: proxy.Fault{Kind: proxy.Cut}, connecting: broken},
 	{name: "reset", Fault: proxy.Fault{Kind: proxy.Reset}, command: broken, connecting: broken},
-	{name: "late-deliver", Fault: proxy.Fault{Kind: proxy.LateDeliver, Min: beyond}, command: silent, connecting: slow, lingers: beyond},
+	{name: "late-deliver", Fault: proxy.Fault{Kind: proxy.LateDeliver, Min: longDelay}, command: silent, connecting: slow, lingers: longDelay},
 	{name: "duplicate", Fault: proxy.Fault{Kind: proxy.Duplicate}},
-	{name: "duplicate-late", Fault: proxy.Fault{Kind: proxy.Duplicate, Min: beyond}, lingers: beyond, repeats: true},
+	{name: "duplicate-late", Fault: proxy.Fault{Kind: proxy.Duplicate, Min: longDelay}, lingers: longDelay, repeats: true},
 }, errorReplies()...)
 
 // errorReplies are a fault for each error that a server may answer with, and one

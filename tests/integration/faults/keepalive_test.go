@@ -25,49 +25,49 @@ var keepAlive = &operation{
 			every  = ttl / 10
 		)
 		lock := r.hold(ttl)
-		hit := r.meets("EVALSHA")
-		r.strike()
+		hit := r.effectOn("EVALSHA")
+		r.injectFault()
 		require.NoError(r.timing, lock.KeepAlive(redlock.KeepAliveOptions{Every: every}))
 		switch {
-		case !r.decisive(hit):
+		case !r.breaksQuorum(hit):
 			r.soon(lock.Remaining()-margin, "two extensions", func() bool {
-				succeeded, _ := r.heard.extensions()
+				succeeded, _ := r.traced.extensions()
 				return succeeded >= 2
 			})
-			r.hasActed(r.targets.nodes)
-			_, failed := r.heard.extensions()
+			r.checkFaultActed(r.targets.nodes)
+			_, failed := r.traced.extensions()
 			assert.Zero(r.timing, failed, "failed extensions")
 		case r.variant.first || r.variant.mid:
-			r.hasActed(r.targets.nodes)
+			r.checkFaultActed(r.targets.nodes)
 			if r.variant.mid {
-				r.heal()
+				r.removeFault()
 			}
 			r.soon(lock.Remaining(), "an extension after the fault", func() bool {
-				succeeded, _ := r.heard.extensions()
+				succeeded, _ := r.traced.extensions()
 				return succeeded >= 1
 			})
 		default:
 			r.within(lock.Remaining()-margin, "loss", func() { <-lock.Done() })
-			r.hasActed(r.targets.nodes)
+			r.checkFaultActed(r.targets.nodes)
 			assert.LessOrEqual(r, lock.Remaining(), margin, "left when it is lost")
 			assert.ErrorIs(r, lock.Err(), redlock.ErrLost)
 			assert.ErrorIs(r.timing, lock.Err(), redlock.ErrNoQuorum, "the reason")
-			succeeded, failed := r.heard.extensions()
+			succeeded, failed := r.traced.extensions()
 			if succeeded > 0 {
-				r.verdict("an extension during the fault", nil, redlock.ErrNoQuorum)
+				r.checkError("an extension during the fault", nil, redlock.ErrNoQuorum)
 			}
 			if hit != silent { // the next one waits for connections, until the lock is lost
 				assert.GreaterOrEqual(r.timing, failed, 2, "it is tried again")
 			}
 			assert.GreaterOrEqual(r.timing, failed, 1)
-			r.heal()
-			r.verdict("release of a lost lock", lock.Release(context.Background()), nil, redlock.ErrLost, redlock.ErrNoQuorum)
-			r.over()
+			r.removeFault()
+			r.checkError("release of a lost lock", lock.Release(context.Background()), nil, redlock.ErrLost, redlock.ErrNoQuorum)
+			r.markFinished()
 			return
 		}
-		r.honest(lock, ttl)
-		r.heal()
-		r.letGo(lock)
-		r.over()
+		r.checkValidity(lock, ttl)
+		r.removeFault()
+		r.releaseLock(lock)
+		r.markFinished()
 	},
 }

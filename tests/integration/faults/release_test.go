@@ -16,21 +16,21 @@ var release = &operation{
 	},
 	play: func(r *run) {
 		lock := r.hold(leaseTTL)
-		hit := r.meets("EVALSHA")
+		hit := r.effectOn("EVALSHA")
 		var err error
-		r.under(r.limit(hit), "Release", func() { err = lock.Release(context.Background()) })
-		r.verdict("Release", err, r.want(hit)...)
-		r.verdict("Err", lock.Err(), redlock.ErrReleased)
-		r.heal()
-		r.clean() // by itself, confirmed or not
+		r.withFault(r.limit(hit), "Release", func() { err = lock.Release(context.Background()) })
+		r.checkError("Release", err, r.want(hit)...)
+		r.checkError("Err", lock.Err(), redlock.ErrReleased)
+		r.removeFault()
+		r.checkNoKeysLeft() // by itself, confirmed or not
 		if err != nil {
-			r.again("the release", func() error {
+			r.retryUntilSuccess("the release", func() error {
 				err := lock.Release(context.Background())
 				// A lost answer to our own delete is never a loss.
-				r.verdict("Release", err, nil, redlock.ErrNoQuorum)
+				r.checkError("Release", err, nil, redlock.ErrNoQuorum)
 				return err
 			})
 		}
-		r.verdict("Release once more", lock.Release(context.Background()), redlock.ErrReleased)
+		r.checkError("Release once more", lock.Release(context.Background()), redlock.ErrReleased)
 	},
 }

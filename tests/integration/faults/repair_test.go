@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-var heal = &operation{
+var repair = &operation{
 	name: "heal",
 	variants: []variant{
 		{name: "set", commands: onSet},
@@ -23,37 +23,37 @@ var heal = &operation{
 	play: func(r *run) {
 		const longer = 2 * leaseTTL
 		lock := r.hold(leaseTTL)
-		forgetful := r.forgetful()
-		r.remove(r.key, forgetful...)
-		want, limit := r.wantExtended(forgetful)
-		r.strike()
+		keyless := r.nodesLosingKey()
+		r.remove(r.key, keyless...)
+		want, limit := r.wantExtended(keyless)
+		r.injectFault()
 		var err error
 		r.within(limit, "Extend", func() { err = lock.Extend(context.Background(), longer) })
-		r.verdict("Extend", err, want...)
-		r.hasActed(r.struck(forgetful))
+		r.checkError("Extend", err, want...)
+		r.checkFaultActed(r.affectedNodes(keyless))
 
 		switch r.variant.name {
 		case "released":
-			r.letGo(lock)
-			r.heal()
+			r.releaseLock(lock)
+			r.removeFault()
 			return
 		case "lost":
-			r.heal()
-			r.again("learning of the loss", func() error {
+			r.removeFault()
+			r.retryUntilSuccess("learning of the loss", func() error {
 				if lock.Err() != nil || errors.Is(lock.Extend(context.Background(), longer), redlock.ErrLost) {
 					return nil
 				}
 				return errors.New("held")
 			})
-			for _, node := range forgetful {
+			for _, node := range keyless {
 				assert.Empty(r, r.look(node, r.key).value, "nobody gives node %d back a key that is lost", node)
 			}
-			r.verdict("release of a lost lock", lock.Release(context.Background()), redlock.ErrLost)
-			r.over()
+			r.checkError("release of a lost lock", lock.Release(context.Background()), redlock.ErrLost)
+			r.markFinished()
 			return
 		}
-		r.heal()
-		r.again("healing", func() error {
+		r.removeFault()
+		r.retryUntilSuccess("healing", func() error {
 			if err := lock.Extend(context.Background(), longer); err != nil {
 				return err
 			}
@@ -62,14 +62,14 @@ var heal = &operation{
 			}
 			return nil
 		})
-		r.honest(lock, longer)
-		r.letGo(lock)
-		r.over()
+		r.checkValidity(lock, longer)
+		r.releaseLock(lock)
+		r.markFinished()
 	},
 }
 
-// forgetful returns the nodes that lose the key.
-func (r *run) forgetful() []int {
+// nodesLosingKey returns the nodes that lose the key.
+func (r *run) nodesLosingKey() []int {
 	inside := r.targets.nodes
 	outside := slices.DeleteFunc(r.allNodes(), r.targets.has)
 	switch r.variant.name {
@@ -82,23 +82,23 @@ func (r *run) forgetful() []int {
 	}
 }
 
-// struck returns the nodes on which the fault can act.
-func (r *run) struck(forgetful []int) []int {
-	if r.variant.commands == nil || r.fault.ofPort() {
+// affectedNodes returns the nodes on which the fault can act.
+func (r *run) affectedNodes(keyless []int) []int {
+	if r.variant.commands == nil || r.fault.isConnectionLevel() {
 		return r.targets.nodes
 	}
-	return forgetful // they are healed
+	return keyless // they are healed
 }
 
 // wantExtended returns the classes that an extension may have after nodes have
 // lost the key, and how long it may take.
-func (r *run) wantExtended(forgetful []int) ([]error, time.Duration) {
-	hit := r.meets("EVALSHA")
+func (r *run) wantExtended(keyless []int) ([]error, time.Duration) {
+	hit := r.effectOn("EVALSHA")
 	yes, denied := 0, 0
 	for node := range r.n {
 		switch {
 		case r.targets.has(node) && hit != harmless:
-		case slices.Contains(forgetful, node):
+		case slices.Contains(keyless, node):
 			denied++
 		default:
 			yes++

@@ -18,28 +18,28 @@ import (
 )
 
 const (
-	hangGuard = time.Minute
-	patience  = 10 * time.Second // with what has no limit of its own
-	second    = time.Second      // the longest pause of hunts, probes and redials
-	leaseTTL  = 10 * time.Second // longer than all limits: what is left shows
+	hangGuard  = time.Minute
+	patience   = 10 * time.Second // with what has no limit of its own
+	maxBackoff = time.Second      // the longest pause of hunts, probes and redials
+	leaseTTL   = 10 * time.Second // longer than all limits: what is left shows
 )
 
 // A run is a cell that is being played. It is testify's TestingT for findings that a
 // stalled machine cannot cause, which include all safety violations.
 type run struct {
 	*cell
-	t       *testing.T
-	timing  require.TestingT // for findings that a stall can cause in real time
-	began   time.Time
-	fleet   *fleet
-	key     string
-	proxies []*proxy.Proxy // of the targets, in their order
-	nodes   []node.Node
-	client  *redlock.Client
-	heard   events
-	planted map[plant]span // when the keys of strangers expire
-	lives   time.Duration  // how long a key may stay that a copy of a command made
-	calm    time.Time      // when the operation was over and the fault gone
+	t                 *testing.T
+	timing            require.TestingT // for findings that a stall can cause in real time
+	began             time.Time
+	fleet             *fleet
+	key               string
+	proxies           []*proxy.Proxy // of the targets, in their order
+	nodes             []node.Node
+	client            *redlock.Client
+	traced            events
+	planted           map[plant]span // when the keys of strangers expire
+	duplicateLifetime time.Duration  // how long a key may stay that a copy of a command made
+	finishedAt        time.Time      // when the operation was over and the fault gone
 }
 
 // Errorf fails the cell.
@@ -55,11 +55,11 @@ func (r *run) FailNow() { r.t.FailNow() }
 func (c *cell) play(t *testing.T, timing require.TestingT, f *fleet) {
 	r := &run{cell: c, t: t, timing: timing, began: time.Now(), fleet: f, key: "sweep/" + c.String(), planted: map[plant]span{}}
 	defer r.stop()
-	defer r.uproot(r.foreignKey())
-	defer r.untouched() // also if a timing finding ends the cell early
+	defer r.removePlanted(r.foreignKey())
+	defer r.checkPlantedKeys() // also if a timing finding ends the cell early
 	r.start()
 	r.op.play(r)
-	r.afterwards()
+	r.checkRecovery()
 }
 
 // start makes the cell's proxies and its client, which is connected to all nodes
@@ -85,7 +85,7 @@ func (r *run) start() {
 	}
 	var err error
 	r.client, err = redlock.NewFrom(r.nodes, &redlock.Options{
-		NodeTimeout: nodeTimeout, ConnectTimeout: timeout, RetryMax: retryMax, Owner: "sweep", Trace: r.heard.trace(),
+		NodeTimeout: nodeTimeout, ConnectTimeout: timeout, RetryMax: retryMax, Owner: "sweep", Trace: r.traced.trace(),
 	})
 	require.NoError(r, err)
 	if r.op.name == "connect" {
@@ -111,10 +111,10 @@ func (r *run) stop() {
 	}
 }
 
-// strike makes the fault act from now on.
-func (r *run) strike() {
+// injectFault makes the fault act from now on.
+func (r *run) injectFault() {
 	f := r.fault.Fault
-	if !r.fault.ofPort() {
+	if !r.fault.isConnectionLevel() {
 		f.Commands, f.Handshake = r.variant.commands, r.op.name == "connect"
 		if f.Reply == "NOSCRIPT" && f.Commands != nil { // never the answer to EVAL
 			f.Commands = slices.DeleteFunc(slices.Clone(f.Commands), func(c string) bool { return c == "EVAL" })
@@ -133,34 +133,34 @@ func (r *run) strike() {
 	}
 }
 
-// heal ends the fault.
-func (r *run) heal() {
+// removeFault ends the fault.
+func (r *run) removeFault() {
 	for _, p := range r.proxies {
 		p.Heal()
 	}
-	r.calm = time.Now()
+	r.finishedAt = time.Now()
 }
 
-// under calls f while the fault acts, which then has to have acted on all of the
+// withFault calls f while the fault acts, which then has to have acted on all of the
 // targets.
-func (r *run) under(limit time.Duration, what string, f func()) {
-	r.strike()
-	var healing sync.WaitGroup
+func (r *run) withFault(limit time.Duration, what string, f func()) {
+	r.injectFault()
+	var removal sync.WaitGroup
 	if r.variant.mid {
-		healing.Go(func() {
-			r.awaitActed(second)
-			r.heal()
+		removal.Go(func() {
+			r.awaitActed(maxBackoff)
+			r.removeFault()
 		})
 	}
 	r.within(limit, what, f)
-	healing.Wait()
-	r.hasActed(r.targets.nodes)
+	removal.Wait()
+	r.checkFaultActed(r.targets.nodes)
 }
 
-// hasActed waits until the fault has acted on the nodes: a cell whose fault did
+// checkFaultActed waits until the fault has acted on the nodes: a cell whose fault did
 // not act proves nothing.
-func (r *run) hasActed(nodes []int) {
-	if !r.awaitActed(second, nodes...) {
+func (r *run) checkFaultActed(nodes []int) {
+	if !r.awaitActed(maxBackoff, nodes...) {
 		var counts []string
 		for i, p := range r.proxies {
 			counts = append(counts, fmt.Sprintf("node %d: %v", r.targets.nodes[i], p.Counts()))
@@ -177,7 +177,7 @@ func (r *run) awaitActed(limit time.Duration, nodes ...int) bool {
 	}
 	return until(limit, func() bool {
 		for _, server := range nodes {
-			if r.fleet.tolerance.withdrawals && r.heard.withdrewSet(r.nodes[server].String()) {
+			if r.fleet.tolerance.withdrawals && r.traced.withdrewSet(r.nodes[server].String()) {
 				continue
 			}
 			counts := r.proxyOf(server).Counts()

@@ -20,7 +20,7 @@ var (
 	allFlag  = flag.Bool("sweep.all", false, "plays every cell there is")
 )
 
-var operations = []*operation{acquire, extend, heal, release, undo, keepAlive, connect}
+var operations = []*operation{acquire, extend, repair, release, rollback, keepAlive, connect}
 
 // Every operation meets every fault on every set of nodes, and keeps its promise.
 func TestSweep(t *testing.T) {
@@ -29,7 +29,7 @@ func TestSweep(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				c.play(t, t, newEmbeddedFleet(t, c.n))
-				time.Sleep(nodeTimeout + second) // synctest reports the goroutines that outlive this
+				time.Sleep(nodeTimeout + maxBackoff) // synctest reports the goroutines that outlive this
 			})
 		})
 	}

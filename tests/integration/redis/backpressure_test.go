@@ -70,33 +70,33 @@ const (
 
 // 50,000 goroutines are far more than two cores and five servers can serve within
 // a NodeTimeout. They wait their turn, or are told that their time was over.
-func TestFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
-	onLayers(t, testCrowds, functional)
+func TestFiftyThousandConcurrentCallsReturnAndTheClientRecovers(t *testing.T) {
+	onLayers(t, testBursts, functional)
 }
 
-func TestSoakFiftyThousandAtOnceAreServedOrToldAndTheClientRecovers(t *testing.T) {
+func TestSoakFiftyThousandConcurrentCallsReturnAndTheClientRecovers(t *testing.T) {
 	soak.Only(t)
-	onLayers(t, testCrowds, realTime)
+	onLayers(t, testBursts, realTime)
 }
 
-func testCrowds(t *testing.T, l layer) {
+func testBursts(t *testing.T, l layer) {
 	size := l.workload(50_000)
 	if testing.Short() || testbed.Race {
 		size /= 10
 	}
 	different := func(i int) string { return fmt.Sprint("job ", i) }
 	same := func(int) string { return "job" }
-	for _, c := range []crowd{
+	for _, c := range []burst{
 		{"different names in a hurry", size, different, (*redlock.Client).TryAcquire, 50 * time.Millisecond, 300 * time.Millisecond},
 		{"different names with time", size, different, (*redlock.Client).TryAcquire, 10 * time.Second, time.Second},
 		{"one name", size, same, (*redlock.Client).Acquire, 50 * time.Millisecond, 500 * time.Millisecond},
 	} {
-		t.Run(c.what, func(t *testing.T) { l.run(t, c.press) })
+		t.Run(c.what, func(t *testing.T) { l.run(t, c.run) })
 	}
 }
 
-// A crowd is callers who come at once.
-type crowd struct {
+// A burst is callers who come at once.
+type burst struct {
 	what     string
 	size     int
 	name     func(i int) string
@@ -108,12 +108,12 @@ type crowd struct {
 // told counts what callers were told.
 type told struct{ locks, held, noQuorum, ended atomic.Int64 }
 
-func (c *crowd) press(t *testing.T, l layer) {
+func (c *burst) run(t *testing.T, l layer) {
 	masters := startServers(t, 5, process.Config{})
 	client := connected(t, masters, &redlock.Options{NodeTimeout: l.timeout(c.timeout)})
 	listening(t, client, masters)
 	goroutines := l.goroutines()
-	c.assemble()
+	c.preallocateGoroutines()
 	heap := settledHeap()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -125,7 +125,7 @@ func (c *crowd) press(t *testing.T, l layer) {
 		wg.Go(func() {
 			<-barrier
 			lock, err := c.acquire(client, ctx, c.name(i), time.Minute)
-			c.hears(t, &told, lock, err)
+			c.checkResult(t, &told, lock, err)
 		})
 	}
 	start := time.Now()
@@ -151,9 +151,9 @@ func (c *crowd) press(t *testing.T, l layer) {
 	require.NoError(t, client.Close())
 }
 
-// assemble runs as many goroutines at once, a caller's and that of its timer: the
+// preallocateGoroutines runs as many goroutines at once, a caller's and that of its timer: the
 // runtime keeps what it needs for them, and that is not the lock's.
-func (c *crowd) assemble() {
+func (c *burst) preallocateGoroutines() {
 	var all sync.WaitGroup
 	barrier := make(chan struct{})
 	for range 2 * c.size {
@@ -163,8 +163,8 @@ func (c *crowd) assemble() {
 	all.Wait()
 }
 
-// hears checks what a caller is told, and gives back what it gets.
-func (c *crowd) hears(t *testing.T, told *told, lock *redlock.Lock, err error) {
+// checkResult checks what a caller is told, and gives back what it gets.
+func (c *burst) checkResult(t *testing.T, told *told, lock *redlock.Lock, err error) {
 	assert.Equal(t, err == nil, lock != nil, "a lock or an error")
 	switch {
 	case lock != nil:

@@ -15,12 +15,12 @@ import (
 
 // The application's connections are all taken, and nobody waits for them: the
 // lock has its own.
-func TestTheCallersPoolDoesNotMatter(t *testing.T) {
+func TestLocksWorkWhileTheCallersPoolIsExhausted(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testExhaustedCallerPool, functional)
 }
 
-func TestSoakTheCallersPoolDoesNotMatter(t *testing.T) {
+func TestSoakLocksWorkWhileTheCallersPoolIsExhausted(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testExhaustedCallerPool, realTime)
 }

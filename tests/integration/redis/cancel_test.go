@@ -18,11 +18,11 @@ import (
 // cleanupTime is how long the keys and goroutines of a cancelled call may outlive it.
 const cleanupTime = 3 * time.Second
 
-func TestPairsWithRandomCancelsLeaveNothing(t *testing.T) {
+func TestRandomlyCancelledCallsLeaveNoKeys(t *testing.T) {
 	onEachLayer(t, testRandomCancels)
 }
 
-func TestSoakPairsWithRandomCancelsLeaveNothing(t *testing.T) {
+func TestSoakRandomlyCancelledCallsLeaveNoKeys(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testRandomCancels, realTime)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // What stands for several servers at once is no node: the compiler refuses it.
-func TestAClusterIsNoNodeByItsType(t *testing.T) {
+func TestClusterAndRingTypesCannotBePassedAsNodes(t *testing.T) {
 	takes := reflect.TypeOf(redlock.New).In(0).Elem()
 	require.Equal(t, reflect.TypeFor[*redis.Options](), takes)
 	server := reflect.TypeFor[node.Node]()

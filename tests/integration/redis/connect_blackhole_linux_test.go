@@ -19,7 +19,7 @@ import (
 // client lets it, and the kernel asks again after a second or more.
 
 func init() {
-	ailments = append(ailments, ailment{"dropping packets", func(t *testing.T) *redis.Options {
+	nodeFailures = append(nodeFailures, nodeFailure{"dropping packets", func(t *testing.T) *redis.Options {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(sparePort(t)))
 		blackhole(t, addr)
 		return &redis.Options{Addr: addr}

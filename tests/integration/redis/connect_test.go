@@ -24,8 +24,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// An ailment is why a client cannot use a node.
-type ailment struct {
+// A nodeFailure is why a client cannot use a node.
+type nodeFailure struct {
 	name string
 	node func(t *testing.T) *redis.Options // one more node that has it
 	says string                            // in its error; "" if its error is that it does not answer
@@ -34,7 +34,7 @@ type ailment struct {
 // password is what must not be shown. Every ill node has it in its options.
 const password = "Zq7-open-sesame"
 
-var ailments = []ailment{
+var nodeFailures = []nodeFailure{
 	{"blackholed", func(t *testing.T) *redis.Options {
 		return dialing(t, func(ctx context.Context, _, _ string) (net.Conn, error) {
 			<-ctx.Done()
@@ -137,7 +137,7 @@ func TestSoakNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
 
 func testOneUnreachableNode(t *testing.T, l layer) {
 	masters := l.start(t, 5)
-	for _, a := range ailments {
+	for _, a := range nodeFailures {
 		l.subtest(t, a.name, func(t *testing.T, l layer) {
 			ill := a.node(t)
 			ill.Password = password
@@ -182,19 +182,19 @@ func testOneUnreachableNode(t *testing.T, l layer) {
 	t.Cleanup(func() { eventuallyClean(t, masters, bound) })
 }
 
-func TestNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
+func TestErrorNamesEachUnreachableNodeAndItsCause(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testUnreachableMajority, functional)
 }
 
-func TestSoakNodesThatCannotBeReachedAreNamedWithWhy(t *testing.T) {
+func TestSoakErrorNamesEachUnreachableNodeAndItsCause(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testUnreachableMajority, realTime)
 }
 
 func testUnreachableMajority(t *testing.T, l layer) {
 	masters := l.start(t, 2)
-	for _, a := range ailments {
+	for _, a := range nodeFailures {
 		// A silent node needs a timeout, and the client's probe for TLS has a fixed 100 ms.
 		if !l.timed && (a.says == "" || a.says == "speaks TLS") {
 			continue

@@ -24,7 +24,7 @@ func subscribeToAll(t *testing.T, m master) {
 
 // queueBehindDeadWaiter queues waiter 1 and waiter 2, disconnects waiter 1, and returns the
 // request of waiter 2.
-func queueBehindDeadWaiter(t *testing.T, m master) *asked {
+func queueBehindDeadWaiter(t *testing.T, m master) *sentRequest {
 	t.Helper()
 	dead := open(t, m)
 	queue(dead, 1)

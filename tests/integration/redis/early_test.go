@@ -25,7 +25,7 @@ func announce(t *testing.T, n node.Node, key, fences string) {
 	if fences != "" {
 		swap.Fences, swap.Stripe, swap.Fence = fences, 7, 1000
 	}
-	answer := askedTo(swap, bound).send(n).wait(t)
+	answer := requestFor(swap, bound).send(n).wait(t)
 	require.Equal(t, node.VoteYes, answer.Vote, "%v", answer.Err)
 	require.GreaterOrEqual(t, answer.Fence, swap.Fence)
 }
@@ -70,7 +70,7 @@ func TestAnEarlyAttemptCausesNoDenialWithTheRunbookACL(t *testing.T) {
 				return swaps.Load() > 0
 			})
 			assert.Positive(t, calls(t, m, "publish"))
-			yes(t, askedTo(&node.Command{Op: node.OpRelease, Key: key, Value: tokenOf(0), Pass: true}, bound).send(holder))
+			yes(t, requestFor(&node.Command{Op: node.OpRelease, Key: key, Value: tokenOf(0), Pass: true}, bound).send(holder))
 			require.NoError(t, <-acquired)
 			assert.Empty(t, m.Do("ACL", "LOG"))
 		})

@@ -125,7 +125,7 @@ func TestTenThousandFencedNamesLeaveOneKeyOfLessThan300kB(t *testing.T) {
 }
 
 // An acquisition that finds its script gone sends it again, instead of losing the node.
-func TestAServerThatLostItsScriptsGivesItsVoteAtOnce(t *testing.T) {
+func TestServerThatLostItsScriptsVotesInTheSameAttempt(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		tries := 0

@@ -153,12 +153,12 @@ func listening(tb testing.TB, client *redlock.Client, masters []master) {
 		defer cancel()
 		_, err := client.Acquire(ctx, name, time.Minute)
 		require.ErrorIs(tb, err, context.DeadlineExceeded)
-		deaf := false
+		noDeadlineConn := false
 		for _, m := range masters {
 			m.Do("DEL", name)
-			deaf = deaf || len(m.Do("PUBSUB", "CHANNELS", wakeChannel+"*").([]any)) == 0
+			noDeadlineConn = noDeadlineConn || len(m.Do("PUBSUB", "CHANNELS", wakeChannel+"*").([]any)) == 0
 		}
-		return !deaf
+		return !noDeadlineConn
 	})
 	eventuallyClean(tb, masters, bound)
 }

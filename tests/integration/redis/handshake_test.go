@@ -32,12 +32,12 @@ func TestFirstLockReachesDistantNodesThatAreStillConnecting(t *testing.T) {
 func TestFirstCallAfterAPartitionWaitsForAHandshakeThatProgresses(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, _ layer) {
-		var healed atomic.Bool
+		var recovered atomic.Bool
 		nodes := withRTT(t, startEmbedded(t, 3), 45*time.Millisecond)
 		for _, o := range nodes {
 			dial := o.Dialer
 			o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				if !healed.Load() {
+				if !recovered.Load() {
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}
@@ -49,7 +49,7 @@ func TestFirstCallAfterAPartitionWaitsForAHandshakeThatProgresses(t *testing.T) 
 		for range 10 {
 			require.ErrorIs(t, acquireAndRelease(t.Context(), client, 0), redlock.ErrNoQuorum)
 		}
-		healed.Store(true)
+		recovered.Store(true)
 		require.NoError(t, acquireAndRelease(t.Context(), client, 0))
 		time.Sleep(time.Second) // let parallel dials finish
 	})

@@ -32,18 +32,18 @@ const silence = 600 * time.Millisecond
 // can be peeked at.
 type bare struct{ net.Conn }
 
-// A cabling is a kind of connection.
-type cabling struct {
+// A connKind is a kind of connection.
+type connKind struct {
 	name string
 	tls  bool
 	bare bool
 }
 
-var cablings = []cabling{{"socket", false, false}, {"wrapped", false, true}, {"TLS", true, false}, {"wrapped TLS", true, true}}
+var connKinds = []connKind{{"socket", false, false}, {"wrapped", false, true}, {"TLS", true, false}, {"wrapped TLS", true, true}}
 
 // connect returns three servers, a proxy for each, and options that connect through the proxies.
 // The proxies do not terminate TLS, so their faults also affect the TLS handshake.
-func (w cabling) connect(t *testing.T, l layer) ([]master, []*proxy.Proxy, []*redis.Options) {
+func (w connKind) connect(t *testing.T, l layer) ([]master, []*proxy.Proxy, []*redis.Options) {
 	const n = 3
 	t.Helper()
 	masters, proxies, opts := make([]master, n), make([]*proxy.Proxy, n), make([]*redis.Options, n)
@@ -74,7 +74,7 @@ func (l layer) startProxy(t *testing.T, server *redis.Options) (*proxy.Proxy, *r
 }
 
 // start starts a server that speaks TLS if the cabling does.
-func (w cabling) start(t *testing.T, l layer) (master, *redis.Options) {
+func (w connKind) start(t *testing.T, l layer) (master, *redis.Options) {
 	t.Helper()
 	if w.tls && !l.fake {
 		return onTLS(t)
@@ -91,7 +91,7 @@ func (w cabling) start(t *testing.T, l layer) (master, *redis.Options) {
 }
 
 // setDialer gives o a custom dialer that does the wrapping and the TLS itself.
-func (w cabling) setDialer(o *redis.Options) {
+func (w connKind) setDialer(o *redis.Options) {
 	dial, config := dialerOf(o), o.TLSConfig.Clone()
 	if w.tls {
 		config.ServerName = "127.0.0.1"
@@ -112,10 +112,10 @@ func (w cabling) setDialer(o *redis.Options) {
 	}
 }
 
-// onEachCabling runs the test with each kind of connection on each of the layers.
-func onEachCabling(t *testing.T, test func(*testing.T, layer, cabling), layers ...layer) {
+// onEachConnKind runs the test with each kind of connection on each of the layers.
+func onEachConnKind(t *testing.T, test func(*testing.T, layer, connKind), layers ...layer) {
 	for _, l := range layers {
-		for _, w := range cablings {
+		for _, w := range connKinds {
 			l.subtest(t, l.name+"/"+w.name, func(t *testing.T, l layer) { test(t, l, w) })
 		}
 	}
@@ -181,15 +181,15 @@ func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 // The network forgot the connections without a word. The job runs all the same.
 func TestConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 	t.Parallel()
-	onEachCabling(t, testForgottenConnections, fakeTime)
+	onEachConnKind(t, testForgottenConnections, fakeTime)
 }
 
 func TestSoakConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 	soak.Only(t)
-	onEachCabling(t, testForgottenConnections, realTime)
+	onEachConnKind(t, testForgottenConnections, realTime)
 }
 
-func testForgottenConnections(t *testing.T, l layer, w cabling) {
+func testForgottenConnections(t *testing.T, l layer, w connKind) {
 	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
@@ -219,7 +219,7 @@ func testForgottenConnections(t *testing.T, l layer, w cabling) {
 
 func TestAutomaticExtensionsSucceedWhenIdleConnectionsAreDropped(t *testing.T) {
 	t.Parallel()
-	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
+	onEachConnKind(t, func(t *testing.T, l layer, w connKind) {
 		masters, proxies, nodes := w.connect(t, l)
 		extended := make(chan redlock.ExtendedInfo, 1)
 		opts := l.quiet()
@@ -253,17 +253,17 @@ func TestAutomaticExtensionsSucceedWhenIdleConnectionsAreDropped(t *testing.T) {
 
 // One connection of three is silent: the two that are left make the quorum, and nobody
 // waits to find out about the third.
-func TestForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+func TestDroppedConnectionToAMinorityDelaysNoCall(t *testing.T) {
 	t.Parallel()
-	onEachCabling(t, testForgottenMinority, fakeTime)
+	onEachConnKind(t, testForgottenMinority, fakeTime)
 }
 
-func TestSoakForgottenConnectionOfAMinorityCostsNobodyTime(t *testing.T) {
+func TestSoakDroppedConnectionToAMinorityDelaysNoCall(t *testing.T) {
 	soak.Only(t)
-	onEachCabling(t, testForgottenMinority, realTime)
+	onEachConnKind(t, testForgottenMinority, realTime)
 }
 
-func testForgottenMinority(t *testing.T, l layer, w cabling) {
+func testForgottenMinority(t *testing.T, l layer, w connKind) {
 	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
@@ -277,7 +277,7 @@ func testForgottenMinority(t *testing.T, l layer, w cabling) {
 }
 
 // A PING costs a round trip, so there is none while traffic flows.
-func TestOnlyAConnectionThatWasSilentForLongIsAsked(t *testing.T) {
+func TestOnlyALongIdleConnectionIsPinged(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, l layer) {
 		var pings atomic.Int32
@@ -308,17 +308,17 @@ func TestOnlyAConnectionThatWasSilentForLongIsAsked(t *testing.T) {
 
 // All nodes are healthy; their servers closed what was idle, and connecting anew takes
 // several slow round trips.
-func TestServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+func TestCallsSucceedAfterDistantServersCloseIdleConnections(t *testing.T) {
 	t.Parallel()
-	onEachCabling(t, testDistantServersCloseConnections, fakeTime, functional)
+	onEachConnKind(t, testDistantServersCloseConnections, fakeTime, functional)
 }
 
-func TestSoakServersThatCloseIdleConnectionsAndAreFar(t *testing.T) {
+func TestSoakCallsSucceedAfterDistantServersCloseIdleConnections(t *testing.T) {
 	soak.Only(t)
-	onEachCabling(t, testDistantServersCloseConnections, realTime)
+	onEachConnKind(t, testDistantServersCloseConnections, realTime)
 }
 
-func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
+func testDistantServersCloseConnections(t *testing.T, l layer, w connKind) {
 	masters, proxies, opts := w.connect(t, l)
 	client := newClient(t, opts, l.quiet())
 	warm(t, client, "", masters...)
@@ -359,7 +359,7 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w cabling) {
 // A connection that was idle is used again, whatever it is made of.
 func TestIdleConnectionsAreKept(t *testing.T) {
 	t.Parallel()
-	onEachCabling(t, func(t *testing.T, l layer, w cabling) {
+	onEachConnKind(t, func(t *testing.T, l layer, w connKind) {
 		masters, proxies, opts := w.connect(t, l)
 		const short = 100 * time.Millisecond // three of them are a pause
 		client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(short)})
@@ -469,12 +469,12 @@ func testCloseDuringHandshake(t *testing.T, l layer) {
 	assert.Less(l.timing, time.Since(start), l.timeout(2*time.Second), "the handshake ends with the client")
 }
 
-// A deaf connection takes deadlines and does not keep them.
-type deaf struct{ net.Conn }
+// A noDeadlineConn connection takes deadlines and does not keep them.
+type noDeadlineConn struct{ net.Conn }
 
-func (deaf) SetDeadline(time.Time) error      { return nil }
-func (deaf) SetReadDeadline(time.Time) error  { return nil }
-func (deaf) SetWriteDeadline(time.Time) error { return nil }
+func (noDeadlineConn) SetDeadline(time.Time) error      { return nil }
+func (noDeadlineConn) SetReadDeadline(time.Time) error  { return nil }
+func (noDeadlineConn) SetWriteDeadline(time.Time) error { return nil }
 
 // A connection that ignores deadlines and falls silent does not stop its sender forever.
 func TestConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
@@ -488,12 +488,12 @@ func TestSoakConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
 }
 
 func testIgnoredDeadlines(t *testing.T, l layer) {
-	_, proxies, opts := cabling{}.connect(t, l)
+	_, proxies, opts := connKind{}.connect(t, l)
 	for _, o := range opts {
 		dial := dialerOf(o)
 		o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := dial(ctx, network, addr)
-			return deaf{c}, err
+			return noDeadlineConn{c}, err
 		}
 	}
 	client := newClient(t, opts, l.quiet())

@@ -99,7 +99,7 @@ func (c *lateClock) catchUp(first int) {
 
 // The time of an attempt and of its undo is over, both while the process was not
 // running. Whichever it hears of first, the key is looked for.
-func TestUndoWhoseTimeIsOverBeforeItsAttemptsIsNotForgotten(t *testing.T) {
+func TestRollbackDeletesTheKeyWhicheverOverdueTimerFiresFirst(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"in order", "in reverse"} {
 		fakeTime.subtest(t, name, func(t *testing.T, l layer) {

@@ -31,7 +31,7 @@ func TestAnExtensionGivesAKeyItsExpiryAgain(t *testing.T) {
 }
 
 // The mark of a lock that was released early, as the servers have it.
-func TestTheMarkIsLeftOnTheServersAndRunsOut(t *testing.T) {
+func TestMinHoldMarkerStaysOnTheServersUntilItExpires(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		opts := patient()

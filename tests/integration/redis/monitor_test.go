@@ -84,7 +84,7 @@ func replay(t require.TestingT, server string, record []process.Command, late bo
 	r := &replayed{
 		t:    struct{ require.TestingT }{t}, // hides Helper, which would dominate the run time
 		late: late, state: map[string]key{}, queues: map[string]map[string]place{},
-		releaseSent: map[string]bool{}, released: map[string]bool{}, undone: map[string]bool{},
+		releaseSent: map[string]bool{}, released: map[string]bool{}, removed: map[string]bool{},
 	}
 	for i, c := range record {
 		r.where = fmt.Sprintf("command %d of %v: %q", i, server, c.Args)
@@ -98,7 +98,7 @@ func replay(t require.TestingT, server string, record []process.Command, late bo
 	}
 	if late {
 		for token := range r.released {
-			require.True(t, r.undone[token], "%v: set again after its release, and left: %s", server, token)
+			require.True(t, r.removed[token], "%v: set again after its release, and left: %s", server, token)
 		}
 	}
 	return r.seen
@@ -116,7 +116,7 @@ type replayed struct {
 	queues      map[string]map[string]place // those that wait for a key, by value
 	releaseSent map[string]bool             // tokens whose release reached the server
 	released    map[string]bool             // tokens whose release has run
-	undone      map[string]bool             // tokens of which nothing was left after their last release
+	removed     map[string]bool             // tokens of which nothing was left after their last release
 	script      script                      // the one that runs, or ran last
 }
 
@@ -169,7 +169,7 @@ func (r *replayed) byClient(c process.Command) {
 	case "set":
 		require.Len(r.t, c.Args, 6, r.where)
 		require.Equal(r.t, []string{"nx", "px"}, lower(c.Args[3:5]), r.where)
-		r.comes(c.Args[2], r.releaseSent)
+		r.recordStored(c.Args[2], r.releaseSent)
 		r.sets++
 		r.state[c.Args[1]] = r.state[c.Args[1]].put(r.now, c.Args[2], r.ttl(c.Args[5]))
 	case "evalsha", "eval":
@@ -198,7 +198,7 @@ func (r *replayed) byClient(c process.Command) {
 func (r *replayed) inScript(c process.Command) {
 	s, verb := &r.script, strings.ToLower(c.Args[0])
 	if s.ends != "" {
-		r.goes(s.ends)
+		r.recordReleased(s.ends)
 		s.ends = ""
 	}
 	if verb == "pubsub" {
@@ -228,7 +228,7 @@ func (r *replayed) inScript(c process.Command) {
 		r.setInScript(c)
 	case "del":
 		require.Equal(r.t, "release", s.kind, r.where)
-		r.takes()
+		r.checkReplaceable()
 		r.deletes++
 		delete(r.state, s.key)
 	case "pexpire":
@@ -246,7 +246,7 @@ func (r *replayed) setInScript(c process.Command) {
 	s, value := &r.script, c.Args[2]
 	require.Len(r.t, c.Args, 5, r.where)
 	require.Equal(r.t, "px", strings.ToLower(c.Args[3]), r.where)
-	r.takes()
+	r.checkReplaceable()
 	want, ended := s.own, r.releaseSent
 	if value != want.value || s.kind == "release" {
 		require.Contains(r.t, r.queues[s.key], value, "it does not wait: %s", r.where)
@@ -254,7 +254,7 @@ func (r *replayed) setInScript(c process.Command) {
 		r.handovers++
 	}
 	require.Equal(r.t, want.ttl, c.Args[4], r.where)
-	r.comes(value, ended)
+	r.recordStored(value, ended)
 	r.sets++
 	s.mine[value] = true
 	r.state[s.key] = key{value: r.now.expiry(r.ttl(c.Args[4]))}
@@ -268,7 +268,7 @@ func (r *replayed) inQueue(verb string, args []string) {
 	case "zadd":
 		require.Equal(r.t, "queue", s.kind, r.where)
 		require.Equal(r.t, s.own.String(), args[1], r.where)
-		r.comes(s.own.value, r.releaseSent)
+		r.recordStored(s.own.value, r.releaseSent)
 		if r.queues[s.key] == nil {
 			r.queues[s.key] = map[string]place{}
 		}
@@ -297,32 +297,32 @@ func (r *replayed) ttl(ms string) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// takes checks that the script finds no key there, or one that it may replace.
-func (r *replayed) takes() {
+// checkReplaceable checks that the script finds no key there, or one that it may replace.
+func (r *replayed) checkReplaceable() {
 	found := r.state[r.script.key]
 	if found.mayBeFree(r.now) {
 		return
 	}
 	for value := range found.at(r.now) {
 		if r.script.mine[value] {
-			r.undone[value] = true
+			r.removed[value] = true
 			return
 		}
 	}
 	require.Fail(r.t, "the key is not the caller's", r.where)
 }
 
-// comes notes that a server may have a token from now on.
-func (r *replayed) comes(value string, ended map[string]bool) {
+// recordStored notes that a server may have a token from now on.
+func (r *replayed) recordStored(value string, ended map[string]bool) {
 	r.isCurrent(value, ended)
-	r.undone[value] = false
+	r.removed[value] = false
 }
 
 // beginRelease records that the current script releases a token, if the script runs.
 func (r *replayed) beginRelease(value string) { r.releaseSent[value], r.script.ends = true, value }
 
-// goes notes the release of a token.
-func (r *replayed) goes(value string) { r.released[value], r.undone[value] = true, true }
+// recordReleased notes the release of a token.
+func (r *replayed) recordReleased(value string) { r.released[value], r.removed[value] = true, true }
 
 // isCurrent checks that a token is not among the ended tokens.
 func (r *replayed) isCurrent(value string, ended map[string]bool) {

@@ -25,12 +25,12 @@ func addrs(masters []master) []string {
 // Masters are killed and come back with their data while two processes compete.
 // The contenders themselves find out if both are ever inside. While a minority is
 // gone they go on; while a majority is gone they may have to wait.
-func TestTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
+func TestTwoProcessesNeverHoldTheLockTogetherWhileMastersDie(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testTwoProcesses, functional)
 }
 
-func TestSoakTwoProcessesAreNeverInsideTogetherWhileMastersDie(t *testing.T) {
+func TestSoakTwoProcessesNeverHoldTheLockTogetherWhileMastersDie(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testTwoProcesses, realTime)
 }
@@ -89,12 +89,12 @@ func discard(p *program) {
 	}
 }
 
-func TestNextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+func TestWaiterGetsTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testKilledHolder, functional)
 }
 
-func TestSoakNextOneHasTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
+func TestSoakWaiterGetsTheLockOfAKilledHolderWithinItsTTL(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testKilledHolder, realTime)
 }

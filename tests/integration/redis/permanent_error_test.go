@@ -83,8 +83,8 @@ func readCommand(r *bufio.Reader) (args []string, err error) {
 	return args, err
 }
 
-// A telling is what nodes tell a client that wants the lock "job".
-type telling struct {
+// An errorCase is what nodes tell a client that wants the lock "job".
+type errorCase struct {
 	name string
 	node func(t *testing.T) *redis.Options // one more node that says so
 	says string                            // in the error
@@ -138,11 +138,11 @@ func onSecurePort(change func(o *redis.Options)) func(t *testing.T) *redis.Optio
 	return with(func(t *testing.T) *redis.Options { _, o := onTLS(t); return o }, change)
 }
 
-func tellings() []telling {
+func errorCases() []errorCase {
 	acl := func(rule string) func(m master) {
 		return func(m master) { m.Do("ACL", "SETUSER", "default", rule) }
 	}
-	return []telling{
+	return []errorCase{
 		{"no right to SET", started(acl("-set")), "NOPERM", true},
 		{"no right to the key", started(func(m master) { m.Do("ACL", "SETUSER", "default", "resetkeys", "~theirs:*") }), "NOPERM", true},
 		{"no SET", started(nil, "--rename-command", "SET", ""), "unknown command", true},
@@ -193,18 +193,18 @@ func tellings() []telling {
 	}
 }
 
-func TestOnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestOnlyPermanentErrorsEndTheWait(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testErrorsThatEndTheWait, functional)
 }
 
-func TestSoakOnlyWhatWaitingCannotCureEndsTheWait(t *testing.T) {
+func TestSoakOnlyPermanentErrorsEndTheWait(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testErrorsThatEndTheWait, realTime)
 }
 
 func testErrorsThatEndTheWait(t *testing.T, l layer) {
-	for _, c := range tellings() {
+	for _, c := range errorCases() {
 		l.subtest(t, c.name, func(t *testing.T, l layer) {
 			opts := l.quick()
 			opts.ConnectTimeout = l.timeout(3 * time.Second) // includes the probes for TLS
@@ -296,7 +296,7 @@ func TestARotatedPasswordIsAskedForAgain(t *testing.T) {
 func TestAConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
 	t.Parallel()
 	var out atomic.Bool
-	var asked, logins atomic.Int32
+	var providerCalls, logins atomic.Int32
 	nodes := make([]*redis.Options, 3)
 	for i := range nodes {
 		nodes[i] = saying(t, func(command string) string {
@@ -310,17 +310,17 @@ func TestAConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
 			}
 			return ""
 		})
-		nodes[i].CredentialsProvider = func() (string, string) { asked.Add(1); return "", "sesame" }
+		nodes[i].CredentialsProvider = func() (string, string) { providerCalls.Add(1); return "", "sesame" }
 	}
 	client := newClient(t, nodes, patient())
 	_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 	require.NoError(t, err)
 	eventually(t, bound, "all are connected", func() bool { return logins.Load() >= 3 })
-	before := asked.Load()
+	before := providerCalls.Load()
 	out.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), bound)
 	defer cancel()
 	_, err = client.Acquire(ctx, "other", time.Minute)
 	require.NoError(t, err)
-	assert.Greater(t, asked.Load(), before, "the provider is asked again")
+	assert.Greater(t, providerCalls.Load(), before, "the provider is asked again")
 }

@@ -27,7 +27,7 @@ import (
 // What the go-redis node does with requests, without a client above it.
 
 // An asked is a request and what has come of it.
-type asked struct {
+type sentRequest struct {
 	*node.Request
 	sent      time.Time
 	withdrawn atomic.Bool // by Withdraw, which said so
@@ -38,16 +38,16 @@ type asked struct {
 	took   time.Duration
 }
 
-func newAsked(op node.Op, key string, timeout time.Duration) *asked {
+func newRequest(op node.Op, key string, timeout time.Duration) *sentRequest {
 	c := &node.Command{Op: op, Key: key, Value: stranger}
 	if op != node.OpRelease {
 		c.TTL = time.Hour
 	}
-	return askedTo(c, timeout)
+	return requestFor(c, timeout)
 }
 
-func askedTo(c *node.Command, timeout time.Duration) *asked {
-	a := &asked{answered: make(chan struct{})}
+func requestFor(c *node.Command, timeout time.Duration) *sentRequest {
+	a := &sentRequest{answered: make(chan struct{})}
 	a.Request = node.NewRequest(c, timeout, func(answer node.Answer) {
 		if a.answers.Add(1) == 1 {
 			a.answer, a.took = answer, time.Since(a.sent)
@@ -57,14 +57,14 @@ func askedTo(c *node.Command, timeout time.Duration) *asked {
 	return a
 }
 
-func (a *asked) send(n node.Node) *asked {
+func (a *sentRequest) send(n node.Node) *sentRequest {
 	a.sent = time.Now()
 	n.Send(a.Request)
 	return a
 }
 
 // wait waits for the answer.
-func (a *asked) wait(t *testing.T) node.Answer {
+func (a *sentRequest) wait(t *testing.T) node.Answer {
 	t.Helper()
 	select {
 	case <-a.answered:
@@ -88,12 +88,12 @@ func redisNode(t *testing.T, o *redis.Options) node.Node {
 // Whatever happens to the server, the connection and the node, every request has
 // one answer, in time, and one that is true: what was not sent has no effect, and
 // what was done is there.
-func TestEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
+func TestEveryRequestGetsOneCorrectAnswerDespiteFaults(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testOneTrueAnswer, functional)
 }
 
-func TestSoakEveryRequestHasOneTrueAnswerWhateverHappens(t *testing.T) {
+func TestSoakEveryRequestGetsOneCorrectAnswerDespiteFaults(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testOneTrueAnswer, realTime)
 }
@@ -103,7 +103,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 	m := startServers(t, 1, process.Config{AppendOnly: true})[0]
 	server := redisNode(t, m.Options())
 	var mu sync.Mutex
-	var all []*asked // guarded by mu
+	var all []*sentRequest // guarded by mu
 	over := make(chan struct{})
 	var sending sync.WaitGroup
 	for range senders {
@@ -115,7 +115,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 				default:
 				}
 				mu.Lock()
-				a := newAsked(node.OpAcquire, fmt.Sprint("key ", len(all)), timeout)
+				a := newRequest(node.OpAcquire, fmt.Sprint("key ", len(all)), timeout)
 				all = append(all, a)
 				mu.Unlock()
 				a.send(server)
@@ -150,15 +150,15 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 			continue
 		}
 		eventually(t, bound, "the node does what it is asked to", func() bool {
-			vote := newAsked(node.OpAcquire, fmt.Sprint("after fault ", fault), l.timeout(timeout)).send(server).wait(t).Vote
+			vote := newRequest(node.OpAcquire, fmt.Sprint("after fault ", fault), l.timeout(timeout)).send(server).wait(t).Vote
 			return vote == node.VoteYes || vote == node.VoteForeign // an earlier one may have arrived
 		})
 	}
 	close(over)
 	sending.Wait()
-	rest := make([]*asked, 1000) // some of these wait when the node closes
+	rest := make([]*sentRequest, 1000) // some of these wait when the node closes
 	for i := range rest {
-		rest[i] = newAsked(node.OpAcquire, fmt.Sprint("rest ", i), timeout).send(server)
+		rest[i] = newRequest(node.OpAcquire, fmt.Sprint("rest ", i), timeout).send(server)
 	}
 	require.NoError(t, server.Close())
 	closed := time.Now()
@@ -166,7 +166,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 		a.wait(t)
 	}
 	assert.Less(l.timing, time.Since(closed), l.limit(timeout))
-	after := newAsked(node.OpRelease, "after", timeout).send(server)
+	after := newRequest(node.OpRelease, "after", timeout).send(server)
 	require.Equal(t, node.VoteNotSent, after.wait(t).Vote)
 	require.ErrorIs(t, after.answer.Err, redlock.ErrClosed)
 
@@ -215,12 +215,12 @@ func TestRequestsArriveInOrderAndWithdrawnOnesNever(t *testing.T) {
 	m := startServers(t, 1, process.Config{})[0]
 	record := monitor(t, []master{m})[0]
 	server := redisNode(t, m.Options())
-	sent := make([][]*asked, keys)
+	sent := make([][]*sentRequest, keys)
 	var sending sync.WaitGroup
 	for k := range sent {
 		sending.Go(func() {
 			for i := range requests / keys {
-				a := newAsked(node.OpAcquire, fmt.Sprint("key ", k), bound)
+				a := newRequest(node.OpAcquire, fmt.Sprint("key ", k), bound)
 				a.Value = fmt.Sprint(i)
 				sent[k] = append(sent[k], a)
 				a.send(server)
@@ -309,11 +309,11 @@ func (c *closeNotifier) Close() error {
 
 // pipelined sends one SET per timeout and checks that the server executes each SET while
 // all are unanswered. It needs fake time and held replies.
-func pipelined(t *testing.T, m master, server node.Node, timeouts ...time.Duration) []*asked {
+func pipelined(t *testing.T, m master, server node.Node, timeouts ...time.Duration) []*sentRequest {
 	t.Helper()
-	var calls []*asked
+	var calls []*sentRequest
 	for i, timeout := range timeouts {
-		a := newAsked(node.OpAcquire, fmt.Sprint("call ", i), timeout).send(server)
+		a := newRequest(node.OpAcquire, fmt.Sprint("call ", i), timeout).send(server)
 		time.Sleep(10 * time.Millisecond)
 		require.NotEmpty(t, get(m, a.Key))
 		require.Zero(t, a.answers.Load())
@@ -323,7 +323,7 @@ func pipelined(t *testing.T, m master, server node.Node, timeouts ...time.Durati
 }
 
 // assertTimesOut checks that a request was written and timed out after exactly took.
-func assertTimesOut(t *testing.T, a *asked, took time.Duration) {
+func assertTimesOut(t *testing.T, a *sentRequest, took time.Duration) {
 	t.Helper()
 	assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)
 	assert.ErrorIs(t, a.answer.Err, node.ErrTimeout)
@@ -360,7 +360,7 @@ func TestTimeoutKeepsTheConnectionAndLateRepliesAnswerNoOtherCall(t *testing.T) 
 		for _, a := range calls {
 			assertTimesOut(t, a, nodeTimeout)
 		}
-		next := newAsked(node.OpAcquire, calls[0].Key, bound).send(server)
+		next := newRequest(node.OpAcquire, calls[0].Key, bound).send(server)
 		time.Sleep(time.Until(calls[0].sent.Add(nodeTimeout + maxSilence - time.Millisecond)))
 		deliver()
 		assert.Equal(t, node.VoteForeign, next.wait(t).Vote, "the late replies are all OK")
@@ -388,7 +388,7 @@ func TestConnectionThatStaysSilentAfterATimeoutIsReplaced(t *testing.T) {
 		assert.Equal(t, int32(1), server.closed.Load())
 		deliver()
 		for _, a := range calls {
-			assert.Equal(t, node.VoteForeign, newAsked(node.OpAcquire, a.Key, bound).send(server).wait(t).Vote)
+			assert.Equal(t, node.VoteForeign, newRequest(node.OpAcquire, a.Key, bound).send(server).wait(t).Vote)
 			assert.Equal(t, int32(1), a.answers.Load())
 		}
 		assert.Equal(t, int32(1), server.closed.Load())
@@ -404,10 +404,10 @@ func TestNoScriptRetryGetsAFreshTimeout(t *testing.T) {
 			m := l.start(t, 1)[0]
 			server := newProxiedNode(t, m)
 			server.proxy.Add(proxy.Fault{Kind: proxy.Latency, Min: rtt / 2})
-			sendAfterFlush := func(key string) *asked {
-				require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, key, bound).send(server).wait(t).Vote)
+			sendAfterFlush := func(key string) *sentRequest {
+				require.Equal(t, node.VoteYes, newRequest(node.OpAcquire, key, bound).send(server).wait(t).Vote)
 				m.Do("SCRIPT", "FLUSH")
-				return newAsked(op, key, timeout).send(server)
+				return newRequest(op, key, timeout).send(server)
 			}
 			answered := sendAfterFlush("answered")
 			assert.Equal(t, node.VoteYes, answered.wait(t).Vote)
@@ -430,15 +430,15 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 	server := newProxiedNode(t, m)
 	names := []string{"one", "two", "three"}
 	for _, name := range names {
-		require.Equal(t, node.VoteYes, newAsked(node.OpAcquire, name, bound).send(server).wait(t).Vote)
+		require.Equal(t, node.VoteYes, newRequest(node.OpAcquire, name, bound).send(server).wait(t).Vote)
 	}
 	m.Do("SCRIPT", "FLUSH")
 	deliver := server.holdReplies()
-	var releases []*asked
+	var releases []*sentRequest
 	for _, name := range names {
-		releases = append(releases, newAsked(node.OpRelease, name, bound).send(server))
+		releases = append(releases, newRequest(node.OpRelease, name, bound).send(server))
 	}
-	newAsked(node.OpAcquire, "last", bound).send(server)
+	newRequest(node.OpAcquire, "last", bound).send(server)
 	eventually(t, bound, "the server has executed the pipeline", func() bool { return get(m, "last") != "" })
 	for _, name := range names {
 		require.NotEmpty(t, get(m, name), "the release failed with NOSCRIPT")
@@ -450,7 +450,7 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 }
 
 // Each request has a time of its own, whatever the one before it has.
-func TestRequestThatCannotBeginIsAnsweredWhenItsOwnTimeIsOver(t *testing.T) {
+func TestUnsentRequestFailsAtItsOwnTimeout(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, l layer) {
 		o := dialing(t, func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -460,8 +460,8 @@ func TestRequestThatCannotBeginIsAnsweredWhenItsOwnTimeIsOver(t *testing.T) {
 		server, err := redlock.RedisNode(o, &redlock.Options{ConnectTimeout: time.Minute})
 		require.NoError(t, err)
 		defer server.Close()
-		patient := newAsked(node.OpAcquire, "patient", time.Minute).send(server)
-		hurried := newAsked(node.OpAcquire, "hurried", 100*time.Millisecond).send(server)
+		patient := newRequest(node.OpAcquire, "patient", time.Minute).send(server)
+		hurried := newRequest(node.OpAcquire, "hurried", 100*time.Millisecond).send(server)
 		assert.Equal(t, node.VoteNotSent, hurried.wait(t).Vote)
 		assert.ErrorIs(t, hurried.answer.Err, node.ErrTimeout)
 		assert.Equal(t, hurried.Timeout, hurried.took)

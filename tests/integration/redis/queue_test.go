@@ -29,15 +29,15 @@ func tokenOf(i int) string { return fmt.Sprintf("%040d/waiter:1", i) }
 const lineTTL = time.Minute
 
 // queue asks for "job" as a client that waits its turn.
-func queue(n node.Node, i int) *asked {
-	return askedTo(&node.Command{
+func queue(n node.Node, i int) *sentRequest {
+	return requestFor(&node.Command{
 		Op: node.OpQueue, Key: "job", Value: tokenOf(i), TTL: lineTTL, Wait: node.MaxWait,
 	}, bound).send(n)
 }
 
 // pass gives "job" back for the next, also if the client only waits for it.
-func pass(n node.Node, i int) *asked {
-	return askedTo(&node.Command{
+func pass(n node.Node, i int) *sentRequest {
+	return requestFor(&node.Command{
 		Op: node.OpRelease, Key: "job", Value: tokenOf(i), TTL: lineTTL, Pass: true,
 	}, bound).send(n)
 }
@@ -45,7 +45,7 @@ func pass(n node.Node, i int) *asked {
 // take acquires "job", which is free.
 func take(t *testing.T, n node.Node) {
 	t.Helper()
-	a := askedTo(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n).wait(t)
+	a := requestFor(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n).wait(t)
 	require.Equal(t, node.Answer{Vote: node.VoteYes}, a)
 }
 
@@ -69,7 +69,7 @@ func waits(t *testing.T, m master, want ...int) {
 }
 
 // yes checks that it is the client's turn now.
-func yes(t *testing.T, a *asked) {
+func yes(t *testing.T, a *sentRequest) {
 	t.Helper()
 	answer := a.wait(t)
 	require.Equal(t, node.VoteYes, answer.Vote, "%v", answer.Err)
@@ -89,7 +89,7 @@ func open(t *testing.T, m master) node.Node {
 	return nodeFor(t, m.Options())
 }
 
-func TestAKeyGoesFromOneToTheNextInOrder(t *testing.T) {
+func TestKeyIsPassedToWaitersInQueueOrder(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		a, b := open(t, m), open(t, m)
@@ -100,14 +100,14 @@ func TestAKeyGoesFromOneToTheNextInOrder(t *testing.T) {
 		waits(t, m, 1, 2)
 		third := queue(a, 3)
 		waits(t, m, 1, 2, 3)
-		urgent := askedTo(&node.Command{
+		urgent := requestFor(&node.Command{
 			Op: node.OpQueue, Key: "job", Value: tokenOf(4), TTL: lineTTL, Wait: node.MaxWait, First: true,
 		}, bound).send(b)
 		waits(t, m, 4, 1, 2, 3)
 
 		for _, next := range []struct {
 			releases int
-			waits    *asked
+			waits    *sentRequest
 		}{{0, urgent}, {4, first}, {1, second}, {2, third}} {
 			yes(t, pass(a, next.releases))
 			yes(t, next.waits)
@@ -132,7 +132,7 @@ func TestAShortMarkerMakesTheFirstWaiterPoll(t *testing.T) {
 		require.NoError(t, err)
 		m.Do("ZADD", "job"+node.QueueSuffix, 1, "channel 1000 "+tokenOf(1), 2, "channel 1000 "+tokenOf(2))
 
-		yes(t, askedTo(&node.Command{Op: node.OpMark, Key: "job", Value: tokenOf(0), TTL: node.MaxWait - time.Millisecond}, bound).send(n))
+		yes(t, requestFor(&node.Command{Op: node.OpMark, Key: "job", Value: tokenOf(0), TTL: node.MaxWait - time.Millisecond}, bound).send(n))
 		message, err := messages.ReceiveTimeout(t.Context(), bound)
 		require.NoError(t, err)
 		assert.Equal(t, &redis.Message{Channel: "channel", Payload: "poll " + tokenOf(1)}, message)
@@ -140,13 +140,13 @@ func TestAShortMarkerMakesTheFirstWaiterPoll(t *testing.T) {
 	})
 }
 
-func TestAnAbsentKeyGoesToTheFirstWhoeverAsks(t *testing.T) {
+func TestAnyRequestPassesAnAbsentKeyToTheFirstWaiter(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		n := open(t, m)
-		for i, ask := range []func() *asked{
-			func() *asked { return queue(n, 9) },
-			func() *asked { return pass(n, 9) },
+		for i, ask := range []func() *sentRequest{
+			func() *sentRequest { return queue(n, 9) },
+			func() *sentRequest { return pass(n, 9) },
 		} {
 			set(m, "job", stranger, time.Minute)
 			next := queue(n, i)
@@ -162,7 +162,7 @@ func TestAnAbsentKeyGoesToTheFirstWhoeverAsks(t *testing.T) {
 	})
 }
 
-func TestAClientThatIsGoneIsPassedOver(t *testing.T) {
+func TestDisconnectedWaiterIsSkipped(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		a, b, c := open(t, m), open(t, m), open(t, m)
@@ -199,7 +199,7 @@ func limited(t *testing.T, m master) node.Node {
 	return nodeFor(t, o)
 }
 
-func TestAReleaseThatMayTellNobodyLeavesTheQueue(t *testing.T) {
+func TestReleaseWithoutQueuePermissionsDoesNotLoseTheWaiter(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	for _, right := range []string{"-publish", "-zrange", "-zrem"} {
@@ -219,7 +219,7 @@ func TestAReleaseThatMayTellNobodyLeavesTheQueue(t *testing.T) {
 	}
 }
 
-func TestAServerThatCannotTellAnswersUnsupported(t *testing.T) {
+func TestQueueIsUnsupportedIfTheServerRefusesItsCommands(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	for right, reason := range map[string]string{
@@ -256,7 +256,7 @@ func TestAServerThatCannotTellAnswersUnsupported(t *testing.T) {
 
 // What a client gives up is gone when its release is answered, in whatever state the request
 // was, and no other is kept waiting.
-func TestWhatIsWithdrawnLeavesNothing(t *testing.T) {
+func TestWithdrawnQueueRequestLeavesNoKeyOrEntry(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		holder, other := open(t, m), open(t, m)
@@ -274,7 +274,7 @@ func TestWhatIsWithdrawnLeavesNothing(t *testing.T) {
 			if round%4 > 1 {
 				waits(t, m, 1, 2)
 			}
-			released := make(chan *asked)
+			released := make(chan *sentRequest)
 			go func() {
 				if round%4 == 3 { // its turn comes in that moment
 					released <- pass(holder, 0)
@@ -303,13 +303,13 @@ func TestWhatIsWithdrawnLeavesNothing(t *testing.T) {
 	})
 }
 
-func TestALostSubscriptionAnswersAllThatWait(t *testing.T) {
+func TestLostSubscriptionAnswersAllWaiters(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	m := startServers(t, 1, process.Config{})[0]
 	n := open(t, m)
 	take(t, n)
-	waiting := []*asked{queue(n, 1)}
+	waiting := []*sentRequest{queue(n, 1)}
 	waits(t, m, 1)
 	waiting = append(waiting, queue(n, 2))
 	waits(t, m, 1, 2)
@@ -326,7 +326,7 @@ func TestALostSubscriptionAnswersAllThatWait(t *testing.T) {
 	yes(t, again)
 }
 
-func TestAServerWithoutMemoryTellsNobody(t *testing.T) {
+func TestReleaseAtMaxmemoryNotifiesNoWaiter(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	m := startServers(t, 1, process.Config{})[0]
@@ -336,7 +336,7 @@ func TestAServerWithoutMemoryTellsNobody(t *testing.T) {
 	waits(t, m, 1)
 	m.Do("CONFIG", "SET", "maxmemory", 1)
 	holder := &node.Command{Op: node.OpRelease, Key: "job", Value: tokenOf(0), Pass: true}
-	yes(t, askedTo(holder, bound).send(n))
+	yes(t, requestFor(holder, bound).send(n))
 	require.Empty(t, get(m, "job"))
 	require.Zero(t, next.answers.Load())
 	m.Do("CONFIG", "SET", "maxmemory", 0)
@@ -345,12 +345,12 @@ func TestAServerWithoutMemoryTellsNobody(t *testing.T) {
 }
 
 // A message that the client missed is made good by asking again, with a whole TTL.
-func TestAskingAgainFindsTheKey(t *testing.T) {
+func TestPollFindsAMissedGrant(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		n := open(t, m)
 		take(t, n)
-		impatient := askedTo(&node.Command{Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL}, bound).send(n)
+		impatient := requestFor(&node.Command{Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL}, bound).send(n)
 		require.Equal(t, node.Answer{Vote: node.VoteQueued, Value: tokenOf(0), Position: 1}, impatient.wait(t))
 		yes(t, pass(n, 0))
 		m.Do("PEXPIRE", "job", 20_000)
@@ -365,7 +365,7 @@ func TestSwapReplacesItsOldValueAlone(t *testing.T) {
 		n := open(t, m)
 		for _, fences := range []string{"", "fences"} {
 			swap := func(to int) node.Answer {
-				return askedTo(&node.Command{
+				return requestFor(&node.Command{
 					Op: node.OpSwap, Key: "job", Value: tokenOf(to), Old: tokenOf(to - 1), TTL: lineTTL,
 					Fences: fences, Stripe: 7, Fence: 1,
 				}, bound).send(n).wait(t)
@@ -437,7 +437,7 @@ func inLine(t *testing.T, test func(t *testing.T, w *tap, n node.Node)) {
 	})
 }
 
-func TestATurnThatIsToldBeforeTheReplyCounts(t *testing.T) {
+func TestGrantThatArrivesBeforeTheReplyCounts(t *testing.T) {
 	inLine(t, func(t *testing.T, w *tap, n node.Node) {
 		take(t, n)
 		queue(n, 1) // makes the subscription
@@ -478,7 +478,7 @@ func TestTheSubscriptionEndsWhenNobodyWaits(t *testing.T) {
 			require.Equal(t, int32(2), w.open.Load())
 			time.Sleep(10 * time.Second)
 			require.Equal(t, int32(1), w.open.Load())
-			yes(t, askedTo(&node.Command{Op: node.OpExtend, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n))
+			yes(t, requestFor(&node.Command{Op: node.OpExtend, Key: "job", Value: tokenOf(0), TTL: lineTTL}, bound).send(n))
 		}
 		require.Equal(t, int32(3), w.made.Load())
 	})
@@ -498,14 +498,14 @@ func TestASilentSubscriptionIsGivenUp(t *testing.T) {
 	})
 }
 
-func TestClosingAnswersThoseThatWait(t *testing.T) {
+func TestCloseAnswersAllWaiters(t *testing.T) {
 	inLine(t, func(t *testing.T, _ *tap, n node.Node) { // fails if a goroutine is left
 		take(t, n)
 		a := queue(n, 1)
 		synctest.Wait()
 		b := queue(n, 2)
 		require.NoError(t, n.Close())
-		for _, a := range []*asked{a, b, queue(n, 3)} {
+		for _, a := range []*sentRequest{a, b, queue(n, 3)} {
 			assert.ErrorIs(t, a.wait(t).Err, node.ErrClosed)
 			assert.Zero(t, a.took)
 		}
@@ -516,7 +516,7 @@ func TestClosingAnswersThoseThatWait(t *testing.T) {
 // must not forget the queue meanwhile.
 func TestAWaiterKeepsItsPlaceWhileItAsksAgain(t *testing.T) {
 	inLine(t, func(t *testing.T, w *tap, n node.Node) {
-		yes(t, askedTo(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: time.Hour}, bound).send(n))
+		yes(t, requestFor(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: time.Hour}, bound).send(n))
 		for range 12 { // two minutes
 			a := queue(n, 1)
 			<-a.answered
@@ -528,7 +528,7 @@ func TestAWaiterKeepsItsPlaceWhileItAsksAgain(t *testing.T) {
 }
 
 // A machine may die with many that wait on it.
-func TestAllWhoAreGoneArePassedOverAtOnce(t *testing.T) {
+func TestOneReleaseSkipsManyDisconnectedWaiters(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
 		a, b, c := open(t, m), open(t, m), open(t, m)
@@ -551,13 +551,13 @@ func TestAllWhoAreGoneArePassedOverAtOnce(t *testing.T) {
 }
 
 // The time that it takes to subscribe is not taken from the time that a server has to answer.
-func TestARequestThatWaitedForTheSubscriptionHasItsWholeTime(t *testing.T) {
+func TestRequestThatWaitedForTheSubscriptionGetsAFullTimeout(t *testing.T) {
 	inLine(t, func(t *testing.T, w *tap, n node.Node) {
 		take(t, n)
 		held := make(chan struct{})
 		w.holds = 2
 		w.held.Store(&held)
-		next := askedTo(&node.Command{
+		next := requestFor(&node.Command{
 			Op: node.OpQueue, Key: "job", Value: tokenOf(1), TTL: lineTTL, Wait: node.MaxWait,
 		}, 50*time.Millisecond).send(n)
 		time.Sleep(300 * time.Millisecond)

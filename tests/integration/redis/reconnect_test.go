@@ -77,9 +77,9 @@ func timeOutIdle(t *testing.T, masters []master) {
 	wg.Wait()
 }
 
-// flawless makes a failed attempt, a second try, a silent node and an orphan
+// strictTrace makes a failed attempt, a second try, a silent node and an orphan
 // failures of the test.
-func flawless(t *testing.T) *redlock.Trace {
+func strictTrace(t *testing.T) *redlock.Trace {
 	return &redlock.Trace{
 		Attempt: func(_ context.Context, i redlock.AttemptInfo) {
 			assert.NoError(t, i.Err, i.Name)
@@ -148,7 +148,7 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 			t.Parallel()
 			masters := startServers(t, 5, process.Config{AppendOnly: what == "restarted"})
 			opts := patient()
-			opts.Trace = flawless(t)
+			opts.Trace = strictTrace(t)
 			var unanswered atomic.Int64
 			opts.Trace.Answered = func(redlock.AnsweredInfo) { unanswered.Add(-1) }
 			client := newClient(t, named(masters), opts)
@@ -173,12 +173,12 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 }
 
 // A server that has no room accepts a connection, says so, and closes it.
-func TestServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing.T) {
+func TestServerAtMaxclientsIsOneFailedVoteUntilASlotIsFree(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testMaxClients, functional)
 }
 
-func TestSoakServerWithoutRoomForConnectionsIsOneFailedVoteUntilItHasSome(t *testing.T) {
+func TestSoakServerAtMaxclientsIsOneFailedVoteUntilASlotIsFree(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testMaxClients, realTime)
 }

@@ -39,7 +39,7 @@ func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 				nodes = nodes[:3]
 			}
 			for _, n := range nodes {
-				newAsked(node.OpAcquire, "job", time.Minute).send(n)
+				newRequest(node.OpAcquire, "job", time.Minute).send(n)
 			}
 			time.Sleep(time.Millisecond)
 			synctest.Wait()
@@ -75,7 +75,7 @@ func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
 		})
 		askFor := func(d time.Duration) {
 			for begin := time.Now(); time.Since(begin) < d; time.Sleep(time.Millisecond) {
-				newAsked(node.OpAcquire, "job", time.Minute).send(n)
+				newRequest(node.OpAcquire, "job", time.Minute).send(n)
 				synctest.Wait()
 			}
 		}
@@ -116,11 +116,11 @@ func TestDialsAfterASharedStallAreSpread(t *testing.T) {
 		}
 		all := func(vote node.Vote) {
 			t.Helper()
-			asked := make([]*asked, clients)
+			pending := make([]*sentRequest, clients)
 			for i, n := range nodes {
-				asked[i] = newAsked(node.OpAcquire, "job", 100*time.Millisecond).send(n)
+				pending[i] = newRequest(node.OpAcquire, "job", 100*time.Millisecond).send(n)
 			}
-			for _, a := range asked {
+			for _, a := range pending {
 				require.Equal(t, vote, a.wait(t).Vote)
 			}
 		}
@@ -159,7 +159,7 @@ func bubbleNode(t *testing.T, dial func(ctx context.Context, network, addr strin
 }
 
 // An attempt to connect that takes long is followed by another one, and may succeed after that.
-func TestOfTwoAttemptsThatSucceedOneConnectionIsKept(t *testing.T) {
+func TestOnlyOneOfTwoSuccessfulDialsIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dials, open atomic.Int32
 		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
@@ -184,7 +184,7 @@ func TestOfTwoAttemptsThatSucceedOneConnectionIsKept(t *testing.T) {
 
 // Where nothing can be peeked at, a short read shows that this end of a connection is open. That is
 // no word of the server.
-func TestAServerThatIsNotAskedAnythingMustAnswerAPingOnceInAWhile(t *testing.T) {
+func TestConnectPingsAnIdleServerPeriodically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var pings atomic.Int32
 		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
@@ -207,7 +207,7 @@ func TestAServerThatIsNotAskedAnythingMustAnswerAPingOnceInAWhile(t *testing.T) 
 
 // The release of an attempt that was cancelled waits for the answer to its SET. It has its whole time
 // from then on.
-func TestAReleaseThatWaitedForItsPredecessorHasItsWholeTime(t *testing.T) {
+func TestRollbackThatWaitedForItsSetGetsAFullTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var late atomic.Bool
 		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
@@ -223,7 +223,7 @@ func TestAReleaseThatWaitedForItsPredecessorHasItsWholeTime(t *testing.T) {
 			})
 			return client, nil
 		})
-		client, err := redlock.NewFrom([]node.Node{n}, &redlock.Options{Trace: flawless(t)})
+		client, err := redlock.NewFrom([]node.Node{n}, &redlock.Options{Trace: strictTrace(t)})
 		require.NoError(t, err)
 		defer client.Close()
 		require.NoError(t, client.Connect(t.Context()))

@@ -153,18 +153,18 @@ func handOverOn(t *testing.T, n node.Node, m master, prefix string) {
 		tries++
 		key = fmt.Sprint(prefix, tries)
 		// The short timeout only paces the polling of a hung master.
-		a := askedTo(&node.Command{Op: node.OpAcquire, Key: key, Value: tokenOf(0), TTL: failoverTTL}, 200*time.Millisecond).send(n).wait(t)
+		a := requestFor(&node.Command{Op: node.OpAcquire, Key: key, Value: tokenOf(0), TTL: failoverTTL}, 200*time.Millisecond).send(n).wait(t)
 		return a.Vote == node.VoteYes && db.Get(t.Context(), key).Val() == tokenOf(0)
 	})
 
-	var waiter *asked
+	var waiter *sentRequest
 	eventually(t, bound, "a waiter is queued and subscribed", func() bool {
 		if waiter == nil || waiter.IsAnswered() {
-			waiter = askedTo(&node.Command{Op: node.OpQueue, Key: key, Value: tokenOf(1), TTL: failoverTTL, Wait: node.MaxWait}, bound).send(n)
+			waiter = requestFor(&node.Command{Op: node.OpQueue, Key: key, Value: tokenOf(1), TTL: failoverTTL, Wait: node.MaxWait}, bound).send(n)
 		}
 		return db.ZCard(t.Context(), key+node.QueueSuffix).Val() == 1 && len(db.PubSubChannels(t.Context(), wakeChannel+"*").Val()) == 1
 	})
-	a := askedTo(&node.Command{Op: node.OpRelease, Key: key, Value: tokenOf(0), TTL: failoverTTL, Pass: true}, bound).send(n).wait(t)
+	a := requestFor(&node.Command{Op: node.OpRelease, Key: key, Value: tokenOf(0), TTL: failoverTTL, Pass: true}, bound).send(n).wait(t)
 	require.True(t, a.Passed, "%+v", a)
 	require.Equal(t, node.VoteYes, waiter.wait(t).Vote)
 	require.Regexp(t, `db=3 sub=0 .* user=locker`, m.Do("CLIENT", "LIST"))

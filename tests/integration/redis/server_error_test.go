@@ -169,7 +169,7 @@ func testFailedSave(t *testing.T, l layer) {
 	eventuallyClean(t, masters, bound)
 }
 
-func TestForgottenScriptsAreNoticedByNobody(t *testing.T) {
+func TestFlushedScriptsFailNoCall(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
 		client := connected(t, masters, patient())
@@ -195,7 +195,7 @@ func TestForgottenScriptsAreNoticedByNobody(t *testing.T) {
 	})
 }
 
-func TestRestartedServersAreNoticedByNobody(t *testing.T) {
+func TestRestartedServersFailNoCall(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
 	masters := durable(t, 3)

@@ -107,18 +107,18 @@ func (s *stress) runPhases(cluster *harness.Cluster) {
 		})
 	}
 	for _, phase := range stressPhases {
-		var heals []func()
+		var removers []func()
 		for _, fault := range phase.faults {
-			heal, err := cluster.Inject(fault)
+			remove, err := cluster.Inject(fault)
 			require.NoError(s.t, err)
-			heals = append(heals, heal)
+			removers = append(removers, remove)
 		}
 		least := s.grants.Load() + int64(s.workload(20))
 		time.Sleep(3 * stressTimeout)
 		progress := phase.noQuorum || poll(s.timeout(10*time.Second), func() bool { return s.grants.Load() > least })
 		assert.True(s.timing, progress, "too few grants during %v", phase.faults)
-		for _, heal := range heals {
-			heal()
+		for _, remove := range removers {
+			remove()
 		}
 	}
 }

@@ -45,12 +45,12 @@ func cpuTime() time.Duration {
 }
 
 // A waiter in a process of its own, which does nothing else.
-func TestAWaiterCostsNextToNothing(t *testing.T) {
+func TestWaiterUsesLittleCPUAndFewCommands(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testWaiterCost, functional)
 }
 
-func TestSoakAWaiterCostsNextToNothing(t *testing.T) {
+func TestSoakWaiterUsesLittleCPUAndFewCommands(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testWaiterCost, realTime)
 }

@@ -75,7 +75,7 @@ func TestAServerWhoseClockIsSetCostsAVote(t *testing.T) {
 
 // The wall clock of a client moves by two hours between any two readings, and its
 // lock lives exactly as long as another. The test recompiles the standard library.
-func TestSoakAClientWhoseClockIsSetNoticesNothing(t *testing.T) {
+func TestSoakWallClockJumpsOnTheClientDoNotAffectLocks(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testClientClockJumps, realTime)
 }

@@ -33,7 +33,7 @@ func TestNewEqualAndNewerClaimsPassAndOlderOnesAreRefused(t *testing.T) {
 	})
 }
 
-func TestAClaimIsTakenBackWithItsTransaction(t *testing.T) {
+func TestClaimIsRolledBackWithItsTransaction(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		require.NoError(t, d.claim(t, 33))
 		tx := d.begin(t, sql.LevelDefault)
@@ -43,7 +43,7 @@ func TestAClaimIsTakenBackWithItsTransaction(t *testing.T) {
 	})
 }
 
-func TestAClaimThatWaitsIsJudgedAfterTheOther(t *testing.T) {
+func TestBlockedClaimIsDecidedWhenTheOtherTransactionEnds(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		before int64 // claimed before both; 0: the row does not exist
@@ -152,7 +152,7 @@ func TestTheTableRefusesALockWithoutAFence(t *testing.T) {
 }
 
 // Schema says which rows may be deleted: those whose claimed_at is long ago.
-func TestOnlyAClaimThatHoldsMovesItsTime(t *testing.T) {
+func TestOnlyAnAcceptedClaimUpdatesClaimedAt(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		since := func() (rows int) {
 			require.NoError(t, d.QueryRow("SELECT count(*) FROM redlock_fence WHERE claimed_at > '2001-01-01 00:00:00'").Scan(&rows))

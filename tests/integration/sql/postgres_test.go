@@ -53,7 +53,7 @@ func TestASerializationFailureSaysNothingAboutTheFence(t *testing.T) {
 	}
 }
 
-func TestPostgresWouldGoOnAfterAStaleClaim(t *testing.T) {
+func TestPostgresTransactionStaysUsableAfterAStaleClaim(t *testing.T) {
 	on(t, []kind{onPostgres}, func(t *testing.T, d *database) {
 		require.NoError(t, d.claim(t, 34))
 		row := d.counter(t)
@@ -63,7 +63,7 @@ func TestPostgresWouldGoOnAfterAStaleClaim(t *testing.T) {
 	})
 }
 
-func TestASavepointFromBeforeTheClaimTakesItBack(t *testing.T) {
+func TestRollbackToAnEarlierSavepointRevertsTheClaim(t *testing.T) {
 	on(t, []kind{onPostgres}, func(t *testing.T, d *database) {
 		tx := d.begin(t, sql.LevelDefault)
 		_, err := tx.Exec("SAVEPOINT before")

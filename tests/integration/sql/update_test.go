@@ -84,7 +84,7 @@ func TestAGuardAtTheWriteAloneLosesAnUpdate(t *testing.T) {
 	})
 }
 
-func TestAClaimBeforeTheReadLosesNone(t *testing.T) {
+func TestAClaimBeforeTheReadLosesNoUpdate(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		lost, late := lateWrite(t, d, d.guard.Claim)
 		require.ErrorIs(t, late, fence.ErrStale)
