@@ -100,7 +100,7 @@ func TestWaitingForAdmissionEndsWithClose(t *testing.T) {
 func TestEveryAttemptReturnsItsSlot(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		owners  []string // of the key on the first nodes
+		owners  []string // the owners of the keys that the first nodes have
 		delay   time.Duration
 		timeout time.Duration
 		want    error

@@ -21,8 +21,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Servers whose timers fire at once must not all skip because each got a part of
-// the nodes: one of them runs, and the others know who.
+// Clients that start at the same instant can split the nodes. They must not all give up: one client
+// gets the lock, and the errors of the others name that client.
 func TestExactlyOneOfSimultaneousContendersGetsTheLock(t *testing.T) {
 	const rounds = 1000 / race.Stride
 	for _, contenders := range []int{2, 3, 5, 10} {
@@ -71,16 +71,16 @@ func contend(t *testing.T, clients []*redlock.Client, name string) {
 	}
 }
 
-// A server carries out one thing after the other, and takes its time.
+// A server executes commands one at a time, and each command takes time.
 type server struct {
 	*redlocktest.Node
-	command, connection time.Duration // how long each takes it
+	command, connection time.Duration // time to execute a command and to accept a connection
 
 	mu   sync.Mutex
-	free time.Time // guarded by mu
+	free time.Time // when the server becomes idle; guarded by mu
 }
 
-// after returns in how long the server is done with what takes it d.
+// after queues work that takes d, and returns the time until the server has finished it.
 func (s *server) after(d time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,24 +92,24 @@ func (s *server) after(d time.Duration) time.Duration {
 	return s.free.Sub(now)
 }
 
-// A wire is a client's connection to a server, with a way that takes some time.
-// What comes while a pipeline is under way leaves as the next, and a pipeline that
-// is not answered in time costs a new connection, as on a real one.
+// A wire simulates a client's connection to a server, with network latency. Requests that arrive
+// while a pipeline is in flight are sent as the next pipeline. After a pipeline times out, the wire
+// must reconnect.
 type wire struct {
-	node.Node // for its name, and to be closed
+	node.Node // provides the methods other than Send
 	server    *server
-	oneWay    time.Duration // one way, on average: half to one and a half times that
+	oneWay    time.Duration // mean one-way latency; each trip varies by up to 50%
 	random    *rand.Rand    // guarded by mu
 
 	mu      sync.Mutex
 	queue   []*node.Request // guarded by mu
-	busy    bool            // with a pipeline, or with connecting; guarded by mu
-	severed bool            // guarded by mu
+	busy    bool            // sending a pipeline or connecting; guarded by mu
+	severed bool            // the last pipeline timed out; guarded by mu
 }
 
 func (w *wire) Send(r *node.Request) {
 	time.AfterFunc(r.Timeout, func() {
-		if r.Begin() { // it has not been sent
+		if r.Begin() { // the request has not been sent yet
 			r.Answer(node.Answer{Vote: node.VoteNotSent, Err: node.ErrTimeout})
 		}
 	})
@@ -184,8 +184,8 @@ func (w *wire) nextLocked() {
 	})
 }
 
-// carryOut returns the server's answer. It is zero if the request waits in a queue there:
-// the answer follows.
+// carryOut executes r on the server and returns the answer. If the server queues the request,
+// carryOut returns the zero Answer and delivers the real answer later.
 func (w *wire) carryOut(r *node.Request) (answer node.Answer) {
 	var mu sync.Mutex
 	returned := false
@@ -208,8 +208,8 @@ func (w *wire) tripLocked() time.Duration {
 	return w.oneWay/2 + time.Duration(w.random.Int64N(int64(w.oneWay)))
 }
 
-// Each of many clients, on machines of their own, waits for the lock, releases it
-// and comes again. Nobody tells them that they are many.
+// Many independent clients acquire and release one lock in a loop. They must keep a minimum
+// throughput without any option that is tuned for their number.
 func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
 	const (
 		contenders = 128
@@ -217,14 +217,14 @@ func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		oneWay, command, connection time.Duration
-		locks                       int     // at least
-		commands                    float64 // at most, for a lock on each node
+		locks                       int     // minimum number of acquisitions
+		commands                    float64 // maximum number of commands per acquisition and node
 		polling                     bool
 	}{
 		"far away": {5 * ms, time.Microsecond, 0, 180, 5, false},
-		// Attempts that overlap split the nodes: two round trips each.
+		// Concurrent attempts split the nodes, and each failed attempt takes two round trips.
 		"far away, polling": {5 * ms, time.Microsecond, 0, 90, 80, true},
-		// 128 commands at once take a node longer than NodeTimeout.
+		// A node needs longer than NodeTimeout to execute 128 simultaneous commands.
 		"overloaded nodes":          {200 * time.Microsecond, 400 * time.Microsecond, 500 * time.Microsecond, 2000, 3, false},
 		"overloaded nodes, polling": {200 * time.Microsecond, 400 * time.Microsecond, 500 * time.Microsecond, 400, 30, true},
 	} {
@@ -258,7 +258,7 @@ func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
 							locks.Add(1)
 							assert.EqualValues(t, 1, holders.Add(1), "holders")
 							holders.Add(-1)
-							_ = lock.Release(ctx) // what is lost on the way is hunted
+							_ = lock.Release(ctx) // background cleanup retries failed deletes
 						}
 					})
 				}
@@ -273,14 +273,14 @@ func TestManyContendingClientsKeepMakingProgress(t *testing.T) {
 				t.Logf("%d locks, %.2f commands for each on a node", locks.Load(), commands)
 				assert.GreaterOrEqual(t, int(locks.Load()), c.locks)
 				assert.LessOrEqual(t, commands, c.commands)
-				time.Sleep(2 * time.Minute) // the hunts end
+				time.Sleep(2 * time.Minute) // lets background cleanup finish
 			})
 		})
 	}
 }
 
-// All servers of a large fleet start the job at the same moment: one runs it, and all others
-// are told that it runs, not that the nodes are in trouble.
+// All hosts of a large fleet start a job at the same instant. One host runs it, and all other hosts
+// must get ErrHeld instead of ErrNoQuorum.
 func TestOneOfManySimultaneousJobsRunsAndTheOthersGetErrHeld(t *testing.T) {
 	for name, oneWay := range map[string]time.Duration{"near": 200 * time.Microsecond, "far away": 10 * ms} {
 		t.Run(name, func(t *testing.T) {

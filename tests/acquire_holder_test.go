@@ -19,8 +19,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A token that with a silent node could have a quorum, and is gone before NodeTimeout is
-// over, was that of an attempt that failed.
+// One node has a foreign key and another node is down, so the key's owner could have a quorum. The
+// key disappears within NodeTimeout, which shows that it belonged to a failed attempt.
 func TestAShortLivedMinorityKeyIsNotReportedAsAHolder(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("failing", time.Hour, c.nodes[0])
@@ -32,7 +32,8 @@ func TestAShortLivedMinorityKeyIsNotReportedAsAHolder(t *testing.T) {
 	})
 }
 
-// A token that with silent nodes could have a quorum is looked at twice.
+// A foreign key could have a quorum if the failed nodes had it too. The client checks a second
+// time, and returns ErrHeld only if the key is still there.
 func TestAPossibleHolderIsReportedOnlyIfItsKeyRemains(t *testing.T) {
 	const foreign = "0123456789012345678901234567890123456789/somebody"
 	for _, stays := range []bool{true, false} {
@@ -60,8 +61,8 @@ func TestAPossibleHolderIsReportedOnlyIfItsKeyRemains(t *testing.T) {
 	}
 }
 
-// distant is a Redis server some way off: a request cannot be taken back once it is sent, and
-// SET NX does not say what it found.
+// A distant node behaves like a remote Redis server: a request cannot be withdrawn after it is
+// sent, and a refused SET NX does not return the existing value.
 type distant struct {
 	node.Node
 	oneWay time.Duration
@@ -81,7 +82,8 @@ func (d distant) Send(r *node.Request) {
 	})
 }
 
-// A round trip of 30 ms is within the NodeTimeout of 50 ms, two of them are not.
+// One round trip of 30 ms fits within the NodeTimeout of 50 ms, but the SET and the rollback that
+// identifies the holder together do not.
 func TestAHeldLockIsReportedAsHeldOverASlowNetwork(t *testing.T) {
 	for name, acquire := range map[string]func(c *redlock.Client) (*redlock.Lock, error){
 		"TryAcquire": func(c *redlock.Client) (*redlock.Lock, error) { return c.TryAcquire(ctx, lockName, time.Minute) },
@@ -104,7 +106,7 @@ func TestAHeldLockIsReportedAsHeldOverASlowNetwork(t *testing.T) {
 				require.NoError(t, free.Release(ctx))
 
 				job := mustAcquire(t, redlocktest.NewClient(t, nodes, nil), time.Minute)
-				time.AfterFunc(30*time.Second, func() { _ = job.Release(ctx) }) // it is done
+				time.AfterFunc(30*time.Second, func() { _ = job.Release(ctx) }) // the job ends
 				began := time.Now()
 				_, err = acquire(client)
 				assert.ErrorIs(t, err, redlock.ErrHeld)
@@ -114,7 +116,7 @@ func TestAHeldLockIsReportedAsHeldOverASlowNetwork(t *testing.T) {
 	}
 }
 
-// The value of another library has no owner, although it may have a slash.
+// A value that another library wrote must not be parsed as token/owner, even if it has a slash.
 func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 	for _, value := range []string{"dGhpcyBp/cyBhIHRva2Vu+A==", "worker/1", strings.Repeat("A", 40) + "/who", strings.Repeat("a", 40)} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -127,7 +129,6 @@ func TestAValueOfAnotherLibraryHasNoOwner(t *testing.T) {
 	}
 }
 
-// An empty value holds as any other does.
 func TestAKeyWithAnEmptyValueCountsAsHeld(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each(func(n *redlocktest.Node) { n.Set(lockName, "", time.Minute) })
@@ -155,13 +156,13 @@ func TestCallsWithoutSkipHeldReportAnUnconfirmedHolder(t *testing.T) {
 	})
 }
 
-// A key that this client left behind is nobody's lock.
+// Keys that the client's own cancelled attempt left must not block its next acquisition.
 func TestAcquireSucceedsAfterACancelledAttemptLeftKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, nil)
 		require.NoError(t, client.Connect(ctx))
-		// The nodes set the keys and say nothing: the undo waits for them.
+		// The nodes set the keys but do not reply, which delays the rollback.
 		for _, n := range nodes {
 			n.DropReplies(1)
 		}
@@ -179,12 +180,12 @@ func TestAcquireSucceedsAfterACancelledAttemptLeftKeys(t *testing.T) {
 	})
 }
 
-// An attempt may meet the keys of an earlier one, which is being undone, and not hear that they
-// are gone: the simulation found that, as a client that was told that it held the lock itself.
+// A second attempt can find the keys of the client's first attempt just before they are deleted. If
+// the replies to its own rollback are then lost, it must still not report the client as the holder.
 func TestAnOwnOrphanIsStillRecognizedJustAfterItsDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
-		client := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true}) // then a refusal names the key's owner
+		client := redlocktest.NewClient(t, nodes, &redlock.Options{Fencing: true}) // refusals then name the owner
 		require.NoError(t, client.Connect(ctx))
 		slow := func(d time.Duration) {
 			for _, n := range nodes {
@@ -197,9 +198,9 @@ func TestAnOwnOrphanIsStillRecognizedJustAfterItsDeletion(t *testing.T) {
 		_, err := client.TryAcquire(cancelled, "job", time.Minute)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 
-		slow(45 * ms)                             // the second attempt, which meets the first one's keys
-		time.AfterFunc(10*ms, func() { slow(0) }) // their deletion
-		time.AfterFunc(30*ms, func() {            // the undo of the second attempt, of which nobody hears
+		slow(45 * ms)                             // the second attempt finds the first attempt's keys
+		time.AfterFunc(10*ms, func() { slow(0) }) // those keys are deleted without delay
+		time.AfterFunc(30*ms, func() {            // the replies to the second rollback are lost
 			for _, n := range nodes {
 				n.DropReplies(1)
 			}
@@ -209,8 +210,8 @@ func TestAnOwnOrphanIsStillRecognizedJustAfterItsDeletion(t *testing.T) {
 	})
 }
 
-// An attempt leaves its key on all nodes. When it has been deleted on one, the client still knows the
-// others as its own.
+// A failed attempt leaves its key on all nodes. After cleanup has deleted the key from one node,
+// the client must still recognize the remaining keys as its own.
 func TestAnOrphanIsKnownUntilItIsGoneFromAllNodes(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for _, n := range c.nodes {
@@ -268,13 +269,12 @@ func TestAnOwnKeyWhoseReplyWasLostIsNotReportedAsHeld(t *testing.T) {
 	}
 }
 
-// Even on a quorum a key that the client knows for its own orphan is no holder.
 func TestAnOwnOrphanOnAQuorumIsNotReportedAsHeld(t *testing.T) {
 	for _, count := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			withFixture(t, count, nil, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
-				time.AfterFunc(nodeTimeout-1, func() { // the undo
+				time.AfterFunc(nodeTimeout-1, func() { // delays the rollback
 					c.each(func(n *redlocktest.Node) { n.DeliverLate(1, time.Second) })
 				})
 				_, err := c.client.TryAcquire(t.Context(), lockName, time.Minute)
@@ -312,7 +312,7 @@ func TestTheHolderIsNeverTheCallersOwnLeftover(t *testing.T) {
 
 		_, err := client.TryAcquire(t.Context(), lockName, time.Minute)
 		failure := requireQuorumError(t, redlock.ErrHeld, err)
-		rebuilt := &redlock.QuorumError{Class: failure.Class, Nodes: failure.Nodes} // as the CLI does after -wait
+		rebuilt := &redlock.QuorumError{Class: failure.Class, Nodes: failure.Nodes} // the CLI rebuilds the error like this after -wait
 		for _, e := range []*redlock.QuorumError{failure, rebuilt} {
 			assert.Equal(t, "holder", e.Holder())
 			assert.ErrorContains(t, e, "held by holder")

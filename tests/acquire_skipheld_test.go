@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The nodes are away for five seconds at the second at which the job starts.
+// All nodes are down for the first five seconds after the job is due.
 func TestSkipHeldWaitsThroughAnOutageButNotForAHolder(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
@@ -38,7 +38,7 @@ func TestSkipHeldWaitsThroughAnOutageButNotForAHolder(t *testing.T) {
 		told := map[string]int{}
 		for i := range servers {
 			told[<-results]++
-			if i == servers-2 { // all but the one that runs it
+			if i == servers-2 { // every server has returned except the one that runs the job
 				assert.Less(t, time.Since(start), 8*time.Second, "they skip at once")
 			}
 		}
@@ -59,7 +59,7 @@ func TestSkipHeldWaitsThroughAnOutageUntilItsContextEnds(t *testing.T) {
 	})
 }
 
-// What an attempt leaves that fails itself looks like a holder for a moment.
+// The keys of an attempt that is about to fail look like a holder's keys for a moment.
 func TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("failing", time.Minute, c.nodes[:2]...)
@@ -77,7 +77,7 @@ func TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken(t *testing.T) {
 		requireClass(t, redlock.ErrHeld, err)
 		assert.LessOrEqual(t, took, 3*nodeTimeout/2+10*time.Millisecond)
 
-		// Another holder at each look: each must stay.
+		// If the second attempt finds a different token, that token needs its own confirmation.
 		c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
 		occupy("one", nodeTimeout/2, c.nodes...)
 		time.AfterFunc(3*nodeTimeout/4, func() {

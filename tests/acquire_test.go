@@ -77,7 +77,7 @@ func TestTheQuorumIsTheMajorityOfAnyNumberOfNodes(t *testing.T) {
 	}
 }
 
-// A cutNode is a connection that can be cut while the node serves others.
+// A cutNode is one client's connection to a node. Cutting it does not affect other clients.
 type cutNode struct {
 	node.Node
 	cut *atomic.Bool
@@ -100,7 +100,7 @@ func (n cutNode) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// partitionableClient returns a client and, for each node, the switch that cuts it off.
+// partitionableClient returns a new client, and one flag per node that cuts the connection to it.
 func (c *fixture) partitionableClient() (*redlock.Client, []*atomic.Bool) {
 	c.t.Helper()
 	conns := make([]node.Node, len(c.nodes))
@@ -115,7 +115,7 @@ func (c *fixture) partitionableClient() (*redlock.Client, []*atomic.Bool) {
 	return client, cuts
 }
 
-// Whatever part of the nodes two clients see, at most one of them holds.
+// For every pair of node subsets that two clients can reach, at most one client gets the lock.
 func TestTheQuorumCountsUnreachableNodesToo(t *testing.T) {
 	for _, count := range []int{2, 3, 4, 5} {
 		withFixture(t, count, nil, func(t *testing.T, c *fixture) {
@@ -212,8 +212,8 @@ func TestALockIsNotReentrant(t *testing.T) {
 	})
 }
 
-// Whenever the caller cancels, it gets a lock or an error, at once, and in the
-// second case the nodes are clean soon after.
+// A cancelled call returns immediately with either a lock or an error. After an error, its keys
+// must be deleted soon.
 func TestCancelledAttemptLeavesNothingWheneverItIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)

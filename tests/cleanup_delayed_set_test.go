@@ -29,7 +29,7 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 				c.nodes[2].DeliverLate(1, delay)
 				start := time.Now()
 				_, err := c.client.TryAcquire(t.Context(), lockName, ttl)
-				// By design: with the silent nodes, the other could have a quorum.
+				// ErrHeld is intended: the other owner could have a quorum with the failed nodes.
 				requireClass(t, redlock.ErrHeld, err)
 
 				c.nodes[0].Delete(lockName)
@@ -43,7 +43,7 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 				require.True(t, ok, "the orphan")
 				assert.LessOrEqual(t, left, ttl)
 				next = mustAcquire(t, c.contender("another"), time.Minute)
-				time.Sleep(1001 * time.Millisecond) // a hunt's longest pause
+				time.Sleep(1001 * time.Millisecond) // the longest backoff of cleanup
 				synctest.Wait()
 				_, _, ok = c.nodes[2].Get(lockName)
 				assert.False(t, ok, "the orphan, or the next holder's heal")
@@ -56,7 +56,7 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 	}
 }
 
-// What the network delivers after everything else lives for its TTL.
+// After Close, nothing can delete a key whose SET arrives late, so the key must expire.
 func TestASetThatArrivesAfterCloseExpiresWithItsTTL(t *testing.T) {
 	const ttl = 10 * time.Second
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -73,8 +73,8 @@ func TestASetThatArrivesAfterCloseExpiresWithItsTTL(t *testing.T) {
 	})
 }
 
-// "Absent" from a node that has not answered the SET proves nothing: the SET may
-// come later.
+// If a SET was not answered, a delete that finds no key does not finish the cleanup, because the
+// SET may still arrive.
 func TestASetThatArrivesAfterItsRollbackIsFoundAndDeleted(t *testing.T) {
 	for _, late := range []time.Duration{60 * ms, 500 * ms, 3 * time.Second, 9 * time.Second} {
 		t.Run(late.String(), func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestASetThatArrivesAfterItsRollbackIsFoundAndDeleted(t *testing.T) {
 	}
 }
 
-// onRepair has something done to a node just before it is healed.
+// An onRepair node calls do just before it receives a repair.
 type onRepair struct {
 	*redlocktest.Node
 	do func(n *redlocktest.Node)
@@ -106,12 +106,12 @@ func (o onRepair) Send(r *node.Request) {
 	o.Node.Send(r)
 }
 
-// A node that is healed has two SETs of one lock, and the first may arrive last:
-// that the release has deleted one key does not mean that none will follow.
+// A repair is a second SET of the same lock, and the original SET may arrive after it. Cleanup must
+// therefore continue after the release has deleted one key.
 func TestASetThatArrivesAfterTheReleaseOfARepairedLockIsCleanedUp(t *testing.T) {
 	const late = 500 * ms
 	for what, c := range map[string]struct {
-		repair, release func(n *redlocktest.Node) // what happens to each
+		repair, release func(n *redlocktest.Node) // faults to inject before each request
 	}{
 		"the SET is late":             {},
 		"the heal is late, too":       {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
@@ -152,7 +152,8 @@ func TestASetThatArrivesAfterTheReleaseOfARepairedLockIsCleanedUp(t *testing.T) 
 	}
 }
 
-// A detour delivers requests of one kind late, and their answers, although their client has given them up.
+// A delayingNode delays the requests of one operation. It executes and answers them even after they
+// have timed out.
 type delayingNode struct {
 	node.Node
 	op    node.Op
@@ -171,7 +172,8 @@ func (n delayingNode) Send(r *node.Request) {
 	}
 }
 
-// Searches for keys that live for long have long pauses. The late answer to a SET ends the pause.
+// Cleanup of a key with a long TTL backs off for a long time. A late reply to the SET must trigger
+// the delete immediately.
 func TestAKeyIsDeletedAsSoonAsItsLateSetIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const late = 10 * time.Minute
@@ -192,8 +194,8 @@ func TestAKeyIsDeletedAsSoonAsItsLateSetIsAnswered(t *testing.T) {
 	})
 }
 
-// While a node is silent the search for a key learns nothing: the SET may arrive, and begin
-// its TTL, after the node has answered again.
+// The time during which a node hangs must not count toward the end of cleanup, because the SET may
+// still arrive, and start its TTL, after the node has recovered.
 func TestASetThatArrivesAfterALongSilenceIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log orphanLog
@@ -210,7 +212,8 @@ func TestASetThatArrivesAfterALongSilenceIsDeleted(t *testing.T) {
 	})
 }
 
-// More than 127 heals whose answers got lost: what one of them sets in the end is found.
+// The count of unanswered repairs must not overflow at 127. Otherwise cleanup would end before a
+// delayed repair sets the key.
 func TestCleanupAccountsForHundredsOfUnansweredRepairs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -218,24 +221,24 @@ func TestCleanupAccountsForHundredsOfUnansweredRepairs(t *testing.T) {
 		client, err := redlock.NewFrom([]node.Node{nodes[0].Conn(), nodes[1].Conn(), third}, nil)
 		require.NoError(t, err)
 		defer client.Close()
-		const repairs = 200 // as an int8: -56
+		const repairs = 200 // would be -56 as an int8
 		lock := mustAcquire(t, client, 24*time.Hour)
 		time.Sleep(time.Second)
 		value, _, _ := nodes[2].Get(lockName)
 		nodes[2].Forget()
 		for third.lost < repairs {
 			require.NoError(t, lock.Extend(t.Context(), 24*time.Hour))
-			time.Sleep(2 * time.Second) // the probe is due again
+			time.Sleep(2 * time.Second) // until the next probe is due
 		}
 		require.NoError(t, lock.Release(t.Context()))
 		time.Sleep(time.Minute)
-		nodes[2].Set(lockName, value, time.Hour) // what a lost heal does
+		nodes[2].Set(lockName, value, time.Hour) // simulates a delayed repair
 		time.Sleep(20 * time.Minute)
 		require.Zero(t, nodes[2].Len())
 	})
 }
 
-// A node of repairDropper never answers a heal.
+// A repairDropper lets every repair time out, and counts these repairs.
 type repairDropper struct {
 	node.Node
 	lost int
@@ -250,7 +253,7 @@ func (n *repairDropper) Send(r *node.Request) {
 	}
 }
 
-// A lateReplyNode lets every SET time out, and leaves the late reply to the test.
+// A lateReplyNode lets every SET time out, and passes the request to the test for a late reply.
 type lateReplyNode struct {
 	node.Node
 	sets chan *node.Request

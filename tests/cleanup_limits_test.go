@@ -23,7 +23,7 @@ func TestCleanupEndsWhenTheTTLHasPassedSinceTheNodeAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log orphanLog
 		client, nodes := log.withOneNodeLeft(t)
-		nodes[2].DeliverLate(1, time.Hour) // never, for all that the hunt knows
+		nodes[2].DeliverLate(1, time.Hour) // the SET does not arrive during the test
 		_, err := client.TryAcquire(ctx, "late", 10*time.Second)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		time.Sleep(9 * time.Second)
@@ -56,7 +56,7 @@ func TestCleanupTasksPerNodeAreBounded(t *testing.T) {
 		require.Equal(t, attempts, log.count(redlock.OrphanPending))
 		require.Equal(t, attempts-10_000, log.count(redlock.OrphanDropped))
 
-		// A probe that was sent before its search was dropped still deletes the key on Resume.
+		// A delete that was sent before its cleanup task was dropped still takes effect on Resume.
 		probed := map[string]bool{}
 		for _, c := range nodes[0].Commands() {
 			if c.Op == node.OpRelease && log.state(c.Key) == redlock.OrphanDropped {
@@ -70,7 +70,7 @@ func TestCleanupTasksPerNodeAreBounded(t *testing.T) {
 	})
 }
 
-// A key that lives for an hour is not worth an undo a second for an hour.
+// Cleanup of a key with a TTL of an hour must send far fewer deletes than one per second.
 func TestCleanupOfLongLivedKeysBacksOffFurther(t *testing.T) {
 	for _, c := range []struct {
 		ttl, watched time.Duration
@@ -83,7 +83,7 @@ func TestCleanupOfLongLivedKeysBacksOffFurther(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log orphanLog
 			client, nodes := log.withOneNodeLeft(t)
-			nodes[2].DeliverLate(1, 1000*time.Hour) // lost
+			nodes[2].DeliverLate(1, 1000*time.Hour) // the SET never arrives
 			_, err := client.TryAcquire(ctx, "lost", c.ttl)
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			time.Sleep(c.watched)
@@ -94,7 +94,7 @@ func TestCleanupOfLongLivedKeysBacksOffFurther(t *testing.T) {
 	}
 }
 
-// A node that comes back gets the undos that have piled up a few at a time.
+// A node that recovers must not receive all pending cleanup deletes at once.
 func TestCleanupDeletesInFlightAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -106,7 +106,7 @@ func TestCleanupDeletesInFlightAreBounded(t *testing.T) {
 		nodes[2].Hang()
 		const orphans = 600
 		var all sync.WaitGroup
-		for i := range orphans { // at once, before it is known to hang
+		for i := range orphans { // concurrently, before the client notices that the node hangs
 			all.Go(func() {
 				lock, err := client.TryAcquire(ctx, fmt.Sprint("job-", i), time.Hour)
 				if err == nil {
@@ -126,7 +126,7 @@ func TestCleanupDeletesInFlightAreBounded(t *testing.T) {
 	})
 }
 
-// releaseCounter counts releases that are sent and not answered.
+// A releaseCounter tracks the current and the maximum number of unanswered releases.
 type releaseCounter struct {
 	node.Node
 	now, most atomic.Int32
@@ -147,7 +147,8 @@ func (n *releaseCounter) Send(r *node.Request) {
 	}
 }
 
-// A resettingNode is a node whose connection ends after each command: it may have carried it out.
+// A resettingNode fails every request with a connection reset, so the client cannot know whether
+// the command was executed.
 type resettingNode struct{ manual }
 
 func (resettingNode) Send(r *node.Request) {
@@ -199,7 +200,7 @@ func TestTheOldestCleanupTaskIsDroppedFirst(t *testing.T) {
 			nodes[0].DropReplies(1)
 			_, err := client.TryAcquire(ctx, fmt.Sprint("job-", i), time.Hour)
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
-			nodes[0].Hang() // so that its undo does not end the hunt
+			nodes[0].Hang() // so that the rollback fails and leaves a cleanup task
 			if i%1000 == 999 {
 				nodes[0].Hang()
 			}

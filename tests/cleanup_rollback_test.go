@@ -38,7 +38,7 @@ func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	} {
 		for fault, lose := range lostReplies {
 			if strings.Contains(fault, "breaks") {
-				continue // does not wait for a timeout
+				continue // this fault fails the request before any timeout
 			}
 			t.Run(name+", "+fault, func(t *testing.T) {
 				withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -60,7 +60,7 @@ func TestAnAttemptThatTimedOutLeavesNothing(t *testing.T) {
 	}
 }
 
-// A connectingNode is a connection that is still being made: requests wait in it.
+// A connectingNode holds back all requests until open is called, like a pending connection.
 type connectingNode struct {
 	node.Node
 	waiting []*node.Request
@@ -75,7 +75,7 @@ func (n *connectingNode) open() {
 	n.waiting = nil
 }
 
-// The best undo is one of what was never sent.
+// A release or rollback withdraws a SET that is still waiting for its connection.
 func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
 	for name, end := range map[string]func(c *fixture, lock *redlock.Lock){
 		"release": func(c *fixture, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
@@ -126,8 +126,8 @@ func TestAFailedAttemptIsRolledBackOnNodesThatDidNotReply(t *testing.T) {
 	}
 }
 
-// The release of the first attempt does not reach the node, so the second finds
-// a key of its own client.
+// The rollback of the first attempt does not reach the node, so the second attempt finds a key of
+// its own client.
 func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 	for name, retry := range map[string]func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error){
 		"TryAcquire": func(ctx context.Context, c *redlock.Client) (*redlock.Lock, error) {

@@ -20,8 +20,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A node that was down has keys of several locks that were released meanwhile. With the first answer all
-// of them are deleted, not each after its own pause.
+// A node that was down still has the keys of several released locks. Its first reply must trigger
+// the deletion of all these keys, regardless of the backoff of each cleanup task.
 func TestAllKeysAreDeletedWhenTheirNodeAnswersAgain(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var locks []*redlock.Lock
@@ -33,7 +33,7 @@ func TestAllKeysAreDeletedWhenTheirNodeAnswersAgain(t *testing.T) {
 		c.nodes[2].Down()
 		for _, lock := range locks {
 			require.NoError(t, lock.Release(t.Context()))
-			time.Sleep(7 * time.Second) // their pauses end at different times
+			time.Sleep(7 * time.Second) // staggers the retries of the cleanup tasks
 		}
 		time.Sleep(30 * time.Minute)
 		require.Equal(t, len(locks), c.nodes[2].Len())
@@ -46,15 +46,16 @@ func TestAllKeysAreDeletedWhenTheirNodeAnswersAgain(t *testing.T) {
 	})
 }
 
-// An undo that is never answered proves nothing, however long ago the key was set.
+// If the deletes are never answered, cleanup must report the key as dropped instead of gone, even
+// after the TTL has passed.
 func TestCleanupReportsAKeyAsGoneOnlyIfTheNodeConfirmsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log orphanLog
 		client, nodes := log.withOneNodeLeft(t)
-		nodes[2].DropReplies(2) // the SET and its undo
+		nodes[2].DropReplies(2) // the replies to the SET and to its rollback
 		_, err := client.TryAcquire(ctx, "lost", 10*time.Second)
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
-		nodes[2].Answer(errors.New("LOADING")) // a reply: the key's expiry runs
+		nodes[2].Answer(errors.New("LOADING")) // an error reply shows that the node is running
 		time.Sleep(5 * time.Second)
 		nodes[2].Hang()
 		time.Sleep(12 * time.Second)
@@ -65,13 +66,12 @@ func TestCleanupReportsAKeyAsGoneOnlyIfTheNodeConfirmsIt(t *testing.T) {
 	})
 }
 
-// reconnecting is a node whose connection is being made, or not: requests wait until their time
-// is over.
+// A reconnecting node simulates a lost connection: while away is set, requests time out unsent.
 type reconnecting struct {
 	node.Node
 	mu   sync.Mutex
 	away bool
-	sent []time.Time // while it is away
+	sent []time.Time // when each request arrived while away was set
 }
 
 func (n *reconnecting) Send(r *node.Request) {
@@ -94,7 +94,8 @@ func (n *reconnecting) set(away bool) {
 	n.away = away
 }
 
-// A command that was withdrawn was the probe of a suspect when a search there was due.
+// A cleanup retry becomes due while another call's request is probing the suspect node. That
+// request is then withdrawn, and cleanup must still continue.
 func TestAWithdrawnProbeDoesNotEndCleanup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const oneWay = 20 * time.Millisecond
@@ -110,7 +111,7 @@ func TestAWithdrawnProbeDoesNotEndCleanup(t *testing.T) {
 		require.ErrorIs(t, err, redlock.ErrHeld)
 		third.set(true)
 		require.Equal(t, 1, nodes[2].Len(), "an orphan")
-		time.Sleep(20 * time.Second) // it is searched for, with pauses that double
+		time.Sleep(20 * time.Second) // cleanup retries with exponential backoff
 
 		third.mu.Lock()
 		last := len(third.sent) - 1
@@ -129,7 +130,7 @@ func TestAWithdrawnProbeDoesNotEndCleanup(t *testing.T) {
 	})
 }
 
-// The keys of a lock that is released again are looked for from then on.
+// Cleanup gives up after two TTLs. That time must count from the latest Release.
 func TestARepeatedReleaseRestartsTheCleanupDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl = 10 * time.Second
@@ -179,15 +180,15 @@ func TestALaggingNodeIsSparedTheDeleteOfAKeyThatItNeverGot(t *testing.T) {
 	})
 }
 
-// An extension that was carried out and not answered gives keys a whole TTL more, which
-// nobody holds when the lock is lost.
+// An extension whose replies were lost may have given the keys a new TTL. When the lock is lost,
+// the client must delete these keys, because they would block other clients.
 func TestKeysOfALostLockAreCleanedUp(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(2 * time.Second)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1) })
 		requireClass(t, redlock.ErrNoQuorum, lock.Extend(t.Context(), time.Hour))
 		<-lock.Done()
-		time.Sleep(150 * time.Millisecond) // of a StopMargin of 200 ms
+		time.Sleep(150 * time.Millisecond) // still within the StopMargin of 200 ms
 		require.Positive(t, lock.Remaining())
 		require.Equal(t, 3, c.holding(lock), "its holder may still be stopping")
 		time.Sleep(lock.Remaining() + time.Second)
@@ -207,7 +208,7 @@ func TestKeysOfALostLockAreCleanedUp(t *testing.T) {
 	})
 }
 
-// What ran out without a failure ends by itself: nothing is sent for it.
+// If no extension has failed, the keys expire together with the lock and need no cleanup.
 func TestAnExpiredLockSendsNoDeletes(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(2 * time.Second)
@@ -217,7 +218,7 @@ func TestAnExpiredLockSendsNoDeletes(t *testing.T) {
 	})
 }
 
-// An extension that the handle does not count on may have given the keys a whole TTL more.
+// An extension that returned an error may still have given the keys a new TTL.
 func TestKeysOfALockThatIsLostDuringItsExtensionAreCleanedUp(t *testing.T) {
 	impatient := func(lock *redlock.Lock) error {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Millisecond)
@@ -251,7 +252,7 @@ func TestKeysOfALockThatIsLostDuringItsExtensionAreCleanedUp(t *testing.T) {
 	}
 }
 
-// Nodes that still had the key may have extended it before the others said that the lock was lost.
+// Nodes that still had the key may have extended it before the other nodes reported the loss.
 func TestAnExtensionThatFindsTheLossLeavesNoKeyForItsNewTTL(t *testing.T) {
 	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(10 * time.Second)

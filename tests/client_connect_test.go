@@ -95,7 +95,7 @@ func TestCallsUseAQuorumAsSoonAsItIsBackBesideAHungDial(t *testing.T) {
 				inDialCase(t, nil, func(t *testing.T, c *dialCase) {
 					lock := mustAcquire(t, c.client, time.Minute)
 					require.NoError(t, lock.Extend(ctx, time.Minute))
-					time.Sleep(time.Second) // the key reaches every node
+					time.Sleep(time.Second) // lets the key reach every node
 					c.loseQuorumFor(outage)
 					assert.Less(t, durationOf(func() { assert.NoError(t, call(c.client, lock)) }), outage+retryWithin+nodeTimeout)
 				})
@@ -135,7 +135,7 @@ func TestShutdownDeletesKeysOnANodeThatReturnsBesideAHungDial(t *testing.T) {
 func TestFailedConnectionsMarkNodesUntilTheyConnect(t *testing.T) {
 	var failing atomic.Bool
 	refuse := func(i int) error {
-		time.Sleep(time.Duration(i) * time.Millisecond) // the last node fails after the decision
+		time.Sleep(time.Duration(i) * time.Millisecond) // the last node fails after Connect has lost its quorum
 		if failing.Load() {
 			return errors.New("no entry")
 		}
@@ -184,7 +184,6 @@ func TestADialThatFailsAfterAQuorumHasConnectedMarksItsNode(t *testing.T) {
 	})
 }
 
-// The first acquisition of a client may have to wait for connections, too.
 func TestTheWaitForConnectionsEndsWithTheContext(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Hang)

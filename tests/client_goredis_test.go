@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-// unusedFailoverClient returns a client that must not be asked to connect.
+// unusedFailoverClient returns a failover client without sentinels, so it cannot connect.
 func unusedFailoverClient(t *testing.T, master string) *redis.Client {
 	client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: master})
 	t.Cleanup(func() { assert.NoError(t, client.Close()) })

@@ -44,7 +44,7 @@ func TestAcquireWrapsTheContextErrorAndTheLastAttemptsError(t *testing.T) {
 	const after = 100 * time.Millisecond
 	for name, phase := range map[string]struct {
 		make  func(c *fixture)
-		class error // nil: no attempt is decided by then
+		class error // nil if no attempt has a result before the context ends
 	}{
 		"between attempts, held":      {func(c *fixture) { occupy("holder", time.Hour, c.nodes...) }, redlock.ErrHeld},
 		"between attempts, no quorum": {func(c *fixture) { c.nodes[0].Down(); c.nodes[1].Down() }, redlock.ErrNoQuorum},
@@ -75,10 +75,10 @@ func TestAcquireWrapsTheContextErrorAndTheLastAttemptsError(t *testing.T) {
 					if phase.class != nil {
 						requireClass(t, phase.class, err)
 					} else {
-						requireClass(t, context.Canceled, err) // of no class
+						requireClass(t, context.Canceled, err) // wraps none of the library's errors
 					}
 					c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
-					c.clean(0) // of the holder's; ours are gone
+					c.clean(0) // the test has just deleted the keys
 					time.Sleep(time.Second)
 					c.clean(0)
 				})
@@ -108,7 +108,7 @@ func TestAnEndedContextSendsNothing(t *testing.T) {
 					for _, want := range ends.errs {
 						assert.ErrorIs(t, err, want, call)
 					}
-					requireClass(t, context.Canceled, err) // of no class
+					requireClass(t, context.Canceled, err) // wraps none of the library's errors
 				}
 				assert.Equal(t, before, c.commands())
 				assert.NoError(t, lock.Err())
@@ -167,7 +167,6 @@ func TestTheContextOfAcquireDoesNotBoundTheLock(t *testing.T) {
 	}
 }
 
-// The work's own context is what a lock's context is made of.
 func TestALockContextEndsWithItsParentOrWithTheLock(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
@@ -206,7 +205,7 @@ func TestCancellingOneContextOfALockLeavesTheOthersAttached(t *testing.T) {
 	})
 }
 
-// A reentrantContext is a parent that looks at the lock whenever it is asked anything.
+// A reentrantContext calls methods of the lock from its Value, Done and Err methods.
 type reentrantContext struct {
 	context.Context
 	lock *atomic.Pointer[redlock.Lock]
@@ -231,8 +230,8 @@ func (c reentrantContext) Err() error {
 	}
 }
 
-// Contexts of the caller's own may look at the lock while it ends. In real time: fake
-// time stands still for a goroutine that waits for a mutex.
+// A caller's custom context may call methods of the lock while the lock ends, so the lock must not
+// hold its mutex when it uses the context.
 func TestAParentContextThatCallsTheLockCausesNoDeadlock(t *testing.T) {
 	for name, end := range map[string]func(client *redlock.Client, lock *redlock.Lock){
 		"released": func(_ *redlock.Client, lock *redlock.Lock) { _ = lock.Release(context.Background()) },
@@ -255,7 +254,7 @@ func TestAParentContextThatCallsTheLockCausesNoDeadlock(t *testing.T) {
 					select {
 					case <-event:
 					case <-time.After(20 * time.Second):
-						panic("it hangs") // the cleanup of the test would hang as well
+						panic("it hangs") // t.Fatal would hang in the test's cleanup
 					}
 				}
 				cancel()

@@ -130,8 +130,8 @@ func TestTheErrorTellsWhetherTheFunctionRan(t *testing.T) {
 	})
 }
 
-// A run whose lock was lost after a failed extension has run: that a quorum failed is
-// the reason of the loss, not the failure to acquire.
+// The loss wraps ErrNoQuorum from the failed extension. The error of TryDo must not, because
+// callers would conclude that the function never ran.
 func TestARunThatLostItsLockIsNotReportedAsAFailedAcquisition(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		err := c.client.TryDo(t.Context(), lockName, 3*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
@@ -150,8 +150,8 @@ func TestARunThatLostItsLockIsNotReportedAsAFailedAcquisition(t *testing.T) {
 	})
 }
 
-// In an errgroup the error of one job is the cause for which the others' context ends. A
-// job that waited for nodes meanwhile has neither run nor been skipped.
+// In an errgroup, the error of one job becomes the cancellation cause of the other jobs. A job that
+// was still waiting for the nodes must be reported as not run, whatever that cause says.
 func TestAWaiterDoesNotInheritTheOutcomeOfTheJobThatCancelledIt(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		busy, err := c.contender("other").TryAcquire(t.Context(), "busy", time.Minute)
@@ -174,7 +174,7 @@ func TestAWaiterDoesNotInheritTheOutcomeOfTheJobThatCancelledIt(t *testing.T) {
 	})
 }
 
-// The same lock again under its own context would wait for itself.
+// Locks are not reentrant, so acquiring a lock under its own context would deadlock.
 func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		again := func(ctx context.Context) (errs []error) {
@@ -195,7 +195,7 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 				assert.ErrorContains(t, err, lockName)
 			}
 			assert.Equal(t, sent, c.commands(), "nothing is sent")
-			// Another lock in between, another client, and no such context.
+			// Also refused inside another lock. Other clients and unrelated contexts get ErrHeld.
 			require.NoError(t, c.client.Do(ctx, "another", time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
 				requireClass(t, redlock.ErrInvalid, again(ctx)[0])
 				return nil
@@ -204,7 +204,7 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 			requireClass(t, redlock.ErrHeld, err)
 			_, err = c.client.TryAcquire(context.Background(), lockName, time.Minute)
 			requireClass(t, redlock.ErrHeld, err)
-			// Once it is given up it may be had again.
+			// After the release, the name can be acquired under that context again.
 			require.NoError(t, lock.Release(ctx))
 			next, err := c.client.TryAcquire(context.WithoutCancel(ctx), lockName, time.Minute)
 			require.NoError(t, err)
@@ -220,11 +220,10 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	})
 }
 
-// The function does not begin with a lock that has ended before.
 func TestDoDoesNotCallTheFunctionWithAnEndedLock(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		// A context whose values are asked for after keep-alive has begun stops the
-		// caller there for longer than the lock lives.
+		// The context pauses Do in its first Value call after the acquisition, until the lock has
+		// expired.
 		ctx := &pausingContext{Context: context.Background(), stop: func() { time.Sleep(time.Hour) }}
 		c.each((*redlocktest.Node).Hang)
 		c.each((*redlocktest.Node).Resume)

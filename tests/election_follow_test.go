@@ -37,7 +37,7 @@ func TestAFollowerSeesEachChangeOnceOnUnequalNodes(t *testing.T) {
 				second := unevenClient(t, servers, "second", 7*ms, 15*ms, ms)
 				campaign(t, second, context.Cause)
 				fail(servers)
-				f.expectNothing(100 * time.Second) // includes a quorum check
+				f.expectNothing(100 * time.Second) // long enough for a periodic read of a quorum
 
 				first.cancel()
 				f.expect("second", followPoll+reads)
@@ -83,7 +83,7 @@ func TestAFollowerSendsNoMoreCommandsThanAWaiter(t *testing.T) {
 				campaign(t, waiter.Client, context.Cause)
 				f := follow(t, observer.Client)
 				f.expect("leader", 0)
-				time.Sleep(ms) // no count coincides with a poll
+				time.Sleep(ms) // so that the counters are never read at the instant of a poll
 
 				for range 2 { // the second half does not include the cost of joining the queue
 					f.expectNothing(test.span / 2)
@@ -106,7 +106,7 @@ func TestHandoversCostAFollowerNoMoreThanAWaiter(t *testing.T) {
 					var leaders []*candidate
 					for i := range terms {
 						client := newTappedClient(t, servers, &redlock.Options{Owner: fmt.Sprint(i)})
-						client.noticeDelay.Store(1) // the release reaches every node first
+						client.noticeDelay.Store(1) // so that a release reaches every node before the notification
 						leaders = append(leaders, campaign(t, client.Client, context.Cause))
 						time.Sleep(100 * ms)
 					}
@@ -114,7 +114,7 @@ func TestHandoversCostAFollowerNoMoreThanAWaiter(t *testing.T) {
 					campaign(t, waiter.Client, context.Cause)
 					f := follow(t, observer.Client)
 					f.expect("0", 0)
-					time.Sleep(ms) // no handover coincides with a poll
+					time.Sleep(ms) // so that no handover happens at the instant of a poll
 					for _, leader := range leaders[:terms-1] {
 						leader.cancel()
 						time.Sleep(term)
@@ -179,7 +179,7 @@ func TestAFollowerIsNotMisledByANodeThatMissedTheRelease(t *testing.T) {
 }
 
 func TestAFollowerReadsAQuorumAfterItsNodeHasRestarted(t *testing.T) {
-	for restarted := range 3 { // one of them is the polled node
+	for restarted := range 3 { // the follower polls one of these nodes
 		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
 			leader := newTappedClient(t, servers, &redlock.Options{Owner: "leader"})
 			lock := mustAcquire(t, leader.Client, time.Hour)
@@ -232,7 +232,7 @@ func TestAFollowerReportsAHandoverAsOneChange(t *testing.T) {
 			f.expectNothing(400 * ms)
 			c.each((*redlocktest.Node).Forget)
 			occupy("second", time.Hour, c.nodes[0])
-			f.expectNothing(200 * ms) // the first poll finds only this grant
+			f.expectNothing(200 * ms) // the next poll finds the new key on only one node
 			occupy("second", time.Hour, c.nodes...)
 			f.expect("second", followHandover)
 		})
@@ -246,7 +246,7 @@ func TestAFollowerTellsAnOutageFromNoLeader(t *testing.T) {
 		f := follow(t, c.client)
 		f.expect("leader", 0)
 
-		c.nodes[0].Down() // a quorum answers, but the missing node decides
+		c.nodes[0].Down() // the other nodes disagree, so the leader is unknown
 		f.expect(unknownLeader, limit)
 		c.each((*redlocktest.Node).Down)
 		f.expectNothing(time.Minute)

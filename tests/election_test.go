@@ -20,7 +20,7 @@ import (
 
 const leaderTTL = 10 * time.Second
 
-// A candidate campaigns in the background, and leads until it is told to stop.
+// A candidate runs Client.Lead in the background until cancel is called.
 type candidate struct {
 	cancel  context.CancelFunc
 	terms   atomic.Int32
@@ -28,7 +28,8 @@ type candidate struct {
 	result  chan error
 }
 
-// campaign starts a candidate whose function returns stopped(ctx).
+// campaign starts a candidate. As the leader, it waits for its context to end and then returns
+// stopped(ctx).
 func campaign(t *testing.T, client *redlock.Client, stopped func(context.Context) error) *candidate {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &candidate{cancel: cancel, result: make(chan error, 1)}

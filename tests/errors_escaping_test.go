@@ -16,7 +16,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// What others write into a key is shown, and forges nothing.
+// Errors show values that other programs wrote. Control characters in a value must not be able to
+// forge log lines.
 func TestAForeignValueIsEscapedInErrors(t *testing.T) {
 	token := strings.Repeat("0123456789", 4)
 	for name, value := range map[string]string{
@@ -61,7 +62,7 @@ func isPrintable(s string) bool {
 	return true
 }
 
-// The text of a server's error is shown, and forges nothing.
+// Control characters in a server's error must not be able to forge log lines.
 func TestAServerErrorIsEscapedAndTruncated(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.each(func(n *redlocktest.Node) {

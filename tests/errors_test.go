@@ -37,9 +37,10 @@ func TestErrorsDistinguishAHeldLockFromUnreachableNodes(t *testing.T) {
 								require.NoError(t, err)
 								require.NoError(t, lock.Release(t.Context()))
 							case held > 0 && held+failed >= need:
-								// By design also where the holder needs silent nodes for its quorum.
+								// ErrHeld is intended even if the holder's quorum depends on failed
+								// nodes.
 								requireHeldBy(t, "holder", err)
-							case failed <= count-need: // too few failed to be the reason
+							case failed <= count-need: // the failed nodes alone do not prevent a quorum
 								requireClass(t, redlock.ErrSplit, err)
 							default:
 								requireClass(t, redlock.ErrNoQuorum, err)
@@ -56,9 +57,9 @@ func TestErrorsDistinguishAHeldLockFromUnreachableNodes(t *testing.T) {
 	}
 }
 
-// Contenders have taken some nodes each and are about to give them up: nobody
-// holds the lock, and no outage is to be reported. Other nodes may be slower than
-// those, and one may be down.
+// Several contenders each have the key on one node and are about to roll back. TryAcquire must
+// retry instead of reporting a holder or an outage, whatever the latencies and even if a node is
+// down.
 func TestASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 	for _, down := range []int{0, 1} {
 		for _, slow := range []time.Duration{0, 5 * time.Millisecond, 40 * time.Millisecond} {
@@ -101,7 +102,7 @@ func TestASplitIsNeitherHeldNorAnOutage(t *testing.T) {
 }
 
 func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
-	own := redlock.ErrReleased // of the whole handle, not of what happened to it
+	own := redlock.ErrReleased
 	for name, what := range map[string]struct {
 		make            func(c *fixture, lock *redlock.Lock)
 		extend, release error
@@ -172,7 +173,7 @@ func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
 					if op == "release" {
 						check(what.release, lock.Release(t.Context()))
 					} else if op != "extend" {
-						what.holder = "" // told by the extension
+						what.holder = "" // only the error of Extend names the holder
 						check(what.release, lock.Release(t.Context()))
 					}
 				})
@@ -181,8 +182,8 @@ func TestReleaseAndExtendSayWhatHappened(t *testing.T) {
 	}
 }
 
-// Whatever fails, on however many nodes: there is a lock or an error, never
-// both, never neither, and every error has a class or is the context's.
+// For every combination of faults, an acquisition returns exactly one of a lock and an error. Every
+// error wraps one of the library's sentinel errors or the context's error.
 func TestAnAcquisitionReturnsEitherALockOrAClassifiedError(t *testing.T) {
 	all := map[string]func(n *redlocktest.Node){
 		"held":      func(n *redlocktest.Node) { occupy("holder", time.Hour, n) },
@@ -199,7 +200,7 @@ func TestAnAcquisitionReturnsEitherALockOrAClassifiedError(t *testing.T) {
 				continue
 			}
 			t.Run(first+", "+second, func(t *testing.T) {
-				for how := range 27 { // each of three nodes: well, first, second
+				for how := range 27 { // each of three nodes is healthy or has one of the two faults
 					withFixture(t, 3, &redlock.Options{Attempts: 3}, func(t *testing.T, c *fixture) {
 						fail := func() {
 							for i, rest := 0, how; i < 3; i, rest = i+1, rest/3 {
@@ -251,8 +252,8 @@ func hasClass(err error) bool {
 	return false
 }
 
-// A node may notice just before the client that the time for its answer is over. The
-// others that have not answered by then are silent, too, and leave no quorum.
+// A node may report its timeout just before the round's own timer fires. The other nodes that have
+// not replied by then must count as timed out too.
 func TestTheFirstTimeoutAppliesToAllNodesThatHaveNotReplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -269,7 +270,7 @@ func TestTheFirstTimeoutAppliesToAllNodesThatHaveNotReplied(t *testing.T) {
 	})
 }
 
-// A punctual node gives the same answer to every SET, after so many timeouts.
+// A fixedAnswerNode gives the same answer to every SET, after a delay of after * Request.Timeout.
 type fixedAnswerNode struct {
 	*redlocktest.Node
 	after  time.Duration
@@ -348,7 +349,7 @@ func TestAVoteCountSaysHowManyNodesWereNotAwaited(t *testing.T) {
 	})
 }
 
-// A test of code that handles an error can make one.
+// Applications need to construct a QuorumError to test their own error handling.
 func TestCallersCanConstructAQuorumError(t *testing.T) {
 	err := error(&redlock.QuorumError{
 		Op: "acquire", Name: "report", Need: 2, Class: redlock.ErrHeld,

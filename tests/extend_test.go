@@ -109,7 +109,7 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForSlowNodes(t *testing.T) {
 					n.Slow(slow.by)
 				}
 				start := time.Now()
-				for range 3 { // by the second the slow one is suspect
+				for range 3 { // the slow nodes are suspects from the second iteration on
 					time.Sleep(200 * time.Millisecond)
 					start = time.Now()
 					require.NoError(t, lock.Extend(t.Context(), ttl))
@@ -135,8 +135,8 @@ func TestAnExtensionWaitsForConnectionsWhileTheLockIsHeldAndNotLonger(t *testing
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		for _, n := range c.nodes[:2] {
-			n.Down() // ends the connections
-			n.Hang() // and accepts no other
+			n.Down() // closes the connections
+			n.Hang() // makes new dials hang
 		}
 		assert.LessOrEqual(t, durationOf(func() {
 			requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
@@ -181,8 +181,8 @@ func TestAFailedManualExtensionLeavesTheLockUnchanged(t *testing.T) {
 	}
 }
 
-// lateYes is a node that carries out the first extension at once and answers it late.
-// Later extensions are lost.
+// A lateYes node executes the first extension immediately and answers it late. It drops all later
+// extensions.
 type lateYes struct {
 	*redlocktest.Node
 	extensions atomic.Int32
@@ -200,7 +200,7 @@ func (n *lateYes) Send(r *node.Request) {
 	}
 }
 
-// A node that has extended a key for a second has not extended it for a minute.
+// A late confirmation of an extension by a second must not count toward an extension by a minute.
 func TestALateYesCountsForItsOwnExtensionOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -239,7 +239,8 @@ func TestAnExtensionReportsALossThatTheLastReplyProves(t *testing.T) {
 	}
 }
 
-// A late "absent" says what was, not what is: the key was given back since.
+// A late "absent" reply is outdated if the node has been repaired since, so it must not count as a
+// lost key.
 func TestALateAbsentReplyFromBeforeARepairIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -255,9 +256,9 @@ func TestALateAbsentReplyFromBeforeARepairIsIgnored(t *testing.T) {
 		lock := mustAcquire(t, client, time.Hour)
 		time.Sleep(time.Millisecond)
 		nodes[2].Forget()
-		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // its "absent" is on its way
+		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // the "absent" reply is held back
 		time.Sleep(2 * nodeTimeout)
-		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // absent at once: it is healed
+		require.NoError(t, lock.Extend(t.Context(), time.Hour)) // triggers a repair
 		time.Sleep(2 * nodeTimeout)
 		require.Equal(t, 1, nodes[2].Len())
 		late.deliver()
@@ -266,7 +267,7 @@ func TestALateAbsentReplyFromBeforeARepairIsIgnored(t *testing.T) {
 	})
 }
 
-// A lateAbsent keeps the answer to the first extension.
+// A lateAbsent node holds back the reply to the first extension until deliver is called.
 type lateAbsent struct {
 	node.Node
 	first *node.Request
@@ -283,7 +284,7 @@ func (n *lateAbsent) Send(r *node.Request) {
 
 func (n *lateAbsent) deliver() { n.first.Answer(node.Answer{Vote: node.VoteAbsent}) }
 
-// Err names the last extension if that failed, not one from before an extension that succeeded.
+// Err includes the error of a failed extension only if no later extension succeeded.
 func TestASuccessfulExtensionClearsThePreviousExtensionError(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The time of day stands in for counters that are lost, on all nodes at once.
+// The wall clock keeps fencing tokens increasing even if all nodes lose their counters.
 func TestFencesGrowWithTheClockWhereAllCountersAreLost(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		last := int64(0)
@@ -31,7 +31,8 @@ func TestFencesGrowWithTheClockWhereAllCountersAreLost(t *testing.T) {
 	})
 }
 
-// Another may have had the lock, and written, since a caller began to wait.
+// Another client may have held the lock and written to the store during the wait, so the token must
+// not be based on the time when the wait began.
 func TestAWaitersFenceUsesTheTimeOfTheGrant(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		job(t, client)
@@ -49,8 +50,8 @@ func TestAWaitersFenceUsesTheTimeOfTheGrant(t *testing.T) {
 	})
 }
 
-// A clock that is set back, or that was never set, makes no smaller numbers: the client
-// goes on from its last.
+// If the wall clock is set back, even to before 1970, the client continues from its last fencing
+// token.
 func TestAClientsOwnClockThatIsSetBackDoesNoHarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes := clock.NewSkewed(nil), redlocktest.Nodes(1)
@@ -69,7 +70,8 @@ func TestAClientsOwnClockThatIsSetBackDoesNoHarm(t *testing.T) {
 	})
 }
 
-// Numbers from such a clock would be those of centuries to come, and all others would have to go on from there.
+// A fencing token from such a clock would force all other clients to continue from that far-future
+// value.
 func TestAClockThatIsCenturiesAheadUsesUpNoFences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clock.NewSkewed(nil)

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Releases, undos and searches leave the counters alone, and so does the mark of MinHold:
-// what was given once is never given again.
+// Releases, rollbacks, cleanup and MinHold markers must leave the counters unchanged, so that no
+// fencing token is issued twice.
 func TestFencingCountersNeverDecrease(t *testing.T) {
 	withFencing(t, 3, redlock.Options{MinHold: 30 * time.Second}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		lock := job(t, client)
@@ -30,7 +30,7 @@ func TestFencingCountersNeverDecrease(t *testing.T) {
 
 		nodes[0].Down()
 		nodes[1].DropReplies(1)
-		_, err := client.TryAcquire(t.Context(), "job", time.Minute) // undone, and searched for
+		_, err := client.TryAcquire(t.Context(), "job", time.Minute) // fails and needs cleanup
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		nodes[0].Up()
 		time.Sleep(2 * time.Minute)
@@ -43,15 +43,15 @@ func TestFencingCountersNeverDecrease(t *testing.T) {
 	})
 }
 
-// A node that has forgotten its counters, or was away when the lock was acquired, learns
-// the fence from the next extension, or when it is given the key back.
+// A node that has lost its counter, or was down during the acquisition, gets the lock's fencing
+// token from the next extension or repair.
 func TestExtensionsRaiseTheCountersToTheFence(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		nodes[2].Down()
 		lock := job(t, client)
 		nodes[2].Up()
 		nodes[0].Forget()
-		nodes[0].Set("job", valueOf(nodes[1]), time.Minute) // only the counter is gone
+		nodes[0].Set("job", valueOf(nodes[1]), time.Minute) // restores the key, but not the counter
 		require.Equal(t, []int64{0, lock.Fence(), 0}, counters(nodes))
 		require.NoError(t, lock.Extend(t.Context(), time.Minute))
 		synctest.Wait()
@@ -64,15 +64,15 @@ func valueOf(n *redlocktest.Node) string {
 	return value
 }
 
-// A quorum may have counted further than all others. If one of its nodes forgot the fence before
-// the others learnt it, the next lock could have a smaller one.
+// The counters of a quorum may be ahead of all other nodes. If a node of that quorum lost its
+// counter before the other nodes had the token, the next lock could get a smaller token.
 func TestAFenceAboveTheProposedValueIsSpreadToAllNodes(t *testing.T) {
-	for rounds, apart := range []int64{0, 1} { // unlike numbers need a second round
+	for rounds, apart := range []int64{0, 1} { // different counters need a second round
 		withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 			ahead := time.Now().Add(time.Hour).UnixMicro()
 			raise(nodes[0], ahead)
 			raise(nodes[1], ahead+apart)
-			nodes[2].Set("job", "another's", time.Minute) // it gives no number
+			nodes[2].Set("job", "another's", time.Minute) // this node issues no token
 			lock := job(t, client)
 			require.Greater(t, lock.Fence(), ahead+int64(rounds))
 			synctest.Wait()
@@ -81,8 +81,8 @@ func TestAFenceAboveTheProposedValueIsSpreadToAllNodes(t *testing.T) {
 	}
 }
 
-// All that remembers the fence is gone, and the clock of the next client is a day behind:
-// only the store knows, and tells.
+// All counters are lost and the next client's clock is an hour behind. Only the protected store
+// still has the highest token, which the application passes to RaiseFence.
 func TestRaiseFenceRepairsLostCounters(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		had := job(t, client).Fence()
@@ -96,7 +96,7 @@ func TestRaiseFenceRepairsLostCounters(t *testing.T) {
 		require.Less(t, lock.Fence(), had)
 		require.NoError(t, lock.Release(t.Context()))
 
-		nodes[0].Hang() // a quorum is enough
+		nodes[0].Hang() // RaiseFence needs only a quorum
 		require.NoError(t, late.RaiseFence(t.Context(), "job", had))
 		lock = job(t, late)
 		require.Greater(t, lock.Fence(), had)

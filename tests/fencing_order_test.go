@@ -20,33 +20,33 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A grant is a lock that was acquired, and when, on a counter that orders all calls and
-// returns.
+// A grant is a successful acquisition. called and returned are positions in the global order of all
+// calls and returns.
 type grant struct {
 	called, returned int64
 	fence            int64
 }
 
-// A fenceStress is clients whose clocks are hours apart, on nodes that lose keys, messages
-// and time, but no counters.
+// A fenceStress runs clients whose wall clocks are up to two hours apart. Its nodes lose keys and
+// messages and reply late, but keep their fencing counters.
 type fenceStress struct {
-	*rand.Rand // of one goroutine
+	*rand.Rand // used only by the test's main goroutine
 	nodes      []*redlocktest.Node
 
 	events       atomic.Int64
-	secondRounds atomic.Int64 // attempts with a second round
-	refused      atomic.Int64 // acquisitions without a lock
+	secondRounds atomic.Int64 // attempts that needed a second fencing round
+	refused      atomic.Int64 // failed acquisitions
 
 	mu     sync.Mutex
 	grants []grant // guarded by mu
 }
 
-// within returns a random time under d.
+// within returns a random duration in [0, d).
 func within(random *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(random.Int64N(int64(d)))
 }
 
-// cousins are names with one counter.
+// namesSharingACounter returns n lock names that map to the same fencing counter.
 func namesSharingACounter(n int) (names []string) {
 	for i := 0; len(names) < n; i++ {
 		if name := fmt.Sprint("job-", i); crc32.ChecksumIEEE([]byte(name))%4096 == 0 {
@@ -73,13 +73,13 @@ func (s *fenceStress) work(ctx context.Context, client *redlock.Client, name str
 		if random.IntN(4) == 0 {
 			_ = lock.Extend(ctx, 200*time.Millisecond)
 		}
-		if random.IntN(10) > 0 { // else it is lost
+		if random.IntN(10) > 0 { // otherwise the lock is left to expire
 			_ = lock.Release(ctx)
 		}
 	}
 }
 
-// disturb makes one fault, some of which end by themselves.
+// injectFault injects one random fault, or makes all nodes reachable and fast again.
 func (s *fenceStress) injectFault(names []string) {
 	n := s.nodes[s.IntN(len(s.nodes))]
 	switch s.IntN(7) {
@@ -93,7 +93,7 @@ func (s *fenceStress) injectFault(names []string) {
 		n.Hang()
 	case 4:
 		n.Down()
-	case 5: // two may hold the lock: fences are for that
+	case 5: // allows two holders, whose tokens must still be in order
 		for _, n := range s.nodes {
 			n.Delete(names[s.IntN(len(names))])
 		}
@@ -134,8 +134,8 @@ func (s *fenceStress) run(t *testing.T) {
 	}
 }
 
-// judge fails the test unless every lock has a fence of its own, and one that is greater
-// than those of all locks that had been acquired when its acquisition was called.
+// checkOrder fails the test unless all fencing tokens are unique, and each token is greater than
+// those of all acquisitions that had returned before its acquisition began.
 func (s *fenceStress) checkOrder(t *testing.T, label string) {
 	seen := map[int64]grant{}
 	for _, g := range s.grants {

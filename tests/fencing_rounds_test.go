@@ -18,19 +18,19 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// rounds notes how many rounds each attempt took to get its number.
+// rounds returns a trace that records each attempt's fencing token and number of rounds.
 func rounds() (*redlock.Trace, *[]redlock.NumberedInfo) {
 	var all []redlock.NumberedInfo
 	return &redlock.Trace{Numbered: func(_ context.Context, i redlock.NumberedInfo) { all = append(all, i) }}, &all
 }
 
-// The validity counts from the first round: from then on keys may run out.
+// The validity must still count from the first round, because that round starts the keys' TTL.
 func TestDifferentFencingTokensCauseASecondRound(t *testing.T) {
 	trace, numbered := rounds()
 	withFencing(t, 3, redlock.Options{Trace: trace}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
 		raise(nodes[0], ahead)
-		raise(nodes[1], ahead-1000) // any two nodes differ
+		raise(nodes[1], ahead-1000) // no two counters are equal
 		for _, n := range nodes {
 			n.Slow(10 * time.Millisecond)
 		}
@@ -47,8 +47,8 @@ func TestDifferentFencingTokensCauseASecondRound(t *testing.T) {
 	})
 }
 
-// The number that a node gives in the second round belongs to a key that it has: what is
-// asked for it comes after the SET has been answered.
+// A node issues a token in the second round only if it has the lock's key, so the client must wait
+// for that node's reply to the SET first.
 func TestTheSecondFencingRoundFollowsTheSetOnEachNode(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		raise(nodes[0], time.Now().Add(time.Hour).UnixMicro())
@@ -64,7 +64,7 @@ func TestTheSecondFencingRoundFollowsTheSetOnEachNode(t *testing.T) {
 	})
 }
 
-// divided is a node that adds its own to every number.
+// An offsetFenceNode adds offset to every fencing token that it returns.
 type offsetFenceNode struct {
 	node.Node
 	offset int64
@@ -108,7 +108,7 @@ func TestAnAttemptFailsIfNoQuorumAgreesOnAFence(t *testing.T) {
 	})
 }
 
-// robbed is a node whose lock becomes another's before it can be asked for a second number.
+// A takeoverNode replaces the key with another client's key just before the second fencing round.
 type takeoverNode struct{ *redlocktest.Node }
 
 func (n takeoverNode) Send(r *node.Request) {
@@ -118,7 +118,7 @@ func (n takeoverNode) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// Otherwise the fence could be smaller than that of a lock which was held before this one.
+// Otherwise the fencing token could be smaller than the token of an earlier holder.
 func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var all []node.Node
@@ -134,11 +134,10 @@ func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
 	})
 }
 
-// What ends an acquisition between its rounds, and what it returns.
 func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
 	for name, c := range map[string]struct {
-		at   time.Duration // half a round trip later if zero
+		at   time.Duration // when end is called; zero means during the second round
 		end  func(t *testing.T, client *redlock.Client, cancel func(), nodes []*redlocktest.Node)
 		want error
 		left int
@@ -155,10 +154,10 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 		},
 		"the client closes": {
 			end:  func(_ *testing.T, client *redlock.Client, _ func(), _ []*redlocktest.Node) { client.Close() },
-			want: redlock.ErrClosed, left: 3, // they run out
+			want: redlock.ErrClosed, left: 3, // the keys are left to expire
 		},
 		"two nodes hang": {
-			at: roundTrip / 2, // what they carried out before they still answer
+			at: roundTrip / 2, // the replies of the first round are already in flight
 			end: func(_ *testing.T, _ *redlock.Client, _ func(), nodes []*redlocktest.Node) {
 				nodes[0].Hang()
 				nodes[1].Hang()
@@ -199,7 +198,8 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	}
 }
 
-// A counting node gives numbers to other locks before it is asked for the second one of an attempt.
+// A busyCounterNode raises its counter to next just before the second fencing round, as
+// acquisitions of other names would.
 type busyCounterNode struct {
 	*redlocktest.Node
 	next int64
@@ -212,14 +212,15 @@ func (n busyCounterNode) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// Names share counters. What others are given between the rounds of an attempt does not spoil its fence.
+// Several names share a counter. Tokens that other locks get between the two rounds of an attempt
+// must not make that attempt fail.
 func TestTheSecondRoundToleratesOtherLocksOnTheSameCounter(t *testing.T) {
 	trace, numbered := rounds()
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(time.Hour).UnixMicro()
 		var nodes []node.Node
 		for i, n := range redlocktest.Nodes(3) {
-			raise(n, ahead-int64(i)) // any two nodes differ
+			raise(n, ahead-int64(i)) // no two counters are equal
 			nodes = append(nodes, busyCounterNode{n, ahead + 10*int64(i+1)})
 		}
 		client, err := redlock.NewFrom(nodes, &redlock.Options{Fencing: true, Trace: trace})

@@ -44,7 +44,7 @@ func TestWithoutFencingNoCommandNamesACounter(t *testing.T) {
 		client := redlocktest.NewClient(t, nodes, nil)
 		lock := job(t, client)
 		nodes[0].Forget()
-		require.NoError(t, lock.Extend(t.Context(), time.Minute)) // and heal
+		require.NoError(t, lock.Extend(t.Context(), time.Minute)) // also repairs nodes[0]
 		require.NoError(t, lock.Release(t.Context()))
 		require.Zero(t, lock.Fence())
 		for _, c := range nodes[0].Commands() {
@@ -57,7 +57,6 @@ func TestWithoutFencingNoCommandNamesACounter(t *testing.T) {
 	})
 }
 
-// A refused acquisition costs a node nothing, and learns at once who is in the way.
 func TestARefusedAttemptLeavesTheCountersAndTheHolderUnchanged(t *testing.T) {
 	withFencing(t, 3, redlock.Options{}, func(t *testing.T, client *redlock.Client, nodes []*redlocktest.Node) {
 		lock := job(t, client)
@@ -73,7 +72,7 @@ func TestARefusedAttemptLeavesTheCountersAndTheHolderUnchanged(t *testing.T) {
 	})
 }
 
-// vanishingKeyNode loses the key that is in the way as soon as it has refused an acquisition.
+// A vanishingKeyNode deletes the foreign key right after it has refused an acquisition.
 type vanishingKeyNode struct{ *redlocktest.Node }
 
 func (n vanishingKeyNode) Send(r *node.Request) {
@@ -87,8 +86,8 @@ func (n vanishingKeyNode) Send(r *node.Request) {
 	}
 }
 
-// A refusal names a token that may be that of an attempt about to fail. A holder that is
-// gone when the attempt is undone holds nothing, and nobody may skip the job because of it.
+// The key that blocks an attempt may belong to another attempt that is about to fail. If that key
+// is gone by the rollback, ErrHeld would make the caller skip a job that nobody runs.
 func TestAKeyThatIsGoneAtTheRollbackIsNotReportedAsAHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var nodes []node.Node
@@ -129,7 +128,7 @@ func TestAServerThatIsOutOfMemoryCountsAsFailedWithFencing(t *testing.T) {
 	})
 }
 
-// plainNode does not know of fences: it drops what a command says about them.
+// A plainNode does not support fencing. It drops the fencing fields of every command.
 type plainNode struct{ node.Node }
 
 func (n plainNode) Send(r *node.Request) {
@@ -152,7 +151,7 @@ func TestAYesWithoutAFencingTokenIsANodeFault(t *testing.T) {
 			client, err := redlock.NewFrom(mixed, &redlock.Options{Fencing: true})
 			require.NoError(t, err)
 			defer client.Close()
-			lock, err := client.Acquire(t.Context(), "job", time.Minute) // waiting cannot help
+			lock, err := client.Acquire(t.Context(), "job", time.Minute) // must fail instead of waiting
 			if plain < 2 {
 				require.NoError(t, err)
 				require.NoError(t, lock.Extend(t.Context(), time.Minute))

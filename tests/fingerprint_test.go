@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The values are fixed, because hosts with different versions compare them.
+// The expected fingerprints must never change, because hosts with different versions compare them.
 func TestTheFingerprintDependsOnlyOnAddressesDatabasesAndPrefix(t *testing.T) {
 	for _, c := range []struct{ prefix, urls, want string }{
 		{"", "redis://a redis://b redis://c", "23e118d0edbb"},

@@ -32,7 +32,7 @@ func requireHeldBy(t *testing.T, owner string, err error) {
 	assert.Equal(t, owner, requireQuorumError(t, redlock.ErrHeld, err).Holder())
 }
 
-// requireLost fails unless the lock is lost, for whatever further reason.
+// requireLost fails unless the lock's error wraps ErrLost and its Done channel is closed.
 func requireLost(t *testing.T, lock *redlock.Lock) {
 	t.Helper()
 	require.ErrorIs(t, lock.Err(), redlock.ErrLost)
@@ -43,7 +43,7 @@ var errorClasses = []error{
 	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
 }
 
-// requireClass fails unless err is of the class and of no other.
+// requireClass fails unless err and class wrap the same sentinel errors of errorClasses.
 func requireClass(t *testing.T, class, err error) {
 	t.Helper()
 	require.Error(t, err)
@@ -56,7 +56,7 @@ func requireClass(t *testing.T, class, err error) {
 	}
 }
 
-// requireQuorumError fails unless err is of the class and tells about the nodes.
+// requireQuorumError is like requireClass, and also returns the QuorumError that err must wrap.
 func requireQuorumError(t *testing.T, class, err error) *redlock.QuorumError {
 	t.Helper()
 	requireClass(t, class, err)
@@ -65,8 +65,8 @@ func requireQuorumError(t *testing.T, class, err error) *redlock.QuorumError {
 	return q
 }
 
-// timedOut returns how many nodes did not answer in time. One whose timeout was
-// not needed for the decision may not be among them.
+// timedOut returns how many nodes q reports as timed out. A round can end before a silent node
+// times out, and that node is then not counted.
 func timedOut(q *redlock.QuorumError) (count int) {
 	for _, n := range q.Nodes {
 		if errors.Is(n.Err, node.ErrTimeout) {
@@ -76,7 +76,7 @@ func timedOut(q *redlock.QuorumError) (count int) {
 	return count
 }
 
-// assertDone fails unless the channel is closed, or open.
+// assertDone asserts that done is closed if want is true, and open otherwise.
 func assertDone(t *testing.T, want bool, done <-chan struct{}) {
 	t.Helper()
 	synctest.Wait()
@@ -88,7 +88,7 @@ func assertDone(t *testing.T, want bool, done <-chan struct{}) {
 	}
 }
 
-// quorumError returns what err says node by node.
+// quorumError returns the QuorumError that err must wrap.
 func quorumError(t *testing.T, err error) *redlock.QuorumError {
 	t.Helper()
 	var q *redlock.QuorumError

@@ -20,11 +20,11 @@ const (
 	nodeTimeout = 50 * time.Millisecond // the default NodeTimeout
 )
 
-// driftOf is what DefaultDrift takes off a TTL.
+// driftOf returns the drift allowance that DefaultDrift subtracts from ttl.
 func driftOf(ttl time.Duration) time.Duration { return ttl/100 + 2*time.Millisecond }
 
-// A fixture is a client over nodes in memory, in a bubble of fake time: times
-// are exact, and no goroutine may be left behind.
+// A fixture is a client with in-memory nodes inside a synctest bubble. Durations are therefore
+// exact, and a leaked goroutine fails the test.
 type fixture struct {
 	t      *testing.T
 	nodes  []*redlocktest.Node
@@ -39,7 +39,7 @@ func withFixture(t *testing.T, count int, opts *redlock.Options, test func(t *te
 	})
 }
 
-// instant is enough for a handoff after orderHandoffs, and far shorter than any retry delay.
+// instant is long enough for a handoff after orderHandoffs, and far shorter than any retry delay.
 const instant = time.Microsecond
 
 // orderHandoffs delays replies by a nanosecond, so that a release reaches every node before it
@@ -48,19 +48,19 @@ func (c *fixture) orderHandoffs() {
 	c.each(func(n *redlocktest.Node) { n.Slow(time.Nanosecond) })
 }
 
-// contender returns a further client of the same nodes.
+// contender returns a new client of the same nodes.
 func (c *fixture) contender(owner string) *redlock.Client {
 	c.t.Helper()
 	return redlocktest.NewClient(c.t, c.nodes, &redlock.Options{Owner: owner})
 }
 
-// held returns a lock of the client.
+// held acquires lockName with the fixture's client.
 func (c *fixture) held(ttl time.Duration) *redlock.Lock {
 	c.t.Helper()
 	return mustAcquire(c.t, c.client, ttl)
 }
 
-// mustAcquire acquires what nobody may hold.
+// mustAcquire acquires lockName with TryAcquire, and fails the test on an error.
 func mustAcquire(t *testing.T, client *redlock.Client, ttl time.Duration) *redlock.Lock {
 	t.Helper()
 	lock, err := client.TryAcquire(t.Context(), lockName, ttl)
@@ -69,7 +69,7 @@ func mustAcquire(t *testing.T, client *redlock.Client, ttl time.Duration) *redlo
 	return lock
 }
 
-// occupy puts somebody else's key on nodes.
+// occupy sets the key of lockName on nodes as if owner held the lock, and returns the value.
 func occupy(owner string, ttl time.Duration, nodes ...*redlocktest.Node) (value string) {
 	value = strings.Repeat("0123456789abcdef", 3)[:40] + "/" + owner
 	for _, n := range nodes {
@@ -106,7 +106,7 @@ func (c *fixture) holding(lock *redlock.Lock) (count int) {
 	return count
 }
 
-// clean fails unless within some time no node has a key.
+// clean fails the test unless all nodes become empty within the given time.
 func (c *fixture) clean(within time.Duration) {
 	c.t.Helper()
 	const step = time.Millisecond
@@ -131,8 +131,8 @@ func durationOf(do func()) time.Duration {
 	return time.Since(start)
 }
 
-// withLeftover runs test with a key that nobody holds on the first of three nodes, and no quorum
-// of votes without that node.
+// withLeftover runs test with a stale key on the first of three nodes. Each subtest fails the other
+// nodes in a different way, so that no quorum is possible without the first node.
 func withLeftover(t *testing.T, ttl time.Duration, test func(t *testing.T, c *fixture)) {
 	for name, fail := range map[string]func(nodes []*redlocktest.Node){
 		"one down":    func(nodes []*redlocktest.Node) { nodes[0].Down() },

@@ -13,8 +13,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// lostReplies are the ways in which a node carries out a command and nobody
-// learns of it.
+// lostReplies are faults in which a node executes a command, but the client gets no timely reply.
 var lostReplies = map[string]func(n *redlocktest.Node){
 	"the reply is dropped": func(n *redlocktest.Node) { n.DropReplies(1) },
 	"the connection breaks": func(n *redlocktest.Node) {
@@ -32,7 +31,7 @@ var lostReplies = map[string]func(n *redlocktest.Node){
 	"the command is late, too": func(n *redlocktest.Node) { n.DeliverLate(1, 30*time.Millisecond) },
 }
 
-// faults are those that last, for one node.
+// faults are the persistent failures of a single node.
 var faults = map[string]func(n *redlocktest.Node){
 	"down":   (*redlocktest.Node).Down,
 	"hung":   (*redlocktest.Node).Hang,
@@ -40,7 +39,7 @@ var faults = map[string]func(n *redlocktest.Node){
 	"broken": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING dataset in memory")) },
 }
 
-// hiccups are faults that go by; both make and mend act on every node.
+// transientFaults are node failures that begin with make and stop with end.
 var transientFaults = map[string]struct{ make, end func(n *redlocktest.Node) }{
 	"down": {(*redlocktest.Node).Down, (*redlocktest.Node).Up},
 	"hung": {(*redlocktest.Node).Hang, (*redlocktest.Node).Resume},
@@ -52,13 +51,14 @@ var transientFaults = map[string]struct{ make, end func(n *redlocktest.Node) }{
 		func(n *redlocktest.Node) { n.Slow(time.Minute) },
 		func(n *redlocktest.Node) { n.Slow(0) },
 	},
-	"deaf": { // carries out, and nobody learns of it
+	"deaf": { // executes commands, but never replies
 		func(n *redlocktest.Node) { n.DropReplies(1_000_000) },
 		func(n *redlocktest.Node) { n.DropReplies(0) },
 	},
 }
 
-// mute makes node 3 a suspect with a long pause, although it answers again.
+// makeRecoveredSuspect lets requests to nodes[2] time out until the client treats it as a suspect
+// and probes it rarely. The node then works again, but the client has not noticed yet.
 func makeRecoveredSuspect(t *testing.T, c *fixture) {
 	t.Helper()
 	const many = 1_000_000
@@ -67,7 +67,7 @@ func makeRecoveredSuspect(t *testing.T, c *fixture) {
 	c.nodes[2].DropReplies(0)
 }
 
-// probe gives the client the time and the opportunities to find out about its nodes.
+// probe acquires and releases locks for five seconds, so that the client detects failed nodes.
 func probe(t *testing.T, c *fixture) {
 	t.Helper()
 	for i := range 100 {

@@ -19,7 +19,7 @@ const (
 	jobsCounter = 248 // CRC-32 of "job", modulo 4,096
 )
 
-// reached returns what the nodes' counters for the name "job" have reached.
+// counters returns each node's fencing counter for the name "job".
 func counters(nodes []*redlocktest.Node) []int64 {
 	numbers := make([]int64, len(nodes))
 	for i, n := range nodes {

@@ -22,7 +22,7 @@ const (
 	followHandover = 250 * ms
 )
 
-// unknownLeader stands for ErrNoQuorum among the results of a follower.
+// unknownLeader is the result that a follower records for ErrNoQuorum.
 const unknownLeader = "(unknown)"
 
 // A follower receives the results of FollowLeader, which runs in the background.
@@ -84,7 +84,7 @@ func unevenClient(t *testing.T, servers []*embedded.Node, owner string, delays .
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		_ = client.Close()
-		time.Sleep(time.Second) // for the writes in progress
+		time.Sleep(time.Second) // lets the delayed writes finish
 	})
 	return client
 }

@@ -14,20 +14,21 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// stepNames are the names of a set. Only the last is contended, so a set can fail halfway.
+// stepNames are the names of a lock set. Only the last name is contended, so an acquisition can
+// fail while it already holds the first.
 var stepNames = []string{"first", lockName}
 
-// A stepCall is a public call.
+// A stepCall describes one call of the public API that the test interrupts.
 type stepCall struct {
-	setup func(*stepCase) // or nil
+	setup func(*stepCase) // may be nil
 	call  func(*stepCase) error
 
-	acquires bool // it is also tried against a holder
-	tries    bool // it returns ErrHeld instead of waiting
-	runs     bool // Ran applies to its result
-	closes   bool // it closes the client
+	acquires bool // the call acquires a lock, so it is also tested against a holder
+	tries    bool // the call returns ErrHeld instead of waiting
+	runs     bool // redlock.Ran applies to the call's result
+	closes   bool // the call closes the client
 
-	cancelled effects // of an ended context, if the call does not simply stop
+	cancelled effects // further effects that are allowed if the call's context ends
 }
 
 // A release whose context has ended does not wait for connections.
@@ -135,7 +136,7 @@ func (c *stepCase) setJob(ctx context.Context, set *redlock.LockSet) error { ret
 
 func (c *stepCase) runJob(ctx context.Context, held stepHandle) error {
 	if c.worked.Load() {
-		return nil // the second term of Lead
+		return nil // Lead has won a second term, so make it return
 	}
 	if c.settled.Load() {
 		synctest.Wait()
@@ -167,7 +168,7 @@ type stepObstacle struct {
 	make    func(*stepCase)
 	holder  bool
 	delays  bool
-	outcome string // of a call that is cancelled after it has met the obstacle
+	outcome string // redlock.Outcome of a call that is cancelled while it waits
 }
 
 var stepObstacles = map[string]stepObstacle{

@@ -22,7 +22,7 @@ import (
 
 const (
 	stepTTL    = time.Hour
-	stepWait   = time.Second            // of an obstacle, and between automatic extensions
+	stepWait   = time.Second            // duration of an obstacle, and the keep-alive interval
 	stepMargin = 500 * time.Millisecond // half of the StopMargin for stepTTL
 	stepLimit  = 5000                   // a call that takes more steps is spinning
 )
@@ -35,8 +35,8 @@ type stepper struct {
 
 	counting atomic.Bool
 	count    atomic.Int64
-	began    atomic.Pointer[time.Time] // of the interruption
-	settled  atomic.Bool               // the call has not moved since the interruption took effect
+	began    atomic.Pointer[time.Time] // when the interruption began
+	settled  atomic.Bool               // the interruption ran until it returned or blocked
 	finished chan struct{}             // closed when interrupt has returned
 }
 
@@ -60,7 +60,8 @@ func (s *stepper) reach() bool {
 	return false
 }
 
-// step lets the interruption run until it returns or waits.
+// step counts a step. If that starts the interruption, step waits until the interruption returns or
+// blocks.
 func (s *stepper) step() {
 	if s.reach() {
 		time.Sleep(time.Nanosecond)
@@ -68,8 +69,8 @@ func (s *stepper) step() {
 	}
 }
 
-// stepWithMutex is step for a caller that may hold a mutex. Fake time stands still while
-// a goroutine waits for a mutex, so the caller can only yield.
+// stepWithMutex is like step, for a caller that may hold a mutex. Fake time does not advance while
+// a goroutine waits for a mutex, so it yields instead of sleeping.
 func (s *stepper) stepWithMutex() {
 	if s.reach() {
 		for range 50 {
@@ -91,7 +92,7 @@ func (s *stepper) trace() *redlock.Trace {
 	return trace
 }
 
-// A stepClock makes a step of each reading and each timer.
+// A stepClock counts a step whenever it is read, and whenever a timer is set or fires.
 type stepClock struct {
 	clock.Clock
 	*stepper
@@ -110,7 +111,7 @@ func (c stepClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	})
 }
 
-// A stepNode makes a step of each dial and each request. Trace.Answered does so for replies.
+// A stepNode counts a step for each dial and each request. Trace.Answered counts the replies.
 type stepNode struct {
 	node.Node
 	*stepper
@@ -159,8 +160,8 @@ type stepHandle interface {
 	Release(ctx context.Context) error
 }
 
-// A stepCase is one call, interrupted at one step. Its client has the options with the most
-// side effects, and its nodes are at different distances.
+// A stepCase is one call that is interrupted at one step. Its client has the options with the most
+// side effects, and its nodes have different latencies.
 type stepCase struct {
 	fixture
 	stepper
@@ -170,17 +171,17 @@ type stepCase struct {
 	warnings warningLog
 	open     atomic.Int32 // acquisitions and locks whose end has not been traced
 
-	ctx       context.Context // of the call
+	ctx       context.Context // passed to the call
 	lock      *redlock.Lock
 	set       *redlock.LockSet
 	ticket    string
 	exchanged atomic.Bool // Resume has begun to exchange the ticket
 	lossGuard time.Duration
 
-	handle   atomic.Pointer[stepHandle] // what the caller holds
+	handle   atomic.Pointer[stepHandle] // the lock or set that the caller holds
 	worked   atomic.Bool                // the caller has received a lock
 	cleared  time.Time                  // when the nodes are reachable again
-	stopped  time.Time                  // until when Shutdown may wait for the holder of a lost lock to stop
+	stopped  time.Time                  // Shutdown may wait until then for a lost lock's StopMargin
 	detached bool                       // keys may remain for a ticket
 }
 
@@ -222,7 +223,7 @@ func (c *stepCase) expect(ok bool, problem string, detail error) {
 	}
 }
 
-// option is a call option that is a step.
+// option is a CallOption that applies c.lossGuard and counts a step.
 func (c *stepCase) option(o *redlock.Options) {
 	o.LossGuard = c.lossGuard
 	c.step()
@@ -237,7 +238,7 @@ func (c *stepCase) got(held stepHandle, err error) error {
 	return err
 }
 
-// work lasts until ctx ends or the first automatic extension is over.
+// work blocks until ctx ends or the first automatic extension is over.
 func (c *stepCase) work(ctx context.Context) {
 	c.step()
 	select {

@@ -31,7 +31,7 @@ func (c *fixture) block(name string) *redlock.Lock {
 	return lock
 }
 
-// present returns those of a, b and c that exist on the first node.
+// present returns the names in abc whose keys exist on the first node.
 func (c *fixture) present() (names []string) {
 	synctest.Wait()
 	for _, name := range abc {

@@ -27,7 +27,7 @@ import (
 type network struct {
 	servers   []*embedded.Node
 	roundTrip time.Duration
-	jitter    float64 // the share by which each delay varies, up or down
+	jitter    float64 // the fraction by which each delay varies, up or down
 
 	fault         atomic.Pointer[func(packet) fate] // see setFault
 	commands      atomic.Int64                      // sent by all clients
@@ -51,10 +51,10 @@ func (p packet) isNotification() bool { return !p.toServer && p.contains("\r\nme
 
 func (p packet) isAnnouncement() bool { return p.isNotification() && p.contains("\r\nnext ") }
 
-// A fate is what the network does to a packet. The zero fate delivers it once.
+// A fate describes how the network treats a packet. The zero fate delivers it once.
 type fate struct {
 	delay  time.Duration // in addition to the usual delay
-	copies int           // in addition to the packet; -1 drops it
+	copies int           // number of extra copies; -1 drops the packet
 	cut    bool          // close the connection instead
 	replay time.Duration // if positive, the server executes the command again after this time
 }
@@ -128,7 +128,7 @@ func (n *network) forward(from, to net.Conn, p packet) {
 	}
 }
 
-// fateOf counts p, and starts its replay if it has one.
+// fateOf counts p, returns its fate, and schedules a replay if the fate asks for one.
 func (n *network) fateOf(p packet) fate {
 	if p.toServer {
 		n.commands.Add(1)

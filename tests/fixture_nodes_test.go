@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// farClient returns a client with a way of its own to every node, so that no two
+// farClient returns client number i, which has a different latency to each node, so that no two
 // messages of a round arrive at the same time.
 func farClient(t *testing.T, nodes []*redlocktest.Node, i int) *redlock.Client {
 	ways := make([]node.Node, len(nodes))
@@ -31,7 +31,7 @@ func farClient(t *testing.T, nodes []*redlocktest.Node, i int) *redlock.Client {
 	return client
 }
 
-// A refusing node answers one operation with an error, and carries out the others.
+// A refusing node answers op with err unless err is nil, and executes all other operations.
 type refusing struct {
 	node.Node
 	op  node.Op
@@ -58,7 +58,7 @@ func (n *refusing) Send(r *node.Request) {
 
 var errNoPerm = node.ConfigError(errors.New("NOPERM this user has no permissions to run the 'set' command"))
 
-// yes is a node that agrees to everything and keeps nothing.
+// A yes node answers every request with VoteYes and stores nothing.
 type yes struct{ name string }
 
 func (n yes) String() string              { return n.name }
@@ -83,8 +83,7 @@ func yesClient(tb testing.TB, n int, opts *redlock.Options) *redlock.Client {
 	return client
 }
 
-// far is a node behind a network that takes its time: a request arrives after
-// the delay, and can be withdrawn until then.
+// A far node delivers each request after a delay. The request can be withdrawn until then.
 type far struct {
 	node.Node
 	delay time.Duration
@@ -94,8 +93,7 @@ func (f far) Send(r *node.Request) {
 	time.AfterFunc(f.delay, func() { f.Node.Send(r) })
 }
 
-// manual is a node that answers when the test says so, also long after the
-// timeout.
+// A manual node passes its requests to the test, which may answer them long after their timeout.
 type manual struct{ requests chan *node.Request }
 
 func (manual) String() string                { return "manual" }

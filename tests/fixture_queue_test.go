@@ -20,21 +20,21 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A crowd is callers that want one lock, each with its own client or all with one.
+// A queueCase records how several callers, of one client or of many, take turns at one lock.
 type queueCase struct {
 	nodes     []*redlocktest.Node
-	nodesFail bool // nodes fail
+	nodesFail bool // tolerate ErrNoQuorum from Release
 
 	mu      sync.Mutex
-	order   []int         // who had the lock
-	holders int           // now
-	longest time.Duration // wait
+	order   []int         // the callers, in the order in which they got the lock
+	holders int           // number of current holders
+	longest time.Duration // the longest wait for the lock
 }
 
-// way is how long a message takes from a client of a crowd to a node, and back.
+// oneWay is the latency of a request, and also of a reply, in a queueCase.
 const oneWay = time.Millisecond
 
-// client returns a client that is some way from the nodes.
+// client returns a new client whose requests take oneWay to reach the nodes.
 func (c *queueCase) client(t *testing.T, opts *redlock.Options) *redlock.Client {
 	conns := make([]node.Node, len(c.nodes))
 	for i, n := range c.nodes {
@@ -71,25 +71,25 @@ func (c *queueCase) take(ctx context.Context, t *testing.T, caller int, client *
 	}
 }
 
-// queue lets a caller take the lock in its turn, and returns when it waits for that.
+// queue runs take in a new goroutine, and sleeps until that caller has had time to join the queue.
 func (c *queueCase) queue(ctx context.Context, t *testing.T, all *sync.WaitGroup, caller int, client *redlock.Client, hold time.Duration) {
 	all.Go(func() { c.take(ctx, t, caller, client, hold) })
 	time.Sleep(10 * oneWay)
 }
 
-// grants returns how often somebody has had the lock.
+// grants returns the number of acquisitions so far.
 func (c *queueCase) grants() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.order)
 }
 
-// lead returns the first node at which somebody waits, or -1.
+// lead returns the index of the first node that has a waiter, or -1.
 func (c *queueCase) lead() int {
 	return slices.IndexFunc(c.nodes, func(n *redlocktest.Node) bool { return len(n.Waiting(lockName)) > 0 })
 }
 
-// assertNothingLeft fails unless the nodes have no key and nobody waits there.
+// assertNothingLeft asserts that no node has a key or a waiter one second from now.
 func (c *queueCase) assertNothingLeft(t *testing.T) {
 	t.Helper()
 	time.Sleep(time.Second)
@@ -99,7 +99,7 @@ func (c *queueCase) assertNothingLeft(t *testing.T) {
 	}
 }
 
-// commands returns how many commands the nodes got, per node.
+// commands returns the mean number of commands that a node has received.
 func (c *queueCase) commands() float64 {
 	sent := 0
 	for _, n := range c.nodes {
@@ -119,8 +119,10 @@ func withQueueCase(t *testing.T, count int, test func(t *testing.T, c *queueCase
 	})
 }
 
-// checkWaiterGivesUp has a caller that waits first give up so long after the holder's release, and checks that
-// the next one, of another client, has the lock soon. meanwhile is called at the release.
+// checkWaiterGivesUp acquires the lock with the client holds, and queues a caller of waits and then
+// a caller of a new client. It cancels the first waiter at the given time after the release, and
+// checks that the second waiter gets the lock promptly. If meanwhile is not nil, it is called just
+// before the release.
 func (c *queueCase) checkWaiterGivesUp(t *testing.T, holds, waits *redlock.Client, after time.Duration, meanwhile func()) {
 	t.Helper()
 	holder, err := holds.Acquire(t.Context(), lockName, time.Minute)
@@ -142,7 +144,7 @@ func (c *queueCase) checkWaiterGivesUp(t *testing.T, holds, waits *redlock.Clien
 	c.assertNothingLeft(t)
 }
 
-// hasty is a node that answers a node.OpQueue at once.
+// An instantQueueNode answers every node.OpQueue immediately with a fixed answer, and counts them.
 type instantQueueNode struct {
 	node.Node
 	asked  *atomic.Int64
@@ -160,7 +162,7 @@ func (n instantQueueNode) Send(r *node.Request) {
 	}
 }
 
-// wrappedClient is like crowd.client, but passes the connection to each node through wrap.
+// wrappedClient is like queueCase.client, but passes the connection to each node through wrap.
 func (c *queueCase) wrappedClient(t *testing.T, wrap func(i int, conn node.Node) node.Node) *redlock.Client {
 	conns := make([]node.Node, len(c.nodes))
 	for i, n := range c.nodes {
@@ -172,7 +174,8 @@ func (c *queueCase) wrappedClient(t *testing.T, wrap func(i int, conn node.Node)
 	return client
 }
 
-// queueNode returns the node on which clients with the nodes' own names wait.
+// queueNode returns the index of the node on which clients queue if they use the default node
+// names.
 func (c *queueCase) queueNode(t *testing.T) int {
 	holder := mustAcquire(t, c.client(t, nil), time.Minute)
 	var waiter sync.WaitGroup

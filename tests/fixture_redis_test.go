@@ -14,7 +14,8 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-// withOldServers runs test in fake time, with embedded servers that have outlived the guard.
+// withOldServers runs test in fake time, with embedded servers whose uptime exceeds the restart
+// guard.
 func withOldServers(t *testing.T, count int, test func(t *testing.T, servers []*embedded.Node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

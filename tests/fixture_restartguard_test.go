@@ -60,7 +60,7 @@ type acquired struct {
 	at   time.Time
 }
 
-// inBackground runs an acquisition, and returns once that is blocked or done.
+// inBackground runs acquire in a new goroutine, and returns once that goroutine is blocked or done.
 func inBackground(acquire func() (*redlock.Lock, error)) <-chan acquired {
 	done := make(chan acquired, 1)
 	go func() {

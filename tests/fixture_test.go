@@ -14,7 +14,7 @@ import (
 
 var ctx = context.Background()
 
-// keys returns how many keys the nodes hold in all.
+// keys returns the total number of keys on the nodes.
 func keys(nodes []*redlocktest.Node) int {
 	n := 0
 	for _, node := range nodes {
@@ -26,8 +26,8 @@ func keys(nodes []*redlocktest.Node) int {
 // maxAttempts is the number of acquisition attempts that a client runs concurrently.
 const maxAttempts = 512
 
-// callsWithTTL are all the calls that take a TTL. Each runs on a client of its
-// own nodes; extend also needs a lock.
+// callsWithTTL has one function for each basic call that takes a TTL. Extend uses the lock
+// argument, and the other calls use the client.
 var callsWithTTL = map[string]func(c *redlock.Client, lock *redlock.Lock, ttl time.Duration) error{
 	"TryAcquire": func(c *redlock.Client, _ *redlock.Lock, ttl time.Duration) error {
 		_, err := c.TryAcquire(context.Background(), "another", ttl)
@@ -56,7 +56,7 @@ func mustNotRun(context.Context, *redlock.Lock) error { return errors.New("it ra
 
 func nothing(context.Context, *redlock.Lock) error { return nil }
 
-// jobStatus is what the README's program does with the result of a job.
+// jobStatus classifies the result of a job in the same way as the README's example program.
 func jobStatus(err error) string {
 	switch {
 	case redlock.Ran(err) && err == nil:

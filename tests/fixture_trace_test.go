@@ -15,12 +15,12 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A traceLog notes what a client tells. Its zero value is ready.
+// A traceLog records the events of a client's Trace. The zero value is ready to use.
 type traceLog struct {
 	mu       sync.Mutex
 	attempts []error
-	waits    map[any][]time.Duration // by the value of waiterKey in the context
-	tries    map[any]int             // likewise
+	waits    map[any][]time.Duration // retry delays, by the context's waiterKey value
+	tries    map[any]int             // number of attempts, by the same value
 	extended []error
 	lost     []error
 }
@@ -69,11 +69,11 @@ func (c *traceLog) failedExtensions() (count int) {
 	return count
 }
 
-// orphanLog records what Trace tells of hunts.
+// An orphanLog records the calls of Trace.Orphan, which reports the progress of background cleanup.
 type orphanLog struct {
 	mu     sync.Mutex
 	states map[redlock.OrphanState]int
-	last   map[string]redlock.OrphanState // by key
+	last   map[string]redlock.OrphanState // the latest state of each key
 }
 
 func (o *orphanLog) trace() *redlock.Trace {

@@ -23,10 +23,10 @@ import (
 type tappedClient struct {
 	*redlock.Client
 	commands, pings atomic.Int64
-	subscription    atomic.Pointer[tappedConn] // the latest
+	subscription    atomic.Pointer[tappedConn] // the latest connection that sent SUBSCRIBE
 	noticeDelay     atomic.Int64               // delays the input of subscriptions, in nanoseconds
 	resetIdle       atomic.Bool                // a write resets a connection that has been idle for 10 s
-	dropIdle        atomic.Bool                // such a connection silently discards all writes
+	dropIdle        atomic.Bool                // a connection idle for 10 s silently discards all writes
 }
 
 func newTappedClient(t *testing.T, servers []*embedded.Node, opts *redlock.Options) *tappedClient {
@@ -68,8 +68,8 @@ type tappedConn struct {
 	client     *tappedClient
 	deaf       atomic.Bool // discard all input
 	subscribed atomic.Bool
-	written    time.Time // of the last write
-	partial    []byte    // the written part of the next command
+	written    time.Time // time of the last write
+	partial    []byte    // bytes of a command that is not yet complete
 }
 
 func (c *tappedConn) Read(b []byte) (int, error) {

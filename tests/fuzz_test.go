@@ -23,7 +23,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Whatever a URL is, it makes a client or an error that keeps its secret.
+// For any URL, Open returns a client or an error, and neither reveals the password.
 func FuzzOpenKeepsPasswords(f *testing.F) {
 	for _, s := range [][2]string{
 		{"redis://user:", "@host:6379/0"}, {"redis://:", "@host:6379/zero"}, {"rediss://u:", "@host:port"},
@@ -45,13 +45,13 @@ func FuzzOpenKeepsPasswords(f *testing.F) {
 		_, authority, found := strings.Cut(before, "://")
 		rest, _, _ := strings.Cut(after, "://") // a later @ belongs to the next URL of a list
 		if !found || strings.ContainsAny(authority, "@/") || !strings.Contains(rest, "@") {
-			return // it is no password there, but an address or a path
+			return // the secret is part of the host or path, not a password
 		}
 		require.NotContains(t, client.String(), secret)
 	})
 }
 
-// Whatever options are, they are refused by name or work.
+// Any combination of options either fails with ErrInvalid or gives a working client.
 func FuzzOptionsAreRefusedOrWork(f *testing.F) {
 	f.Add(int64(0), int64(0), 0.0, int64(0), int64(0), int64(0), int64(0), 0, "", int64(30_000_000_000))
 	f.Add(int64(-1), int64(1), math.NaN(), int64(-1), int64(1), int64(2), int64(1), -1, "\x00", int64(1))
@@ -87,7 +87,7 @@ func FuzzOptionsAreRefusedOrWork(f *testing.F) {
 	})
 }
 
-// Whatever bytes a name has, it is one key, or refused.
+// Any name is either refused or used unchanged as the key, after the prefix.
 func FuzzNamesAreKeysByteForByte(f *testing.F) {
 	for _, name := range []string{"", "a", "\x00\xff", "{tag} x\r\n", "a (waiting)", strings.Repeat("n", 1024), strings.Repeat("n", 1025)} {
 		f.Add(name)
@@ -113,8 +113,8 @@ func FuzzNamesAreKeysByteForByte(f *testing.F) {
 	})
 }
 
-// Whatever a server replies to SET and to the scripts, the request is answered
-// once, and with yes only for what means yes.
+// For any reply from the server, a request gets exactly one answer, which is VoteYes only if the
+// reply means success.
 func FuzzReplies(f *testing.F) {
 	for _, reply := range []string{
 		"+OK\r\n", ":1\r\n", ":0\r\n", "$-1\r\n", "_\r\n", "$2\r\nOK\r\n", "-ERR no\r\n", "-NOSCRIPT no\r\n", "-READONLY no\r\n",
@@ -159,8 +159,8 @@ func FuzzReplies(f *testing.F) {
 	})
 }
 
-// saysOK and saysOne read a reply as go-redis does, which minds neither how a number is
-// written nor how a string ends.
+// saysOK reports whether reply is OK. Like go-redis, it and saysOne accept any spelling of a number
+// and do not check the terminator of a bulk string.
 func saysOK(reply []byte) bool {
 	line, rest, _ := bytes.Cut(reply, []byte("\r\n"))
 	if n, err := strconv.Atoi(string(bytes.TrimPrefix(line, []byte("$")))); err == nil && line[0] == '$' {
@@ -175,11 +175,11 @@ func saysOne(reply []byte) bool {
 	return err == nil && n == 1 && line[0] == ':'
 }
 
-// replier is the connection to a server that makes friends like any other, and
-// then has only one reply.
+// replier returns a connection to a fake server that completes the handshake, and then answers
+// every command with reply.
 func replier(reply []byte) net.Conn {
 	client, server := net.Pipe()
-	answers := make(chan []byte, 100) // a pipe keeps nothing, and the client reads when it has written all
+	answers := make(chan []byte, 100) // net.Pipe has no buffer, and the client writes before it reads
 	go func() {
 		defer server.Close()
 		for answer := range answers {

@@ -68,7 +68,7 @@ func TestSuspectsAreAskedWhenTheOthersCannotMakeAQuorum(t *testing.T) {
 		require.NoError(t, lock.Release(ctx))
 		nodes[1].Down()
 		_, err = client.TryAcquire(ctx, "other", time.Minute)
-		if err != nil { // it learns that node-2 is down
+		if err != nil { // the first attempt may fail to detect that node-2 is down
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			lock, err = client.TryAcquire(ctx, "other", time.Minute)
 			require.NoError(t, err)
@@ -77,7 +77,8 @@ func TestSuspectsAreAskedWhenTheOthersCannotMakeAQuorum(t *testing.T) {
 	})
 }
 
-// An answer to an old request clears a suspect while its probe is under way.
+// A late reply to an old request clears a suspect while its probe is in flight. The node must still
+// be probed when it becomes a suspect again.
 func TestSuspectThatWasClearedByALateAnswerIsProbedTheNextTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(2)
@@ -93,23 +94,23 @@ func TestSuspectThatWasClearedByALateAnswerIsProbedTheNextTime(t *testing.T) {
 
 		acquire("a")
 		first := <-slow.requests
-		time.Sleep(60 * ms) // suspect
+		time.Sleep(60 * ms) // the slow node becomes a suspect
 		acquire("b")
 		probe := <-slow.requests
-		first.Answer(yes) // not suspect any more
+		first.Answer(yes) // clears the suspect
 		probe.Answer(yes)
 
 		acquire("c")
 		<-slow.requests
-		time.Sleep(60 * ms) // suspect again
+		time.Sleep(60 * ms) // the node becomes a suspect again
 		acquire("d")
 		require.Len(t, slow.requests, 1, "it is probed")
 	})
 }
 
-// Nodes 4 and 5 did not answer for a while, and do again; node 1 has died. An attempt that met a
-// contender's key has waited for the two in vain, so the next does not. When the contender has gone,
-// there is a quorum.
+// nodes[3] and nodes[4] are suspects, and nodes[0] is down. One contended attempt has waited for
+// the suspects in vain, so the next attempt skips them at first. They have recovered by then, and
+// complete a quorum once the contender's key is gone.
 func TestNoQuorumIsNotReportedBeforeTheSuspectsWereAsked(t *testing.T) {
 	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		const many = 1_000_000
@@ -131,9 +132,9 @@ func TestNoQuorumIsNotReportedBeforeTheSuspectsWereAsked(t *testing.T) {
 	})
 }
 
-// Node 3 did not answer for a while, and does again. An attempt that was denied does not wait for it,
-// for the second time in a row, and the next one need not; but then node 1 has lost the contender's key
-// and hangs: 2 and 3 are the quorum.
+// nodes[2] is a suspect that has recovered, and contended attempts have stopped waiting for it.
+// Then the contender's key disappears from nodes[0] and that node hangs, so the only quorum is
+// nodes[1] and the suspect.
 func TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		contend := func(after func()) {
@@ -169,8 +170,8 @@ func TestSuspectsAreAskedAtOnceWhenNoOtherQuorumIsLeft(t *testing.T) {
 	}
 }
 
-// Node 1 has the key of a contender that crashed, node 3 hung and answers again, but its
-// probe is not due: 2 and 3 are a quorum.
+// nodes[0] has the key of a crashed contender. nodes[2] has recovered from a hang, but its next
+// probe is not due yet. The only quorum is nodes[1] and nodes[2].
 func TestSuspectWhoseVoteMattersIsAskedBeforeItsProbeIsDue(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		hung(t, c)
@@ -183,14 +184,14 @@ func TestSuspectWhoseVoteMattersIsAskedBeforeItsProbeIsDue(t *testing.T) {
 	})
 }
 
-// hung makes node 3 a suspect with a long pause.
+// hung hangs nodes[2] until the client treats it as a suspect and probes it rarely.
 func hung(t *testing.T, c *fixture) {
 	t.Helper()
 	c.nodes[2].Hang()
 	probe(t, c)
 }
 
-// Node 1 died just now, as nobody knows yet, node 3 hung and answers again.
+// nodes[0] has just gone down and nodes[2] has just recovered. The client has noticed neither.
 func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 	for _, far := range []time.Duration{0, 26 * time.Millisecond} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -203,7 +204,7 @@ func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 		})
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			hung(t, c)
-			time.Sleep(2 * time.Second) // its probe is due: the SET is that
+			time.Sleep(2 * time.Second) // a probe is now due, so the SET serves as the probe
 			c.nodes[0].Down()
 			c.nodes[2].Resume()
 			c.nodes[2].Slow(far + 10*time.Millisecond)
@@ -213,8 +214,8 @@ func TestSuspectIsAskedWhenAnotherNodeTurnsOutToBeDown(t *testing.T) {
 	}
 }
 
-// Node 1 hangs since just now, as nobody knows yet, and node 3 answers again after a while: 2 and 3
-// are a quorum, for a call that has no time to wait for node 1.
+// nodes[0] has just begun to hang and the suspect nodes[2] has recovered. The call must ask the
+// suspect without waiting for nodes[0] to time out.
 func TestSuspectIsAskedWhenAnotherNodeIsSilent(t *testing.T) {
 	for _, far := range []time.Duration{0, 26 * time.Millisecond} {
 		for name, call := range map[string]func(c *fixture, lock *redlock.Lock) error{
@@ -242,17 +243,17 @@ func TestExtensionAsksTheSuspectWhoseVoteMatters(t *testing.T) {
 		lock := c.held(time.Hour)
 		hung(t, c)
 		c.nodes[0].Forget()
-		c.nodes[2].Slow(10 * time.Millisecond) // what it says comes after the others' answers
+		c.nodes[2].Slow(10 * time.Millisecond) // the suspect replies last
 		c.nodes[2].Resume()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
 		require.NoError(t, lock.Release(t.Context()))
 	})
 }
 
-// The lock is on all nodes; then node 3 did not answer for a while, and node 1 died just now, as
-// nobody knows yet: 2 and 3 can confirm the release.
+// All nodes have the key. nodes[2] then becomes a suspect and nodes[0] goes down, so the release
+// needs the confirmation of the suspect.
 func TestReleaseAsksTheSuspectWhoseConfirmationMatters(t *testing.T) {
-	for _, pause := range []time.Duration{0, 2 * time.Second} { // its probe is not due, and due
+	for _, pause := range []time.Duration{0, 2 * time.Second} { // before and after a probe is due
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 			lock := c.held(time.Hour)
 			makeRecoveredSuspect(t, c)
@@ -268,7 +269,8 @@ func TestReleaseAsksTheSuspectWhoseConfirmationMatters(t *testing.T) {
 	}
 }
 
-// While another holds, a suspect's vote does not matter, and nobody waits for it.
+// While another client holds the lock, a suspect's vote cannot change the result, so no attempt
+// should wait for it.
 func TestWaitersBesideAHungNodeDoNotWaitForItsProbes(t *testing.T) {
 	for _, count := range []int{3, 5} {
 		withFixture(t, count, nil, func(t *testing.T, c *fixture) {
@@ -306,7 +308,7 @@ func TestARecoveredSuspectConfirmsAHolder(t *testing.T) {
 
 func TestAContendedAttemptTurnsToARecoveredSuspectWhenAnotherNodeHangs(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		c.client = farClient(t, c.nodes, 0) // its nodes do not time their requests
+		c.client = farClient(t, c.nodes, 0) // these nodes do not time out their own requests
 		makeRecoveredSuspect(t, c)
 		occupy("contender", 10*time.Millisecond, c.nodes[0])
 		c.nodes[1].Hang()
@@ -314,7 +316,8 @@ func TestAContendedAttemptTurnsToARecoveredSuspectWhenAnotherNodeHangs(t *testin
 	})
 }
 
-// The first attempts are lost to a contender and a young node, so the suspect's vote cannot matter.
+// A contender and a restarted node defeat the first attempts, whatever the suspect would vote. The
+// client must retry and ask the suspect instead of returning ErrNoQuorum.
 func TestAContenderDoesNotMakeARecoveredSuspectLookLikeAnOutage(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		var contended atomic.Int32

@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A healthLog records what Trace tells of nodes.
+// A healthLog records the calls of Trace.NodeChanged.
 type healthLog struct {
 	mu   sync.Mutex
 	told []redlock.NodeHealth
@@ -34,7 +34,7 @@ func (l *healthLog) trace() *redlock.Trace {
 	}}
 }
 
-// take returns what was told since.
+// take returns the state changes since the previous call.
 func (l *healthLog) take() (told []string) {
 	synctest.Wait()
 	l.mu.Lock()
@@ -46,8 +46,8 @@ func (l *healthLog) take() (told []string) {
 	return told
 }
 
-// A minority is broken; all goes well; and somebody hears of it before the next node
-// breaks.
+// Locks keep working while a minority of nodes fails, so operators need the trace and Health to
+// notice the failures before the quorum is lost.
 func TestAFailingMinorityIsTracedOnceAndShownByHealth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
@@ -87,7 +87,7 @@ func TestAFailingMinorityIsTracedOnceAndShownByHealth(t *testing.T) {
 			}
 		}
 
-		// Another reason is a change; the same one in other words is not; the cure is.
+		// A new error code and a recovery are state changes. A new text with the same code is not.
 		denied.say(errors.New("OOM command not allowed when used memory > 'maxmemory'"))
 		require.NoError(t, client.TryDo(t.Context(), "job", time.Minute, nothing))
 		denied.say(errors.New("OOM command not allowed at all"))
@@ -121,7 +121,7 @@ func TestTheLatencyIsThatOfTheLatestAnswer(t *testing.T) {
 	})
 }
 
-// A node that hung and then refuses is down. It does not answer again.
+// A refused connection ends the suspect state, but must not be reported as a recovery.
 func TestANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -150,8 +150,8 @@ func TestANodeThatHangsAndThenRefusesIsDown(t *testing.T) {
 	})
 }
 
-// A node that cannot be reached says so in two ways: it refuses, or takes longer to
-// connect than a command may. That is one trouble, not two that follow each other.
+// Requests to an unreachable node can alternate between refused connections and timeouts. The
+// node's state must not flap between down and suspect.
 func TestAnUnreachableNodeWithAlternatingErrorsIsTracedOnce(t *testing.T) {
 	for _, c := range []struct {
 		first, then node.Answer

@@ -18,14 +18,14 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// promptly is enough for a call to finish its round and send its deletes.
+// promptly is long enough for a call to finish its round and send its deletes.
 const promptly = 2 * nodeTimeout
 
-// effects are what an interruption may cause, according to the documentation.
+// effects lists the consequences of an interruption that the documentation allows.
 type effects struct {
-	outcomes []string // of the call; see redlock.Outcome
-	warnings []string // from LogTrace
-	keys     bool     // keys are left to expire
+	outcomes []string // allowed values of redlock.Outcome for the call's error
+	warnings []string // allowed warnings from LogTrace
+	keys     bool     // keys may be left to expire
 }
 
 func (c *stepCase) allow(e effects) {
@@ -49,8 +49,8 @@ var (
 type interruption struct {
 	effects
 	prepare func(*stepCase) (interrupt func())
-	stops   bool // it also ends a wait for a holder or for connections
-	pauses  bool // it matters only to a held lock, so one obstacle is enough
+	stops   bool // the interruption also ends a wait for a holder or for connections
+	pauses  bool // it affects only a held lock, so it is tested without obstacles
 }
 
 var interruptions = map[string]interruption{
@@ -97,7 +97,7 @@ var interruptions = map[string]interruption{
 // although the nodes still have its keys.
 func (c *stepCase) pause() {
 	c.clock.Step(stepTTL - driftOf(stepTTL) - stepMargin)
-	_ = c.lock.Err() // do not wait for the timer
+	_ = c.lock.Err() // detects the loss without waiting for the timer
 }
 
 func TestEveryCallCanBeInterruptedAtEveryStep(t *testing.T) {
@@ -129,7 +129,7 @@ func interruptEveryStep(t *testing.T, call stepCall, obstacle stepObstacle, how 
 			if call.setup != nil {
 				call.setup(c)
 			}
-			time.Sleep(nodeTimeout) // so that the setup has no steps left
+			time.Sleep(nodeTimeout) // lets the background work of the setup finish
 			obstacle.make(c)
 			reached = c.checkCall(call, obstacle, how) && c.count.Load() < stepLimit
 			c.checkAftermath()
@@ -171,8 +171,9 @@ func (c *stepCase) checkCall(call stepCall, obstacle stepObstacle, how interrupt
 	return interrupted
 }
 
-// checkTicket checks that err wraps ErrLost if, and only if, Resume has begun to exchange the ticket.
-// The ticket is then used up, unless Close has kept the requests from the nodes.
+// checkTicket checks that err wraps ErrLost if, and only if, Resume has begun to exchange the
+// ticket. The ticket is then used up, unless Close stopped the requests before they reached the
+// nodes.
 func (c *stepCase) checkTicket(err error) {
 	time.Sleep(promptly)
 	lost, valid := errors.Is(err, redlock.ErrLost), c.holding(c.lock) >= c.client.Quorum()
@@ -200,7 +201,7 @@ func (c *stepCase) checkShutdown() {
 	c.expect(err == nil || errors.Is(err, redlock.ErrClosed), "Shutdown failed", err)
 }
 
-// checkAftermath shuts the client down, and checks what the call has left.
+// checkAftermath shuts the client down, and checks the remaining keys, the warnings and the trace.
 func (c *stepCase) checkAftermath() {
 	c.checkShutdown()
 	time.Sleep(stepWait + promptly)

@@ -22,7 +22,7 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 	const ttl = 3 * time.Second
 	for name, capped := range map[string]struct {
 		caps redlock.KeepAliveOptions
-		keys time.Duration // when the last key is gone
+		keys time.Duration // when the last key expires
 	}{
 		"count":                     {redlock.KeepAliveOptions{MaxCount: 4}, 4*ttl/3 + ttl},
 		"time":                      {redlock.KeepAliveOptions{MaxHold: 10 * time.Second}, 10 * time.Second},
@@ -40,7 +40,7 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 				}
 				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 					start := time.Now()
-					stuck := func(ctx context.Context, lock *redlock.Lock) error { // a holder that never ends by itself
+					stuck := func(ctx context.Context, lock *redlock.Lock) error { // works until the lock is lost
 						<-ctx.Done()
 						requireClass(t, redlock.ErrLost, context.Cause(ctx))
 						assert.ErrorIs(t, context.Cause(ctx), redlock.ErrKeepAliveLimit)
@@ -74,13 +74,12 @@ func TestKeepAliveEndsAtItsCap(t *testing.T) {
 	}
 }
 
-// A cap that was raised is no reason for what happens later.
 func TestALossAfterACapWasRaisedIsNotAKeepAliveLimitError(t *testing.T) {
 	const ttl = 3 * time.Second
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(ttl)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1}))
-		time.Sleep(2500 * time.Millisecond) // it is capped, and not lost yet
+		time.Sleep(2500 * time.Millisecond) // the cap is reached, but the lock is still held
 		require.NoError(t, lock.Err())
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxCount: 1000}))
 		time.Sleep(5 * ttl)
@@ -93,7 +92,8 @@ func TestALossAfterACapWasRaisedIsNotAKeepAliveLimitError(t *testing.T) {
 	})
 }
 
-// The TTL is the holder's, however much a cap cut off the last extension.
+// MaxHold shortens the last extension. After the cap is raised, extensions must use the original
+// TTL again.
 func TestRaisingACapRestoresTheFullTTL(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, 26 * time.Second} {
@@ -113,11 +113,11 @@ func TestRaisingACapRestoresTheFullTTL(t *testing.T) {
 	}
 }
 
-// A holder needs as long to stop, however much a cap cut off the last extension.
+// StopMargin is based on the lock's TTL, even if MaxHold shortened the last extension.
 func TestACapDoesNotShortenTheStopMargin(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(10 * time.Second)
-		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the second extension is for 2.5 s
+		caps := redlock.KeepAliveOptions{Every: 8 * time.Second, MaxHold: 18500 * time.Millisecond} // the last TTL is 2.5 s
 		require.NoError(t, lock.KeepAlive(caps))
 		<-lock.Done()
 		require.ErrorIs(t, lock.Err(), redlock.ErrKeepAliveLimit)
@@ -125,7 +125,7 @@ func TestACapDoesNotShortenTheStopMargin(t *testing.T) {
 	})
 }
 
-// No cap, and an interval that is short against the TTL, or even its drift.
+// The intervals include some that are shorter than the drift allowance.
 func TestKeepAliveWithoutACapWorksAtAnyInterval(t *testing.T) {
 	const ttl = 30 * time.Second
 	for _, every := range []time.Duration{0, race.Stride * time.Millisecond, 100 * time.Millisecond, time.Second, 26 * time.Second} {
@@ -140,7 +140,7 @@ func TestKeepAliveWithoutACapWorksAtAnyInterval(t *testing.T) {
 	}
 }
 
-// The cap is raised while the extension is under way that reaches the old one.
+// The cap is raised while the last extension that the old cap allows is in flight.
 func TestCapRaisedDuringTheLastExtensionCounts(t *testing.T) {
 	for name, caps := range map[string][2]redlock.KeepAliveOptions{
 		"MaxCount": {{MaxCount: 1}, {MaxCount: 1000}},
@@ -161,9 +161,10 @@ func TestCapRaisedDuringTheLastExtensionCounts(t *testing.T) {
 	}
 }
 
-// An extension that waits for connections may be for less than it was going to be.
+// An extension that had to wait for connections must recompute its TTL, so that the lock does not
+// outlast MaxHold.
 func TestMaxHoldCountsTheWaitForConnections(t *testing.T) {
-	for _, hold := range []time.Duration{1200 * ms, 1700 * ms} { // with the second it was for a whole TTL
+	for _, hold := range []time.Duration{1200 * ms, 1700 * ms} { // 1700 ms allows a full TTL at first
 		synctest.Test(t, func(t *testing.T) {
 			nodes := redlocktest.Nodes(3)
 			client := redlocktest.NewClient(t, nodes, nil)
@@ -172,8 +173,8 @@ func TestMaxHoldCountsTheWaitForConnections(t *testing.T) {
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 600 * ms, MaxHold: hold}))
 			time.Sleep(500 * ms)
 			for _, n := range nodes[:2] {
-				n.Down() // ends the connections
-				n.Hang() // and accepts no other
+				n.Down() // closes the connections
+				n.Hang() // makes new dials hang
 			}
 			time.Sleep(300 * ms) // the extension that is due at 600 ms waits for a quorum
 			nodes[0].Resume()
@@ -193,17 +194,17 @@ func TestAFailedExtensionDoesNotCount(t *testing.T) {
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 100 * time.Millisecond, MaxCount: 1}))
 		time.Sleep(90 * time.Millisecond)
 		c.each((*redlocktest.Node).Down)
-		time.Sleep(20 * time.Millisecond) // in which the extension fails
+		time.Sleep(20 * time.Millisecond) // the first extension fails during this time
 		c.each((*redlocktest.Node).Up)
 		time.Sleep(240 * time.Millisecond)
 		require.NoError(t, lock.Err(), "350 ms after the grant only an extension can have kept it")
 	})
 }
 
-// The longest durations are bounds that are never reached, or refused; none overflows.
+// The maximum Duration is either refused or treated as a limit that is never reached.
 func TestLongestDurationsDoNotOverflow(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		time.Sleep(time.Hour) // the clock is far from its origin
+		time.Sleep(time.Hour) // so that adding the maximum to the clock would overflow
 		lock := c.held(3 * time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: math.MaxInt64}))
 		time.Sleep(time.Minute)

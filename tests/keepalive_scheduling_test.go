@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Locks that were acquired together are due together. Their extensions must not
-// all be sent at once: they would wait longer in queues than NodeTimeout.
+// Locks that were acquired together are due for renewal together. If all their extensions were sent
+// at once, they would queue for longer than NodeTimeout.
 func TestConcurrentRenewalsAreLimited(t *testing.T) {
 	const locks, limit = 3000 / race.Stride, 512
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,6 @@ func TestConcurrentRenewalsAreLimited(t *testing.T) {
 	})
 }
 
-// Keep-alive that waits for its turn ends with the client.
 func TestQueuedRenewalsEndWithTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -68,15 +67,15 @@ func TestQueuedRenewalsEndWithTheClient(t *testing.T) {
 		for _, n := range nodes {
 			n.Slow(40 * ms)
 		}
-		time.Sleep(1010 * ms) // the first are under way
+		time.Sleep(1010 * ms) // the first renewals are in flight
 		require.NoError(t, client.Close())
 		for _, lock := range held {
 			require.ErrorIs(t, lock.Err(), redlock.ErrLost)
 		}
-	}) // the bubble fails if anything is left running
+	}) // synctest fails the test if a goroutine is left
 }
 
-// A deaf node never hears of the extensions of a crowd.
+// An extensionDropper drops the extensions of all keys that start with "crowd".
 type extensionDropper struct{ node.Node }
 
 func (n extensionDropper) Send(r *node.Request) {
@@ -85,8 +84,8 @@ func (n extensionDropper) Send(r *node.Request) {
 	}
 }
 
-// The places that are kept free for urgent locks are free again after each of their extensions,
-// however many others wait.
+// Some renewal slots are reserved for locks that are about to expire. When an urgent renewal
+// finishes, its slot must not go to one of the many ordinary renewals that are waiting.
 func TestSlotsForUrgentRenewalsStayReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var nodes []node.Node
@@ -105,13 +104,13 @@ func TestSlotsForUrgentRenewalsStayReserved(t *testing.T) {
 		time.Sleep(every - time.Millisecond)
 		short := mustAcquire(t, client, time.Second)
 		require.NoError(t, short.KeepAlive(redlock.KeepAliveOptions{Every: 5 * time.Millisecond}))
-		time.Sleep(1900 * time.Millisecond) // the crowd's first extensions are still under way
+		time.Sleep(1900 * time.Millisecond) // the long-lived locks' renewals are still in flight
 		require.NoError(t, short.Err())
 	})
 }
 
-// Locks that have long to live, whose extensions are not answered, do not make one wait
-// that has not.
+// Unanswered renewals of long-lived locks must not delay the renewal of a lock that is about to
+// expire.
 func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{NodeTimeout: 700 * time.Millisecond}, func(t *testing.T, c *fixture) {
 		const longLived = 600
@@ -123,7 +122,7 @@ func TestUrgentLocksDoNotWaitForOthers(t *testing.T) {
 		time.Sleep(10*time.Second - 390*time.Millisecond)
 		short := c.held(1200 * time.Millisecond)
 		require.NoError(t, short.KeepAlive(redlock.KeepAliveOptions{}))
-		time.Sleep(385 * time.Millisecond) // the crowd is due in 5 ms, and the short one in 15
+		time.Sleep(385 * time.Millisecond) // the long-lived locks are due in 5 ms, the short one in 15 ms
 		c.each(func(n *redlocktest.Node) { n.DropReplies(1_000_000) })
 		time.Sleep(10 * time.Millisecond)
 		c.each(func(n *redlocktest.Node) { n.DropReplies(0) })
@@ -143,7 +142,8 @@ func (c *fixture) extended(key string) (count int) {
 	return count
 }
 
-// Twenty thousand extensions take longer than this lock has left, and it is the last to ask.
+// The last lock has a short TTL, and would expire if it had to wait for the renewals of all other
+// locks.
 func TestTheLockThatExpiresFirstIsRenewedFirst(t *testing.T) {
 	const locks = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {

@@ -33,7 +33,7 @@ func TestNothingIsExtendedAfterRelease(t *testing.T) {
 			if err == nil {
 				require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 5 * time.Millisecond}))
 				time.Sleep(upTo(60 * time.Millisecond))
-				c.nodes[i%3].Forget() // so that heals are under way, too
+				c.nodes[i%3].Forget() // so that repairs are in flight too
 				time.Sleep(upTo(60 * time.Millisecond))
 				require.NoError(t, lock.Release(ctx))
 				released[lock.Token()] = time.Now()
@@ -81,7 +81,7 @@ func TestAFailedExtensionIsTriedAgainInTime(t *testing.T) {
 	}
 }
 
-// Waiting a whole interval after a failure would be too late.
+// If the retry waited for a whole keep-alive interval, the lock would expire first.
 func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
 	for name, fault := range transientFaults {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +101,6 @@ func TestAFailedExtensionIsTriedAgainSooner(t *testing.T) {
 	}
 }
 
-// Acquire's least wait is not that of extensions.
 func TestRetryMinDoesNotDelayTheRetryOfAnExtension(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{RetryMin: 2 * time.Second}, func(t *testing.T, c *fixture) {
 		lock := c.held(6 * time.Second)
@@ -180,14 +179,14 @@ func TestKeepAliveContinuesAfterManualExtensions(t *testing.T) {
 	}
 }
 
-// An interval that the TTL of an extension by hand has no room for.
+// A manual extension changes the TTL to 10 s, so keep-alive must shorten its interval of 26 s.
 func TestKeepAliveFitsItselfToAShorterTTL(t *testing.T) {
 	const ttl = 30 * time.Second
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(ttl)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{Every: 26 * time.Second}))
 		time.Sleep(25500 * time.Millisecond)
-		require.NoError(t, lock.Extend(t.Context(), 10*time.Second)) // moves the end
+		require.NoError(t, lock.Extend(t.Context(), 10*time.Second)) // moves the deadline
 		time.Sleep(time.Hour)
 		assert.NoError(t, lock.Err())
 	})
@@ -212,7 +211,6 @@ func TestAKeepAliveThatDoesNotFitIsRefusedBeforeAnythingIsSent(t *testing.T) {
 	}
 }
 
-// The default interval leaves room for tries whatever the margins are.
 func TestTheDefaultKeepAliveIntervalFitsAnyMarginAndDrift(t *testing.T) {
 	for _, o := range []*redlock.Options{
 		nil,

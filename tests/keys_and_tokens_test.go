@@ -21,8 +21,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Without Options.Fencing there are no numbers. What is promised then: names leave nothing
-// behind, and no token comes twice. With it there is one key for all names.
+// Without Options.Fencing, the nodes store nothing for a name after its lock has ended.
 
 func TestNamesLeaveNoKeys(t *testing.T) {
 	const names = 10_000 / race.Stride
@@ -34,7 +33,7 @@ func TestNamesLeaveNoKeys(t *testing.T) {
 			lock, err := c.client.TryAcquire(t.Context(), name, 10*time.Second)
 			require.NoError(t, err)
 			require.NoError(t, lock.Extend(t.Context(), 20*time.Second))
-			if i%10 > 0 { // the others run out
+			if i%10 > 0 { // every tenth lock is left to expire
 				require.NoError(t, lock.Release(t.Context()))
 			}
 		}
@@ -84,15 +83,15 @@ func TestNamesLeaveNothingInTheClient(t *testing.T) {
 			for i := range names {
 				pair(fmt.Sprint("round ", round, " name ", i))
 			}
-			time.Sleep(time.Minute) // tokens are remembered for a while, and forgotten with the next
+			time.Sleep(time.Minute) // the next acquisition then evicts the recently used tokens
 			pair("last")
 		}
-		use(1) // what the first ones make is there for all
+		use(1) // warms up the client's reusable allocations
 		assert.LessOrEqual(t, heapGrowth(func() { use(2) }), int64(names), "bytes")
 	})
 }
 
-// A register is a node that notes the token of every attempt.
+// A tokenRecorder records the token of every attempt that reaches its node.
 type tokenRecorder struct {
 	node.Node
 	tokens []string
@@ -106,8 +105,8 @@ func (n *tokenRecorder) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// Each attempt is made on two of three nodes, of which one refuses now and then;
-// now one of them forgets everything, now two.
+// Each attempt reaches only two of three nodes. One of these two sometimes returns an error, and
+// sometimes one or both lose their data.
 func TestTokensAreUniqueAndUnordered(t *testing.T) {
 	const attempts = 20_000 / race.Stride
 	synctest.Test(t, func(t *testing.T) {
@@ -153,12 +152,13 @@ func TestTokensAreUniqueAndUnordered(t *testing.T) {
 				ascending++
 			}
 		}
-		// Half of them, give or take more than ten standard deviations.
+		// Half of all random tokens exceed their predecessor. The tolerance is many standard
+		// deviations.
 		assert.InDelta(t, attempts/2, ascending, attempts/20)
 	})
 }
 
-// All options are the same, so that nothing but the token tells attempts apart.
+// All clients have the same owner, so only the token distinguishes their attempts.
 func TestEveryAttemptHasATokenOfItsOwn(t *testing.T) {
 	const goroutines = 60
 	opts := &redlock.Options{Owner: "one and the same", Polling: true, RetryMin: time.Millisecond, RetryMax: 5 * time.Millisecond}

@@ -86,7 +86,7 @@ func TestALockCanBeUsedFromAnyGoroutine(t *testing.T) {
 
 func TestANilOrZeroLockIsSafe(t *testing.T) {
 	for _, lock := range []*redlock.Lock{nil, new(redlock.Lock)} {
-		// By design it is an invalid argument, not a lock that was lost.
+		// The error is deliberately ErrInvalid instead of ErrLost.
 		requireClass(t, redlock.ErrInvalid, lock.Release(t.Context()))
 		requireClass(t, redlock.ErrInvalid, lock.Extend(t.Context(), time.Minute))
 		requireClass(t, redlock.ErrInvalid, lock.KeepAlive(redlock.KeepAliveOptions{}))

@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// fiveBatches is sorted. Its last batch has one name.
+// fiveBatches has enough sorted names for five batches. The last batch has one name.
 var fiveBatches = slices.Sorted(slices.Values(numberedNames(4*redlock.MaxNames + 1)))
 
 func TestAHeldNameStopsALargeSetAfterItsBatch(t *testing.T) {

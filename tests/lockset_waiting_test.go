@@ -72,7 +72,7 @@ func TestASetThatKeepsLosingANameGivesUpWithoutErrLost(t *testing.T) {
 					conn.Send(r)
 					return
 				}
-				sendLate(conn, r, 2*time.Second) // the extension of a comes first
+				sendLate(conn, r, 2*time.Second) // the renewal of "a" runs during this delay
 				time.AfterFunc(ms, func() {
 					if c.nodes[i].Delete("a") && i == 0 {
 						losses.Add(1)
@@ -110,7 +110,7 @@ func TestASetDoesNotWaitForARenewalInProgress(t *testing.T) {
 			_, err := result()
 			require.NoError(t, err)
 		}), instant)
-		c.clean(4 * time.Second) // that renewal is the last
+		c.clean(4 * time.Second) // the keys expire because no further renewal is sent
 	})
 }
 

@@ -17,9 +17,8 @@ import (
 	"github.com/quorumlock/redlock/internal/story"
 )
 
-// logged returns what a logger of that level writes during the story, without what is
-// the same in all lines, or different in each run. The trace is
-// without the function named.
+// logged returns the log of the scenario in package story at the given level, without timestamps,
+// lock names and tokens. The Trace hook named by without is disabled.
 func logged(t *testing.T, level slog.Level, without string) string {
 	t.Helper()
 	var b bytes.Buffer
@@ -130,7 +129,7 @@ func TestOutcomeHasAWordForEachError(t *testing.T) {
 	assert.Equal(t, "held", redlock.Outcome(errorsOf{context.DeadlineExceeded, redlock.ErrHeld}), "what the last attempt met")
 }
 
-// errorsOf is several errors in one.
+// errorsOf wraps several errors.
 type errorsOf []error
 
 func (errorsOf) Error() string     { return "several" }

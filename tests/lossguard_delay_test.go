@@ -72,7 +72,7 @@ func TestADelayTakesTheMissingNodeFromItsQueue(t *testing.T) {
 		for i := range 32 {
 			c.queue(ctx, t, &all, i, c.client(t, &redlock.Options{LossGuard: time.Minute}), 0)
 		}
-		// The newcomer overtakes the waiters everywhere but on their queue node.
+		// The new client gets the key on every node except the waiters' queue node.
 		queueNode := c.nodes[c.lead()]
 		for _, n := range c.nodes {
 			if n != queueNode {
@@ -240,7 +240,7 @@ func TestAcquireAllGivesUpOnFailingDelaysWhenAcquireDoes(t *testing.T) {
 				},
 			} {
 				withBareQuorum(t, func(t *testing.T, c *fixture) {
-					defer time.Sleep(guard) // for the last outage
+					defer time.Sleep(guard) // lets the last outage end
 					client := redlocktest.NewClient(t, c.nodes, &redlock.Options{LossGuard: guard, Trace: &redlock.Trace{
 						Delayed: func(context.Context, redlock.DelayedInfo) { delays[i].Add(1); go fail(c.nodes[0]) },
 					}})
@@ -273,7 +273,7 @@ func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
 			var all sync.WaitGroup
 			for i := range 32 {
 				var conns []node.Node
-				for _, n := range c.nodes { // so unequal that a waiter often outruns a delete
+				for _, n := range c.nodes { // latencies vary so much that a waiter often outruns a delete
 					conns = append(conns, far{n.Conn(), time.Duration(random.Int64N(int64(8 * oneWay)))})
 				}
 				client, err := redlock.NewFrom(conns, &redlock.Options{LossGuard: lossGuard})
@@ -281,7 +281,7 @@ func TestTheLossGuardCostsQueuedClientsLittle(t *testing.T) {
 				t.Cleanup(func() { _ = client.Close() })
 				all.Go(func() {
 					for range 20 {
-						c.take(t.Context(), t, i, client, 8*oneWay) // an earlier release would withdraw commands in transit
+						c.take(t.Context(), t, i, client, 8*oneWay) // a shorter hold would withdraw commands in transit
 					}
 				})
 			}

@@ -21,7 +21,7 @@ func lossGuarded() *redlock.Options { return &redlock.Options{LossGuard: guard} 
 
 func withoutLossGuard(o *redlock.Options) { o.LossGuard = 0 }
 
-// withBareQuorum runs test with a guarded client of three nodes, of which the last is down.
+// withBareQuorum runs test with a loss-guarded client of three nodes, of which the last is down.
 func withBareQuorum(t *testing.T, test func(t *testing.T, c *fixture)) {
 	t.Helper()
 	withFixture(t, 3, lossGuarded(), func(t *testing.T, c *fixture) {
@@ -189,7 +189,7 @@ func TestADelayStartsOverWithAnotherQuorumIfAVoterHangs(t *testing.T) {
 			first.CompareAndSwap(nil, &r.Value)
 			time.AfterFunc(ms, func() { // like a custom node, which does not time its own requests
 				if i == 2 && r.Op.Sets() && (r.Value == *first.Load() || r.Op == node.OpQueue) && r.Begin() {
-					r.Answer(node.Answer{Vote: node.VoteForeign}) // a contender is in the way of the first attempt
+					r.Answer(node.Answer{Vote: node.VoteForeign}) // a contender blocks the first attempt
 					return
 				}
 				conn.Send(r)

@@ -35,7 +35,8 @@ var listGuards = map[string]redlock.Options{
 	"both guards":   {Fencing: true, RestartGuard: listTTL, LossGuard: listTTL},
 }
 
-// nodesAheadOfTheClock returns nodes on which only the counters keep the tokens of "job" in order.
+// nodesAheadOfTheClock returns nodes whose fencing counters for "job" are a day ahead of the wall
+// clock, so that only the counters keep the tokens in order.
 func nodesAheadOfTheClock(count int) []*redlocktest.Node {
 	nodes := redlocktest.Nodes(count)
 	for _, n := range nodes {
@@ -56,11 +57,11 @@ func partitionedClient(t *testing.T, list []*redlocktest.Node, opts redlock.Opti
 	})
 }
 
-// A listHistory is what the holders of one lock have observed.
+// A listHistory counts the grants of one lock and the violations among them.
 type listHistory struct {
 	mu          sync.Mutex
 	latest      *redlock.Lock
-	grants      [2]int // by list
+	grants      [2]int // number of grants for each node list
 	overlaps    int
 	staleTokens int
 }
@@ -167,14 +168,14 @@ func TestListsThatDifferByTwoNodesAdmitTwoHolders(t *testing.T) {
 	}
 }
 
-// A mixedCase is a holder, and a client whose list has one node more or less.
+// A mixedCase is a lock holder, and another client whose node list has one node more or fewer.
 type mixedCase struct {
 	nodes []*redlocktest.Node
 	lock  *redlock.Lock
 	other *redlock.Client
 
-	// shortOfQuorum is set if the holder has an odd list and only a bare quorum, which is not a
-	// quorum of the other list.
+	// shortOfQuorum is set if the holder's list has an odd length and the key is on a bare quorum
+	// of it, which is not a quorum of the other list.
 	shortOfQuorum bool
 }
 
@@ -228,8 +229,8 @@ func TestTheRestartGuardProtectsAHolderFromTheOtherList(t *testing.T) {
 	}
 }
 
-// Every quorum of an even list is strong, but may share only one node with a bare quorum of an odd
-// list. docs/guarantees.md states this limit.
+// The loss guard never delays a quorum of an even number of nodes, although that quorum may share
+// only one node with a bare quorum of an odd list. docs/guarantees.md states this limit.
 func TestTheLossGuardProtectsAHolderFromTheOtherListUnlessItsQuorumIsBare(t *testing.T) {
 	forEveryQuorum(t, listGuards["loss guard"], func(t *testing.T, c mixedCase) {
 		c.eraseOneCopy((*redlocktest.Node).Forget)
@@ -258,8 +259,8 @@ func TestTheOtherListResumesATicketUnlessItsQuorumIsBare(t *testing.T) {
 	})
 }
 
-// For some names, the longer list queues on the node that the shorter list lacks. No release of the
-// shorter list wakes those waiters, so they get fewer turns.
+// For some names, clients with the longer list queue on the node that the shorter list lacks.
+// Releases by clients with the shorter list do not wake those waiters, so they get fewer turns.
 func TestABusyLockStaysInUseWhenTheListsChooseDifferentQueueNodes(t *testing.T) {
 	const turns, hold = 40, 100 * time.Millisecond
 	uneven := 0

@@ -20,7 +20,7 @@ import (
 
 const minHold = time.Second
 
-// The job is over in 5 ms, and the other servers' timers are 20 and 40 ms late.
+// The job takes 5 ms, and the other servers start it 20 ms, 40 ms and almost MinHold later.
 func TestAShortJobRunsOnceAlthoughTimersDiffer(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		runs := 0
@@ -77,7 +77,7 @@ func TestMinHoldCountsFromTheAcquisition(t *testing.T) {
 	})
 }
 
-// A release that has to be repeated leaves the mark that it has left.
+// A repeated release must not delete the MinHold marker that the first release wrote.
 func TestARepeatedReleaseLeavesTheMark(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)
@@ -96,8 +96,8 @@ func TestARepeatedReleaseLeavesTheMark(t *testing.T) {
 	})
 }
 
-// A minority that is away does not matter; what the client hunts there is the key, never
-// a mark.
+// The release writes MinHold markers on a quorum while one node hangs. Cleanup of that node must
+// not free the lock early.
 func TestAQuorumOfMarksIsEnough(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{MinHold: 10 * minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)
@@ -113,7 +113,6 @@ func TestAQuorumOfMarksIsEnough(t *testing.T) {
 	})
 }
 
-// What failed leaves no mark.
 func TestAFailedAttemptLeavesNoMark(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		occupy("holder", time.Hour, c.nodes[:2]...)
@@ -147,8 +146,8 @@ func TestMinHoldMayExceedTheTTL(t *testing.T) {
 	})
 }
 
-// The minimum is one of the acquisition: an extension may be shorter, as the last one
-// before a cap is.
+// MinHold counts from the acquisition, so an extension may have a shorter TTL, as the last
+// extension before MaxHold does.
 func TestMinHoldDoesNotBoundExtensions(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock, err := c.client.TryAcquire(t.Context(), lockName, 9*time.Second, redlock.HoldAtLeast(9*time.Second))
@@ -191,7 +190,7 @@ func TestAReleaseDuringAnOutageKeepsTheMinimumHold(t *testing.T) {
 	}
 }
 
-// Servers keep time in milliseconds, and refuse a key that is to live for none.
+// Redis counts TTLs in milliseconds, and refuses a TTL of zero.
 func TestLessThanAMillisecondOfMinHoldLeavesNoMark(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{MinHold: minHold}, func(t *testing.T, c *fixture) {
 		lock := c.held(30 * time.Second)

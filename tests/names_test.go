@@ -27,9 +27,9 @@ func TestThePrefixIsPartOfEveryKey(t *testing.T) {
 		}
 		for prefix, lock := range locks {
 			assert.Equal(t, lockName, lock.Name())
-			c.nodes[0].Delete(prefix + lockName) // to be healed
+			c.nodes[0].Delete(prefix + lockName) // causes a repair
 			require.NoError(t, lock.Extend(t.Context(), time.Hour))
-			c.nodes[2].Hang() // to be hunted
+			c.nodes[2].Hang() // causes background cleanup
 			require.NoError(t, lock.Release(t.Context()))
 			time.Sleep(2 * nodeTimeout)
 			c.nodes[2].Resume()
@@ -55,7 +55,7 @@ func TestPrefixAndNameAreJoinedWithNothingBetween(t *testing.T) {
 		_, err := one.TryAcquire(t.Context(), "b", time.Minute)
 		require.NoError(t, err)
 		_, err = two.TryAcquire(t.Context(), ":b", time.Minute)
-		requireClass(t, redlock.ErrHeld, err) // as documented
+		requireClass(t, redlock.ErrHeld, err) // both keys are "a:b"
 	})
 }
 

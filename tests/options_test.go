@@ -33,7 +33,7 @@ func TestNewDoesNotModifyTheCallersOptions(t *testing.T) {
 	assert.Equal(t, &redlock.Options{Drift: &redlock.Drift{Factor: 0.1}}, opts)
 }
 
-// What the caller does to the options later changes nothing.
+// Changing the Options after the client was created must have no effect.
 func TestOptionsAreCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opts := &redlock.Options{Drift: &redlock.Drift{Factor: 0.1}, KeyPrefix: "a:"}
@@ -47,7 +47,6 @@ func TestOptionsAreCopied(t *testing.T) {
 	})
 }
 
-// A caller may change what it has passed.
 func TestTheTraceOfTheOptionsIsCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		told := 0
@@ -79,8 +78,8 @@ func TestDriftOutsideOfItsRangeIsRefusedAtConstruction(t *testing.T) {
 	}
 }
 
-// One program has a short lock and a long one, one that it waits for and one that it
-// does not, over one set of connections.
+// One client can hold a short lock and a long lock with different options. Options that belong to
+// the client's connections or keys cannot be changed for one call.
 func TestCallOptionsApplyToOneCall(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{Owner: "all"}, func(t *testing.T, c *fixture) {
 		short, err := c.client.TryAcquire(t.Context(), "short", 200*time.Millisecond, func(o *redlock.Options) {
@@ -130,7 +129,7 @@ func TestARoundTakesTheNodeTimeoutOfTheCall(t *testing.T) {
 	})
 }
 
-// A CallOption changes a copy of the client's Options for one call.
+// Options.Drift is a pointer, so a CallOption must get a copy of the Drift as well.
 func TestTheDriftOfACallDoesNotAffectLaterCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := redlocktest.New(t, 3)

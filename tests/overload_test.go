@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// onEachDelay runs test with a delay of d before the write, and again before the read.
+// onEachDelay runs test twice: with a local delay of d before each write, and before each read.
 func onEachDelay(t *testing.T, d time.Duration, opts *redlock.Options, test func(*testing.T, *delayCase, *localDelay)) {
 	t.Helper()
 	for name, delay := range map[string]*localDelay{"late write": {write: d}, "late read": {read: d}} {
@@ -25,8 +25,8 @@ func onEachDelay(t *testing.T, d time.Duration, opts *redlock.Options, test func
 	}
 }
 
-// onEachDelayedCall runs test for every call that takes one round, which is delayed by d.
-// Afterwards it releases all locks and checks that no key is left.
+// onEachDelayedCall runs test for each call that takes one round, with a local delay of d.
+// Afterwards it releases the lock and checks that no key is left.
 func onEachDelayedCall(t *testing.T, d time.Duration, test func(*testing.T, node.Op, func(context.Context) error)) {
 	t.Helper()
 	for _, op := range []node.Op{node.OpAcquire, node.OpExtend, node.OpRelease, node.OpLook, node.OpRaise} {

@@ -26,9 +26,8 @@ const (
 	goRedis    = "github.com/redis/go-redis/v9"
 )
 
-// A consumer is the module of a program that imports the library and nothing
-// else. It needs no network: what the library requires comes from the module cache
-// of this machine.
+// A consumer is a temporary module whose program imports only the library. It needs no network,
+// because the library's dependencies come from the local module cache.
 type consumer struct {
 	t   *testing.T
 	dir string
@@ -56,8 +55,8 @@ func newConsumer(t *testing.T, env ...string) *consumer {
 	return c
 }
 
-// fromProxy returns a consumer that gets the library as if it were published, into
-// an empty module cache. To compile there would take long every time.
+// fromProxy returns a consumer that downloads the library from a file proxy into an empty module
+// cache. Tests should not compile it, because the build cache would never apply.
 func fromProxy(t *testing.T) *consumer {
 	t.Helper()
 	needGo(t)
@@ -67,14 +66,14 @@ func fromProxy(t *testing.T) *consumer {
 	c := newConsumer(t,
 		"GOPROXY=file://"+publish(t)+",file://"+downloads,
 		"GOMODCACHE="+t.TempDir(),
-		"GOFLAGS=-mod=mod -modcacherw", // or the test could not remove it
+		"GOFLAGS=-mod=mod -modcacherw", // a read-only cache could not be removed
 	)
 	c.run("get", published)
 	return c
 }
 
-// fromHere returns a consumer whose library is this repository. What it compiles is
-// in the build cache already.
+// fromHere returns a consumer that uses this repository through a replace directive, so it can
+// reuse the build cache.
 func fromHere(t *testing.T) *consumer {
 	t.Helper()
 	needGo(t)
@@ -88,8 +87,8 @@ func fromHere(t *testing.T) *consumer {
 
 var missing = regexp.MustCompile(`reading file://|disabled by GOPROXY=off`)
 
-// run runs the go command and returns what it prints. The test is skipped if this
-// machine lacks a module.
+// run runs the go command and returns its output. It skips the test if a module is missing from the
+// local module cache.
 func (c *consumer) run(args ...string) string {
 	c.t.Helper()
 	cmd := exec.Command("go", args...)
@@ -122,7 +121,7 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// publish makes a proxy that has this repository as it is.
+// publish creates a file-based module proxy that serves the current source tree as v0.1.0.
 func publish(t *testing.T) (folder string) {
 	t.Helper()
 	folder = t.TempDir()
@@ -164,8 +163,7 @@ func publish(t *testing.T) (folder string) {
 	return folder
 }
 
-// isOutside reports whether a folder is no part of the module: it is hidden or a
-// module of its own.
+// isOutside reports whether a directory is hidden or a nested module, and so is not published.
 func isOutside(path string) bool {
 	_, err := os.Stat(filepath.Join(path, "go.mod"))
 	return err == nil || strings.HasPrefix(filepath.Base(path), ".")
@@ -177,7 +175,7 @@ func TestAConsumerGetsGoRedisAndNothingElse(t *testing.T) {
 	c.run("mod", "tidy")
 	c.run("mod", "vendor")
 	vendored := []string{
-		"github.com/cespare/xxhash/v2", "github.com/dgryski/go-rendezvous", // of go-redis
+		"github.com/cespare/xxhash/v2", "github.com/dgryski/go-rendezvous", // dependencies of go-redis
 		library, goRedis, "golang.org/x/sync",
 	}
 	assert.Equal(t, vendored, c.find("vendor/modules.txt", `(?m)^# (\S+) `))
@@ -204,7 +202,7 @@ func TestAConsumerBuildsAndVets(t *testing.T) {
 	c.run("build", "-o", os.DevNull, ".")
 }
 
-// The newest go-redis is the one that CI tests with.
+// The test reads the newest supported version of go-redis from .ci/run.
 func TestAConsumerMayHaveTheLowestOrTheNewestGoRedis(t *testing.T) {
 	t.Parallel()
 	m := goMod(t, repository)
@@ -224,7 +222,7 @@ func TestAConsumerMayHaveTheLowestOrTheNewestGoRedis(t *testing.T) {
 			}
 			got := goMod(t, c.dir)
 			assert.Equal(t, version, got.version(goRedis), "the library asks for no more")
-			if version == lowest { // the newest asks for more itself
+			if version == lowest { // the newest go-redis itself requires a newer Go
 				assert.Equal(t, m.Go, got.Go, "nor does it of Go")
 			}
 		})
@@ -241,7 +239,7 @@ func TestTheREADMEStatesTheLowestGo(t *testing.T) {
 	assert.Contains(t, read(t, filepath.Join(repository, "README.md")), "Go "+lowest+" or later")
 }
 
-// A manifest is a part of what go mod edit -json prints.
+// A manifest holds the fields of go mod edit -json that the tests use.
 type manifest struct {
 	Go      string
 	Require []struct{ Path, Version string }

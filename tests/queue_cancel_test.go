@@ -19,14 +19,15 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A caller gives up when it has just got its turn: the next one need not find out by itself.
+// A waiter is cancelled just after it was granted the key. The next waiter must be notified instead
+// of having to poll.
 func TestAWaiterThatGivesUpInItsTurnWakesTheNext(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
-		c.checkWaiterGivesUp(t, c.client(t, nil), c.client(t, nil), 5*oneWay/2, nil) // it has been told, and asks the other nodes
+		c.checkWaiterGivesUp(t, c.client(t, nil), c.client(t, nil), 5*oneWay/2, nil) // cancels during the attempt
 	})
 }
 
-// The context of a caller ends when its client has just begun to give it the lock.
+// A caller's context ends just as its client begins to hand the lock off to it.
 func TestACallerThatGivesUpAsItsTurnComesLeavesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -55,7 +56,7 @@ func TestACallerThatGivesUpAsItsTurnComesLeavesNothing(t *testing.T) {
 	})
 }
 
-// onSwap is a node that calls a function before it gets a node.OpSwap.
+// An onSwap node runs call before it receives a node.OpSwap.
 type onSwap struct {
 	node.Node
 	call func()
@@ -68,7 +69,8 @@ func (n onSwap) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// A client may have queued on a node that is none of the first any more when it gives up.
+// A waiter queues on the third-ranked node during an outage, and gives up after the preferred nodes
+// have recovered. It must still remove its entry from that third node.
 func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
@@ -84,7 +86,7 @@ func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
 		}
 		client := c.client(t, nil)
 		var before []int
-		for range 2 { // the first two in the order are down
+		for range 2 { // takes down the two preferred queue nodes
 			lead, leave := queue(client)
 			leave()
 			c.nodes[lead].Down()
@@ -102,8 +104,8 @@ func TestAWaiterLeavesAQueueThatNobodyElseUses(t *testing.T) {
 	})
 }
 
-// The next caller of the client gives up before the command has left that hands it the lock.
-// Another client waits, too.
+// The next local caller gives up before the handoff command has been sent. The waiter of another
+// client must then be notified.
 func TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
@@ -111,12 +113,12 @@ func TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients(t *testing.T) {
 	})
 }
 
-// A waiter whose turn came to nothing gives up before it has queued again.
+// A waiter is granted the key but loses its attempt, and gives up before it has queued again.
 func TestAWaiterThatGivesUpAfterItsTurnWakesTheNext(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		c.checkWaiterGivesUp(t, c.client(t, nil), c.client(t, nil), 6*oneWay, func() {
 			lead := c.lead()
-			time.AfterFunc(3*oneWay/2, func() { // somebody who does not queue comes in between, for 5 ms
+			time.AfterFunc(3*oneWay/2, func() { // a client that does not queue takes the other nodes for 5 ms
 				for i, n := range c.nodes {
 					if i != lead {
 						n.Set(lockName, "a stranger", 5*oneWay)
@@ -170,7 +172,7 @@ func TestAWaiterLeavesTheQueueAfterALongPartition(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		isolated.setFault(func(packet) fate { return fate{} })
 		time.Sleep(2 * time.Second)
-		acquire(client, time.Hour) // it subscribes again, so the node would not skip its old entry
+		acquire(client, time.Hour) // resubscribes, so the node would not skip a stale entry
 
 		released := time.Now()
 		require.NoError(t, holder.Release(t.Context()))

@@ -31,7 +31,7 @@ func TestAContendedLockCostsTwoCommandsPerNode(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(500 * time.Millisecond) // of the first, each has to find out that others are there
+		time.Sleep(500 * time.Millisecond) // lets every client detect the contention
 		before, granted := c.commands(), c.grants()
 		time.Sleep(time.Second)
 		commands, grants := c.commands()-before, c.grants()-granted
@@ -52,8 +52,8 @@ func TestAContendedLockCostsTwoCommandsPerNode(t *testing.T) {
 	})
 }
 
-// It takes a while until each has had the lock again, and none may forget meanwhile that the
-// others wait.
+// In a long queue, each client waits for seconds between its turns. It must keep treating the lock
+// as contended for that long.
 func TestALongQueueCostsTwoCommandsPerNode(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -66,7 +66,7 @@ func TestALongQueueCostsTwoCommandsPerNode(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(6 * time.Second) // two rounds of the queue
+		time.Sleep(6 * time.Second) // every client gets about two turns
 		commands, grants := c.commands(), c.grants()
 		time.Sleep(6 * time.Second)
 		commands, grants = c.commands()-commands, c.grants()-grants
@@ -77,8 +77,8 @@ func TestALongQueueCostsTwoCommandsPerNode(t *testing.T) {
 	})
 }
 
-// A holder may keep the lock for an hour. Waiters ask now and then whether a
-// message was lost, the seldomer the more are before them.
+// During a hold of an hour, waiters poll only in case a notification was lost. Waiters further back
+// in the queue poll less often.
 func TestWaitersPollRarelyDuringALongHold(t *testing.T) {
 	const seconds = 3600 / race.Stride
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
@@ -106,7 +106,7 @@ func TestWaitersPollRarelyDuringALongHold(t *testing.T) {
 	})
 }
 
-// A node may answer at once that somebody has the key, instead of keeping the request.
+// A custom node may answer a poll immediately instead of blocking it until the key is free.
 func TestANodeThatAnswersPollsAtOnceCausesNoBusyLoop(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		_, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
@@ -126,7 +126,8 @@ func TestANodeThatAnswersPollsAtOnceCausesNoBusyLoop(t *testing.T) {
 	})
 }
 
-// The node on which waiters queue has lost the key of a lock that is held for long.
+// The queue node has lost the key of a lock that is still held, so it keeps granting the key to a
+// waiter whose attempts fail.
 func TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Hour)

@@ -22,11 +22,12 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// An earlyCase is a held lock on three nodes, whose waiters get announcements from the test.
+// An earlyCase is a held lock on three nodes. The test itself publishes announcements, which tell
+// the next waiter the expected hold time so that it can start its attempt early.
 type earlyCase struct {
 	*network
 	t      *testing.T
-	admins []*redis.Client // reach the servers without delay
+	admins []*redis.Client // direct connections to the servers, without latency
 }
 
 func withHeldLock(t *testing.T, test func(t *testing.T, c *earlyCase)) {
@@ -43,7 +44,7 @@ func withHeldLock(t *testing.T, test func(t *testing.T, c *earlyCase)) {
 	})
 }
 
-// An acquireResult is what Acquire returned.
+// An acquireResult holds the return values of Acquire.
 type acquireResult struct {
 	lock *redlock.Lock
 	err  error
@@ -72,8 +73,8 @@ func (c *earlyCase) queue() (int, []string) {
 	return -1, nil
 }
 
-// publish sends the first waiter a message that consists of prefix and its value, and returns the
-// queue node.
+// publish sends the first waiter a message that consists of prefix and the waiter's value, and
+// returns the index of the queue node.
 func (c *earlyCase) publish(prefix string) int {
 	i, entries := c.queue()
 	require.NotEmpty(c.t, entries)
@@ -82,8 +83,8 @@ func (c *earlyCase) publish(prefix string) int {
 	return i
 }
 
-// announce tells the first waiter of a 3 ms hold, and returns the queue node and the other two.
-// The waiter's rounds reach the nodes after 13, 23, 33 and 43 ms.
+// announce notifies the first waiter of a 3 ms hold, and returns the queue node and the other two
+// nodes. The waiter's rounds reach the nodes after 13, 23, 33 and 43 ms.
 func (c *earlyCase) announce() (queueNode int, others []*embedded.Node) {
 	i := c.publish("next 3000 ")
 	return i, slices.Delete(slices.Clone(c.servers), i, i+1)
@@ -111,7 +112,8 @@ func copiesFor(lock *redlock.Lock, servers []*embedded.Node) (copies int) {
 	return copies
 }
 
-// withoutDrift returns options with which a validity that is slightly too long shows.
+// withoutDrift returns options without a drift allowance, which would hide a validity that is
+// slightly too long.
 func withoutDrift() *redlock.Options { return &redlock.Options{Drift: &redlock.Drift{}} }
 
 func TestAnEarlyLockIsValidFromBeforeItsLastRound(t *testing.T) {
@@ -155,7 +157,7 @@ func TestLostEarlyRoundsKeepThePlaceInTheQueue(t *testing.T) {
 func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 	for name, test := range map[string]struct {
 		opts   redlock.Options
-		freeAt time.Duration // after the announcement
+		freeAt time.Duration // time from the announcement until one node becomes free
 		slowBy time.Duration // delays the replies of the free node
 		goneBy time.Duration
 	}{
@@ -166,7 +168,7 @@ func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withHeldLock(t, func(t *testing.T, c *earlyCase) {
 				ctx, leave := context.WithCancel(t.Context())
-				c.wait(ctx, c.client(t, nil)) // a waiter that knows that it is first would poll sooner
+				c.wait(ctx, c.client(t, nil)) // a waiter that was first from the start would poll sooner
 				c.wait(t.Context(), c.client(t, &test.opts))
 				c.wait(t.Context(), c.client(t, &redlock.Options{Owner: "second"}))
 				leave()
@@ -195,8 +197,8 @@ func TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet(t *testing.T) {
 	}
 }
 
-// An early attempt leaves its token in the queue. If the loss guard delayed that token, the queue
-// could restore a lost key, and the delay would count a voter that had not kept it.
+// An early attempt leaves its token in the queue. If the loss guard's delay used that token, the
+// queue could grant it a key that the node had lost, and the delay would not notice the loss.
 func TestTheQueueRestoresNoKeyThatIsLostDuringADelay(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		c.wait(t.Context(), c.client(t, &redlock.Options{LossGuard: guard}))
@@ -240,7 +242,8 @@ func TestCancellingAnEarlyAttemptReportsTheHolderAndLeavesNothing(t *testing.T) 
 	}
 }
 
-// A lock that lacked its queue node would leave only a short grant there, or an entry in the queue.
+// If the lock were won without the queue node, that node would keep only a short-lived grant or a
+// stale queue entry.
 func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		waiter := c.wait(t.Context(), c.client(t, nil))
@@ -256,8 +259,8 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
-// A round that has timed out can still set the key. If the same token then won the lock, "absent"
-// from a node would not confirm its release.
+// A round that has timed out can still set the key. If the same token then won the lock, an
+// "absent" reply could not confirm its release.
 func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {
 	withHeldLock(t, func(t *testing.T, c *earlyCase) {
 		waiter := c.wait(t.Context(), c.client(t, nil))
@@ -308,7 +311,8 @@ func TestAMalformedAnnouncementIsIgnored(t *testing.T) {
 	})
 }
 
-// unreliable returns faults for about one in ten notifications, and one in a hundred other packets.
+// unreliable returns a fault function that disturbs about one in ten notifications, and one in a
+// hundred other packets.
 func unreliable(n *network) func(packet) fate {
 	return func(p packet) fate {
 		switch dice := n.uniform(); {
@@ -350,7 +354,7 @@ func TestAQuorumStoresEveryEarlyLockForItsValidity(t *testing.T) {
 							assert.Greater(t, copiesFor(lock, servers), nodes/2)
 							grants.Add(1)
 							time.Sleep(n.upTo(farRoundTrip))
-							_ = lock.Release(t.Context()) // a fault can hide the quorum
+							_ = lock.Release(t.Context()) // may fail because of the injected faults
 						}
 					})
 				}

@@ -23,13 +23,14 @@ const (
 	warmUpGrants = 40
 )
 
-// A contest is 16 clients that each take one lock, hold it, release it and pause for 10 ms.
+// A contest is a workload of 16 clients that each repeatedly acquire one lock, hold it, release it
+// and pause for 10 ms.
 type contest struct {
 	nodes     int
 	roundTrip time.Duration
 	jitter    float64
 	hold      func(grant int) time.Duration
-	grants    int // measured after the warm-up
+	grants    int // number of grants to measure after the warm-up
 	opts      redlock.Options
 	hung      bool // the first node hangs
 	slowNode  bool // the first node's round trip is twice as long
@@ -40,7 +41,7 @@ type contest struct {
 type contestResult struct {
 	perSecond        float64
 	commandsPerGrant float64
-	overtaken        int   // grants to a call that began before the previous holder's call
+	overtaken        int   // grants that came after the grant of a later call
 	announcements    int64 // including the warm-up
 }
 
@@ -52,7 +53,7 @@ func steady(hold time.Duration) func(int) time.Duration {
 	return func(int) time.Duration { return hold }
 }
 
-// exponential returns the same holds in every run.
+// exponential returns exponentially distributed hold times that are the same in every run.
 func exponential(mean time.Duration) func(int) time.Duration {
 	return func(grant int) time.Duration {
 		return time.Duration(rand.New(rand.NewPCG(7, uint64(grant))).ExpFloat64() * float64(mean))
@@ -104,7 +105,7 @@ func (c contest) run(t *testing.T) (result contestResult) {
 // A contestGrant is one successful call of a contest.
 type contestGrant struct {
 	called, at time.Time
-	commands   int64 // of all clients so far
+	commands   int64 // commands that all clients had sent by then
 }
 
 func (c contest) compete(t *testing.T, n *network, clients []*redlock.Client) []contestGrant {
@@ -202,7 +203,8 @@ func TestAHungNodeTurnsEarlyAttemptsOff(t *testing.T) {
 	}
 }
 
-// The holder needs almost every node, so the next waiter must not reach any of them first.
+// With the loss guard, a holder needs almost every node, so the next waiter's early attempt must
+// not reach any node before the holder does.
 func TestUnequalLatenciesTurnEarlyAttemptsOffUnderTheLossGuard(t *testing.T) {
 	c := newContest(exponential(5 * time.Millisecond))
 	c.nodes, c.grants, c.opts.LossGuard, c.slowNode = 3, 48, guard, true

@@ -18,15 +18,15 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Waiters check for an abandoned key during a long hold. The check must not mistake
-// a handoff to the waiter ahead of them for one.
+// During a long hold, waiters check whether the key on the queue node is abandoned. The check must
+// not mistake a grant to the waiter ahead of them for an abandoned key.
 func TestWaitersKeepTheirPlacesDuringLongHolds(t *testing.T) {
 	for _, hold := range []time.Duration{time.Second, 2500 * time.Millisecond, 6 * time.Second} {
 		t.Run(hold.String(), func(t *testing.T) {
 			withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 				const callers = 20
 				for _, n := range c.nodes {
-					n.Slow(0) // a release reaches all nodes at once, so no check sees half of it
+					n.Slow(0) // so that no check observes a partial release
 				}
 				var all sync.WaitGroup
 				for i := range callers {
@@ -92,7 +92,8 @@ func (c *queueCase) failQueueNodes(t *testing.T, count int, fail func(*redlockte
 	}
 }
 
-// A release returns at a quorum, before a distant queue node reports that it woke a waiter.
+// Release returns at a quorum, before a distant queue node reports that it woke a waiter. A caller
+// that acquires again immediately must still not overtake that waiter.
 func TestALoopDoesNotOvertakeAWaiterOnADistantQueueNode(t *testing.T) {
 	for distant := range 3 {
 		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
@@ -160,7 +161,6 @@ func queueNodeOf(t *testing.T, c *fixture) int {
 	return slices.IndexFunc(probe.nodes, func(n *redlocktest.Node) bool { return n.Count(node.OpQueue) > 0 })
 }
 
-// One client with many callers does not keep another out.
 func TestManyCallersOfOneClientDoNotStarveAnotherClient(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -193,7 +193,7 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 		within  time.Duration
 	}{
 		{"Acquire", (*redlock.Client).Acquire, 300 * time.Millisecond},
-		{"TryAcquire", (*redlock.Client).TryAcquire, 5 * time.Second}, // it does not queue, and may come in between
+		{"TryAcquire", (*redlock.Client).TryAcquire, 5 * time.Second}, // does not queue, so it can overtake
 	} {
 		t.Run(method.name, func(t *testing.T) {
 			withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
@@ -226,8 +226,8 @@ func TestAGreedyClientDoesNotStarveOthers(t *testing.T) {
 	}
 }
 
-// Somebody who does not queue may get the other nodes first. The one whose turn it was stays
-// the next.
+// A client that does not queue may win the other nodes first. The waiter whose turn it was must
+// then rejoin at the front of the queue.
 func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
@@ -257,8 +257,8 @@ func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
 	})
 }
 
-// TryAcquire does not queue. Right after its client has given a lock to another one, it would
-// come in between.
+// TryAcquire does not queue. If its client has just released the lock to another client's waiter,
+// it must wait briefly so that it does not overtake that waiter.
 func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		greedy := c.client(t, &redlock.Options{RetryMin: 100 * time.Millisecond})
@@ -268,7 +268,7 @@ func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 		var all sync.WaitGroup
 		c.queue(t.Context(), t, &all, 1, other, time.Second)
 		require.NoError(t, lock.Release(t.Context()))
-		time.Sleep(2 * oneWay) // the node that has given the lock to the other has said so
+		time.Sleep(2 * oneWay) // the queue node has reported the grant by now
 		began := time.Now()
 		_, err = greedy.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrHeld, err)
@@ -277,7 +277,8 @@ func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 	})
 }
 
-// Those who do not queue get the lock again and again at the moment of a handover.
+// Clients that do not queue repeatedly overtake the waiter. Its backoff must not grow, because each
+// attempt loses to a different holder.
 func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		first := occupy("first", time.Hour, c.nodes...)
@@ -302,7 +303,8 @@ func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
 	})
 }
 
-// Callers of one client hand the lock on up to eight times in a row, but not for longer than a second.
+// Callers of one client hand the lock to each other up to eight times in a row, but for at most a
+// second.
 func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client, other := c.client(t, nil), c.client(t, nil)

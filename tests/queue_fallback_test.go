@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// One client cannot reach the node on which the others queue, and queues on the next.
+// One client cannot reach the preferred queue node, and queues on the next node instead.
 func TestAWaiterOnTheSecondQueueNodeIsNotifiedToo(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
@@ -54,8 +54,8 @@ func TestAWaiterOnTheSecondQueueNodeIsNotifiedToo(t *testing.T) {
 	})
 }
 
-// The client that the first node of the order gave the key has died, and those who have the lock do
-// without that node.
+// The queue node has the key of a crashed client, while the holder has a quorum without that node.
+// The waiter must notice when the other nodes become free.
 func TestAWaiterLeavesAQueueNodeThatHasAStaleKey(t *testing.T) {
 	for retryMax, limit := range map[time.Duration]time.Duration{time.Second: 1500 * time.Millisecond, 0: 5 * time.Second} {
 		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
@@ -96,7 +96,7 @@ func TestAWaiterDoesNotQueueBehindEachAbandonedKeyOfAFreeLock(t *testing.T) {
 	}
 }
 
-// A plain node knows no queue.
+// A queuelessNode rejects node.OpQueue and node.OpSwap as unknown commands.
 type queuelessNode struct{ node.Node }
 
 func (p queuelessNode) Send(r *node.Request) {

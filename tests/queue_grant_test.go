@@ -20,8 +20,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A freezable node drops all requests once frozen is set, but keeps its connection, as the
-// nodes of a process do that is stopped with SIGSTOP.
+// A freezable node drops all requests once frozen is set, but keeps its connection. It simulates a
+// client process that is stopped with SIGSTOP.
 type freezable struct {
 	node.Node
 	frozen *atomic.Bool
@@ -129,8 +129,8 @@ type renamed struct {
 
 func (r renamed) String() string { return r.name }
 
-// A nonPassing node deletes keys without granting them to a waiter. Clients of release 2e577bd
-// do that on all nodes but the first two of their own ranking.
+// A nonPassing node deletes keys without granting them to a waiter. It simulates clients of release
+// 2e577bd, which grant keys only on their two preferred queue nodes.
 type nonPassing struct{ node.Node }
 
 func (n nonPassing) Send(r *node.Request) {
@@ -145,8 +145,9 @@ func (n nonPassing) Send(r *node.Request) {
 	}
 }
 
-// The host names decide where a client queues. Each spelling is tried beside current clients,
-// and beside clients that wake the waiters of their own queue node only.
+// A client chooses its queue node by the nodes' host names. The test runs a client with different
+// host names against current clients, and against legacy clients that wake only the waiters on
+// their own queue node.
 func TestAClientWithOtherHostNamesIsNotStarved(t *testing.T) {
 	for _, legacy := range []bool{false, true} {
 		for _, others := range []int{1, 3} {

@@ -34,8 +34,8 @@ func TestALocalHandoffCostsOneCommandPerNode(t *testing.T) {
 	})
 }
 
-// The node on which a client queues may lag behind the callers, and delete the key of one that
-// has given the lock on long ago. Then it must not forget the next one.
+// A lagging queue node may delete the key of a caller that handed the lock off long ago. The next
+// waiting caller must not miss its turn because of that delete.
 func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
 	for _, lag := range []time.Duration{2 * oneWay, 8 * oneWay, 11 * oneWay} {
 		withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
@@ -59,7 +59,8 @@ func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
 	}
 }
 
-// A node that is slower than the callers does not wake another client for each of them.
+// While the lock passes between the callers of one client, a slow queue node must not wake another
+// client's waiter.
 func TestLocalHandoffsWakeNoOtherClient(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
@@ -82,7 +83,7 @@ func TestLocalHandoffsWakeNoOtherClient(t *testing.T) {
 	})
 }
 
-// A slowSwap node has not yet sent a swap when a quick holder releases the lock.
+// A slowSwap node delays swaps, so that a swap is still unsent when a quick holder releases.
 type slowSwap struct{ node.Node }
 
 func (n slowSwap) Send(r *node.Request) {
@@ -119,8 +120,8 @@ func TestUnsentHandoffsWakeAnotherClientOnlyAfterTheLastLocalHolder(t *testing.T
 	})
 }
 
-// Each token replaces the one before, where that is: what a node in trouble has missed, or
-// kept, is cleaned up all the same.
+// Each handoff replaces the previous token. A node that is slow, loses its data or drops replies
+// may miss a handoff, and the older token must still be cleaned up.
 func TestHandoffsLeaveNoKeyOnAFailingNode(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		client := c.client(t, nil)
@@ -130,7 +131,7 @@ func TestHandoffsLeaveNoKeyOnAFailingNode(t *testing.T) {
 			synctest.Wait()
 		}
 		for i := range 10 {
-			time.Sleep(110 * time.Millisecond) // one at a time
+			time.Sleep(110 * time.Millisecond) // so that only one node fails at a time
 			switch n := c.nodes[i%5]; i % 3 {
 			case 0:
 				n.Slow(20 * time.Millisecond)
@@ -147,7 +148,7 @@ func TestHandoffsLeaveNoKeyOnAFailingNode(t *testing.T) {
 	})
 }
 
-// Nodes that cannot replace a key delete it, and the next caller asks for it.
+// The fallback deletes the key, and the next caller acquires it with an ordinary attempt.
 func TestAHandoffFallsBackToAReleaseIfNodesCannotSwap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -175,7 +176,7 @@ func TestAHandoffFallsBackToAReleaseIfNodesCannotSwap(t *testing.T) {
 	})
 }
 
-// noSwap is a node that does not know node.OpSwap.
+// A noSwap node answers node.OpSwap with node.ErrUnsupported.
 type noSwap struct{ node.Node }
 
 func (n noSwap) Send(r *node.Request) {
@@ -188,8 +189,8 @@ func (n noSwap) Send(r *node.Request) {
 	}
 }
 
-// The queue node answers each handoff after the other nodes have decided it. If it were empty
-// meanwhile, a newcomer would make it wake a waiter, whose attempt would fail.
+// The queue node answers each handoff after the other nodes have decided it. If its key were
+// missing meanwhile, a new client's request would make it wake a waiter, whose attempt would fail.
 func TestALaggingQueueNodeGrantsNothingDuringHandoffs(t *testing.T) {
 	for _, latency := range []time.Duration{3 * oneWay / 2, 4 * oneWay, 6 * oneWay} {
 		for arrival := oneWay / 4; arrival < 12*oneWay; arrival += oneWay {
@@ -298,8 +299,8 @@ func TestAHandoffDoesNotOvertakeAnExtension(t *testing.T) {
 	})
 }
 
-// An extension keeps the queue node out of a handoff, so that node gets a late delete. The delete
-// must wake another client only if the next local caller has already released the lock.
+// An extension in flight keeps the queue node out of a handoff, so that node gets a late delete.
+// The delete must wake another client only if the next local caller has already released the lock.
 func TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder(t *testing.T) {
 	for _, hold := range []time.Duration{0, 50 * oneWay} {
 		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {

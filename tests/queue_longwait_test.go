@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A longWait is a lock with keep-alive on three embedded servers, and a client that will wait for it.
+// A longWait is a lock with keep-alive on three embedded servers, and a client that waits for it.
 type longWait struct {
 	servers        []*embedded.Node
 	holder, waiter *tappedClient
@@ -145,12 +145,12 @@ func TestRetryMinDoesNotDelayAWaiterThatHasConfirmedTheHolder(t *testing.T) {
 	}
 }
 
-// The last extension reached only one node, or the release missed that node.
+// One node keeps the key of a free lock, for example because the release missed that node.
 func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
 	for _, waited := range waitTimes() {
 		limits := map[time.Duration]time.Duration{
 			time.Second: 500 * time.Millisecond,
-			0:           30*time.Second + 20*time.Millisecond, // the key's expiry
+			0:           30*time.Second + 20*time.Millisecond, // until the key expires
 		}
 		for retryMax, limit := range limits {
 			for kept := range 3 {

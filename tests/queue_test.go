@@ -29,7 +29,7 @@ func TestClientsGetTheLockInTheOrderInWhichTheyCame(t *testing.T) {
 				for i := range callers {
 					client := c.client(t, nil)
 					all.Go(func() { c.take(t.Context(), t, i, client, 100*time.Millisecond) })
-					time.Sleep(4 * oneWay) // the first has the lock until the last has come
+					time.Sleep(4 * oneWay) // all callers queue during the first hold
 				}
 				all.Wait()
 				assert.Len(t, c.order, callers)
@@ -40,7 +40,8 @@ func TestClientsGetTheLockInTheOrderInWhichTheyCame(t *testing.T) {
 	}
 }
 
-// Callers that give up, nodes that are in trouble: the lock goes on, and nothing is left.
+// While callers time out and nodes fail at random, the lock must keep being granted, and no key or
+// queue entry may be left.
 func TestTheQueueSurvivesCancellationsAndNodeFaults(t *testing.T) {
 	for seed := uint64(0); seed < 12; seed += race.Stride {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -94,7 +95,6 @@ func TestTheQueueSurvivesCancellationsAndNodeFaults(t *testing.T) {
 	}
 }
 
-// A waiter finds the lock free soon after the keys of a holder that died have run out.
 func TestAWaiterGetsTheLockWhenACrashedHoldersKeysExpire(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		_, err := c.client(t, nil).Acquire(t.Context(), lockName, 10*time.Second)
@@ -110,7 +110,7 @@ func TestAWaiterGetsTheLockWhenACrashedHoldersKeysExpire(t *testing.T) {
 	})
 }
 
-// A process may die just after the node on which it queued has given it the key.
+// A process may crash just after its queue node has granted it the key.
 func TestAGrantToACrashedWaiterDoesNotBlockTheNextWaiter(t *testing.T) {
 	withQueueCase(t, 5, func(t *testing.T, c *queueCase) {
 		holder, err := c.client(t, nil).Acquire(t.Context(), lockName, time.Minute)
@@ -154,7 +154,7 @@ func TestAnErrorDoesNotNameAHolderThatReleasedBeforeTheCall(t *testing.T) {
 		client := c.client(t, nil)
 		waits(client)
 		require.NoError(t, gone.Release(t.Context()))
-		time.Sleep(5 * oneWay) // the second has the lock, and the client was told of the first
+		time.Sleep(5 * oneWay) // "second" now holds the lock, but the client last saw "first"
 		_, err = client.Acquire(t.Context(), lockName, time.Minute, redlock.WaitAtMost(10*oneWay))
 		requireClass(t, redlock.ErrHeld, err)
 		assert.NotContains(t, err.Error(), "first")
@@ -163,7 +163,7 @@ func TestAnErrorDoesNotNameAHolderThatReleasedBeforeTheCall(t *testing.T) {
 	})
 }
 
-// The node answers a waiter after a while, with the holder that it found at first.
+// A node answers a poll late, with the holder that it found when the poll arrived.
 func TestAnErrorDoesNotNameAFormerHolderFromALatePollReply(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		former, err := c.client(t, &redlock.Options{Owner: "former"}).Acquire(t.Context(), lockName, time.Minute)
@@ -214,8 +214,8 @@ func TestFencesGrowWithTheQueue(t *testing.T) {
 	})
 }
 
-// The nodes are back. A caller that comes then need not wait until the one before it has slept
-// enough.
+// After the nodes recover, a new caller must not wait until an earlier caller of the same client
+// finishes its long backoff.
 func TestACallerDoesNotWaitForAnotherCallersBackoff(t *testing.T) {
 	withFixture(t, 3, &redlock.Options{RetryMax: time.Hour}, func(t *testing.T, c *fixture) {
 		c.each((*redlocktest.Node).Down)
@@ -224,7 +224,7 @@ func TestACallerDoesNotWaitForAnotherCallersBackoff(t *testing.T) {
 				_ = lock.Release(ctx)
 			}
 		}()
-		time.Sleep(24 * time.Hour) // it pauses for longer and longer
+		time.Sleep(24 * time.Hour) // the first caller's backoff grows
 		c.each((*redlocktest.Node).Up)
 		require.NoError(t, c.held(time.Minute).Release(ctx), "it is free, and the nodes are well")
 		_, err := c.client.Acquire(ctx, lockName, time.Minute, redlock.WaitAtMost(2*time.Second))
@@ -232,7 +232,7 @@ func TestACallerDoesNotWaitForAnotherCallersBackoff(t *testing.T) {
 	})
 }
 
-// A client forgets the lines of locks that nobody wants any more, when it has many.
+// A client with many waitlists deletes the unused ones. It must keep the waitlists of held locks.
 func TestCallersWaitBehindEachOtherHoweverManyLocksTheirClientHas(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		for i := range 250 {

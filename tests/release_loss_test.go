@@ -16,7 +16,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// The keys run out while their deletion is on its way: that is no loss. Before the end it is one.
+// Keys that expire while a timely release is in flight do not mean that the lock was lost. Keys
+// that are missing before the lock's deadline do.
 func TestATimelyReleaseSucceedsIfTheKeysExpireMeanwhile(t *testing.T) {
 	for before, want := range map[time.Duration]error{time.Millisecond: nil, 100 * time.Millisecond: redlock.ErrLost} {
 		withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
@@ -32,13 +33,13 @@ func TestATimelyReleaseSucceedsIfTheKeysExpireMeanwhile(t *testing.T) {
 	}
 }
 
-// An extension is on its way before the deletion, and is the first to find that the key has run
-// out.
+// An extension is in flight ahead of the delete, so it is the first request to find that the key
+// has expired.
 func TestATimelyReleaseSucceedsIfAnExtensionFindsTheKeyExpired(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("another", time.Hour, c.nodes[2])
 		lock := c.held(200 * time.Millisecond)
-		time.Sleep(lock.Remaining() - 25*time.Millisecond) // before StopMargin
+		time.Sleep(lock.Remaining() - 25*time.Millisecond) // just before the StopMargin begins
 		c.nodes[0].Hang()
 		extended := make(chan error)
 		go func() { extended <- lock.Extend(t.Context(), 200*time.Millisecond) }()
@@ -81,8 +82,8 @@ func TestAReleaseAfterExpiryTakesOneRoundAndReturnsErrLost(t *testing.T) {
 	}
 }
 
-// A node that never granted the lock does not know that others lost it, however
-// soon it answers.
+// Quick replies from nodes that never had the key must not confirm the release, because they cannot
+// show whether the lock was lost.
 func TestReleaseDetectsALossFromTheNodesThatGrantedTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
@@ -103,7 +104,7 @@ func TestReleaseDetectsALossFromTheNodesThatGrantedTheLock(t *testing.T) {
 	})
 }
 
-// A node that was known to have lost the lock confirms nothing either.
+// A node that is already known to have lost the key must not count as confirming the release.
 func TestReleaseDetectsALossAfterAnExtensionFoundAForeignKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(5)
@@ -120,8 +121,9 @@ func TestReleaseDetectsALossAfterAnExtensionFoundAForeignKey(t *testing.T) {
 	})
 }
 
-// The SET to node 3 is still on its way when node 1 loses the key: both say so to the extension, which
-// ends the lock. The release may not call that a success because the SET might have arrived.
+// The SET to nodes[2] is still in flight when nodes[0] loses the key. Both nodes deny the
+// extension, which ends the lock. Release must not succeed on the grounds that the SET might have
+// arrived since.
 func TestReleaseReportsALossThatAnExtensionDetected(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[2].DeliverLate(1, time.Hour)
@@ -129,7 +131,7 @@ func TestReleaseReportsALossThatAnExtensionDetected(t *testing.T) {
 		time.Sleep(2 * nodeTimeout)
 		c.nodes[0].Forget()
 		requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute))
-		c.nodes[2].Down() // so that it cannot deny again
+		c.nodes[2].Down() // so that it cannot deny the release as well
 		requireClass(t, redlock.ErrLost, lock.Release(t.Context()))
 	})
 }
@@ -146,7 +148,8 @@ func TestAReleaseDoesNotCountANodeThatDeniesAfterItsSetTimedOut(t *testing.T) {
 	})
 }
 
-// A denial by one node of three and a suspect: what the third says decides.
+// One node is a suspect and others have lost the key, so the result depends on the replies of all
+// nodes that are not suspects.
 func TestReleaseWaitsForAllNodesExceptASuspect(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)
@@ -171,7 +174,8 @@ func TestReleaseWaitsForAllNodesExceptASuspect(t *testing.T) {
 	})
 }
 
-// Node 1 has lost the key and node 2 deletes it: whether the lock was lost is for node 3 to say.
+// nodes[0] has lost the key and nodes[1] deletes it, so only the slow nodes[2] can show whether the
+// lock was lost.
 func TestReleaseWaitsForTheReplyThatDecidesALoss(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Hour)

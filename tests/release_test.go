@@ -53,15 +53,15 @@ func TestCallsOfAnExpiredHolderLeaveTheNextHolderAlone(t *testing.T) {
 				time.Sleep(300 * time.Millisecond)
 				next := mustAcquire(t, c.contender("next"), 10*time.Second)
 				act(t, c, late)
-				time.Sleep(time.Second) // whatever still goes on
+				time.Sleep(time.Second) // lets background work finish
 				c.requireStillHeld(next, 9*time.Second)
 			})
 		})
 	}
 }
 
-// keeps fails unless the lock is on all nodes for some time and nobody else can
-// acquire it.
+// requireStillHeld fails unless every node has the lock's key with the TTL left, and another client
+// cannot acquire the lock.
 func (c *fixture) requireStillHeld(lock *redlock.Lock, left time.Duration) {
 	c.t.Helper()
 	synctest.Wait()
@@ -75,7 +75,7 @@ func (c *fixture) requireStillHeld(lock *redlock.Lock, left time.Duration) {
 	requireClass(c.t, redlock.ErrHeld, err)
 }
 
-// The network is what is late here: the release was in time.
+// Release is called in time, but the network delivers its deletes after the keys have expired.
 func TestAReleaseThatArrivesLateLeavesTheNextHolderAlone(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(200 * time.Millisecond)
@@ -198,7 +198,8 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 	}
 }
 
-// A parted node keeps extensions, unsent, until its connection is back.
+// A disconnectedNode keeps all extensions unsent in kept. While away is set, it is not ready and
+// its dials hang.
 type disconnectedNode struct {
 	*redlocktest.Node
 	away *atomic.Bool
@@ -222,7 +223,8 @@ func (n *disconnectedNode) Send(r *node.Request) {
 	n.Node.Send(r)
 }
 
-// A release may have to wait for connections. When they are back, what waits there is not sent before it.
+// Release must withdraw unsent extensions before it waits for connections. Otherwise they could be
+// sent ahead of the delete when the connections return.
 func TestAnExtensionThatWaitsForItsConnectionIsWithdrawnByTheRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var away atomic.Bool
@@ -254,8 +256,8 @@ func TestAnExtensionThatWaitsForItsConnectionIsWithdrawnByTheRelease(t *testing.
 	})
 }
 
-// An extension that begins when the lock is released at the same moment must not take
-// the place of the release, which waits for an earlier command on a node.
+// A release may be queued behind an earlier request to a node. An extension that starts
+// concurrently must not replace the queued release.
 func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fixture{t: t, nodes: redlocktest.Nodes(3)}
@@ -263,8 +265,8 @@ func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
 		c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{Clock: moment})
 		lock := c.held(time.Hour)
 		released := false
-		for reading := 1; !released; reading++ { // at each reading of the clock by Extend, until there is none
-			c.nodes[2].Slow(20 * time.Millisecond) // its answer to the SET is under way
+		for reading := 1; !released; reading++ { // releases at each of Extend's clock readings in turn
+			c.nodes[2].Slow(20 * time.Millisecond) // keeps the reply to the SET in flight
 			lock := mustAcquireName(t, c.client, fmt.Sprint("job ", reading))
 			done := false
 			moment.at(reading, func() {
@@ -293,7 +295,7 @@ func mustAcquireName(t *testing.T, client *redlock.Client, name string) *redlock
 	return lock
 }
 
-// A triggerClock does something at one of its next readings.
+// A triggerClock calls a function during the reading of the clock that its at method selects.
 type triggerClock struct {
 	clock.Clock
 	mu   sync.Mutex
@@ -319,7 +321,7 @@ func (c *triggerClock) Now() time.Duration {
 	return c.Clock.Now()
 }
 
-// Node 3 never got the lock, because it was a suspect: there is nothing on it to be confirmed.
+// nodes[2] was a suspect and never got the SET, so it counts as free without a reply.
 func TestReleaseNeedsNoReplyFromANodeThatNeverGotTheLock(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		makeRecoveredSuspect(t, c)
@@ -333,7 +335,8 @@ func TestReleaseNeedsNoReplyFromANodeThatNeverGotTheLock(t *testing.T) {
 	})
 }
 
-// Node 3 was down when the lock was acquired, and is the first to say that it has nothing.
+// nodes[2] was down during the acquisition, so it is known not to have the key. Release must still
+// wait for the slower nodes[1], which has the key.
 func TestReleaseWaitsForTheNodeThatHasTheLock(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[2].Down()
@@ -346,9 +349,8 @@ func TestReleaseWaitsForTheNodeThatHasTheLock(t *testing.T) {
 	})
 }
 
-// A process cannot take over a lock by its value. It waits for the name, and the one
-// before releases it when the other has said that it waits: in between nobody else may
-// come if both order themselves by the store, as they must anyway.
+// A process cannot take over a lock by its value. Without a ticket, the successor waits for the
+// name, and gets the lock when the holder releases it.
 func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		first := c.held(time.Minute)
@@ -359,7 +361,7 @@ func TestALockIsHandedOverByItsReleaseNotByItsValue(t *testing.T) {
 			assert.NoError(t, err)
 			got <- lock
 		}()
-		time.Sleep(30 * time.Second) // the first one's work, while the other waits
+		time.Sleep(30 * time.Second) // the holder works while the successor waits
 		require.NoError(t, first.Release(t.Context()))
 		second := <-got
 		require.NotNil(t, second)

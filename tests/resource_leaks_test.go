@@ -21,8 +21,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// bubbleGoroutines returns the number of goroutines in bubbles, and waits until
-// nothing moves there.
+// bubbleGoroutines waits until the current bubble is idle, and returns the number of goroutines in
+// all synctest bubbles.
 func bubbleGoroutines() int {
 	synctest.Wait()
 	stacks := make([]byte, 1<<20)
@@ -48,7 +48,7 @@ func TestLocksLeaveNoGoroutines(t *testing.T) {
 			_ = lock.Done()
 			time.Sleep(15 * time.Millisecond)
 			switch i % 3 {
-			case 0: // is lost, and never released
+			case 0: // the lock is lost and never released
 				c.nodes[0].Forget()
 				c.nodes[1].Forget()
 				<-ctx.Done()
@@ -58,7 +58,7 @@ func TestLocksLeaveNoGoroutines(t *testing.T) {
 				require.NoError(t, lock.Release(ctx))
 				cancel()
 			}
-			_ = cancel // some callers forget
+			_ = cancel // some callers never call cancel
 		}
 		c.nodes[2].Resume()
 		time.Sleep(nodeTimeout + time.Second)
@@ -78,7 +78,7 @@ func TestAHeldLockHasNoGoroutine(t *testing.T) {
 			require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{}))
 			_ = lock.Done()
 		}
-		time.Sleep(1500 * time.Millisecond) // every one has been extended
+		time.Sleep(1500 * time.Millisecond) // every lock has been extended once
 		assert.LessOrEqual(t, bubbleGoroutines(), baseline)
 		assert.Equal(t, locks, c.nodes[0].Count(node.OpExtend))
 
@@ -89,7 +89,7 @@ func TestAHeldLockHasNoGoroutine(t *testing.T) {
 	})
 }
 
-// Nothing of the client refers to a lock that has ended.
+// The client must keep no reference to a lock that has ended.
 func TestAnEndedLockIsGarbageCollected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := redlocktest.New(t, 3)
@@ -103,7 +103,7 @@ func TestAnEndedLockIsGarbageCollected(t *testing.T) {
 			"lost": func() weak.Pointer[redlock.Lock] {
 				lock := mustAcquire(t, client, 20*time.Millisecond)
 				<-lock.Done()
-				_ = lock.Release(t.Context()) // in time or not
+				_ = lock.Release(t.Context()) // the result does not matter
 				return weak.Make(lock)
 			},
 		}
@@ -117,7 +117,7 @@ func TestAnEndedLockIsGarbageCollected(t *testing.T) {
 	})
 }
 
-// A timerCount is a clock that knows how many of its timers are to run.
+// A timerCount is a clock that counts its pending timers.
 type timerCount struct {
 	clock.Clock
 	pending atomic.Int32
@@ -177,7 +177,7 @@ func TestALockLeavesNoTimer(t *testing.T) {
 				end(c, lock)
 				if errors.Is(lock.Err(), redlock.ErrLost) && !errors.Is(lock.Err(), redlock.ErrClosed) {
 					c.each((*redlocktest.Node).Up)
-					time.Sleep(5 * time.Minute) // what it may have left is undone, from the end of its validity on
+					time.Sleep(5 * time.Minute) // lets the cleanup of the lost lock finish
 				}
 				synctest.Wait()
 				assert.Zero(t, timers.pending.Load())

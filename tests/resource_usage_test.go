@@ -47,12 +47,11 @@ func TestHeldLockCostsAtMostOneKiBAndNoGoroutine(t *testing.T) {
 	}
 }
 
-// The library's own allocations; those of go-redis come on top.
 func TestLookAllocatesNoMoreWhileTheClientHoldsManyLocks(t *testing.T) {
 	client := redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{NodeTimeout: time.Minute})
 	allocated := func() uint64 {
 		var before, after runtime.MemStats
-		least := uint64(math.MaxUint64) // other goroutines allocate too
+		least := uint64(math.MaxUint64) // the minimum excludes other goroutines' allocations
 		for range 20 {
 			runtime.ReadMemStats(&before)
 			result, err := client.Look(ctx, lockName)
@@ -70,6 +69,7 @@ func TestLookAllocatesNoMoreWhileTheClientHoldsManyLocks(t *testing.T) {
 	assert.Less(t, allocated(), alone*3/2)
 }
 
+// The test counts the library's own allocations for an acquisition and a release, without go-redis.
 func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
 	client := yesClient(t, 5, &redlock.Options{NodeTimeout: 30 * time.Second})
 	each := testing.AllocsPerRun(1000, func() {
@@ -81,7 +81,8 @@ func TestPairOnFiveNodesAllocatesLittle(t *testing.T) {
 	require.LessOrEqual(t, each, 40.0)
 }
 
-// The library's own cost of a pair: nodes that answer at once.
+// BenchmarkPairWithoutNodes measures the library's own cost of an acquisition and a release, using
+// nodes that answer immediately.
 func BenchmarkPairWithoutNodes(b *testing.B) {
 	client := yesClient(b, 5, nil)
 	b.ReportAllocs()

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Redis counts its uptime in whole seconds, so the error depends on when within a second it
-// starts and is asked.
+// Redis reports its uptime in whole seconds, so the rounding error depends on the fraction of a
+// second at which it starts and at which the client connects.
 func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {
 	offsets := []time.Duration{0, time.Millisecond, 500 * time.Millisecond, 999 * time.Millisecond}
 	for _, startsAt := range offsets {
@@ -27,7 +27,7 @@ func TestARedisNodeVotesWithinASecondAfterTheWindow(t *testing.T) {
 				withOldServers(t, 1, func(t *testing.T, servers []*embedded.Node) {
 					server := servers[0]
 					client := guardedRedisClient(t, server.Options())
-					mustAcquire(t, client, guard) // on a connection that knows the old uptime
+					mustAcquire(t, client, guard) // opens a connection before the restart
 
 					time.Sleep(startsAt)
 					server.Down()
@@ -89,7 +89,7 @@ func TestTwoAddressesOfOneServerCountOnce(t *testing.T) {
 			client := guardedRedisClient(t, aliasOf(servers[0], "a.invalid:1", 0), aliasOf(servers[0], "b.invalid:1", db), servers[1].Options())
 			for range 20 {
 				lock := mustAcquire(t, client, guard)
-				synctest.Wait() // or the release may withdraw the request to an alias before it is sent
+				synctest.Wait() // otherwise the release could withdraw an unsent request to an alias
 				require.NoError(t, lock.Release(t.Context()))
 			}
 			synctest.Wait()

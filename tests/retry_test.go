@@ -44,7 +44,7 @@ func TestRetryDelaysAreJittered(t *testing.T) {
 				all.Wait()
 			})
 
-			var late []time.Duration // those whose window was the widest
+			var late []time.Duration // delays drawn after the backoff reached RetryMax
 			schedules := map[string]bool{}
 			for _, waits := range trace.waits {
 				window := 2 * opts.RetryMin
@@ -74,11 +74,11 @@ func TestEveryCallHasItsOwnAttempts(t *testing.T) {
 	for _, attempts := range []int{1, 2, 4} {
 		t.Run(fmt.Sprint(attempts), func(t *testing.T) {
 			var trace traceLog
-			opts := &redlock.Options{Attempts: attempts, Trace: trace.hooks()} // shared by all
+			opts := &redlock.Options{Attempts: attempts, Trace: trace.hooks()} // shared by all callers
 			withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 				occupy("holder", time.Hour, c.nodes...)
 				clients := []*redlock.Client{c.client, redlocktest.NewClient(t, c.nodes, opts)}
-				for range 2 { // a call does not use up another's
+				for range 2 { // the second call of each caller gets its own attempts
 					var all sync.WaitGroup
 					for i := range callers {
 						all.Go(func() {
@@ -130,14 +130,14 @@ func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 	}
 }
 
-// Whatever keeps a waiter from the lock, it tries as often as its waits allow. What
-// that costs its process is measured in tests/integration/redis.
+// Whatever blocks a waiter, the backoff limits its number of attempts. tests/integration/redis
+// measures the CPU cost.
 func TestAWaiterBacksOffBetweenAttempts(t *testing.T) {
 	const wait = 10 * time.Second
 	readOnly := errors.New("READONLY You can't write against a read only replica")
 	for name, c := range map[string]struct {
 		block func(c *fixture)
-		tries int // of one turn of Acquire, at most
+		tries int // maximum number of attempts between two backoffs
 	}{
 		"held":      {func(c *fixture) { occupy("holder", time.Hour, c.nodes...) }, 1},
 		"read only": {func(c *fixture) { c.each(func(n *redlocktest.Node) { n.Answer(readOnly) }) }, 1},
@@ -151,9 +151,9 @@ func TestAWaiterBacksOffBetweenAttempts(t *testing.T) {
 	} {
 		for _, opts := range []struct {
 			redlock.Options
-			turns int // at most
+			turns int // maximum number of backoffs
 		}{
-			// A wait is 505 ms in the mean, once the window is open.
+			// The mean delay is 505 ms once the backoff has reached RetryMax.
 			{redlock.Options{}, 60},
 			{redlock.Options{RetryMin: 100 * time.Millisecond, RetryMax: 100 * time.Millisecond}, 101},
 		} {
@@ -161,7 +161,7 @@ func TestAWaiterBacksOffBetweenAttempts(t *testing.T) {
 				var trace traceLog
 				opts.Trace, opts.Polling = trace.hooks(), true
 				withFixture(t, 3, &opts.Options, func(t *testing.T, f *fixture) {
-					require.NoError(t, f.held(time.Minute).Release(t.Context())) // it has connected
+					require.NoError(t, f.held(time.Minute).Release(t.Context())) // connects the client
 					trace.attempts = nil
 					c.block(f)
 					before := f.nodes[0].Count(node.OpAcquire)
@@ -206,7 +206,7 @@ func TestTheWaitEndsWithItsContext(t *testing.T) {
 				opts := &redlock.Options{RetryMin: retry, RetryMax: 2 * retry}
 				withFixture(t, 3, opts, func(t *testing.T, c *fixture) {
 					require.NoError(t, c.client.Connect(t.Context()))
-					require.NoError(t, mustAcquire(t, c.client, time.Minute).Release(t.Context())) // it has connected
+					require.NoError(t, mustAcquire(t, c.client, time.Minute).Release(t.Context())) // connects the client
 					occupy("holder", time.Minute, c.nodes...)
 					fault.make(c)
 					ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -325,7 +325,6 @@ func TestAConfigurationErrorOnAQuorumEndsTheWait(t *testing.T) {
 	}
 }
 
-// One node that is set up wrongly does not keep anybody from waiting.
 func TestOneMisconfiguredNodeDoesNotEndTheWait(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		c.nodes[0].Answer(errors.New("NOPERM"))
@@ -355,7 +354,7 @@ func TestAPermissionErrorTakesPrecedenceOverErrHeld(t *testing.T) {
 	})
 }
 
-// Without SkipHeld the servers that were not first take over from one that crashed.
+// Without SkipHeld, a waiting server runs the job after the keys of a crashed holder expire.
 func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		occupy("crashed", 10*time.Second, c.nodes...)

@@ -120,7 +120,7 @@ func TestShutdownWaitsForAReleaseThatHasSentNothingYet(t *testing.T) {
 		}}
 		nodes := redlocktest.Nodes(3)
 		client := redlocktest.NewClient(t, nodes, &redlock.Options{Trace: trace})
-		go mustAcquire(t, client, time.Hour).Release(t.Context()) //nolint:errcheck // the keys tell
+		go mustAcquire(t, client, time.Hour).Release(t.Context()) //nolint:errcheck // the test checks the keys instead
 		<-ended
 		assert.NoError(t, client.Shutdown(t.Context()))
 		assert.Zero(t, keys(nodes))

@@ -20,8 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Acquisitions under way are broken off, and what they sent is deleted before Shutdown
-// returns.
+// Shutdown interrupts acquisitions in progress, and deletes their keys before it returns.
 func TestShutdownDuringAnAcquisitionLeavesNothing(t *testing.T) {
 	for _, slow := range []time.Duration{0, 5 * time.Millisecond, 30 * time.Millisecond} {
 		for after := time.Duration(0); after < 2*slow+time.Millisecond; after += slow/3 + time.Microsecond {
@@ -102,7 +101,7 @@ func TestLocksOfAcquireAreReleasedOrNamedAtShutdown(t *testing.T) {
 	})
 }
 
-// The lock of a run is not taken away from its function.
+// ReleaseOnShutdown must not release the lock of a Do whose function is still running.
 func TestShutdownWaitsForARunAlsoWithReleaseOnShutdown(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		client := redlocktest.NewClient(t, c.nodes, &redlock.Options{ReleaseOnShutdown: true})
@@ -165,7 +164,7 @@ func TestShutdownThatRunsOutOfTimeSaysWhatIsLeft(t *testing.T) {
 	})
 }
 
-// Shutdown comes when Do has just got its lock.
+// Shutdown is called just after Do has acquired its lock, and before the function starts.
 func TestDoReturnsErrClosedIfShutdownInterruptsItsStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var client *redlock.Client
@@ -174,7 +173,7 @@ func TestDoReturnsErrClosedIfShutdownInterruptsItsStart(t *testing.T) {
 		client = redlocktest.NewClient(t, redlocktest.Nodes(3), &redlock.Options{
 			ReleaseOnShutdown: true,
 			Trace: &redlock.Trace{AcquireDone: func(context.Context, redlock.AcquireDoneInfo) {
-				once.Do(func() { // stands for a goroutine that loses its core here
+				once.Do(func() { // simulates a goroutine that is descheduled here
 					down.Go(func() { _ = client.Shutdown(ctx) })
 					time.Sleep(time.Millisecond)
 				})
@@ -187,7 +186,7 @@ func TestDoReturnsErrClosedIfShutdownInterruptsItsStart(t *testing.T) {
 	})
 }
 
-// A closing clock closes the client when it is read for the n-th time.
+// A closingClock closes the client when it is read for the n-th time.
 type closingClock struct {
 	clock.Clock
 	client *redlock.Client
@@ -214,7 +213,7 @@ func TestNoLockOutlivesAClientThatIsClosedMeanwhile(t *testing.T) {
 			c.n.Store(n)
 			lock, err := c.client.TryAcquire(ctx, "job", time.Second)
 			switch {
-			case c.n.Load() > 0: // it was not read so often
+			case c.n.Load() > 0: // the acquisition finished before the n-th reading
 				acquired++
 				require.NoError(t, err)
 				require.NoError(t, c.client.Close())

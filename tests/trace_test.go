@@ -19,21 +19,21 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A meter counts what Trace tells, as a program's metrics would.
+// metrics aggregates the events of a Trace, as an application's monitoring would.
 type metrics struct {
-	mu sync.Mutex // guards all below
+	mu sync.Mutex // guards all fields below
 
 	waiting, held int
-	waited        map[string]time.Duration // by outcome
+	waited        map[string]time.Duration // total wait, by outcome
 	holds         []time.Duration
-	byToken       map[string][]string // events
-	values        map[string][]any    // by event: the caller's value in its context
+	byToken       map[string][]string // the events of each lock, by token
+	values        map[string][]any    // the context's metricsKey values, by event
 	answers       map[node.Op]int
 }
 
 type metricsKey struct{}
 
-// now returns a copy.
+// now returns a snapshot of the counters.
 func (m *metrics) now() (waiting, held int, waited map[string]time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,7 +114,7 @@ func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
 		assert.Equal(t, 1, held)
 		assert.InDelta(t, 500*time.Millisecond, waited["acquired"], float64(30*time.Millisecond))
 
-		time.Sleep(2 * time.Second) // it runs out
+		time.Sleep(2 * time.Second) // the second lock expires
 		_, held, _ = m.now()
 		assert.Zero(t, held)
 		require.ErrorIs(t, lock.Release(ctx), redlock.ErrLost)
@@ -135,14 +135,14 @@ func TestWaitingAndHoldingCanBeMeasuredWithTraceAlone(t *testing.T) {
 	})
 }
 
-// A lock that ends before its acquirer is told of it ends in the right order.
+// The lock expires while the AcquireDone hook is still running. Ended must wait for that hook.
 func TestTraceReportsTheAcquisitionBeforeTheEnd(t *testing.T) {
 	var m metrics
 	trace := m.trace()
 	var client *redlock.Client
 	done := trace.AcquireDone
 	trace.AcquireDone = func(ctx context.Context, i redlock.AcquireDoneInfo) {
-		time.Sleep(2 * time.Minute) // a stall
+		time.Sleep(2 * time.Minute) // stalls the hook beyond the TTL
 		done(ctx, i)
 	}
 	withFixture(t, 3, &redlock.Options{Trace: trace}, func(t *testing.T, c *fixture) {
@@ -171,7 +171,7 @@ func TestAnEmptyTraceAddsNoAllocations(t *testing.T) {
 	})
 }
 
-// The client gives the request up, and later the connection does.
+// The request times out twice: first in the client, and later in the connection.
 func TestAnUnansweredRequestIsTracedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := redlocktest.NewNode("node-1", nil)
@@ -186,12 +186,12 @@ func TestAnUnansweredRequestIsTracedOnce(t *testing.T) {
 		assert.Equal(t, 1, m.answers[node.OpAcquire])
 		m.mu.Unlock()
 		require.NoError(t, client.Close())
-		time.Sleep(2 * time.Second) // what the client leaves running
+		time.Sleep(2 * time.Second) // lets the delayed requests finish
 	})
 }
 
-// A node that had another's key when the lock was acquired gets the lock's later; it has
-// forgotten nothing.
+// The first repair replaces another owner's expired key, so Forgot must be false. The second repair
+// follows a data loss on the node.
 func TestATracedRepairReportsWhetherTheNodeHadLostTheKey(t *testing.T) {
 	var forgot []bool
 	trace := &redlock.Trace{Healed: func(_ context.Context, i redlock.HealedInfo) { forgot = append(forgot, i.Forgot) }}

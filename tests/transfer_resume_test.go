@@ -71,7 +71,7 @@ func TestAnExpiredOrUsedTicketIsLost(t *testing.T) {
 }
 
 func TestOfTwoSimultaneousResumesExactlyOneWins(t *testing.T) {
-	for firstOn := range 1 << 5 { // the nodes on which the first client is faster
+	for firstOn := range 1 << 5 { // bit mask of the nodes that the first client reaches first
 		withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 			ticket := detach(t, c.held(time.Minute))
 			resume := func(fast int) <-chan acquired {
@@ -98,7 +98,8 @@ func TestOfTwoSimultaneousResumesExactlyOneWins(t *testing.T) {
 	}
 }
 
-// duringExchange returns a client that calls before just before its first exchange command.
+// duringExchange returns a client that calls the function before, just ahead of its first request
+// to exchange a ticket.
 func (c *fixture) duringExchange(opts *redlock.Options, before func()) *redlock.Client {
 	var done atomic.Bool
 	return c.interceptedClient(opts, func(_ int, conn node.Node, r *node.Request) {

@@ -62,7 +62,7 @@ func TestDetachWaitsForANodeThatIsSeveralRequestsBehind(t *testing.T) {
 		c.nodes[2].Slow(10 * time.Millisecond)
 		require.NoError(t, lock.Extend(ctx, time.Minute))
 		require.NoError(t, lock.Extend(ctx, time.Minute))
-		time.Sleep(15 * time.Millisecond) // the node has the second extension, and its repair waits
+		time.Sleep(15 * time.Millisecond) // the second extension is in flight, and the repair is queued
 		assert.Equal(t, 5*time.Millisecond, durationOf(func() { detach(t, lock) }))
 		time.Sleep(time.Second)
 		assert.Zero(t, c.sent(node.OpHeal))

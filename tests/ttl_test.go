@@ -72,14 +72,14 @@ func TestATTLThatWouldMeanForeverIsRefused(t *testing.T) {
 		math.MinInt64, math.MaxInt64, redlock.MaxTTL+1)
 }
 
-// No command can leave a key forever, whatever happens to the lock.
+// Every command that sets a key must give it a TTL, including repairs and capped extensions.
 func TestNoKeyIsEverWithoutATTL(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
 		lock := c.held(time.Second)
 		require.NoError(t, lock.KeepAlive(redlock.KeepAliveOptions{MaxHold: 3100 * time.Millisecond}))
 		for range 40 {
 			time.Sleep(100 * time.Millisecond)
-			c.nodes[1].Forget() // heals as well
+			c.nodes[1].Forget() // causes repairs
 			c.each(func(n *redlocktest.Node) {
 				_, left, ok := n.Get(lockName)
 				assert.True(t, !ok || left > 0 && left <= time.Second, "%v: %v left", n, left)
@@ -121,10 +121,10 @@ func TestNodeTimeoutDoesNotDependOnTheTTL(t *testing.T) {
 }
 
 func TestATTLThatDriftUsesUpIsRefused(t *testing.T) {
-	drift := &redlock.Drift{Factor: 0.5, Fixed: 50 * time.Millisecond} // of 100 ms: all
+	drift := &redlock.Drift{Factor: 0.5, Fixed: 50 * time.Millisecond} // uses up all of a 100 ms TTL
 	opts := &redlock.Options{Drift: drift, StopMargin: time.Millisecond, RetryMin: time.Second}
 	testRefusedTTLs(t, opts, 2*time.Millisecond, 99*time.Millisecond, 100*time.Millisecond, 101*time.Millisecond, 102*time.Millisecond)
-	for ttl, want := range map[time.Duration]time.Duration{ // one more than drift and StopMargin
+	for ttl, want := range map[time.Duration]time.Duration{ // TTLs just above drift plus StopMargin
 		103 * time.Millisecond: 1500 * time.Microsecond,
 		104 * time.Millisecond: 2 * time.Millisecond,
 	} {

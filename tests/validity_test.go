@@ -71,13 +71,14 @@ func TestValidityRefusesWhatItCannotCompute(t *testing.T) {
 	}
 }
 
-// The table of the Redlock page's arithmetic, played on nodes.
+// The cases apply the Redlock page's formula, TTL minus elapsed time minus drift, to attempts on
+// in-memory nodes.
 func TestAnAttemptHasTheValidityOfTheRedlockFormula(t *testing.T) {
 	const ttl = 10 * time.Second
 	for _, c := range []struct {
 		elapsed time.Duration
 		drift   redlock.Drift
-		want    time.Duration // 0: the attempt fails
+		want    time.Duration // 0 if the attempt must fail
 	}{
 		{4 * ms, redlock.Drift{Fixed: 2 * ms}, 9994 * ms},
 		{50 * ms, redlock.Drift{Fixed: 2 * ms}, 9948 * ms},
@@ -128,10 +129,11 @@ func TestAnAttemptHasTheValidityOfTheRedlockFormula(t *testing.T) {
 	})
 }
 
-// requireRolledBack: each node has been asked once to undo, and holds nothing.
+// requireRolledBack fails unless each node has received one SET and at least one delete, and has no
+// key.
 func requireRolledBack(t *testing.T, nodes []*redlocktest.Node) {
 	t.Helper()
-	time.Sleep(30 * time.Second) // of the bubble: whatever is still to come comes
+	time.Sleep(30 * time.Second) // lets all delayed requests arrive
 	for _, n := range nodes {
 		require.Equal(t, 1, n.Count(node.OpAcquire), "%v", n)
 		require.GreaterOrEqual(t, n.Count(node.OpRelease), 1, "%v", n)
@@ -162,7 +164,7 @@ func TestDriftAndElapsedTimeAreSubtracted(t *testing.T) {
 	}
 }
 
-// The answer that makes the quorum is the one whose time counts.
+// The elapsed time ends with the reply that completes the quorum.
 func TestValidityCountsToTheDecidingAnswer(t *testing.T) {
 	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
 		for i, n := range c.nodes {
@@ -183,7 +185,7 @@ func TestAWaiterGetsItsWholeValidity(t *testing.T) {
 			withFixture(t, 3, &redlock.Options{Trace: trace.hooks()}, func(t *testing.T, c *fixture) {
 				c.each(func(n *redlocktest.Node) { n.Slow(slow) })
 				const ttl = time.Second
-				mustAcquire(t, c.contender("holder"), 1500*time.Millisecond) // and lets it run out
+				mustAcquire(t, c.contender("holder"), 1500*time.Millisecond) // never released, so it expires
 
 				var lock *redlock.Lock
 				waited := durationOf(func() {
@@ -210,7 +212,7 @@ func TestAWaiterGetsItsWholeValidity(t *testing.T) {
 
 func TestAnAttemptFailsIfItsQuorumRepliesTooLate(t *testing.T) {
 	const ttl = 200 * time.Millisecond
-	const limit = ttl - 4*time.Millisecond - ttl/10 // elapsed, with nothing left but StopMargin
+	const limit = ttl - 4*time.Millisecond - ttl/10 // a round this long leaves only StopMargin
 	opts := &redlock.Options{NodeTimeout: 400 * time.Millisecond}
 	for _, count := range []int{1, 3, 5} {
 		for _, slow := range []time.Duration{limit - 1, limit, ttl, 300 * time.Millisecond} {
@@ -243,7 +245,7 @@ func TestALockIsLostIfItsExtensionIsConfirmedTooLate(t *testing.T) {
 		lock := c.held(ttl)
 		c.each(func(n *redlocktest.Node) { n.Slow(300 * time.Millisecond) })
 		var all sync.WaitGroup
-		for range 3 { // one after another
+		for range 3 { // the extensions of one lock are serialized
 			all.Go(func() { requireClass(t, redlock.ErrLost, lock.Extend(t.Context(), time.Minute)) })
 		}
 		all.Wait()
@@ -259,7 +261,7 @@ func TestALockIsLostIfItsExtensionIsConfirmedTooLate(t *testing.T) {
 	})
 }
 
-// slowToSend is a node that takes a while to be sent a request, after it has got it.
+// A slowToSend node executes a request immediately, but its Send method returns 10 ms later.
 type slowToSend struct{ node.Node }
 
 func (n slowToSend) Send(r *node.Request) {
@@ -267,7 +269,7 @@ func (n slowToSend) Send(r *node.Request) {
 	time.Sleep(10 * ms)
 }
 
-// The first key may run out a TTL after the first request was sent.
+// The first key may expire one TTL after the first request was sent.
 func TestALockCountsFromBeforeItsFirstRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)
@@ -285,7 +287,7 @@ func TestALockCountsFromBeforeItsFirstRequest(t *testing.T) {
 	})
 }
 
-// A lateTimerClock is one of a busy process: its timers are late.
+// A lateTimerClock fires its timers late, as in a busy process.
 type lateTimerClock struct {
 	clock.Clock
 	late time.Duration
@@ -325,7 +327,7 @@ func TestLateTimersDoNotDelayTheEndOfALock(t *testing.T) {
 				done := lock.Done()
 				time.Sleep(lost - q.early)
 				requireClass(t, redlock.ErrLost, q.ask(c, lock))
-				assertDone(t, true, done) // a caller that asks finds out
+				assertDone(t, true, done) // the call itself has detected the loss
 				time.Sleep(ttl - lost)
 				assert.Zero(t, lock.Remaining())
 			})

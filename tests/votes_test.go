@@ -26,14 +26,14 @@ type flaw struct {
 	twoNodes bool
 }
 
-// A voteCase has a client of three nodes with both guards and fencing. Its flaw applies once the
-// case is armed.
+// A voteCase has a client of three nodes with both guards and fencing. Its flaw applies once armed
+// is set.
 type voteCase struct {
 	*fixture
 	deciding, other *redlocktest.Node
 	flaw            flaw
 	armed           atomic.Bool
-	beforeSend      func(*redlocktest.Node, *node.Request) // or nil; set it before the first request
+	beforeSend      func(*redlocktest.Node, *node.Request) // optional; set it before the first request
 }
 
 func (c *voteCase) send(i int, conn node.Node, r *node.Request) {
@@ -80,7 +80,7 @@ func (c *voteCase) afterOutage(n *redlocktest.Node) <-chan acquired {
 }
 
 // votePaths lists every way in which a vote can count toward a grant. Each start function begins an
-// acquisition that depends on such a vote of the deciding node, and that is due within 5 s.
+// acquisition that depends on such a vote of the deciding node, and that should succeed within 5 s.
 var votePaths = map[string]struct {
 	start    func(c *voteCase) <-chan acquired
 	hasToken bool // a quorum has issued the fencing token before that vote
@@ -149,20 +149,20 @@ func TestEveryVoteForAGrantObeysBothGuardsAndFencing(t *testing.T) {
 		"young node": {apply: func(a *node.Answer) { a.Uptime = guardWindow - 1 }},
 		"no run ID":  {apply: func(a *node.Answer) { a.RunID = "" }},
 		"key lost":   {apply: func(a *node.Answer) { a.Vote, a.Fence = node.VoteAbsent, 0 }},
-		// Exclusion needs all three nodes, but the token needs only a quorum.
+		// The loss guard needs the votes of all three nodes, but the fencing token needs only two.
 		"no fencing token": {apply: func(a *node.Answer) { a.Fence = 0 }, twoNodes: true},
 	}
 	for name, path := range votePaths {
 		for flawName, flaw := range flaws {
 			want := flawName == "no flaw" || flawName == "no fencing token" && path.hasToken
-			for deciding := range 3 { // one of them is the queue node
+			for deciding := range 3 { // one of these nodes is the queue node
 				t.Run(fmt.Sprintf("%s, %s on node %d", name, flawName, deciding), func(t *testing.T) {
 					withFixture(t, 3, bothGuards(), func(t *testing.T, field *fixture) {
 						previous := field.held(guard)
 						require.NoError(t, previous.Release(ctx))
 						c := &voteCase{fixture: field, deciding: field.nodes[deciding], other: field.nodes[(deciding+1)%3], flaw: flaw}
 						c.client = c.interceptedClient(bothGuards(), c.send)
-						defer time.Sleep(time.Second) // for delayed requests
+						defer time.Sleep(time.Second) // lets delayed requests finish
 						defer c.client.Close()
 
 						var got acquired
@@ -197,8 +197,9 @@ func TestBothGuardsSurviveARestartAndAFlushUnderAHolder(t *testing.T) {
 	}
 }
 
-// The contender has the vote of node 0, and its other requests are delayed. Node 0 restarts, and the
-// holder repairs it and extends with nodes 0 and 1. Then node 1 is flushed, and node 2's key expires.
+// The contender has the vote of node 0, and its other requests are delayed. Node 0 restarts, and
+// the holder repairs it and extends with nodes 0 and 1. Then node 1 is flushed, and node 2's key
+// expires.
 func TestAVoteThatARestartErasedMakesNoStrongQuorum(t *testing.T) {
 	const ttl = 3 * time.Second
 	withFixture(t, 3, bothGuards(), func(t *testing.T, c *fixture) {

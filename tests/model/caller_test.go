@@ -19,7 +19,7 @@ type modelCall struct {
 	name    string
 	ttl     time.Duration
 	try, do bool
-	timeout time.Duration // of the context
+	timeout time.Duration // timeout of the call's context
 
 	polling, skipHeld  bool
 	releaseOnShutdown  bool
@@ -70,7 +70,7 @@ type modelCaller struct {
 
 func (c *modelCaller) run() {
 	for c.log.now() < modelLength {
-		r := newModelRand(c.rand.Uint64(), c.name) // results must not shift later choices
+		r := newModelRand(c.rand.Uint64(), c.name) // a stream per call keeps later calls independent of results
 		time.Sleep(r.between(0, modelPick(r, time.Millisecond, 30*time.Millisecond, 150*time.Millisecond)))
 		call := c.drawCall(r)
 		c.acquire(call, func(ctx context.Context) { c.work(ctx, call.hold, r) })
@@ -96,7 +96,7 @@ func (c *modelCaller) drawCall(r modelRand) *modelCall {
 	if r.chance(0.1) {
 		call.waitLimit = r.between(0, 300*time.Millisecond)
 	}
-	if call.ttl < modelLongestTTL { // or reaching a cap would take most of the run
+	if call.ttl < modelLongestTTL { // with the longest TTL, reaching a cap would take most of the run
 		switch r.IntN(3) {
 		case 0:
 			call.keepAlive.MaxCount = 1 + r.IntN(2)
@@ -198,7 +198,7 @@ func (c *modelCaller) work(ctx context.Context, h *modelHold, r modelRand) {
 	case extendedTo > 400*time.Millisecond || !r.chance(0.25):
 	case keepsAlive && !call.capped():
 		c.wait(ctx, h, r.between(call.ttl, 2*call.ttl))
-	default: // until the lock is lost, and sometimes past its deadline
+	default: // work until the lock is lost, and sometimes past its deadline
 		c.wait(ctx, h, 4*extendedTo)
 		time.Sleep(r.between(0, 2*modelStopMargin))
 	}
@@ -224,7 +224,8 @@ func (c *modelCaller) extend(h *modelHold, ttl, timeout time.Duration) {
 	c.model.checkExtend(ctx, h, ttl, before, err)
 }
 
-// release passes the context of the acquisition, which may have ended: Release ignores that.
+// release releases the lock and checks the result. ctx is the context of the acquisition and may
+// have ended, which must not stop Release.
 func (c *modelCaller) release(ctx context.Context, h *modelHold) {
 	before := c.model.snapshot(h)
 	c.model.releasing(h)

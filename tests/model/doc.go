@@ -7,8 +7,8 @@
 //	go test ./tests/model
 //	go test ./tests/model -model.seeds 10000
 //
-// TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard, while
-// nodes restart and are flushed.
+// TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,
+// while nodes restart and are flushed.
 //
 // A failure prints its seed. The seed does not fix lock tokens or goroutine scheduling, so run
 // it several times to reproduce the failure:

@@ -16,7 +16,7 @@ func modelToken(value string) string {
 	return token
 }
 
-// expiries returns when the lock's key expires on each node that has it. Marks do not count.
+// expiries returns when the lock's key expires on each node that has it, ignoring MinHold markers.
 func (m *lockModel) expiries(h *modelHold) (all []time.Duration) {
 	for _, n := range m.nodes {
 		value, left, ok := n.Get(h.call.name)
@@ -55,8 +55,9 @@ func (m *lockModel) checkDeadlineLocked(h *modelHold) {
 	}
 }
 
-// checkKeyTTLLocked checks that a new lock would not block others for longer than it asked
-// for if its holder crashed. The node that granted a queued lock may still have another TTL.
+// checkKeyTTLLocked checks that the keys of a new lock expire within its TTL or MinHold, so that a
+// crashed holder blocks others no longer than that. It exempts one node, because the node that
+// granted a queued lock may still have another TTL.
 func (m *lockModel) checkKeyTTLLocked(h *modelHold) {
 	limit := m.log.now() + m.scenario.onNode(max(h.call.ttl, h.call.minHold)) + modelRounding
 	expiries, longer := m.expiries(h), 0
@@ -85,8 +86,9 @@ func (m *lockModel) checkDeleted(check string, h *modelHold) {
 	}
 }
 
-// watchLeftovers checks that every key without a holder is gone after modelSettle, whether
-// a release, a failed attempt or a cancellation left it. It needs a steady scenario.
+// watchLeftovers checks that every key without a holder is gone after modelSettle, whether a
+// release, a failed attempt or a cancellation left it. It is valid only if modelScenario.steady is
+// true.
 func (m *lockModel) watchLeftovers() {
 	firstSeen := map[modelCopy]time.Duration{}
 	for ; m.log.now() < modelLength+modelSettle; time.Sleep(modelSettle / 4) {

@@ -15,7 +15,7 @@ type modelLog struct {
 	start time.Time
 
 	mu        sync.Mutex
-	lines     []string       // up to the first violation; guarded by mu
+	lines     []string       // the operations up to the first violation; guarded by mu
 	features  map[string]int // guarded by mu
 	violation string         // guarded by mu
 }

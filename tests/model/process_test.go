@@ -22,7 +22,7 @@ type modelProcess struct {
 	*redlock.Client
 	name  string
 	world *modelWorld
-	wall  time.Duration // error of the time of day, which forces second fencing rounds
+	wall  time.Duration // offset of the wall clock, which forces second fencing rounds
 
 	closing      atomic.Bool // set before Shutdown or Close is called
 	shuttingDown atomic.Bool // set before Shutdown is called
@@ -38,7 +38,7 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	p.wall = p.rand.between(time.Hour, 2*time.Hour)
 	var guard time.Duration
 	if s.guards {
-		guard, p.wall = modelGuard, 0 // restarts erase the fencing counters, so A5 needs correct clocks
+		guard, p.wall = modelGuard, 0 // restarts erase the counters, so fencing relies on the clocks
 	}
 	links := make([]node.Node, s.nodes)
 	for i, n := range w.nodes {
@@ -104,8 +104,8 @@ func (p *modelProcess) maybePause(c *node.Command) {
 
 func modelIsHandoff(c *node.Command) bool { return c.Op == node.OpSwap && c.Old != c.Value }
 
-// A modelLink is a connection that delivers requests in order, after a latency. The
-// latency of replies is the node's: see redlocktest.Node.Slow.
+// A modelLink is a connection that delivers requests in order, after a latency. Replies are delayed
+// separately, by redlocktest.Node.Slow.
 type modelLink struct {
 	node.UptimeReporter
 	process *modelProcess
@@ -138,8 +138,8 @@ func (l *modelLink) Send(r *node.Request) {
 	l.process.awaitResume()
 }
 
-// A modelTimer is never already due when it is set, because such a timer can crash the
-// race detector inside a synctest bubble.
+// A modelTimer always waits for at least a nanosecond, because a timer that is already due can
+// crash the race detector inside a synctest bubble.
 type modelTimer struct{ *time.Timer }
 
 func modelAfterFunc(d time.Duration, f func()) modelTimer {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// This file has the checks of lockModel for what methods return.
+// This file has the methods of lockModel that check the return values of the API.
 
 // observe checks that Err, Done and Remaining agree with each other and with the model,
 // and returns the result of Err. The lock may end or be extended between two readings.
@@ -68,7 +68,8 @@ func (m *lockModel) snapshot(h *modelHold) modelSnapshot {
 	return modelSnapshot{at: m.log.now(), deadline: h.deadline, err: err}
 }
 
-// checkRefusal checks that the error of a failed acquisition has a reason.
+// checkRefusal checks that the call's options and the scenario justify the error of a failed
+// acquisition.
 func (m *lockModel) checkRefusal(ctx context.Context, call *modelCall, err error) {
 	m.log.printf("%s: %s returned %v", call.caller, call.method(), err)
 	m.checkSkip(call, err)

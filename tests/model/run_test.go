@@ -42,7 +42,8 @@ const modelFeatureFloor = 5
 //	go test ./tests/model -model.seed 17 -model.seeds 1 -count 20
 func TestModel(t *testing.T) { runModel(t, newModelScenario, modelFeatures) }
 
-// TestModelWithBothGuards is TestModel with any number of restarts, and one other loss per window.
+// TestModelWithBothGuards is like TestModel, but any number of nodes may restart, and one node is
+// flushed per guard window.
 func TestModelWithBothGuards(t *testing.T) {
 	runModel(t, newGuardedScenario, []string{"delay", "flush under a holder", "node restart under a holder", "local handoff", "queue grant", "fencing token"})
 }

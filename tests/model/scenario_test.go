@@ -24,15 +24,17 @@ const (
 	modelRounding = time.Microsecond
 )
 
-// modelTTLs has TTLs on both sides of one second, the limit of a run of local handoffs.
+// modelTTLs has TTLs below and above one second, which is the time limit for consecutive local
+// handoffs.
 var modelTTLs = []time.Duration{150 * time.Millisecond, 150 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond, modelLongestTTL}
 
-// A modelScenario is the configuration of one run. Clock rates are at their documented limit,
-// so that the drift allowance hides no error. Only erasures break an assumption.
+// A modelScenario is the configuration of one run. Node clocks run as fast as the drift factor
+// allows, so that the drift allowance cannot hide an error. Of all faults, only erasures violates
+// the library's safety assumptions.
 type modelScenario struct {
 	seed             uint64
 	nodes            int
-	clients, callers int // callers per client
+	clients, callers int // callers is the number per client
 	names            []string
 	drift            redlock.Drift
 	fencing          bool
@@ -75,14 +77,15 @@ func (s modelScenario) ttls() []time.Duration {
 
 func (s modelScenario) quorum() int { return s.nodes/2 + 1 }
 
-// steady reports whether a fixed quorum answers every request in time. The guarantees
-// about availability, cleanup and MinHold depend on that; those about safety do not.
+// steady reports whether a fixed quorum answers every request in time. The guarantees about
+// availability, cleanup and MinHold depend on that, but the safety guarantees do not.
 func (s modelScenario) steady() bool { return !s.faults && !s.pauses && !s.guards }
 
 // nodeRate returns the fastest rate of node clocks that the drift factor covers.
 func (s modelScenario) nodeRate() float64 { return 1 / (1 - s.drift.Factor) }
 
-// onNode returns how long d on a node's clock takes. For a TTL that is also the validity.
+// onNode converts a duration on a node's clock to simulated time. For a TTL, the result is also the
+// lock's maximum validity.
 func (s modelScenario) onNode(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * (1 - s.drift.Factor))
 }

@@ -27,7 +27,7 @@ type lockModel struct {
 	mu     sync.Mutex
 	holds  map[string]*modelHold // by token; guarded by mu
 	latest map[string]*modelHold // by name; guarded by mu
-	routes map[string]string     // by token: the feature by which it may be granted; guarded by mu
+	routes map[string]string     // by token: "local handoff" or "queue grant"; guarded by mu
 	closed map[string]bool       // by owner; guarded by mu
 	erased map[string]bool       // by token: a node has lost its key, possibly before the grant; guarded by mu
 
@@ -45,18 +45,18 @@ type modelHold struct {
 
 	// Guarded by lockModel.mu. The caller's goroutine may read lock without it.
 	lock         *redlock.Lock // nil until the caller has it
-	deadline     time.Duration // the latest that the lock has reported
+	deadline     time.Duration // the latest deadline that the lock has reported
 	uncapped     time.Duration // the latest deadline from the grant or Extend, which MaxHold does not limit
 	renewals     int
 	keptAlive    bool
-	released     bool          // nobody relies on the deadline any more
+	released     bool          // the holder has stopped relying on the lock
 	byShutdown   bool          // Shutdown released it
 	freed        map[int]bool  // the nodes that were seen without the key since the release
 	blockedUntil time.Duration // MinHold keeps others out until then
-	ended        error         // from Trace.Ended
+	ended        error         // the error that Trace.Ended reported
 	endedAt      time.Duration
 	erased       bool // a node has lost the key
-	quorumLost   bool // because of that, no quorum has had the key until the deadline
+	quorumLost   bool // the erased keys left no quorum that lasts until the deadline
 }
 
 func (h *modelHold) value() string { return h.token + "/" + h.call.process.name }
@@ -133,7 +133,8 @@ func (m *lockModel) onAcquireDone(ctx context.Context, i redlock.AcquireDoneInfo
 }
 
 func (m *lockModel) checkSuccessionLocked(previous, h *modelHold) {
-	// The guards protect a holder that has lost its quorum, until it learns of that and deletes its keys.
+	// The guards protect a holder that has lost its quorum only until it detects the loss and
+	// deletes its keys.
 	exposed := previous.quorumLost && (!m.scenario.guards || previous.ended != nil)
 	if !previous.released && !exposed && previous.deadline > h.since+modelRounding {
 		m.log.failf("mutual exclusion", "%v was granted while %v is valid until %v", h, previous, previous.deadline)
@@ -144,7 +145,7 @@ func (m *lockModel) checkSuccessionLocked(previous, h *modelHold) {
 			m.log.failf("fencing", "%v has fence %d after %d", h, h.fence, previous.fence)
 		}
 	}
-	if previous.blockedUntil > 0 && !previous.call.process.closing.Load() { // Close drops unsent marks
+	if previous.blockedUntil > 0 && !previous.call.process.closing.Load() { // Close drops unsent markers
 		m.log.count("MinHold")
 		if h.since < previous.blockedUntil {
 			m.log.failf("MinHold", "%v was granted while %v keeps others out until %v", h, previous, previous.blockedUntil)
@@ -224,8 +225,8 @@ func (m *lockModel) releasing(h *modelHold) {
 	defer m.mu.Unlock()
 	m.log.printf("%v: releasing", h)
 	now := m.log.now()
-	// A mark replaces the key only if it arrives before the key expires. Its TTL is rounded
-	// down to milliseconds and runs on the node's clock.
+	// A MinHold marker replaces the key only if it arrives before the key expires. Its TTL is
+	// rounded down to milliseconds and runs on the node's clock.
 	if left := h.since + h.call.minHold - now; left > 0 && !h.released && !h.erased && m.scenario.steady() && now+modelNodeTimeout < h.deadline {
 		h.blockedUntil = now + m.scenario.onNode(left-time.Millisecond)
 	}

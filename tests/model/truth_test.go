@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// This file has the checks of lockModel that compare a result with what the nodes really
-// stored. The other checks accept any result that is safe, even if it is false.
+// This file has the checks of lockModel that compare a result with what the nodes really stored.
+// The other checks accept any result that is safe, even if it is inaccurate.
 
 // modelGhost is the owner of stale keys. No client has that name.
 const modelGhost = "ghost"
@@ -56,8 +56,8 @@ func (m *lockModel) setFailing(i int, failing bool) {
 	}
 }
 
-// erase deletes the key of the named lock's current holder from some nodes. That breaks the
-// assumptions of the lock's safety, but its results must still be true.
+// erase deletes the key of the named lock's current holder from some nodes. That violates the
+// library's safety assumptions, but its calls must still report the loss accurately.
 func (m *lockModel) erase(name string, nodes []int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,11 +91,11 @@ func (m *lockModel) lose(i int, feature string, fault func(*redlocktest.Node)) {
 	}
 	m.mu.Unlock()
 	m.log.printf("%v: %s", m.nodes[i], feature)
-	fault(m.nodes[i]) // it may answer requests, and so run hooks
+	fault(m.nodes[i]) // may answer requests and run hooks, so mu must not be held
 	m.checkDeadlines()
 }
 
-// plant leaves a key without a holder on those of the nodes that are free, as if they had
+// plant sets a key without a holder on each of the given nodes that is free, as if the node had
 // missed a release.
 func (m *lockModel) plant(name string, nodes []int, r modelRand) {
 	value, ttl := fmt.Sprintf("%040x/%s", r.Uint64(), modelGhost), r.between(100*time.Millisecond, 700*time.Millisecond)
@@ -108,8 +108,9 @@ func (m *lockModel) plant(name string, nodes []int, r modelRand) {
 	}
 }
 
-// checkSkip checks that an owner whom ErrHeld names had, during the call, a lock, an attempt
-// that the loss guard delayed, a marker, or a value on a quorum. No client can tell the last case from a live holder.
+// checkSkip checks that an ErrHeld is justified. During the call, the owner that it names must have
+// had a lock, an attempt that the loss guard delayed, a marker, or a value on a quorum. A client
+// cannot distinguish the last case from a live holder.
 func (m *lockModel) checkSkip(call *modelCall, err error) {
 	var q *redlock.QuorumError
 	if !errors.As(err, &q) || !errors.Is(err, redlock.ErrHeld) || !call.skipHeld && (!call.try || q.Unconfirmed) {
@@ -170,8 +171,8 @@ func (m *lockModel) hasLostQuorum(h *modelHold) bool {
 	return h.quorumLost
 }
 
-// isExtendableLocked reports whether a quorum of nodes has the key and answers in time. Beside a
-// slow minority, that takes every other node.
+// isExtendableLocked reports whether a quorum of nodes has the key and answers in time. If a
+// minority is slow, all remaining nodes must have the key.
 func (m *lockModel) isExtendableLocked(h *modelHold) bool {
 	return m.scenario.steady() && !h.quorumLost && (!h.erased || !m.scenario.slow)
 }

@@ -19,7 +19,7 @@ type modelWorld struct {
 	log       *modelLog
 	model     *lockModel
 	nodes     []*redlocktest.Node
-	latencies []time.Duration // of each node's replies
+	latencies []time.Duration // the reply latency of each node
 	processes []atomic.Pointer[modelProcess]
 }
 
@@ -66,7 +66,7 @@ func (w *modelWorld) run() {
 	for i := range w.processes {
 		w.close(w.processes[i].Load())
 	}
-	time.Sleep(2 * modelLongestTTL) // for requests in flight
+	time.Sleep(2 * modelLongestTTL) // lets the requests in flight finish
 }
 
 func (w *modelWorld) runActors() {
@@ -96,8 +96,8 @@ func (w *modelWorld) runActors() {
 	actors.Wait()
 }
 
-// injectFaults makes one set of nodes after another fail. Most sets are a minority; a
-// larger one now and then makes acquisitions and extensions fail.
+// injectFaults repeatedly fails a random set of nodes and restores it. Most sets are a minority.
+// Some are one node larger, so that acquisitions and extensions fail.
 func (w *modelWorld) injectFaults() {
 	s, r := w.scenario, newModelRand(w.scenario.seed, "faults")
 	for w.log.now() < modelLength {
