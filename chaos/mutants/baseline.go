@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// A control confirms that the mutant caused a finding: the unmodified library must pass the
-// same trial with the same seeds.
+// A baseline confirms that the mutant caused a finding: the unmodified library must pass the same
+// trial with the same seeds.
 type baseline struct {
 	clean *program
 
@@ -15,7 +15,7 @@ type baseline struct {
 	runs map[run]func() error // guarded by mu
 }
 
-// A run is a trial of the seeds after first, up to last.
+// A run is a trial with the seeds from first+1 to last.
 type run struct {
 	trial       Trial
 	first, last int

@@ -45,7 +45,7 @@ func TestEveryMutantHasAUniqueNameAndValidTrials(t *testing.T) {
 		require.NotEmpty(t, m.Killers, m.Name)
 		require.NotEmpty(t, m.Trials, m.Name)
 		for _, trial := range m.Trials {
-			if trial.Test != "" { // go run ./chaos/mutants runs it
+			if trial.Test != "" { // verify checks that the test exists
 				require.Empty(t, trial.Plan, m.Name)
 				require.NotEmpty(t, trial.Package, m.Name)
 				continue
@@ -53,7 +53,7 @@ func TestEveryMutantHasAUniqueNameAndValidTrials(t *testing.T) {
 			maker, ok := plan.Named(trial.Plan)
 			require.True(t, ok, "%s: %s", m.Name, trial)
 			p := maker.Make(1, nodes)
-			if !slices.Equal(m.Killers, []string{check.CheckLook}) { // which no broken assumption excuses
+			if !slices.Equal(m.Killers, []string{check.CheckLook}) { // CheckLook needs no assumptions
 				require.NotEqual(t, history.OutOfModel, p.Class, "%s: a bug shows where all assumptions hold", m.Name)
 			}
 		}

@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// How contenders make way for each other.
+// Bugs in distinguishing a held lock from a split vote or an outage.
 var contentionMutants = []Mutant{
 	{
 		Name: "split-reported-as-held", Breaks: "a client with one node's key is taken for the holder",

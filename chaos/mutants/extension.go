@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// What an extension changes.
+// Bugs in Extend, in the client and on the nodes.
 var extensionMutants = []Mutant{
 	{
 		Name: "end-moved-before-the-answers", Breaks: "an extension moves the end first, and not back when it fails",

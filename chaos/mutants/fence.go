@@ -2,8 +2,8 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// The numbers of locks. Where counters and clocks both help, a bug in one of them does no harm: so most
-// plans for these have clients whose times of day are hours apart.
+// Bugs in fencing tokens. Either the counters or the wall clocks are enough to order the tokens, so
+// most plans for these mutants set the clients' clocks hours apart.
 var fenceMutants = []Mutant{
 	{
 		Name: "fence-counter-stays", Breaks: "a node gives the number that it has reached again",

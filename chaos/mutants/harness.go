@@ -2,8 +2,8 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// What the suite itself does: faults that do nothing, and clients that leave out what the plan says. Then
-// a run proves nothing, and must say so.
+// Bugs in the chaos harness itself: faults that have no effect, and clients that skip part of their
+// workload. The harness must report such a run as inconclusive.
 var harnessMutants = []Mutant{
 	{
 		Name: "suite-slow-is-not", Breaks: "replies of slow nodes come as soon as others",

@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// When a holder learns that its lock has ended.
+// Bugs in detecting that a lock has ended, and in notifying its holder.
 var lossMutants = []Mutant{
 	{
 		Name: "loss-timer-never-set", Breaks: "the holder is not notified when its lock ends",

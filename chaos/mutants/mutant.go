@@ -2,26 +2,26 @@ package main
 
 import "slices"
 
-// A Mutant is a bug, as data.
+// A Mutant describes a deliberate bug and how the test suite should detect it.
 type Mutant struct {
 	Name    string
-	Breaks  string   // in one line
-	Edits   []Edit   // what makes the bug
-	Trials  []Trial  // one after the other, until it is killed
-	Killers []string // the checks that may kill it: names of package check, or those below
+	Breaks  string   // one-line description of the bug
+	Edits   []Edit   // source changes that inject the bug
+	Trials  []Trial  // run in order until one kills the mutant
+	Killers []string // checks that may kill it: names from package check, or kill constants
 }
 
-// A Trial is a plan that is run with a mutant, with many seeds, or a test.
+// A Trial is either a chaos plan, which runs with many seeds, or a Go test.
 type Trial struct {
 	Plan     string
-	Test     string // for what no plan shows; there is no plan then
-	Subtests string // a -test.run pattern for the subtests of Test; empty: all
+	Test     string // name of a test to run instead of a plan
+	Subtests string // a -test.run pattern for the subtests of Test; empty means all
 	Package  string // the directory of Test, relative to the module root; "." for the root package
-	Wire     bool   // in simulated time, but on the lock's real connections
-	Seeds    int    // at most; 0: as many as the flag says
+	Wire     bool   // run Plan in simulated time with the real Redis connection code
+	Seeds    int    // maximum number of seeds; 0 means the -seeds flag
 }
 
-// seeds returns how many seeds the trial has if plans have so many at most.
+// seeds returns the number of seeds to run, which is at most limit for a plan and 1 for a test.
 func (t Trial) seeds(limit int) int {
 	switch {
 	case t.Test != "":
@@ -42,10 +42,10 @@ func (t Trial) String() string {
 	return t.Plan
 }
 
-// nodes is how many nodes every trial has.
+// nodes is the number of nodes in every plan.
 const nodes = 5
 
-// What kills a mutant besides the checks of package check.
+// Killers other than the checks of package check.
 const (
 	killPanic = "panic"
 	killLeak  = "leaked goroutine" // package synctest found goroutines that wait forever
@@ -70,10 +70,10 @@ const (
 // byTestIn returns a trial that runs a test of the package in dir, such as "internal/ledger".
 func byTestIn(dir, name string) []Trial { return []Trial{{Test: name, Package: dir}} }
 
-// byTest returns a trial that is a test of the lock.
+// byTest returns a trial that runs a test in lockTests.
 func byTest(name string) []Trial { return byTestIn(lockTests, name) }
 
-// byLiveTest returns a trial that is a test of the lock's connections.
+// byLiveTest returns a trial that runs an integration test in liveTests.
 func byLiveTest(name string) []Trial { return byTestIn(liveTests, name) }
 
 // byLiveSubtests is like byLiveTest, but runs only the subtests that match pattern.
@@ -81,11 +81,11 @@ func byLiveSubtests(name, pattern string) []Trial {
 	return []Trial{{Test: name, Subtests: pattern, Package: liveTests}}
 }
 
-// byTransportTest returns a trial that is a test of package redisnode.
+// byTransportTest returns a trial that runs a test of package redisnode.
 func byTransportTest(name string) []Trial { return byTestIn(transportTests, name) }
 
-// onWire returns trials of plans on the lock's real connections, which take longer than
-// those of the simulation.
+// onWire returns trials of plans that use the real Redis connection code. They are slower than
+// simulated trials, so they get fewer seeds.
 func onWire(plans ...string) (trials []Trial) {
 	for _, p := range plans {
 		trials = append(trials, Trial{Plan: p, Wire: true, Seeds: 40})

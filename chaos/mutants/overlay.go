@@ -10,16 +10,17 @@ import (
 	"path/filepath"
 )
 
-// What a process with a mutant is told by its environment.
+// Environment variables of a process that runs a mutant.
 const (
-	reachedVariable = "REDLOCK_MUTANT_REACHED" // the file that it makes when the mutant is reached
-	numberVariable  = "REDLOCK_MUTANT"         // which of the mutants of its program it has; none: 0
+	reachedVariable = "REDLOCK_MUTANT_REACHED" // file to create when the mutated code runs
+	numberVariable  = "REDLOCK_MUTANT"         // number of the active mutant; 0 means none
 )
 
 // reachedFile is the name of the file that holds reachedSource.
 const reachedFile = "mutant_reached.go"
 
-// reachedSource has what mutants call. It is added to each package that a mutant changes.
+// reachedSource defines reached and hit for mutants. It is added to each package that a mutant
+// changes.
 const reachedSource = `package %s
 
 import (
@@ -47,8 +48,9 @@ func hit[T any](v T) T {
 }
 `
 
-// writeOverlay writes what go build -overlay wants to have the changed files, by path in the module, to
-// folder, and returns the path. The overlay also includes scheduler, whose paths are absolute.
+// writeOverlay writes the changed files and an overlay file for go build -overlay to folder, and
+// returns the path of the overlay file. The keys of files are relative to module, and the keys of
+// scheduler are absolute.
 func writeOverlay(module, folder string, files, scheduler map[string]string) (string, error) {
 	replace := map[string]string{}
 	write := func(file, text string) error {

@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// Mistakes in pipelining, and in deciding that a server has timed out.
+// Bugs in pipelining, in resending scripts, and in deciding that a request has timed out.
 var pipelineMutants = []Mutant{
 	{
 		Name: "writer-waits-for-replies", Breaks: "the writer sends nothing while an earlier batch is unanswered",

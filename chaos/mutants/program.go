@@ -12,14 +12,14 @@ import (
 	"sync"
 )
 
-// A build is the source with mutants in it, and the programs that are made of it when they are wanted.
+// A build compiles the binaries of one mutated source tree, each on first use.
 type build struct {
 	chaos func() (path string, err error)           // the chaos program
 	tests func(dir string) (path string, err error) // the test binary of the package in dir
 }
 
-// newBuild returns a build of the module with the changed files, by path, that writes to folder. name is
-// for errors, and scheduler is the result of [schedulerFiles] or nil.
+// newBuild returns a build of the module with the changed files, which writes its output to folder.
+// name identifies the build in errors, and scheduler is the result of [schedulerFiles] or nil.
 func newBuild(ctx context.Context, module, folder, name string, files, scheduler map[string]string) (*build, error) {
 	if err := os.Mkdir(folder, 0o777); err != nil {
 		return nil, err
@@ -54,12 +54,12 @@ func newBuild(ctx context.Context, module, folder, name string, files, scheduler
 	return &build{chaos: lazyBuild("chaos", "./chaos", "build", "-buildvcs=false"), tests: tests}, nil
 }
 
-// A program is a build whose processes have one of its mutants, or none.
+// A program is a build together with the mutant that its processes activate, if any.
 type program struct {
 	*build
-	module string // where the source is
-	number int    // of the mutant; 0: none
-	mark   string // the file that shows that the mutant was reached
+	module string // root directory of the module
+	number int    // number of the mutant; 0 means none
+	mark   string // file that exists once the mutated code has run
 }
 
 func (p *program) environment() []string {
@@ -72,7 +72,7 @@ func (p *program) wasReached() bool {
 	return err == nil
 }
 
-// moduleFolder returns where the module's source is.
+// moduleFolder returns the root directory of the module.
 func moduleFolder(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/quorumlock/redlock").Output()
 	if err != nil {

@@ -2,8 +2,8 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// How callers that wait for one lock queue for it, and hand it on. Where its
-// effect is small, as others ask again soon, a test shows it.
+// Bugs in queueing for a lock and in handing it off. Polling hides some of these bugs from the
+// chaos plans, so tests kill those mutants.
 var queueMutants = []Mutant{
 	{
 		Name: "undo-does-not-pass", Breaks: "who gives up when it has just got the key deletes it and wakes nobody",
@@ -217,7 +217,8 @@ var queueMutants = []Mutant{
 	},
 }
 
-// queued returns trials of plans in which a crowd wants one lock: each seed has many locks.
+// queued returns trials of plans in which many callers contend for one lock. Each seed has many
+// acquisitions, so a few seeds are enough.
 func queued(plans ...string) (trials []Trial) {
 	for _, p := range plans {
 		trials = append(trials, Trial{Plan: p, Seeds: 4})

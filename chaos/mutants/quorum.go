@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// Which nodes must agree, and what counts as a yes.
+// Bugs in the size of the quorum and in counting votes.
 var quorumMutants = []Mutant{
 	{
 		Name: "quorum-half", Breaks: "half of the nodes are enough: two halves have no node in common",

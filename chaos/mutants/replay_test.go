@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The runtime's random choices stay random here, so the simulation must not depend on them.
+// This test disables only preemption. The runtime's random choices stay random, so the simulation
+// must not depend on them.
 func TestTheSameSeedMakesTheSameHistoryWithoutPreemption(t *testing.T) {
 	if testing.Short() {
 		t.Skip("recompiles the standard library")

@@ -67,7 +67,7 @@ func (s *settings) run(ctx context.Context) (status int, err error) {
 	return s.conclude(outcomes, time.Since(start)), nil
 }
 
-// programs returns the unchanged program and one for each mutant.
+// programs returns the unmodified program, followed by one program for each mutant.
 func programs(ctx context.Context, lib *library, folder string, mutants []Mutant, scheduler map[string]string) ([]*program, error) {
 	files, shared, err := share(lib, mutants)
 	if err != nil {

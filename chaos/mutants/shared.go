@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// Most mutants share one program, which is built once: it has each function that a mutant changes in the
-// original's form and in the mutant's, and the original's begins by asking which mutant the process has:
+// Most mutants share one program, which is built once. For each function that a mutant changes, the
+// program has the original and the mutant's variant. The original begins with a switch on the
+// number of the active mutant:
 //
 //	func (f *fleet) now() time.Duration {
 //		switch mutantNumber {
@@ -20,19 +21,19 @@ import (
 //		return f.clock.Now()
 //	}
 //
-// All calls go through the original's name, so the process does what the mutant built alone does. Mutants
-// that change more than functions are built alone.
+// All calls go through the original function, so the process behaves as if the mutant had been
+// built alone. A mutant that changes more than function bodies gets its own build.
 
-// A sharedFile is a file as mutants change it.
+// A sharedFile is a source file of the shared program, with the changes of all its mutants.
 type sharedFile struct {
 	*source
-	variants map[string][]int // numbers of the mutants that change a function, by its key
-	added    []string         // declarations at its end
-	imports  []string         // new ones
+	variants map[string][]int // numbers of the mutants that change a function, by keyOf
+	added    []string         // declarations to append to the file
+	imports  []string         // imports to add
 }
 
-// share returns the changed files of a program that has many mutants, by path in the module, and which of
-// mutants those are: the number of a mutant is its index and 1.
+// share returns the changed files of the shared program, by path in the module. shared[i] reports
+// whether the program includes mutants[i], whose number is i+1.
 func share(lib *library, mutants []Mutant) (files map[string]string, shared []bool, err error) {
 	all, declares := map[string]*sharedFile{}, map[string]bool{}
 	shared = make([]bool, len(mutants))
@@ -48,7 +49,8 @@ func share(lib *library, mutants []Mutant) (files map[string]string, shared []bo
 	return files, shared, nil
 }
 
-// addTo adds the mutant to files, unless it cannot share them. declares has what other mutants declare.
+// addTo adds the mutant's changes to files, unless the mutant needs its own build. declares holds
+// the names that the shared mutants have added so far, which must not collide.
 func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, lib *library, number int) (added bool, err error) {
 	texts, err := m.apply(lib)
 	if err != nil {
@@ -84,7 +86,7 @@ func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, l
 	return true, nil
 }
 
-// add adds a mutant's change, of which changed is the source.
+// add adds the change c of the mutant with the given number. changed is the mutated file.
 func (f *sharedFile) add(c change, changed *source, number int) {
 	for _, key := range c.funcs {
 		f.variants[key] = append(f.variants[key], number)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shapes has functions of all shapes that a mutant may change.
+// shapes has a function with each kind of signature that a mutant may change.
 const shapes = `package shapes
 
 import "fmt"
@@ -54,7 +54,7 @@ func All() string {
 }
 `
 
-// inModule writes a module whose program prints what All returns.
+// inModule writes a module whose program prints the result of All.
 func inModule(t *testing.T) *library {
 	return writeLibrary(t, map[string]string{
 		"chaos/main.go":    "package main\n\nimport \"m/shapes\"\n\nfunc main() { print(shapes.All()) }\n",
@@ -76,7 +76,7 @@ func TestEachProcessOfTheSharedProgramRunsOneMutant(t *testing.T) {
 		{edit("(n int) { return 1 }", "(n int) { n = hit(7); return }"), "{2 1} 7 3 6 3 caught: oh {0}"},
 		{mutant("first", Edit{"first", "return a", "reached(); var b A; return b"}), "{2 1} 1 0 6 3 caught: oh {0}"},
 		{edit("s += n", "s = max(s, hit(n))"), "{2 1} 1 3 3 3 caught: oh {0}"},
-		{edit("1 + count(n-1)", "hit(2) + count(n-1)"), "{2 1} 1 3 6 6 caught: oh {0}"}, // calls itself, not the original
+		{edit("1 + count(n-1)", "hit(2) + count(n-1)"), "{2 1} 1 3 6 6 caught: oh {0}"}, // recursion calls the mutated function
 		{edit("	panic(\"oh\")\n}\n", "	reached()\n	return eof()\n}\n\nfunc eof() error { return io.EOF }\n"), "{2 1} 1 3 6 3 EOF {0}"},
 	}
 	cases[6].Edits = append(cases[6].Edits, Edit{"shapes/shapes.go", `import "fmt"`, "import (\n	\"fmt\"\n	\"io\"\n)"})
@@ -104,7 +104,7 @@ func TestMutantsThatChangeMoreThanFunctionsAreBuiltAlone(t *testing.T) {
 	for _, m := range []Mutant{
 		edit("length int", "length int64"),
 		edit("func count(n int)", "func count(n, _ int)"),
-		edit(`"caught: %v"`, `"not caught: %v"`), // recover does nothing in a function that the deferred one calls
+		edit(`"caught: %v"`, `"not caught: %v"`), // recover works only when called directly by a deferred function
 		edit("func All()", "func Every()"),
 		{Edits: []Edit{{"./go.mod", "1.23", "1.24"}}},
 	} {

@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// A source is a Go file, as text and parsed.
+// A source holds the text and the syntax tree of a Go file.
 type source struct {
 	text    string
 	file    *ast.File
-	funcs   map[string]*ast.FuncDecl // by receiver and name
+	funcs   map[string]*ast.FuncDecl // by keyOf
 	imports []string
-	rest    []ast.Decl // all others
+	rest    []ast.Decl // declarations other than functions and imports
 }
 
 func newSource(path, text string) (*source, error) {
@@ -61,16 +61,17 @@ func (s *source) header(f *ast.FuncDecl) string {
 	return s.text[s.offset(f.Pos()):s.offset(f.Body.Lbrace)]
 }
 
-// A change is what a mutant changes in a file.
+// A change is the difference that a mutant makes to one file.
 type change struct {
-	funcs    []string // keys of functions with another body
-	added    []string // texts of new declarations
-	declares []string // what those declare
-	imports  []string // new ones
+	funcs    []string // keys of the functions whose body changed
+	added    []string // source text of the new declarations
+	declares []string // names that the new declarations declare
+	imports  []string // new imports
 }
 
-// changeTo returns what is new in changed. It returns false if that is more than other bodies of
-// functions and new declarations.
+// changeTo returns the difference between s and changed. It returns false if the shared program
+// cannot express the difference, which must consist only of changed function bodies, new
+// declarations and new imports.
 func (s *source) changeTo(changed *source) (c change, ok bool) {
 	for _, i := range changed.imports {
 		if !slices.Contains(s.imports, i) {
@@ -114,8 +115,8 @@ func sameTokens(a, b string) bool {
 	return slices.Equal(first, second)
 }
 
-// canDispatch reports whether a function can call another form of itself that does the same: recover
-// works only in what was deferred.
+// canDispatch reports whether f can forward its calls to a variant of itself. A function that calls
+// recover cannot, because recover works only when a deferred function calls it directly.
 func canDispatch(f *ast.FuncDecl) bool {
 	ok := f.Body != nil && f.Name.Name != "init" && f.Name.Name != "_"
 	ast.Inspect(f, func(n ast.Node) bool {
@@ -128,7 +129,7 @@ func canDispatch(f *ast.FuncDecl) bool {
 	return ok
 }
 
-// declared returns the names that a declaration other than of a function declares.
+// declared returns the names that a type, var or const declaration declares.
 func declared(d ast.Decl) (names []string) {
 	for _, spec := range d.(*ast.GenDecl).Specs {
 		names = append(names, specNames(spec)...)
@@ -149,7 +150,7 @@ func specNames(spec ast.Spec) (names []string) {
 	return names
 }
 
-// form returns the function as the one that the mutant with that number has.
+// variant returns the text of f, with the mutant's number appended to its name.
 func (s *source) variant(f *ast.FuncDecl, number int) string {
 	end := s.offset(f.Name.End())
 	return s.text[s.offset(f.Pos()):end] + suffix(number) + s.text[end:s.offset(f.End())]
@@ -157,8 +158,8 @@ func (s *source) variant(f *ast.FuncDecl, number int) string {
 
 func suffix(number int) string { return fmt.Sprint("Mutant", number) }
 
-// switched returns the function's beginning, in which it hands its call on to the form of the mutant that
-// the process has, if it is one of numbers.
+// dispatchHeader returns the signature and opening brace of f, followed by a switch that calls the
+// variant of the active mutant if its number is in numbers.
 func dispatchHeader(f *ast.FuncDecl, numbers []int) string {
 	var call strings.Builder
 	if f.Type.Results.NumFields() > 0 {
@@ -183,7 +184,7 @@ func dispatchHeader(f *ast.FuncDecl, numbers []int) string {
 	}
 	var header strings.Builder
 	if err := format.Node(&header, token.NewFileSet(), &ast.FuncDecl{Recv: f.Recv, Name: f.Name, Type: f.Type}); err != nil {
-		panic(err) // it was parsed
+		panic(err) // a parsed signature can always be formatted
 	}
 	header.WriteString(" { switch mutantNumber { ")
 	for _, n := range numbers {
@@ -193,7 +194,8 @@ func dispatchHeader(f *ast.FuncDecl, numbers []int) string {
 	return header.String()
 }
 
-// named returns the names of parameters, after it has given one to each that has none.
+// paramNames returns the names in list. It first generates a name for each blank or unnamed
+// parameter.
 func paramNames(list *ast.FieldList) (names []string) {
 	for _, field := range list.List {
 		if len(field.Names) == 0 {

@@ -16,36 +16,36 @@ import (
 	"github.com/quorumlock/redlock/chaos/sim"
 )
 
-// firstPassSeeds is how many seeds of a plan the unchanged lock must pass, and how many a mutant
-// gets before its other plans are tried.
+// firstPassSeeds is the number of seeds that a mutant runs of each plan before it runs the
+// remaining seeds of any plan. The unmodified library must pass the same seeds.
 const firstPassSeeds = 10
 
-// longest is the hang guard for a schedule or a test. Exceeding it is an error and never kills
-// a mutant, because a slow machine could be the cause.
+// trialTimeout limits the duration of one seed or one test. Exceeding it is an error and never
+// kills a mutant, because a slow machine could be the cause.
 const trialTimeout = 2 * time.Minute
 
-// A finding is something that a check found in a trial.
+// A finding is a failure that a check reported in a trial.
 type finding struct {
 	check string
 	seed  uint64
 	why   string
 }
 
-// A result is what came of a trial so far.
+// A result accumulates the findings of a trial.
 type result struct {
 	trial Trial
-	found *finding // the first that counts; nil: there was none
-	other *finding // the first by a check that is not meant to kill the mutant
-	hits  int      // seeds with something that counts
-	seeds int      // that were run: from 1 to this one
-	least int      // seeds to run even after a kill
+	found *finding // the first finding that kills the mutant, or nil
+	other *finding // the first finding of a check that is not in Killers, or nil
+	hits  int      // number of seeds that killed the mutant
+	seeds int      // number of seeds run so far, starting from seed 1
+	least int      // minimum number of seeds to run, even after a kill
 	rates check.Rates
 }
 
-// A judge says which checks count.
+// A checkFilter reports whether a failure of the named check counts as a kill.
 type checkFilter func(check string) bool
 
-// add takes note of what checks found.
+// add records that the named checks failed for seed.
 func (r *result) add(counts checkFilter, seed uint64, why string, checks ...string) {
 	for _, name := range checks {
 		f := &finding{name, seed, why}
@@ -61,10 +61,10 @@ func (r *result) add(counts checkFilter, seed uint64, why string, checks ...stri
 	}
 }
 
-// isEnough reports whether more seeds would tell no more.
+// isEnough reports whether the mutant is killed and the minimum number of seeds has run.
 func (r *result) isEnough() bool { return r.found != nil && r.seeds >= r.least }
 
-// attempt goes on with a trial until the seed until, or enough is known.
+// attempt continues the trial of r up to the seed until. It stops early once r.isEnough is true.
 func (p *program) attempt(ctx context.Context, r *result, until int, counts checkFilter) error {
 	switch {
 	case r.seeds >= until:
@@ -81,8 +81,8 @@ var (
 	errEnough  = errors.New("enough seeds")
 )
 
-// simulated runs the plan in simulated time, in processes of their own: one that a bug ends is followed
-// by another, with the next seed.
+// simulated runs the plan in simulated time in a child process. If the mutant crashes that process,
+// a new process continues with the next seed.
 func (p *program) simulated(ctx context.Context, r *result, until int, counts checkFilter) error {
 	path, err := p.chaos()
 	if err != nil {
@@ -107,7 +107,7 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ch
 	return nil
 }
 
-// schedules runs those of the seeds up to until, in one process.
+// runSeeds runs the remaining seeds up to until in one child process.
 func (p *program) runSeeds(ctx context.Context, path string, r *result, until int, counts checkFilter) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -133,7 +133,7 @@ func (p *program) runSeeds(ctx context.Context, path string, r *result, until in
 	})
 }
 
-// crash returns from a process's output what ended it early; "" if it was no bug of the lock.
+// crash returns killLeak or killPanic if a process's output shows such a crash, and "" otherwise.
 func crash(output string) string {
 	switch {
 	case strings.Contains(output, "deadlock:"):

@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// How long a lock is valid.
+// Bugs in computing how long a lock is valid.
 var validityMutants = []Mutant{
 	{
 		Name: "elapsed-not-subtracted", Breaks: "the validity of a new lock begins when the round ends",
