@@ -35,7 +35,7 @@ func BenchmarkPair(b *testing.B) {
 		addrs = append(addrs, s.Addr())
 		nodes = append(nodes, &redis.Options{Addr: s.Addr()})
 	}
-	limit := func(b *testing.B) func(name string) error {
+	baseline := func(b *testing.B) func(name string) error {
 		f, err := raw.Dial(addrs)
 		require.NoError(b, err)
 		b.Cleanup(func() { f.Close() })
@@ -46,7 +46,7 @@ func BenchmarkPair(b *testing.B) {
 		}
 	}
 	for _, goroutines := range []int{1, 16, 128, 1024} {
-		b.Run(fmt.Sprintf("goroutines=%d/raw", goroutines), func(b *testing.B) { measure(b, goroutines, limit(b)) })
+		b.Run(fmt.Sprintf("goroutines=%d/raw", goroutines), func(b *testing.B) { measure(b, goroutines, baseline(b)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock", goroutines), func(b *testing.B) { measure(b, goroutines, ours(b, nodes)) })
 		b.Run(fmt.Sprintf("goroutines=%d/redlock-loss-guard", goroutines), func(b *testing.B) {
 			measure(b, goroutines, with(b, nodes, redlock.Options{LossGuard: 30 * time.Second}))

@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorumlock/redlock/bench/internal/command"
 	"github.com/quorumlock/redlock/bench/internal/contender"
-	"github.com/quorumlock/redlock/bench/internal/crowd"
+	"github.com/quorumlock/redlock/bench/internal/contention"
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 )
@@ -46,7 +46,7 @@ var (
 	failing = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncShort, redsyncRueidis}
 )
 
-func init() { crowd.Serve(waiting...) }
+func init() { contention.Serve(waiting...) }
 
 func main() { os.Exit(run()) }
 
@@ -69,30 +69,30 @@ func run() (status int) {
 }
 
 func scenarios() []scenario.Scenario {
-	ours, patient, limit := scenario.Ours, scenario.PatientOurs, scenario.Limit
+	ours, longTimeout, baseline := scenario.Ours, scenario.LongTimeoutOurs, scenario.Baseline
 	with := func(peers []contender.Contender, first ...contender.Contender) []contender.Contender {
 		return append(first, peers...)
 	}
 	all := slices.Concat(quorums, single)
 	const pairs, p50 = "pairs/s", "p50"
 	return []scenario.Scenario{
-		scenario.Price(with(all, patient)),
-		scenario.Wire(with(all, patient)...),
-		scenario.Throughput(with(all, limit, ours), []scenario.Comparison{
+		scenario.Price(with(all, longTimeout)),
+		scenario.Wire(with(all, longTimeout)...),
+		scenario.Throughput(with(all, baseline, ours), []scenario.Comparison{
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 5, "128": 10}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"1": 1, "16": 3, "128": 4}},
-			{Of: ours.Name, To: limit.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
+			{Of: ours.Name, To: baseline.Name, Quantity: pairs, Relation: report.AtLeast, Targets: map[string]float64{"16": 0.8, "128": 0.8}},
 			{Of: ours.Name, To: redsyncDefault.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 0.7}},
 			{Of: ours.Name, To: redsyncRueidis.Name, Quantity: p50, Relation: report.AtMost, Targets: map[string]float64{"1": 1.1}},
 		}),
-		scenario.RTT(with(tuned, limit, ours)),
-		scenario.Busy(with(tuned, limit, ours)),
+		scenario.RTT(with(tuned, baseline, ours)),
+		scenario.Busy(with(tuned, baseline, ours)),
 		scenario.BusyJob,
-		scenario.Overload(with(tuned, limit, ours)),
-		scenario.Faults(with(quorums, limit, ours), []int{16}),
+		scenario.Overload(with(tuned, baseline, ours)),
+		scenario.Faults(with(quorums, baseline, ours), []int{16}),
 		scenario.Outage(with(failing, ours)),
 		scenario.OutageTimeouts(redsyncWithTimeout),
-		scenario.Contention(patient, waiting...),
+		scenario.Contention(longTimeout, waiting...),
 		scenario.ServerPause(with(tuned, ours)),
 		scenario.Hygiene(with(cleanest, ours)),
 	}

@@ -25,7 +25,7 @@ func longTimeouts(o *redis.Options) { o.DialTimeout, o.ReadTimeout = time.Minute
 // adapters has one client of each library, with timeouts that never fire.
 var adapters = []contender.Contender{
 	{Name: "redsync", Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
-		return open(ctx, addrs, peer.Redsync(longTimeouts, redsync.WithTimeoutFactor(1), briskly, endlessly))
+		return open(ctx, addrs, peer.Redsync(longTimeouts, redsync.WithTimeoutFactor(1), fastRetry, unlimitedTries))
 	}},
 	{Name: "rueidislock", Nodes: 1, Open: func(_ context.Context, addrs []string) (contender.Client, error) {
 		locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
@@ -110,7 +110,7 @@ func testPeer(t *testing.T, timing reporter, c contender.Contender) {
 	}
 }
 
-func TestScenariosHaveNamesOfTheirOwn(t *testing.T) {
+func TestScenariosHaveUniqueNames(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range scenarios() {
 		if s.Name == "" || s.Title == "" || s.About == "" || seen[s.Name] {

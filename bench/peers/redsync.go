@@ -24,16 +24,16 @@ var redsyncDefault = contender.Contender{
 	Name: "redsync", Slow: true,
 	About: "default settings over go-redis. It waits for all nodes and retries after 50 to 250 ms.",
 	Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
-		return open(ctx, addrs, peer.Redsync(nil, endlessly))
+		return open(ctx, addrs, peer.Redsync(nil, unlimitedTries))
 	},
 }
 
 // redsyncFailFast does not wait for all nodes.
 var redsyncFailFast = contender.Contender{
-	Name: "redsync, fail-fast", Slow: true, MaxWaiters: briskWaiters,
+	Name: "redsync, fail-fast", Slow: true, MaxWaiters: fastRetryMaxWaiters,
 	About: "returns at a quorum (WithFailFast) and retries after 10 to 20 ms.",
 	Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
-		return open(ctx, addrs, peer.Redsync(nil, redsync.WithFailFast(true), briskly, endlessly))
+		return open(ctx, addrs, peer.Redsync(nil, redsync.WithFailFast(true), fastRetry, unlimitedTries))
 	},
 }
 
@@ -46,7 +46,7 @@ var redsyncPooled = contender.Contender{
 }.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
 	return open(ctx, addrs, peer.Redsync(func(o *redis.Options) {
 		o.PoolSize, o.TLSConfig = 128, config
-	}, redsync.WithFailFast(true), redsync.WithTimeoutFactor(0.5), briskly, endlessly))
+	}, redsync.WithFailFast(true), redsync.WithTimeoutFactor(0.5), fastRetry, unlimitedTries))
 })
 
 // redsyncShort uses a node timeout in the range that the Redlock specification suggests.
@@ -66,17 +66,17 @@ func redsyncWithTimeout(timeout time.Duration) contender.Contender {
 				o.PoolTimeout = time.Second            // hundreds of goroutines share them
 				o.MaxRetries, o.DialerRetries = -1, 1
 				o.ContextTimeoutEnabled = true
-			}, briskly, endlessly))
+			}, fastRetry, unlimitedTries))
 		},
 	}
 }
 
 // redsyncRueidis has the highest throughput, because rueidis pipelines concurrent commands.
 var redsyncRueidis = contender.Contender{
-	Name: "redsync, rueidis, fail-fast", Slow: true, MaxWaiters: briskWaiters,
+	Name: "redsync, rueidis, fail-fast", Slow: true, MaxWaiters: fastRetryMaxWaiters,
 	About: "fail-fast over rueidis, with one pipelined connection per node.",
 }.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (contender.Client, error) {
-	return open(ctx, addrs, overRueidis(config, redsync.WithFailFast(true), briskly, endlessly))
+	return open(ctx, addrs, overRueidis(config, redsync.WithFailFast(true), fastRetry, unlimitedTries))
 })
 
 // redsyncRueidisBackoff keeps redsync's default retry delay, which suits many waiters.
@@ -84,7 +84,7 @@ var redsyncRueidisBackoff = contender.Contender{
 	Name: "redsync, rueidis, default backoff", Slow: true,
 	About: "fail-fast over rueidis, with the default retry delay of 50 to 250 ms.",
 	Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
-		return open(ctx, addrs, overRueidis(nil, redsync.WithFailFast(true), endlessly))
+		return open(ctx, addrs, overRueidis(nil, redsync.WithFailFast(true), unlimitedTries))
 	},
 }
 
@@ -104,15 +104,15 @@ func overRueidis(config *tls.Config, opts ...redsync.Option) driver.Driver {
 	}, opts...)
 }
 
-// endlessly retries until the context ends. By default, redsync gives up after 32 attempts.
-var endlessly = redsync.WithTries(1 << 30)
+// unlimitedTries retries until the context ends. By default, redsync gives up after 32 attempts.
+var unlimitedTries = redsync.WithTries(1 << 30)
 
-// briskWaiters is the most waiters with which briskly is competitive. With 128, the retries
+// fastRetryMaxWaiters is the most waiters with which briskly is competitive. With 128, the retries
 // overload the nodes and the default delay is several times faster.
-const briskWaiters = 16
+const fastRetryMaxWaiters = 16
 
-// briskly retries after 10 to 20 ms, like this module's first retry. The default delay of
+// fastRetry retries after 10 to 20 ms, like this module's first retry. The default delay of
 // redsync is 50 to 250 ms.
-var briskly = redsync.WithRetryDelayFunc(func(int) time.Duration {
+var fastRetry = redsync.WithRetryDelayFunc(func(int) time.Duration {
 	return 10*time.Millisecond + rand.N(10*time.Millisecond)
 })

@@ -15,17 +15,17 @@ import (
 // In a process that allows only what FIPS 140-3 approves, SHA-1 panics. The servers
 // name their scripts themselves.
 func TestTheScenarioInAProcessRestrictedToFIPS(t *testing.T) {
-	forEachFleet(t, withFIPSOnly(testStoryCommands))
+	forEachFleet(t, withFIPSOnly(testScenarioCommands))
 }
 
 // The scenario cannot use fake time here: the FIPS entropy source measures clock jitter.
 func TestSoakTheWholeScenarioRestrictedToFIPS(t *testing.T) {
 	soak.Only(t)
-	forEachFleet(t, withFIPSOnly(soakStory))
+	forEachFleet(t, withFIPSOnly(soakScenario))
 }
 
-// testStoryCommands performs the scenario's lock operations without its short timeouts.
-func testStoryCommands(t *testing.T, urls string) {
+// testScenarioCommands performs the scenario's lock operations without its short timeouts.
+func testScenarioCommands(t *testing.T, urls string) {
 	client, err := newNodeSet(urls, time.Minute).connect(&redlock.Options{NodeTimeout: time.Minute})
 	require.NoError(t, err)
 	defer client.Close()

@@ -23,7 +23,7 @@ func TestOneServerWorksTheOthersSkipAndTheLateOneFindsItDone(t *testing.T) {
 		defer time.Sleep(drain)
 		var out strings.Builder
 		require.NoError(t, run(t.Context(), &out, nil), out.String())
-		requireStory(t, out.String())
+		requireExpectedOutput(t, out.String())
 		require.Contains(t, out.String(), "node-1    crashed")
 		require.Regexp(t, `\nPASS: .* ran exactly once\n$`, out.String())
 	})
@@ -43,24 +43,24 @@ func forEachFleet(t *testing.T, test fleetTest) {
 	})
 }
 
-func TestSoakTheStoryInRealTime(t *testing.T) {
+func TestSoakTheScenarioInRealTime(t *testing.T) {
 	soak.Only(t)
-	forEachFleet(t, soakStory)
+	forEachFleet(t, soakScenario)
 }
 
-func soakStory(t *testing.T, urls string) {
+func soakScenario(t *testing.T, urls string) {
 	var out strings.Builder
 	timing := soak.Begin(t)
 	err := run(t.Context(), &out, []string{"-nodes", urls, "-job", "bill:2026-07"})
-	told := out.String()
-	require.Equal(t, urls != "", strings.Contains(told, "the node crash is skipped"), told)
-	require.NotContains(t, fmt.Sprint(err), "overlapped", told)
-	recorded := strings.Count(told, "recorded bill:2026-07 as done")
-	require.LessOrEqual(t, recorded, 1, told)
+	printed := out.String()
+	require.Equal(t, urls != "", strings.Contains(printed, "the node crash is skipped"), printed)
+	require.NotContains(t, fmt.Sprint(err), "overlapped", printed)
+	recorded := strings.Count(printed, "recorded bill:2026-07 as done")
+	require.LessOrEqual(t, recorded, 1, printed)
 
-	require.NoError(timing, err, told)
-	require.Equal(timing, 1, recorded, told)
-	requireStory(timing, told)
+	require.NoError(timing, err, printed)
+	require.Equal(timing, 1, recorded, printed)
+	requireExpectedOutput(timing, printed)
 }
 
 func TestUnreachableNodesEndInFail(t *testing.T) {
@@ -71,22 +71,22 @@ func TestUnreachableNodesEndInFail(t *testing.T) {
 	require.Regexp(t, `\nFAIL: .* ran 0 times\n$`, out.String())
 }
 
-func TestAnInterruptedStoryEndsWithTheInterruption(t *testing.T) {
+func TestAnInterruptedScenarioReturnsTheContextsError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(drain)
 		ctx, cancel := context.WithTimeout(t.Context(), 3*step+step/2)
 		defer cancel()
-		var told strings.Builder
-		require.ErrorIs(t, run(ctx, &told, nil), context.DeadlineExceeded)
-		require.NotContains(t, told.String(), "as done")
+		var printed strings.Builder
+		require.ErrorIs(t, run(ctx, &printed, nil), context.DeadlineExceeded)
+		require.NotContains(t, printed.String(), "as done")
 	})
 }
 
 func TestWrongUsageIsExplained(t *testing.T) {
 	for _, args := range [][]string{{"-nonsense"}, {"job"}, {"-wait", "0s"}} {
-		var told strings.Builder
-		require.ErrorIs(t, run(t.Context(), &told, args), errUsage)
-		require.Contains(t, told.String(), "-nodes")
+		var printed strings.Builder
+		require.ErrorIs(t, run(t.Context(), &printed, args), errUsage)
+		require.Contains(t, printed.String(), "-nodes")
 	}
 }
 
@@ -130,26 +130,26 @@ var (
 	extends = regexp.MustCompile(`step 8 of 8 \(extensions: [3-9],`)
 )
 
-// requireStory checks that exactly one server worked, that the two others of
+// requireExpectedOutput checks that exactly one server worked, that the two others of
 // those that started together skipped and named it, and that the late one left
 // the finished job alone.
-func requireStory(t require.TestingT, told string) {
-	started := starts.FindAllStringSubmatch(told, -1)
-	require.Len(t, started, 1, told)
+func requireExpectedOutput(t require.TestingT, printed string) {
+	started := starts.FindAllStringSubmatch(printed, -1)
+	require.Len(t, started, 1, printed)
 	winner := started[0][1]
 
 	others := map[string]bool{"server-1": true, "server-2": true, "server-3": true}
-	require.True(t, others[winner], told)
+	require.True(t, others[winner], printed)
 	delete(others, winner)
-	for _, skip := range skips.FindAllStringSubmatch(told, -1) {
-		require.Equal(t, winner, skip[2], told)
+	for _, skip := range skips.FindAllStringSubmatch(printed, -1) {
+		require.Equal(t, winner, skip[2], printed)
 		delete(others, skip[1])
 	}
-	require.Empty(t, others, told)
+	require.Empty(t, others, printed)
 
-	found := finds.FindStringSubmatch(told)
-	require.NotNil(t, found, told)
-	require.Equal(t, winner, found[1], told)
-	require.Regexp(t, extends, told, "the lock must have outlived its TTL")
-	require.NotContains(t, told, "failed", told)
+	found := finds.FindStringSubmatch(printed)
+	require.NotNil(t, found, printed)
+	require.Equal(t, winner, found[1], printed)
+	require.Regexp(t, extends, printed, "the lock must have outlived its TTL")
+	require.NotContains(t, printed, "failed", printed)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-func TestTheLogTheSpansAndTheMetricsTellTheSameStory(t *testing.T) {
+func TestTheLogTheSpansAndTheMetricsReportTheSameEvents(t *testing.T) {
 	var out strings.Builder
 	registry := prometheus.NewRegistry()
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestTheLogTheSpansAndTheMetricsTellTheSameStory(t *testing.T) {
 	server := httptest.NewServer(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	defer server.Close()
 	require.NoError(t, checkMetrics(t.Context(), &out, server.URL))
-	requireStory(t, out.String())
+	requireExpectedOutput(t, out.String())
 }
 
 func TestScenarioWaitsForASlowHook(t *testing.T) {
@@ -44,12 +44,12 @@ func TestScenarioWaitsForASlowHook(t *testing.T) {
 	})
 }
 
-func TestSoakTheStoryInRealTime(t *testing.T) {
+func TestSoakTheScenarioInRealTime(t *testing.T) {
 	soak.Only(t)
 	var out strings.Builder
 	timing := soak.Begin(t)
 	require.NoError(timing, run(t.Context(), &out, "127.0.0.1:0", false), out.String())
-	requireStory(timing, out.String())
+	requireExpectedOutput(timing, out.String())
 	require.Regexp(timing, `\nPASS: .*\n$`, out.String())
 }
 
@@ -67,7 +67,7 @@ func TestAnAddressInUseEndsInFail(t *testing.T) {
 	require.Regexp(t, `\nFAIL: .*-listen.*\n$`, out.String())
 }
 
-func requireStory(t require.TestingT, told string) {
+func requireExpectedOutput(t require.TestingT, printed string) {
 	for _, want := range []string{
 		`level=WARN msg="node had forgotten a key" node=node-3`,
 		`redlock_node_forgotten_total{node="node-3"} 1`, `redlock_node_up{node="node-1"} 0`,
@@ -75,6 +75,6 @@ func requireStory(t require.TestingT, told string) {
 		`level=ERROR msg="lock not acquired" lock=settle:2026-06-30 outcome=no_quorum`,
 		`redlock_acquisitions_total{lock="settle",result="no_quorum"} 1`, `error.type=no_quorum`,
 	} {
-		require.Contains(t, told, want)
+		require.Contains(t, printed, want)
 	}
 }

@@ -30,8 +30,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/postgres"
 )
 
-// atMost is the timeout of the scenario, which normally takes about 10 seconds.
-const atMost = 3 * time.Minute
+// scenarioTimeout is the timeout of the scenario, which normally takes about 10 seconds.
+const scenarioTimeout = 3 * time.Minute
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -77,7 +77,7 @@ func run(ctx context.Context, out io.Writer, args []string) (err error) {
 		flags.Usage()
 		return errUsage
 	}
-	ctx, cancel := context.WithTimeout(ctx, atMost)
+	ctx, cancel := context.WithTimeout(ctx, scenarioTimeout)
 	defer cancel()
 	if *dsn == "" {
 		server, err := postgres.Start(ctx)

@@ -28,14 +28,14 @@ func start(t *testing.T) (dsn string) {
 	return s.DSN() + " idle_in_transaction_session_timeout=1min"
 }
 
-func TestTheStoryComesAsToldAndLeavesNothing(t *testing.T) {
+func TestTheScenarioPassesAndDropsItsSchemas(t *testing.T) {
 	t.Parallel()
 	dsn := start(t)
-	var told strings.Builder
-	ctx, cancel := context.WithTimeout(t.Context(), atMost)
+	var printed strings.Builder
+	ctx, cancel := context.WithTimeout(t.Context(), scenarioTimeout)
 	defer cancel()
-	err := runScenario(ctx, &told, dsn, simulated)
-	t.Log("\n" + told.String())
+	err := runScenario(ctx, &printed, dsn, simulated)
+	t.Log("\n" + printed.String())
 	require.NoError(t, err)
 
 	db, err := sandbox.Connect(t.Context(), dsn, "public")
@@ -46,19 +46,19 @@ func TestTheStoryComesAsToldAndLeavesNothing(t *testing.T) {
 	require.Zero(t, schemas)
 }
 
-func TestSoakTheStoryInRealTime(t *testing.T) {
+func TestSoakTheScenarioInRealTime(t *testing.T) {
 	soak.Only(t)
 	postgres.Need(t)
-	var told strings.Builder
+	var printed strings.Builder
 	timing := soak.Begin(t)
-	err := run(t.Context(), &told, nil)
-	t.Log("\n" + told.String())
+	err := run(t.Context(), &printed, nil)
+	t.Log("\n" + printed.String())
 	require.NotErrorIs(t, err, errForbidden)
 	require.NotErrorIs(t, err, errDiffers)
 	require.NoError(timing, err)
 }
 
-func TestAnotherResultThanWithoutFaultsIsABrokenPromise(t *testing.T) {
+func TestAResultThatDiffersFromARunWithoutFaultsFailsTheVerdict(t *testing.T) {
 	t.Parallel()
 	box, err := sandbox.New(t.Context(), start(t), "box", sandbox.Size{Days: days, Merchants: merchants, Payments: 10})
 	require.NoError(t, err)
@@ -86,9 +86,9 @@ func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
 
 func TestWrongUsageIsExplained(t *testing.T) {
 	for _, args := range [][]string{{"-nonsense"}, {"day"}} {
-		var told strings.Builder
-		require.ErrorIs(t, run(t.Context(), &told, args), errUsage)
-		require.Contains(t, told.String(), "-dsn")
+		var printed strings.Builder
+		require.ErrorIs(t, run(t.Context(), &printed, args), errUsage)
+		require.Contains(t, printed.String(), "-dsn")
 	}
 }
 
@@ -96,8 +96,8 @@ func TestWithoutPostgreSQLItSaysWhatToInstall(t *testing.T) {
 	defer func(was string) { postgres.Folders = was }(postgres.Folders)
 	postgres.Folders = t.TempDir()
 	t.Setenv("PATH", t.TempDir())
-	var told strings.Builder
-	require.Equal(t, 2, conclude(run(t.Context(), io.Discard, nil), &told))
-	require.Contains(t, told.String(), "name a database with -dsn")
-	require.Contains(t, told.String(), "install PostgreSQL; Debian: apt install postgresql")
+	var printed strings.Builder
+	require.Equal(t, 2, conclude(run(t.Context(), io.Discard, nil), &printed))
+	require.Contains(t, printed.String(), "name a database with -dsn")
+	require.Contains(t, printed.String(), "install PostgreSQL; Debian: apt install postgresql")
 }

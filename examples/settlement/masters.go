@@ -39,8 +39,8 @@ func (m *masters) urls() (urls []string) {
 	return urls
 }
 
-// forget deletes all data of the first n masters.
-func (m *masters) forget(n int) {
+// loseData deletes all data of the first n masters.
+func (m *masters) loseData(n int) {
 	for _, node := range m.nodes[:n] {
 		node.Forget()
 	}

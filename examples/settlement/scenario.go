@@ -171,7 +171,7 @@ func (s *scenario) twoHolders(ctx context.Context) error {
 		}
 		holders = append(holders, holder)
 		if len(holders) == 1 {
-			s.masters.forget(3)
+			s.masters.loseData(3)
 			s.line("redis", "3 of 5 masters lost their data")
 		}
 	}
@@ -196,7 +196,7 @@ func (s *scenario) totalLoss(ctx context.Context) error {
 	if err := s.correct(ctx, days[2]); err != nil {
 		return err
 	}
-	s.masters.forget(len(s.masters.nodes))
+	s.masters.loseData(len(s.masters.nodes))
 	s.line("redis", "all masters lost their data; the clock of server-3 is a day behind")
 	t := s.task("server-3", days[2])
 	t.Again, t.Behind = true, 24*time.Hour

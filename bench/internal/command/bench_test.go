@@ -50,7 +50,7 @@ func TestStatusIsZeroIfAllIsAsPredicted(t *testing.T) {
 	assert.Contains(t, string(page), "a quick run")
 }
 
-func TestStatusIsOneIfTheServersCountedSomethingElse(t *testing.T) {
+func TestStatusIsOneIfAPredictionIsWrong(t *testing.T) {
 	status, out, _ := run(t, measures(4))
 	assert.Equal(t, 1, status)
 	assert.Contains(t, out, "Wrong prediction: The only one: commands: 4 [predicted = 3]")

@@ -41,7 +41,7 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	flags.IntVar(&s.rounds, "rounds", 0, fmt.Sprintf("repeat each timed measurement `n` times (default %d, or 1 with -quick)", b.Rounds))
 	flags.StringVar(&s.out, "out", b.Out, "write the report (benchmarks.md), charts and data to this `folder`")
 	flags.StringVar(&s.render, "render", "", "rebuild the report and charts from the data in this `folder`, without measuring")
-	nodes := flags.String("nodes", string(fleet.Best()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
+	nodes := flags.String("nodes", string(fleet.DefaultKind()), "`kind` of nodes: \"process\" runs redis-server; \"embedded\" needs no server but gives\nonly counts, and is used if redis-server is not installed")
 	flags.StringVar(&s.before, "before", "", "in the contention scenario, also measure this earlier build of the `program`")
 	only := flags.String("only", "", "run only these scenarios, a comma-separated `list`")
 	update := flags.Bool("update", false, "replace only the measured tables in the report in -out, and keep its other tables")

@@ -44,7 +44,7 @@ func TestTheLossGuardAddsNoCommandsAndReportsItsDelay(t *testing.T) {
 	assert.Regexp(t, `(?s)30\.302s.*Warning.*PASS: 2 of 2`, out)
 }
 
-func TestInvalidWorkloadSaysWhatToType(t *testing.T) {
+func TestErrorsForInvalidWorkloadFlagsSuggestAFix(t *testing.T) {
 	url := "unix://:secret@" + filepath.Join(t.TempDir(), "absent")
 	for args, want := range map[string]string{
 		"-rate 200":                            "such as 200/m",

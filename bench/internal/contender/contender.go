@@ -105,12 +105,12 @@ func Before(program string) Contender {
 
 // Raw is the raw-socket baseline.
 func Raw() Contender {
-	return Contender{Name: report.Limit, Fragile: true, Open: func(_ context.Context, addrs []string) (Client, error) {
+	return Contender{Name: report.Baseline, Fragile: true, Open: func(_ context.Context, addrs []string) (Client, error) {
 		f, err := raw.Dial(addrs)
 		if err != nil {
 			return nil, err
 		}
-		return limit{f}, nil
+		return rawClient{f}, nil
 	}}
 }
 
@@ -141,18 +141,18 @@ func (c ours) Close() error {
 	return c.Shutdown(ctx)
 }
 
-type limit struct{ *raw.Fleet }
+type rawClient struct{ *raw.Fleet }
 
-func (c limit) Acquire(_ context.Context, name string, ttl time.Duration) (Lock, error) {
-	return &limitLock{c.Fleet, name, c.Fleet.Acquire(name, ttl)}, nil
+func (c rawClient) Acquire(_ context.Context, name string, ttl time.Duration) (Lock, error) {
+	return &rawLock{c.Fleet, name, c.Fleet.Acquire(name, ttl)}, nil
 }
 
-type limitLock struct {
+type rawLock struct {
 	fleet       *raw.Fleet
 	name, value string
 }
 
-func (l *limitLock) Release(context.Context) error {
+func (l *rawLock) Release(context.Context) error {
 	l.fleet.Release(l.name, l.value)
 	return nil
 }

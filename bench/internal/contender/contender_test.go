@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 )
 
-func TestClientsAcquireAndLeaveNothing(t *testing.T) {
+func TestClientsLeaveNoKeysAfterARelease(t *testing.T) {
 	for _, c := range []contender.Contender{contender.Redlock("redlock", time.Minute), contender.Raw()} {
 		t.Run(c.Name, func(t *testing.T) {
 			f, err := fleet.Start(t.Context(), fleet.Embedded, 3)

@@ -1,5 +1,5 @@
 // Package crowd runs goroutines, clients and processes that contend for one lock.
-package crowd
+package contention
 
 import (
 	"encoding/json"
@@ -18,47 +18,47 @@ import (
 // many goroutines.
 type Size struct{ Processes, Clients, Goroutines int }
 
-// A Crowd waits for one lock when it is told to. Close it.
-type Crowd struct {
-	members []*member
-	each    int // waiters of a member
+// A Group waits for one lock when it is told to. Close it.
+type Group struct {
+	children        []*child
+	waitersPerChild int // waiters of a member
 }
 
-// A member is a process. It writes its turns when it is ready to begin, which are none at
+// A child is a process. It writes its turns when it is ready to begin, which are none at
 // first, and reads an order to begin and another one to end.
-type member struct {
-	cmd    *exec.Cmd
-	stdin  io.Closer
-	orders *json.Encoder
-	turns  *json.Decoder
-	errs   process.Tail
+type child struct {
+	cmd      *exec.Cmd
+	stdin    io.Closer
+	requests *json.Encoder
+	turns    *json.Decoder
+	errs     process.Tail
 }
 
-// An order begins or ends the waiting.
-type order struct {
+// An request begins or ends the waiting.
+type request struct {
 	Lock string
 	Hold time.Duration // how long each keeps the lock
 }
 
 // Start runs the processes, which open their clients, and returns when all are ready. The
 // client must be one that [Serve] was called for.
-func Start(c *contender.Contender, addrs []string, size Size) (*Crowd, error) {
-	crowd := &Crowd{each: size.Clients * size.Goroutines}
+func Start(c *contender.Contender, addrs []string, size Size) (*Group, error) {
+	group := &Group{waitersPerChild: size.Clients * size.Goroutines}
 	for range size.Processes {
-		m, err := start(c, clients{addrs, size.Clients, size.Goroutines})
+		p, err := start(c, childConfig{addrs, size.Clients, size.Goroutines})
 		if err != nil {
-			return nil, errors.Join(err, crowd.Close())
+			return nil, errors.Join(err, group.Close())
 		}
-		crowd.members = append(crowd.members, m)
+		group.children = append(group.children, p)
 	}
-	if _, err := crowd.read(); err != nil {
-		return nil, errors.Join(err, crowd.Close())
+	if _, err := group.read(); err != nil {
+		return nil, errors.Join(err, group.Close())
 	}
-	return crowd, nil
+	return group, nil
 }
 
-func start(c *contender.Contender, who clients) (*member, error) {
-	argument, err := json.Marshal(who)
+func start(c *contender.Contender, config childConfig) (*child, error) {
+	argument, err := json.Marshal(config)
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,8 @@ func start(c *contender.Contender, who clients) (*member, error) {
 	if c.Program != "" {
 		cmd.Path = c.Program
 	}
-	m := &member{cmd: cmd, errs: process.Tail{Size: 4 << 10}}
-	cmd.Stderr = &m.errs
+	p := &child{cmd: cmd, errs: process.Tail{Size: 4 << 10}}
+	cmd.Stderr = &p.errs
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -79,39 +79,39 @@ func start(c *contender.Contender, who clients) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.stdin, m.orders, m.turns = in, json.NewEncoder(in), json.NewDecoder(out)
-	return m, cmd.Start()
+	p.stdin, p.requests, p.turns = in, json.NewEncoder(in), json.NewDecoder(out)
+	return p, cmd.Start()
 }
 
 // Begin lets everybody wait for the lock, hold it, release it, and come again at once.
-func (c *Crowd) Begin(lock string, hold time.Duration) error { return c.tell(order{lock, hold}) }
+func (c *Group) Begin(lock string, hold time.Duration) error { return c.send(request{lock, hold}) }
 
 // End ends that and returns all turns.
-func (c *Crowd) End() ([]Turn, error) {
-	if err := c.tell(order{}); err != nil {
+func (c *Group) End() ([]Turn, error) {
+	if err := c.send(request{}); err != nil {
 		return nil, err
 	}
 	return c.read()
 }
 
-func (c *Crowd) tell(o order) error {
-	for _, m := range c.members {
-		if err := m.orders.Encode(o); err != nil {
-			return fmt.Errorf("crowd: %w: %s", err, m.errs.String())
+func (c *Group) send(o request) error {
+	for _, p := range c.children {
+		if err := p.requests.Encode(o); err != nil {
+			return fmt.Errorf("crowd: %w: %s", err, p.errs.String())
 		}
 	}
 	return nil
 }
 
-func (c *Crowd) read() ([]Turn, error) {
+func (c *Group) read() ([]Turn, error) {
 	var all []Turn
-	for i, m := range c.members {
+	for i, p := range c.children {
 		var turns []Turn
-		if err := m.turns.Decode(&turns); err != nil {
-			return nil, fmt.Errorf("crowd: %w: %s", err, m.errs.String())
+		if err := p.turns.Decode(&turns); err != nil {
+			return nil, fmt.Errorf("crowd: %w: %s", err, p.errs.String())
 		}
 		for _, t := range turns {
-			t.Waiter += i * c.each
+			t.Waiter += i * c.waitersPerChild
 			all = append(all, t)
 		}
 	}
@@ -119,14 +119,14 @@ func (c *Crowd) read() ([]Turn, error) {
 }
 
 // Close ends the processes, which close their clients before.
-func (c *Crowd) Close() error {
+func (c *Group) Close() error {
 	var errs []error
-	for _, m := range c.members {
-		errs = append(errs, m.stdin.Close())
+	for _, p := range c.children {
+		errs = append(errs, p.stdin.Close())
 	}
-	for _, m := range c.members {
-		if err := m.cmd.Wait(); err != nil {
-			errs = append(errs, fmt.Errorf("crowd: %w: %s", err, m.errs.String()))
+	for _, p := range c.children {
+		if err := p.cmd.Wait(); err != nil {
+			errs = append(errs, fmt.Errorf("crowd: %w: %s", err, p.errs.String()))
 		}
 	}
 	return errors.Join(errs...)

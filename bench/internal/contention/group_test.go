@@ -1,4 +1,4 @@
-package crowd_test
+package contention_test
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
-	"github.com/quorumlock/redlock/bench/internal/crowd"
+	"github.com/quorumlock/redlock/bench/internal/contention"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
@@ -51,9 +51,9 @@ func (c *reportingClient) Wait(ctx context.Context, name string, ttl time.Durati
 	return lock, err
 }
 
-func init() { crowd.Serve(ours) }
+func init() { contention.Serve(ours) }
 
-func TestEverybodyInEveryProcessWaitsForTheSameLock(t *testing.T) {
+func TestWaitersInAllProcessesContendForTheSameLock(t *testing.T) {
 	f, err := fleet.Start(t.Context(), fleet.Embedded, 3)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, f.Close()) })
@@ -63,7 +63,7 @@ func TestEverybodyInEveryProcessWaitsForTheSameLock(t *testing.T) {
 	for _, c := range []*contender.Contender{&ours, &before} {
 		dir := t.TempDir()
 		t.Setenv(progressEnv, dir)
-		all, err := crowd.Start(c, f.Addrs(), crowd.Size{Processes: 2, Clients: 1, Goroutines: 2})
+		all, err := contention.Start(c, f.Addrs(), contention.Size{Processes: 2, Clients: 1, Goroutines: 2})
 		require.NoError(t, err)
 		began := time.Now()
 		require.NoError(t, all.Begin("name", time.Millisecond))
@@ -73,21 +73,21 @@ func TestEverybodyInEveryProcessWaitsForTheSameLock(t *testing.T) {
 		}, time.Minute, 5*time.Millisecond, "a process has made no progress")
 		turns, err := all.End()
 		require.NoError(t, err)
-		figures := crowd.Measure(turns, began, time.Now())
-		assert.Len(t, figures.Each, 2*1*2)
-		assert.GreaterOrEqual(t, figures.Grants, 2*enoughGrants)
-		assert.Zero(t, figures.Failed)
-		for _, handoff := range figures.Handoffs {
+		stats := contention.Measure(turns, began, time.Now())
+		assert.Len(t, stats.PerWaiter, 2*1*2)
+		assert.GreaterOrEqual(t, stats.Grants, 2*enoughGrants)
+		assert.Zero(t, stats.Failed)
+		for _, handoff := range stats.Handoffs {
 			assert.Positive(t, handoff, "two had the lock at once")
 		}
 		require.NoError(t, all.Close())
 	}
 }
 
-func TestProcessThatFailsSaysWhy(t *testing.T) {
+func TestStartReportsTheErrorOfAChildProcess(t *testing.T) {
 	unknown := contender.Before("/dev/null")
-	_, err := crowd.Start(&unknown, nil, crowd.Size{Processes: 1, Clients: 1, Goroutines: 1})
+	_, err := contention.Start(&unknown, nil, contention.Size{Processes: 1, Clients: 1, Goroutines: 1})
 	require.Error(t, err)
-	_, err = crowd.Start(&ours, nil, crowd.Size{Processes: 1, Clients: 1, Goroutines: 1})
+	_, err = contention.Start(&ours, nil, contention.Size{Processes: 1, Clients: 1, Goroutines: 1})
 	require.ErrorContains(t, err, "0 nodes")
 }

@@ -1,4 +1,4 @@
-package crowd
+package contention
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// clients are those of one process.
-type clients struct {
+// childConfig are those of one process.
+type childConfig struct {
 	Addrs      []string
 	Clients    int
 	Goroutines int // of each client
@@ -53,13 +53,13 @@ func role(c *contender.Contender) string {
 }
 
 func serve(c *contender.Contender, argument string) (err error) {
-	var who clients
-	if err := json.Unmarshal([]byte(argument), &who); err != nil {
+	var config childConfig
+	if err := json.Unmarshal([]byte(argument), &config); err != nil {
 		return err
 	}
 	var waiters []contender.Waiter
-	for range who.Clients {
-		client, err := c.Open(context.Background(), who.Addrs)
+	for range config.Clients {
+		client, err := c.Open(context.Background(), config.Addrs)
 		if err != nil {
 			return err
 		}
@@ -68,43 +68,43 @@ func serve(c *contender.Contender, argument string) (err error) {
 		if !ok {
 			return errors.New("the client does not support waiting for a lock")
 		}
-		waiters = append(waiters, slices.Repeat([]contender.Waiter{w}, who.Goroutines)...)
+		waiters = append(waiters, slices.Repeat([]contender.Waiter{w}, config.Goroutines)...)
 	}
-	orders, results := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	requests, results := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for turns := []Turn(nil); ; {
 		if err := results.Encode(turns); err != nil {
 			return err
 		}
-		var begin, end order
-		if err := orders.Decode(&begin); err != nil {
-			return ended(err)
+		var begin, end request
+		if err := requests.Decode(&begin); err != nil {
+			return ignoreEOF(err)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		all := make([][]Turn, len(waiters))
 		var working sync.WaitGroup
 		for i, w := range waiters {
-			working.Go(func() { all[i] = wait(ctx, w, i, &begin) })
+			working.Go(func() { all[i] = runWaiter(ctx, w, i, &begin) })
 		}
-		err := orders.Decode(&end)
+		err := requests.Decode(&end)
 		cancel()
 		working.Wait()
 		if err != nil {
-			return ended(err)
+			return ignoreEOF(err)
 		}
 		turns = slices.Concat(all...)
 	}
 }
 
-// ended returns nil if there are no more orders.
-func ended(err error) error {
+// ignoreEOF returns nil if there are no more orders.
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	return err
 }
 
-// wait is what one waiter does until ctx ends.
-func wait(ctx context.Context, c contender.Waiter, number int, o *order) []Turn {
+// runWaiter is what one waiter does until ctx ends.
+func runWaiter(ctx context.Context, c contender.Waiter, number int, o *request) []Turn {
 	var turns []Turn
 	for ctx.Err() == nil {
 		t := Turn{Waiter: number, Asked: time.Now().UnixNano()}

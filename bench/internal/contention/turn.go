@@ -1,4 +1,4 @@
-package crowd
+package contention
 
 import (
 	"cmp"
@@ -16,26 +16,26 @@ type Turn struct {
 	Failed   bool  // the wait or the release failed, not because the crowd was ended
 }
 
-// Figures are what happened within a time.
-type Figures struct {
-	Grants   int
-	Each     []int           // grants of each waiter, sorted
-	Handoffs []time.Duration // from the beginning of a release until the next has the lock, sorted
-	Longest  time.Duration   // wait, those included that were not over
-	Failed   int
+// Stats are what happened within a time.
+type Stats struct {
+	Grants      int
+	PerWaiter   []int           // grants of each waiter, sorted
+	Handoffs    []time.Duration // from the beginning of a release until the next has the lock, sorted
+	LongestWait time.Duration   // wait, those included that were not over
+	Failed      int
 }
 
 // Measure returns what happened from one time to another.
-func Measure(turns []Turn, from, to time.Time) Figures {
+func Measure(turns []Turn, from, to time.Time) Stats {
 	turns = slices.SortedFunc(slices.Values(turns), func(a, b Turn) int { return cmp.Compare(a.Ended, b.Ended) })
 	begin, end := from.UnixNano(), to.UnixNano()
-	var f Figures
-	each := map[int]int{}
+	var f Stats
+	grantsByWaiter := map[int]int{}
 	var released int64 // when the last release began
 	for _, t := range turns {
-		each[t.Waiter] += 0 // who got nothing counts
+		grantsByWaiter[t.Waiter] += 0 // who got nothing counts
 		if until := min(t.Ended, end); until >= begin {
-			f.Longest = max(f.Longest, time.Duration(until-t.Asked))
+			f.LongestWait = max(f.LongestWait, time.Duration(until-t.Asked))
 		}
 		within := t.Ended >= begin && t.Ended < end
 		if within && t.Failed {
@@ -46,17 +46,17 @@ func Measure(turns []Turn, from, to time.Time) Figures {
 		}
 		if within {
 			f.Grants++
-			each[t.Waiter]++
+			grantsByWaiter[t.Waiter]++
 			if released != 0 {
 				f.Handoffs = append(f.Handoffs, time.Duration(t.Ended-released))
 			}
 		}
 		released = t.Released
 	}
-	for _, grants := range each {
-		f.Each = append(f.Each, grants)
+	for _, grants := range grantsByWaiter {
+		f.PerWaiter = append(f.PerWaiter, grants)
 	}
-	slices.Sort(f.Each)
+	slices.Sort(f.PerWaiter)
 	slices.Sort(f.Handoffs)
 	return f
 }

@@ -1,4 +1,4 @@
-package crowd_test
+package contention_test
 
 import (
 	"testing"
@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/quorumlock/redlock/bench/internal/crowd"
+	"github.com/quorumlock/redlock/bench/internal/contention"
 )
 
-func TestMeasureLooksAtOneTimeOnly(t *testing.T) {
-	turns := []crowd.Turn{
+func TestMeasureCountsOnlyTheGivenPeriod(t *testing.T) {
+	turns := []contention.Turn{
 		{Waiter: 1, Asked: 0, Ended: 12, Released: 15},
 		{Waiter: 0, Asked: 0, Ended: 5, Released: 9}, // before
 		{Waiter: 0, Asked: 9, Ended: 18, Released: 20, Failed: true},
@@ -19,9 +19,9 @@ func TestMeasureLooksAtOneTimeOnly(t *testing.T) {
 		{Waiter: 0, Asked: 20, Ended: 22, Failed: true},   // an error
 		{Waiter: 0, Asked: 22, Ended: 35, Released: 1000}, // after
 	}
-	f := crowd.Measure(turns, time.Unix(0, 10), time.Unix(0, 30))
-	assert.Equal(t, crowd.Figures{
-		Grants: 2, Each: []int{0, 1, 1}, Failed: 2,
-		Handoffs: []time.Duration{12 - 9, 18 - 15}, Longest: 30 - 4,
+	f := contention.Measure(turns, time.Unix(0, 10), time.Unix(0, 30))
+	assert.Equal(t, contention.Stats{
+		Grants: 2, PerWaiter: []int{0, 1, 1}, Failed: 2,
+		Handoffs: []time.Duration{12 - 9, 18 - 15}, LongestWait: 30 - 4,
 	}, f)
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/quorumlock/redlock/internal/resp"
 )
 
-// A member is a node inside this process, behind a proxy that gives it a real
+// A embeddedNode is a node inside this process, behind a proxy that gives it a real
 // address and counts what comes in.
-type member struct {
+type embeddedNode struct {
 	node  *embedded.Node
 	front *proxy.Proxy
 	infos atomic.Int64 // INFO commands that Executed has sent
@@ -28,48 +28,50 @@ type member struct {
 
 func startEmbedded(n int) (*Fleet, error) {
 	nodes, stop := embedded.Start(n)
-	f := &Fleet{Kind: Embedded, after: stop}
+	f := &Fleet{Kind: Embedded, cleanup: stop}
 	for i, node := range nodes {
 		front, err := proxy.StartDialer(node.Dial, uint64(i))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("fleet: %w", err), f.Close())
 		}
-		m := &member{node: node, front: front, calls: map[string]int64{}}
-		m.listen()
+		m := &embeddedNode{node: node, front: front, calls: map[string]int64{}}
+		m.startCounting()
 		f.Nodes = append(f.Nodes, m)
 	}
 	return f, nil
 }
 
-// listen makes the proxy show every command but those that prepare a connection:
+// startCounting makes the proxy show every command but those that prepare a connection:
 // to a fault that never acts.
-func (m *member) listen() { m.front.Add(proxy.Fault{Kind: proxy.Cut, Match: m.sees}) }
+func (m *embeddedNode) startCounting() {
+	m.front.Add(proxy.Fault{Kind: proxy.Cut, Match: m.countCommand})
+}
 
-func (m *member) stop() error { return m.front.Close() }
+func (m *embeddedNode) stop() error { return m.front.Close() }
 
-func (m *member) sees(args []string) bool {
+func (m *embeddedNode) countCommand(args []string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.calls[strings.ToLower(args[0])]++
 	return false
 }
 
-func (m *member) Addr() string { return m.front.Addr() }
+func (m *embeddedNode) Addr() string { return m.front.Addr() }
 
-func (m *member) Reset() error {
+func (m *embeddedNode) Reset() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.calls)
 	return nil
 }
 
-func (m *member) Stats() (Stats, error) {
+func (m *embeddedNode) Stats() (Stats, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return Stats{Calls: maps.Clone(m.calls)}, nil
 }
 
-func (m *member) Executed() (int64, error) {
+func (m *embeddedNode) Executed() (int64, error) {
 	conn, err := m.node.Dial(context.Background())
 	if err != nil {
 		return 0, err
@@ -83,47 +85,47 @@ func (m *member) Executed() (int64, error) {
 	return total - m.infos.Add(1), err
 }
 
-func (m *member) Keys() (int, error) { return m.node.Len(), nil }
+func (m *embeddedNode) Keys() (int, error) { return m.node.Len(), nil }
 
-func (m *member) Kill() error {
+func (m *embeddedNode) Kill() error {
 	m.front.Add(proxy.Fault{Kind: proxy.Refuse})
 	m.node.Down()
 	m.front.Sever()
 	return nil
 }
 
-func (m *member) Restart() error {
+func (m *embeddedNode) Restart() error {
 	m.node.Forget()
 	m.node.Up()
 	m.front.Heal()
-	m.listen()
+	m.startCounting()
 	return nil
 }
 
-func (m *member) Pause() error {
+func (m *embeddedNode) Pause() error {
 	m.node.Hang()
 	return nil
 }
 
-func (m *member) Resume() error {
+func (m *embeddedNode) Resume() error {
 	m.node.Resume()
 	return nil
 }
 
-func (m *member) Record() (Recording, error) {
+func (m *embeddedNode) Record() (Recording, error) {
 	before, err := m.Stats()
-	return &since{m, before}, err
+	return &embeddedRecording{m, before}, err
 }
 
-// A since is the record of a member: what it counts from then on.
-type since struct {
-	member *member
-	before Stats
+// A embeddedRecording is the record of a member: what it counts from then on.
+type embeddedRecording struct {
+	embeddedNode *embeddedNode
+	before       Stats
 }
 
 // Commands counts what came until now, a moment later than asked for.
-func (s *since) Commands(time.Time) (map[string]int, error) {
-	now, err := s.member.Stats()
+func (s *embeddedRecording) Commands(time.Time) (map[string]int, error) {
+	now, err := s.embeddedNode.Stats()
 	counts := map[string]int{}
 	for name, calls := range now.Calls {
 		if n := calls - s.before.Calls[name]; n > 0 {
@@ -133,4 +135,4 @@ func (s *since) Commands(time.Time) (map[string]int, error) {
 	return counts, err
 }
 
-func (*since) Close() error { return nil }
+func (*embeddedRecording) Close() error { return nil }

@@ -26,8 +26,8 @@ const (
 	Embedded Kind = "embedded"
 )
 
-// Best returns Process where this machine has a redis-server, else Embedded.
-func Best() Kind {
+// DefaultKind returns Process where this machine has a redis-server, else Embedded.
+func DefaultKind() Kind {
 	if _, err := exec.LookPath("redis-server"); err == nil {
 		return Process
 	}
@@ -71,7 +71,7 @@ type Fleet struct {
 	Kind  Kind
 	Nodes []Node
 
-	after func() // what ends with the last node; nil: nothing
+	cleanup func() // what ends with the last node; nil: nothing
 }
 
 // Start runs n nodes and returns when they answer.
@@ -101,8 +101,8 @@ func (f *Fleet) Close() error {
 	for _, n := range f.Nodes {
 		errs = append(errs, n.stop())
 	}
-	if f.after != nil {
-		f.after()
+	if f.cleanup != nil {
+		f.cleanup()
 	}
 	return errors.Join(errs...)
 }
@@ -160,8 +160,8 @@ func (f *Fleet) Keys() (int, error) {
 	return sum, nil
 }
 
-// Far returns an address at which addr is a round trip away.
-func Far(addr string, roundTrip time.Duration) (_ string, stop func() error, err error) {
+// AddLatency returns an address at which addr is a round trip away.
+func AddLatency(addr string, roundTrip time.Duration) (_ string, stop func() error, err error) {
 	p, err := proxy.Start(addr, 1)
 	if err != nil {
 		return "", nil, fmt.Errorf("fleet: %w", err)

@@ -36,7 +36,7 @@ func connect(f *fleet.Fleet, timeout time.Duration) *redis.Client {
 	return redis.NewClient(opts)
 }
 
-func TestNodesCountWhatClientsSendAndNotTheLooking(t *testing.T) {
+func TestNodesCountClientCommandsButNotTheFleetsOwnCommands(t *testing.T) {
 	eachKind(t, func(t *testing.T, f *fleet.Fleet) {
 		client := connect(f, time.Minute)
 		defer client.Close()
@@ -71,7 +71,7 @@ func TestNodesCountWhatClientsSendAndNotTheLooking(t *testing.T) {
 	})
 }
 
-func TestBytesAreThoseOfClients(t *testing.T) {
+func TestByteCountsExcludeTheFleetsOwnTraffic(t *testing.T) {
 	process.Need(t)
 	f, err := fleet.Start(t.Context(), fleet.Process, 1)
 	require.NoError(t, err)
@@ -118,7 +118,7 @@ func TestNodesFailAndComeBack(t *testing.T) {
 	})
 }
 
-func TestOnlyFurtherSwapsOfOneValueForItselfAreRepeatedRounds(t *testing.T) {
+func TestOnlyRepeatedRenewalsOfTheSameValueCountAsRepeatedRounds(t *testing.T) {
 	process.Need(t)
 	f, err := fleet.Start(t.Context(), fleet.Process, 1)
 	require.NoError(t, err)

@@ -79,8 +79,8 @@ func (s *server) Record() (Recording, error) {
 // A recording is MONITOR's.
 type recording struct{ *process.Monitor }
 
-// ofConnections are commands that prepare a connection, or are the looking's.
-var ofConnections = map[string]bool{
+// ignoredCommands are commands that prepare a connection, or are the looking's.
+var ignoredCommands = map[string]bool{
 	"hello": true, "auth": true, "select": true, "client": true, "script": true,
 	"info": true, "config": true, "echo": true, "dbsize": true, "monitor": true,
 }
@@ -93,7 +93,7 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 	counts, renewed := map[string]int{}, map[string]bool{}
 	for _, c := range commands {
 		name := strings.ToLower(c.Args[0])
-		if c.Client == "lua" || ofConnections[name] || c.Time.After(until) {
+		if c.Client == "lua" || ignoredCommands[name] || c.Time.After(until) {
 			continue
 		}
 		if value, ok := renewedValue(c.Args); ok {

@@ -15,7 +15,7 @@ const info = "# Clients\r\nconnected_clients:7\r\n\r\n# Stats\r\n" +
 	"cmdstat_eval:calls=1,usec=10,usec_per_call=2.00,rejected_calls=0,failed_calls=0\r\n" +
 	"cmdstat_config|resetstat:calls=1,usec=10,usec_per_call=2.00,rejected_calls=0,failed_calls=0\r\n"
 
-func TestInfoIsRead(t *testing.T) {
+func TestInfoIsParsed(t *testing.T) {
 	s, err := parseInfo(info)
 	require.NoError(t, err)
 	assert.Equal(t, map[string]int64{"set": 5, "evalsha": 4, "eval": 1, "config|resetstat": 1}, s.Calls)
@@ -26,7 +26,7 @@ func TestInfoIsRead(t *testing.T) {
 	assert.Equal(t, int64(7), s.Clients)
 }
 
-func TestInfoThatMakesNoSenseIsRefused(t *testing.T) {
+func TestMalformedInfoIsRejected(t *testing.T) {
 	for _, line := range []string{"cmdstat_set:usec=3", "cmdstat_set:calls=x", "total_net_input_bytes:many"} {
 		_, err := parseInfo(line + "\r\n")
 		assert.ErrorContains(t, err, line)

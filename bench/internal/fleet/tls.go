@@ -32,7 +32,7 @@ func StartTLS(ctx context.Context, n int) (*TLSFleet, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	f.after = func() { _ = os.RemoveAll(dir) }
+	f.cleanup = func() { _ = os.RemoveAll(dir) }
 	secure := &TLSFleet{Fleet: f, Config: authority.Client()}
 	for _, node := range f.Nodes {
 		secure.TLSAddrs = append(secure.TLSAddrs, node.(*server).SecureAddr())

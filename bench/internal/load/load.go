@@ -21,7 +21,7 @@ import (
 type Load struct {
 	Goroutines int
 	WarmUp     time.Duration // before measuring: connections, scripts, suspicion of nodes
-	For        time.Duration // turns are begun for so long
+	For        time.Duration // iterations are begun for so long
 	Steps      int           // of a turn
 	Names      string        // the first letters of the names
 
@@ -39,12 +39,12 @@ type Worker struct {
 	Name  string // of this turn, different from all others
 	Index int    // from 0 to Goroutines-1
 
-	names []byte
-	turn  int64
-	last  time.Time
-	step  int
-	times [][]time.Duration // by step; while measuring
-	on    bool
+	names     []byte
+	iteration int64
+	last      time.Time
+	step      int
+	times     [][]time.Duration // by step; while measuring
+	measuring bool
 
 	failed []int // indexes of the measured turns that failed, ascending
 }
@@ -52,7 +52,7 @@ type Worker struct {
 // Lap ends a step of the turn.
 func (w *Worker) Lap() {
 	now := time.Now()
-	if w.on {
+	if w.measuring {
 		w.times[w.step] = append(w.times[w.step], now.Sub(w.last))
 	}
 	w.last = now
@@ -66,21 +66,21 @@ func (w *Worker) Skip() { w.step++ }
 // measuring, and the time ends with the last of them: slow turns count as well,
 // and there is one of every worker.
 type Result struct {
-	Turns  int // that were measured
-	Failed int // of them
-	Error  error
-	Took   time.Duration
-	CPU    time.Duration // of this process
-	Allocs uint64
-	Steps  []*hdrhistogram.Histogram // times in ns
-	Whole  *hdrhistogram.Histogram   // of turns
+	Iterations int // that were measured
+	Failed     int // of them
+	Error      error
+	Took       time.Duration
+	CPU        time.Duration // of this process
+	Allocs     uint64
+	Steps      []*hdrhistogram.Histogram // times in ns
+	Whole      *hdrhistogram.Histogram   // of turns
 
 	Succeeded    *hdrhistogram.Histogram // like Whole, but without failed turns
-	WarmUpFailed int                     // turns that failed during the warm-up; not included in Failed
+	WarmUpFailed int                     // iterations that failed during the warm-up; not included in Failed
 }
 
-// longest is the longest time that a histogram can hold.
-const longest = 5 * time.Minute
+// maxLatency is the longest time that a histogram can hold.
+const maxLatency = 5 * time.Minute
 
 // preallocated limits the samples per step that all workers together allocate in
 // advance, so that the harness does not dominate the heap of a large load.
@@ -88,8 +88,8 @@ const preallocated = 128 << 10
 
 // Run runs the load. Its error is ctx's.
 func Run(ctx context.Context, l Load) (Result, error) {
-	var measuring, over atomic.Bool
-	var failed, warmUpFailed, turns atomic.Int64
+	var measuring, stopping atomic.Bool
+	var failed, warmUpFailed, iterations atomic.Int64
 	var firstError atomic.Pointer[error]
 	workers := make([]*Worker, l.Goroutines)
 	start := make(chan struct{})
@@ -103,20 +103,20 @@ func Run(ctx context.Context, l Load) (Result, error) {
 		all.Go(func() {
 			<-start
 			measured := false // every worker has at least one turn that counts
-			for ctx.Err() == nil && (!over.Load() || !measured) {
+			for ctx.Err() == nil && (!stopping.Load() || !measured) {
 				if l.Jitter > 0 {
 					_ = wait.For(ctx, rand.N(l.Jitter))
 				}
-				w.on = measuring.Load()
+				w.measuring = measuring.Load()
 				err := w.do(ctx, l.Work)
-				if !w.on {
+				if !w.measuring {
 					if err != nil {
 						warmUpFailed.Add(1)
 					}
 					continue
 				}
 				measured = true
-				turns.Add(1)
+				iterations.Add(1)
 				if err != nil {
 					failed.Add(1)
 					firstError.CompareAndSwap(nil, &err)
@@ -133,12 +133,12 @@ func Run(ctx context.Context, l Load) (Result, error) {
 		measuring.Store(true)
 	}
 	_ = wait.For(ctx, l.For)
-	over.Store(true)
+	stopping.Store(true)
 	all.Wait()
 	after := now()
 
 	r := Result{
-		Turns: int(turns.Load()), Failed: int(failed.Load()), WarmUpFailed: int(warmUpFailed.Load()),
+		Iterations: int(iterations.Load()), Failed: int(failed.Load()), WarmUpFailed: int(warmUpFailed.Load()),
 		Took: after.at.Sub(before.at), CPU: after.cpu - before.cpu, Allocs: after.allocs - before.allocs,
 	}
 	if err := firstError.Load(); err != nil {
@@ -149,7 +149,7 @@ func Run(ctx context.Context, l Load) (Result, error) {
 }
 
 func newHistogram() *hdrhistogram.Histogram {
-	return hdrhistogram.New(int64(time.Microsecond), int64(longest), 3)
+	return hdrhistogram.New(int64(time.Microsecond), int64(maxLatency), 3)
 }
 
 // collect builds the histograms from the workers' samples.
@@ -158,7 +158,7 @@ func (r *Result) collect(workers []*Worker, steps int) {
 		h := newHistogram()
 		for _, w := range workers {
 			for _, d := range w.times[s] {
-				_ = h.RecordValue(int64(min(d, longest))) // fits
+				_ = h.RecordValue(int64(min(d, maxLatency))) // fits
 			}
 		}
 		r.Steps = append(r.Steps, h)
@@ -166,9 +166,9 @@ func (r *Result) collect(workers []*Worker, steps int) {
 	r.Whole, r.Steps = r.Steps[steps], r.Steps[:steps]
 	r.Succeeded = newHistogram()
 	for _, w := range workers {
-		for turn, d := range w.times[steps] {
-			if _, failed := slices.BinarySearch(w.failed, turn); !failed {
-				_ = r.Succeeded.RecordValue(int64(min(d, longest))) // fits
+		for iteration, d := range w.times[steps] {
+			if _, failed := slices.BinarySearch(w.failed, iteration); !failed {
+				_ = r.Succeeded.RecordValue(int64(min(d, maxLatency))) // fits
 			}
 		}
 	}
@@ -176,12 +176,12 @@ func (r *Result) collect(workers []*Worker, steps int) {
 
 // do makes one turn.
 func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) error) error {
-	w.turn++
-	w.Name = string(strconv.AppendInt(w.names[:len(w.names):len(w.names)], w.turn, 10))
+	w.iteration++
+	w.Name = string(strconv.AppendInt(w.names[:len(w.names):len(w.names)], w.iteration, 10))
 	w.step, w.last = 0, time.Now()
 	began := w.last
 	err := work(ctx, w)
-	if w.on {
+	if w.measuring {
 		whole := len(w.times) - 1
 		if err != nil {
 			w.failed = append(w.failed, len(w.times[whole]))
@@ -191,15 +191,15 @@ func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) err
 	return err
 }
 
-// A moment is what the process had used by then.
-type moment struct {
+// A snapshot is what the process had used by then.
+type snapshot struct {
 	at     time.Time
 	cpu    time.Duration
 	allocs uint64
 }
 
-func now() moment {
+func now() snapshot {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return moment{time.Now(), ProcessTime(), m.Mallocs}
+	return snapshot{time.Now(), ProcessTime(), m.Mallocs}
 }

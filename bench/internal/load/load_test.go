@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/load"
 )
 
-func TestStepsAndTurnsAreTimedWithoutTheWarmUp(t *testing.T) {
+func TestStepsAndIterationsAreTimedWithoutTheWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, err := load.Run(t.Context(), load.Load{
 			Goroutines: 2, WarmUp: 100 * time.Millisecond, For: 95 * time.Millisecond, Steps: 2,
@@ -29,15 +29,15 @@ func TestStepsAndTurnsAreTimedWithoutTheWarmUp(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		assert.InDelta(t, 20, r.Turns, 2)
-		assert.EqualValues(t, r.Turns, r.Whole.TotalCount())
+		assert.InDelta(t, 20, r.Iterations, 2)
+		assert.EqualValues(t, r.Iterations, r.Whole.TotalCount())
 		assert.InEpsilon(t, 4*time.Millisecond, time.Duration(r.Steps[0].ValueAtQuantile(50)), 0.01)
 		assert.InEpsilon(t, 6*time.Millisecond, time.Duration(r.Steps[1].ValueAtQuantile(50)), 0.01)
 		assert.InEpsilon(t, 10*time.Millisecond, time.Duration(r.Whole.ValueAtQuantile(99)), 0.01)
 	})
 }
 
-func TestTurnThatOutlastsTheLoadCounts(t *testing.T) {
+func TestAnIterationThatOutlastsTheLoadIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, err := load.Run(t.Context(), load.Load{
 			Goroutines: 3, WarmUp: 100 * time.Millisecond, For: time.Second,
@@ -47,7 +47,7 @@ func TestTurnThatOutlastsTheLoadCounts(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		assert.Equal(t, 3, r.Turns, "one of every worker")
+		assert.Equal(t, 3, r.Iterations, "one of every worker")
 		assert.Equal(t, 9900*time.Millisecond, r.Took, "with the rest of the turn of the warm-up")
 	})
 }
@@ -55,7 +55,7 @@ func TestTurnThatOutlastsTheLoadCounts(t *testing.T) {
 func TestFailuresAreCountedAndNamesDiffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var names sync.Map
-		var turns, twice atomic.Int64
+		var iterations, twice atomic.Int64
 		broken := errors.New("broken")
 		r, err := load.Run(t.Context(), load.Load{
 			Goroutines: 4, For: 100 * time.Millisecond, Steps: 2, Names: "n-",
@@ -65,7 +65,7 @@ func TestFailuresAreCountedAndNamesDiffer(t *testing.T) {
 					twice.Add(1)
 				}
 				w.Lap()
-				if turns.Add(1)%2 == 0 {
+				if iterations.Add(1)%2 == 0 {
 					return broken
 				}
 				w.Skip()
@@ -74,9 +74,9 @@ func TestFailuresAreCountedAndNamesDiffer(t *testing.T) {
 		})
 		require.NoError(t, err)
 		assert.Zero(t, twice.Load())
-		assert.InDelta(t, r.Turns/2, r.Failed, 2)
+		assert.InDelta(t, r.Iterations/2, r.Failed, 2)
 		assert.ErrorIs(t, r.Error, broken)
-		assert.EqualValues(t, r.Turns, r.Steps[0].TotalCount())
+		assert.EqualValues(t, r.Iterations, r.Steps[0].TotalCount())
 		assert.Zero(t, r.Steps[1].TotalCount())
 	})
 }

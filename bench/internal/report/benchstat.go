@@ -41,10 +41,10 @@ func writeBenchstat(r *Run, b *bytes.Buffer) error {
 func (s *Sample) benchmark(section string) string {
 	name := "Benchmark" + strings.ToUpper(section[:1]) + section[1:]
 	for _, p := range s.Case {
-		name += "/" + word(p.Name) + "=" + word(p.Value)
+		name += "/" + sanitize(p.Name) + "=" + sanitize(p.Value)
 	}
 	if s.Subject != "" {
-		name += "/client=" + word(s.Subject)
+		name += "/client=" + sanitize(s.Subject)
 	}
 	return name
 }
@@ -52,19 +52,19 @@ func (s *Sample) benchmark(section string) string {
 // benchmarkUnit returns quantity and unit as one word. For a rate it ends in
 // "/s", so that more is better.
 func (s *Sample) benchmarkUnit() string {
-	name := word(strings.TrimSuffix(s.Quantity, "/s"))
+	name := sanitize(strings.TrimSuffix(s.Quantity, "/s"))
 	switch s.Unit {
 	case Rate:
 		return name + "/s"
 	case Number:
 		return name
 	default:
-		return name + "-" + word(string(s.Unit))
+		return name + "-" + sanitize(string(s.Unit))
 	}
 }
 
-// word makes one word that benchstat takes for a part of a name.
-func word(s string) string {
+// sanitize makes one word that benchstat takes for a part of a name.
+func sanitize(s string) string {
 	return strings.Join(strings.FieldsFunc(strings.ReplaceAll(s, "%", "percent"), func(r rune) bool {
 		return strings.ContainsRune(" /,=-()", r)
 	}), "_")

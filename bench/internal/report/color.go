@@ -7,19 +7,19 @@ import (
 
 // The client colors are based on the colorblind-safe palette of Okabe and Ito.
 var (
-	oursColor  = color.RGBA{0, 114, 178, 255}
-	limitColor = color.RGBA{140, 140, 140, 255}
-	peerColors = []color.RGBA{{230, 159, 0, 255}, {0, 158, 115, 255}, {204, 121, 167, 255}, {86, 180, 233, 255}}
-	ink        = color.RGBA{26, 26, 26, 255}
-	muted      = color.RGBA{95, 99, 104, 255}
-	hairline   = color.RGBA{234, 236, 239, 255}
+	oursColor     = color.RGBA{0, 114, 178, 255}
+	baselineColor = color.RGBA{140, 140, 140, 255}
+	peerColors    = []color.RGBA{{230, 159, 0, 255}, {0, 158, 115, 255}, {204, 121, 167, 255}, {86, 180, 233, 255}}
+	ink           = color.RGBA{26, 26, 26, 255}
+	muted         = color.RGBA{95, 99, 104, 255}
+	hairline      = color.RGBA{234, 236, 239, 255}
 )
 
 // colorOf returns the color of a row. All configurations of a library share a color in
 // every chart of a run, and a row that is not a client has our client's color.
 func colorOf(row string, clients []string) color.Color {
-	if row == Limit {
-		return limitColor
+	if row == Baseline {
+		return baselineColor
 	}
 	var peers []string
 	for _, c := range clients {

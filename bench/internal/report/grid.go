@@ -30,7 +30,7 @@ func (c *chart) grid(s *Section) *grid {
 	}
 	for i := range s.Samples {
 		m := &s.Samples[i]
-		if len(m.Rounds) == 0 || m.Quantity != c.from && m.Quantity != c.to || several && !m.under(c.only) {
+		if len(m.Rounds) == 0 || m.Quantity != c.from && m.Quantity != c.to || several && !m.hasParams(c.only) {
 			continue
 		}
 		at := cell{m.Subject, s.phrase(P(c.columns, m.Param(c.columns)))}

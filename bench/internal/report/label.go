@@ -8,8 +8,8 @@ import (
 // Ours and Limit are the names of this module's client and of the baseline that sends the
 // same commands over raw sockets.
 const (
-	Ours  = "redlock"
-	Limit = "raw sockets"
+	Ours     = "redlock"
+	Baseline = "raw sockets"
 )
 
 // labels maps keys to display names. The keys (quantities, parameters and their values)

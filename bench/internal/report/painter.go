@@ -19,7 +19,7 @@ const (
 	top        = 66 * vg.Length(1) // for the title, subtitle and column headers
 	lineHeight = 20 * vg.Length(1)
 	thickness  = 12 * vg.Length(1) // of a bar
-	aside      = 8 * vg.Length(1)  // between a bar and its value
+	valueGap   = 8 * vg.Length(1)  // between a bar and its value
 	nameSize   = 10 * vg.Length(1) // font size
 	valueSize  = 9 * vg.Length(1)
 	resolution = 144
@@ -29,10 +29,10 @@ const (
 type painter struct {
 	*grid
 	*vgimg.Canvas
-	height      vg.Length
-	left, step  vg.Length // start of the first column, and distance between columns
-	reach       vg.Length // length of the longest bar
-	least, most float64   // values at the ends of the scale
+	height       vg.Length
+	left, step   vg.Length // start of the first column, and distance between columns
+	maxBarLength vg.Length // length of the longest bar
+	least, most  float64   // values at the ends of the scale
 }
 
 // newPainter lays out the chart. It reserves the measured width of the row names to the
@@ -43,14 +43,14 @@ func newPainter(g *grid) *painter {
 	p.least, p.most = g.scale()
 	names, values := vg.Length(0), vg.Length(0)
 	for _, line := range g.rows {
-		names = max(names, wide(line, nameSize, true))
+		names = max(names, textWidth(line, nameSize, true))
 	}
 	for _, k := range g.bars {
-		values = max(values, wide(k.text, valueSize, false))
+		values = max(values, textWidth(k.text, valueSize, false))
 	}
 	p.left = margin + names + gap
 	p.step = (width - margin + gap - p.left) / vg.Length(len(g.columns))
-	p.reach = p.step - gap - values - aside
+	p.maxBarLength = p.step - gap - values - valueGap
 	return p
 }
 
@@ -66,7 +66,7 @@ func (p *painter) paint(title, about string, clients []string) *vgimg.Canvas {
 	p.write(about, margin, 38, nameSize, false, muted)
 	headerSize := nameSize
 	for _, column := range p.columns {
-		headerSize = min(headerSize, nameSize*(p.step-gap)/wide(column, nameSize, true))
+		headerSize = min(headerSize, nameSize*(p.step-gap)/textWidth(column, nameSize, true))
 	}
 	for i, column := range p.columns {
 		x := p.left + vg.Length(i)*p.step
@@ -86,7 +86,7 @@ func (p *painter) row(name string, y vg.Length, shade color.Color) {
 		x := p.left + vg.Length(i)*p.step
 		k, ok := p.bars[cell{name, column}]
 		if !ok {
-			p.value("not run", x+aside, y, muted)
+			p.value("not run", x+valueGap, y, muted)
 			continue
 		}
 		from, to := x+p.place(k.from), x+p.place(k.to)
@@ -101,14 +101,14 @@ func (p *painter) row(name string, y vg.Length, shade color.Color) {
 			p.SetColor(ink)
 			p.box(x+p.place(k.low), x+p.place(k.high), y, 1)
 		}
-		p.value(k.text, max(from, to, x+p.place(k.high))+aside, y, ink)
+		p.value(k.text, max(from, to, x+p.place(k.high))+valueGap, y, ink)
 	}
 }
 
 // value draws text centered at y, and erases the grid lines behind it.
 func (p *painter) value(text string, x, y vg.Length, shade color.Color) {
 	p.SetColor(color.White)
-	p.box(x-1, x+wide(text, valueSize, false)+1, y, thickness)
+	p.box(x-1, x+textWidth(text, valueSize, false)+1, y, thickness)
 	p.write(text, x, y+3, valueSize, false, shade)
 }
 
@@ -125,9 +125,9 @@ func (p *painter) rule(x vg.Length) {
 // place returns the distance of v from the start of its column.
 func (p *painter) place(v float64) vg.Length {
 	if p.logScale {
-		return p.reach * vg.Length(math.Log(max(v, p.least)/p.least)/math.Log(p.most/p.least))
+		return p.maxBarLength * vg.Length(math.Log(max(v, p.least)/p.least)/math.Log(p.most/p.least))
 	}
-	return p.reach * vg.Length(v/p.most)
+	return p.maxBarLength * vg.Length(v/p.most)
 }
 
 // box fills a box with its middle at y, which is counted from the top.
@@ -154,7 +154,7 @@ func (p *painter) dot(x, y vg.Length) {
 // write draws s on the baseline y, and shrinks it if it would not fit.
 func (p *painter) write(s string, x, y, size vg.Length, bold bool, shade color.Color) {
 	p.SetColor(shade)
-	size *= min(1, (width-margin-x)/wide(s, size, bold))
+	size *= min(1, (width-margin-x)/textWidth(s, size, bold))
 	p.FillString(face(size, bold), vg.Point{X: x, Y: p.height - y}, s)
 }
 
@@ -168,7 +168,7 @@ func face(size vg.Length, bold bool) font.Face {
 	return fonts.Lookup(f, size)
 }
 
-func wide(s string, size vg.Length, bold bool) vg.Length {
+func textWidth(s string, size vg.Length, bold bool) vg.Length {
 	f := face(size, bold)
 	return f.Width(s)
 }

@@ -76,7 +76,7 @@ func faults() []report.Sample {
 	return samples
 }
 
-func TestRunIsWrittenForPeopleAndPrograms(t *testing.T) {
+func TestRunIsWrittenAsMarkdownJSONAndBenchstatInput(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, report.Write(folder, "client", aRun()))
 	for _, name := range []string{"benchmarks.md", "benchmarks/client.json", "benchmarks/client.txt"} {
@@ -153,7 +153,7 @@ func inked(chart image.Image) image.Rectangle {
 	return ink
 }
 
-func TestRenderingLeavesTheDataAsTheyAre(t *testing.T) {
+func TestRenderRebuildsTheReportWithoutChangingTheData(t *testing.T) {
 	folder := t.TempDir()
 	require.Error(t, report.Render(folder), "there is nothing to render")
 	require.NoError(t, report.Write(folder, "client", aRun()))

@@ -122,8 +122,8 @@ func (s *Sample) Param(name string) string {
 	return ""
 }
 
-// under reports whether s has all the given parameters.
-func (s *Sample) under(all []Param) bool {
+// hasParams reports whether s has all the given parameters.
+func (s *Sample) hasParams(all []Param) bool {
 	return !slices.ContainsFunc(all, func(p Param) bool { return !slices.Contains(s.Case, p) })
 }
 

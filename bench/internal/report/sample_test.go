@@ -47,7 +47,7 @@ func TestPredictionHoldsForEveryRoundAndATargetForTheMedian(t *testing.T) {
 	}
 }
 
-func TestUnitsAreWrittenWithTheDigitsTheyDeserve(t *testing.T) {
+func TestEachUnitIsFormattedWithItsOwnPrecision(t *testing.T) {
 	for _, c := range []struct {
 		unit report.Unit
 		v    float64

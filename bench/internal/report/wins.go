@@ -68,7 +68,7 @@ func (s *Section) winners(ours *Sample) []*Sample {
 	return best
 }
 
-func isPeer(client string) bool { return client != Limit && library(client) != Ours }
+func isPeer(client string) bool { return client != Baseline && library(client) != Ours }
 
 // beats reports whether s is better than other at the precision that the report shows.
 func (s *Sample) beats(other *Sample) bool {

@@ -30,7 +30,7 @@ var Availability = Scenario{
 	Run: func(ctx context.Context, e *Env) error {
 		for _, n := range NodeCounts {
 			e.Say("node count %d", n)
-			if err := e.availabilityOf(ctx, n); err != nil {
+			if err := e.measureAvailability(ctx, n); err != nil {
 				return err
 			}
 		}
@@ -40,13 +40,13 @@ var Availability = Scenario{
 
 const microsecondsAYear = 365.25 * 24 * 3600 * 1e6
 
-func (e *Env) availabilityOf(ctx context.Context, n int) error {
+func (e *Env) measureAvailability(ctx context.Context, n int) error {
 	need := quorum.Majority(n)
-	down, wrongDown, err := everySet(ctx, n, (*redlocktest.Node).Down)
+	down, wrongDown, err := tryEverySubset(ctx, n, (*redlocktest.Node).Down)
 	if err != nil {
 		return err
 	}
-	hung, wrongHung, err := everySet(ctx, n, (*redlocktest.Node).Hang)
+	hung, wrongHung, err := tryEverySubset(ctx, n, (*redlocktest.Node).Hang)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (e *Env) availabilityOf(ctx context.Context, n int) error {
 		add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
 			e.Add(report.Sample{Case: params, Quantity: quantity, Unit: unit, Rounds: []float64{v}, Want: want})
 		}
-		random, wrong, err := sampleDown(ctx, n, p, or(e, 50_000, 5_000))
+		random, wrong, err := sampleDown(ctx, n, p, fullOrQuick(e, 50_000, 5_000))
 		if err != nil {
 			return err
 		}
@@ -63,19 +63,19 @@ func (e *Env) availabilityOf(ctx context.Context, n int) error {
 		add("failures survived", report.Number, float64(n-need), nil)
 		add("closed form", report.Nines, cost.Availability(n, p), nil)
 		add("without, a year", report.Time, (1-cost.Availability(n, p))*microsecondsAYear, nil)
-		add("every set down", report.Nines, weigh(down, n, p), nil)
-		add("every set hung", report.Nines, weigh(hung, n, p), nil)
+		add("every set down", report.Nines, totalProbability(down, n, p), nil)
+		add("every set hung", report.Nines, totalProbability(hung, n, p), nil)
 		add("at random", report.Nines, random, nil)
 		add("wrong", report.Number, float64(wrongDown+wrongHung+wrong), report.Equals(0))
 	}
 	return nil
 }
 
-// everySet tries to acquire a lock with each subset of n nodes failed. It returns the
+// tryEverySubset tries to acquire a lock with each subset of n nodes failed. It returns the
 // result for each subset and the number of wrong outcomes.
-func everySet(ctx context.Context, n int, fail func(*redlocktest.Node)) (had []bool, wrong int, err error) {
-	had = make([]bool, 1<<n) // by set: bit i is node i
-	for set := range had {
+func tryEverySubset(ctx context.Context, n int, fail func(*redlocktest.Node)) (acquired []bool, wrong int, err error) {
+	acquired = make([]bool, 1<<n) // by set: bit i is node i
+	for set := range acquired {
 		nodes := redlocktest.Nodes(n)
 		for i, node := range nodes {
 			if set&(1<<i) != 0 {
@@ -86,26 +86,26 @@ func everySet(ctx context.Context, n int, fail func(*redlocktest.Node)) (had []b
 		if err != nil {
 			return nil, 0, err
 		}
-		had[set], err = tryOnce(ctx, client)
+		acquired[set], err = tryOnce(ctx, client)
 		if err := errors.Join(err, client.Close()); err != nil {
 			return nil, 0, err
 		}
-		if had[set] != (n-bits.OnesCount(uint(set)) >= quorum.Majority(n)) {
+		if acquired[set] != (n-bits.OnesCount(uint(set)) >= quorum.Majority(n)) {
 			wrong++
 		}
 	}
-	return had, wrong, nil
+	return acquired, wrong, nil
 }
 
-// weigh returns the total probability of the subsets for which the lock was acquired.
-func weigh(had []bool, n int, down float64) float64 {
-	lacking := 0.0
-	for set, ok := range had {
+// totalProbability returns the total probability of the subsets for which the lock was acquired.
+func totalProbability(acquired []bool, n int, down float64) float64 {
+	unavailable := 0.0
+	for set, ok := range acquired {
 		if failed := bits.OnesCount(uint(set)); !ok {
-			lacking += math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
+			unavailable += math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
 		}
 	}
-	return 1 - lacking
+	return 1 - unavailable
 }
 
 // sampleDown makes attempts in which each node is down with the given probability. It
@@ -117,12 +117,12 @@ func sampleDown(ctx context.Context, n int, down float64, attempts int) (part fl
 		return 0, 0, err
 	}
 	defer client.Close()
-	dice := rand.New(rand.NewPCG(1, uint64(n)))
+	rng := rand.New(rand.NewPCG(1, uint64(n)))
 	locks := 0
 	for range attempts {
 		up := 0
 		for _, node := range nodes {
-			if dice.Float64() < down {
+			if rng.Float64() < down {
 				node.Down()
 			} else {
 				node.Up()

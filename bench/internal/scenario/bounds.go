@@ -46,12 +46,12 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 		return err
 	}
 	defer f.Close()
-	crowd, err := w.start(&PatientOurs, f.Addrs(), false)
+	group, err := w.start(&LongTimeoutOurs, f.Addrs(), false)
 	if err != nil {
 		return err
 	}
-	defer crowd.Close()
-	result, err := compete(ctx, f.Nodes, crowd, "wanted", time.Millisecond, phases{begin: 500 * time.Millisecond, count: checkedCountPeriod})
+	defer group.Close()
+	result, err := compete(ctx, f.Nodes, group, "wanted", time.Millisecond, phases{warmUp: 500 * time.Millisecond, count: checkedCountPeriod})
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 		commands = append(commands, float64(c.commands))
 		locks = max(locks, c.grants)
 	}
-	e.addBound([]report.Param{report.P("N", n), report.P("what", fmt.Sprint(w, " waiting"))}, commands, w.most()*float64(locks), w.queued()*float64(locks), locks)
+	e.addBound([]report.Param{report.P("N", n), report.P("what", fmt.Sprint(w, " waiting"))}, commands, w.commandLimit()*float64(locks), w.queueNodeExtra()*float64(locks), locks)
 	return nil
 }
 
@@ -100,7 +100,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 			return err
 		}
 	}
-	locks := or(e, 2000, 300)
+	locks := fullOrQuick(e, 2000, 300)
 	for i := range locks {
 		l, err := client.TryAcquire(ctx, fmt.Sprint("lock-", i), time.Minute)
 		if err != nil {
@@ -115,7 +115,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 			return err
 		}
 	}
-	gone, err := until(ctx, patient, func() (bool, error) {
+	gone, err := pollUntil(ctx, recoveryTimeout, func() (bool, error) {
 		keys, err := f.Keys()
 		return keys == 0, err
 	})
@@ -123,9 +123,9 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 		return err
 	}
 	if !gone {
-		return fmt.Errorf("%s: keys remain %v after the last release", fault, patient)
+		return fmt.Errorf("%s: keys remain %v after the last release", fault, recoveryTimeout)
 	}
-	shutdown, cancel := context.WithTimeout(ctx, patient)
+	shutdown, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
 	if err := client.Shutdown(shutdown); err != nil {
 		return err
@@ -144,16 +144,16 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 }
 
 // addBound records each node's command count and its predicted limit.
-func (e *Env) addBound(params []report.Param, nodes []float64, most, queued float64, locks int) {
+func (e *Env) addBound(params []report.Param, nodes []float64, commandLimit, queueNodeExtra float64, locks int) {
 	total := 0.0
 	for _, commands := range nodes {
 		total += commands
 	}
 	n := float64(len(nodes))
 	e.Add(
-		report.Sample{Case: params, Quantity: "commands", Rounds: []float64{total}, Want: report.Max(n*most + queued)},
-		report.Sample{Case: params, Quantity: "bound", Rounds: []float64{n*most + queued}},
-		report.Sample{Case: params, Quantity: "one node", Rounds: nodes, Want: report.Max(most + queued)},
+		report.Sample{Case: params, Quantity: "commands", Rounds: []float64{total}, Want: report.Max(n*commandLimit + queueNodeExtra)},
+		report.Sample{Case: params, Quantity: "bound", Rounds: []float64{n*commandLimit + queueNodeExtra}},
+		report.Sample{Case: params, Quantity: "one node", Rounds: nodes, Want: report.Max(commandLimit + queueNodeExtra)},
 		report.Sample{Case: params, Quantity: "locks", Rounds: []float64{float64(locks)}},
 	)
 }

@@ -43,7 +43,7 @@ func (e *Env) compareBusy(ctx context.Context, addrs []string, clients []contend
 		return err
 	}
 	e.Add(e.table.totals(failedCalls)...)
-	e.Add(e.table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})...)
+	e.Add(e.table.latencyRatios(Comparison{Of: report.Ours, To: report.Baseline, Quantity: "p50"})...)
 	return nil
 }
 
@@ -61,8 +61,8 @@ func (e *Env) measureBusy(ctx context.Context, addrs []string, c contender.Conte
 	defer stop()
 	r, err := load.Run(ctx, load.Load{
 		Goroutines: callers, Steps: 2, Names: names,
-		For: or(e, 2*time.Second, 500*time.Millisecond), Jitter: 20 * time.Millisecond,
-		Work: pairOf(client),
+		For: fullOrQuick(e, 2*time.Second, 500*time.Millisecond), Jitter: 20 * time.Millisecond,
+		Work: acquireRelease(client),
 	})
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ var BusyJob = Scenario{
 		"The rounds run concurrently, each with its own client and lock. Spinning starts when all jobs have their locks.",
 	Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
 		const spinners = 64
-		length := or(e, time.Minute, 12*time.Second)
+		length := fullOrQuick(e, time.Minute, 12*time.Second)
 		clients := make([]*redlock.Client, e.Rounds)
 		for i := range clients {
 			client, err := redlock.New(fleet.Options(f.Addrs()), nil)
@@ -75,7 +75,7 @@ func runJobs(ctx context.Context, clients []*redlock.Client, length time.Duratio
 				err := wait.For(ctx, length)
 				results[i].held = time.Since(began)
 				return err
-			}, redlock.WaitAtMost(patient))
+			}, redlock.WaitAtMost(recoveryTimeout))
 		})
 	}
 	started.Wait()

@@ -18,7 +18,7 @@ const aboutCalls = "A pair is one acquisition and its release, and ends at its f
 // addCalls adds one round of a load during which no call should fail. It excludes failed
 // pairs from the latencies, because failing early must not make a client look fast.
 func (t *table) addCalls(subject string, params []report.Param, r load.Result) {
-	t.add(subject, params, pairsPerSecond, report.Rate, float64(r.Turns-r.Failed)/r.Took.Seconds(), nil)
+	t.add(subject, params, pairsPerSecond, report.Rate, float64(r.Iterations-r.Failed)/r.Took.Seconds(), nil)
 	t.add(subject, params, "p50", report.Time, float64(r.Succeeded.ValueAtQuantile(50))/1e3, nil)
 	t.add(subject, params, "p99", report.Time, float64(r.Succeeded.ValueAtQuantile(99))/1e3, nil)
 	t.add(subject, params, failedCalls, report.Number, float64(r.Failed+r.WarmUpFailed), nil)
@@ -65,6 +65,6 @@ func againstOthers(clients []contender.Contender, quantity string) []Comparison 
 // sayFailures prints the first error of a load, if there was one.
 func (e *Env) sayFailures(r load.Result) {
 	if r.Error != nil {
-		e.warn("%d of %d pairs failed, first with %.300q", r.Failed, r.Turns, r.Error)
+		e.warn("%d of %d pairs failed, first with %.300q", r.Failed, r.Iterations, r.Error)
 	}
 }

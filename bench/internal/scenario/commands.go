@@ -28,7 +28,7 @@ var Commands = Scenario{
 		e.note("Totals are the commands received from a busy client, which needs no handshake or PING.")
 		e.note("Executed commands include the calls inside scripts, as total_commands_processed does.")
 		for _, n := range NodeCounts {
-			if err := e.commandsOf(ctx, n); err != nil {
+			if err := e.measureCommands(ctx, n); err != nil {
 				return err
 			}
 		}
@@ -42,7 +42,7 @@ var exampleJob = cost.Workload{Jobs: 1, Duration: time.Minute, TTL: 30 * time.Se
 // answer while commands are counted: a timeout would add a rollback to the count.
 const countTimeout = time.Minute
 
-func (e *Env) commandsOf(ctx context.Context, n int) error {
+func (e *Env) measureCommands(ctx context.Context, n int) error {
 	e.Say("counting commands, node count %d", n)
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
@@ -161,7 +161,7 @@ func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, er
 	if _, err := holder.TryAcquire(ctx, name, time.Hour); err != nil {
 		return tally{}, err
 	}
-	everywhere, err := until(ctx, countTimeout, func() (bool, error) {
+	everywhere, err := pollUntil(ctx, countTimeout, func() (bool, error) {
 		keys, err := f.Keys()
 		return keys == len(f.Nodes), err
 	})

@@ -30,9 +30,9 @@ type contentionRun struct {
 // measureContention runs every case of a topology. The clients alternate within each round.
 func (e *Env) measureContention(ctx context.Context, t *topology, clients []contender.Contender) error {
 	r := &contentionRun{Env: e, topology: t}
-	var ends cleanup
-	defer ends.run()
-	if err := r.start(ctx, &ends); err != nil {
+	var cleanups cleanup
+	defer cleanups.run()
+	if err := r.start(ctx, &cleanups); err != nil {
 		return err
 	}
 	for _, w := range t.waiters {
@@ -45,7 +45,7 @@ func (e *Env) measureContention(ctx context.Context, t *topology, clients []cont
 			return err
 		}
 		for _, hold := range t.holds {
-			e.Add(r.results.under(caseOf(w, hold))...)
+			e.Add(r.results.samplesOf(caseOf(w, hold))...)
 			e.Add(r.results.againstBestPeer(w, hold)...)
 			e.Add(r.results.againstRedsync(w, hold, t.lead)...)
 		}
@@ -54,27 +54,27 @@ func (e *Env) measureContention(ctx context.Context, t *topology, clients []cont
 }
 
 // start starts the nodes and their proxies, and registers their shutdown with ends.
-func (r *contentionRun) start(ctx context.Context, ends *cleanup) error {
+func (r *contentionRun) start(ctx context.Context, cleanups *cleanup) error {
 	f, err := fleet.Start(ctx, r.Kind, 5)
 	if err != nil {
 		return err
 	}
-	ends.add(f.Close)
+	cleanups.add(f.Close)
 	r.nodes = f.Nodes
 	for _, addr := range f.Addrs() {
 		if r.topology.rtt > 0 {
 			var stop func() error
-			if addr, stop, err = fleet.Far(addr, r.topology.rtt); err != nil {
+			if addr, stop, err = fleet.AddLatency(addr, r.topology.rtt); err != nil {
 				return err
 			}
-			ends.add(stop)
+			cleanups.add(stop)
 		}
 		r.addrs = append(r.addrs, addr)
 	}
 	if r.baseline, err = raw.Dial(r.addrs); err != nil {
 		return err
 	}
-	ends.add(r.baseline.Close)
+	cleanups.add(r.baseline.Close)
 	return nil
 }
 
@@ -108,22 +108,22 @@ func (r *contentionRun) measureWithRetries(ctx context.Context, c *contender.Con
 }
 
 func (r *contentionRun) measure(ctx context.Context, c *contender.Contender, w waiters) error {
-	crowd, err := w.start(c, r.addrs, r.topology.processes)
+	group, err := w.start(c, r.addrs, r.topology.processes)
 	if err != nil {
 		return err
 	}
-	defer crowd.Close()
+	defer group.Close()
 	nodes := r.nodes
 	if c.Nodes > 0 {
 		nodes = nodes[:c.Nodes]
 	}
 	for _, hold := range r.topology.holds {
 		r.locks++ // a new name, in case the previous client left keys behind
-		result, err := compete(ctx, nodes, crowd, fmt.Sprint("wanted-", r.locks), hold, r.phases(c, w, hold))
+		result, err := compete(ctx, nodes, group, fmt.Sprint("wanted-", r.locks), hold, r.phases(c, w, hold))
 		if err != nil {
 			return err
 		}
-		if c.Ours && result.figures.Grants == 0 {
+		if c.Ours && result.stats.Grants == 0 {
 			return errors.New("no waiter acquired the lock")
 		}
 		if result.trip, err = r.roundTrip(ctx, hold); err != nil {
@@ -153,14 +153,14 @@ func caseOf(w waiters, hold time.Duration) []report.Param {
 }
 
 // add records one round of a client. Predictions and targets apply only to our client.
-func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duration, result *contest) {
+func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duration, result *contentionResult) {
 	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
 		if !c.Ours {
 			want = nil
 		}
 		r.results.add(c.Name, caseOf(w, hold), quantity, unit, v, want)
 	}
-	f := &result.figures
+	f := &result.stats
 	rate := float64(f.Grants) / result.took.Seconds()
 	add(locksPerSecond, report.Rate, rate, nil)
 	if hold > 0 {
@@ -170,8 +170,8 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		}
 		add("of the ideal", report.Percent, 100*rate*hold.Seconds(), target)
 	}
-	commands, repeated, listening := result.price()
-	limit := report.Max(w.most() + w.queued()/float64(len(result.counts)))
+	commands, repeated, listening := result.commandsPerLock()
+	limit := report.Max(w.commandLimit() + w.queueNodeExtra()/float64(len(result.counts)))
 	if c.Ours && r.topology.rtt > 0 { // the cost model does not predict repeated rounds
 		add("commands a lock and node", report.Number, commands, nil)
 		add("without repeated rounds", report.Number, commands-repeated, limit)
@@ -188,11 +188,11 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		add("handover p50", report.Time, micros(p50), nil)
 		add("p50 in round trips", report.Number, float64(p50)/float64(result.trip), report.Target(report.AtMost, 3))
 		add("handover p99", report.Time, micros(f.Handoffs[len(f.Handoffs)*99/100]), nil)
-		add(longestWait, report.Time, micros(f.Longest), nil)
-		add("longest in turns", report.Number, float64(f.Longest)/float64(cycle), report.Target(report.AtMost, 3))
+		add(longestWait, report.Time, micros(f.LongestWait), nil)
+		add("longest in turns", report.Number, float64(f.LongestWait)/float64(cycle), report.Target(report.AtMost, 3))
 	}
-	add("fewest locks", report.Number, float64(f.Each[0]), nil)
-	add("most locks", report.Number, float64(f.Each[len(f.Each)-1]), nil)
+	add("fewest locks", report.Number, float64(f.PerWaiter[0]), nil)
+	add("most locks", report.Number, float64(f.PerWaiter[len(f.PerWaiter)-1]), nil)
 	add(failedCalls, report.Number, float64(f.Failed), nil)
 }
 
@@ -246,7 +246,7 @@ func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []re
 // either sample is missing, or if that median is 0.
 func (t *table) againstBest(params []report.Param, quantity string, better report.Relation, prefix string) (report.Sample, bool) {
 	ours := t.find(report.Ours, params, quantity)
-	peers := slices.DeleteFunc(t.under(params), func(s report.Sample) bool {
+	peers := slices.DeleteFunc(t.samplesOf(params), func(s report.Sample) bool {
 		return s.Quantity != quantity || strings.HasPrefix(s.Subject, report.Ours) || !strings.HasPrefix(s.Subject, prefix)
 	})
 	if ours == nil || len(peers) == 0 {

@@ -19,8 +19,8 @@ const (
 	slow    = "one slow (10 ms)"
 )
 
-// slowBy is the round trip to the slow node.
-const slowBy = 10 * time.Millisecond
+// slowNodeRTT is the round trip to the slow node.
+const slowNodeRTT = 10 * time.Millisecond
 
 // Faults returns the scenario in which one node is faulty.
 func Faults(clients []contender.Contender, goroutines []int) Scenario {
@@ -31,19 +31,19 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 			"Each fault has its own servers and lasts for the whole scenario. Clients and faults alternate within each round. The last column compares with the same client on healthy nodes in the same round. " +
 			"Single-node libraries are omitted because they cannot tolerate a faulty node.",
 		Run: func(ctx context.Context, e *Env) error {
-			var beds []*bed
-			var ends cleanup
-			defer ends.run()
+			var cases []*faultCase
+			var cleanups cleanup
+			defer cleanups.run()
 			for _, fault := range []string{healthy, refused, hung, slow} {
-				made, err := e.makeBeds(ctx, clients, fault, &ends)
+				made, err := e.setUpFault(ctx, clients, fault, &cleanups)
 				if err != nil {
 					return fmt.Errorf("%s: %w", fault, err)
 				}
-				beds = append(beds, made...)
+				cases = append(cases, made...)
 			}
-			for _, g := range or(e, goroutines, []int{16}) {
-				err := inRounds(e, fmt.Sprintf("goroutines: %d, ", g), beds, func(b *bed, at trial) error {
-					return e.faultOf(ctx, b, g, at)
+			for _, g := range fullOrQuick(e, goroutines, []int{16}) {
+				err := inRounds(e, fmt.Sprintf("goroutines: %d, ", g), cases, func(b *faultCase, at trial) error {
+					return e.measureFault(ctx, b, g, at)
 				})
 				if err != nil {
 					return err
@@ -55,14 +55,14 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 	}
 }
 
-// A bed is a client whose node set has a fault.
-type bed struct {
+// A faultCase is a client whose node set has a fault.
+type faultCase struct {
 	kind   contender.Contender
 	fault  string
 	client contender.Client
 }
 
-func (b *bed) String() string { return b.kind.Name + ", " + b.fault }
+func (b *faultCase) String() string { return b.kind.Name + ", " + b.fault }
 
 // A cleanup is a list of functions to call in reverse order.
 type cleanup []func() error
@@ -75,24 +75,24 @@ func (c *cleanup) run() {
 	}
 }
 
-// makeBeds starts servers, connects the clients, and then injects the fault into the last
+// setUpFault starts servers, connects the clients, and then injects the fault into the last
 // server.
-func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault string, ends *cleanup) ([]*bed, error) {
+func (e *Env) setUpFault(ctx context.Context, kinds []contender.Contender, fault string, cleanups *cleanup) ([]*faultCase, error) {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return nil, err
 	}
-	ends.add(f.Close)
+	cleanups.add(f.Close)
 	addrs := f.Addrs()
 	if fault == slow {
-		far, stop, err := fleet.Far(addrs[4], slowBy)
+		far, stop, err := fleet.AddLatency(addrs[4], slowNodeRTT)
 		if err != nil {
 			return nil, err
 		}
-		ends.add(stop)
+		cleanups.add(stop)
 		addrs[4] = far
 	}
-	var beds []*bed
+	var cases []*faultCase
 	for i, kind := range kinds {
 		if kind.Fragile && fault == refused || kind.Slow && e.Quick && fault != healthy {
 			continue
@@ -101,31 +101,31 @@ func (e *Env) makeBeds(ctx context.Context, kinds []contender.Contender, fault s
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", kind.Name, err)
 		}
-		ends.add(client.Close)
+		cleanups.add(client.Close)
 		if err := runPairs(ctx, client, fmt.Sprint("warm-", i), 16, 100); err != nil {
 			return nil, fmt.Errorf("%s: %w", kind.Name, err)
 		}
-		beds = append(beds, &bed{kind, fault, client})
+		cases = append(cases, &faultCase{kind, fault, client})
 	}
 	last := f.Nodes[4]
 	switch fault {
 	case refused:
-		return beds, last.Kill()
+		return cases, last.Kill()
 	case hung:
-		ends.add(last.Resume) // so that the clients can shut down
-		return beds, last.Pause()
+		cleanups.add(last.Resume) // so that the clients can shut down
+		return cases, last.Pause()
 	}
-	return beds, nil
+	return cases, nil
 }
 
 var steps = []string{"acquire", "extend", "release"}
 
-func (e *Env) faultOf(ctx context.Context, b *bed, goroutines int, at trial) error {
+func (e *Env) measureFault(ctx context.Context, b *faultCase, goroutines int, at trial) error {
 	r, err := load.Run(ctx, load.Load{
 		Goroutines: goroutines, Steps: len(steps), Names: at.names(fmt.Sprintf("f%d-", goroutines)),
-		WarmUp: or(e, 400*time.Millisecond, 150*time.Millisecond),
-		For:    or(e, time.Second, 250*time.Millisecond),
-		Work:   tripleOf(b.client),
+		WarmUp: fullOrQuick(e, 400*time.Millisecond, 150*time.Millisecond),
+		For:    fullOrQuick(e, time.Second, 250*time.Millisecond),
+		Work:   acquireExtendRelease(b.client),
 	})
 	if err != nil {
 		return err
@@ -139,8 +139,8 @@ func (e *Env) faultOf(ctx context.Context, b *bed, goroutines int, at trial) err
 			e.table.add(b.kind.Name, params, q.name, report.Time, float64(r.Steps[i].ValueAtQuantile(q.percent))/1e3, nil)
 		}
 		if i == 0 {
-			e.table.add(b.kind.Name, params, "locks/s", report.Rate, float64(r.Turns-r.Failed)/r.Took.Seconds(), nil)
-			e.table.add(b.kind.Name, params, "failed", report.Percent, 100*float64(r.Failed)/float64(r.Turns), nil)
+			e.table.add(b.kind.Name, params, "locks/s", report.Rate, float64(r.Iterations-r.Failed)/r.Took.Seconds(), nil)
+			e.table.add(b.kind.Name, params, "failed", report.Percent, 100*float64(r.Failed)/float64(r.Iterations), nil)
 		}
 	}
 	return nil

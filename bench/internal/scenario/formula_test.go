@@ -46,12 +46,12 @@ func TestEveryNinthLockOfAClientIsHandedOver(t *testing.T) {
 
 func TestClosedFormIsTheSumOverAllSetsOfNodes(t *testing.T) {
 	for n := 1; n <= 9; n++ {
-		had := make([]bool, 1<<n)
-		for set := range had {
-			had[set] = n-bits.OnesCount(uint(set)) >= quorum.Majority(n)
+		acquired := make([]bool, 1<<n)
+		for set := range acquired {
+			acquired[set] = n-bits.OnesCount(uint(set)) >= quorum.Majority(n)
 		}
 		for _, down := range []float64{0, 0.001, 0.01, 0.3, 1} {
-			assert.InDelta(t, weigh(had, n, down), cost.Availability(n, down), 1e-14, "%d nodes, down %v", n, down)
+			assert.InDelta(t, totalProbability(acquired, n, down), cost.Availability(n, down), 1e-14, "%d nodes, down %v", n, down)
 		}
 	}
 	assert.InDelta(t, 0.99, cost.Availability(1, 0.01), 1e-15)
@@ -72,8 +72,8 @@ func TestPageOnChoosingHasTheFormulasFigures(t *testing.T) {
 }
 
 func TestNodesHaveEqualWeightInTheCommandsPerLock(t *testing.T) {
-	c := contest{counts: []count{{commands: 300, listening: 10, grants: 100}, {commands: 400, repeated: 40, grants: 200}}}
-	commands, repeated, listening := c.price()
+	c := contentionResult{counts: []count{{commands: 300, listening: 10, grants: 100}, {commands: 400, repeated: 40, grants: 200}}}
+	commands, repeated, listening := c.commandsPerLock()
 	assert.InDelta(t, 2.5, commands, 1e-9)
 	assert.InDelta(t, 0.1, repeated, 1e-9)
 	assert.InDelta(t, 0.05, listening, 1e-9)

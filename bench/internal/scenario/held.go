@@ -23,7 +23,7 @@ var Held = Scenario{
 		"Memory and goroutines are the growth of the whole process since before the first lock. The goroutine count is the median of samples taken while the locks are held. " +
 		"The command rate is the mean over the nodes.",
 	Run: func(ctx context.Context, e *Env) error {
-		for _, h := range or(e,
+		for _, h := range fullOrQuick(e,
 			[]holding{{1_000, 5 * time.Second}, {10_000, 10 * time.Second}, {100_000, 30 * time.Second}},
 			[]holding{{1_000, time.Second}},
 		) {
@@ -92,7 +92,7 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	if err != nil {
 		return err
 	}
-	gone, again := lost.Load(), failed.Load()
+	lostLocks, failedExtensions := lost.Load(), failed.Load()
 	_ = client.Close() // all are lost now; the servers end with the scenario
 	runtime.KeepAlive(locks)
 
@@ -107,8 +107,8 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	add("bytes each", report.Bytes, (after.bytes-before.bytes)/n, report.Target(report.AtMost, 1024))
 	add("goroutines each", report.Number, max(goroutines-before.goroutines, 0)/n, report.Target(report.AtMost, 0.01))
 	add("commands/s a node", report.Rate, float64(commands)/float64(len(stats))/took, nil)
-	add("extensions failed", report.Number, float64(again), nil)
-	add("lost", report.Number, float64(gone), report.Target(report.Exactly, 0))
+	add("extensions failed", report.Number, float64(failedExtensions), nil)
+	add("lost", report.Number, float64(lostLocks), report.Target(report.Exactly, 0))
 	return nil
 }
 
@@ -128,16 +128,16 @@ func acquireAll(ctx context.Context, client *redlock.Client, h holding) ([]*redl
 	return locks, g.Wait()
 }
 
-// A mark is a snapshot of this process's resource use.
-type mark struct{ bytes, goroutines float64 }
+// A resourceUse is a snapshot of this process's resource use.
+type resourceUse struct{ bytes, goroutines float64 }
 
-func footprint() mark {
+func footprint() resourceUse {
 	for range 2 { // the second cycle frees objects that had finalizers
 		runtime.GC()
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return mark{float64(m.HeapAlloc + m.StackInuse), float64(runtime.NumGoroutine())}
+	return resourceUse{float64(m.HeapAlloc + m.StackInuse), float64(runtime.NumGoroutine())}
 }
 
 // watchGoroutines returns the median number of goroutines during d.

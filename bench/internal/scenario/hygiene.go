@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// cleanAfter is how long a client has to remove its keys after its last call.
-const cleanAfter = nodeTimeout + time.Second
+// cleanupGrace is how long a client has to remove its keys after its last call.
+const cleanupGrace = nodeTimeout + time.Second
 
 // Hygiene returns the scenario that counts orphaned keys.
 func Hygiene(clients []contender.Contender) Scenario {
@@ -27,12 +27,12 @@ func Hygiene(clients []contender.Contender) Scenario {
 			"Other libraries run a tenth as many locks, so compare the last column.",
 		Run: func(ctx context.Context, e *Env) error {
 			measured := without(clients, func(c contender.Contender) bool { return c.Fragile })
-			return variantsInRounds(ctx, e, measured, []string{healthy, "a third cancelled", slow}, e.hygieneOf)
+			return variantsInRounds(ctx, e, measured, []string{healthy, "a third cancelled", slow}, e.measureHygiene)
 		},
 	}
 }
 
-func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) error {
+func (e *Env) measureHygiene(ctx context.Context, c contender.Contender, how string) error {
 	if c.Nodes == 1 && how == slow {
 		return nil // the client does not use the slow node
 	}
@@ -43,7 +43,7 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 	defer f.Close()
 	addrs := f.Addrs()
 	if how == slow {
-		far, stop, err := fleet.Far(addrs[4], slowBy)
+		far, stop, err := fleet.AddLatency(addrs[4], slowNodeRTT)
 		if err != nil {
 			return err
 		}
@@ -56,12 +56,12 @@ func (e *Env) hygieneOf(ctx context.Context, c contender.Contender, how string) 
 	}
 	defer client.Close()
 
-	pairs := or(e, 100_000, 5_000)
+	pairs := fullOrQuick(e, 100_000, 5_000)
 	if !c.Ours {
 		pairs /= 10 // enough to estimate a rate
 	}
 	failed := hygienePairs(ctx, client, pairs, how == "a third cancelled")
-	if err := wait.For(ctx, cleanAfter); err != nil {
+	if err := wait.For(ctx, cleanupGrace); err != nil {
 		return err
 	}
 	keys, err := f.Keys()
@@ -87,7 +87,7 @@ func hygienePairs(ctx context.Context, client contender.Client, pairs int, cance
 	var all sync.WaitGroup
 	for g := range 128 {
 		all.Go(func() {
-			dice := rand.New(rand.NewPCG(7, uint64(g)))
+			rng := rand.New(rand.NewPCG(7, uint64(g)))
 			for {
 				i := next.Add(1)
 				if i > int64(pairs) || ctx.Err() != nil {
@@ -95,7 +95,7 @@ func hygienePairs(ctx context.Context, client contender.Client, pairs int, cance
 				}
 				ctx, cancel := ctx, func() {}
 				if cancels && i%3 == 0 {
-					ctx, cancel = context.WithTimeout(ctx, time.Duration(dice.Int64N(int64(2*time.Millisecond))))
+					ctx, cancel = context.WithTimeout(ctx, time.Duration(rng.Int64N(int64(2*time.Millisecond))))
 				}
 				l, err := client.Acquire(ctx, fmt.Sprint("clean-", i), time.Hour)
 				if err == nil {

@@ -12,20 +12,20 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// Seldom returns the scenario in which locks are acquired infrequently.
-func Seldom(clients []contender.Contender) Scenario {
+// IdleClient returns the scenario in which locks are acquired infrequently.
+func IdleClient(clients []contender.Contender) Scenario {
 	return Scenario{
 		Name:  "seldom",
 		Title: "Acquire latency after an idle period, three nodes",
 		About: "One goroutine sleeps, then acquires and releases a lock. The client is predicted to reuse its idle connections and open no new ones.",
 		Run: func(ctx context.Context, e *Env) error {
 			idle := []time.Duration{2 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond, time.Second}
-			return variantsInRounds(ctx, e, clients, idle, e.seldomOf)
+			return variantsInRounds(ctx, e, clients, idle, e.measureIdleClient)
 		},
 	}
 }
 
-func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Duration) error {
+func (e *Env) measureIdleClient(ctx context.Context, c contender.Contender, idle time.Duration) error {
 	f, err := fleet.Start(ctx, e.Kind, 3)
 	if err != nil {
 		return err
@@ -42,8 +42,8 @@ func (e *Env) seldomOf(ctx context.Context, c contender.Contender, idle time.Dur
 	if err := f.Reset(); err != nil {
 		return err
 	}
-	pairs := int(or(e, 5*time.Second, time.Second) / idle)
-	pairs = min(max(pairs, or(e, 10, 3)), 200)
+	pairs := int(fullOrQuick(e, 5*time.Second, time.Second) / idle)
+	pairs = min(max(pairs, fullOrQuick(e, 10, 3)), 200)
 	var took []time.Duration
 	for i := range pairs {
 		if err := wait.For(ctx, idle); err != nil {

@@ -66,7 +66,7 @@ func (m *meter) read() ([]fleet.Stats, error) {
 // expect waits until the servers have carried out so many commands: an operation
 // returns at a quorum, and the other nodes follow.
 func (m *meter) expect(ctx context.Context, commands int64) error {
-	arrived, err := until(ctx, countTimeout, func() (bool, error) {
+	arrived, err := pollUntil(ctx, countTimeout, func() (bool, error) {
 		_, err := m.read()
 		return m.sets+m.scripts >= commands, err
 	})
@@ -81,7 +81,7 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 
 // settle waits briefly for the given number of commands. Other libraries may send fewer.
 func (m *meter) settle(ctx context.Context, commands int) (stats []fleet.Stats, err error) {
-	_, err = until(ctx, 300*time.Millisecond, func() (bool, error) {
+	_, err = pollUntil(ctx, 300*time.Millisecond, func() (bool, error) {
 		stats, err = m.read()
 		return m.sets+m.scripts >= int64(commands), err
 	})

@@ -51,11 +51,11 @@ func OutageTimeouts(peer func(timeout time.Duration) contender.Contender) Scenar
 // The timeout is our client's NodeTimeout, and params are added to the case of every sample.
 func (e *Env) measureOutages(ctx context.Context, clients []contender.Contender, timeout time.Duration, params ...report.Param) error {
 	return variantsInRounds(ctx, e, clients, []string{"refused", "hung"}, func(ctx context.Context, c contender.Contender, how string) error {
-		return e.outageOf(ctx, c, how, timeout, append([]report.Param{report.P("three are", how)}, params...))
+		return e.measureOutage(ctx, c, how, timeout, append([]report.Param{report.P("three are", how)}, params...))
 	})
 }
 
-func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, timeout time.Duration, params []report.Param) error {
+func (e *Env) measureOutage(ctx context.Context, c contender.Contender, how string, timeout time.Duration, params []report.Param) error {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 	if err != nil {
 		return err
 	}
-	first, later, err := errorsOf(ctx, client, or(e, 1500*time.Millisecond, 500*time.Millisecond))
+	first, later, err := measureErrorLatency(ctx, client, fullOrQuick(e, 1500*time.Millisecond, 500*time.Millisecond))
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 		return err
 	}
 	back := time.Now()
-	locked, err := until(ctx, patient, func() (bool, error) {
+	locked, err := pollUntil(ctx, recoveryTimeout, func() (bool, error) {
 		l, err := client.Acquire(ctx, "back", ttl)
 		if err != nil {
 			return false, nil //nolint:nilerr // not yet
@@ -121,15 +121,15 @@ func (e *Env) outageOf(ctx context.Context, c contender.Contender, how string, t
 	if !locked {
 		back = time.Time{} // shows as a very long time
 	}
-	add("lock after the return", min(time.Since(back), patient), 1500*time.Millisecond)
+	add("lock after the return", min(time.Since(back), recoveryTimeout), 1500*time.Millisecond)
 	return nil
 }
 
 var errImpossible = errors.New("acquired a lock with only two of five nodes up")
 
-// errorsOf tries to acquire a lock for the given time, and at least once. It returns the
+// measureErrorLatency tries to acquire a lock for the given time, and at least once. It returns the
 // latency of the first error and the highest latency of the later errors.
-func errorsOf(ctx context.Context, client contender.Client, lasts time.Duration) (first, later time.Duration, err error) {
+func measureErrorLatency(ctx context.Context, client contender.Client, lasts time.Duration) (first, later time.Duration, err error) {
 	for began := time.Now(); first == 0 || time.Since(began) < lasts; {
 		tried := time.Now()
 		l, err := client.Acquire(ctx, "outage", ttl)

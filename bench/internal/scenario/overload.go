@@ -33,7 +33,7 @@ func Overload(clients []contender.Contender) Scenario {
 			for _, c := range clients {
 				e.Add(e.table.againstPeak(c.Name))
 			}
-			e.Add(e.table.ratios(Comparison{Of: report.Ours, To: report.Limit, Quantity: pairsPerSecond})...)
+			e.Add(e.table.ratios(Comparison{Of: report.Ours, To: report.Baseline, Quantity: pairsPerSecond})...)
 			return nil
 		}),
 	}
@@ -50,7 +50,7 @@ func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.C
 		return err
 	}
 	for _, goroutines := range []int{128, 1280, overloadCallers} {
-		length := or(e, 600*time.Millisecond, 200*time.Millisecond)
+		length := fullOrQuick(e, 600*time.Millisecond, 200*time.Millisecond)
 		if goroutines == overloadCallers {
 			length *= 3
 		}
@@ -58,7 +58,7 @@ func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.C
 		// A warm-up would leave thousands of uncounted pairs running in the measured period.
 		r, err := load.Run(ctx, load.Load{
 			Goroutines: goroutines, Steps: 2, Names: fmt.Sprintf("%s%d-", names, goroutines),
-			For: length, Work: pairOf(client),
+			For: length, Work: acquireRelease(client),
 		})
 		growth := stop()
 		if err != nil {

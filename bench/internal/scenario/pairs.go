@@ -16,14 +16,14 @@ import (
 const ttl = 30 * time.Second
 
 // openAll opens one client of each kind and registers its Close with ends.
-func openAll(ctx context.Context, kinds []contender.Contender, addrs []string, ends *cleanup) ([]contender.Client, error) {
+func openAll(ctx context.Context, kinds []contender.Contender, addrs []string, cleanups *cleanup) ([]contender.Client, error) {
 	clients := make([]contender.Client, len(kinds))
 	for i, c := range kinds {
 		var err error
 		if clients[i], err = c.Open(ctx, addrs); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Name, err)
 		}
-		ends.add(clients[i].Close)
+		cleanups.add(clients[i].Close)
 	}
 	return clients, nil
 }
@@ -56,8 +56,8 @@ func runPairs(ctx context.Context, client contender.Client, names string, gorout
 	return ctx.Err()
 }
 
-// pairOf acquires and releases a lock.
-func pairOf(client contender.Client) func(context.Context, *load.Worker) error {
+// acquireRelease acquires and releases a lock.
+func acquireRelease(client contender.Client) func(context.Context, *load.Worker) error {
 	return func(ctx context.Context, w *load.Worker) error {
 		l, err := client.Acquire(ctx, w.Name, ttl)
 		w.Lap()
@@ -70,8 +70,8 @@ func pairOf(client contender.Client) func(context.Context, *load.Worker) error {
 	}
 }
 
-// tripleOf acquires, extends, if that can be, and releases a lock.
-func tripleOf(client contender.Client) func(context.Context, *load.Worker) error {
+// acquireExtendRelease acquires, extends, if that can be, and releases a lock.
+func acquireExtendRelease(client contender.Client) func(context.Context, *load.Worker) error {
 	return func(ctx context.Context, w *load.Worker) error {
 		l, err := client.Acquire(ctx, w.Name, ttl)
 		w.Lap()

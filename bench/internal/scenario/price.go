@@ -25,7 +25,7 @@ func Price(clients []contender.Contender) Scenario {
 						continue
 					}
 					err := inRounds(e, fmt.Sprintf("node count %d, ", n), []contender.Contender{c}, func(c contender.Contender, _ trial) error {
-						return e.priceOf(ctx, c, n)
+						return e.measurePrice(ctx, c, n)
 					})
 					if err != nil {
 						return err
@@ -37,7 +37,7 @@ func Price(clients []contender.Contender) Scenario {
 	}
 }
 
-func (e *Env) priceOf(ctx context.Context, c contender.Contender, n int) error {
+func (e *Env) measurePrice(ctx context.Context, c contender.Contender, n int) error {
 	f, err := fleet.Start(ctx, e.Kind, n)
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ func RTT(clients []contender.Contender) Scenario {
 			"Each goroutine sleeps for a random time of up to two RTTs before each pair. " +
 			"Relay lag is the longest unintended delay in the relay; it grows when the machine has no spare CPU. " + aboutCalls,
 		Run: onProcesses(func(ctx context.Context, e *Env, f *fleet.Fleet) error {
-			for _, ms := range or(e, []int{2, 10, 30, 40}, []int{10, 30}) {
+			for _, ms := range fullOrQuick(e, []int{2, 10, 30, 40}, []int{10, 30}) {
 				if err := e.measureRTT(ctx, f, clients, time.Duration(ms)*time.Millisecond); err != nil {
 					return err
 				}
@@ -42,13 +42,13 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 	if err != nil {
 		return err
 	}
-	ends := cleanup{network.Close}
-	defer ends.run()
-	clients, err := openAll(ctx, kinds, network.Addrs, &ends)
+	cleanups := cleanup{network.Close}
+	defer cleanups.run()
+	clients, err := openAll(ctx, kinds, network.Addrs, &cleanups)
 	if err != nil {
 		return err
 	}
-	for _, goroutines := range or(e, []int{2, 16, 128}, []int{16}) {
+	for _, goroutines := range fullOrQuick(e, []int{2, 16, 128}, []int{16}) {
 		params := []report.Param{report.P("RTT", rtt), report.P("goroutines", goroutines)}
 		err := inRounds(e, fmt.Sprintf("RTT %v, goroutines: %d, ", rtt, goroutines), kinds, func(c contender.Contender, at trial) error {
 			warmUp := 2 * rtt
@@ -58,7 +58,7 @@ func (e *Env) measureRTT(ctx context.Context, f *fleet.Fleet, kinds []contender.
 			r, err := load.Run(ctx, load.Load{
 				Goroutines: goroutines, Steps: 2, Names: at.names(fmt.Sprintf("r%v-%d-", rtt, goroutines)),
 				WarmUp: warmUp, For: 400*time.Millisecond + 15*rtt, Jitter: 2 * rtt,
-				Work: pairOf(clients[at.index]),
+				Work: acquireRelease(clients[at.index]),
 			})
 			if err != nil {
 				return err

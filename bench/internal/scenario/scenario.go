@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// patient is how long a client may take to recover from a fault.
-const patient = 10 * time.Second
+// recoveryTimeout is how long a client may take to recover from a fault.
+const recoveryTimeout = 10 * time.Second
 
 // A Scenario is one benchmark.
 type Scenario struct {
@@ -110,17 +110,17 @@ func onProcesses(run func(context.Context, *Env, *fleet.Fleet) error) func(conte
 	}
 }
 
-// or returns quick if the run is quick, else full.
-func or[T any](e *Env, full, quick T) T {
+// fullOrQuick returns quick if the run is quick, else full.
+func fullOrQuick[T any](e *Env, full, quick T) T {
 	if e.Quick {
 		return quick
 	}
 	return full
 }
 
-// until polls done until it returns true or an error, for at most limit. It reports
+// pollUntil polls done until it returns true or an error, for at most limit. It reports
 // whether done returned true.
-func until(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
+func pollUntil(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

@@ -28,7 +28,7 @@ func quick(t *testing.T, kind fleet.Kind, s scenario.Scenario) *report.Run {
 	return run
 }
 
-func TestCommandsAreThoseOfTheFormula(t *testing.T) {
+func TestCommandCountsMatchTheFormula(t *testing.T) {
 	for _, kind := range []fleet.Kind{fleet.Embedded, fleet.Process} {
 		t.Run(string(kind), func(t *testing.T) {
 			if kind == fleet.Process {
@@ -39,7 +39,7 @@ func TestCommandsAreThoseOfTheFormula(t *testing.T) {
 	}
 }
 
-func TestAvailabilityIsThatOfTheClosedForm(t *testing.T) {
+func TestMeasuredAvailabilityMatchesTheFormula(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		figures := map[string]map[string]float64{}
 		for _, sample := range quick(t, fleet.Embedded, scenario.Availability).Sections[0].Samples {
@@ -61,7 +61,7 @@ func TestAvailabilityIsThatOfTheClosedForm(t *testing.T) {
 func TestSoakContentionPredictsCommandsInEveryTopology(t *testing.T) {
 	soak.Only(t)
 	timing := soak.Begin(t) // the scenario measures for fixed periods
-	contention := scenario.Contention(scenario.PatientOurs)
+	contention := scenario.Contention(scenario.LongTimeoutOurs)
 	sections, err := scenario.NewEnv(fleet.Embedded, true, 1, io.Discard).Run(t.Context(), contention)
 	require.NoError(timing, err)
 	most := map[string]map[string]float64{}
@@ -83,7 +83,7 @@ func TestSoakContentionPredictsCommandsInEveryTopology(t *testing.T) {
 	}, most)
 }
 
-func TestPriceOfALock(t *testing.T) {
+func TestALockOnOneNodeCostsTwoCommands(t *testing.T) {
 	price := scenario.Price([]contender.Contender{contender.Redlock(report.Ours, time.Minute)})
 	var sent []float64
 	for _, sample := range quick(t, fleet.Embedded, price).Sections[0].Samples {

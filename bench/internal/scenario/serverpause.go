@@ -53,7 +53,7 @@ func ServerPause(clients []contender.Contender) Scenario {
 
 func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.Contender, names string) error {
 	config, handshakes := countHandshakes(f.Config)
-	clients := make([]contender.Client, or(e, 200, 20))
+	clients := make([]contender.Client, fullOrQuick(e, 200, 20))
 	for i := range clients {
 		client, err := c.OpenTLS(ctx, f.TLSAddrs, config)
 		if err != nil {
@@ -79,9 +79,9 @@ func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.C
 	lastFailures := make([]time.Time, len(clients))
 	r, err := load.Run(ctx, load.Load{
 		Goroutines: len(clients), Steps: 2, Names: names,
-		For: pauseAfter + or(e, 1500*time.Millisecond, 400*time.Millisecond), Jitter: 2 * lockInterval,
+		For: pauseAfter + fullOrQuick(e, 1500*time.Millisecond, 400*time.Millisecond), Jitter: 2 * lockInterval,
 		Work: func(ctx context.Context, w *load.Worker) error {
-			err := pairOf(clients[w.Index])(ctx, w)
+			err := acquireRelease(clients[w.Index])(ctx, w)
 			if err != nil {
 				lastFailures[w.Index] = time.Now()
 			}
@@ -96,7 +96,7 @@ func (e *Env) measurePause(ctx context.Context, f *fleet.TLSFleet, c contender.C
 	lastFailure := slices.MaxFunc(lastFailures, time.Time.Compare)
 	params := []report.Param{report.P("clients", len(clients))}
 	e.table.add(c.Name, params, "handshakes", report.Number, float64(handshakes.Load()), targetFor(c.Name, report.AtMost, 19))
-	e.table.add(c.Name, params, "pairs", report.Number, float64(r.Turns), nil)
+	e.table.add(c.Name, params, "pairs", report.Number, float64(r.Iterations), nil)
 	e.table.add(c.Name, params, failedCalls, report.Number, float64(r.Failed), nil)
 	e.table.add(c.Name, params, "last failure", report.Time, micros(max(0, lastFailure.Sub(resumed))), nil)
 	e.table.add(c.Name, params, "observed", report.Time, micros(time.Since(resumed)), nil)

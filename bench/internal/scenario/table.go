@@ -39,8 +39,8 @@ func (t *table) find(subject string, params []report.Param, quantity string) *re
 	return nil
 }
 
-// under returns the samples of a case.
-func (t *table) under(params []report.Param) []report.Sample {
+// samplesOf returns the samples of a case.
+func (t *table) samplesOf(params []report.Param) []report.Sample {
 	var samples []report.Sample
 	for _, s := range t.Samples {
 		if slices.Equal(s.Case, params) {

@@ -66,9 +66,9 @@ func TestRoundWithoutASuccessfulPairHasNoLatencyRatio(t *testing.T) {
 	params := []report.Param{report.P("RTT", "30ms"), report.P("goroutines", 16)}
 	for _, p50 := range []float64{0, 90, 0} {
 		table.add(report.Ours, params, "p50", report.Time, p50, nil)
-		table.add(report.Limit, params, "p50", report.Time, 60, nil)
+		table.add(report.Baseline, params, "p50", report.Time, 60, nil)
 	}
-	ratios := table.latencyRatios(Comparison{Of: report.Ours, To: report.Limit, Quantity: "p50"})
+	ratios := table.latencyRatios(Comparison{Of: report.Ours, To: report.Baseline, Quantity: "p50"})
 	require.Len(t, ratios, 1)
 	assert.Equal(t, []float64{1.5}, ratios[0].Rounds)
 	assert.False(t, ratios[0].Met())

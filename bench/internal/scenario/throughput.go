@@ -24,8 +24,8 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 				return err
 			}
 			defer f.Close()
-			for _, goroutines := range or(e, []int{1, 16, 128, 512}, []int{1, 16, 128}) {
-				if err := e.throughputOf(ctx, f, clients, goroutines); err != nil {
+			for _, goroutines := range fullOrQuick(e, []int{1, 16, 128, 512}, []int{1, 16, 128}) {
+				if err := e.measureThroughput(ctx, f, clients, goroutines); err != nil {
 					return err
 				}
 			}
@@ -38,26 +38,26 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 	}
 }
 
-// throughputOf opens new clients, so that none has more connections than this number of
+// measureThroughput opens new clients, so that none has more connections than this number of
 // goroutines needs.
-func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int) error {
-	var ends cleanup
-	defer ends.run()
-	clients, err := openAll(ctx, kinds, f.Addrs(), &ends)
+func (e *Env) measureThroughput(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int) error {
+	var cleanups cleanup
+	defer cleanups.run()
+	clients, err := openAll(ctx, kinds, f.Addrs(), &cleanups)
 	if err != nil {
 		return err
 	}
 	return inRounds(e, fmt.Sprintf("goroutines: %d, ", goroutines), kinds, func(c contender.Contender, at trial) error {
 		r, err := load.Run(ctx, load.Load{
 			Goroutines: goroutines, Steps: 2, Names: at.names(fmt.Sprintf("t%d-", goroutines)),
-			WarmUp: or(e, 400*time.Millisecond, 100*time.Millisecond),
-			For:    or(e, time.Second, 250*time.Millisecond),
-			Work:   pairOf(clients[at.index]),
+			WarmUp: fullOrQuick(e, 400*time.Millisecond, 100*time.Millisecond),
+			For:    fullOrQuick(e, time.Second, 250*time.Millisecond),
+			Work:   acquireRelease(clients[at.index]),
 		})
 		if err != nil {
 			return err
 		}
-		if c.Ours && r.Turns == r.Failed {
+		if c.Ours && r.Iterations == r.Failed {
 			return fmt.Errorf("no lock acquired in %v: %w", r.Took, r.Error)
 		}
 		e.table.addPairs(&c, []report.Param{report.P("goroutines", goroutines)}, r)
@@ -67,7 +67,7 @@ func (e *Env) throughputOf(ctx context.Context, f *fleet.Fleet, kinds []contende
 
 // addPairs adds a round of one client.
 func (t *table) addPairs(c *contender.Contender, params []report.Param, r load.Result) {
-	good := float64(r.Turns - r.Failed)
+	good := float64(r.Iterations - r.Failed)
 	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {
 		t.add(c.Name, params, quantity, unit, v, want)
 	}
@@ -75,8 +75,8 @@ func (t *table) addPairs(c *contender.Contender, params []report.Param, r load.R
 	for _, q := range quantiles {
 		add(q.name, report.Time, float64(r.Whole.ValueAtQuantile(q.percent))/1e3, nil)
 	}
-	add("processor a pair", report.Time, float64(r.CPU.Nanoseconds())/1e3/float64(r.Turns), nil)
-	add("allocations a pair", report.Number, float64(int(float64(r.Allocs)/float64(r.Turns)+0.5)), nil)
+	add("processor a pair", report.Time, float64(r.CPU.Nanoseconds())/1e3/float64(r.Iterations), nil)
+	add("allocations a pair", report.Number, float64(int(float64(r.Allocs)/float64(r.Iterations)+0.5)), nil)
 	var none *report.Want
 	if c.Ours {
 		none = report.Target(report.Exactly, 0)

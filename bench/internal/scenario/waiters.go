@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/bench/internal/contender"
-	"github.com/quorumlock/redlock/bench/internal/crowd"
+	"github.com/quorumlock/redlock/bench/internal/contention"
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/wait"
@@ -38,41 +38,41 @@ func (w waiters) formula(n int) float64 {
 	return float64(commands) / float64(locks*n)
 }
 
-// most returns the limit on commands per lock for any node but the queue node. It allows
+// commandLimit returns the limit on commands per lock for any node but the queue node. It allows
 // for first attempts and for polls.
-func (w waiters) most() float64 {
+func (w waiters) commandLimit() float64 {
 	if w.goroutines == 1 {
 		return 2.1
 	}
 	return 1.2
 }
 
-// queued returns the additional commands per lock on the queue node.
-func (w waiters) queued() float64 {
+// queueNodeExtra returns the additional commands per lock on the queue node.
+func (w waiters) queueNodeExtra() float64 {
 	_, locks := cost.Turn(1, w.goroutines)
 	return 1 / float64(locks)
 }
 
 // start starts the waiters, with one process per client if apart is set.
-func (w waiters) start(c *contender.Contender, addrs []string, apart bool) (*crowd.Crowd, error) {
-	if apart {
-		return crowd.Start(c, addrs, crowd.Size{Processes: w.clients, Clients: 1, Goroutines: w.goroutines})
+func (w waiters) start(c *contender.Contender, addrs []string, separateProcesses bool) (*contention.Group, error) {
+	if separateProcesses {
+		return contention.Start(c, addrs, contention.Size{Processes: w.clients, Clients: 1, Goroutines: w.goroutines})
 	}
-	return crowd.Start(c, addrs, crowd.Size{Processes: 1, Clients: w.clients, Goroutines: w.goroutines})
+	return contention.Start(c, addrs, contention.Size{Processes: 1, Clients: w.clients, Goroutines: w.goroutines})
 }
 
-// A contest is the result of one contention measurement.
-type contest struct {
-	took    time.Duration
-	figures crowd.Figures
-	counts  []count       // one per node, taken after the timed period
-	trip    time.Duration // a round trip, after a pause as long as the hold
+// A contentionResult is the result of one contention measurement.
+type contentionResult struct {
+	took   time.Duration
+	stats  contention.Stats
+	counts []count       // one per node, taken after the timed period
+	trip   time.Duration // a round trip, after a pause as long as the hold
 }
 
-// price returns the commands per lock and node, how many of them repeat a round, and separately
+// commandsPerLock returns the commands per lock and node, how many of them repeat a round, and separately
 // SUBSCRIBE and PING. If no lock was acquired, it divides by one. Nodes have equal weight, although
 // a node with fewer commands may have been counted for longer.
-func (c *contest) price() (commands, repeated, listening float64) {
+func (c *contentionResult) commandsPerLock() (commands, repeated, listening float64) {
 	for _, n := range c.counts {
 		divisor := float64(max(n.grants, 1) * len(c.counts))
 		commands += float64(n.commands) / divisor
@@ -84,34 +84,34 @@ func (c *contest) price() (commands, repeated, listening float64) {
 
 // compete lets a crowd contend for a lock. It takes timings before it counts commands,
 // because MONITOR slows the servers down.
-func compete(ctx context.Context, nodes []fleet.Node, all *crowd.Crowd, lock string, hold time.Duration, last phases) (*contest, error) {
-	if err := all.Begin(lock, hold); err != nil {
+func compete(ctx context.Context, nodes []fleet.Node, group *contention.Group, lock string, hold time.Duration, periods phases) (*contentionResult, error) {
+	if err := group.Begin(lock, hold); err != nil {
 		return nil, err
 	}
-	if err := wait.For(ctx, last.begin); err != nil {
+	if err := wait.For(ctx, periods.warmUp); err != nil {
 		return nil, err
 	}
 	from := time.Now()
-	if err := wait.For(ctx, last.measure); err != nil {
+	if err := wait.For(ctx, periods.measure); err != nil {
 		return nil, err
 	}
 	to := time.Now()
-	counts, err := countSent(ctx, nodes, last.count)
+	counts, err := countSent(ctx, nodes, periods.count)
 	if err != nil {
 		return nil, err
 	}
-	turns, err := all.End()
+	turns, err := group.End()
 	if err != nil {
 		return nil, err
 	}
 	for i := range counts {
-		counts[i].grants = crowd.Measure(turns, counts[i].from, counts[i].to).Grants
+		counts[i].grants = contention.Measure(turns, counts[i].from, counts[i].to).Grants
 	}
-	return &contest{took: to.Sub(from), figures: crowd.Measure(turns, from, to), counts: counts}, nil
+	return &contentionResult{took: to.Sub(from), stats: contention.Measure(turns, from, to), counts: counts}, nil
 }
 
 // phases are the durations of the warm-up, the timed period and the command count.
-type phases struct{ begin, measure, count time.Duration }
+type phases struct{ warmUp, measure, count time.Duration }
 
 // checkedCountPeriod is the minimum period for a command count that is checked against a
 // limit. On a busy machine, a waiter's attempt can overtake the previous holder's deletes,

@@ -21,9 +21,9 @@ func Wire(clients ...contender.Contender) Scenario {
 				e.Say("skipped: embedded nodes do not count bytes")
 				return nil
 			}
-			for _, n := range or(e, NodeCounts, []int{5}) {
+			for _, n := range fullOrQuick(e, NodeCounts, []int{5}) {
 				for _, c := range clients {
-					if err := e.wireOf(ctx, c, n); err != nil {
+					if err := e.measureWire(ctx, c, n); err != nil {
 						return err
 					}
 				}
@@ -33,7 +33,7 @@ func Wire(clients ...contender.Contender) Scenario {
 	}
 }
 
-func (e *Env) wireOf(ctx context.Context, c contender.Contender, n int) error {
+func (e *Env) measureWire(ctx context.Context, c contender.Contender, n int) error {
 	if c.Nodes > 0 {
 		n = c.Nodes
 	}
@@ -49,7 +49,7 @@ func (e *Env) wireOf(ctx context.Context, c contender.Contender, n int) error {
 	}
 	defer client.Close()
 	const goroutines = 128
-	pairs := or(e, 4000, 500)
+	pairs := fullOrQuick(e, 4000, 500)
 	m := &meter{fleet: f}
 	if err := f.Reset(); err != nil {
 		return err

@@ -31,20 +31,20 @@ func newRun(library string, result *harness.Result) run {
 }
 
 func (r *run) result() string {
-	var failed, doubts []string
+	var failed, inconclusive []string
 	for _, c := range r.Checks {
 		switch c.Status {
 		case check.Failed:
 			failed = append(failed, c.Name)
 		case check.Inconclusive:
-			doubts = append(doubts, strings.Split(c.Detail, "; ")[0]) // the first cause
+			inconclusive = append(inconclusive, strings.Split(c.Detail, "; ")[0]) // the first cause
 		}
 	}
 	switch {
 	case len(failed) > 0:
 		return "violation: " + strings.Join(failed, ", ")
-	case len(doubts) > 0:
-		return "inconclusive: " + doubts[0]
+	case len(inconclusive) > 0:
+		return "inconclusive: " + inconclusive[0]
 	}
 	return "no violation"
 }

@@ -18,23 +18,23 @@ import (
 type kind int
 
 const (
-	killed     kind = iota + 1 // nothing that it was about to send arrives
-	cutOff                     // a connection breaks before a statement
-	unanswered                 // a connection breaks after a commit
-	stopped                    // it stands still before a transaction, and goes on when others have worked
+	killed          kind = iota + 1 // nothing that it was about to send arrives
+	disconnected                    // a connection breaks before a statement
+	commitReplyLost                 // a connection breaks after a commit
+	paused                          // it stands still before a transaction, and goes on when others have worked
 )
 
-// strikes are drawn from these, and from the calls that they can hit in a whole run, about.
-var strikes = []struct {
+// faults are drawn from these, and from the calls that they can hit in a whole run, about.
+var faults = []struct {
 	kind  kind
 	calls int
-}{{killed, 60}, {killed, 60}, {killed, 60}, {stopped, 14}, {stopped, 14}, {cutOff, 60}, {unanswered, 14}}
+}{{killed, 60}, {killed, 60}, {killed, 60}, {paused, 14}, {paused, 14}, {disconnected, 60}, {commitReplyLost, 14}}
 
 var errKilled = errors.New("killed")
 
 // A server's database, which strikes once: at a call that is chosen by its number among
 // those that the strike can hit.
-type striking struct {
+type faultyDB struct {
 	batch.DB
 	edit func(sql string) string // changes statements on their way
 	kind kind
@@ -42,12 +42,12 @@ type striking struct {
 
 	mu       sync.Mutex
 	calls    int           // until the strike; guarded by mu
-	struck   chan struct{} // closed by the strike
-	released chan struct{} // closed when a server that stands still may go on
+	injected chan struct{} // closed by the strike
+	resumed  chan struct{} // closed when a server that stands still may go on
 }
 
-// strikes reports whether this call is the one that a strike of one of the kinds hits.
-func (s *striking) strikes(of ...kind) bool {
+// faults reports whether this call is the one that a strike of one of the kinds hits.
+func (s *faultyDB) triggers(of ...kind) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range of {
@@ -56,42 +56,42 @@ func (s *striking) strikes(of ...kind) bool {
 		}
 		s.calls--
 		if s.calls == 0 {
-			close(s.struck)
+			close(s.injected)
 			return true
 		}
 	}
 	return false
 }
 
-// stands reports whether the server stands still.
-func (s *striking) stands() bool {
+// isPaused reports whether the server stands still.
+func (s *faultyDB) isPaused() bool {
 	select {
-	case <-s.struck:
-		return s.kind == stopped
+	case <-s.injected:
+		return s.kind == paused
 	default:
 		return false
 	}
 }
 
-func (s *striking) Begin(ctx context.Context) (pgx.Tx, error) {
-	if s.strikes(stopped) || s.stands() {
-		<-s.released
+func (s *faultyDB) Begin(ctx context.Context) (pgx.Tx, error) {
+	if s.triggers(paused) || s.isPaused() {
+		<-s.resumed
 	}
 	tx, err := s.DB.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &strikingTx{tx, s}, nil
+	return &faultyTx{tx, s}, nil
 }
 
-type strikingTx struct {
+type faultyTx struct {
 	pgx.Tx
-	db *striking
+	db *faultyDB
 }
 
 // before is called with each statement.
-func (t *strikingTx) before() {
-	if !t.db.strikes(killed, cutOff) {
+func (t *faultyTx) before() {
+	if !t.db.triggers(killed, disconnected) {
 		return
 	}
 	if t.db.kind == killed {
@@ -101,36 +101,36 @@ func (t *strikingTx) before() {
 	_ = t.Conn().Close(context.Background())
 }
 
-func (t *strikingTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+func (t *faultyTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	t.before()
 	return t.Tx.Exec(ctx, t.db.edit(sql), args...)
 }
 
-func (t *strikingTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+func (t *faultyTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	t.before()
 	return t.Tx.Query(ctx, t.db.edit(sql), args...)
 }
 
-func (t *strikingTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+func (t *faultyTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	t.before()
 	return t.Tx.QueryRow(ctx, t.db.edit(sql), args...)
 }
 
-func (t *strikingTx) Commit(ctx context.Context) error {
+func (t *faultyTx) Commit(ctx context.Context) error {
 	t.before()
 	err := t.Tx.Commit(ctx)
-	if err == nil && t.db.strikes(unanswered) {
+	if err == nil && t.db.triggers(commitReplyLost) {
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// newStriking returns a database that strikes at a random moment, or after the end.
-func newStriking(db batch.DB, edit func(string) string, random *rand.Rand, kill context.CancelCauseFunc) *striking {
-	s := strikes[random.IntN(len(strikes))]
-	return &striking{
+// newFaultyDB returns a database that strikes at a random moment, or after the end.
+func newFaultyDB(db batch.DB, edit func(string) string, random *rand.Rand, kill context.CancelCauseFunc) *faultyDB {
+	s := faults[random.IntN(len(faults))]
+	return &faultyDB{
 		DB: db, edit: edit, kind: s.kind, kill: kill, calls: 1 + random.IntN(s.calls),
-		struck: make(chan struct{}), released: make(chan struct{}),
+		injected: make(chan struct{}), resumed: make(chan struct{}),
 	}
 }
 

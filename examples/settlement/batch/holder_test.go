@@ -9,7 +9,7 @@ import (
 )
 
 // What passes by itself must not use up one of a day's attempts.
-func TestWhatPassesIsNoFailureOfTheWork(t *testing.T) {
+func TestOnlyTemporaryPostgreSQLErrorsAreTransient(t *testing.T) {
 	for code, want := range map[string]bool{
 		"40P01": true, "08006": true, "57P01": true, "53300": true, "55P03": true, "25P03": true,
 		"23514": false, "42P01": false, "53100": false,

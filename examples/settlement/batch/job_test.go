@@ -41,7 +41,7 @@ func requireRun(t *testing.T, s *sandbox.Sandbox, state batch.State, attempt int
 	return r
 }
 
-func TestADayThatFailsIsTriedAgainWhereItFailedAndThenAbandoned(t *testing.T) {
+func TestAFailingDayIsRetriedFromTheFailedStepAndThenAbandoned(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		fault, fix string
@@ -90,7 +90,7 @@ ALTER TABLE fault ADD FOREIGN KEY (day, merchant) REFERENCES settlement_daily`,
 	}
 }
 
-func TestOfTwoThatWantTheSameDayAgainOneGetsIt(t *testing.T) {
+func TestOnlyOneOfTwoConcurrentRerunsSucceeds(t *testing.T) {
 	t.Parallel()
 	job, s := newJob(t)
 	require.NoError(t, job.Run(t.Context(), day))
@@ -115,14 +115,14 @@ func TestOfTwoThatWantTheSameDayAgainOneGetsIt(t *testing.T) {
 
 // The holder waits for the database, and so does not learn from its work that there is a
 // newer one.
-func TestARefusedHeartbeatEndsTheWorkAndTheNextLockIsNewer(t *testing.T) {
+func TestARejectedHeartbeatCancelsTheWorkAndTheRetryHasANewerToken(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	job, s := newJob(t)
 	refused := make(chan struct{})
 	job.TTL = 30 * time.Second // the first heartbeat is due after a third of this
-	job.Log = slog.New(warned{slog.DiscardHandler, refused})
+	job.Log = slog.New(warningHandler{slog.DiscardHandler, refused})
 
 	busy, err := s.Begin(ctx)
 	require.NoError(t, err)
@@ -149,15 +149,17 @@ func TestARefusedHeartbeatEndsTheWorkAndTheNextLockIsNewer(t *testing.T) {
 	require.ErrorIs(t, job.Claimed(ctx, day, newer, func(pgx.Tx) error { return nil }), fence.ErrStale)
 }
 
-// warned is a slog.Handler that closes a channel at the first warning.
-type warned struct {
+// warningHandler is a slog.Handler that closes a channel at the first warning.
+type warningHandler struct {
 	slog.Handler
 	at chan struct{}
 }
 
-func (warned) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+func (warningHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
 
-func (w warned) Handle(context.Context, slog.Record) error {
+func (w warningHandler) Handle(context.Context, slog.Record) error {
 	close(w.at)
 	return nil
 }

@@ -18,13 +18,13 @@ import (
 
 const (
 	day         = "2026-06-30"
-	deathsOfDay = 10
+	killsPerDay = 10
 	daysAtOnce  = 6
 )
 
 // 200 servers are killed at random moments, and others cut off from the database, or stopped.
 // What they leave is what a single server would have made of the same payments.
-func TestAnyNumberOfDeathsLeavesTheResultOfOneRun(t *testing.T) {
+func TestRandomFaultsLeaveTheSameResultAsOneRunWithoutFaults(t *testing.T) {
 	t.Parallel()
 	days := 20
 	if testing.Short() {
@@ -35,7 +35,7 @@ func TestAnyNumberOfDeathsLeavesTheResultOfOneRun(t *testing.T) {
 	group.SetLimit(daysAtOnce)
 	for seed := range uint64(days) {
 		group.Go(func() error {
-			if err := play(ctx, dsn, seed, func(sql string) string { return sql }); err != nil {
+			if err := simulateDay(ctx, dsn, seed, func(sql string) string { return sql }); err != nil {
 				return fmt.Errorf("seed %d: %w", seed, err)
 			}
 			return nil
@@ -62,7 +62,7 @@ WHERE s.fence <= EXCLUDED.fence`, ""),
 			dsn := database(t)
 			var err error
 			for seed := uint64(first); err == nil && seed < first+atMost; seed++ {
-				err = play(t.Context(), dsn, seed, edit)
+				err = simulateDay(t.Context(), dsn, seed, edit)
 			}
 			require.ErrorIs(t, err, errDiffers)
 			t.Log(err)
@@ -73,99 +73,99 @@ WHERE s.fence <= EXCLUDED.fence`, ""),
 // errDiffers: the result is not that of a single run.
 var errDiffers = errors.New("not as after one run")
 
-// A game is a day on which servers are struck.
-type game struct {
+// A simulation is a day on which servers are struck.
+type simulation struct {
 	*sandbox.Sandbox
-	random *rand.Rand
-	edit   func(string) string
-	token  int64     // the latest
-	late   []*server // those that stand still
+	random        *rand.Rand
+	edit          func(string) string
+	token         int64     // the latest
+	pausedServers []*server // those that stand still
 }
 
 // A server works on the day until it is done, or struck.
 type server struct {
-	db    *striking
+	db    *faultyDB
 	ended chan struct{}
 	err   error // after ended
 }
 
-// play strikes servers at random moments, and compares the result.
-func play(ctx context.Context, dsn string, seed uint64, edit func(string) string) error {
+// simulateDay strikes servers at random moments, and compares the result.
+func simulateDay(ctx context.Context, dsn string, seed uint64, edit func(string) string) error {
 	s, err := sandbox.New(ctx, dsn, newSchema(), sandbox.Size{Days: []string{day}, Merchants: 7, Payments: 40})
 	if err != nil {
 		return err
 	}
 	defer s.Remove()
-	g := &game{Sandbox: s, random: rand.New(rand.NewPCG(seed, 0)), edit: edit}
-	defer func() { g.release(len(g.late)) }()
-	for deaths := 0; deaths < deathsOfDay; {
-		if err := g.correct(ctx); err != nil {
+	sim := &simulation{Sandbox: s, random: rand.New(rand.NewPCG(seed, 0)), edit: edit}
+	defer func() { sim.resumePaused(len(sim.pausedServers)) }()
+	for kills := 0; kills < killsPerDay; {
+		if err := sim.correctPayment(ctx); err != nil {
 			return err
 		}
-		s, err := g.start(ctx)
+		s, err := sim.start(ctx)
 		if err != nil {
 			return err
 		}
-		if g.random.IntN(8) == 0 {
-			g.release(len(g.late))
+		if sim.random.IntN(8) == 0 {
+			sim.resumePaused(len(sim.pausedServers))
 		}
-		switch struck := s.wait(); {
-		case struck && s.db.kind == killed:
-			deaths++
-		case !struck && s.err != nil:
+		switch injected := s.wait(); {
+		case injected && s.db.kind == killed:
+			kills++
+		case !injected && s.err != nil:
 			return fmt.Errorf("%w: a server without a fault: %w", errDiffers, s.err)
 		}
 	}
-	if err := g.correct(ctx); err != nil {
+	if err := sim.correctPayment(ctx); err != nil {
 		return err
 	}
-	err = g.finish(ctx)
-	g.release(len(g.late)) // these are later than everybody
+	err = sim.finish(ctx)
+	sim.resumePaused(len(sim.pausedServers)) // these are later than everybody
 	if err != nil {
 		return fmt.Errorf("%w: %w", errDiffers, err)
 	}
-	return g.compare(ctx)
+	return sim.compare(ctx)
 }
 
-// correct changes a payment, as a program that knows the rules: it claims, so that no
+// correctPayment changes a payment, as a program that knows the rules: it claims, so that no
 // server that has read the old payments can register them any more.
-func (g *game) correct(ctx context.Context) error {
-	g.token++
-	return g.job(g.Sandbox).Claimed(ctx, day, g.token, func(tx pgx.Tx) error {
+func (sim *simulation) correctPayment(ctx context.Context) error {
+	sim.token++
+	return sim.job(sim.Sandbox).Claimed(ctx, day, sim.token, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "UPDATE payment SET amount = amount + $1, merchant = $2 WHERE id = $3",
-			1+g.random.IntN(1000), 1+g.random.IntN(6), 1+g.random.IntN(40))
+			1+sim.random.IntN(1000), 1+sim.random.IntN(6), 1+sim.random.IntN(40))
 		return err
 	})
 }
 
-func (g *game) job(db batch.DB) *batch.Job {
+func (sim *simulation) job(db batch.DB) *batch.Job {
 	return &batch.Job{DB: db, Attempts: 1000, Chunk: 2, Log: slog.New(slog.DiscardHandler)}
 }
 
 // start starts a server with a new fence.
-func (g *game) start(ctx context.Context) (*server, error) {
-	version, err := g.version(ctx)
+func (sim *simulation) start(ctx context.Context) (*server, error) {
+	version, err := sim.version(ctx)
 	if err != nil {
 		return nil, err
 	}
 	ctx, kill := context.WithCancelCause(ctx)
-	s := &server{db: newStriking(g.Sandbox, g.edit, g.random, kill), ended: make(chan struct{})}
-	g.token++
-	token := g.token
+	s := &server{db: newFaultyDB(sim.Sandbox, sim.edit, sim.random, kill), ended: make(chan struct{})}
+	sim.token++
+	token := sim.token
 	go func() {
 		defer close(s.ended)
 		defer kill(nil)
-		s.err = g.job(s.db).Settle(ctx, day, version, token)
+		s.err = sim.job(s.db).Settle(ctx, day, version, token)
 	}()
-	if s.db.kind == stopped {
-		g.late = append(g.late, s)
+	if s.db.kind == paused {
+		sim.pausedServers = append(sim.pausedServers, s)
 	}
 	return s, nil
 }
 
 // version returns that of the run if it is registered: then the day is done again.
-func (g *game) version(ctx context.Context) (int64, error) {
-	r, err := batch.Find(ctx, g, day)
+func (sim *simulation) version(ctx context.Context) (int64, error) {
+	r, err := batch.Find(ctx, sim, day)
 	if errors.Is(err, pgx.ErrNoRows) || err == nil && r.State != batch.Registered {
 		return 0, nil
 	}
@@ -174,59 +174,59 @@ func (g *game) version(ctx context.Context) (int64, error) {
 
 // wait returns when the server has ended or stands still, and whether it was struck.
 func (s *server) wait() bool {
-	if s.db.kind == stopped {
+	if s.db.kind == paused {
 		select {
-		case <-s.db.struck:
+		case <-s.db.injected:
 		case <-s.ended:
 		}
 	} else {
 		<-s.ended
 	}
 	select {
-	case <-s.db.struck:
+	case <-s.db.injected:
 		return true
 	default:
 		return false
 	}
 }
 
-// release lets some of those go on that stand still, and waits for their end.
-func (g *game) release(n int) {
-	for _, s := range g.late[:n] {
-		close(s.db.released)
+// resumePaused lets some of those go on that stand still, and waits for their end.
+func (sim *simulation) resumePaused(n int) {
+	for _, s := range sim.pausedServers[:n] {
+		close(s.db.resumed)
 	}
-	for _, s := range g.late[:n] {
+	for _, s := range sim.pausedServers[:n] {
 		<-s.ended
 	}
-	g.late = g.late[n:]
+	sim.pausedServers = sim.pausedServers[n:]
 }
 
 // finish does the day without a strike.
-func (g *game) finish(ctx context.Context) error {
-	version, err := g.version(ctx)
+func (sim *simulation) finish(ctx context.Context) error {
+	version, err := sim.version(ctx)
 	if err != nil {
 		return err
 	}
-	g.token++
-	db := &striking{DB: g.Sandbox, edit: g.edit}
-	return g.job(db).Settle(ctx, day, version, g.token)
+	sim.token++
+	db := &faultyDB{DB: sim.Sandbox, edit: sim.edit}
+	return sim.job(db).Settle(ctx, day, version, sim.token)
 }
 
 // compare returns an error if the tables are not as after one run.
-func (g *game) compare(ctx context.Context) error {
-	serial, err := g.Copy(ctx)
+func (sim *simulation) compare(ctx context.Context) error {
+	serial, err := sim.Copy(ctx)
 	if err != nil {
 		return err
 	}
 	defer serial.Remove()
-	if err := g.job(serial).Settle(ctx, day, 0, 1); err != nil {
+	if err := sim.job(serial).Settle(ctx, day, 0, 1); err != nil {
 		return err
 	}
 	want, err := serial.Result(ctx)
 	if err != nil {
 		return err
 	}
-	got, err := g.Result(ctx)
+	got, err := sim.Result(ctx)
 	if err == nil && got != want {
 		return fmt.Errorf("%w: %v, want %v", errDiffers, got, want)
 	}
