@@ -11,7 +11,8 @@ import (
 
 var errBadReply = errors.New("unexpected reply")
 
-// badReply is the answer of a server that broke the protocol and may have done anything.
+// badReply is the answer to a reply that does not fit its command. The command may have been
+// executed.
 var badReply = node.Answer{Vote: node.VoteUnknown, Err: errBadReply}
 
 // answerOf interprets the reply to c. Each Lua script documents its replies.
@@ -73,7 +74,8 @@ func answerOfInteger(c *node.Command, n int64) node.Answer {
 	}
 }
 
-// answerOfQueue sets Left to the time that a queued request may wait.
+// answerOfQueue interprets the reply to an OpQueue. For VoteQueued, Left is the time limit of the
+// wait.
 func answerOfQueue(c *node.Command, reply resp.Value) node.Answer {
 	if reply.Kind == resp.Integer && reply.Int == 1 {
 		return node.Answer{Vote: node.VoteYes}

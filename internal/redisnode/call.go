@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A callKind tells a request from the commands that a connection sends for itself.
+// A callKind distinguishes requests from a connection's own commands, such as PING and AUTH.
 type callKind uint8
 
 const (
@@ -23,14 +23,14 @@ type call struct {
 	r       *node.Request // nil unless kind is requestCall
 	start   time.Time     // when it was queued, later when it was written; see deadline.go
 	timeout time.Duration
-	uptime  time.Duration // of the server, just before the call was written
+	uptime  time.Duration // the server's uptime just before the call was written
 	seen    *observation  // nil unless hooks wait for the result
 
 	kind       callKind
-	script     node.Op // of a loadCall
+	script     node.Op // the script that a loadCall loads
 	begun      bool    // r.Begin has succeeded
 	withSource bool    // its script is sent with EVAL instead of EVALSHA
-	expired    bool    // it timed out, and only keeps its reply's place in the stream
+	expired    bool    // the call timed out, and stays in flight only to match its late reply
 
 	route // zero unless a Cluster has sent the call again
 }

@@ -66,7 +66,8 @@ func (c *Cluster) String() string { return c.name }
 
 // Connect implements node.Node. One connected master is enough.
 func (c *Cluster) Connect(ctx context.Context) error {
-	brief, cancel := context.WithTimeout(ctx, handshakeWait(c.settings.NodeTimeout)) // the masters may have been replaced
+	// Wait only briefly, because the known masters may have been replaced.
+	brief, cancel := context.WithTimeout(ctx, handshakeWait(c.settings.NodeTimeout))
 	defer cancel()
 	if c.connectMasters(brief) == nil {
 		return nil
@@ -160,6 +161,6 @@ func (c *Cluster) WatchLogins(report func(addr string, err error)) {
 
 // Close implements node.Node.
 func (c *Cluster) Close() error {
-	c.cancelClose(node.ErrClosed) // which closes the shards
+	c.cancelClose(node.ErrClosed) // this also closes the shards
 	return nil
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// These tests script the replies of a Cluster. tests/integration/cluster uses real ones.
+// These tests use scripted Cluster replies. tests/integration/cluster uses real Clusters.
 
 const (
 	shardA, shardB = "a:1", "b:1" // never dialed
@@ -40,7 +40,7 @@ type stubCluster struct {
 	hung   string // a server whose dials never end
 	dead   map[string]bool
 	peers  map[string]*peer // the latest connection for commands, by address
-	reads  int              // of the slot map
+	reads  int              // how often the slot map was read
 }
 
 func withStubCluster(t *testing.T, test func(t *testing.T, c *stubCluster)) {
@@ -96,7 +96,7 @@ func (c *stubCluster) peer(addr string) *peer {
 	return c.peers[addr]
 }
 
-// kill closes a server's connection, refuses new ones, and makes the Cluster name master.
+// kill closes the connection to addr and refuses new connections. The slot map then names master.
 func (c *stubCluster) kill(addr, master string) {
 	c.mu.Lock()
 	c.dead[addr], c.master = true, master
@@ -141,7 +141,7 @@ func TestRedirectionsAreLimited(t *testing.T) {
 		answer := c.acquire("job", "ours")
 		for range 1 + 8 {
 			c.peer(shardA).expect(t, "set")
-			c.peer(shardA).reply(redirection("MOVED", ":1")) // an empty host is the server's own
+			c.peer(shardA).reply(redirection("MOVED", ":1")) // an empty host means the replying server's host
 		}
 		assert.ErrorIs(t, requireVote(t, node.VoteNotSent, answer).Err, cluster.ErrMigrating)
 		time.Sleep(time.Second)
@@ -180,7 +180,8 @@ func TestExtendAndReleaseAreRetriedWithOnlyTheLockKey(t *testing.T) {
 	}
 }
 
-// Otherwise the entry would stay in the queue, and later block the lock for a whole grant.
+// Reporting success would leave the entry in the queue, where a later grant would block the lock
+// until it expires.
 func TestLeavingAQueueFailsWhileTheQueueMigrates(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		answer := c.send(node.Command{Op: node.OpRelease, Key: "job", Value: "waiter", Pass: true, TTL: time.Second})
@@ -241,7 +242,7 @@ func TestConnectDoesNotWaitOutAHungFormerMaster(t *testing.T) {
 	})
 }
 
-// Otherwise every split vote and every waiter for the shard's names would wait for a timeout.
+// Without failing fast, every split vote and every waiter on that shard would wait for a timeout.
 func TestAHungShardFailsAtOnceUntilItRecovers(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
 		c.mu.Lock()

@@ -14,7 +14,7 @@ import (
 type conn struct {
 	*socket
 	sender  *sender
-	process process       // read during the handshake
+	process process       // the server's run ID and start time, read during the handshake
 	wake    chan struct{} // wakes the writer; capacity 1
 
 	// The sender's mutex guards the fields below.
@@ -22,17 +22,17 @@ type conn struct {
 	unwritten int // calls at the end of inFlight that the writer is still writing
 	order     keyOrder
 	alarm     time.Time     // the read deadline; zero if there is none
-	heard     time.Time     // of the last reply
-	idleSince time.Duration // the same, on the sender's clock
-	progress  time.Time     // of the last reply that arrived in time
+	heard     time.Time     // when the last reply arrived
+	idleSince time.Duration // like heard, but on the sender's clock
+	progress  time.Time     // when the last reply arrived that had not timed out
 	ping      pingState
 	scripts   scripts
 	unloaded  []node.Op // scripts to load again; see loadedLocked
 	mayLoad   bool      // the server has served a request since those scripts failed to load
 	proven    bool      // a request has been answered
-	observed  bool      // retired early, and kept open to learn whether it replies; see lossHistory
+	observed  bool      // retired early, but kept open to see whether the server replies; see lossHistory
 	checking  bool      // checkMaster is running
-	checked   time.Time // when a Sentinel last was asked for the master
+	checked   time.Time // when the master's address was last checked
 
 	askingRefusal replyError // the reply to the latest ASKING, if that was an error
 }
@@ -44,7 +44,7 @@ type pingState uint8
 const (
 	noPing pingState = iota
 	pingWanted
-	pingSent // or a request that replaces the PING; any reply ends the check
+	pingSent // a PING, or a request in its place, is in flight; any reply ends the check
 )
 
 var errHungUp = errors.New("the server closed the idle connection")
@@ -79,8 +79,8 @@ func (c *conn) needsPingLocked() bool {
 // isRetiredLocked reports whether the connection no longer takes new requests.
 func (c *conn) isRetiredLocked() bool { return c.sender.conn != c }
 
-// retireLocked moves new and unwritten requests to the next connection, and returns
-// those that fail as a result. Calls in flight keep the rest of their timeouts.
+// retireLocked makes the sender use the next connection for new and unwritten requests, and returns
+// the requests that fail as a result. Calls in flight keep their deadlines.
 func (c *conn) retireLocked(cause error) []result {
 	if c.isRetiredLocked() {
 		return nil

@@ -20,7 +20,7 @@ var (
 
 // ready reports whether a request would be written without a dial or a PING first.
 func (s *sender) ready() bool {
-	now := time.Since(s.created) // cheaper than s.clock; the writer notices a suspend
+	now := time.Since(s.created) // cheaper than s.clock, which the writer checks anyway
 	if now < time.Duration(s.warmUntil.Load()) {
 		return s.closeCtx.Err() == nil
 	}
@@ -83,11 +83,11 @@ func (s *sender) connect(ctx context.Context) error {
 	return fmt.Errorf("connecting: %w", s.provider.blameLocked(timedOut))
 }
 
-// beginConnect returns how long connect waits without progress, and its error then.
+// beginConnect returns how long connect may wait without progress, and the error for that timeout.
 //
-// A server that is known to be unresponsive gets only the time that a healthy
-// handshake needs. It also gets a new dial: if the server has just recovered, the
-// packets of earlier dials may be lost.
+// For a server that is known to be unresponsive, connect waits only as long as a healthy handshake
+// takes. beginConnect then also starts a new dial, because a server that has just recovered may
+// never have received the earlier dials.
 func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,7 +95,7 @@ func (s *sender) beginConnect(now time.Time) (patience time.Duration, timedOut e
 		return s.settings.ConnectTimeout, errNotConnected
 	}
 	s.dialLocked(0)
-	estimate, took := 4*s.settings.NodeTimeout, s.redial.took // DNS, TCP, TLS and HELLO
+	estimate, took := 4*s.settings.NodeTimeout, s.redial.took // four round trips: DNS, TCP, TLS and HELLO
 	if !s.redial.known {
 		took = estimate
 	}
@@ -170,7 +170,7 @@ func (s *sender) dial(ctx context.Context, d *dialing) {
 	s.mu.Lock()
 	s.redial.ended(d)
 	switch {
-	case s.conn != nil || ctx.Err() != nil: // superseded, or the node is closed
+	case s.conn != nil || ctx.Err() != nil: // another dial has connected, or this dial was cancelled
 		if err == nil {
 			c.cancel()
 		}

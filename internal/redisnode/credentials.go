@@ -26,19 +26,19 @@ func (l *login) appendAuth(b []byte) []byte {
 	return resp.AppendCommand(b, "auth", l.user, l.password)
 }
 
-// A provider asks the credentials provider of a node's options. The caller's code may block
-// forever, so it runs in a limited number of goroutines that no dial depends on.
+// A provider calls the credentials provider in a node's options. That user code may block forever,
+// so it runs in a limited number of separate goroutines, which a dial can abandon.
 type provider struct {
 	sender  *sender
-	name    string // of the field in redis.Options
+	name    string // name of the provider's field in redis.Options
 	call    func(context.Context) (*login, error)
-	calls   chan struct{} // a semaphore
+	calls   chan struct{} // semaphore that limits concurrent calls
 	changed chan struct{} // wakes WatchLogin; capacity 1
 
 	// The sender's mutex guards the fields below.
 	asked   bool  // a dial has asked for credentials, and no call has returned since
 	overdue error // set if the provider has taken too long to return
-	refusal error // of the last AUTH, while its connection is the newest
+	refusal error // error reply to the last AUTH; a new connection clears it
 	stream  stream
 }
 
@@ -85,7 +85,7 @@ func (p *provider) resolve(ctx context.Context, opt *redis.Options) (*login, err
 	return l, nil
 }
 
-// await returns the result of a call, or the cause of ctx.
+// await calls the provider and returns its result, or the cause of ctx if ctx ends first.
 func (p *provider) await(ctx context.Context) (*login, error) {
 	select {
 	case p.calls <- struct{}{}:
@@ -98,7 +98,8 @@ func (p *provider) await(ctx context.Context) (*login, error) {
 		var err error
 		l, err = p.call(ctx)
 		p.update(func() {
-			// A call that gave up with ctx still counts as blocked, unless no dial will follow.
+			// A call that failed because ctx ended still counts as blocked, unless the node is
+			// connected and so will not call the provider again.
 			if err == nil || ctx.Err() == nil || p.sender.conn != nil {
 				p.asked, p.overdue = false, nil
 			}
@@ -114,7 +115,7 @@ func (p *provider) await(ctx context.Context) (*login, error) {
 	}
 }
 
-// blameLocked adds the provider to a timeout if a dial is waiting for it.
+// blameLocked adds the provider's name to a timeout error if a dial is waiting for the provider.
 func (p *provider) blameLocked(timeout error) error {
 	if p == nil || !p.asked {
 		return timeout
@@ -136,9 +137,9 @@ func (p *provider) notify() {
 	}
 }
 
-// WatchLogin calls report with each problem of the node's credentials that fails no request yet:
-// a user has no password, a provider blocks or reports an error, or the server refuses an update.
-// It calls report with nil when the problem is over. It may be called once.
+// WatchLogin calls report for each credentials problem, even if no request has failed yet: a user
+// has no password, a provider blocks or reports an error, or the server refuses an update. It calls
+// report with nil when the problem is over. WatchLogin may be called only once.
 func (n *Node) WatchLogin(report func(error)) {
 	if p := n.sender.provider; p != nil {
 		go p.watch(report)

@@ -204,7 +204,8 @@ func TestFailedStreamIsReplacedOnceItsCredentialsAreRefused(t *testing.T) {
 		synctest.Wait()
 		assert.ErrorContains(t, s.Connect(t.Context()), "token service is down")
 		<-s.peers
-		credentials.current = auth.NewBasicCredentials("user", "second") // without an update
+		// Change the credentials without notifying the listeners.
+		credentials.current = auth.NewBasicCredentials("user", "second")
 		expired.Store(false)
 		time.Sleep(time.Second)
 		assert.Contains(t, s.requireReconnect(t).hello, "second")

@@ -32,8 +32,8 @@ const (
 
 var errSilent = fmt.Errorf("%w, and no reply for another %v", node.ErrTimeout, maxSilence)
 
-// watchLocked makes the reader check for timeouts no later than deadline. Replies do
-// not move the alarm, so a busy connection sets it about once per timeout.
+// watchLocked makes the reader check for timeouts no later than deadline. Replies do not reset the
+// read deadline, so a busy connection sets it only about once per timeout period.
 func (c *conn) watchLocked(deadline time.Time) {
 	if c.alarm.IsZero() || deadline.Before(c.alarm) {
 		c.setAlarmLocked(deadline)
@@ -45,8 +45,8 @@ func (c *conn) setAlarmLocked(at time.Time) {
 	_ = c.SetReadDeadline(at) // if the connection is closed, the read fails too
 }
 
-// markProgressLocked records a timely reply. It starts the timeout of the call that
-// has moved up into the first timedCalls.
+// markProgressLocked records a reply that arrived before its timeout. It also starts the timeout of
+// the call that has just become one of the first timedCalls in the pipeline.
 func (c *conn) markProgressLocked() {
 	c.progress = c.heard
 	if calls := c.inFlight.all(); len(calls) >= timedCalls {
@@ -80,15 +80,16 @@ func (c *conn) checkDeadlinesLocked(readBegan time.Time) []result {
 	return scan.results
 }
 
-// silentSinceLocked returns since when the server has owed a reply without sending
-// any in time, or now if it owes none.
+// silentSinceLocked returns the time since which a reply has been outstanding and no reply has
+// arrived in time. It returns now if no call is in flight.
 func (c *conn) silentSinceLocked(now time.Time) time.Time {
 	if c.inFlight.len() == 0 {
 		return now
 	}
 	owed := c.inFlight.all()[0].start
 	if c.unwritten >= c.inFlight.len() && c.isQuiet != nil {
-		// The socket buffer was empty, so the writer is most likely waiting for a CPU.
+		// The oldest call is still being written, although the socket buffer was empty. The writer
+		// is most likely waiting for a CPU, so allow it up to maxSilence.
 		owed = earlier(owed.Add(maxSilence), now)
 	}
 	return later(owed, c.progress)
@@ -164,8 +165,8 @@ type deadlineScan struct {
 	results []result
 }
 
-// hasPassed reports whether the server is known to have missed deadline. If not, it
-// considers deadline for the next alarm.
+// hasPassed reports whether the server is known to have missed deadline. If not, it lowers s.next
+// to deadline, so that the deadline is checked again.
 func (s *deadlineScan) hasPassed(deadline time.Time) bool {
 	if deadline.After(s.drained) {
 		s.next = earlier(s.next, deadline)

@@ -14,29 +14,29 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// How long a server may take to show what it speaks. It is asked in clear when a TLS
-// handshake has taken plaintextProbe, or half of what it may take: the attempt is over before
-// the next begins. It is asked for TLS when it has refused the first connection in clear
-// without a word, which holds up that answer.
+// Time limits of the probes that detect a TLS mismatch. A server is probed without TLS once a TLS
+// handshake has taken plaintextProbe or half of ConnectTimeout, so the probe ends before the next
+// dial starts. A server that closes the first plaintext connection without a reply is probed with
+// TLS. That probe delays the dial's error, so tlsProbe is short.
 const (
 	plaintextProbe = maxRedial / 2
 	tlsProbe       = maxRedial / 10
 )
 
-// Errors of a server that is configured for something else than its client.
+// These errors report that only one side of a connection uses TLS.
 var (
 	errWantsTLS       = errors.New("the server speaks TLS, the client does not: use rediss:// or TLSConfig")
 	errWantsPlaintext = errors.New("the server does not speak TLS, the client does: use redis:// or no TLSConfig")
 )
 
-// dialer returns the Dialer of a node.
+// dialer returns the dial function for a node with the given options.
 //
-// go-redis's default Dialer is replaced only by one that uses TLS. Without a TLSConfig in opt, it
-// may still belong to another client that has one, and a plain connection would expose the password.
+// The default Dialer of go-redis is replaced only if opt has a TLSConfig. Otherwise that Dialer may
+// come from another client that uses TLS, and a plaintext connection would expose the password.
 func dialer(opt *redis.Options, s Settings) dialFunc {
 	plain := &net.Dialer{KeepAlive: -1}
 	if s.TCPKeepAlive > 0 {
-		// Asked three times, and given up after twice the time in all.
+		// With three probes, a dead connection is closed after about twice TCPKeepAlive.
 		plain.KeepAliveConfig = net.KeepAliveConfig{
 			Enable: true, Idle: s.TCPKeepAlive, Interval: max(s.TCPKeepAlive/3, time.Second), Count: 3,
 		}
@@ -110,10 +110,9 @@ func dialTLS(ctx context.Context, d *net.Dialer, config *tls.Config, network, ad
 	return secure, nil
 }
 
-// isDefaultDialer reports whether dial is what go-redis puts into the options of a
-// client that has no Dialer. It cannot be cancelled during a TLS handshake. Only its
-// name tells it, which inlining changes: with another name it is used like a
-// caller's own, as it is.
+// isDefaultDialer reports whether dial is the default Dialer of go-redis, which cannot be cancelled
+// during a TLS handshake. Only the function's name identifies it, and inlining can change that
+// name. An unrecognized dialer is used unchanged, like a custom Dialer.
 func isDefaultDialer(dial func(context.Context, string, string) (net.Conn, error)) bool {
 	name := runtime.FuncForPC(reflect.ValueOf(dial).Pointer()).Name()
 	return strings.HasPrefix(name, "github.com/redis/go-redis/v9.") && strings.Contains(name, "NewDialer.func")
@@ -137,15 +136,14 @@ func speaksPlaintext(ctx context.Context, d *net.Dialer, network, addr string) b
 	return err == nil && (first[0] == '+' || first[0] == '-')
 }
 
-// An endpoint is where a connection was dialed, and how.
+// An endpoint is a server's address and the function that dials it.
 type endpoint struct {
 	dial          func(ctx context.Context, network, addr string) (net.Conn, error)
 	network, addr string
 }
 
-// speaksTLS reports whether a server that ended a connection in clear before it said
-// a word answers a TLS handshake. Nothing is sent on that connection, so its
-// certificate does not matter.
+// speaksTLS reports whether the server responds to a TLS handshake. The probe sends no data after
+// the handshake, so it need not verify the server's certificate.
 func (e endpoint) speaksTLS(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, tlsProbe)
 	defer cancel()
@@ -155,7 +153,7 @@ func (e endpoint) speaksTLS(ctx context.Context) bool {
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
-	err = tls.Client(raw, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // see above
+	err = tls.Client(raw, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // the probe sends no data
 	var alert *net.OpError
 	return err == nil || errors.As(err, &alert) && isAlert(alert)
 }

@@ -96,8 +96,8 @@ func loaded(fencing bool) []node.Op {
 	return ops
 }
 
-// scriptOf returns the operation whose script carries out c, or 0 for the SET that
-// creates a key without a number.
+// scriptOf returns the operation whose script executes c, or 0 if c is a plain SET, which creates a
+// key without a fencing token.
 func scriptOf(c *node.Command) node.Op {
 	switch {
 	case c.Op == node.OpRelease && c.Pass:
@@ -109,7 +109,7 @@ func scriptOf(c *node.Command) node.Op {
 	case c.Op != node.OpAcquire && c.Op != node.OpHeal:
 		return c.Op
 	case c.Fences != "":
-		return node.OpAcquire // OpHeal does the same
+		return node.OpAcquire // OpHeal uses the same script
 	default:
 		return 0
 	}
@@ -117,12 +117,12 @@ func scriptOf(c *node.Command) node.Op {
 
 func isScript(c *node.Command) bool { return scriptOf(c) != 0 }
 
-// isSupported reports whether there is a command for c.
+// isSupported reports whether c can be encoded as a Redis command.
 func isSupported(c *node.Command) bool {
 	return c.Op.Known() && (c.Fences != "" || c.Op != node.OpNumber && c.Op != node.OpRaise)
 }
 
-// scripts are the names under which a server keeps the scripts; "" where it has none.
+// scripts holds the server's hash of each script, or "" if the script is not loaded.
 type scripts [scriptCount]string
 
 // appendCommand appends the Redis command for c to b: SET, EVALSHA, or EVAL if hash is

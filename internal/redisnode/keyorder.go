@@ -13,7 +13,7 @@ func (o keyOrder) hold(c *call) bool {
 		return false
 	}
 	if len(held) > 0 {
-		// Another EVALSHA ahead of c would hold c for another round trip.
+		// Send the previous held call with EVAL. As an EVALSHA, it would delay c by a round trip.
 		held[len(held)-1].withSource = true
 	}
 	o[c.r.Key] = append(held, *c)

@@ -13,11 +13,11 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// How long a listener is kept, and how often it is looked after.
+// Timing of the listener, which is the Pub/Sub connection that receives queue grants.
 const (
-	listenerIdle  = 30 * time.Second       // without a request
-	listenerBeat  = time.Second            // or NodeTimeout, if that is longer
-	listenerPause = 200 * time.Millisecond // after an attempt to make one has failed
+	listenerIdle  = 30 * time.Second       // an unused listener is closed after this time
+	listenerBeat  = time.Second            // minimum interval between checks; see watch
+	listenerPause = 200 * time.Millisecond // backoff after a failed attempt to subscribe
 )
 
 // ListenerPolls is the number of poll intervals between two PINGs of a listener, so that the PINGs
@@ -30,14 +30,14 @@ func handshakeWait(timeout time.Duration) time.Duration {
 	return max(min(8*timeout, time.Second), timeout)
 }
 
-// listen makes a connection on which the server tells turns, and hears them until it ends.
+// listen opens a listener, and reads its messages until the connection ends.
 func (t *turns) listen() {
 	c, err := t.subscribe()
 	t.begin(c, err)
 	if err != nil {
 		return
 	}
-	t.watch(c, false, ListenerPolls*node.MaxWait) // the first beat sends a PING
+	t.watch(c, false, ListenerPolls*node.MaxWait) // so that the first check sends a PING
 	err = t.readMessages(c)
 	if t.sender.closeCtx.Err() != nil {
 		err = node.ErrClosed
@@ -45,11 +45,11 @@ func (t *turns) listen() {
 	t.closeListener(c, nodeError(err))
 }
 
-// subscribe makes a connection that is subscribed to the channel. An error that wraps
-// node.ErrUnsupported says that the server does not let it.
+// subscribe opens a connection and subscribes it to t.channel. The error wraps node.ErrUnsupported
+// if the server refuses the subscription.
 func (t *turns) subscribe() (*socket, error) {
 	opt := *t.sender.options
-	opt.Protocol = 2 // all that comes is a message then
+	opt.Protocol = 2 // RESP3 would deliver messages as pushes, which socket discards
 	var refused error
 	greet := func(ctx context.Context, client *redis.Client) error {
 		messages := client.Subscribe(ctx)
@@ -75,8 +75,7 @@ func (t *turns) subscribe() (*socket, error) {
 	return nil, fmt.Errorf("%w: %w", node.ErrUnsupported, refused)
 }
 
-// begin sends what has waited for the listener c, or answers it if there is none because of
-// err.
+// begin installs the listener c and sends the pending requests. If err is set, it fails them.
 func (t *turns) begin(c *socket, err error) {
 	t.mu.Lock()
 	pending := t.pending
@@ -90,7 +89,7 @@ func (t *turns) begin(c *socket, err error) {
 	refusals := make([]node.Answer, len(pending))
 	for i, w := range pending {
 		switch {
-		case !w.timer.Stop(): // it is answered
+		case !w.timer.Stop(): // the request has already been withdrawn
 		case err != nil:
 			refusals[i] = t.refusal
 		default:
@@ -119,8 +118,8 @@ func (t *turns) readMessages(c *socket) error {
 	}
 }
 
-// watch checks the listener at every beat. It closes a listener that is no longer used, or that
-// has not answered the PING of the previous beat. unchecked is the time since the last PING.
+// watch checks the listener periodically. It closes a listener that is no longer used, or that has
+// not answered the previous check's PING. unchecked is the time since the last PING.
 func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 	beat := max(listenerBeat, t.sender.settings.NodeTimeout)
 	time.AfterFunc(beat, func() {
@@ -129,7 +128,7 @@ func (t *turns) watch(c *socket, pinged bool, unchecked time.Duration) {
 			t.closeListener(c, node.ErrTimeout)
 		case t.needsPing(unchecked + beat):
 			t.heard.Store(false)
-			_, _ = c.Write(resp.AppendCommand(nil, "ping")) // hear gets the error, too
+			_, _ = c.Write(resp.AppendCommand(nil, "ping")) // readMessages sees any connection error too
 			t.watch(c, true, 0)
 		default:
 			t.watch(c, false, unchecked+beat)
@@ -150,12 +149,13 @@ func (t *turns) needsPing(unchecked time.Duration) bool {
 	return false
 }
 
-// retire reports whether the listener is of no use any more; then no request counts on it.
+// retire reports whether c is closed or unused. It detaches an unused c, so no request relies on
+// it.
 func (t *turns) retire(c *socket) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.listener != c: // it has ended
+	case t.listener != c: // c has already been closed
 		return true
 	case len(t.expected) > 0:
 		t.used = time.Now()
@@ -167,7 +167,7 @@ func (t *turns) retire(c *socket) bool {
 	return true
 }
 
-// closeListener gives up the listener c, because of cause.
+// closeListener closes c. If c is the current listener, it ends all waits with cause.
 func (t *turns) closeListener(c *socket, cause error) {
 	c.cancel()
 	t.mu.Lock()

@@ -7,8 +7,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// errNoPassword omits the user name, which may be a password that lacks its colon. It is short
-// enough to follow NOAUTH in the summary of a redlock.QuorumError.
+// errNoPassword omits the user name, which may really be a password whose colon is missing in the
+// URL. The message is short enough to follow NOAUTH in the summary of a redlock.QuorumError.
 var errNoPassword = errors.New("user name without a password: write redis://[USER]:PASSWORD@HOST")
 
 // CheckUser returns an error if opt names a user that go-redis ignores for lack of a password.
@@ -27,6 +27,6 @@ func CheckUser(opt *redis.Options) error {
 // With a credentials provider, such an error does not wrap node.ErrConfig.
 func IsRefusedLogin(err error) bool { return hasReply(err, loginReplies) }
 
-// IsDenied reports whether err says that the user lacks a permission. Such an error does not
-// wrap node.ErrConfig until a new connection has got it too.
+// IsDenied reports whether err says that the user lacks a permission. Such an error wraps
+// node.ErrConfig only after a new connection has received the same denial.
 func IsDenied(err error) bool { return hasReply(err, deniedReplies) }

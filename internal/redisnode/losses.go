@@ -4,15 +4,15 @@ import "time"
 
 const lossMemory = 10 * time.Second
 
-// A lossHistory predicts whether a connection will recover from a timeout. A paused
-// server replies late, and reconnecting only adds to its load. A faulty NAT or proxy
-// drops connections for good, and waiting only loses more votes.
+// A lossHistory predicts whether a connection will recover from a timeout. A paused server replies
+// late, and reconnecting only adds to its load. A faulty NAT or proxy drops connections
+// permanently, and waiting only fails more requests.
 //
-// A late reply does not cancel a loss: on a network that does both, waiting for one dead
-// connection costs more votes than replacing many slow connections.
+// A late reply does not clear a recorded loss. On a network with both faults, waiting for one dead
+// connection fails more requests than replacing many slow connections.
 //
 // A connection that is replaced early stays open until it replies or counts as lost. Otherwise
-// the history would expire while the losses continue, and cost maxSilence every lossMemory.
+// continuing losses would go unnoticed, and cause a stall of maxSilence every lossMemory.
 type lossHistory struct {
 	lastAt time.Time
 }

@@ -29,13 +29,13 @@ type observer struct {
 	// so chain never takes a connection from the client's pool and needs no Close.
 	chain    *redis.Conn
 	closeCtx context.Context
-	scripts  atomic.Pointer[scripts] // of the latest connection
+	scripts  atomic.Pointer[scripts] // script hashes of the latest connection
 	checked  atomic.Bool             // a command has reached the lastHook
-	unhooked atomic.Bool             // that command passed no other hook, so later commands skip the chain
+	unhooked atomic.Bool             // the client has no hooks, so later commands skip the chain
 
-	mu      sync.Mutex // a leaf; guards the fields below
+	mu      sync.Mutex // guards the fields below; no other mutex is locked while it is held
 	running int
-	idle    chan struct{} // closed when running reaches 0; nil unless somebody waits
+	idle    chan struct{} // closed when running reaches 0; nil unless wait has been called
 	byCmd   map[*redis.Cmd]*observation
 }
 
@@ -93,13 +93,13 @@ func (o *observer) admit() bool {
 
 func (o *observer) run(values context.Context, command []byte, seen *observation) {
 	ctx := hookContext{o.closeCtx, values}
-	args, _, _ := resp.Parse(command) // appendCommand encoded it
+	args, _, _ := resp.Parse(command) // cannot fail, because appendCommand encoded the command
 	cmd := redis.NewCmd(ctx, elementsOf(args)...)
 	o.mu.Lock()
 	o.byCmd[cmd] = seen
 	o.mu.Unlock()
 	defer o.forget(cmd)
-	_ = o.chain.Process(ctx, cmd) // the request has its own answer
+	_ = o.chain.Process(ctx, cmd) // the hooks' result does not affect the request
 }
 
 func (o *observer) forget(cmd *redis.Cmd) {

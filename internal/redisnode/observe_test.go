@@ -148,7 +148,7 @@ func TestHooksSeeEachFailureOnce(t *testing.T) {
 		f.server.Down()
 		assert.Equal(t, requireVote(t, node.VoteUnknown, inFlight).Err, seen.take(t, 1)[0].Err())
 
-		for range 2 { // a failed dial, and then the backoff
+		for range 2 { // the first request fails in its dial, the second during the backoff
 			requireVote(t, node.VoteNotSent, f.release("job", "ours"))
 			unsent := seen.take(t, 1)[0]
 			assert.Equal(t, "evalsha", unsent.Name())

@@ -58,8 +58,8 @@ func ownOptions(opt *redis.Options, s Settings) *redis.Options {
 	return o
 }
 
-// addressOf returns the address that go-redis would dial, with host names in lower
-// case and IPv6 addresses in their short form: two spellings are one server.
+// addressOf returns the address that go-redis would dial, with host names in lower case and IPv6
+// addresses in their short form, so that two spellings of an address compare equal.
 func addressOf(opt *redis.Options) string {
 	addr := opt.Addr
 	if opt.Network == "unix" || strings.HasPrefix(addr, "/") {

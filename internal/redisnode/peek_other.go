@@ -4,5 +4,5 @@ package redisnode
 
 import "net"
 
-// peeker returns nil: there is no way to look at a socket without reading.
+// peeker returns nil, because these systems cannot peek at a socket without reading from it.
 func peeker(net.Conn) func() bool { return nil }

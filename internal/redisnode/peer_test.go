@@ -153,7 +153,8 @@ func (p *peer) send(data string) {
 	p.replies <- data
 }
 
-// reply lets the client write, sends data, and lets the client react.
+// reply waits until the client has written its commands, sends data, and waits until the client has
+// handled it.
 func (p *peer) reply(data string) {
 	synctest.Wait()
 	p.send(data)

@@ -77,7 +77,7 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 		return nil
 	case answered.kind == askingCall:
 		c.askingRefusal, _ = err.(replyError) //nolint:errorlint // it is not wrapped
-	case answered.kind == pingCall: // only an error matters
+	case answered.kind == pingCall: // only an error reply to PING needs handling
 	case reply.Kind == resp.String:
 		c.loadedLocked(answered.script, string(reply.Data), nil)
 		c.sender.observer.connected(c.scripts)
@@ -96,14 +96,14 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) ([]result, error) {
 	s, r := c.sender, answered.r
 	if answered.asking && reply.Kind == resp.Error && c.askingRefusal != "" {
-		reply.Data = []byte(c.askingRefusal) // the cause, rather than its result MOVED
+		reply.Data = []byte(c.askingRefusal) // report why ASKING failed, not the resulting MOVED
 	}
 	a := answerOf(r.Command, reply)
 	a.RunID, a.Uptime, a.NegativeUptime = c.process.runID, answered.uptime, c.process.negativeUptime
 	var refusal, broken error
 	if reply.Kind == resp.Error && (s.shard == nil || !answered.isRedirected(a.Err)) {
 		refusal, broken = c.diagnoseLocked(r.Op, replyError(reply.Data))
-		if !errors.Is(a.Err, node.ErrUnsupported) { // the client does without the queue
+		if !errors.Is(a.Err, node.ErrUnsupported) { // keep ErrUnsupported, so the client stops using the queue
 			a.Err = refusal
 		}
 	} else if len(c.unloaded) > 0 {

@@ -10,30 +10,29 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Pauses between attempts to connect, and how many may be under way at once.
+// The bounds of the backoff between dials, and the limit on concurrent dials.
 const (
 	minRedial = 20 * time.Millisecond
 	maxRedial = time.Second
 	maxDials  = 5
 )
 
-// A redial decides when a sender connects again, and what requests are told until
-// then. It does no I/O; the sender's mutex guards it.
+// A redial decides when a sender dials again, and which error requests get until then. It does no
+// I/O, and is guarded by the sender's mutex.
 //
-// The pause after a failure doubles up to a second, until a command has been
-// answered on a new connection. All pauses are random within half of themselves
-// and one and a half: a stall that all clients see must not make them all connect
-// at one moment.
+// The backoff doubles after each failure, up to a second, and is reset when a new connection
+// answers a command. Each pause has a jitter of ±50%, so that clients that see the same stall do
+// not all reconnect at the same moment.
 type redial struct {
-	latest *dialing   // the latest attempt under way; nil: none
-	dials  []*dialing // all attempts under way, oldest first
-	known  bool       // an attempt has succeeded
+	latest *dialing   // the newest dial, or nil if it has ended
+	dials  []*dialing // all running dials, oldest first
+	known  bool       // a dial has succeeded at least once
 
-	failed  error         // why the last attempt failed or the last connection ended, if that is known
-	replied bool          // the server itself said so: asking again soon gets the same answer
-	until   time.Time     // requests are told failed before, and start no attempt
-	soonest time.Time     // no attempt before at all
-	pause   time.Duration // from one failure to the next
+	failed  error         // why the last dial failed or the last connection ended, if known
+	replied bool          // failed is an error reply, which an immediate retry would get again
+	until   time.Time     // end of the backoff, during which requests fail and start no dial
+	soonest time.Time     // earliest start of any dial, even for Connect
+	pause   time.Duration // the current backoff, without jitter
 
 	took     time.Duration // duration of the last successful dial and handshake
 	progress time.Time     // when a dial last completed a round trip
@@ -42,14 +41,14 @@ type redial struct {
 
 // A dialing is one attempt to connect.
 type dialing struct {
-	since  time.Time     // when it begins or began
+	since  time.Time     // start time, which may be in the future
 	done   chan struct{} // closed when err is set
 	err    error
 	cancel context.CancelFunc
 }
 
-// wait waits for the result of an attempt to connect, for a connection made
-// meanwhile, or until it is time to look whether another attempt does better.
+// wait blocks until the dial ends, changed is closed, ctx ends, or it is time to start a parallel
+// dial. It returns an error only if the dial failed.
 func (d *dialing) wait(ctx context.Context, changed <-chan struct{}) error {
 	timer := time.NewTimer(max(time.Until(d.since.Add(maxRedial)), minRedial))
 	defer timer.Stop()
@@ -63,8 +62,8 @@ func (d *dialing) wait(ctx context.Context, changed <-chan struct{}) error {
 	return nil
 }
 
-// refusal returns what requests are told that find no connection, or nil if they
-// are to wait for one.
+// refusal returns the error for requests during the backoff, or nil if requests should wait for a
+// connection.
 func (r *redial) refusal(now time.Time) error {
 	if r.latest == nil && now.Before(r.until) {
 		return r.failed
@@ -97,7 +96,7 @@ func (r *redial) next(now time.Time, maxAge time.Duration) (d *dialing, begins b
 	return r.latest, true
 }
 
-// ended takes note that an attempt came to its end.
+// ended removes d from the running dials.
 func (r *redial) ended(d *dialing) {
 	r.dials = slices.DeleteFunc(r.dials, func(other *dialing) bool { return other == d })
 	if r.latest == d {
@@ -105,7 +104,7 @@ func (r *redial) ended(d *dialing) {
 	}
 }
 
-// dialSucceeded takes note of a new connection.
+// dialSucceeded records a new connection, and clears the last failure.
 func (r *redial) dialSucceeded(took time.Duration) {
 	*r = redial{latest: r.latest, dials: r.dials, pause: r.pause, known: true, took: took, progress: r.progress}
 }
@@ -118,13 +117,12 @@ func (r *redial) dialFailed(err error, now time.Time) {
 		r.silentAt = now
 	}
 	r.replied, r.soonest = false, now.Add(jitter(minRedial))
-	if r.soonest.After(r.until) { // no request waits for an attempt that waits
+	if r.soonest.After(r.until) { // after the backoff, a request must not wait for a delayed dial
 		r.soonest = r.until
 	}
 }
 
-// lost takes note of the end of a connection. unproven: no command had been
-// answered on it.
+// lost records the end of a connection. unproven means that it never answered a request.
 func (r *redial) lost(err error, unproven bool, now time.Time) {
 	if errors.Is(err, errSilent) {
 		r.silentAt = now
@@ -134,12 +132,12 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	case isReply(err):
 		r.backOff(err, now)
 		r.replied, r.soonest = true, r.until
-	case useless && r.pause > 0: // the second one: a short pause, the server is there
+	case useless && r.pause > 0: // a repeated failure, but the server is reachable: pause briefly
 		r.failed, r.replied = err, false
 		r.until = now.Add(jitter(minRedial))
 		r.soonest = r.until
-	case errors.Is(err, node.ErrTimeout): // perhaps the server stalled, for all its clients
-		r.soonest = now.Add(rand.N(minRedial)) //nolint:gosec // not a secret
+	case errors.Is(err, node.ErrTimeout): // add jitter, because all clients may have seen the stall
+		r.soonest = now.Add(rand.N(minRedial)) //nolint:gosec // jitter needs no secure randomness
 	}
 	if useless && r.pause == 0 {
 		r.pause = minRedial
@@ -152,7 +150,7 @@ func (r *redial) backOff(err error, now time.Time) {
 	r.until = now.Add(jitter(r.pause))
 }
 
-// jitter returns a random time around d.
+// jitter returns a random duration between d/2 and 3d/2.
 func jitter(d time.Duration) time.Duration {
-	return d/2 + rand.N(d) //nolint:gosec // not a secret
+	return d/2 + rand.N(d) //nolint:gosec // jitter needs no secure randomness
 }

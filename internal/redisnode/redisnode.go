@@ -18,14 +18,14 @@ type Node struct {
 	cancelClose context.CancelCauseFunc
 }
 
-// Settings are what a node needs to know beside its server's options.
+// Settings configure a node, in addition to the redis.Options of its server.
 type Settings struct {
-	NodeTimeout    time.Duration // an idle connection must answer within it
-	ConnectTimeout time.Duration // an attempt to connect must come to a result within it
+	NodeTimeout    time.Duration // time limit for the connection's own commands, such as PING
+	ConnectTimeout time.Duration // time limit for a dial, including its handshake
 	TCPKeepAlive   time.Duration // see redlock.Options
-	Fencing        bool          // commands will name counters: see node.Command
+	Fencing        bool          // commands will use fencing counters; see node.Command
 	Name           string        // replaces the address as the name, if set
-	Hooks          *redis.Client // if set, the hooks that it has now observe the commands
+	Hooks          *redis.Client // if set, this client's current hooks observe the commands
 
 	// StrictLogin makes a refused login a configuration error until the first connection succeeds,
 	// even with a credentials provider. Retries suit a rotation, but would hide a wrong password.
@@ -35,9 +35,8 @@ type Settings struct {
 // DefaultKeepAlive is the default of redlock.Options.TCPKeepAlive.
 const DefaultKeepAlive = 30 * time.Second
 
-// silence returns for how long a connection may have been silent that is used without asking
-// whether the server still hears. What forgets connections does so after minutes: see
-// redlock.Options.
+// silence returns how long a connection may be idle before it must be checked with a PING. NATs and
+// load balancers drop idle connections only after minutes; see redlock.Options.TCPKeepAlive.
 func (s Settings) silence() time.Duration {
 	if s.TCPKeepAlive < 0 {
 		return 5 * time.Second
@@ -123,5 +122,5 @@ func (n *Node) AwaitHooks(ctx context.Context) { n.sender.observer.wait(ctx) }
 // Close implements node.Node.
 func (n *Node) Close() error {
 	n.cancelClose(node.ErrClosed)
-	return nil // which ends the sender
+	return nil // cancelling the context stops the sender
 }

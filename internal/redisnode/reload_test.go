@@ -43,7 +43,8 @@ func TestScriptsAreLoadedOnceTheServerServesRequests(t *testing.T) {
 			scripts := loads.Load()
 			s.releaseWith(t, p, "eval", reply, node.VoteError)
 			assert.Equal(t, scripts, loads.Load())
-			s.releaseWith(t, p, "eval", replyOne, node.VoteYes) // the server relapses before the loads
+			// The server still refuses the retried SCRIPT LOAD.
+			s.releaseWith(t, p, "eval", replyOne, node.VoteYes)
 			refuses.Store(false)
 			s.releaseWith(t, p, "eval", replyOne, node.VoteYes)
 			s.releaseWith(t, p, "evalsha", replyOne, node.VoteYes)

@@ -34,8 +34,8 @@ func nodeError(err error) error {
 	return err
 }
 
-// explain adds a hint to err, and marks it as a configuration error if it is one. A refused login
-// is not, if the next connection asks a credentials provider again.
+// explain adds a hint to err, and marks a permanent error as a configuration error. A refused login
+// is not permanent if the next connection will ask a provider for new credentials.
 func (s *sender) explain(err error) error {
 	err = s.hint(err)
 	retriesLogin := asksProvider(s.options) && (!s.settings.StrictLogin || s.connections.Load() > 0)
@@ -59,11 +59,8 @@ func (s *sender) hint(err error) error {
 	}
 }
 
-// Errors that waiting cannot cure: they last until somebody changes the
-// configuration of a server or of the client. All others may pass, such as LOADING,
-// READONLY, OOM, BUSY, MISCONF or a refused connection.
-
-// configReplies begin such replies of servers.
+// configReplies are the prefixes of permanent errors, which last until the server or the client is
+// reconfigured. Other errors, such as LOADING, READONLY, OOM, BUSY and MISCONF, may be transient.
 var configReplies = slices.Concat(deniedReplies, clusterReplies, []string{
 	"WRONGTYPE", "DENIED", "NOPROTO",
 	"ERR DB index is out of range", "ERR invalid DB index",
@@ -78,28 +75,27 @@ var clusterReplies = []string{"MOVED", "CROSSSLOT", "ERR SELECT is not allowed i
 // deniedReplies are the prefixes of replies that report a missing permission.
 var deniedReplies = []string{
 	"NOPERM",
-	"ERR ACL failure in script", "ERR The user executing the script can't", // NOPERM in a script, from Redis 7.2 on and before
+	// Denials inside a script, as worded since Redis 7.2 and in earlier versions.
+	"ERR ACL failure in script", "ERR The user executing the script can't",
 }
 
-// loginReplies begin those that a credentials provider may cure: asked again, it
-// may return another password.
+// loginReplies are the prefixes of replies that refuse a login. A retry may succeed if a
+// credentials provider returns another password.
 var loginReplies = []string{
 	"NOAUTH", "WRONGPASS", "ERR invalid password", "ERR AUTH", "ERR Client sent AUTH", "ERR operation not permitted",
 }
 
-// scriptFailed begins the replies in which Redis before 7 wraps what a command of a
-// script was told, as in "ERR Error running script (call to f_...): @user_script:1:
-// -NOPERM this user has no permissions ...".
+// scriptFailed is the prefix with which Redis before version 7 wraps the error of a command in a
+// script, as in "ERR Error running script (call to f_...): @user_script:1: -NOPERM ...".
 const scriptFailed = "ERR Error running script"
 
-// isConfig reports whether err, or an error that it wraps, is one that waiting cannot
-// cure.
+// isConfig reports whether err is or wraps a configuration error, which retrying cannot fix.
 func isConfig(err error) bool {
 	return hasReply(err, configReplies) || IsRefusedLogin(err) || isTLSConfig(err)
 }
 
-// hasReply reports whether err, or an error that it wraps, begins with one of the
-// prefixes, or reports one from inside a script.
+// hasReply reports whether err, or an error that it wraps, begins with one of the prefixes. It also
+// matches such an error inside a script's error; see scriptFailed.
 func hasReply(err error, prefixes []string) bool {
 	for ; err != nil; err = errors.Unwrap(err) {
 		text := err.Error()
@@ -116,8 +112,7 @@ func hasReply(err error, prefixes []string) bool {
 	return false
 }
 
-// isTLSConfig reports whether err is about certificates, or about TLS on one side
-// only.
+// isTLSConfig reports whether err is a certificate error, a TLS alert or a TLS mismatch.
 func isTLSConfig(err error) bool {
 	var (
 		certificate *tls.CertificateVerificationError
@@ -126,7 +121,7 @@ func isTLSConfig(err error) bool {
 		authority   x509.UnknownAuthorityError
 		roots       x509.SystemRootsError
 		record      tls.RecordHeaderError
-		alert       *net.OpError // an alert of either side is one
+		alert       *net.OpError // crypto/tls reports local and remote alerts with this type
 	)
 	return errors.Is(err, errWantsTLS) || errors.Is(err, errWantsPlaintext) ||
 		errors.As(err, &certificate) || errors.As(err, &invalid) || errors.As(err, &host) || errors.As(err, &authority) ||

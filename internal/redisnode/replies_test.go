@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Real servers answer most of these in the tests of the chaos module.
+// The integration tests get most of these replies from real servers.
 func TestConfigurationErrorsAreMarked(t *testing.T) {
 	provider := func(context.Context) (string, string, error) { return "user", "password", nil }
 	for reply, want := range map[string]struct{ config, withProvider bool }{
@@ -30,7 +30,7 @@ func TestConfigurationErrorsAreMarked(t *testing.T) {
 		"OOM command not allowed when used memory > 'maxmemory'.":                   {},
 		"READONLY You can't write against a read only replica.":                     {},
 		"MISCONF Redis is configured to save RDB snapshots, but it is currently...": {},
-		"ERR syntax error": {}, // seen in the final error
+		"ERR syntax error": {}, // not a configuration error
 	} {
 		err := fmt.Errorf("connecting: %w", errors.New(reply))
 		s := &sender{options: &redis.Options{}}

@@ -37,7 +37,7 @@ func (c *conn) diagnoseLocked(op node.Op, reply error) (err, cause error) {
 			reply = s.explain(reply)
 		}
 		return reply, reply
-	case IsRefusedLogin(reply): // the handshake succeeded, so even an unused connection has been logged out
+	case IsRefusedLogin(reply): // the handshake logged in, so the server has since ended the login
 		if !c.proven && r.loggedOut != nil && r.loggedOut != c {
 			reply = s.explain(reply)
 		} else if !c.isRetiredLocked() {
@@ -45,7 +45,8 @@ func (c *conn) diagnoseLocked(op node.Op, reply error) (err, cause error) {
 		}
 		return reply, reply
 	case op != 0 && op != node.OpQueue && s.logsIn() && hasReply(reply, deniedReplies):
-		// A logout leaves the permissions of the default user, if that user needs no password.
+		// The denial may be due to a logout: if the default user needs no password, a connection
+		// that is logged out continues with that user's permissions.
 		if now := time.Now(); now.Sub(r.deniedAt) >= retestInterval {
 			r.deniedAt, r.denied = now, c
 		} else if r.denied != c {

@@ -90,8 +90,8 @@ func TestExhaustedFenceCounterLeavesTheKeyUnset(t *testing.T) {
 	})
 }
 
-// A waiter queues with a short TTL, replaces its grant, and may then extend. The network can
-// deliver either of the first two commands after that.
+// A waiter queues with a short TTL, swaps the granted value, and may then extend the lock. If the
+// network delays the OpQueue or OpSwap until after the extension, the TTL must not shrink.
 func TestQueueDoesNotShortenItsOwnKey(t *testing.T) {
 	for _, op := range []node.Op{node.OpQueue, node.OpSwap} {
 		withConnectedNode(t, func(t *testing.T, f *fixture) {

@@ -33,12 +33,12 @@ type sender struct {
 	observer *observer // nil without Settings.Hooks
 	shard    *shard    // nil unless the server belongs to a Cluster
 
-	warmUntil     atomic.Int64  // since created; see warmFor
-	connections   atomic.Uint64 // how many have been established
+	warmUntil     atomic.Int64  // when the cached result of ready expires, measured from created
+	connections   atomic.Uint64 // number of connections established so far
 	reportsUptime atomic.Bool   // new connections read INFO server
 
 	mu      sync.Mutex    // guards the fields below, and the state of every conn
-	queue   callQueue     // not yet written
+	queue   callQueue     // calls that have not been written yet
 	conn    *conn         // takes new requests; nil if disconnected
 	changed chan struct{} // closed when conn is established, verified or retired
 	redial  redial
@@ -58,7 +58,7 @@ func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) 
 	return s
 }
 
-// send queues a request, or answers it with the reason why it cannot.
+// send queues a request. If the request is refused, send answers it with the error.
 func (s *sender) send(next call) {
 	if err := s.enqueue(next); err != nil {
 		s.deliver([]result{{call: next, Answer: notSent(err)}})
@@ -126,7 +126,7 @@ func (s *sender) reviewQueueLocked(refusal error) (results []result) {
 	s.stopTimerLocked()
 	now := time.Now()
 	var next, progress time.Time
-	if !s.redial.isUnresponsive(now) { // otherwise its handshakes may never finish
+	if !s.redial.isUnresponsive(now) { // an unresponsive server may never finish a handshake
 		progress = s.redial.progress
 	}
 	s.queue.deleteFunc(func(c call) bool {

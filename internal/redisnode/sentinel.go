@@ -18,7 +18,7 @@ import (
 // is cut off from the Sentinels. go-redis does not expose the Sentinels' announcements, so
 // a node that is in use calls the Dialer periodically and compares the addresses.
 
-// masterCheckInterval is the least time between those calls.
+// masterCheckInterval is the minimum time between two checks of the master's address.
 const masterCheckInterval = time.Second
 
 // maxLookup outlasts the 45 s that go-redis's defaults need to replace a hung Sentinel.

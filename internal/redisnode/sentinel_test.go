@@ -25,7 +25,7 @@ type group struct {
 	replica *embedded.Node
 	master  atomic.Pointer[embedded.Node] // nil while the Sentinels are unreachable
 	stuck   atomic.Pointer[chan struct{}] // if set, a dial ignores its context until this is closed
-	open    atomic.Int64                  // connections
+	open    atomic.Int64                  // number of open connections
 }
 
 // A groupConn is a connection that knows its server's address.
@@ -72,7 +72,7 @@ func withGroup(t *testing.T, test func(t *testing.T, g *group)) {
 	})
 }
 
-// use sends a command and lets the master check that it may have started finish.
+// use sends a command, and waits for any master check that the command has started.
 func (g *group) use(t *testing.T) {
 	t.Helper()
 	requireVote(t, node.VoteAbsent, g.release("unused", "ours"))

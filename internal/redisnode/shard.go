@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxHops       = 8                    // how often one request is sent again
-	tryAgainPause = 2 * time.Millisecond // grows by as much with each hop
+	maxHops       = 8                    // maximum number of redirections for one request
+	tryAgainPause = 2 * time.Millisecond // pause before a retry, multiplied by the number of hops
 	failureMemory = time.Second          // how long a failure counts as recent
 )
 
@@ -34,8 +34,8 @@ type shard struct {
 	addr     string
 	cluster  *Cluster
 	start    sync.Once
-	failure  atomic.Pointer[failure] // the latest; nil if there has been none
-	neededAt time.Time               // see drainTime; guarded by cluster.mu
+	failure  atomic.Pointer[failure] // the latest failure, or nil
+	neededAt time.Time               // when the shard was last used; see drainTime; guarded by cluster.mu
 }
 
 // A failure describes a request that got no reply.
@@ -46,11 +46,11 @@ type failure struct {
 
 // A route is the state of a call on its way through a Cluster.
 type route struct {
-	spent       time.Duration // on earlier hops
+	spent       time.Duration // time spent on earlier hops
 	hops        uint8
 	asking      bool // ASKING precedes the command
 	lockKeyOnly bool // the command omits the key of the counter or queue
-	staysQueued bool // it therefore cannot remove its value from the queue
+	staysQueued bool // because of lockKeyOnly, the release cannot remove its queue entry
 	rerouted    bool
 }
 
@@ -82,8 +82,8 @@ func (s *shard) startLocked() {
 	_, _, _ = s.sender.seek(time.Now())
 }
 
-// Send fails at once while the server hangs, and keeps dialing. The client avoids waiting for a hung
-// node by itself, but a Cluster with one hung shard is not suspect.
+// Send fails at once while the server hangs, and keeps dialing. The client stops waiting for a node
+// that it marks as suspect, but it does not mark a whole Cluster for one hung shard.
 func (s *shard) Send(r *node.Request) {
 	if !errors.Is(s.recentFailure(), node.ErrTimeout) || s.HasConnection() {
 		s.Node.Send(r)
@@ -140,7 +140,7 @@ func (s *shard) review(res *result) (resent bool) {
 	switch {
 	case res.r.IsAnswered():
 		return false
-	case res.staysQueued && res.Vote.Denies(): // the client must repeat the delete
+	case res.staysQueued && res.Vote.Denies(): // the queue entry remains, so the client must retry
 		res.Answer = notSent(cluster.ErrMigrating)
 		return false
 	case res.Err == nil, errors.Is(res.Err, node.ErrBusy), c.closeCtx.Err() != nil:
@@ -151,7 +151,7 @@ func (s *shard) review(res *result) (resent bool) {
 		}
 		res.Answer = notSent(fmt.Errorf("%w: %w", cluster.ErrMigrating, res.Err))
 		return false
-	case redis.HasErrorPrefix(res.Err, "CLUSTERDOWN"): // the shard is as unusable as an unreachable one
+	case redis.HasErrorPrefix(res.Err, "CLUSTERDOWN"): // treat the shard as unreachable
 		res.Answer = notSent(res.Err)
 		fallthrough
 	case !res.Vote.Replied():
@@ -160,7 +160,7 @@ func (s *shard) review(res *result) (resent bool) {
 		}
 		s.failure.Store(&failure{time.Now(), res.Err})
 		c.reload()
-		if errors.Is(res.Err, node.ErrClosed) { // the Cluster is still open
+		if errors.Is(res.Err, node.ErrClosed) { // only the shard was closed, not the Cluster
 			res.Err = errFormerMaster
 		}
 		if c.view.Load().err != nil { // no server replies, so the whole node has failed
@@ -191,7 +191,7 @@ func (s *shard) redirect(next call, reply error) bool {
 	}
 	next.spent += time.Since(next.start) + pause
 	switch {
-	case next.r.Op == node.OpQueue: // it needs a listener on the new shard, so the waiter joins again
+	case next.r.Op == node.OpQueue: // the waiter must queue again, with a listener on the new shard
 		return false
 	case next.hops > maxHops, to == nil, pause > 0 && next.spent >= next.timeout:
 		return false

@@ -15,22 +15,22 @@ type siblings struct {
 	nodes []node.Node
 }
 
-// Distinguish makes each Cluster among the nodes of a client refuse to vote for servers that
-// another of these nodes votes for. It reports whether there is a Cluster.
+// Distinguish makes each Cluster among a client's nodes refuse to vote if it shares a server with
+// another of those nodes. It reports whether any node is a Cluster.
 func Distinguish(nodes []node.Node) (found bool) {
 	shared := &siblings{nodes: nodes}
 	for _, n := range nodes {
 		if c, ok := n.(*Cluster); ok {
 			c.mu.Lock()
 			c.siblings, found = shared, true
-			c.routeLocked(&view{}) // the caller may have connected it already
+			c.routeLocked(&view{}) // discard any slot map that was loaded without this check
 			c.mu.Unlock()
 		}
 	}
 	return found
 }
 
-// checkLocked returns an error if a node other than c votes for a server in slots.
+// checkLocked returns an error if a node other than c uses a server in slots.
 func (s *siblings) checkLocked(c *Cluster, slots cluster.Map) error {
 	for _, n := range s.nodes {
 		other, isCluster := n.(*Cluster)

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	reloadPause  = 250 * time.Millisecond // the average time between reloads, while requests ask for them
+	reloadPause  = 250 * time.Millisecond // average of the jittered pause between two reloads
 	recheckAfter = 5 * time.Second        // the age at which recheck reloads the map
-	drainTime    = time.Minute            // the least time for which a server that is not a master stays open
+	drainTime    = time.Minute            // minimum time for which a former master's shard stays open
 )
 
 var (
@@ -28,14 +28,14 @@ var (
 	errFormerMaster = errors.New("the server is no longer a master")
 )
 
-// A view is what a Cluster knows after a reload. It is immutable.
+// A view is the immutable result of reloading the slot map.
 type view struct {
-	slots   cluster.Map // nil before the first success, and while another node votes for this Cluster
+	slots   cluster.Map // nil before the first success, and while another node uses the same servers
 	masters []*shard
-	addrs   []string // of masters
+	addrs   []string // addresses of the masters
 
 	at  time.Time // when the reload ended
-	err error     // why it failed; if no server replied, the previous slots, masters and addrs remain
+	err error     // the reload's error; if no server replied, the fields above keep their values
 }
 
 // Masters returns the addresses of the masters, which the caller must not modify. The client calls
@@ -127,7 +127,7 @@ func (c *Cluster) routeLocked(v *view) {
 		case slices.Contains(v.masters, s):
 			s.start.Do(s.startLocked)
 		case slices.Contains(previous.masters, s):
-			s.neededAt = time.Now() // it has requests to finish
+			s.neededAt = time.Now() // keep the shard open for its pending requests
 			go s.sender.turns.abandon(errFormerMaster)
 		case time.Since(s.neededAt) > drainTime:
 			delete(c.shards, addr)

@@ -21,7 +21,7 @@ type socket struct {
 	ctx     context.Context // ends when the socket is closed
 	cancel  context.CancelFunc
 	isQuiet func() bool // see peeker; nil if the connection is not a system socket
-	master  string      // see sender.masterOf
+	master  string      // the server's address if the node uses Sentinel; otherwise ""
 	login   *login      // the credentials last sent, if a provider gave them; guarded by the sender's mutex
 
 	buf    []byte
@@ -92,8 +92,8 @@ func (s *socket) receive() (resp.Value, []byte, error) {
 	}
 }
 
-// ensureDeadlines tests whether the connection honors read deadlines, which one from
-// a custom Dialer may not, and adds them if necessary. A reply must be on its way.
+// ensureDeadlines tests whether the connection honors read deadlines. A connection from a custom
+// Dialer may not, and is then read through a net.Pipe. The test can block until a reply arrives.
 func (s *socket) ensureDeadlines() error {
 	_ = s.SetReadDeadline(time.Now().Add(-time.Second)) // the read shows whether it worked
 	err := s.fill()

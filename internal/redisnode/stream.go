@@ -12,7 +12,7 @@ import (
 // is closed, because a provider may stop for good when its last listener leaves.
 type stream struct {
 	latest *login
-	err    error              // from the provider, since latest
+	err    error              // the provider's last error, if it came after latest
 	usable bool               // new connections log in with latest
 	end    context.CancelFunc // unsubscribes; nil before the first subscription
 }
@@ -44,7 +44,7 @@ func (p *provider) subscribe(context.Context) (*login, error) {
 	}
 	l := loginOf(first)
 	p.update(func() {
-		if p.stream.latest == before.latest { // otherwise an update has overtaken first
+		if p.stream.latest == before.latest { // otherwise OnNext has already delivered newer credentials
 			p.rotateLocked(l)
 		}
 		l, p.stream.usable, p.stream.end = p.stream.latest, true, end
@@ -64,8 +64,8 @@ func (p *provider) rotateLocked(l *login) {
 	}
 }
 
-// loginFailed adds the provider's error, if any, to that of a handshake. If the server refuses
-// the last credentials of a failed provider, the stream may be dead, so the next dial replaces it.
+// loginFailed adds the provider's last error, if any, to a refused login. In that case the stream
+// may be dead, so the next dial subscribes again.
 func (p *provider) loginFailed(err error) error {
 	if p == nil || !IsRefusedLogin(err) {
 		return err

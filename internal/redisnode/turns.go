@@ -14,32 +14,32 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// turns are the requests that wait in the server's queues, see node.OpQueue. The server
-// tells whose turn has come over a connection of its own, see listen. Nothing depends on
-// that: a request that hears nothing is answered after a while, and its client asks again.
+// turns tracks the requests that wait in the server's queues; see node.OpQueue. The server
+// publishes grants on a separate connection, the listener; see listen.go. A lost message is
+// harmless: the request is answered when its wait ends, and the client then polls again.
 type turns struct {
 	sender  *sender
-	channel string // on which the server tells the value that has got its key
+	channel string // Pub/Sub channel on which the server publishes grants
 
-	mu        sync.Mutex       // held while the sender's is taken, never the other way round
-	listener  *socket          // subscribed to channel; nil: none; guarded by mu
-	listening bool             // listen runs, and has no connection yet; guarded by mu
-	used      time.Time        // when a request came or waited last; guarded by mu
-	refusal   node.Answer      // what requests are told before until; guarded by mu
-	until     time.Time        // guarded by mu
-	pending   []*turn          // those that wait for a listener; guarded by mu
-	expected  map[string]*turn // by value: requests handed to the sender; guarded by mu
+	mu        sync.Mutex       // guards the fields below, except heard; locked before the sender's mutex
+	listener  *socket          // the connection that is subscribed to channel, or nil
+	listening bool             // listen is still connecting
+	used      time.Time        // when a request last arrived or was seen waiting
+	refusal   node.Answer      // the answer to requests during the backoff
+	until     time.Time        // end of the backoff after a failed subscription
+	pending   []*turn          // requests that wait for a listener
+	expected  map[string]*turn // requests that were passed to the sender, by value
 
-	heard atomic.Bool // the listener, since it was last asked
+	heard atomic.Bool // the listener has received data since its last PING
 }
 
-// A turn is a request that waits.
+// A turn is the state of one waiting OpQueue request.
 type turn struct {
 	r         *node.Request
-	timer     clock.Timer   // ends the wait for a listener, or in the server's queue; whatever stops it answers
+	timer     clock.Timer   // ends the wait for a listener or a grant; code that stops it must answer r
 	earlyVote node.Vote     // set if a message overtook the reply: VoteYes for a grant, VoteQueued for a poll
-	hold      time.Duration // set by a holder's announcement, which can also overtake the reply
-	found     node.Answer   // that reply
+	hold      time.Duration // the wait time from a holder's announcement, which can also precede the reply
+	found     node.Answer   // the server's VoteQueued reply
 }
 
 var errMissed = errors.New("no connection on which the server could tell whose turn it is")
@@ -58,7 +58,7 @@ func newChannel(read func([]byte) (int, error)) string {
 	return "redlock:wake:" + hex.EncodeToString(id[:])
 }
 
-// send sends an OpQueue, once the server can tell its turn.
+// send sends an OpQueue. If there is no listener yet, the request first waits for a subscription.
 func (t *turns) send(r *node.Request) {
 	var refusal node.Answer
 	t.mu.Lock()
@@ -88,7 +88,7 @@ func (t *turns) send(r *node.Request) {
 	}
 }
 
-// notSent returns the answer to a request that was refused because of err, if it was.
+// notSent returns a VoteNotSent answer with err, or the zero Answer if err is nil.
 func notSent(err error) node.Answer {
 	if err == nil {
 		return node.Answer{}
@@ -105,8 +105,7 @@ func (t *turns) enqueueLocked(r *node.Request) error {
 	return err
 }
 
-// replied takes the answer to a request that was sent. If that has to wait it is parked for
-// as long as a.Left.
+// replied handles the sender's answer to an OpQueue. On VoteQueued, it parks r for up to a.Left.
 func (t *turns) replied(r *node.Request, a node.Answer) {
 	wait := a.Left
 	if a.Vote == node.VoteQueued {
@@ -123,8 +122,8 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 	case a.Vote != node.VoteQueued || r.IsAnswered() || w.earlyVote == node.VoteQueued:
 		delete(t.expected, r.Value)
 	case w.earlyVote == node.VoteYes:
-		// Were that older than the request, the reply would be a yes, or the key's TTL
-		// over, and with it that of the request.
+		// The grant overtook the reply. Had the grant preceded the request, the reply would be
+		// VoteYes, unless the key had expired, in which case the request's TTL has run out too.
 		delete(t.expected, r.Value)
 		a = node.Answer{Vote: node.VoteYes}
 	default:
@@ -147,7 +146,7 @@ func (t *turns) parkLocked(w *turn, wait time.Duration) {
 	})
 }
 
-// drop forgets a request that is answered.
+// drop stops tracking w, which is about to be answered.
 func (t *turns) drop(w *turn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -156,8 +155,8 @@ func (t *turns) drop(w *turn) {
 	}
 }
 
-// handleMessage handles a message from the server: the value that has been granted its key, or "poll "
-// and a value whose wait must end early. See turns.lua and mark.lua.
+// handleMessage handles a Pub/Sub message: "VALUE" grants the key, "poll VALUE" ends the wait
+// early, and "next ..." reschedules the wait. See turns.lua, mark.lua and announce.lua.
 func (t *turns) handleMessage(message string) {
 	if announcement, ok := strings.CutPrefix(message, "next "); ok {
 		t.reschedule(announcement)
@@ -171,7 +170,7 @@ func (t *turns) handleMessage(message string) {
 	t.mu.Lock()
 	w := t.expected[value]
 	switch {
-	case w == nil: // its client has given up, and takes the key back
+	case w == nil: // no request is waiting; a client that gave up releases the key itself
 	case w.timer == nil:
 		w.earlyVote = vote
 		w = nil
@@ -204,8 +203,8 @@ func (t *turns) reschedule(announcement string) {
 	}
 }
 
-// forget forgets a value that its client takes back. A request that has not been sent never
-// will be.
+// forget stops tracking a value that the client is releasing. It withdraws the value's requests
+// that are still waiting for a listener.
 func (t *turns) forget(value string) {
 	var unsent []*node.Request
 	t.mu.Lock()
@@ -224,7 +223,7 @@ func (t *turns) forget(value string) {
 	}
 }
 
-// abandon answers all requests that wait in queues: their turn may be missed, because of err.
+// abandon answers all parked requests with VoteQueued and err, because they may miss their grants.
 func (t *turns) abandon(err error) {
 	t.mu.Lock()
 	expected := t.expected

@@ -19,7 +19,7 @@ var errHiddenUptime = node.ConfigError(errors.New("the reply has no run_id or no
 // connection, so one reading lasts for the life of the connection.
 type process struct {
 	runID   string        // "" if the node does not report uptimes
-	started time.Duration // the latest time at which it may have started, on the sender's clock
+	started time.Duration // upper bound for the start time, on the sender's clock
 
 	negativeUptime time.Duration // see node.Answer
 }

@@ -22,7 +22,7 @@ const (
 func (c *conn) writeLoop() {
 	s := c.sender
 	var batch []byte
-	loneWrites := yieldUntil // in a row
+	loneWrites := yieldUntil // consecutive writes without concurrent callers
 	for range c.wake {
 		if loneWrites < yieldUntil {
 			runtime.Gosched()
@@ -89,7 +89,7 @@ func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
 	return batch, withdrawn
 }
 
-// appendRequestLocked launches next, and appends its command to batch.
+// appendRequestLocked adds next to the calls in flight, and appends its command to batch.
 func (c *conn) appendRequestLocked(batch []byte, next call, now time.Time) []byte {
 	s, command, queue := c.sender, next.r.Command, ""
 	if s.shard != nil {

@@ -28,7 +28,7 @@ func TestWritesDoNotWaitForReplies(t *testing.T) {
 
 func TestWithdrawnRequestIsNotSentAndTakesNoReply(t *testing.T) {
 	withStub(t, stubConfig{}, func(t *testing.T, s *stub, p *peer) {
-		s.release("job", "ours") // holds the next two requests
+		s.release("job", "ours") // the next two requests are held until this EVALSHA is answered
 		withdrawn := node.NewRequest(acquisition("job"), nodeTimeout, func(node.Answer) {})
 		s.Send(withdrawn)
 		next := s.acquire("job", "next")

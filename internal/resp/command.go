@@ -11,7 +11,7 @@ const emptyHeader = "*0\r\n"
 // A Command appends one command to a buffer, argument by argument.
 type Command struct {
 	buf   []byte
-	start int // of the header in buf
+	start int // offset of the command's header in buf
 	args  int
 }
 
