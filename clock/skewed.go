@@ -21,7 +21,7 @@ type Skewed struct {
 	mu      sync.Mutex
 	rate    float64       // guarded by mu
 	baseAt  time.Duration // guarded by mu: base's reading when rate was set
-	at      time.Duration // guarded by mu: this clock's reading then, plus the steps since
+	at      time.Duration // guarded by mu: this clock's reading at baseAt, plus later steps
 	noise   noise         // guarded by mu
 	wall    time.Duration // guarded by mu: offset from base's wall time
 	pending list.List     // guarded by mu: the pending timers, as *skewedTimer
@@ -121,7 +121,7 @@ func (s *Skewed) readLocked(base time.Duration) time.Duration {
 func (s *Skewed) waitLocked(base, due time.Duration) time.Duration {
 	read := func(after time.Duration) time.Duration { return s.readLocked(add(base, after)) }
 	low, high := time.Duration(0), time.Duration(math.MaxInt64)
-	// The quotient narrows the search from 63 steps to a few.
+	// Dividing by the rate gives an estimate that narrows the search from 63 steps to a few.
 	if near := scale(add(due, -read(0)), 1/s.rate); near > window && near < high-window {
 		if read(near-window) < due {
 			low = near - window
@@ -141,14 +141,14 @@ func (s *Skewed) waitLocked(base, due time.Duration) time.Duration {
 	return low
 }
 
-// window bounds the rounding error of the quotient for typical durations.
+// window bounds the rounding error of the estimate in waitLocked for typical durations.
 const window = 8 * time.Nanosecond
 
 // rearmLocked fires the timers that a clock change made due, and reschedules the others.
 func (s *Skewed) rearmLocked(base time.Duration) {
 	for e := s.pending.Front(); e != nil; {
 		t := e.Value.(*skewedTimer)
-		e = e.Next() // before dueLocked removes t from the list
+		e = e.Next() // advance first, because dueLocked may remove t from the list
 		if t.dueLocked(base) {
 			go t.f()
 		}

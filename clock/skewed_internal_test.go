@@ -10,7 +10,7 @@ import (
 
 func TestSkewedForgetsTimersThatRanOrWereStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		base := NewSkewed(nil) // to see that nothing is left there either
+		base := NewSkewed(nil) // a Skewed base lets the test count the base's timers too
 		s := NewSkewed(base)
 		pending := func() int {
 			synctest.Wait()
@@ -23,7 +23,7 @@ func TestSkewedForgetsTimersThatRanOrWereStopped(t *testing.T) {
 		}
 		for i := range 100 {
 			timer := s.AfterFunc(time.Minute, func() {})
-			timer.Reset(time.Duration(i%3) * time.Hour) // a third runs at once
+			timer.Reset(time.Duration(i%3) * time.Hour) // every third timer fires immediately
 			if i%3 == 1 {
 				timer.Stop()
 				timer.Stop()

@@ -28,7 +28,7 @@ func TestSkewedInitiallyAgreesWithItsBase(t *testing.T) {
 		time.Sleep(time.Hour)
 		s := clock.NewSkewed(base)
 		require.Equal(t, time.Hour, s.Now())
-		time.Sleep(2_000_000*time.Hour + 1) // beyond the whole numbers of a float64
+		time.Sleep(2_000_000*time.Hour + 1) // too many nanoseconds for a float64 to represent exactly
 		require.Equal(t, base.Now(), s.Now())
 		require.Zero(t, s.Offset())
 	})
@@ -87,7 +87,7 @@ func TestSetRateChangesTheSpeedWithoutAJump(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Equal(t, 165*time.Second, s.Now())
 		require.Equal(t, -15*time.Second, s.Offset())
-		s.Step(time.Second) // is not scaled
+		s.Step(time.Second) // the rate does not apply to a step
 		require.Equal(t, 166*time.Second, s.Now())
 		time.Sleep(time.Minute)
 		require.Equal(t, 196*time.Second, s.Now())

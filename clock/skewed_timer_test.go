@@ -16,8 +16,8 @@ import (
 // A firing is when a timer's function ran, on both clocks.
 type firing struct{ base, skewed time.Duration }
 
-// arm sets a timer whose firings come from the channel; base time counts from
-// now.
+// arm sets a timer, and returns a channel that receives its firings. Their base time is measured
+// from this call.
 func arm(s *clock.Skewed, d time.Duration) (clock.Timer, chan firing) {
 	ran, start := make(chan firing, 10), time.Now()
 	return s.AfterFunc(d, func() { ran <- firing{time.Since(start), s.Now()} }), ran
@@ -52,7 +52,7 @@ func TestATimerIsNeverEarlyNorLateByMoreThanItsClocksResolution(t *testing.T) {
 	skewed(t, func(t *testing.T, s *clock.Skewed) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for range 2000 {
-			rate := math.Exp(20 * (random.Float64() - 0.5)) // 1/22,000 to 22,000
+			rate := math.Exp(20 * (random.Float64() - 0.5)) // between 1/22,000 and 22,000
 			d := time.Duration(math.Exp(30 * random.Float64()))
 			s.Step(time.Duration(random.Int64N(1000)))
 			s.SetRate(rate)
@@ -194,7 +194,7 @@ func TestATimersFunctionMayUseItsClockAndItself(t *testing.T) {
 				timer.Reset(time.Hour)
 			}
 		})
-		s.Step(time.Hour) // runs it from within Step
+		s.Step(time.Hour) // Step fires the timer
 		require.Equal(t, 61*time.Minute, <-ran)
 		require.Equal(t, 122*time.Minute, <-ran)
 		require.Equal(t, 183*time.Minute, <-ran)
@@ -202,8 +202,8 @@ func TestATimersFunctionMayUseItsClockAndItself(t *testing.T) {
 	})
 }
 
-// unstoppableClock is a clock whose timers are always about to run when somebody stops
-// them, too late to be prevented.
+// An unstoppableClock has timers that fire even after Stop, like a timer whose function is about to
+// start when Stop is called.
 type unstoppableClock struct{ clock.Clock }
 
 func (s unstoppableClock) AfterFunc(d time.Duration, f func()) clock.Timer {
@@ -224,10 +224,10 @@ func TestABaseTimerThatRunsAfterItsStopDoesNothing(t *testing.T) {
 	})
 }
 
-// earlyClock is a clock whose timers run a nanosecond before their time.
+// An earlyClock has timers that fire a nanosecond early.
 type earlyClock struct {
 	clock.Clock
-	wakes int // read after the timers are done
+	wakes int // number of firings; read it only after the timers are done
 }
 
 func (h *earlyClock) AfterFunc(d time.Duration, f func()) clock.Timer {

@@ -19,7 +19,7 @@ type sleepMeter struct {
 
 	mu    sync.Mutex
 	known bool          // lead is set; guarded by mu
-	lead  time.Duration // of the uptime over the monotonic clock; guarded by mu
+	lead  time.Duration // the uptime minus the monotonic clock; guarded by mu
 	slept time.Duration // guarded by mu
 }
 
@@ -54,7 +54,7 @@ func (m *sleepMeter) readLead() (least, most time.Duration, ok bool) {
 		after := m.monotonic()
 		// A different boot time means that the wall clock was set during the reading.
 		if again, ok := m.bootTime(); ok && again.Equal(boot) {
-			const resolution = time.Microsecond // of the wall clock and the boot time
+			const resolution = time.Microsecond // precision of the wall clock and the boot time
 			return uptime - after - resolution, uptime - before + resolution, true
 		}
 	}

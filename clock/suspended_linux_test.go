@@ -35,7 +35,8 @@ func TestAnUnknownClockReadsZero(t *testing.T) {
 	equal(t, 0, gettime(1<<20))
 }
 
-// Both ways of asking must tell the same suspend: they differ by a constant.
+// suspendedSince makes one system call. Its result must equal CLOCK_BOOTTIME minus CLOCK_MONOTONIC,
+// which takes two calls, plus a constant.
 func TestSuspendedSinceAgreesWithTheKernelClocks(t *testing.T) {
 	const clockMonotonic = 1
 	start := time.Now()
@@ -46,7 +47,7 @@ func TestSuspendedSinceAgreesWithTheKernelClocks(t *testing.T) {
 		constant = max(constant, gettime(clockMonotonic)-time.Since(start))
 		least, most = min(least, off), max(most, off)
 	}
-	// Each reading is too small by the pause in its middle, by chance.
+	// A pause between two clock reads skews a single sample, so compare the range of all samples.
 	if least > constant+time.Millisecond || most < constant-time.Millisecond {
 		t.Errorf("they differ by %v to %v, want about %v", least, most, constant)
 	}

@@ -19,19 +19,17 @@ func equal[T comparable](t *testing.T, want, got T) {
 	}
 }
 
-// moveWall returns t as a machine would have read it whose wall clock had been
-// set d ahead, and whose monotonic clock ran on. No function of package time
-// makes one (they move both or drop the second), so it reaches into Time: the
-// first word holds nanoseconds in bits 0 to 29 and seconds in bits 30 to 62.
+// moveWall returns t with its wall time moved by d and its monotonic reading unchanged. Package
+// time has no such function, so moveWall modifies the first word of the Time, which holds
+// nanoseconds in bits 0 to 29 and seconds in bits 30 to 62.
 func moveWall(t time.Time, d time.Duration) time.Time {
 	word := (*uint64)(unsafe.Pointer(&t))
 	*word += uint64(d/time.Second) << 30
 	return t
 }
 
-// Setting the machine's clock for a test is out of the question; that a start
-// and the present disagree about the wall clock is what a setting looks like.
-// (No bubble here: its times have no monotonic reading.)
+// A test cannot set the machine's clock, so this test moves the wall time of the clock's start
+// instead. It cannot use synctest, whose times have no monotonic reading.
 func TestSettingTheWallClockChangesNothing(t *testing.T) {
 	for _, moved := range []time.Duration{5 * time.Hour, -5 * time.Hour} {
 		s := System().(*system)
@@ -48,14 +46,14 @@ func TestSettingTheWallClockChangesNothing(t *testing.T) {
 
 func TestASuspendMovesSystemByItsLength(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slept := time.Minute // before System was made: not its business
+		slept := time.Minute // a suspend before the clock was created must not count
 		s := newSystem(func(time.Time) time.Duration { return slept })
 		time.Sleep(time.Second)
 		equal(t, time.Second, s.Now())
 
 		slept += 3 * time.Second
-		equal(t, 4*time.Second, s.Now()) // Go's clock stood still for three of them
-		equal(t, 4*time.Second, s.Now()) // counted once
+		equal(t, 4*time.Second, s.Now()) // 1 s of running time plus 3 s of suspend
+		equal(t, 4*time.Second, s.Now()) // the suspend is counted only once
 
 		time.Sleep(time.Second)
 		slept += time.Hour
@@ -73,7 +71,7 @@ func TestSystemDoesNotSeeJitterBelowAMillisecond(t *testing.T) {
 		slept = time.Millisecond + 1
 		equal(t, slept, s.Now())
 		slept += time.Millisecond
-		equal(t, time.Millisecond+1, s.Now()) // nor after a suspend
+		equal(t, time.Millisecond+1, s.Now()) // the threshold also applies after a suspend
 	})
 }
 
@@ -102,8 +100,8 @@ func TestASmallerSuspendReadingDoesNotTakeSystemBack(t *testing.T) {
 	})
 }
 
-// The process may lose its core between the two readings of the first
-// measurement, which makes that one too small by as much.
+// If the process is descheduled during the first measurement, that measurement is too small by the
+// length of the pause.
 func TestAPoorFirstReadingDoesNotLookLikeASuspendLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		readings := 0
@@ -121,7 +119,8 @@ func TestAPoorFirstReadingDoesNotLookLikeASuspendLater(t *testing.T) {
 func TestConcurrentReadersNeverSeeSystemGoBackOverSuspends(t *testing.T) {
 	var slept atomic.Int64
 	s := newSystem(func(time.Time) time.Duration {
-		// The machine is suspended all the time, each reading is too small.
+		// Simulate a suspend before every reading, and readings that are too small by varying
+		// amounts.
 		now := time.Duration(slept.Add(int64(300 * time.Microsecond)))
 		return now - now%7*time.Millisecond
 	})
@@ -135,8 +134,8 @@ func TestConcurrentReadersNeverSeeSystemGoBack(t *testing.T) {
 	neverGoesBack(t, System())
 }
 
-// neverGoesBack reads c from several goroutines, also across them: what one
-// has read before another begins to read is a lower limit for the other.
+// neverGoesBack reads c from several goroutines. It checks that no reading is less than a reading
+// that any goroutine completed earlier.
 func neverGoesBack(t *testing.T, c Clock) {
 	var latest atomic.Int64
 	var readers sync.WaitGroup

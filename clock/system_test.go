@@ -36,7 +36,8 @@ func TestSystemFollowsTheTimeOfItsBubbleExactly(t *testing.T) {
 	})
 }
 
-// The kernel's clocks go on outside while the time of a bubble stands still.
+// The kernel's clocks keep running while fake time stands still, which must not look like a
+// suspend.
 func TestSystemStandsStillWithItsBubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		system := clock.System()
@@ -73,7 +74,7 @@ func BenchmarkSystemNow(b *testing.B) {
 	}
 }
 
-// BenchmarkTimeSince is what System costs more than.
+// BenchmarkTimeSince is the baseline for the cost of reading a System clock.
 func BenchmarkTimeSince(b *testing.B) {
 	start := time.Now()
 	for b.Loop() {
@@ -81,7 +82,7 @@ func BenchmarkTimeSince(b *testing.B) {
 	}
 }
 
-// A timer of zero would run on the goroutine that sets it, in the one race context of the bubble.
+// In a synctest bubble, concurrent timers with a zero duration crash the race detector; see atOnce.
 func TestZeroTimersCanBeSetConcurrentlyInABubble(t *testing.T) {
 	for range 1000 {
 		synctest.Test(t, func(*testing.T) {

@@ -18,7 +18,7 @@ type watch struct {
 // A look is a cached kernel reading.
 type look struct {
 	slept time.Duration
-	at    time.Duration // on the monotonic clock, since the start
+	at    time.Duration // when the reading was taken, in monotonic time since the start
 	ahead time.Duration // shift of the wall clock against the monotonic clock since the start
 }
 

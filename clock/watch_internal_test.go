@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// countingWatch returns a watch, what the kernel says to it, and how often it was asked.
+// countingWatch returns a watch with a fake kernel, the suspended time that the kernel reports, and
+// the number of kernel reads.
 func countingWatch() (w *watch, slept *time.Duration, times *int) {
 	slept, times = new(time.Duration), new(int)
 	w = &watch{start: time.Now(), ask: func() time.Duration { *times++; return *slept }}
@@ -16,7 +17,7 @@ func countingWatch() (w *watch, slept *time.Duration, times *int) {
 
 func TestKernelReadingIsCachedForAnInterval(t *testing.T) {
 	w, slept, times := countingWatch()
-	now := w.start.Add(time.Minute) // so that no look takes long, whatever this machine does
+	now := w.start.Add(time.Minute) // in the future, so that no reading counts as slow
 	for range 1000 {
 		now = now.Add(askEvery/100 + 1)
 		w.suspended(now)
@@ -28,7 +29,7 @@ func TestKernelReadingIsCachedForAnInterval(t *testing.T) {
 	equal(t, time.Hour, w.suspended(now.Add(askEvery)))
 }
 
-// A suspend moves the wall clock alone, by its length.
+// A suspend advances the wall clock, but not the monotonic clock.
 func TestTheKernelIsAskedAtOnceWhenTheWallClockMoves(t *testing.T) {
 	for _, d := range []time.Duration{time.Second, time.Hour, -time.Second} {
 		w, slept, times := countingWatch()
@@ -37,7 +38,7 @@ func TestTheKernelIsAskedAtOnceWhenTheWallClockMoves(t *testing.T) {
 		equal(t, 1, *times)
 		*slept = 3 * time.Second
 		now = now.Add(time.Microsecond)
-		equal(t, 0, w.suspended(now)) // nothing has moved
+		equal(t, 0, w.suspended(now)) // the wall clock has not moved, so the cache is used
 		equal(t, 1, *times)
 
 		now = moveWall(now.Add(time.Microsecond), d)
@@ -48,11 +49,11 @@ func TestTheKernelIsAskedAtOnceWhenTheWallClockMoves(t *testing.T) {
 	}
 }
 
-// Between the kernel's two clocks the process may lose its core: what it hears
-// then is too little, and must not hide a suspend from the readings that follow.
+// If the process is descheduled between two clock reads, the result is too small. Caching that
+// result would hide a suspend from later readings.
 func TestSlowKernelReadingIsNotCached(t *testing.T) {
 	w, slept, _ := countingWatch()
-	now := w.start.Add(-time.Second) // the look ends a second after it began
+	now := w.start.Add(-time.Second) // makes the reading appear to take a second
 	equal(t, 0, w.suspended(now))
 	*slept = time.Hour
 	equal(t, time.Hour, w.suspended(now))

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	timeout = 50 * time.Millisecond // of every request here
+	timeout = 50 * time.Millisecond // timeout of every request in these tests
 	ttl     = 10 * time.Second
 )
 
-// A sentRequest is a request sent to a node, and when it was.
+// A sentRequest is a request, the time at which it was sent, and a channel for its answers.
 type sentRequest struct {
 	*node.Request
 	start   time.Time

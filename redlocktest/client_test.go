@@ -84,7 +84,7 @@ func TestAHeldNodeAnswersForeignToEverything(t *testing.T) {
 	})
 }
 
-// An outage of an hour, in no time.
+// In fake time, an hour-long outage takes no real time.
 func TestAClientInABubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := redlocktest.Nodes(3)

@@ -12,8 +12,8 @@ import (
 // conformFences is the only counter name that Conform uses, because counters never expire.
 const conformFences = "redlocktest:fences"
 
-// A counted is a subject with one of the node's fencing counters. A node may select that counter by
-// the key or by the stripe, so the rules vary neither.
+// A counted is a subject that tests one fencing counter. A node may select the counter by key or by
+// stripe, so a counted keeps both fixed.
 type counted struct {
 	*subject
 	key    string

@@ -180,7 +180,7 @@ func keyIsAnyBytes(s *subject) {
 		keys[i], values[i] = base+ending, newValue()
 		s.expect("acquire of "+quote(ending), s.acquire(keys[i], values[i], long), node.VoteYes)
 	}
-	for i := range keys { // none has overwritten another
+	for i := range keys { // check that no key has overwritten another
 		s.expectHolder(keys[i], values[i])
 		s.expect("extend of "+quote(endings[i]), s.extend(keys[i], values[i], long), node.VoteYes)
 	}
@@ -195,7 +195,7 @@ func valueKeptWhole(s *subject) {
 	for _, mine := range []string{
 		token,
 		token + `o'brien "ops" \ $1 {x} %d 世界`,
-		token + strings.Repeat("o", 200), // the longest that clients use
+		token + strings.Repeat("o", 200), // the longest value that a client uses
 	} {
 		key := s.key()
 		s.expect("acquire of a free key", s.acquire(key, mine, long), node.VoteYes)

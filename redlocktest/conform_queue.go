@@ -187,7 +187,7 @@ func queueRepairs(s *subject) {
 func queueCloses(s *subject) {
 	key, holder := s.queued()
 	waits := s.queue(key, newValue(), long)
-	s.expectHolder(key, holder) // once this is answered, waits has begun
+	s.expectHolder(key, holder) // once this is answered, the queued request has begun
 	s.returns("Close", func() { s.node.Close() })
 	if a := waits.wait(); a.Vote != node.VoteQueued && a.Vote != node.VoteUnknown || !errors.Is(a.Err, node.ErrClosed) {
 		s.Fatalf("queue, when the node is closed: %s, want queued or unknown, and ErrClosed", show(a))

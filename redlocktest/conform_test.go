@@ -36,7 +36,7 @@ func TestConnectionsToASlowNodeConform(t *testing.T) {
 	}
 }
 
-// A connection can make its server silent.
+// A connection lets Conform hang and resume its server.
 type connection struct {
 	node.Node
 	server *redlocktest.Node
@@ -54,12 +54,12 @@ func TestNodeFuncConforms(t *testing.T) {
 	})
 }
 
-// A storeNode can be made silent, so that Conform tests that too.
+// A storeNode has Hang and Resume methods, so that Conform also runs its rules for a hung node.
 type storeNode struct {
 	node.Node
 
 	mu     sync.Mutex
-	silent chan struct{} // closed when the silence ends; guarded by mu
+	silent chan struct{} // closed when the hang ends; guarded by mu
 }
 
 func newStoreNode(s *store) *storeNode {

@@ -2,7 +2,7 @@
 
 package redlocktest
 
-// Keys returns how many keys are in memory, those that have expired included.
+// Keys returns the number of keys in memory, including expired keys.
 func Keys(n *Node) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()

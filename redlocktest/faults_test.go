@@ -24,7 +24,7 @@ func TestDownRefusesAtOnceAndKeepsTheKeys(t *testing.T) {
 		refused := ask(n, node.OpRelease, "k", "a").vote(t, node.VoteNotSent, 0)
 		assert.EqualError(t, refused.Err, "connection refused")
 		assert.Error(t, n.Connect(t.Context()))
-		n.Resume() // is not Up
+		n.Resume() // Resume does not end Down
 		ask(n, node.OpRelease, "k", "a").vote(t, node.VoteNotSent, 0)
 
 		n.Up()
@@ -96,7 +96,7 @@ func TestBrokenConnectionFailsItsRequestsInOrder(t *testing.T) {
 func TestAShortHangIsASlowAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Hang()
-		n.Hang() // changes nothing
+		n.Hang() // a second Hang changes nothing
 		first := ask(n, node.OpAcquire, "k", "a")
 		second := ask(n, node.OpAcquire, "k", "b")
 		time.Sleep(30 * time.Millisecond)
@@ -134,7 +134,8 @@ func TestSlowDelaysTheAnswerAndNotTheCommand(t *testing.T) {
 		tooLate := ask(n, node.OpRelease, "k", "a")
 		assert.Equal(t, 0, n.Len(), "carried out on arrival")
 		n.Slow(0)
-		ask(n, node.OpAcquire, "k", "b").vote(t, node.VoteYes, 0) // overtakes the answer
+		// This request is answered before the earlier, delayed request.
+		ask(n, node.OpAcquire, "k", "b").vote(t, node.VoteYes, 0)
 		tooLate.timesOut(t)
 	})
 }
@@ -189,7 +190,7 @@ func TestALateRequestTimesOutAlthoughItArrivesBefore(t *testing.T) {
 func TestLateRequestDependsOnTheNodeStateAtArrival(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(n *redlocktest.Node)
-		afterUp   int // keys
+		afterUp   int // number of keys after Up
 	}{
 		"a hung node keeps it":          {(*redlocktest.Node).Hang, 1},
 		"a node that is down loses it":  {(*redlocktest.Node).Down, 0},

@@ -13,8 +13,8 @@ import (
 type message struct {
 	conn     *conn
 	request  *node.Request // nil once it is answered or about to be
-	deadline time.Time     // for its answer
-	command  Record        // without the result
+	deadline time.Time     // when the request times out, or its wait ends if it is parked
+	command  Record        // the command, without its result
 	number   int           // index in the journal
 
 	reply    node.Answer // the answer to deliver when timer fires
@@ -174,7 +174,7 @@ func (n *Node) deliverLocked(m *message) []reply {
 		return n.carryOutLocked(m, time.Now())
 	case hung:
 		n.held = append(n.held, m)
-	case down: // lost
+	case down: // a node that is down loses the message
 	}
 	return nil
 }

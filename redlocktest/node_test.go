@@ -41,7 +41,7 @@ func TestExtendNeverShortens(t *testing.T) {
 			{ttl - 1, ttl},
 			{ttl, ttl},
 			{ttl + 1, ttl + 1},
-			{0, ttl}, // it had lost its expiry: nobody would ever delete it
+			{0, ttl}, // a key without an expiry gets one again
 		} {
 			n.Set("k", "a", c.before)
 			ask(n, node.OpExtend, "k", "a").vote(t, node.VoteYes, 0)
@@ -63,7 +63,7 @@ func TestACommandWithoutTTLCreatesNoKey(t *testing.T) {
 	})
 }
 
-// skewed makes a node whose clock the test can set.
+// skewed runs test in fake time, with a node whose clock the test controls.
 func skewed(t *testing.T, test func(t *testing.T, n *redlocktest.Node, c *clock.Skewed)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clock.NewSkewed(nil)
@@ -119,7 +119,7 @@ func TestAFastClockExpiresKeysEarlyAndASlowOneLate(t *testing.T) {
 	}
 }
 
-// Delays and timeouts are the network's.
+// Delays and timeouts simulate the network, so they do not use the node's clock.
 func TestASkewedClockMovesNoTimeouts(t *testing.T) {
 	skewed(t, func(t *testing.T, n *redlocktest.Node, c *clock.Skewed) {
 		c.SetRate(100)
@@ -137,7 +137,7 @@ func TestSetAndDeleteIgnoreTheOwner(t *testing.T) {
 		assert.Equal(t, "b", ask(n, node.OpRelease, "k", "a").vote(t, node.VoteForeign, 0).Value)
 		assert.True(t, n.Delete("k"))
 		ask(n, node.OpRelease, "k", "a").vote(t, node.VoteAbsent, 0)
-		n.Set("k", "a", 1<<63-1) // as good as never
+		n.Set("k", "a", 1<<63-1) // the expiry overflows, and is treated as no expiry
 		_, left, _ := n.Get("k")
 		assert.Equal(t, time.Duration(-1), left)
 	})
@@ -172,7 +172,7 @@ func TestCommandsAreTheLastHundredThousand(t *testing.T) {
 			n.Send(node.NewRequest(c, timeout, func(node.Answer) {}))
 		}
 		time.Sleep(time.Second)
-		synctest.Wait() // the late ones find their records gone
+		synctest.Wait() // the delayed commands arrive after their records were overwritten
 
 		commands := n.Commands()
 		require.Len(t, commands, kept)

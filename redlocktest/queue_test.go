@@ -13,19 +13,18 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// wait is for how long one request may wait in a queue here, and for each ahead of it.
+// wait is the Command.Wait of the OpQueue requests in these tests.
 const wait = time.Second
 
 func queue(n node.Node, value string) *sentRequest {
 	return askFor(n, &node.Command{Op: node.OpQueue, Key: "k", Value: value, TTL: ttl, Wait: wait})
 }
 
-// pass releases a value and hands the key on.
+// pass releases a value and passes the key to the next waiter.
 func pass(n node.Node, value string) *sentRequest {
 	return askFor(n, &node.Command{Op: node.OpRelease, Key: "k", Value: value, TTL: ttl, Pass: true})
 }
 
-// With no fault all is decided before Send returns.
 func TestReleaseAnswersTheNextWaiterBeforeSendReturns(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		queue(n, "a").vote(t, node.VoteYes, 0)
@@ -53,14 +52,14 @@ func TestReleaseAnswersTheNextWaiterBeforeSendReturns(t *testing.T) {
 func TestHowLongARequestWaits(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		for _, c := range []struct {
-			lives       time.Duration // the key
+			lives       time.Duration // the key's TTL; 0 means no expiry
 			wait        time.Duration
 			first, next time.Duration
 		}{
 			{0, wait, wait, wait + wait/8},
 			{time.Minute, 9 * time.Second, 9 * time.Second, node.MaxWait},
 			{wait, 2 * wait, wait + 5*time.Millisecond, wait + 42*time.Millisecond}, // the stagger of "d" is 37 ms
-			{0, 0, 1, 1}, // at once
+			{0, 0, 1, 1}, // a Wait of zero ends after the minimum timer duration
 		} {
 			n.Forget()
 			n.Set("k", "a", c.lives)
@@ -106,7 +105,7 @@ func TestOnlyDisconnectedWaitersAreSkipped(t *testing.T) {
 	}
 }
 
-// As on Redis: no command, no change.
+// As on Redis, an expiry alone grants nothing. The key is passed on only when a command arrives.
 func TestNextRequestPassesAnExpiredKeyToTheFirstWaiter(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		n.Set("k", "a", 10*time.Millisecond)
@@ -147,7 +146,7 @@ func TestFaultsAffectTheGrantToTheNextWaiter(t *testing.T) {
 	}
 	next(func(t *testing.T, n *redlocktest.Node, b *sentRequest) {
 		n.Slow(late)
-		time.Sleep(2 * timeout) // which does not count for a request that is parked
+		time.Sleep(2 * timeout) // the timeout does not apply to a parked request
 		pass(n, "a")
 		assert.Equal(t, "b", get(t, n, "k"))
 		b.vote(t, node.VoteYes, 2*timeout+late)
@@ -198,7 +197,7 @@ func TestAFreeKeyIsGivenThoughTheConnectionIsClosed(t *testing.T) {
 	})
 }
 
-// A request is parked when the client hears that its value waits.
+// A request is parked only when its VoteQueued reply reaches the client.
 func TestASlowNodeParksARequestLate(t *testing.T) {
 	bubble(t, func(t *testing.T, n *redlocktest.Node) {
 		const late = 20 * time.Millisecond

@@ -24,7 +24,7 @@ const long = time.Minute
 type subject struct {
 	*testing.T
 	node   node.Node
-	prefix string // of the subtest's keys
+	prefix string // prefix of all keys in the subtest
 	keys   int    // number of keys generated
 }
 

@@ -19,8 +19,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A wrong node is a Node that does send instead of what it should where send
-// returns true.
+// A wrongNode is a Node with a deliberate bug. If its send function returns true, that function has
+// handled the request in place of the Node.
 type wrongNode struct {
 	*redlocktest.Node
 	send  func(n *redlocktest.Node, r *node.Request) bool
@@ -44,7 +44,7 @@ func (n *wrongNode) Close() error {
 	return n.Node.Close()
 }
 
-// sendInstead gives the node another request, whose answer is passed on.
+// sendInstead sends a different command to the node, and answers r with the result.
 func sendInstead(n *redlocktest.Node, r *node.Request, c node.Op, value string, ttl time.Duration) bool {
 	if r.Begin() {
 		n.Send(node.NewRequest(&node.Command{Op: c, Key: r.Key, Value: value, TTL: ttl}, r.Timeout, func(a node.Answer) {
@@ -54,7 +54,7 @@ func sendInstead(n *redlocktest.Node, r *node.Request, c node.Op, value string, 
 	return true
 }
 
-// sendChanged carries out a changed command, and changes the answer.
+// sendChanged executes a modified copy of r's command, and answers r with a modified answer.
 func sendChanged(n *redlocktest.Node, r *node.Request, command func(*node.Command), answer func(*node.Answer)) bool {
 	c := *r.Command
 	command(&c)
@@ -69,14 +69,14 @@ func sendChanged(n *redlocktest.Node, r *node.Request, command func(*node.Comman
 	return true
 }
 
-// raise raises the counter of a request.
+// raise raises the request's fencing counter to r.Fence.
 func raise(n *redlocktest.Node, r *node.Request) {
 	c := *r.Command
 	c.Op = node.OpRaise
 	n.Send(node.NewRequest(&c, r.Timeout, func(node.Answer) {}))
 }
 
-// set does what was asked for without looking.
+// set stores the request's value without checking whether the key exists.
 func set(n *redlocktest.Node, r *node.Request) bool {
 	if r.Begin() {
 		n.Set(r.Key, r.Value, r.TTL)
@@ -85,7 +85,7 @@ func set(n *redlocktest.Node, r *node.Request) bool {
 	return true
 }
 
-// wrongNodes are nodes with one mistake each, and the rule that finds it.
+// wrongNodes lists nodes with one bug each, and the Conform rule that must detect the bug.
 var wrongNodes = []struct {
 	mistake string
 	node    wrongNode
@@ -167,7 +167,7 @@ var wrongNodes = []struct {
 			return false
 		}
 		raise(n, r)
-		number := n.Fence(r.Fences, r.Stripe) // which another may have
+		number := n.Fence(r.Fences, r.Stripe) // not incremented, so the token may be a duplicate
 		return sendChanged(n, r, func(c *node.Command) { c.Fences = "" }, func(a *node.Answer) { a.Fence = number })
 	}}, "acquire and heal give the next number, or more if asked to"},
 
@@ -391,13 +391,13 @@ var wrongNodes = []struct {
 	}}, "close does not wait for a silent node"},
 }
 
-// sendUnbegun carries out a request that was never begun.
+// sendUnbegun executes a request without calling Begin.
 func sendUnbegun(n *redlocktest.Node, r *node.Request) bool {
 	n.Send(node.NewRequest(r.Command, r.Timeout, func(a node.Answer) { r.Answer(a) }))
 	return true
 }
 
-// oneAtATime answers under the lock that Send takes.
+// oneAtATime returns a send function that answers requests while it holds the lock that Send needs.
 func oneAtATime() func(n *redlocktest.Node, r *node.Request) bool {
 	// Fake time does not advance while a goroutine waits for a mutex, so the lock is a
 	// channel created inside the bubble.
@@ -410,7 +410,8 @@ func oneAtATime() func(n *redlocktest.Node, r *node.Request) bool {
 	}
 }
 
-// oneAfterTheOther sends a request once the one before is answered.
+// oneAfterTheOther returns a send function that delays each request until the previous request has
+// been answered.
 func oneAfterTheOther() func(n *redlocktest.Node, r *node.Request) bool {
 	last := make(chan struct{})
 	close(last)
@@ -433,7 +434,7 @@ func oneAfterTheOther() func(n *redlocktest.Node, r *node.Request) bool {
 
 const wrongNodeEnv = "REDLOCKTEST_WRONG_NODE"
 
-// TestWrongNode is the child of TestConformFindsMistakes.
+// TestWrongNode runs in the subprocesses of TestConformFindsMistakes.
 func TestWrongNode(t *testing.T) {
 	mistake := os.Getenv(wrongNodeEnv)
 	if mistake == "" {
@@ -453,8 +454,7 @@ func TestWrongNode(t *testing.T) {
 	t.Skip("no such mistake")
 }
 
-// Each wrong node is tested in a process of its own, because a test cannot
-// survive that a subtest fails.
+// Each wrong node is tested in a subprocess, because a failed subtest would also fail this test.
 func TestConformFindsMistakes(t *testing.T) {
 	t.Parallel()
 	slots := make(chan struct{}, 6)
@@ -482,7 +482,7 @@ func TestAnsweringTwiceIsHarmless(t *testing.T) {
 		n := redlocktest.NewNode("node-1", nil)
 		t.Cleanup(func() { n.Close() })
 		return &wrongNode{Node: n, send: func(n *redlocktest.Node, r *node.Request) bool {
-			if r.Op == node.OpQueue { // could not be parked
+			if r.Op == node.OpQueue { // this wrapper cannot park a request
 				return false
 			}
 			if r.Begin() {
