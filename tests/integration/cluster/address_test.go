@@ -69,7 +69,8 @@ func TestClusterNodeIsNamedAfterItsSmallestSeedAndReservesItsKeys(t *testing.T) 
 	assert.ErrorIs(t, client.try("redlock:fences:000001"), redlock.ErrInvalid)
 }
 
-// Before cluster=true, a hash tag in the prefix made a plain address of one master work.
+// With a hash tag in the key prefix, a plain address of one master also works. Such a client must
+// share its counters and queues with a client that uses cluster=true.
 func TestATaggedPrefixKeepsItsCountersAndQueues(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterConfig{masters: 1})

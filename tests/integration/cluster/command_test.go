@@ -68,7 +68,7 @@ func (c *testCluster) lockIn(shard int) string {
 	return strings.TrimPrefix(c.nameIn(shard, "app:job"), "app:")
 }
 
-// jobIn returns a job whose hash tag puts its records in the shard too.
+// jobIn returns a job name whose hash tag puts both its lock and its records in the given shard.
 func (c *testCluster) jobIn(shard int) string { return "{" + c.nameIn(shard, "job") + "}" }
 
 func (c *testCluster) onAll(args ...any) {
@@ -204,7 +204,7 @@ func repairKeepsTokensOrdered(cli commandLine, a, b *testCluster) {
 	assert.Empty(cli, found["note fences"]+found["unknown unread"])
 
 	ahead += 24 * time.Hour.Microseconds()
-	plain.Do("HSET", "app:redlock:fences", 7, ahead, 60_000, 1) // the second field is neither a stripe nor a slot
+	plain.Do("HSET", "app:redlock:fences", 7, ahead, 60_000, 1) // field 60000 is not a valid stripe or slot
 	cli.on(b.url(), plain.String()).exits(0, "repair")
 	assert.NotRegexp(cli, "raised: [1-9]", cli.on(b.url(), plain.String()).exits(0, "repair"))
 	assertAhead(b.url())
@@ -239,7 +239,7 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 	assert.Contains(cli, found["fail mode"], "?cluster=true")
 	assert.Contains(cli, cli.on(clusterURL(a.masters[0], b.masters[0])).doctor()["fail membership"], "seeds of another Cluster")
 
-	// The master that a failover has replaced must not fail every later scan.
+	// After a failover, the dead former master must not make scans fail.
 	a.masters[0].Down()
 	a.replicas[0].Do("CLUSTER", "FAILOVER", "TAKEOVER")
 	for _, s := range []*server{a.masters[1], a.replicas[0]} {
@@ -247,7 +247,8 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 		waitUntil(cli.T, "the failover is known", func() bool { return !strings.Contains(s.text("CLUSTER", "NODES"), "slave") })
 		s.Do("CONFIG", "SET", "cluster-node-timeout", 1000)
 		waitUntil(cli.T, "the old master is flagged", func() bool { return replaced.MatchString(s.text("CLUSTER", "NODES")) })
-		s.Do("CONFIG", "SET", "cluster-node-timeout", 600_000) // so that a stall does not flag a live master
+		// Restore the long timeout, so that a stall does not mark a live master as failed.
+		s.Do("CONFIG", "SET", "cluster-node-timeout", 600_000)
 	}
 	for _, s := range []*server{a.masters[1], a.replicas[0]} {
 		waitUntil(cli.T, "the Cluster is up", func() bool { return strings.Contains(s.text("CLUSTER", "INFO"), "cluster_state:ok") })

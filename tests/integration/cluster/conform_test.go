@@ -27,7 +27,7 @@ func checkConformance(t *testing.T, c *testCluster) {
 	redlocktest.Conform(t, func(t *testing.T) node.Node { return openNode(t, c) })
 }
 
-// The rules for a hung server have time limits.
+// This is a soak test because the conformance rules for a hung server have time limits.
 func TestSoakClusterNodeConformsIncludingHangs(t *testing.T) {
 	soak.Only(t)
 	c := startCluster(t, clusterConfig{})
@@ -85,7 +85,7 @@ func checkKeySlots(t *testing.T, c *testCluster) {
 	}
 }
 
-// .ci/servers prints a list for REDLOCK_SERVERS.
+// REDLOCK_SERVERS lists the server binaries to test. .ci/servers prints such a list.
 func TestOtherVersionsPassTheCoreClusterChecks(t *testing.T) {
 	t.Parallel()
 	programs := os.Getenv("REDLOCK_SERVERS")

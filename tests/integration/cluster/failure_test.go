@@ -73,7 +73,7 @@ func TestFailedMasterAffectsOnlyItsShardUntilTheFailover(t *testing.T) {
 			client.cycle(c.nameIn(0, "next"))
 			assert.Equal(t, faultyThenUp, client.states())
 
-			c.masters[0].Down() // A stopped server would delay the cleanup.
+			c.masters[0].Down() // a hung server would delay the cleanup
 		})
 	}
 }
@@ -81,7 +81,8 @@ func TestFailedMasterAffectsOnlyItsShardUntilTheFailover(t *testing.T) {
 func TestFirstCallOfAnIdleClientSucceedsAfterAFailover(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterConfig{replicas: 1})
-	client := openClient(t, redlock.Options{}, clusterURL(c.masters[0])) // Its only seed dies.
+	// The client's only seed will be killed.
+	client := openClient(t, redlock.Options{}, clusterURL(c.masters[0]))
 	client.cycle(c.nameIn(0, "before"))
 	c.masters[0].Down()
 	c.takeOver()
@@ -122,7 +123,8 @@ func TestShardAtMaxmemoryMakesTheNodeFaultyWithoutFlapping(t *testing.T) {
 	c.masters[0].Do("CONFIG", "SET", "maxmemory", 1)
 	for range 3 {
 		require.ErrorContains(t, client.try(full), "OOM")
-		client.cycle(slices.Repeat([]string{other}, 10)...) // A standalone node would count as recovered.
+		// These successes would mark a standalone node as recovered.
+		client.cycle(slices.Repeat([]string{other}, 10)...)
 	}
 	assert.Equal(t, []redlock.NodeState{redlock.NodeFaulty}, client.states())
 	assert.ErrorContains(t, client.Health()[0].Err, "shard "+c.masters[0].String())
@@ -164,7 +166,8 @@ func TestNewClientSkipsAFailedFirstSeed(t *testing.T) {
 	c := startCluster(t, clusterConfig{})
 	for i, inject := range []func(){c.masters[0].Hang, c.masters[0].Down} {
 		inject()
-		// Connecting waits for a hung master for the client's node timeout, so only the call's is long.
+		// Connecting waits up to the client's NodeTimeout for a hung master, so keep that timeout
+		// short, and give only the acquisition a long timeout.
 		client := openClient(t, redlock.Options{NodeTimeout: time.Second, ConnectTimeout: fixture.Timeout}, c.url())
 		client.hold(c.nameIn(1, fmt.Sprint("job", i)), func(o *redlock.Options) { o.NodeTimeout = fixture.Timeout })
 	}

@@ -40,8 +40,8 @@ func addRunbookUser(t *testing.T, c *testCluster) {
 	}
 }
 
-// enqueue starts an acquisition, and returns once the waiter is queued on the key's owner.
-// The result waits for the lock.
+// enqueue starts an acquisition, and returns once the waiter is queued on the key's master. The
+// returned function waits for the lock.
 func enqueue(t *testing.T, client *redlock.Client, prefix, name string, owner *server) func() *redlock.Lock {
 	var lock *redlock.Lock
 	done := make(chan error, 1)

@@ -147,7 +147,8 @@ func clusterURL(seeds ...*server) string {
 // firstSlot returns the first slot that a shard was created with.
 func (c *testCluster) firstSlot(shard int) int { return shard * slotCount / c.config.masters }
 
-// slot asks the last of the original masters, so tests inject faults into the first.
+// slot returns the slot of key. It asks the last of the original masters, because tests inject
+// faults into the first.
 func (c *testCluster) slot(key string) int {
 	return int(c.masters[c.config.masters-1].Do("CLUSTER", "KEYSLOT", key).(int64))
 }
@@ -169,7 +170,7 @@ type migration struct {
 	from, to *server
 }
 
-// beginMigration opens the slot of key, and moves no key yet.
+// beginMigration marks the slot of key as migrating, without moving any key.
 func (c *testCluster) beginMigration(key string, from, to *server) *migration {
 	m := &migration{cluster: c, slot: c.slot(key), from: from, to: to}
 	to.Do("CLUSTER", "SETSLOT", m.slot, "IMPORTING", from.id)

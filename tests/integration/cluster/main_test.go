@@ -54,7 +54,8 @@ type testClient struct {
 	changes []redlock.NodeHealth // guarded by mu
 }
 
-// openClient returns a client whose default node timeout only a hang can exceed.
+// openClient returns a client. Its default node timeout is so long that only a hung server exceeds
+// it.
 func openClient(t *testing.T, opts redlock.Options, urls ...string) *testClient {
 	t.Helper()
 	c := &testClient{t: t}

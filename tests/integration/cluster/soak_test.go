@@ -165,7 +165,7 @@ func checkAutomaticFailover(t *testing.T, clusters int, inject func(*server)) {
 	w := startWorkload(t, opts, 2*time.Second, names, urls...)
 
 	inject(c.masters[0])
-	defer c.masters[0].Down() // A stopped server would delay the cleanup.
+	defer c.masters[0].Down() // a hung server would delay the cleanup
 	w.waitForGrants(unaffected, 10)
 	assert.Equal(timing, "slave", c.replicas[0].info("role"), "the other shards granted locks only after the failover")
 	c.waitForPromotion()
@@ -190,8 +190,9 @@ func checkAutomaticFailover(t *testing.T, clusters int, inject func(*server)) {
 	}
 }
 
-// hadBareQuorum reports whether an extension failed because a healthy node lacks the holder's key. A
-// contender can take one of three votes, and then the lock survives no fault, on any kind of node.
+// hadBareQuorum reports whether an extension failed because a healthy node lacks the holder's key.
+// If a contender has taken one of three nodes, the lock cannot survive the failure of another node,
+// whether or not that node is a Cluster.
 func hadBareQuorum(err error) bool {
 	failure, ok := errors.AsType[*redlock.QuorumError](err)
 	return ok && failure.Op == "extend" && slices.ContainsFunc(failure.Nodes, func(n redlock.NodeResult) bool {

@@ -45,8 +45,7 @@ func (r *run) tryAcquire() {
 	r.removeFault()
 }
 
-// acquireCancelled: the caller goes away while nodes are silent, which must leave
-// nothing behind.
+// acquireCancelled cancels an acquisition while the nodes are not replying. No key may remain.
 func (r *run) acquireCancelled() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -66,7 +65,7 @@ func (r *run) acquireCancelled() {
 	r.removeFault()
 }
 
-// acquireWaiting: the caller waits until the fault is gone.
+// acquireWaiting checks that Acquire keeps retrying until the fault is removed.
 func (r *run) acquireWaiting() {
 	hit := r.effectOn("SET")
 	var lock *redlock.Lock
@@ -80,7 +79,7 @@ func (r *run) acquireWaiting() {
 		r.awaitActed(maxBackoff)
 		r.removeFault()
 	})
-	// An attempt fails, the client connects anew, the next one succeeds.
+	// Without a quorum, the limit covers a failed attempt, a reconnection and a second attempt.
 	limit := r.fault.delay
 	if r.breaksQuorum(hit) {
 		limit = maxBackoff + 3*nodeTimeout + retryMax

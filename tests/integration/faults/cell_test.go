@@ -6,28 +6,28 @@ import (
 	"strings"
 )
 
-// A cell is one operation that meets one fault.
+// A cell is one test case: an operation that runs while a fault affects some of the nodes.
 type cell struct {
 	op      *operation
 	fault   *fault
 	targets targets
-	n       int // nodes
+	n       int // number of nodes
 	variant variant
 }
 
-// An operation is what a client does.
+// An operation is the client behavior that a cell tests, such as an acquisition.
 type operation struct {
 	name     string
-	variants []variant // the first is crossed with everything
+	variants []variant // the first variant runs by default with every fault; see usual
 	play     func(r *run)
 }
 
-// A variant says on which commands a fault acts, how often, and how long.
+// A variant selects which commands a fault affects, and for how long.
 type variant struct {
 	name     string
-	commands []string // none: all
-	first    bool     // on one command only
-	mid      bool     // it is removed as soon as it has acted, in the middle of the operation
+	commands []string // the affected commands; nil means all
+	first    bool     // the fault affects only the first matching command
+	mid      bool     // the fault is removed as soon as it has acted, during the operation
 }
 
 var (
@@ -35,10 +35,10 @@ var (
 	onScript = []string{"EVALSHA", "EVAL"}
 )
 
-// targets are the nodes that a fault acts on.
+// targets are the nodes that a fault affects.
 type targets struct {
 	name  string // one, minority, quorum, all
-	which string // first or last of the client's nodes
+	which string // "first" or "last": which end of the client's node list
 	nodes []int
 }
 
@@ -52,7 +52,7 @@ func targetsOf(n int) []targets {
 	var all []targets
 	for i, s := range sizes {
 		if i > 0 && s.size == sizes[i-1].size {
-			continue // a minority of three is one
+			continue // with three nodes, "minority" is the same as "one"
 		}
 		for _, which := range []string{"first", "last"} {
 			t := targets{name: s.name, which: which}
@@ -72,15 +72,14 @@ func targetsOf(n int) []targets {
 
 func (t *targets) has(node int) bool { return slices.Contains(t.nodes, node) }
 
-// String returns the cell's coordinates.
+// String returns the cell's name, whose parts are separated by slashes.
 func (c *cell) String() string {
 	return strings.Join([]string{
 		c.op.name, c.fault.name, c.targets.name, fmt.Sprint(c.n), c.targets.which, c.variant.name,
 	}, "/")
 }
 
-// matches reports whether the coordinates begin with those of the pattern, in
-// which "*" stands for any.
+// matches reports whether the cell's name begins with the parts of pattern. "*" matches any part.
 func (c *cell) matches(pattern string) bool {
 	coordinates := strings.Split(c.String(), "/")
 	parts := strings.Split(pattern, "/")
@@ -95,42 +94,41 @@ func (c *cell) matches(pattern string) bool {
 	return true
 }
 
-// majority is not package quorum's, which is tested here, too.
+// majority returns the quorum size. It avoids package quorum, which is part of the code under test.
 func majority(n int) int { return n/2 + 1 }
 
-// need is how many nodes must agree, spare how many may fail.
+// need returns the quorum size, and spare returns how many nodes may fail.
 func (c *cell) need() int  { return majority(c.n) }
 func (c *cell) spare() int { return c.n - c.need() }
 
-// effectOn returns what the fault does to the operation's first command of this
-// name.
+// effectOn returns the fault's effect on the operation's first command with the given name.
 func (c *cell) effectOn(command string) effect {
 	if c.variant.commands != nil && !slices.Contains(c.variant.commands, command) && !c.fault.isConnectionLevel() {
 		return harmless
 	}
-	// The client sends the script's source at once, and that only a fault on
-	// all commands meets.
+	// After NOSCRIPT the client retries at once with EVAL, which fails only if the fault affects
+	// every command.
 	if c.fault.Reply == "NOSCRIPT" && command != "SET" && (c.variant.commands != nil || c.variant.first) {
 		return harmless
 	}
 	return c.fault.command
 }
 
-// breaksQuorum reports whether so many nodes meet the effect that no quorum is left.
+// breaksQuorum reports whether the effect is harmful, and affects too many nodes to leave a quorum.
 func (c *cell) breaksQuorum(e effect) bool { return e != harmless && len(c.targets.nodes) > c.spare() }
 
-// possible reports whether there is such a cell.
+// possible reports whether the cell's combination of operation, fault and variant makes sense.
 func (c *cell) possible() bool {
 	switch {
-	case c.fault.isConnectionLevel() && c.variant.first: // it acts on no command
+	case c.fault.isConnectionLevel() && c.variant.first: // the fault does not affect individual commands
 		return false
-	case c.op.name == "connect" && c.fault.sever: // nothing is open
+	case c.op.name == "connect" && c.fault.sever: // there is no open connection to reset yet
 		return false
-	case c.op.name == "heal" && c.variant.name == "apart" && c.targets.name == "all": // nobody is left
+	case c.op.name == "heal" && c.variant.name == "apart" && c.targets.name == "all": // no node is outside the targets
 		return false
-	case c.op.name == "connect" && c.variant.first && c.fault.slowOnlyInBulk(): // HELLO is short
+	case c.op.name == "connect" && c.variant.first && c.fault.slowOnlyInBulk(): // HELLO is too short to be delayed
 		return false
-	case c.variant.name == "cancel": // which needs something to wait for
+	case c.variant.name == "cancel": // the call must block, so that it can be cancelled
 		return c.breaksQuorum(c.effectOn("SET")) && c.fault.command == silent
 	}
 	return true
@@ -141,8 +139,8 @@ func (c *cell) basic() bool {
 	return c.n == 3 && c.variant.name == c.op.variants[0].name && c.targets.which == "first" && c.targets.name != "all"
 }
 
-// usual reports whether the cell runs by default: the first variant of everything,
-// and the other variants where they matter most.
+// usual reports whether the cell runs by default. The default covers each operation's first variant
+// with most target sets, and the other variants only with a quorum of three nodes as targets.
 func (c *cell) usual() bool {
 	if c.variant.name == c.op.variants[0].name {
 		return c.targets.which == "first" || c.targets.name == "quorum"
@@ -150,7 +148,7 @@ func (c *cell) usual() bool {
 	return c.n == 3 && c.targets.name == "quorum" && c.targets.which == "first"
 }
 
-// cells returns all there are.
+// cells returns all possible cells.
 func cells() []*cell {
 	var all []*cell
 	for _, op := range operations {

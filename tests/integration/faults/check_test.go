@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// look returns what the server of a node has under the key.
+// look returns the value and TTL of key on a server. It fails the cell if the key has no TTL.
 func (r *run) look(server int, key string) entry {
 	e, err := r.fleet.servers[server].look(key)
 	require.NoError(r, err)
@@ -24,7 +24,7 @@ func (r *run) look(server int, key string) entry {
 	return e
 }
 
-// holders returns on how many nodes the lock's key lives at least for so long.
+// holders returns the number of nodes that store the lock's key with a TTL of at least left().
 func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 	var ttls []time.Duration
 	for server := range r.n {
@@ -32,7 +32,7 @@ func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 			ttls = append(ttls, e.ttl)
 		}
 	}
-	count, at := 0, left() // read last: the keys have lived on meanwhile
+	count, at := 0, left() // call left last, because the TTLs have decreased since they were read
 	for _, ttl := range ttls {
 		if ttl >= at {
 			count++
@@ -41,8 +41,8 @@ func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 	return count
 }
 
-// checkValidity checks that a quorum keeps the key for as long as the lock believes, and
-// the drift of its TTL longer.
+// checkValidity checks that a quorum keeps the key for at least the lock's remaining validity plus
+// the drift allowance for ttl.
 func (r *run) checkValidity(lock *redlock.Lock, ttl time.Duration) {
 	drift, err := redlock.DefaultDrift().For(ttl)
 	require.NoError(r, err)
@@ -54,13 +54,13 @@ func (r *run) checkValidity(lock *redlock.Lock, ttl time.Duration) {
 			remaining = lock.Remaining()
 			return remaining + drift - rounding
 		})
-		if err := lock.Err(); err != nil { // the lock claims nothing any more
+		if err := lock.Err(); err != nil { // an ended lock has no validity to check
 			require.True(r, r.mayHaveExpired(), "the lock ended early: %v", err)
 			r.timing.Errorf("the lock is not held: %v", err)
 			return
 		}
 		if remaining > before-time.Since(start)+rounding {
-			continue // keep-alive has extended it meanwhile
+			continue // keep-alive extended the lock during the check
 		}
 		if count < r.need() {
 			r.Errorf("%d nodes keep the key for the %v that the lock believes to have left, and the drift of %v", count, remaining, drift)
@@ -83,8 +83,8 @@ func (r *run) hold(ttl time.Duration) *redlock.Lock {
 	return lock
 }
 
-// drainReplies waits until the client has every answer of what it sent before, so that
-// what a fault meets is part of the operation.
+// drainReplies waits for the replies to all earlier requests, so that the fault affects only the
+// commands of the operation under test.
 func (r *run) drainReplies() {
 	answers := make(chan node.Answer, r.n)
 	for _, server := range r.nodes {
@@ -96,8 +96,8 @@ func (r *run) drainReplies() {
 	}
 }
 
-// releaseLock releases a lock whether the fault is still there or not. Where it may
-// keep a quorum from confirming that, nothing may be left all the same.
+// releaseLock releases a lock, possibly while the fault is active. It accepts ErrNoQuorum if the
+// fault has too many targets. checkRecovery later verifies that no key remains.
 func (r *run) releaseLock(lock *redlock.Lock) {
 	r.awaitDuplicates()
 	err := lock.Release(context.Background())
@@ -108,8 +108,8 @@ func (r *run) releaseLock(lock *redlock.Lock) {
 	r.checkError("release at the end", err, nil)
 }
 
-// retryUntilSuccess calls f until it succeeds, as it must once the fault is gone and the
-// client has connected anew.
+// retryUntilSuccess calls f until it succeeds. It fails the cell if that takes longer than the
+// client needs to reconnect after the fault.
 func (r *run) retryUntilSuccess(what string, f func() error) {
 	var err error
 	if !until(maxBackoff+2*nodeTimeout+retryMax+r.fleet.tolerance.scheduling, func() bool { err = f(); return err == nil }) {
@@ -118,14 +118,14 @@ func (r *run) retryUntilSuccess(what string, f func() error) {
 	}
 }
 
-// markFinished notes that the operation is over.
+// markFinished records the end of the operation.
 func (r *run) markFinished() { r.finishedAt = time.Now() }
 
 const foreignTTL = 10 * time.Minute
 
 func (r *run) foreignKey() string { return r.key + "/foreign" }
 
-// plantForeign puts a key on every node that is none of the lock's business.
+// plantForeign stores an unrelated key on every node, which the client must not touch.
 func (r *run) plantForeign() {
 	for server := range r.n {
 		r.plant(server, r.foreignKey())
@@ -134,23 +134,23 @@ func (r *run) plantForeign() {
 
 const stranger = "5555555555555555555555555555555555555555/stranger"
 
-// A plant is a key of a stranger.
+// A plant identifies a key that the test has stored for another owner.
 type plant struct {
 	server int
 	key    string
 }
 
-// A span is a time that is not known more exactly.
+// A span holds the bounds of a time that is not known exactly.
 type span struct{ from, to time.Time }
 
-// plant makes a stranger the holder of a key on a node.
+// plant stores key on a server with the value of another owner.
 func (r *run) plant(server int, key string) {
 	before := time.Now()
 	require.NoError(r, r.fleet.servers[server].direct.Set(context.Background(), key, stranger, foreignTTL).Err())
 	r.planted[plant{server, key}] = span{before, time.Now()}
 }
 
-// checkPlantedKeys checks that the strangers' keys are as they were.
+// checkPlantedKeys checks that the planted keys still have their values and expiry times.
 func (r *run) checkPlantedKeys() {
 	for p, at := range r.planted {
 		before := time.Now()
@@ -164,7 +164,7 @@ func (r *run) checkPlantedKeys() {
 	}
 }
 
-// removePlanted deletes a stranger's key.
+// removePlanted deletes a planted key from all servers.
 func (r *run) removePlanted(key string) {
 	for p := range r.planted {
 		if p.key == key {
@@ -188,10 +188,10 @@ func (r *run) allNodes() []int {
 	return all
 }
 
-// checkNoKeysLeft checks that soon after the fault nothing of the lock is left.
+// checkNoKeysLeft checks that the lock's key is gone from all nodes soon after the fault ends.
 func (r *run) checkNoKeysLeft() {
-	// What is still under way may arrive after a look, which then proves nothing.
-	// Only time tells: the proxy does not.
+	// A delayed command could create the key after the check. The proxy does not report such
+	// commands, so wait until they must have arrived.
 	time.Sleep(time.Until(r.finishedAt.Add(r.fault.lingers + resolution)))
 	r.awaitDuplicates()
 	limit := max(r.fault.lingers, r.duplicateLifetime) + nodeTimeout + maxBackoff - time.Since(r.finishedAt)
@@ -214,8 +214,8 @@ func (r *run) checkNoKeysLeft() {
 	}
 }
 
-// awaitDuplicates waits until the copies of commands have been delivered: a SET that
-// comes again after the release lives for its TTL, which nobody can prevent.
+// awaitDuplicates waits until the proxies have delivered all duplicated commands. A duplicate SET
+// that arrives after the release creates a key for a whole TTL, which no client can prevent.
 func (r *run) awaitDuplicates() {
 	if r.fault.repeats {
 		r.soon(r.fault.lingers, "all copies are delivered", func() bool {
@@ -224,8 +224,8 @@ func (r *run) awaitDuplicates() {
 	}
 }
 
-// checkRecovery checks what must be so when the operation is over and the fault is
-// gone.
+// checkRecovery runs after the operation and the fault have ended. It checks that no key is left,
+// and that both another client and the same client can acquire the lock.
 func (r *run) checkRecovery() {
 	r.checkNoKeysLeft()
 	r.checkAcquirable("another client", r.fleet.others[r.n])
@@ -242,7 +242,7 @@ func (r *run) checkRecovery() {
 	r.checkNoKeysLeft()
 }
 
-// checkAcquirable checks that the name is free.
+// checkAcquirable checks that client can acquire and release the lock at once.
 func (r *run) checkAcquirable(who string, client *redlock.Client) {
 	var lock *redlock.Lock
 	var err error

@@ -27,9 +27,9 @@ var connect = &operation{
 		r.removeFault()
 		limit := r.fault.delay
 		switch {
-		case r.variant.mid || r.variant.first: // some may still be connecting
+		case r.variant.mid || r.variant.first: // some nodes may still be connecting
 			limit = connectTimeout
-		case r.fault.connecting == silent: // the latest attempt hangs, and gets company
+		case r.fault.connecting == silent: // the last dial hangs, and a parallel dial starts after 1 s
 			limit = time.Second
 		case r.breaksQuorum(r.fault.connecting) && r.fault.connecting == broken:
 			limit = firstRedial
@@ -44,10 +44,10 @@ func (r *run) wantConnected() []error {
 	switch {
 	case !r.breaksQuorum(e), e == slow:
 		return []error{nil}
-	case e == silent && (r.variant.first || r.variant.mid): // a second attempt meets no fault
+	case e == silent && (r.variant.first || r.variant.mid): // the fault does not affect a second dial
 		return []error{nil, redlock.ErrNoQuorum}
 	case r.variant.mid && (r.fault.Kind == proxy.Hold || r.fault.Kind == proxy.Refuse || r.fault.Kind == proxy.Bandwidth || r.fault.Kind == proxy.Slice):
-		return []error{nil, redlock.ErrNoQuorum} // the rest meets no fault
+		return []error{nil, redlock.ErrNoQuorum} // the fault ends before the handshake does
 	default:
 		return []error{redlock.ErrNoQuorum}
 	}
@@ -57,12 +57,12 @@ func (r *run) connectLimit() time.Duration {
 	e := r.fault.connecting
 	switch {
 	case e == harmless && r.fault.Kind == proxy.Bandwidth:
-		const handshakeBytes = 7000 // an upper bound; mostly the scripts
+		const handshakeBytes = 7000 // an upper bound; most of it is script sources
 		return handshakeBytes * time.Second / time.Duration(r.fault.Rate)
 	case !r.breaksQuorum(e):
 		return 2 * r.fault.delay
 	case e == slow:
-		return 2 * longDelay // HELLO and the scripts
+		return 2 * longDelay // two delayed round trips: HELLO and SCRIPT LOAD
 	case e == silent:
 		return connectTimeout
 	default:

@@ -16,8 +16,8 @@ var classes = []error{
 	context.Canceled, context.DeadlineExceeded,
 }
 
-// checkError checks that err is of one of the classes, and of no other. A nil class
-// is success.
+// checkError checks that err matches exactly one of the sentinel errors in classes, and that this
+// sentinel is allowed. A nil in allowed permits success.
 func (r *run) checkError(what string, err error, allowed ...error) {
 	var found []error
 	for _, class := range classes {
@@ -40,11 +40,11 @@ func (r *run) checkError(what string, err error, allowed ...error) {
 // allowed classes, when the machine stalls.
 func (r *run) stallCanCause(err error, allowed []error) bool {
 	switch {
-	case slices.Contains(allowed, redlock.ErrReleased): // needs no reply
+	case slices.Contains(allowed, redlock.ErrReleased): // ErrReleased does not depend on any reply
 		return false
 	case err == nil:
-		// A delayed reply can beat an overdue timeout, and a brief fault can miss its
-		// command. Neither explains success when a quorum has no key of ours.
+		// A delayed reply can arrive before an overdue timeout fires, and a brief fault can miss
+		// its command. Neither explains success if the client's key cannot be on a quorum.
 		noMajority := r.op.name == "undo" || r.variant.name == "lost"
 		return !noMajority && (r.fault.lingers > 0 || r.variant.mid || r.variant.first)
 	case errors.Is(err, redlock.ErrLost):
@@ -59,7 +59,8 @@ func (r *run) mayHaveExpired() bool {
 	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-maxBackoff
 }
 
-// checkQuorumError checks what a QuorumError says of the nodes.
+// checkQuorumError checks that a QuorumError has the right quorum size and lists the nodes in
+// order.
 func (r *run) checkQuorumError(err error) {
 	var e *redlock.QuorumError
 	if !errors.As(err, &e) || e.Nodes == nil {
@@ -73,15 +74,14 @@ func (r *run) checkQuorumError(err error) {
 	}
 }
 
-// checkLockOrError checks that there is a lock or an error.
+// checkLockOrError checks that exactly one of lock and err is nil.
 func (r *run) checkLockOrError(lock *redlock.Lock, err error) {
 	if (lock == nil) == (err == nil) {
 		r.Errorf("a lock or an error, not %v and %v", lock, err)
 	}
 }
 
-// want returns the classes that an operation may have whose commands meet the
-// effect.
+// want returns the allowed results of an operation whose commands suffer the effect e.
 func (r *run) want(e effect) []error {
 	switch {
 	case !r.breaksQuorum(e):
@@ -93,11 +93,11 @@ func (r *run) want(e effect) []error {
 	}
 }
 
-// limit returns how long one round may take whose commands meet the effect.
+// limit returns the time limit for one round of commands that suffer the effect e.
 func (r *run) limit(e effect) time.Duration {
 	switch {
 	case !r.breaksQuorum(e):
-		return r.fault.delay // nobody waits for a minority
+		return r.fault.delay // the client does not wait for a minority
 	case e == silent || r.variant.mid && r.fault.reversible():
 		return nodeTimeout
 	default:

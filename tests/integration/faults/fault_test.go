@@ -6,18 +6,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// The times of all cells.
+// Timeouts and delays that all cells share.
 const (
 	nodeTimeout    = 400 * time.Millisecond
-	connectTimeout = 3 * time.Second // where connecting is what the cell is about
+	connectTimeout = 3 * time.Second // used only by the connect operation
 	retryMax       = 100 * time.Millisecond
-	longDelay      = nodeTimeout * 3 / 2   // a delay after which nobody waits any more
+	longDelay      = nodeTimeout * 3 / 2   // a delay that exceeds nodeTimeout
 	firstRedial    = 30 * time.Millisecond // the longest backoff after one failed dial
 	shortDelay     = 20 * time.Millisecond
 )
 
-// An effect is what a fault does to one command, or to connecting, as its sender
-// sees it.
+// An effect is the result of a fault for one command or dial, as the client sees it.
 type effect int
 
 const (
@@ -25,48 +24,49 @@ const (
 	slow                   // answered after nodeTimeout, within connectTimeout
 	silent                 // not answered in time
 	broken                 // failed at once, without an answer
-	refused                // an error is the answer
+	refused                // answered with an error reply
 )
 
 func (e effect) String() string {
 	return [...]string{"harmless", "slow", "silent", "broken", "refused"}[e]
 }
 
-// A fault is one kind of fault with what it must lead to.
+// A fault is a proxy fault together with its expected effects.
 type fault struct {
 	name string
 	proxy.Fault
-	sever bool // open connections are reset, beside whatever Fault does
+	sever bool // also reset the open connections
 
-	command    effect // on a command over an open connection
-	connecting effect // on making a connection
+	command    effect // effect on a command over an open connection
+	connecting effect // effect on a dial and its handshake
 
-	delay   time.Duration // what a harmless one adds to an answer
-	lingers time.Duration // by when after its removal it has delivered all it still does
-	repeats bool          // a command may be carried out again, long after it was answered
+	delay   time.Duration // latency that a harmless fault adds to a reply
+	lingers time.Duration // how long delayed data may still arrive after the fault is removed
+	repeats bool          // a command may be executed again, long after it was answered
 }
 
-// isConnectionLevel reports whether the fault is none of commands or messages.
+// isConnectionLevel reports whether the fault affects whole connections instead of single commands.
 func (f *fault) isConnectionLevel() bool { return f.Kind == proxy.Refuse || f.Kind == "" }
 
-// reversible reports whether removing the fault at once undoes what it did.
+// reversible reports whether an affected command can still succeed if the fault is removed at once.
 func (f *fault) reversible() bool {
-	return f.Kind == proxy.Hold || f.Kind == proxy.Refuse && f.sever || f.Reply == "NOSCRIPT" // the source is sent next
+	// NOSCRIPT is retried with EVAL.
+	return f.Kind == proxy.Hold || f.Kind == proxy.Refuse && f.sever || f.Reply == "NOSCRIPT"
 }
 
-// isConfig reports whether the fault is a reply that waiting cannot cure.
+// isConfig reports whether the fault is an error reply that the client treats as permanent.
 func (f *fault) isConfig() bool { return f.Reply == "NOPERM" || f.Reply == "MOVED" }
 
-// endsConnections reports whether the fault is a reply after which a client connects
-// again, because it may find another server there.
+// endsConnections reports whether the fault is an error reply that makes the client reconnect,
+// because the address may lead to a new master.
 func (f *fault) endsConnections() bool { return f.Reply == "READONLY" || f.Reply == "MOVED" }
 
-// slowOnlyInBulk reports whether the fault delays what is long.
+// slowOnlyInBulk reports whether the fault limits throughput, so that only long messages time out.
 func (f *fault) slowOnlyInBulk() bool {
 	return f.connecting == silent && (f.Kind == proxy.Bandwidth || f.Kind == proxy.Slice)
 }
 
-// counts are the kinds under which a proxy counts that the fault acted.
+// counts returns the proxy counters that increase when the fault acts.
 func (f *fault) counts() []proxy.Kind {
 	var kinds []proxy.Kind
 	if f.Kind != "" {
@@ -103,9 +103,8 @@ var faults = append([]fault{
 	{name: "duplicate-late", Fault: proxy.Fault{Kind: proxy.Duplicate, Min: longDelay}, lingers: longDelay, repeats: true},
 }, errorReplies()...)
 
-// errorReplies are a fault for each error that a server may answer with, and one
-// that nobody has heard of. A connection on which one is the answer is made all
-// the same: the server says so itself when it is asked for a lock.
+// errorReplies returns a fault for each common Redis error, and a fault with an unknown error.
+// These errors do not fail the handshake, so the client sees them only in replies to lock commands.
 func errorReplies() []fault {
 	var all []fault
 	for _, code := range []string{"LOADING", "OOM", "READONLY", "NOSCRIPT", "BUSY", "MISCONF", "NOPERM", "CLUSTERDOWN", "MOVED"} {

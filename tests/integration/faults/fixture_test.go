@@ -18,21 +18,21 @@ import (
 // A fleet is a set of servers. Cells that share a fleet use different keys.
 type fleet struct {
 	servers   []*server
-	others    map[int]*redlock.Client // by number of nodes: clients that no fault touches
+	others    map[int]*redlock.Client // clients that bypass the proxies, by number of nodes
 	starting  chan struct{}           // limits how many cells connect at once
 	tolerance tolerance
 }
 
-// A tolerance is the fixed imprecision of a fleet.
+// A tolerance holds the measurement errors that the checks allow on a fleet.
 type tolerance struct {
 	// scheduling is added to time limits. It is less than nodeTimeout, so that a
 	// needless wait for a silent node still shows.
 	scheduling time.Duration
-	rounding   time.Duration // of a TTL
+	rounding   time.Duration // rounding error of a TTL that a server reports
 	clockRate  float64       // relative error of a server's clock
 
-	// withdrawals exempts a node from meeting the fault if the other nodes decided an
-	// attempt before its SET was sent. Without lockstep, that race is normal.
+	// withdrawals allows the fault to miss a node whose SET was withdrawn, because the other nodes
+	// had already decided the attempt. That race is normal without a lockstepConn.
 	withdrawals bool
 }
 
@@ -113,8 +113,8 @@ func (s *server) look(key string) (entry, error) {
 	return entry{value.Val(), ttl.Val()}, nil
 }
 
-// An entry is a key as a server has it.
+// An entry is the value and TTL of a key on one server.
 type entry struct {
-	value string        // "": there is none
+	value string        // empty if the key is missing
 	ttl   time.Duration // not positive if the key is missing or never expires
 }

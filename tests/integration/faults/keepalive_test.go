@@ -56,7 +56,7 @@ var keepAlive = &operation{
 			if succeeded > 0 {
 				r.checkError("an extension during the fault", nil, redlock.ErrNoQuorum)
 			}
-			if hit != silent { // the next one waits for connections, until the lock is lost
+			if hit != silent { // after a timeout, the retry waits for connections until the lock is lost
 				assert.GreaterOrEqual(r.timing, failed, 2, "it is tried again")
 			}
 			assert.GreaterOrEqual(r.timing, failed, 1)

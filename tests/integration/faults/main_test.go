@@ -9,7 +9,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logging.Disable()       // of every dial that is refused
+	logging.Disable()       // go-redis logs every refused dial
 	debug.SetGCPercent(400) // the live heap is small, and every embedded script call allocates a Lua VM
 	os.Exit(m.Run())
 }

@@ -22,11 +22,12 @@ var release = &operation{
 		r.checkError("Release", err, r.want(hit)...)
 		r.checkError("Err", lock.Err(), redlock.ErrReleased)
 		r.removeFault()
-		r.checkNoKeysLeft() // by itself, confirmed or not
+		r.checkNoKeysLeft() // the client must delete the keys even if Release failed
 		if err != nil {
 			r.retryUntilSuccess("the release", func() error {
 				err := lock.Release(context.Background())
-				// A lost answer to our own delete is never a loss.
+				// If the reply to the first delete was lost, the missing key must not cause
+				// ErrLost.
 				r.checkError("Release", err, nil, redlock.ErrNoQuorum)
 				return err
 			})

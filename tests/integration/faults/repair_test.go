@@ -15,10 +15,10 @@ var repair = &operation{
 	name: "heal",
 	variants: []variant{
 		{name: "set", commands: onSet},
-		{name: "released", commands: onSet}, // while nodes are being healed
+		{name: "released", commands: onSet}, // the lock is released during the repair
 		{name: "every"},
-		{name: "apart"}, // others forget than those that have the fault
-		{name: "lost"},  // so many forget that the lock is lost
+		{name: "apart"}, // the key is lost on nodes that the fault does not affect
+		{name: "lost"},  // the key is lost on too many nodes to leave a quorum
 	},
 	play: func(r *run) {
 		const longer = 2 * leaseTTL
@@ -68,7 +68,7 @@ var repair = &operation{
 	},
 }
 
-// nodesLosingKey returns the nodes that lose the key.
+// nodesLosingKey returns the nodes from which the test deletes the key.
 func (r *run) nodesLosingKey() []int {
 	inside := r.targets.nodes
 	outside := slices.DeleteFunc(r.allNodes(), r.targets.has)
@@ -87,11 +87,11 @@ func (r *run) affectedNodes(keyless []int) []int {
 	if r.variant.commands == nil || r.fault.isConnectionLevel() {
 		return r.targets.nodes
 	}
-	return keyless // they are healed
+	return keyless // only these nodes receive a repair SET
 }
 
-// wantExtended returns the classes that an extension may have after nodes have
-// lost the key, and how long it may take.
+// wantExtended returns the allowed results and the time limit of an extension after the keyless
+// nodes have lost the key.
 func (r *run) wantExtended(keyless []int) ([]error, time.Duration) {
 	hit := r.effectOn("EVALSHA")
 	yes, denied := 0, 0
@@ -109,7 +109,7 @@ func (r *run) wantExtended(keyless []int) ([]error, time.Duration) {
 		return []error{nil}, r.fault.delay
 	case denied > r.spare() && (hit == harmless || hit == silent):
 		return []error{redlock.ErrLost}, r.fault.delay
-	case denied > r.spare(): // failures may decide before all who deny are heard
+	case denied > r.spare(): // node errors may end the round before all denials arrive
 		return []error{redlock.ErrLost, redlock.ErrNoQuorum}, 0
 	case hit == silent:
 		return []error{redlock.ErrNoQuorum}, nodeTimeout

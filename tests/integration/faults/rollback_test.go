@@ -11,8 +11,8 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// A stranger holds a quorum, so that every attempt fails and is undone; undoing is
-// also how a client learns who holds.
+// In the rollback operation, another owner holds a quorum, so every attempt fails and is rolled
+// back. The replies to the rollback also identify the holder.
 var rollback = &operation{
 	name: "undo",
 	variants: []variant{
@@ -27,7 +27,7 @@ var rollback = &operation{
 			r.plant(node, r.key)
 		}
 		ttl := leaseTTL
-		if r.fault.repeats { // a copy comes after the undo
+		if r.fault.repeats { // a duplicate SET arrives after the rollback
 			ttl = 5 * nodeTimeout
 			r.duplicateLifetime = r.fault.lingers + ttl + ttl/100
 		}
@@ -49,25 +49,25 @@ var rollback = &operation{
 	},
 }
 
-// wantHeld returns the classes that an attempt may have while a stranger holds
-// these nodes, and how long it may take.
+// wantHeld returns the allowed results and the time limit of an attempt while another owner holds
+// the given nodes.
 func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	const (
-		retryLimit = 3*nodeTimeout + 8*retryMax // until who may hold has stayed for nodeTimeout
-		tries      = 8*nodeTimeout + 7*retryMax // all there are
+		retryLimit = 3*nodeTimeout + 8*retryMax // retries until a possible holder has been seen for nodeTimeout
+		tries      = 8*nodeTimeout + 7*retryMax // all eight tries and the pauses between them
 	)
 	set, script := r.effectOn("SET"), r.effectOn("EVALSHA")
-	if r.variant.first { // which is the SET
+	if r.variant.first { // the fault affects only the first command, which is the SET
 		script = harmless
 	}
 	many := len(r.targets.nodes) > r.spare()
 	visible := len(slices.DeleteFunc(slices.Clone(held), r.targets.has))
 	switch {
 	case visible == r.need():
-		return []error{redlock.ErrHeld}, 2 * r.fault.delay // SET and rollback
+		return []error{redlock.ErrHeld}, 2 * r.fault.delay // two round trips: SET and rollback
 	case r.variant.mid && (set != harmless || script != harmless), r.fault.name == "cut" && r.variant.commands == nil:
-		// When it is removed, and when the client hears of a connection's end,
-		// are matters of luck.
+		// The result depends on when the fault is removed, and on when the client notices that a
+		// connection has ended.
 		if visible > 0 && !many {
 			return []error{redlock.ErrHeld}, retryLimit
 		}
@@ -75,18 +75,18 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	case many && set == refused && r.fault.Reply == "NOPERM":
 		return []error{redlock.ErrNoQuorum}, 0
 	case many && r.fault.endsConnections():
-		// The client pauses before it connects again, and may not hear who holds.
+		// The client backs off before it reconnects, so it may never identify the holder.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryLimit
-	case set == silent && many && visible == 0: // a visible key could form a quorum with the silent nodes
+	case set == silent && many && visible == 0: // no reachable node shows a possible holder
 		return []error{redlock.ErrNoQuorum}, nodeTimeout
 	case script == harmless && set == silent:
 		return []error{redlock.ErrHeld}, retryLimit
 	case script == harmless && r.fault.endsConnections():
 		return []error{redlock.ErrHeld}, firstRedial + retryMax
 	case script == harmless:
-		return []error{redlock.ErrHeld}, 2 * r.fault.delay // SET and rollback
+		return []error{redlock.ErrHeld}, 2 * r.fault.delay // two round trips: SET and rollback
 	case visible > 0 && r.fault.isConfig() && many:
-		// Whether a node whose SET is not waited for counts is a matter of luck.
+		// The result depends on whether a node's error arrives before the attempt is decided.
 		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryLimit
 	case visible > 0:
 		return []error{redlock.ErrHeld}, retryLimit

@@ -19,27 +19,27 @@ import (
 
 const (
 	hangGuard  = time.Minute
-	patience   = 10 * time.Second // with what has no limit of its own
-	maxBackoff = time.Second      // the longest pause of hunts, probes and redials
-	leaseTTL   = 10 * time.Second // longer than all limits: what is left shows
+	patience   = 10 * time.Second // limit for waits that have no specific time limit
+	maxBackoff = time.Second      // the longest pause between cleanups, probes or redials
+	leaseTTL   = 10 * time.Second // outlasts all time limits, so a leaked key cannot expire unnoticed
 )
 
-// A run is a cell that is being played. It is testify's TestingT for findings that a
-// stalled machine cannot cause, which include all safety violations.
+// A run is one execution of a cell. It implements testify's TestingT for failures that a stalled
+// machine cannot cause, which include all safety violations.
 type run struct {
 	*cell
 	t                 *testing.T
-	timing            require.TestingT // for findings that a stall can cause in real time
+	timing            require.TestingT // receives the failures that a stall can cause in real time
 	began             time.Time
 	fleet             *fleet
 	key               string
-	proxies           []*proxy.Proxy // of the targets, in their order
+	proxies           []*proxy.Proxy // one proxy for each target, in the same order
 	nodes             []node.Node
 	client            *redlock.Client
 	traced            events
-	planted           map[plant]span // when the keys of strangers expire
-	duplicateLifetime time.Duration  // how long a key may stay that a copy of a command made
-	finishedAt        time.Time      // when the operation was over and the fault gone
+	planted           map[plant]span // when each planted key was stored
+	duplicateLifetime time.Duration  // how long a key created by a duplicated command may remain
+	finishedAt        time.Time      // when the operation ended or the fault was removed, whichever is later
 }
 
 // Errorf fails the cell.
@@ -48,7 +48,7 @@ func (r *run) Errorf(format string, args ...any) {
 	r.t.Errorf(format, args...)
 }
 
-// FailNow ends the cell. It is called from the goroutine that plays it.
+// FailNow ends the cell. It must be called from the goroutine that runs the cell.
 func (r *run) FailNow() { r.t.FailNow() }
 
 // play runs the cell once.
@@ -56,17 +56,17 @@ func (c *cell) play(t *testing.T, timing require.TestingT, f *fleet) {
 	r := &run{cell: c, t: t, timing: timing, began: time.Now(), fleet: f, key: "sweep/" + c.String(), planted: map[plant]span{}}
 	defer r.stop()
 	defer r.removePlanted(r.foreignKey())
-	defer r.checkPlantedKeys() // also if a timing finding ends the cell early
+	defer r.checkPlantedKeys() // runs even if a timing failure ends the cell early
 	r.start()
 	r.op.play(r)
 	r.checkRecovery()
 }
 
-// start makes the cell's proxies and its client, which is connected to all nodes
-// unless connecting is what is tested.
+// start creates the cell's proxies and client. It connects the client to all nodes, unless the cell
+// tests connecting.
 func (r *run) start() {
 	r.fleet.starting <- struct{}{}
-	defer func() { <-r.fleet.starting }() // a crowd that connects at once would be all that the machine can do
+	defer func() { <-r.fleet.starting }() // many concurrent handshakes would overload the machine
 	r.plantForeign()
 	timeout := patience
 	if r.op.name == "connect" {
@@ -111,12 +111,12 @@ func (r *run) stop() {
 	}
 }
 
-// injectFault makes the fault act from now on.
+// injectFault activates the fault on all targets.
 func (r *run) injectFault() {
 	f := r.fault.Fault
 	if !r.fault.isConnectionLevel() {
 		f.Commands, f.Handshake = r.variant.commands, r.op.name == "connect"
-		if f.Reply == "NOSCRIPT" && f.Commands != nil { // never the answer to EVAL
+		if f.Reply == "NOSCRIPT" && f.Commands != nil { // a real server never answers EVAL with NOSCRIPT
 			f.Commands = slices.DeleteFunc(slices.Clone(f.Commands), func(c string) bool { return c == "EVAL" })
 		}
 		if r.variant.first {
@@ -133,7 +133,7 @@ func (r *run) injectFault() {
 	}
 }
 
-// removeFault ends the fault.
+// removeFault deactivates the fault on all targets.
 func (r *run) removeFault() {
 	for _, p := range r.proxies {
 		p.Heal()
@@ -141,8 +141,8 @@ func (r *run) removeFault() {
 	r.finishedAt = time.Now()
 }
 
-// withFault calls f while the fault acts, which then has to have acted on all of the
-// targets.
+// withFault injects the fault and calls f. It checks that f returns within limit, and that the
+// fault acted on every target.
 func (r *run) withFault(limit time.Duration, what string, f func()) {
 	r.injectFault()
 	var removal sync.WaitGroup
@@ -157,8 +157,8 @@ func (r *run) withFault(limit time.Duration, what string, f func()) {
 	r.checkFaultActed(r.targets.nodes)
 }
 
-// checkFaultActed waits until the fault has acted on the nodes: a cell whose fault did
-// not act proves nothing.
+// checkFaultActed fails the cell unless the fault soon acts on the given nodes. Otherwise the cell
+// could pass without testing anything.
 func (r *run) checkFaultActed(nodes []int) {
 	if !r.awaitActed(maxBackoff, nodes...) {
 		var counts []string
@@ -169,7 +169,7 @@ func (r *run) checkFaultActed(nodes []int) {
 	}
 }
 
-// awaitActed waits until the fault has acted on the nodes, none meaning all
+// awaitActed reports whether the fault acts on the given nodes within limit. The default is all
 // targets.
 func (r *run) awaitActed(limit time.Duration, nodes ...int) bool {
 	if nodes == nil {
@@ -200,7 +200,7 @@ func (r *run) proxyOf(server int) *proxy.Proxy {
 	return nil
 }
 
-// within calls f and checks how long it took.
+// within calls f, and checks that it returns within limit.
 func (r *run) within(limit time.Duration, what string, f func()) {
 	done := make(chan struct{})
 	start := time.Now()
@@ -224,10 +224,10 @@ func (r *run) soon(limit time.Duration, what string, is func() bool) {
 
 var until = fixture.Poll
 
-// events are what the client told of.
+// events records the client's trace events.
 type events struct {
 	mu        sync.Mutex
-	attempts  int      // decided; guarded by mu
+	attempts  int      // number of finished attempts; guarded by mu
 	extended  []error  // guarded by mu
 	withdrawn []string // nodes whose SET was never sent; guarded by mu
 }

@@ -21,7 +21,8 @@ import (
 
 var parallelFlag = flag.Int("sweep.parallel", 96, "number of cells that run concurrently on real servers")
 
-// The cells share five real servers. Only findings reported to run.timing can be inconclusive.
+// The cells share five real servers. If the machine stalls, only the failures reported to
+// run.timing are treated as inconclusive.
 func TestSoakSweep(t *testing.T) {
 	soak.Only(t)
 	f := newProcessFleet(t)

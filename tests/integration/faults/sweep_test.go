@@ -22,7 +22,7 @@ var (
 
 var operations = []*operation{acquire, extend, repair, release, rollback, keepAlive, connect}
 
-// Every operation meets every fault on every set of nodes, and keeps its promise.
+// TestSweep checks the result and duration of each operation under each fault, in fake time.
 func TestSweep(t *testing.T) {
 	for _, c := range chosen(t) {
 		t.Run(c.String(), func(t *testing.T) {
@@ -56,7 +56,7 @@ func chosen(t *testing.T) []*cell {
 	return selected
 }
 
-// table says how many cells each operation and fault has.
+// table formats the number of cells for each operation and fault.
 func table(cells []*cell) string {
 	counts := map[[2]string]int{}
 	for _, c := range cells {

@@ -35,7 +35,7 @@ func TestSoakJobRunsOncePerPeriodWithOneNodeKilled(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const period, periods = time.Second, 12
 			servers, urls := startServers(t)
-			timing := soak.Begin(t) // a stall offsets the timers beyond the documented limit
+			timing := soak.Begin(t) // a stall can shift the timers by more than the documented limit
 			epoch := time.Now().Add(period)
 			var mu sync.Mutex
 			counts := make([]int, periods)

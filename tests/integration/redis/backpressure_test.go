@@ -21,7 +21,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// heapInUse returns the memory that the heap takes.
+// heapInUse returns the size of the heap's in-use spans in bytes.
 func heapInUse() uint64 {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"},
@@ -31,7 +31,7 @@ func heapInUse() uint64 {
 	return samples[0].Value.Uint64() + samples[1].Value.Uint64()
 }
 
-// heapPeak observes the heap until stop is called, which returns the most.
+// heapPeak samples the heap size until stop is called. stop returns the maximum.
 func heapPeak() (stop func() uint64) {
 	done, peak := make(chan struct{}), make(chan uint64)
 	go func() {
@@ -52,9 +52,9 @@ func heapPeak() (stop func() uint64) {
 	}
 }
 
-// settledHeap returns what the heap keeps.
+// settledHeap returns the size of the live heap after garbage collection.
 func settledHeap() uint64 {
-	for range 3 { // what finalizers and pools keep goes with the second
+	for range 3 { // objects in pools or with finalizers survive the first collection
 		runtime.GC()
 	}
 	var m runtime.MemStats
@@ -65,11 +65,11 @@ func settledHeap() uint64 {
 const (
 	mebibyte = 1 << 20
 	heapMost = 600 * mebibyte
-	heapKept = 24 * mebibyte // tokens that linger, and what the runtime keeps: 6 to 15 MiB were seen
+	heapKept = 24 * mebibyte // allowance for pending cleanups and runtime caches, typically 6 to 15 MiB
 )
 
-// 50,000 goroutines are far more than two cores and five servers can serve within
-// a NodeTimeout. They wait their turn, or are told that their time was over.
+// 50,000 goroutines are far more than two cores and five servers can serve within a NodeTimeout.
+// Each call must either succeed or return an error, and memory use must stay bounded.
 func TestFiftyThousandConcurrentCallsReturnAndTheClientRecovers(t *testing.T) {
 	onLayers(t, testBursts, functional)
 }
@@ -95,17 +95,17 @@ func testBursts(t *testing.T, l layer) {
 	}
 }
 
-// A burst is callers who come at once.
+// A burst is a group of callers that all start at the same time.
 type burst struct {
 	what     string
 	size     int
 	name     func(i int) string
 	acquire  func(*redlock.Client, context.Context, string, time.Duration, ...redlock.CallOption) (*redlock.Lock, error)
-	timeout  time.Duration // of a node
-	patience time.Duration // until all are cancelled
+	timeout  time.Duration // the client's NodeTimeout
+	patience time.Duration // time after which all calls are cancelled
 }
 
-// told counts what callers were told.
+// told counts the callers' results by kind.
 type told struct{ locks, held, noQuorum, ended atomic.Int64 }
 
 func (c *burst) run(t *testing.T, l layer) {
@@ -136,23 +136,23 @@ func (c *burst) run(t *testing.T, l layer) {
 	t.Logf("%d locks, %d held, %d without a quorum, %d cancelled; all told after %v; heap %d MiB at most",
 		told.locks.Load(), told.held.Load(), told.noQuorum.Load(), told.ended.Load(), took.Round(time.Millisecond), most/mebibyte)
 	assert.Less(t, most, uint64(heapMost))
-	// Most of this is the time that the machine takes to wake them all. A line that a
-	// caller leaves only after a search took 43 s and more.
+	// Most of the time goes to waking the goroutines. The limit detects a cancellation whose cost
+	// grows with the number of waiters.
 	assert.Less(l.timing, took, l.timeout(c.patience+20*time.Second))
 
 	eventually(l.timing, l.timeout(2*time.Second), "a pair afterwards", func() bool {
 		lock, err := client.TryAcquire(context.Background(), "afterwards", time.Minute)
 		return err == nil && lock.Release(context.Background()) == nil
 	})
-	// The keys would live for a minute: what is gone before was deleted.
+	// The TTL is a minute, so keys that disappear sooner were deleted.
 	eventuallyClean(l.timing, masters, bound)
 	l.goroutinesBack(goroutines, 2*time.Second)
 	eventually(t, bound, "the heap keeps nothing of them", func() bool { return settledHeap() < heap+heapKept })
 	require.NoError(t, client.Close())
 }
 
-// preallocateGoroutines runs as many goroutines at once, a caller's and that of its timer: the
-// runtime keeps what it needs for them, and that is not the lock's.
+// preallocateGoroutines runs two goroutines per caller, as many as the callers and their timers
+// need. The runtime keeps memory for them, which must not count as a leak in the library.
 func (c *burst) preallocateGoroutines() {
 	var all sync.WaitGroup
 	barrier := make(chan struct{})
@@ -163,7 +163,7 @@ func (c *burst) preallocateGoroutines() {
 	all.Wait()
 }
 
-// checkResult checks what a caller is told, and gives back what it gets.
+// checkResult checks and counts one caller's result, and releases the lock if there is one.
 func (c *burst) checkResult(t *testing.T, told *told, lock *redlock.Lock, err error) {
 	assert.Equal(t, err == nil, lock != nil, "a lock or an error")
 	switch {
@@ -183,7 +183,6 @@ func (c *burst) checkResult(t *testing.T, told *told, lock *redlock.Lock, err er
 	}
 }
 
-// The limit of a node's queue refuses new work, and never what cleans up.
 func TestFullQueueRefusesToAcquireButNeverToRelease(t *testing.T) {
 	onLayers(t, testFullQueue, fakeTime)
 }

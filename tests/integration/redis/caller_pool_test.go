@@ -13,8 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// The application's connections are all taken, and nobody waits for them: the
-// lock has its own.
+// The lock client has its own connections, so it never waits for the application's pool.
 func TestLocksWorkWhileTheCallersPoolIsExhausted(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testExhaustedCallerPool, functional)

@@ -29,7 +29,7 @@ func TestSoakRandomlyCancelledCallsLeaveNoKeys(t *testing.T) {
 
 func testRandomCancels(t *testing.T, l layer) {
 	pairs, at, patience := int64(l.workload(10_000)), 64, 20*time.Millisecond
-	if l.fake { // its scripts take so much longer
+	if l.fake { // scripts are much slower on miniredis
 		pairs, at, patience = 300, 16, 10*time.Millisecond
 	}
 	if testing.Short() {
@@ -60,7 +60,7 @@ func testRandomCancels(t *testing.T, l layer) {
 		assert.Equal(t, err == nil, lock != nil, "a lock or an error")
 		if lock != nil {
 			held.Add(1)
-			assert.NoError(t, lock.Release(ctx)) // whatever has become of ctx
+			assert.NoError(t, lock.Release(ctx)) // Release must work even if ctx has ended
 		} else if ctx.Err() != nil {
 			ended.Add(1)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// What stands for several servers at once is no node: the compiler refuses it.
+// A go-redis type that represents several servers must not compile as a single node.
 func TestClusterAndRingTypesCannotBePassedAsNodes(t *testing.T) {
 	takes := reflect.TypeOf(redlock.New).In(0).Elem()
 	require.Equal(t, reflect.TypeFor[*redis.Options](), takes)
@@ -33,8 +33,8 @@ func TestClusterAndRingTypesCannotBePassedAsNodes(t *testing.T) {
 	}
 }
 
-// The servers of one cluster are no independent masters: one of them keeps the key,
-// and the others say so, instead of being counted for it.
+// The servers of one Cluster are not independent masters. Only one of them owns the key, and the
+// others reply with errors, which must not count as votes.
 func TestTheServersOfAClusterGiveNoLock(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -57,7 +57,7 @@ func TestTheServersOfAClusterGiveNoLock(t *testing.T) {
 			}
 		}
 	}
-	refused("CLUSTERDOWN", "CLUSTERDOWN", "CLUSTERDOWN") // nobody keeps any key
+	refused("CLUSTERDOWN", "CLUSTERDOWN", "CLUSTERDOWN") // no slots are assigned yet
 
 	masters[0].Do("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 	for _, m := range masters[1:] {

@@ -20,7 +20,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A wiring is a way to reach a server: it starts one and returns options for it.
+// A wiring is one way to connect to a server. start starts the server and returns its options.
 type wiring struct {
 	name  string
 	start func(t *testing.T) (master, *redis.Options)
@@ -75,8 +75,8 @@ func wirings() []wiring {
 	}
 }
 
-// minimalUser returns arguments for a server with a user who may do what the
-// lock does, on the keys that Conform uses, and more.
+// minimalUser returns server arguments that create a user with only the permissions that locks
+// need, on the keys that Conform uses. more adds ACL rules.
 func minimalUser(more ...string) []string {
 	return append([]string{
 		"--user", "locker", "on", ">open-sesame", "resetchannels", "~redlocktest:*",
@@ -106,8 +106,8 @@ func onTLS(t *testing.T) (master, *redis.Options) {
 	return m, &redis.Options{Addr: m.Process.SecureAddr(), TLSConfig: authority.Client()}
 }
 
-// sparePort returns a port that nobody gets but who binds it on purpose: that
-// of a server that was killed and is not restarted.
+// sparePort returns a port that is free and will not be assigned to another test. It is the port of
+// a server that was killed and is never restarted.
 func sparePort(t *testing.T) int {
 	t.Helper()
 	s := process.Nodes(t, 1, process.Config{})[0]
@@ -119,7 +119,7 @@ func sparePort(t *testing.T) int {
 	return n
 }
 
-// flushed makes a server forget its scripts about every millisecond.
+// flushed wraps start so that the server's script cache is flushed about every millisecond.
 func flushed(start func(t *testing.T) (master, *redis.Options)) func(t *testing.T) (master, *redis.Options) {
 	return func(t *testing.T) (master, *redis.Options) {
 		m, o := start(t)
@@ -138,7 +138,7 @@ func flushed(start func(t *testing.T) (master, *redis.Options)) func(t *testing.
 	}
 }
 
-// A voter is a go-redis node whose server can be made silent.
+// A voter is a Redis node whose server Conform can hang and resume.
 type voter struct {
 	node.Node
 	m master
@@ -178,7 +178,7 @@ func conforms(t *testing.T, l layer, w wiring) {
 	})
 }
 
-// Every kind of URL leads to the server and the database that it says.
+// Each form of URL must reach the server and the database that it names.
 func TestURLLeadsToItsServer(t *testing.T) {
 	t.Parallel()
 	process.Need(t)

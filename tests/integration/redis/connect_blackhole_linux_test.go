@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// What a firewall does that drops packets: connecting takes as long as the
-// client lets it, and the kernel asks again after a second or more.
+// This failure simulates a firewall that drops packets. A dial blocks until the client's timeout,
+// and the kernel retransmits the SYN only after a second or more.
 
 func init() {
 	nodeFailures = append(nodeFailures, nodeFailure{"dropping packets", func(t *testing.T) *redis.Options {
@@ -35,8 +35,8 @@ func init() {
 	}})
 }
 
-// blackhole makes the kernel drop what comes to addr to connect, until stop is
-// called: it listens there and accepts nothing, with its backlog full.
+// blackhole makes the kernel drop connection attempts to addr until stop is called. It listens on
+// addr, fills the backlog, and never accepts.
 func blackhole(t *testing.T, addr string) (stop func()) {
 	t.Helper()
 	to, err := net.ResolveTCPAddr("tcp", addr)

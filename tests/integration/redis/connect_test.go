@@ -24,14 +24,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// A nodeFailure is why a client cannot use a node.
+// A nodeFailure is a reason why a client cannot use a node.
 type nodeFailure struct {
 	name string
-	node func(t *testing.T) *redis.Options // one more node that has it
-	says string                            // in its error; "" if its error is that it does not answer
+	node func(t *testing.T) *redis.Options // returns a new node that has this failure
+	says string                            // expected text in the node's error; "" for a timeout
 }
 
-// password is what must not be shown. Every ill node has it in its options.
+// password is in the options of every failing node, and must never appear in an error.
 const password = "Zq7-open-sesame"
 
 var nodeFailures = []nodeFailure{
@@ -88,7 +88,8 @@ var nodeFailures = []nodeFailure{
 		o.TLSConfig = nil
 		return o
 	}, "speaks TLS"},
-	// Most such servers wait for the end of a line forever; they are asked in clear.
+	// Such a server usually waits forever for the end of a line, so the client probes it without
+	// TLS.
 	{"clear addressed with TLS", func(t *testing.T) *redis.Options {
 		o := startServers(t, 1, process.Config{})[0].Options()
 		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12}
@@ -96,20 +97,20 @@ var nodeFailures = []nodeFailure{
 	}, "does not speak TLS"},
 }
 
-// dialing returns options of a node that is reached by dial.
+// dialing returns options for a node with the given dialer.
 func dialing(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *redis.Options {
 	t.Helper()
 	return &redis.Options{Addr: "node-" + strings.ToLower(rand.Text()[:6]) + ".invalid:6379", Dialer: dial}
 }
 
-// resolvedBy returns options of a node whose name is looked up over dial.
+// resolvedBy returns options for a node whose DNS lookups use dial.
 func resolvedBy(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *redis.Options {
 	t.Helper()
 	d := &net.Dialer{Resolver: &net.Resolver{PreferGo: true, Dial: dial}}
 	return dialing(t, d.DialContext)
 }
 
-// hidden checks that an error shows no password in any way of printing it.
+// hidden checks that err does not reveal the password in any output format.
 func hidden(t *testing.T, err error) {
 	t.Helper()
 	text := fmt.Sprintf("%v %+v %#v", err, err, err)
@@ -121,8 +122,8 @@ func hidden(t *testing.T, err error) {
 	require.NotContains(t, text, fmt.Sprintf("%x", password))
 }
 
-// atOnce is the limit of a call that waits for no ill node: with the slack it is
-// well below nodeTimeout.
+// atOnce is the time limit of a call that must not wait for a failing node. Even with slack added,
+// it is well below nodeTimeout.
 const atOnce = 100 * time.Millisecond
 
 func TestNodeThatCannotBeReachedIsOneFailedVote(t *testing.T) {
@@ -161,11 +162,11 @@ func testOneUnreachableNode(t *testing.T, l layer) {
 				rounds = 30
 			}
 			var ours, theirs []time.Duration
-			for range rounds { // in turns, so that both have the same machine
+			for range rounds { // alternate, so that both clients see the same machine load
 				ours = append(ours, pair(client, "a later"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
 			}
-			time.Sleep(nodeTimeout) // its first request is over
+			time.Sleep(nodeTimeout) // let the first request to the failing node time out
 			for range rounds {
 				ours = append(ours, pair(client, "a late"))
 				theirs = append(theirs, pair(healthy, "a healthy"))
@@ -221,7 +222,7 @@ func testUnreachableMajority(t *testing.T, l layer) {
 				}
 				hidden(t, err)
 			}
-			if a.says == "NOPERM" { // it is connected all right
+			if a.says == "NOPERM" { // the connection succeeds, and only commands are denied
 				require.NoError(l.timing, client.Connect(context.Background()))
 			} else {
 				l.within(opts.ConnectTimeout, "Connect", func() { named(client.Connect(context.Background())) })
@@ -236,7 +237,8 @@ func testUnreachableMajority(t *testing.T, l layer) {
 			}
 			try("the first acquisition", opts.ConnectTimeout+nodeTimeout)
 			for range 3 {
-				try("a later acquisition", opts.ConnectTimeout+nodeTimeout) // it waits for connections like the first
+				// Like the first call, it waits for connections.
+				try("a later acquisition", opts.ConnectTimeout+nodeTimeout)
 			}
 			for _, m := range masters {
 				eventually(t, bound, "nothing is left", func() bool { return get(m, a.name) == "" })
@@ -245,11 +247,11 @@ func testUnreachableMajority(t *testing.T, l layer) {
 	}
 }
 
-// An absence is how a node goes and comes back.
+// An absence is one way in which a node becomes unavailable and later recovers.
 type absence struct {
 	name string
 	fake bool // also works in fake time
-	// A node, and what makes it go and come back.
+	// node returns a server, its options, and functions that start and end the outage.
 	node func(t *testing.T, l layer) (m master, o *redis.Options, leave, comeBack func())
 }
 
@@ -277,8 +279,8 @@ var absences = []absence{
 			stop = serve(t, listen(t, addr), func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
 		}, func() { stop(); relay(t, addr, m.String()) }
 	}},
-	// As behind a balancer: what was accepted while the node was away stays
-	// silent forever, and new connections are good.
+	// As behind a load balancer, connections accepted during the outage never get a reply, but
+	// later connections work.
 	{"half-open for good", true, func(t *testing.T, l layer) (master, *redis.Options, func(), func()) {
 		m := l.start(t, 1)[0]
 		var away atomic.Bool
@@ -337,7 +339,7 @@ func (a absence) testRecovery(t *testing.T, l layer) {
 	client := newClient(t, append(options(others), o), &redlock.Options{NodeTimeout: l.timeout(nodeTimeout)})
 	untilCounted(t, client, m)
 	leave()
-	for gone := time.Now(); time.Since(gone) < 2500*time.Millisecond; { // pauses have grown by then
+	for gone := time.Now(); time.Since(gone) < 2500*time.Millisecond; { // long enough for the backoff to grow
 		lock := acquire(l.timing, client, rand.Text(), time.Minute)
 		require.NoError(l.timing, lock.Release(context.Background()))
 		time.Sleep(callInterval)
@@ -349,8 +351,8 @@ func (a absence) testRecovery(t *testing.T, l layer) {
 	require.NoError(t, client.Close())
 }
 
-// untilCounted makes acquisitions until m has the key of one, and returns how
-// long that took.
+// untilCounted acquires locks until m stores the key of one of them, and returns how long that
+// took.
 func untilCounted(t *testing.T, client *redlock.Client, m master) time.Duration {
 	t.Helper()
 	start := time.Now()
@@ -361,7 +363,7 @@ func untilCounted(t *testing.T, client *redlock.Client, m master) time.Duration 
 			return false
 		}
 		counted := false
-		for try := 0; try < 5 && !counted; try++ { // it may be the last to answer
+		for try := 0; try < 5 && !counted; try++ { // m may answer after the quorum
 			time.Sleep(time.Nanosecond) // in fake time, lets pending commands finish
 			counted = strings.HasPrefix(get(m, name), lock.Token())
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// optionsOfClient returns a copy of the options of a go-redis client, which have its Dialer.
+// optionsOfClient returns a copy of a go-redis client's options, which include its default Dialer.
 func optionsOfClient(t *testing.T, o redis.Options) *redis.Options {
 	client := redis.NewClient(&o)
 	t.Cleanup(func() { client.Close() })
@@ -27,7 +27,7 @@ func optionsOfClient(t *testing.T, o redis.Options) *redis.Options {
 	return &copied
 }
 
-// borrowedDialers returns options that ask for TLS with config, and whose Dialer comes from elsewhere.
+// borrowedDialers returns options that use TLS with config, each with a Dialer from another client.
 func borrowedDialers(t *testing.T, addr string, config *tls.Config) map[string]*redis.Options {
 	secure := optionsOfClient(t, redis.Options{Addr: addr, TLSConfig: config}).Dialer
 	plain := optionsOfClient(t, redis.Options{Addr: addr}).Dialer

@@ -41,7 +41,8 @@ func TestAnEarlyAttemptCausesNoDenialWithTheRunbookACL(t *testing.T) {
 			holder := nodeFor(t, login)
 			announce(t, holder, key, counters)
 
-			// A waiter swaps its own value before its grant only in an early attempt.
+			// A waiter that has no grant yet sends a swap of its own value only in an early
+			// attempt.
 			var swaps atomic.Int32
 			distant := *login
 			addLatency(t, &distant, 2*time.Millisecond).Add(proxy.Fault{
@@ -50,7 +51,7 @@ func TestAnEarlyAttemptCausesNoDenialWithTheRunbookACL(t *testing.T) {
 					if isOwnSwap(args) {
 						swaps.Add(1)
 					}
-					return false // only counts
+					return false // count the command without duplicating it
 				},
 			})
 			opts := patient()
@@ -66,7 +67,8 @@ func TestAnEarlyAttemptCausesNoDenialWithTheRunbookACL(t *testing.T) {
 			}()
 
 			eventually(t, bound, "the waiter makes an early attempt", func() bool {
-				announce(t, holder, key, counters) // a waiter misses a notice between two polls
+				// Announce repeatedly, because a waiter misses announcements between polls.
+				announce(t, holder, key, counters)
 				return swaps.Load() > 0
 			})
 			assert.Positive(t, calls(t, m, "publish"))
@@ -123,7 +125,7 @@ func TestAnAnnouncingSwapSucceedsWhenTheACLDeniesTheNotice(t *testing.T) {
 			}
 			waits(t, m, 1)
 			yes(t, pass(other, 0))
-			yes(t, next) // a notice would have ended the wait with VoteQueued
+			yes(t, next) // an announcement would have ended the wait with VoteQueued
 		})
 	}
 }

@@ -20,12 +20,12 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// Fences, as real servers make them.
+// These tests cover fencing tokens as issued by the Lua scripts.
 
 const (
 	fences       = "redlock:fences"
-	fenceOfJob   = 248              // the counter of the name "job"
-	maxOfCounter = 9007199254740991 // redlock.MaxFence, as the servers have it
+	fenceOfJob   = 248              // the stripe of the fencing counter for the name "job"
+	maxOfCounter = 9007199254740991 // the value of redlock.MaxFence
 )
 
 // fenced returns a client with Options.Fencing that has a connection to every node.
@@ -37,7 +37,8 @@ func fenced(tb testing.TB, masters []master, opts *redlock.Options) *redlock.Cli
 	return client
 }
 
-// changes counts the commands of clients, and not of scripts, that may change a key.
+// changes counts the SET, EVAL and EVALSHA commands that clients sent. It ignores commands run by
+// scripts.
 func changes(l log) map[string]int {
 	count := map[string]int{}
 	for _, c := range l.read() {
@@ -81,7 +82,7 @@ func TestALockCostsTwoCommandsANodeWithAndWithoutFencing(t *testing.T) {
 			held[i] = acquire(t, client, fmt.Sprint("job-", i), time.Minute)
 			require.Equal(t, c.fencing, held[i].Fence() > 0)
 		}
-		for _, m := range masters { // or what has not left would be withdrawn
+		for _, m := range masters { // wait, because a release would withdraw a SET that is still unsent
 			eventually(t, bound, "every node has all", func() bool { return len(m.Do("KEYS", "job-*").([]any)) == locks })
 		}
 		for _, lock := range held {
@@ -124,7 +125,7 @@ func TestTenThousandFencedNamesLeaveOneKeyOfLessThan300kB(t *testing.T) {
 	}
 }
 
-// An acquisition that finds its script gone sends it again, instead of losing the node.
+// After NOSCRIPT, the acquisition resends the script's source instead of losing the node's vote.
 func TestServerThatLostItsScriptsVotesInTheSameAttempt(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
@@ -177,13 +178,13 @@ func TestFullServersTakeNoFencedLockButExtendAndReleaseOne(t *testing.T) {
 	}
 }
 
-// What a server can have that no number comes from. It sets no key then.
+// If a fencing counter is exhausted or corrupt, the server must not set the lock's key.
 func TestAServerWithoutAGoodCounterGivesNoLock(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		for what, c := range map[string]struct {
 			spoil []any
 			want  string
-			final bool // waiting cannot help
+			final bool // the error is permanent
 		}{
 			"no number is left": {[]any{"HSET", fences, fenceOfJob, maxOfCounter}, "no fence is left", false},
 			"no number":         {[]any{"HSET", fences, fenceOfJob, "rubbish"}, "", false},
@@ -197,7 +198,7 @@ func TestAServerWithoutAGoodCounterGivesNoLock(t *testing.T) {
 				m.Do(c.spoil...)
 			}
 			try := client.TryAcquire
-			if c.final && !l.fake { // miniredis has other words for errors in scripts
+			if c.final && !l.fake { // miniredis words script errors differently
 				try = client.Acquire
 			}
 			_, err := try(context.Background(), "job", time.Minute)
@@ -210,7 +211,7 @@ func TestAServerWithoutAGoodCounterGivesNoLock(t *testing.T) {
 	})
 }
 
-// Lua calculates with floating point, and writes large numbers in a form of its own.
+// Lua computes with floating point, and by default formats large numbers with an exponent.
 func TestLargeFencesAreExact(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
@@ -252,8 +253,8 @@ func TestAReplicaGivesNoFencedLockUntilItIsPromoted(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// The server of a cluster that has all keys takes a plain lock, being alone, but not a
-// script with two keys of different slots.
+// A Cluster server that owns all slots accepts a plain lock. It refuses the fencing script, whose
+// two keys are in different slots.
 func TestAServerOfAClusterGivesNoFencedLock(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -285,7 +286,7 @@ func addRunbookUser(t *testing.T, m master) *redis.Options {
 	return &redis.Options{Addr: m.String(), Username: "locks", Password: "PASSWORD"}
 }
 
-// The rights that docs/runbook.md gives a client are enough.
+// The permissions that docs/runbook.md grants must be sufficient for fencing.
 func TestTheRunbooksUserMayDoAllThatFencingNeeds(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -299,7 +300,8 @@ func TestTheRunbooksUserMayDoAllThatFencingNeeds(t *testing.T) {
 	opts.Fencing, opts.KeyPrefix = true, "locks:"
 	client := newClient(t, nodes, opts)
 	require.NoError(t, client.RaiseFence(context.Background(), "job", 1))
-	masters[0].Do("HSET", "locks:"+fences, 1752, time.Now().Add(time.Hour).UnixMicro()) // so that there is a second round
+	// Counters that differ force a second round.
+	masters[0].Do("HSET", "locks:"+fences, 1752, time.Now().Add(time.Hour).UnixMicro())
 	masters[1].Do("HSET", "locks:"+fences, 1752, time.Now().Add(2*time.Hour).UnixMicro())
 	for range 3 {
 		lock := acquire(t, client, "job", time.Minute)
@@ -308,7 +310,7 @@ func TestTheRunbooksUserMayDoAllThatFencingNeeds(t *testing.T) {
 	}
 }
 
-// Two programs whose clocks are half a second apart, and the scripts of real servers.
+// Tokens must increase even though the wall clocks of the two clients are half a second apart.
 func TestFencesOfContendersAreInOrder(t *testing.T) {
 	const locks = 40
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {

@@ -28,7 +28,7 @@ var (
 	poll          = fixture.Poll
 )
 
-// durable are servers that forget nothing when they are killed.
+// durable starts n servers that keep their data when they are killed.
 func durable(tb testing.TB, n int) []master {
 	tb.Helper()
 	return startServers(tb, n, process.Config{AppendOnly: true})
@@ -51,7 +51,7 @@ func get(m master, key string) string {
 	return value
 }
 
-// pttl returns how long key lives: negative if it has no expiry or is absent.
+// pttl returns the remaining TTL of key, which is negative if the key is absent or has no expiry.
 func pttl(m master, key string) time.Duration {
 	ms, _ := m.Do("PTTL", key).(int64)
 	return time.Duration(ms) * time.Millisecond
@@ -67,15 +67,15 @@ func holders(masters []master, lock *redlock.Lock) (n int) {
 	return n
 }
 
-// forget deletes everything.
+// forget deletes all keys on m.
 func forget(m master) { m.Do("FLUSHALL") }
 
-// set puts a value under key that is nobody's of this test binary.
+// set stores a value directly on m, bypassing the lock client.
 func set(m master, key, value string, ttl time.Duration) {
 	m.Do("SET", key, value, "PX", ttl.Milliseconds())
 }
 
-// stranger is a value of a holder who is not there.
+// stranger is the lock value of a holder that does not exist.
 var stranger = strings.Repeat("5", 40) + "/stranger:1"
 
 func options(masters []master) []*redis.Options {
@@ -107,8 +107,7 @@ func connected(tb testing.TB, masters []master, opts *redlock.Options) *redlock.
 	return client
 }
 
-// warm waits until the client has a connection to each of the masters, and these
-// have no key.
+// warm waits until the client is connected to every master, and the masters have no keys.
 func warm(tb testing.TB, client *redlock.Client, prefix string, masters ...master) {
 	tb.Helper()
 	reach(tb, client, prefix, masters...)
@@ -132,7 +131,7 @@ func reach(tb testing.TB, client *redlock.Client, prefix string, masters ...mast
 			}
 			return true
 		}
-		for try := 0; try < 20 && !holds(); try++ { // stragglers
+		for try := 0; try < 20 && !holds(); try++ { // the last nodes may answer after the quorum
 			time.Sleep(time.Millisecond)
 		}
 		all := holds()
@@ -140,8 +139,8 @@ func reach(tb testing.TB, client *redlock.Client, prefix string, masters ...mast
 	})
 }
 
-// listening makes the client listen on each of the masters, which it does for a while after a
-// caller has waited in a queue there: goroutinesBack must know those goroutines.
+// listening makes the client subscribe on every master, as it does for a while after a caller has
+// waited in a queue. The baseline for goroutinesBack must include those goroutines.
 func listening(tb testing.TB, client *redlock.Client, masters []master) {
 	tb.Helper()
 	eventually(tb, bound, "the client listens on every node", func() bool {
@@ -170,7 +169,7 @@ func acquire(t require.TestingT, client *redlock.Client, name string, ttl time.D
 	return lock
 }
 
-// quorumError returns err's account of the nodes.
+// quorumError returns the QuorumError in err, and stops the test if there is none.
 func quorumError(tb testing.TB, err error) *redlock.QuorumError {
 	tb.Helper()
 	var e *redlock.QuorumError
@@ -178,7 +177,7 @@ func quorumError(tb testing.TB, err error) *redlock.QuorumError {
 	return e
 }
 
-// result returns what err says about a node.
+// result returns the result of node m in the QuorumError err.
 func result(tb testing.TB, err error, m master) redlock.NodeResult {
 	tb.Helper()
 	for _, n := range quorumError(tb, err).Nodes {
@@ -190,7 +189,7 @@ func result(tb testing.TB, err error, m master) redlock.NodeResult {
 	return redlock.NodeResult{}
 }
 
-// calls returns how often a server got a command, whether it carried it out or not.
+// calls returns how often a server has received a command, including rejected calls.
 func calls(t *testing.T, m master, command string) (n int) {
 	t.Helper()
 	stats := m.Do("INFO", "commandstats").(string)

@@ -16,8 +16,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// Waiters for one name go through the lock one after another. What they get while
-// a node hangs is measured beside what they get before and after.
+// This test compares the throughput of many waiters for one lock while a node hangs with the
+// throughput before and after the hang.
 func TestSoakManyWaitersLoseLittleToAHungNode(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testThroughputWithAHungNode, realTime)
@@ -33,7 +33,7 @@ func testThroughputWithAHungNode(t *testing.T, l layer) {
 	for range 5 {
 		before := throughput(l.timing, client, window)
 		masters[4].Hang()
-		for range 2 { // it times out now
+		for range 2 { // let requests to the hung node time out
 			lock := acquire(l.timing, client, "first", time.Minute)
 			require.NoError(l.timing, lock.Release(context.Background()))
 		}
@@ -77,8 +77,7 @@ func throughput(t require.TestingT, client *redlock.Client, window time.Duration
 	return grants.Load()
 }
 
-// The caller's go-redis options are plain: nothing in them bounds a command in
-// less than 5 s.
+// The go-redis options are the defaults, so none of their timeouts is shorter than 5 s.
 func TestContextAndNodeTimeoutBoundACommandWhateverTheOptions(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testCommandTimeouts, fakeTime)

@@ -22,14 +22,14 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// What a job meets that runs once in a while: connections that nobody has used since
-// the last time.
+// These tests cover connections that stay idle for a long time, as between the runs of a periodic
+// job.
 
 // silence is longer than an idle connection is trusted without a PING.
 const silence = 600 * time.Millisecond
 
-// bare hides all but the methods of a net.Conn, as a caller's wrapper does: nothing
-// can be peeked at.
+// bare hides the socket behind a plain net.Conn, as a custom dialer's wrapper does, so the client
+// cannot peek at it.
 type bare struct{ net.Conn }
 
 // A connKind is a kind of connection.
@@ -73,7 +73,7 @@ func (l layer) startProxy(t *testing.T, server *redis.Options) (*proxy.Proxy, *r
 	return p, &redis.Options{Addr: p.Addr(), TLSConfig: server.TLSConfig}
 }
 
-// start starts a server that speaks TLS if the cabling does.
+// start starts a server, with TLS if w requires it.
 func (w connKind) start(t *testing.T, l layer) (master, *redis.Options) {
 	t.Helper()
 	if w.tls && !l.fake {
@@ -127,8 +127,7 @@ func (l layer) quiet() *redlock.Options {
 	return &redlock.Options{NodeTimeout: l.timeout(nodeTimeout), ConnectTimeout: l.timeout(3 * time.Second), TCPKeepAlive: 3 * time.Second}
 }
 
-// The first command after an outage gets the nodes as they are, not the error that
-// they had.
+// The first call after an outage must try the nodes again, instead of returning a cached error.
 func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -162,7 +161,7 @@ func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 					for _, m := range masters {
 						m.Down()
 					}
-					for range 5 { // the pauses grow
+					for range 5 { // let the backoff grow
 						_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 						require.ErrorIs(t, err, redlock.ErrNoQuorum)
 						require.ErrorContains(t, err, "refused")
@@ -178,7 +177,7 @@ func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 	}
 }
 
-// The network forgot the connections without a word. The job runs all the same.
+// A NAT or load balancer drops the idle connections silently. The next calls must still succeed.
 func TestConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
 	t.Parallel()
 	onEachConnKind(t, testForgottenConnections, fakeTime)
@@ -199,7 +198,7 @@ func testForgottenConnections(t *testing.T, l layer, w connKind) {
 		}
 		time.Sleep(silence)
 	}
-	const limit = 2 * nodeTimeout // one to find out, and one for the job
+	const limit = 2 * nodeTimeout // one timeout to detect the dead connections, and one for the job
 	for range 3 {
 		forget()
 		l.within(limit, "an hourly job", func() {
@@ -251,8 +250,7 @@ func TestAutomaticExtensionsSucceedWhenIdleConnectionsAreDropped(t *testing.T) {
 	}, fakeTime)
 }
 
-// One connection of three is silent: the two that are left make the quorum, and nobody
-// waits to find out about the third.
+// One of three connections is dead. The other two form a quorum, so no call waits for the third.
 func TestDroppedConnectionToAMinorityDelaysNoCall(t *testing.T) {
 	t.Parallel()
 	onEachConnKind(t, testForgottenMinority, fakeTime)
@@ -306,8 +304,8 @@ func TestOnlyALongIdleConnectionIsPinged(t *testing.T) {
 	})
 }
 
-// All nodes are healthy; their servers closed what was idle, and connecting anew takes
-// several slow round trips.
+// The servers are healthy but have closed the idle connections, and reconnecting takes several slow
+// round trips.
 func TestCallsSucceedAfterDistantServersCloseIdleConnections(t *testing.T) {
 	t.Parallel()
 	onEachConnKind(t, testDistantServersCloseConnections, fakeTime, functional)
@@ -332,9 +330,9 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w connKind) {
 				return p.Connections().Open == 0
 			})
 		}
-		time.Sleep(50 * time.Millisecond) // one that cannot be peeked at is trusted for 20 ms
+		time.Sleep(50 * time.Millisecond) // let the client's readers see the EOF
 	}
-	killed := func() { ended(disconnect) } // again and again: one may be on its way to the server
+	killed := func() { ended(disconnect) } // repeats the kill, because a new connection may be on its way
 	timedOut := func() {
 		for _, m := range masters {
 			m.Do("CONFIG", "SET", "timeout", 1)
@@ -342,7 +340,7 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w connKind) {
 		ended(func(master) {})
 	}
 	closers := []func(){killed}
-	if l.timed && !l.fake { // only redis-server has an idle timeout, and it also hits a slow client
+	if l.timed && !l.fake { // only redis-server has an idle timeout, which can also disconnect a slow client
 		closers = append(closers, timedOut)
 	}
 	for _, closeAll := range closers {
@@ -356,12 +354,12 @@ func testDistantServersCloseConnections(t *testing.T, l layer, w connKind) {
 	eventuallyClean(t, masters, bound)
 }
 
-// A connection that was idle is used again, whatever it is made of.
+// Every kind of connection is reused after an idle period.
 func TestIdleConnectionsAreKept(t *testing.T) {
 	t.Parallel()
 	onEachConnKind(t, func(t *testing.T, l layer, w connKind) {
 		masters, proxies, opts := w.connect(t, l)
-		const short = 100 * time.Millisecond // three of them are a pause
+		const short = 100 * time.Millisecond // the longer idle periods exceed this node timeout
 		client := newClient(t, opts, &redlock.Options{NodeTimeout: l.timeout(short)})
 		warm(t, client, "", masters...)
 		before := make([]int, len(proxies))
@@ -382,8 +380,8 @@ func TestIdleConnectionsAreKept(t *testing.T) {
 	}, fakeTime, functional)
 }
 
-// A server that became a replica is not dialed for every attempt, and counts again soon
-// after it was promoted.
+// A server that has become a replica must not be redialed for every attempt, and must vote again
+// soon after its promotion.
 func TestReadOnlyServerIsNotDialedForEveryAttempt(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testReadOnlyServers, functional)
@@ -416,10 +414,9 @@ func testReadOnlyServers(t *testing.T, l layer) {
 		require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		require.ErrorContains(l.timing, err, "READONLY")
 	}
-	// Pauses of 10 ms and more that double up to half a second and more, and the
-	// looks of this test: less than a tenth of the tries, plus a few
-	// a second. A script that changes nothing is answered, and makes the next pause
-	// short again.
+	// The backoff starts at 10 ms or more and doubles up to at least 500 ms, but is reset when a
+	// script that writes nothing succeeds. Allow a dial for every tenth try, plus three per second.
+	// The allowance includes this test's own connections.
 	allowed := tries/10 + 3*int(time.Since(start)/time.Second)
 	for i, m := range masters {
 		assert.LessOrEqual(t, accepted(m)-before[i], allowed, "connections for %d tries in %v", tries, time.Since(start))
@@ -433,8 +430,7 @@ func testReadOnlyServers(t *testing.T, l layer) {
 	})
 }
 
-// A TLS handshake that hangs ends with the client, also with the dialer that go-redis
-// puts into a client's options.
+// Closing the client must abort a hung TLS handshake, even with the default Dialer of go-redis.
 func TestClosedClientLeavesNoHandshake(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testCloseDuringHandshake, functional)
@@ -469,14 +465,14 @@ func testCloseDuringHandshake(t *testing.T, l layer) {
 	assert.Less(l.timing, time.Since(start), l.timeout(2*time.Second), "the handshake ends with the client")
 }
 
-// A noDeadlineConn connection takes deadlines and does not keep them.
+// A noDeadlineConn accepts deadlines but ignores them.
 type noDeadlineConn struct{ net.Conn }
 
 func (noDeadlineConn) SetDeadline(time.Time) error      { return nil }
 func (noDeadlineConn) SetReadDeadline(time.Time) error  { return nil }
 func (noDeadlineConn) SetWriteDeadline(time.Time) error { return nil }
 
-// A connection that ignores deadlines and falls silent does not stop its sender forever.
+// A connection that ignores deadlines and stops replying must not block its node forever.
 func TestConnectionsThatIgnoreDeadlinesAreGivenUp(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testIgnoredDeadlines, fakeTime)
@@ -502,7 +498,8 @@ func testIgnoredDeadlines(t *testing.T, l layer) {
 		p.Silence()
 	}
 	l.within(3*nodeTimeout, "to give up the connections", func() {
-		if err := lock.Extend(context.Background(), time.Minute); err != nil { // nil: that was noticed before it was sent
+		// Extend succeeds if the client has reconnected before sending.
+		if err := lock.Extend(context.Background(), time.Minute); err != nil {
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 		}
 	})

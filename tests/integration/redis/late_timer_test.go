@@ -15,14 +15,14 @@ import (
 	"github.com/quorumlock/redlock/clock"
 )
 
-// A lateClock keeps its timers from firing, as a busy machine or a suspended
-// process does, until it catches up: then they fire in any order.
+// A lateClock holds back its timers, as a busy machine or a suspended process does. The test later
+// fires them in an order of its choice.
 type lateClock struct {
 	clock.Clock
 
 	mu   sync.Mutex
 	late bool         // guarded by mu
-	held []*heldTimer // set while it was late, in the order of setting; guarded by mu
+	held []*heldTimer // timers set while late was true, oldest first; guarded by mu
 }
 
 type heldTimer struct {
@@ -79,8 +79,8 @@ func (c *lateClock) pending() int {
 	return len(c.held)
 }
 
-// catchUp fires the timers held, the one set last first. Those that are set while
-// it does so wait their time, unless first is positive: so many come first.
+// catchUp fires the held timers, newest first. For the given number of callbacks, the clock stays
+// late, so a timer that such a callback sets fires next. After that, new timers run normally.
 func (c *lateClock) catchUp(first int) {
 	for n := 1; ; n++ {
 		c.mu.Lock()
@@ -97,8 +97,8 @@ func (c *lateClock) catchUp(first int) {
 	}
 }
 
-// The time of an attempt and of its undo is over, both while the process was not
-// running. Whichever it hears of first, the key is looked for.
+// Both an attempt and its rollback time out while the process is paused. Whichever timer fires
+// first, the client must still delete the key.
 func TestRollbackDeletesTheKeyWhicheverOverdueTimerFiresFirst(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"in order", "in reverse"} {
@@ -127,8 +127,8 @@ func TestRollbackDeletesTheKeyWhicheverOverdueTimerFiresFirst(t *testing.T) {
 			synctest.Wait()
 			require.Equal(t, 2, c.pending(), "the undo's timer is set too")
 			if name == "in reverse" {
-				// The undo's timer gives its waiter up, and then the undo; the
-				// attempt's is last.
+				// Fire the rollback's timer, and again if it resets itself. Then fire the attempt's
+				// timer.
 				c.catchUp(2)
 			} else {
 				c.mu.Lock()

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// bound is the hang guard for every wait. It is well below the usual TTL of one
+	// bound limits every wait, so that a hang fails the test. It is well below the usual TTL of one
 	// minute, so that an expired key is not mistaken for a deleted key.
 	bound = fixture.Timeout
 
@@ -25,7 +25,7 @@ const (
 	slack = 250 * time.Millisecond
 )
 
-// A layer is a kind of node together with a way of treating time.
+// A layer is a test environment: miniredis or redis-server, with or without time limits.
 type layer struct {
 	name  string
 	fake  bool // embedded nodes in a synctest bubble instead of redis-server
@@ -100,7 +100,7 @@ func (l layer) start(tb testing.TB, n int) []master {
 	return startServers(tb, n, process.Config{})
 }
 
-// timeout returns d on a timed layer and the hang guard otherwise.
+// timeout returns d on a timed layer, and bound otherwise.
 func (l layer) timeout(d time.Duration) time.Duration {
 	if l.timed {
 		return d

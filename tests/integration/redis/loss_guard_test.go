@@ -57,7 +57,8 @@ func steppedNode(steps ...time.Duration) lossyNode {
 		return m.Options(), func() {
 			for _, step := range steps {
 				clock.Jump(step)
-				// Unlike KEYS, DBSIZE counts expired keys, which a step back would revive.
+				// Unlike KEYS, DBSIZE also counts expired keys, which setting the clock back would
+				// revive.
 				eventually(t, bound, "the keys are deleted", func() bool { return m.Do("DBSIZE") == int64(0) })
 			}
 		}
@@ -89,9 +90,9 @@ func TestLossGuardPreventsTwoHoldersWhenTheSharedNodeLosesItsKeys(t *testing.T) 
 }
 
 // contendAfterLoss lets a client hold three locks on a bare quorum of n nodes. One of these nodes
-// loses its keys, and a rival acquires each lock. The test fails if a guarded rival becomes a
-// second holder. The result is whether the unguarded rival became one, and the guarded rivals also
-// had their quorums while the locks were held.
+// loses its keys, and a rival tries to acquire each lock. The test fails if a guarded rival becomes
+// a second holder. The result reports whether the run was conclusive: the unguarded rival became a
+// second holder, and the guarded rivals reached quorums while the locks were held.
 func contendAfterLoss(t *testing.T, n int, start lossyNode, ttl time.Duration) bool {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*bound)
 	defer cancel()

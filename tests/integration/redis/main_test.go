@@ -12,11 +12,11 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 )
 
-// programEnv makes the test binary one of programs instead of running tests.
+// programEnv names an entry of programs, which the test binary then runs instead of the tests.
 const programEnv = "REDLOCK_LIVE_PROGRAM"
 
-// programs are what the test binary can be besides itself, by name. Files add
-// theirs.
+// programs holds the helper programs that tests run as subprocesses. Test files register them in
+// init.
 var programs = map[string]func(){}
 
 func TestMain(m *testing.M) {
@@ -25,16 +25,16 @@ func TestMain(m *testing.M) {
 		return
 	}
 	flag.Parse()
-	// Most tests that run beside each other wait most of the time.
+	// The parallel tests mostly wait, so run more of them at once than there are CPUs.
 	chosen := false
 	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })
 	if !chosen {
 		_ = flag.Set("test.parallel", "10")
 	}
-	// go-redis tells stderr of every failed dial, and these tests make many.
+	// go-redis logs every failed dial to stderr, and these tests cause many.
 	logging.Disable()
 	code := m.Run()
-	// A lookup of a name that several had asked for goes on until the resolver gives up.
+	// A shared DNS lookup outlives its callers until the resolver times out, so allow 30 s.
 	if left := leftRunning(time.Now().Add(30 * time.Second)); code == 0 && left != "" {
 		fmt.Fprintf(os.Stderr, "still running after all tests:\n%s\n", left)
 		code = 1
@@ -42,8 +42,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// leftRunning waits until no goroutine of the lock or of a client library is
-// running, and returns the stacks of those that are at the deadline.
+// leftRunning waits for the goroutines of this library, go-redis and miniredis to end. It returns
+// the stacks of the goroutines that are still running at the deadline.
 func leftRunning(deadline time.Time) string {
 	for {
 		left := stacks("quorumlock/redlock", "redis/go-redis", "alicebob/miniredis")
@@ -54,7 +54,7 @@ func leftRunning(deadline time.Time) string {
 	}
 }
 
-// stacks returns the stacks of the other goroutines that have one of the words.
+// stacks returns the stacks of all other goroutines that contain one of the words.
 func stacks(words ...string) string {
 	buf := make([]byte, 1<<20)
 	for {
@@ -66,7 +66,7 @@ func stacks(words ...string) string {
 		buf = make([]byte, 2*len(buf))
 	}
 	var found []string
-	for _, stack := range strings.Split(string(buf), "\n\n")[1:] { // the first is this one
+	for _, stack := range strings.Split(string(buf), "\n\n")[1:] { // skip the current goroutine
 		for _, word := range words {
 			if strings.Contains(stack, word) {
 				found = append(found, stack)

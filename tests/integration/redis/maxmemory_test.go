@@ -60,7 +60,8 @@ func TestReleaseToALocalWaiterSucceedsAtMaxmemory(t *testing.T) {
 				}
 			}}
 			client := newClient(t, options(masters), opts)
-			// No event tells that the second caller is in line, so repeat until it was.
+			// No event signals that the second caller is waiting, so repeat until a release finds
+			// it.
 			eventually(t, bound, "a release is sent as a swap", func() bool {
 				releaseBeforeWaiterAtMaxmemory(t, client, masters)
 				return swapped.Load()

@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// Somebody made the key of a held lock last forever: if its holder crashed, nobody would
-// get the lock again.
+// If an operator removes the expiry of a held key, a crash of the holder would block the lock
+// forever. An extension must restore the expiry.
 func TestAnExtensionGivesAKeyItsExpiryAgain(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
@@ -30,7 +30,7 @@ func TestAnExtensionGivesAKeyItsExpiryAgain(t *testing.T) {
 	})
 }
 
-// The mark of a lock that was released early, as the servers have it.
+// An early release with a minimum hold time replaces the lock's value with a marker.
 func TestMinHoldMarkerStaysOnTheServersUntilItExpires(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)
@@ -59,7 +59,7 @@ func TestMinHoldMarkerStaysOnTheServersUntilItExpires(t *testing.T) {
 		require.ErrorIs(t, err, redlock.ErrHeld)
 		require.ErrorContains(t, err, "held by first (finished)")
 
-		// As with a server that has lost the scripts.
+		// The marker must also be written if the servers have lost their scripts.
 		forgetAll()
 		for _, m := range masters {
 			m.Do("SCRIPT", "FLUSH")

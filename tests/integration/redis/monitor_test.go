@@ -21,13 +21,13 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A log is what MONITOR tells of one server.
+// A log is the MONITOR output of one server.
 type log struct {
 	t *testing.T
 	m *process.Monitor
 }
 
-// monitor records what the servers carry out.
+// monitor starts recording the commands that each server executes.
 func monitor(t *testing.T, masters []master) []log {
 	t.Helper()
 	logs := make([]log, len(masters))
@@ -48,10 +48,9 @@ func (l log) read() []process.Command {
 	return commands
 }
 
-// A key is what a server may hold under a name, as far as its record tells: values
-// with the times at which they expire. Keys expire unrecorded, and around the end
-// of a TTL nobody can say whether one has; so a SET may have worked or not, and
-// there may be several.
+// A key maps each value that a Redis key may hold, according to the log, to its expiry time.
+// MONITOR does not report expiries, so near the end of a TTL it is unknown whether a SET NX
+// succeeded. A key can therefore have several possible values.
 type key map[string]interval
 
 // An interval bounds a reading of the server's clock. MONITOR does not report the reading
@@ -65,21 +64,21 @@ func (i interval) expiry(ttl time.Duration) interval {
 	return interval{i.earliest.Add(ttl - rounding), i.latest.Add(ttl + rounding)}
 }
 
-// seen counts what was in a record.
+// seen counts the commands in a log by kind.
 type seen struct{ sets, handovers, extensions, deletes, late int }
 
-// replay goes through a record and checks, command by command, that
-//   - every SET of a client has NX, and every SET PX, so that no key lives forever;
-//   - a script writes only to the key that it was called for, and its queue: it deletes,
-//     extends or replaces only the value of its caller, and what it sets is its caller's, or
-//     that of somebody who waits in the queue, with the TTL wanted there;
-//   - once a client has sent the release of a token, it never sets, extends or queues it;
-//   - once the release has run, no other client hands the key to that token. MONITOR also
+// replay checks each command in a MONITOR log against these rules:
+//   - Every SET has PX, so that no key lives forever, and a client's SET also has NX.
+//   - A script writes only to its own key and that key's queue. It deletes, extends or replaces
+//     only its caller's value. It sets only the value of its caller or of a queued waiter, with
+//     the TTL that was requested for that value.
+//   - Once a client has sent the release of a token, it never sets, extends or queues that token.
+//   - Once the release has run, no other client hands the key to that token. MONITOR also
 //     reports an EVALSHA that failed with NOSCRIPT, which leaves the token in the queue.
 //
-// On a server that hung, what was sent to it before may come on its old connection
-// after what was sent later on a new one: with late, such commands are counted, and
-// must have been undone in the end.
+// A server that hung may execute a command from an old connection after later commands from a new
+// connection. If late is true, replay counts such commands instead of failing, and requires that
+// their keys are eventually removed.
 func replay(t require.TestingT, server string, record []process.Command, late bool) seen {
 	r := &replayed{
 		t:    struct{ require.TestingT }{t}, // hides Helper, which would dominate the run time
@@ -104,7 +103,7 @@ func replay(t require.TestingT, server string, record []process.Command, late bo
 	return r.seen
 }
 
-// replayed is what a record has shown so far.
+// replayed is the server state that replay has reconstructed so far.
 type replayed struct {
 	t     require.TestingT
 	where string
@@ -113,32 +112,32 @@ type replayed struct {
 	seen
 
 	state       map[string]key
-	queues      map[string]map[string]place // those that wait for a key, by value
+	queues      map[string]map[string]place // the waiters for each key, by value
 	releaseSent map[string]bool             // tokens whose release reached the server
 	released    map[string]bool             // tokens whose release has run
-	removed     map[string]bool             // tokens of which nothing was left after their last release
-	script      script                      // the one that runs, or ran last
+	removed     map[string]bool             // tokens that have not been stored again since they were removed
+	script      script                      // the current or most recent script call
 }
 
-// A place in a queue is what a client has left there.
+// A place is a waiter's entry in a queue.
 type place struct{ channel, ttl, value string }
 
-// A script is a call of one.
+// A script is the state of one script call.
 type script struct {
 	key     string
 	own     place
 	kind    string          // release, extend, queue or swap
-	ends    string          // the token that it releases, until its first command runs
-	mine    map[string]bool // the values that it may replace: its caller's, and those it has set
-	added   bool            // to the queue, which still needs its expiry
-	checked string          // the channel whose subscribers it counted last; a dead waiter is removed
+	ends    string          // the token to mark as released when the script's first command runs
+	mine    map[string]bool // values that the script may replace: its caller's, and any that it has set
+	added   bool            // the script has added a waiter, but has not yet set the queue's expiry
+	checked string          // the channel of the last subscriber check, whose waiter may be removed
 
-	announcement string // of a swap: what precedes the first waiter's value in its message
+	announcement string // for a swap, the expected prefix of its message to the first waiter
 }
 
 const wakeChannel = "redlock:wake:"
 
-// scriptOf returns what a call of a script is for, as its words show.
+// scriptOf infers the kind and parameters of a script call from its arguments.
 func scriptOf(args []string) script {
 	s := script{key: args[3], own: place{value: args[4]}, mine: map[string]bool{args[4]: true}}
 	if len(args) > 5 {
@@ -162,7 +161,7 @@ func scriptOf(args []string) script {
 	return s
 }
 
-// byClient judges a command that a client has sent.
+// byClient checks a command that a client has sent.
 func (r *replayed) byClient(c process.Command) {
 	require.False(r.t, r.script.added, "a queue without an expiry: %s", r.where)
 	switch strings.ToLower(c.Args[0]) {
@@ -194,7 +193,7 @@ func (r *replayed) byClient(c process.Command) {
 	}
 }
 
-// inScript judges a command of a script.
+// inScript checks a command that a script has run.
 func (r *replayed) inScript(c process.Command) {
 	s, verb := &r.script, strings.ToLower(c.Args[0])
 	if s.ends != "" {
@@ -241,7 +240,8 @@ func (r *replayed) inScript(c process.Command) {
 	}
 }
 
-// setInScript judges a SET that replaces what the script may replace.
+// setInScript checks the value and TTL of a script's SET, and that the script may overwrite the
+// key.
 func (r *replayed) setInScript(c process.Command) {
 	s, value := &r.script, c.Args[2]
 	require.Len(r.t, c.Args, 5, r.where)
@@ -260,7 +260,7 @@ func (r *replayed) setInScript(c process.Command) {
 	r.state[s.key] = key{value: r.now.expiry(r.ttl(c.Args[4]))}
 }
 
-// inQueue judges a command on the queue of the script's key.
+// inQueue checks a script's command on the queue of its key.
 func (r *replayed) inQueue(verb string, args []string) {
 	s := &r.script
 	switch verb {
@@ -289,7 +289,7 @@ func (r *replayed) inQueue(verb string, args []string) {
 
 func (p place) String() string { return p.channel + " " + p.ttl + " " + p.value }
 
-// ttl reads a TTL.
+// ttl parses a TTL in milliseconds, which must be positive.
 func (r *replayed) ttl(ms string) time.Duration {
 	n, err := strconv.Atoi(ms)
 	require.NoError(r.t, err, r.where)
@@ -297,7 +297,8 @@ func (r *replayed) ttl(ms string) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// checkReplaceable checks that the script finds no key there, or one that it may replace.
+// checkReplaceable checks that the key may be absent, or may hold a value that the script can
+// replace.
 func (r *replayed) checkReplaceable() {
 	found := r.state[r.script.key]
 	if found.mayBeFree(r.now) {
@@ -312,7 +313,7 @@ func (r *replayed) checkReplaceable() {
 	require.Fail(r.t, "the key is not the caller's", r.where)
 }
 
-// recordStored notes that a server may have a token from now on.
+// recordStored records that the server may store the token from now on.
 func (r *replayed) recordStored(value string, ended map[string]bool) {
 	r.isCurrent(value, ended)
 	r.removed[value] = false
@@ -321,7 +322,7 @@ func (r *replayed) recordStored(value string, ended map[string]bool) {
 // beginRelease records that the current script releases a token, if the script runs.
 func (r *replayed) beginRelease(value string) { r.releaseSent[value], r.script.ends = true, value }
 
-// recordReleased notes the release of a token.
+// recordReleased records that the token's release has run.
 func (r *replayed) recordReleased(value string) { r.released[value], r.removed[value] = true, true }
 
 // isCurrent checks that a token is not among the ended tokens.
@@ -340,7 +341,7 @@ func lower(words []string) []string {
 	return l
 }
 
-// at returns what the key may hold at a time.
+// at returns the values that may still be unexpired at the given time.
 func (k key) at(now interval) key {
 	alive := key{}
 	for value, until := range k {
@@ -360,7 +361,7 @@ func (k key) put(now interval, value string, ttl time.Duration) key {
 	return alive
 }
 
-// mayBeFree reports whether there may be no key at a time.
+// mayBeFree reports whether the key may be absent at the given time.
 func (k key) mayBeFree(now interval) bool {
 	alive := k.at(now)
 	free := len(alive) < len(k) || len(k) == 0
@@ -370,7 +371,8 @@ func (k key) mayBeFree(now interval) bool {
 	return free
 }
 
-// Traffic of all kinds with faults of all kinds, and the record of every server.
+// This test runs a mixed workload while it injects faults, and then replays each server's MONITOR
+// log.
 func TestRecordsOfARunWithFaultsShowNoForbiddenCommand(t *testing.T) {
 	onLayers(t, testRecordedRun, functional)
 }
@@ -384,7 +386,7 @@ func testRecordedRun(t *testing.T, l layer) {
 	masters := l.start(t, 5)
 	logs := monitor(t, masters)
 	hanging := masters[3:]
-	var late sync.Map // masters that have not answered in time: the order of the others is strict
+	var late sync.Map // masters that had a timeout, and so may execute commands out of order
 	run := 2 * time.Second
 	if testing.Short() {
 		run = time.Second
@@ -396,7 +398,7 @@ func testRecordedRun(t *testing.T, l layer) {
 	var wg sync.WaitGroup
 	for i := range 4 {
 		opts := patient()
-		if i >= 2 { // suspicion, hunts
+		if i >= 2 { // a short timeout causes suspect nodes and background cleanups
 			opts.NodeTimeout = 50 * time.Millisecond
 		}
 		opts.RetryMax = 20 * time.Millisecond
@@ -424,7 +426,7 @@ func testRecordedRun(t *testing.T, l layer) {
 	enough := func() bool { // each ZADD comes with a PEXPIRE of the queue
 		return count("set") > 5*least && count("pexpire")-count("zadd") > least && count("del") > 2*least && count("publish") > 0
 	}
-	wg.Go(func() { // faults
+	wg.Go(func() { // inject faults
 		defer cancel()
 		for n, start := 0, time.Now(); ctx.Err() == nil && (time.Since(start) < run || !enough()); n++ {
 			m := hanging[n%2]
@@ -440,7 +442,8 @@ func testRecordedRun(t *testing.T, l layer) {
 	})
 	wg.Wait()
 	if l.timed {
-		eventuallyClean(l.timing, masters, l.limit(10*time.Second)) // TTLs and hunts
+		// The limit allows for expiries and background cleanups.
+		eventuallyClean(l.timing, masters, l.limit(10*time.Second))
 	}
 	eventuallyGone(t, masters, lockKeys, bound) // a node that timed out may keep a queue until it expires
 	var total seen
@@ -459,23 +462,23 @@ func testRecordedRun(t *testing.T, l layer) {
 	require.Positive(t, total.handovers, "nobody has waited in a queue")
 }
 
-// traffic is one thing that a user of a lock may do.
+// traffic runs one randomly chosen use of a lock.
 func traffic(ctx context.Context, t *testing.T, client *redlock.Client) {
 	name := fmt.Sprint("job ", mathrand.N(12))
 	switch mathrand.N(6) {
-	case 0: // gives up in the middle
+	case 0: // the context expires during the call
 		ctx, cancel := context.WithTimeout(ctx, mathrand.N(2*time.Millisecond))
 		defer cancel()
 		if lock, err := client.TryAcquire(ctx, name, 5*time.Second); err == nil {
 			_ = lock.Release(ctx)
 		}
-	case 1: // sleeps past the end, and releases what is another's by then
+	case 1: // holds the lock until about its expiry, so another client may own it at the release
 		if lock, err := client.TryAcquire(ctx, name, 100*time.Millisecond); err == nil {
 			time.Sleep(90*time.Millisecond + mathrand.N(40*time.Millisecond))
 			_ = lock.Extend(context.Background(), 100*time.Millisecond)
 			_ = lock.Release(context.Background())
 		}
-	case 2: // is never heard of again
+	case 2: // never releases the lock
 		_, _ = client.TryAcquire(ctx, name, 60*time.Millisecond)
 	case 3:
 		_ = client.TryDo(ctx, name, 20*time.Second, func(ctx context.Context, lock *redlock.Lock) error {
@@ -495,8 +498,8 @@ func traffic(ctx context.Context, t *testing.T, client *redlock.Client) {
 	}
 }
 
-// Two applications share the servers under prefixes of their own, and touch
-// nothing else.
+// Two applications with different key prefixes share the servers. Neither may touch a key outside
+// its prefix.
 func TestEveryKeyHasItsClientsPrefix(t *testing.T) {
 	t.Parallel()
 	process.Need(t)

@@ -22,9 +22,9 @@ func addrs(masters []master) []string {
 	return all
 }
 
-// Masters are killed and come back with their data while two processes compete.
-// The contenders themselves find out if both are ever inside. While a minority is
-// gone they go on; while a majority is gone they may have to wait.
+// Masters are killed and restarted with their data while two processes compete for a lock. The
+// processes themselves detect overlapping holds. Both must make progress while only a minority of
+// the masters is down.
 func TestTwoProcessesNeverHoldTheLockTogetherWhileMastersDie(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testTwoProcesses, functional)
@@ -58,7 +58,7 @@ func testTwoProcesses(t *testing.T, l layer) {
 				victims[i] = masters[(round+2*i)%len(masters)]
 				victims[i].Down()
 			}
-			if count <= 2 { // a lock with its key on the dead and on too few others has to run out
+			if count <= 2 { // a quorum remains, although a held lock may have to expire first
 				discard(one)
 				discard(two)
 				progress()
@@ -76,7 +76,7 @@ func testTwoProcesses(t *testing.T, l layer) {
 	}
 }
 
-// discard drops the grants told so far.
+// discard drops the lines that the program has printed so far, and fails on any WRONG line.
 func discard(p *program) {
 	p.tb.Helper()
 	for {
@@ -108,8 +108,8 @@ func testKilledHolder(t *testing.T, l layer) {
 	for range 3 {
 		p := run(t, "holder", order{Addrs: addrs(masters), Name: "job", TTL: ttl, Owner: "victim"})
 		p.next("held")
-		held := time.Now() // or a little later
-		if l.timed {       // holds only until the TTL expires
+		held := time.Now() // slightly later than the actual grant
+		if l.timed {       // this check must finish before the TTL expires
 			_, err := client.TryAcquire(context.Background(), "job", ttl)
 			require.ErrorIs(l.timing, err, redlock.ErrHeld)
 			require.Equal(t, "victim", quorumError(t, err).Holder())
@@ -124,8 +124,8 @@ func testKilledHolder(t *testing.T, l layer) {
 	}
 }
 
-// A process that was stopped past the end of its lock, in which another has
-// begun, learns so from the first thing that it asks.
+// A holder is stopped with SIGSTOP until another client has its lock. After SIGCONT, its first
+// check of the lock must report the loss.
 func TestStoppedHolderLearnsOfItsLossAtOnce(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -138,7 +138,7 @@ func TestStoppedHolderLearnsOfItsLossAtOnce(t *testing.T) {
 		p.signal(syscall.SIGSTOP)
 		lock, err := client.Acquire(context.Background(), "job", time.Minute)
 		require.NoError(t, err)
-		before := holders(masters, lock) // where the old key had just not expired, there is none
+		before := holders(masters, lock) // nodes where the old key had not yet expired lack the new key
 		require.GreaterOrEqual(t, before, 3)
 
 		p.signal(syscall.SIGCONT)

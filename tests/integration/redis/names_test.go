@@ -14,8 +14,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// A name that was locked once leaves nothing on a server, released or not: there are
-// no counters that would have to outlive their locks.
+// Whether a lock is released or expires, no per-name data such as a counter may remain on the
+// server.
 func TestNamesLeaveNothingOnAServer(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -31,7 +31,7 @@ func TestNamesLeaveNothingOnAServer(t *testing.T) {
 				if !assert.NoError(t, err) {
 					return
 				}
-				if n%10 > 0 { // the others run out
+				if n%10 > 0 { // every tenth lock is left to expire
 					assert.NoError(t, lock.Release(context.Background()))
 				}
 			}

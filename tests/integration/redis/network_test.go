@@ -38,7 +38,7 @@ func (l layer) endpoint(t *testing.T, handle func(c net.Conn)) *redis.Options {
 	})
 }
 
-// accepting listens, and lets handle have every connection before it is closed.
+// accepting starts a TCP server that passes each connection to handle and then closes it.
 func accepting(t *testing.T, handle func(c net.Conn)) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -51,7 +51,7 @@ func accepting(t *testing.T, handle func(c net.Conn)) (addr string) {
 func serve(t *testing.T, l net.Listener, handle func(c net.Conn)) (stop func()) {
 	t.Helper()
 	var mu sync.Mutex
-	open := map[net.Conn]bool{} // nil: stopped
+	open := map[net.Conn]bool{} // nil once the server has stopped
 	var all sync.WaitGroup
 	all.Go(func() {
 		for {
@@ -90,14 +90,14 @@ func serve(t *testing.T, l net.Listener, handle func(c net.Conn)) (stop func()) 
 	return stop
 }
 
-// relay listens at addr and leads to the server at to, until stop is called.
+// relay forwards connections from addr to the address to, until stop is called.
 func relay(t *testing.T, addr, to string) (stop func()) {
 	t.Helper()
 	return serve(t, listen(t, addr), func(c net.Conn) { lead(c, &redis.Options{Addr: to}) })
 }
 
-// listen listens at addr once nobody else does. A process that another test is
-// starting has a copy of a socket that was closed, until it runs.
+// listen listens on addr, retrying until the address is free. A subprocess that another test has
+// forked keeps a copy of a closed socket until it calls exec.
 func listen(t *testing.T, addr string) (l net.Listener) {
 	t.Helper()
 	eventually(t, bound, "the address is free", func() bool {
@@ -108,7 +108,7 @@ func listen(t *testing.T, addr string) (l net.Listener) {
 	return l
 }
 
-// lead connects a connection with the server at to, until one of the two ends.
+// lead forwards c to the given server until either side closes.
 func lead(c net.Conn, to *redis.Options) {
 	if server, err := dialerOf(to)(context.Background(), "tcp", to.Addr); err == nil {
 		fixture.Splice(c, server)

@@ -24,12 +24,10 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// Which replies end the wait of Acquire, because waiting cannot cure them, and which do
-// not.
+// These tests check which errors are permanent and end Acquire, and which errors are retried.
 
-// saying starts a server that answers each command with what reply returns for it,
-// upper case, and is no Redis beyond that. A reply of "" is that of a Redis that is
-// well and holds no keys.
+// saying starts a fake server that answers each command with reply(command), where command is the
+// name in upper case. If reply returns "", the server answers like a healthy, empty Redis.
 func saying(t *testing.T, reply func(command string) string) *redis.Options {
 	t.Helper()
 	return &redis.Options{Addr: accepting(t, func(c net.Conn) { say(c, reply) })}
@@ -37,7 +35,8 @@ func saying(t *testing.T, reply func(command string) string) *redis.Options {
 
 // say answers the commands of one connection.
 func say(c net.Conn, reply func(command string) string) {
-	r := bufio.NewReaderSize(c, 1<<15) // a pipe that is answered before all is read stands still
+	// Buffer a whole batch, because a net.Pipe deadlocks if both sides write at once.
+	r := bufio.NewReaderSize(c, 1<<15)
 	for {
 		args, err := readCommand(r)
 		if err != nil {
@@ -83,15 +82,16 @@ func readCommand(r *bufio.Reader) (args []string, err error) {
 	return args, err
 }
 
-// An errorCase is what nodes tell a client that wants the lock "job".
+// An errorCase is an error that a node returns when a client tries to acquire the lock "job".
 type errorCase struct {
 	name string
-	node func(t *testing.T) *redis.Options // one more node that says so
-	says string                            // in the error
-	ends bool                              // the wait
+	node func(t *testing.T) *redis.Options // returns a new node that has this error
+	says string                            // expected text in the error
+	ends bool                              // the error is permanent, so Acquire returns it
 }
 
-// started returns a node that runs redis-server with these arguments, after do.
+// started returns a function that starts redis-server with args, and then calls do if it is not
+// nil.
 func started(do func(m master), args ...string) func(t *testing.T) *redis.Options {
 	return func(t *testing.T) *redis.Options {
 		m := startServers(t, 1, process.Config{Args: args})[0]
@@ -102,8 +102,8 @@ func started(do func(m master), args ...string) func(t *testing.T) *redis.Option
 	}
 }
 
-// scripted returns a node that answers commands of this name so, and others well. With
-// EVALSHA the lock is somebody's, whom only the script can name.
+// scripted returns a fake node that answers command with reply, and other commands normally. If
+// command is EVALSHA, SET reports the key as taken, so that the client has to run a script.
 func scripted(command, reply string) func(t *testing.T) *redis.Options {
 	return func(t *testing.T) *redis.Options {
 		return saying(t, func(c string) string {
@@ -118,14 +118,14 @@ func scripted(command, reply string) func(t *testing.T) *redis.Options {
 	}
 }
 
-// greeting returns a node that says so to every new connection, and ends it.
+// greeting returns a fake node that sends reply on every new connection and then closes it.
 func greeting(reply string) func(t *testing.T) *redis.Options {
 	return func(t *testing.T) *redis.Options {
 		return &redis.Options{Addr: accepting(t, func(c net.Conn) { _, _ = io.WriteString(c, reply+"\r\n") })}
 	}
 }
 
-// with returns the node with other options.
+// with returns a node whose options are modified by change.
 func with(node func(t *testing.T) *redis.Options, change func(o *redis.Options)) func(t *testing.T) *redis.Options {
 	return func(t *testing.T) *redis.Options {
 		o := node(t)
@@ -152,7 +152,7 @@ func errorCases() []errorCase {
 		{"no password", started(nil, "--requirepass", "another"), "NOAUTH", true},
 		{"a database out of range", with(started(nil), func(o *redis.Options) { o.DB = 20 }), "DB index is out of range", true},
 		{"a database of a cluster", func(t *testing.T) *redis.Options {
-			// The port of the bus is by default 10,000 higher, which there may not be.
+			// The default bus port is the server's port plus 10,000, which may be out of range.
 			o := started(nil, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(sparePort(t)))(t)
 			o.DB = 1
 			return o
@@ -167,8 +167,8 @@ func errorCases() []errorCase {
 		{"too old for the server", onSecurePort(func(o *redis.Options) {
 			o.TLSConfig.MinVersion, o.TLSConfig.MaxVersion = tls.VersionTLS10, tls.VersionTLS10
 		}), "tls", true},
-		// Not made by a redis-server on the loopback of this machine, or not by
-		// every version.
+		// These replies are scripted, because a local redis-server does not send them, or only some
+		// versions do.
 		{"protected mode", greeting("-DENIED Redis is running in protected mode because protected mode is enabled"), "DENIED", true},
 		{"protected mode, said at the first command", scripted("SET", "-DENIED Redis is running in protected mode"), "DENIED", true},
 		{"another part of a cluster", scripted("SET", "-MOVED 3999 127.0.0.1:6381"), "MOVED", true},
@@ -234,12 +234,12 @@ func testErrorsThatEndTheWait(t *testing.T, l layer) {
 	}
 }
 
-// With a provider of credentials, a refused login is weather: the next connection asks
-// it again.
+// With a credentials provider, a refused login is transient, because the next connection asks the
+// provider again.
 func TestARotatedPasswordIsAskedForAgain(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
-	const rotated = 300 * time.Millisecond // by then the provider knows
+	const rotated = 300 * time.Millisecond // the delay until the provider returns the new password
 	providers := map[string]func(o *redis.Options, password func() string){
 		"provider": func(o *redis.Options, password func() string) {
 			o.CredentialsProvider = func() (string, string) { return "default", password() }
@@ -291,8 +291,8 @@ func TestARotatedPasswordIsAskedForAgain(t *testing.T) {
 	}
 }
 
-// A connection that was logged out is of no use: it is replaced, and the new one logs
-// in with what the provider says now.
+// A connection that was logged out must be replaced by a connection that logs in with the
+// provider's current credentials.
 func TestAConnectionThatWasLoggedOutIsReplaced(t *testing.T) {
 	t.Parallel()
 	var out atomic.Bool

@@ -24,13 +24,13 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// What the go-redis node does with requests, without a client above it.
+// These tests send requests directly to a Redis node, without a lock client.
 
-// An asked is a request and what has come of it.
+// A sentRequest is a request and its outcome.
 type sentRequest struct {
 	*node.Request
 	sent      time.Time
-	withdrawn atomic.Bool // by Withdraw, which said so
+	withdrawn atomic.Bool // Withdraw returned true
 	answers   atomic.Int32
 	answered  chan struct{}
 
@@ -85,9 +85,9 @@ func redisNode(t *testing.T, o *redis.Options) node.Node {
 	return n
 }
 
-// Whatever happens to the server, the connection and the node, every request has
-// one answer, in time, and one that is true: what was not sent has no effect, and
-// what was done is there.
+// Despite server crashes, hangs, disconnects and Close, every request gets exactly one answer in
+// time. The answer must match the server: an unsent request has no effect, and a successful request
+// has set its key.
 func TestEveryRequestGetsOneCorrectAnswerDespiteFaults(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testOneTrueAnswer, functional)
@@ -145,18 +145,18 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 		case 2:
 			disconnect(m)
 		}
-		if fault%3 == 0 { // the next one comes before it is over, or after
+		if fault%3 == 0 { // sometimes inject the next fault without waiting for recovery
 			time.Sleep(rand.N(100 * time.Millisecond))
 			continue
 		}
 		eventually(t, bound, "the node does what it is asked to", func() bool {
 			vote := newRequest(node.OpAcquire, fmt.Sprint("after fault ", fault), l.timeout(timeout)).send(server).wait(t).Vote
-			return vote == node.VoteYes || vote == node.VoteForeign // an earlier one may have arrived
+			return vote == node.VoteYes || vote == node.VoteForeign // an earlier try may have set the key
 		})
 	}
 	close(over)
 	sending.Wait()
-	rest := make([]*sentRequest, 1000) // some of these wait when the node closes
+	rest := make([]*sentRequest, 1000) // some of these are still pending when the node is closed
 	for i := range rest {
 		rest[i] = newRequest(node.OpAcquire, fmt.Sprint("rest ", i), timeout).send(server)
 	}
@@ -206,8 +206,7 @@ func testOneTrueAnswer(t *testing.T, l layer) {
 	require.Greater(t, withdrawn, 20, "too few withdrawn")
 }
 
-// The record of a server shows what it was sent: the requests of each key in
-// their order, each once, and nothing of those that were withdrawn.
+// MONITOR must show each key's requests exactly once and in order, and no withdrawn request.
 func TestRequestsArriveInOrderAndWithdrawnOnesNever(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -275,7 +274,7 @@ const maxSilence = 500 * time.Millisecond
 type proxiedNode struct {
 	node.Node
 	proxy          *proxy.Proxy
-	dialed, closed atomic.Int32 // connections
+	dialed, closed atomic.Int32 // numbers of connections
 }
 
 func newProxiedNode(t *testing.T, m master) *proxiedNode {
@@ -422,7 +421,8 @@ func TestNoScriptRetryGetsAFreshTimeout(t *testing.T) {
 	}
 }
 
-// A server that has lost its scripts refuses all of a pipeline, and gets all of them again.
+// A server that has lost its scripts answers the whole pipeline with NOSCRIPT, so every script must
+// be resent.
 func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -449,7 +449,7 @@ func TestAllScriptsOfAPipelineAreSentAgain(t *testing.T) {
 	}
 }
 
-// Each request has a time of its own, whatever the one before it has.
+// Each request has its own timeout, independent of the timeouts of earlier requests.
 func TestUnsentRequestFailsAtItsOwnTimeout(t *testing.T) {
 	t.Parallel()
 	fakeTime.run(t, func(t *testing.T, l layer) {

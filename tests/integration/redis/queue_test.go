@@ -21,21 +21,22 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// Tests of the operations with which a key goes from one client to the next.
+// These tests cover the queue and swap operations, which pass a key from one client to the next.
 
 // tokenOf returns the value of the client with that number.
 func tokenOf(i int) string { return fmt.Sprintf("%040d/waiter:1", i) }
 
 const lineTTL = time.Minute
 
-// queue asks for "job" as a client that waits its turn.
+// queue sends an OpQueue for "job" as client i.
 func queue(n node.Node, i int) *sentRequest {
 	return requestFor(&node.Command{
 		Op: node.OpQueue, Key: "job", Value: tokenOf(i), TTL: lineTTL, Wait: node.MaxWait,
 	}, bound).send(n)
 }
 
-// pass gives "job" back for the next, also if the client only waits for it.
+// pass releases "job" as client i and passes it to the next waiter. It also removes i from the
+// queue.
 func pass(n node.Node, i int) *sentRequest {
 	return requestFor(&node.Command{
 		Op: node.OpRelease, Key: "job", Value: tokenOf(i), TTL: lineTTL, Pass: true,
@@ -58,7 +59,7 @@ func line(m master) []string {
 	return values
 }
 
-// waits waits until those clients, and no others, wait for "job".
+// waits blocks until the queue for "job" contains exactly the given clients.
 func waits(t *testing.T, m master, want ...int) {
 	t.Helper()
 	var values []string
@@ -68,14 +69,14 @@ func waits(t *testing.T, m master, want ...int) {
 	eventually(t, bound, fmt.Sprintf("%v wait", want), func() bool { return slices.Equal(line(m), values) })
 }
 
-// yes checks that it is the client's turn now.
+// yes waits for the answer to a request, and requires VoteYes.
 func yes(t *testing.T, a *sentRequest) {
 	t.Helper()
 	answer := a.wait(t)
 	require.Equal(t, node.VoteYes, answer.Vote, "%v", answer.Err)
 }
 
-// nodeFor returns a node for which no machine is too busy.
+// nodeFor returns a node whose timeouts are long enough for a busy machine.
 func nodeFor(t *testing.T, o *redis.Options) node.Node {
 	t.Helper()
 	n, err := redlock.RedisNode(o, patient())
@@ -191,7 +192,7 @@ func waitingUser(more ...string) []string {
 	}, more...)...)
 }
 
-// limited returns a node that uses a server as the user of minimalUser.
+// limited returns a node that logs in as the user that minimalUser creates.
 func limited(t *testing.T, m master) node.Node {
 	t.Helper()
 	o := m.Options()
@@ -209,13 +210,13 @@ func TestReleaseWithoutQueuePermissionsDoesNotLoseTheWaiter(t *testing.T) {
 		next := queue(b, 1)
 		waits(t, m, 1)
 		yes(t, pass(a, 0))
-		if right == "-zrem" { // tells all the same
+		if right == "-zrem" { // the waiter is notified even without ZREM
 			yes(t, next)
 			continue
 		}
 		require.Empty(t, get(m, "job"))
 		waits(t, m, 1)
-		yes(t, queue(b, 1)) // asks again
+		yes(t, queue(b, 1)) // the waiter gets the key at its next poll
 	}
 }
 
@@ -254,8 +255,8 @@ func TestQueueIsUnsupportedIfTheServerRefusesItsCommands(t *testing.T) {
 	}
 }
 
-// What a client gives up is gone when its release is answered, in whatever state the request
-// was, and no other is kept waiting.
+// Once the release of a withdrawn request is answered, its value must be gone from the key and the
+// queue, whatever state the request was in. It must not block other waiters.
 func TestWithdrawnQueueRequestLeavesNoKeyOrEntry(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
@@ -276,7 +277,7 @@ func TestWithdrawnQueueRequestLeavesNoKeyOrEntry(t *testing.T) {
 			}
 			released := make(chan *sentRequest)
 			go func() {
-				if round%4 == 3 { // its turn comes in that moment
+				if round%4 == 3 { // race the grant against the withdrawal
 					released <- pass(holder, 0)
 				}
 				close(released)
@@ -344,7 +345,7 @@ func TestReleaseAtMaxmemoryNotifiesNoWaiter(t *testing.T) {
 	yes(t, queue(n, 1))
 }
 
-// A message that the client missed is made good by asking again, with a whole TTL.
+// A waiter that missed its grant message finds the key at its next poll, which also renews the TTL.
 func TestPollFindsAMissedGrant(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
@@ -384,13 +385,13 @@ func TestSwapReplacesItsOldValueAlone(t *testing.T) {
 	})
 }
 
-// A tap is a way to a node that keeps back what the server says on some connections, and
-// counts them.
+// A tap is an embedded server that counts its connections, and can hold back the replies on one of
+// them.
 type tap struct {
 	*embedded.Node
 	made, open atomic.Int32
-	held       atomic.Pointer[chan struct{}] // until it is closed nothing is read
-	holds      int32                         // on which connection
+	held       atomic.Pointer[chan struct{}] // if set, reads block until this channel is closed
+	holds      int32                         // the number of the connection to block, counted from 1
 }
 
 type tapped struct {
@@ -415,8 +416,8 @@ func (c *tapped) Close() error {
 	return c.Conn.Close()
 }
 
-// inLine runs a test in fake time on a node with a tap. The first connection is that for
-// commands, the second that for turns.
+// inLine runs a test in fake time with a node that connects through a tap. Connection 1 carries
+// commands, and connection 2 is the subscription.
 func inLine(t *testing.T, test func(t *testing.T, w *tap, n node.Node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -512,8 +513,8 @@ func TestCloseAnswersAllWaiters(t *testing.T) {
 	})
 }
 
-// A holder may keep the lock for long. Whoever waits asks again every few seconds, and the server
-// must not forget the queue meanwhile.
+// A holder may keep the lock for a long time. A waiter polls every few seconds, and the queue must
+// not expire between its polls.
 func TestAWaiterKeepsItsPlaceWhileItAsksAgain(t *testing.T) {
 	inLine(t, func(t *testing.T, w *tap, n node.Node) {
 		yes(t, requestFor(&node.Command{Op: node.OpAcquire, Key: "job", Value: tokenOf(0), TTL: time.Hour}, bound).send(n))
@@ -527,7 +528,7 @@ func TestAWaiterKeepsItsPlaceWhileItAsksAgain(t *testing.T) {
 	})
 }
 
-// A machine may die with many that wait on it.
+// A host with many waiters can crash, which leaves many dead entries in a row.
 func TestOneReleaseSkipsManyDisconnectedWaiters(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		m := l.start(t, 1)[0]
@@ -550,7 +551,7 @@ func TestOneReleaseSkipsManyDisconnectedWaiters(t *testing.T) {
 	})
 }
 
-// The time that it takes to subscribe is not taken from the time that a server has to answer.
+// The time spent subscribing must not count toward the request's timeout.
 func TestRequestThatWaitedForTheSubscriptionGetsAFullTimeout(t *testing.T) {
 	inLine(t, func(t *testing.T, w *tap, n node.Node) {
 		take(t, n)

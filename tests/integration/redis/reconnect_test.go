@@ -22,7 +22,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// clientName is what servers call the connections of the clients under test.
+// clientName identifies the connections of the clients under test in CLIENT LIST.
 const clientName = "under-test"
 
 func named(masters []master) []*redis.Options {
@@ -33,8 +33,7 @@ func named(masters []master) []*redis.Options {
 	return opts
 }
 
-// connections returns the ids of the connections of clients under test that m
-// has.
+// connections returns the IDs of m's connections from the clients under test.
 func connections(m master) (ids []string) {
 	list, _ := m.Do("CLIENT", "LIST").(string)
 	for line := range strings.Lines(list) {
@@ -46,8 +45,8 @@ func connections(m master) (ids []string) {
 	return ids
 }
 
-// disconnect ends all connections that m has, records too, but for the one that
-// says so.
+// disconnect closes all normal connections to m, including MONITOR connections, except the
+// connection that sends the command.
 func disconnect(m master) {
 	if m.Embedded != nil { // miniredis has no CLIENT KILL
 		m.Down()
@@ -77,8 +76,8 @@ func timeOutIdle(t *testing.T, masters []master) {
 	wg.Wait()
 }
 
-// strictTrace makes a failed attempt, a second try, a silent node and an orphan
-// failures of the test.
+// strictTrace returns a trace that fails the test on any error, retry, unhealthy node, repair or
+// orphaned key.
 func strictTrace(t *testing.T) *redlock.Trace {
 	return &redlock.Trace{
 		Attempt: func(_ context.Context, i redlock.AttemptInfo) {
@@ -97,8 +96,8 @@ func strictTrace(t *testing.T) *redlock.Trace {
 	}
 }
 
-// everyStep acquires, extends and releases a lock, after a disturbance before
-// each, and checks that each reached every node.
+// everyStep acquires, extends and releases a lock, and calls disturb before each step. It checks
+// that each step reaches every node.
 func everyStep(t *testing.T, client *redlock.Client, masters []master, disturb func()) {
 	t.Helper()
 	name := rand.Text()
@@ -172,7 +171,7 @@ func TestConnectionsThatServersCloseWhenIdleAreReplacedUnnoticed(t *testing.T) {
 	}
 }
 
-// A server that has no room accepts a connection, says so, and closes it.
+// A server at maxclients accepts a connection, sends an error, and closes the connection.
 func TestServerAtMaxclientsIsOneFailedVoteUntilASlotIsFree(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testMaxClients, functional)
@@ -236,8 +235,8 @@ func testMaxClients(t *testing.T, l layer) {
 	eventuallyClean(t, masters, bound)
 }
 
-// Servers end connections at any moment, those with commands under way too. What
-// comes of such a command may be unknown, but nobody is told anything wrong.
+// Servers close connections at random moments, even with commands in flight. The result of such a
+// command may be unknown, but no call may return a wrong result.
 func TestKilledConnectionsUnderLoadCauseNoWrongAnswer(t *testing.T) {
 	onLayers(t, testKilledConnections, functional)
 }
@@ -261,7 +260,7 @@ func testKilledConnections(t *testing.T, l layer) {
 	defer cancel()
 	var pairs, unknown, kills atomic.Int64
 	var wg sync.WaitGroup
-	// honest checks an answer: nil or that nodes did not answer.
+	// honest checks that err is nil, or reports only that nodes did not answer.
 	honest := func(what string, err error) {
 		switch {
 		case err == nil:
@@ -302,7 +301,8 @@ func testKilledConnections(t *testing.T, l layer) {
 	enough := poll(bound, func() bool { return pairs.Load() > 50 && kills.Load() > 20 })
 	cancel()
 	wg.Wait()
-	eventuallyClean(l.timing, masters, l.limit(opts.NodeTimeout+4*time.Second)) // pauses between probes, and between attempts to connect
+	// The limit allows for the backoff of probes and redials.
+	eventuallyClean(l.timing, masters, l.limit(opts.NodeTimeout+4*time.Second))
 	for _, m := range masters {
 		untilCounted(t, client, m)
 	}

@@ -17,11 +17,11 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// clients is how many meet the same fault at the same moment.
+// clients is the number of clients that see the same fault at the same moment.
 const clients = 20
 
-// The pauses between attempts to connect grow to a second or so, and clients that began
-// together do not go on together.
+// The backoff between dials grows to about a second, and jitter spreads out the dials of clients
+// that failed together.
 func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -57,11 +57,11 @@ func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 	})
 }
 
-// Once a server has answered again, its next absence begins with short pauses.
+// A reply resets the backoff, so the next outage starts with short pauses.
 func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dials []time.Time
-		var server net.Conn // nil: it is down
+		var server net.Conn // the server's end of the latest connection
 		isDown := true
 		n := bubbleNode(t, func(context.Context, string, string) (net.Conn, error) {
 			dials = append(dials, time.Now())
@@ -79,7 +79,7 @@ func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
 				synctest.Wait()
 			}
 		}
-		askFor(5 * time.Second) // pauses have grown by then
+		askFor(5 * time.Second) // long enough for the backoff to grow
 		isDown = false
 		askFor(2 * time.Second)
 		require.NotNil(t, server)
@@ -91,7 +91,7 @@ func TestPausesAreShortAgainAfterAnAnswer(t *testing.T) {
 	})
 }
 
-// A stall that all clients see does not make them all connect at one moment.
+// Clients that see the same stall must not all reconnect at the same moment.
 func TestDialsAfterASharedStallAreSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -132,11 +132,11 @@ func TestDialsAfterASharedStallAreSpread(t *testing.T) {
 		synctest.Wait() // every client has dropped its connection
 		all(node.VoteYes)
 		spread(t, dials, 1)
-		time.Sleep(time.Second) // the stalled answers
+		time.Sleep(time.Second) // let the stalled replies finish
 	})
 }
 
-// spread checks that the clients' dials number k are not all at one moment.
+// spread checks that the clients did not all make their k-th dial at the same moment.
 func spread(t *testing.T, dials [][]time.Duration, k int) {
 	t.Helper()
 	together := map[time.Duration]int{}
@@ -149,7 +149,7 @@ func spread(t *testing.T, dials [][]time.Duration, k int) {
 	}
 }
 
-// bubbleNode returns a node that is reached by dial, in fake time.
+// bubbleNode returns a node with the given dialer, for use in fake time.
 func bubbleNode(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) node.Node {
 	t.Helper()
 	n, err := redlock.RedisNode(&redis.Options{Addr: "node.invalid:6379", Dialer: dial}, nil)
@@ -158,7 +158,7 @@ func bubbleNode(t *testing.T, dial func(ctx context.Context, network, addr strin
 	return n
 }
 
-// An attempt to connect that takes long is followed by another one, and may succeed after that.
+// A slow dial causes a second, parallel dial, and the slow dial may still succeed afterwards.
 func TestOnlyOneOfTwoSuccessfulDialsIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dials, open atomic.Int32
@@ -182,8 +182,8 @@ func TestOnlyOneOfTwoSuccessfulDialsIsKept(t *testing.T) {
 	})
 }
 
-// Where nothing can be peeked at, a short read shows that this end of a connection is open. That is
-// no word of the server.
+// An open socket does not prove that the server is alive, so Connect must check an idle connection
+// with a PING.
 func TestConnectPingsAnIdleServerPeriodically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var pings atomic.Int32
@@ -197,7 +197,7 @@ func TestConnectPingsAnIdleServerPeriodically(t *testing.T) {
 			})
 			return client, nil
 		})
-		for range 60 { // callers look whether there is a connection, and then need none
+		for range 60 { // call Connect repeatedly without sending any request
 			require.NoError(t, n.Connect(t.Context()))
 			time.Sleep(time.Second)
 		}
@@ -205,8 +205,8 @@ func TestConnectPingsAnIdleServerPeriodically(t *testing.T) {
 	})
 }
 
-// The release of an attempt that was cancelled waits for the answer to its SET. It has its whole time
-// from then on.
+// The rollback of a cancelled attempt waits for the reply to its SET. The rollback's timeout starts
+// only after that reply.
 func TestRollbackThatWaitedForItsSetGetsAFullTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var late atomic.Bool
@@ -214,7 +214,7 @@ func TestRollbackThatWaitedForItsSetGetsAFullTimeout(t *testing.T) {
 			client, server := net.Pipe()
 			go say(server, func(command string) string {
 				if late.Load() {
-					time.Sleep(40 * time.Millisecond) // of the 50 that a node has
+					time.Sleep(40 * time.Millisecond) // just below the default NodeTimeout of 50 ms
 				}
 				if command == "EVALSHA" {
 					return ":1"

@@ -23,14 +23,14 @@ import (
 // The environment of the program "secrets".
 const (
 	secretEnv = "REDLOCK_LIVE_SECRET" // the password
-	rightEnv  = "REDLOCK_LIVE_RIGHT"  // a server that knows it
-	wrongEnv  = "REDLOCK_LIVE_WRONG"  // a server that knows another
-	closedEnv = "REDLOCK_LIVE_CLOSED" // an address where nobody listens
+	rightEnv  = "REDLOCK_LIVE_RIGHT"  // address of a server that accepts the password
+	wrongEnv  = "REDLOCK_LIVE_WRONG"  // address of a server that has another password
+	closedEnv = "REDLOCK_LIVE_CLOSED" // an address that refuses connections
 )
 
 func init() { programs["secrets"] = secrets }
 
-// secrets shows all that a program could show that uses a password.
+// secrets prints every value and error of the library that could reveal the password.
 func secrets() {
 	secret := os.Getenv(secretEnv)
 	ctx := context.Background()
@@ -98,13 +98,14 @@ func secrets() {
 		client, err := redlock.Open([]string{"redis://127.0.0.1:1/0", url}, nil)
 		show("bad URL", err)
 		if err == nil {
-			fmt.Println("accepted: a host of that name") // shown as an address by right
+			// The secret is the host name here, so it may be printed.
+			fmt.Println("accepted: a host of that name")
 			_ = client.Close()
 		}
 	}
 }
 
-// show prints what there is of v in every way that programs do.
+// show prints v in all common output formats.
 func show(how string, v any) {
 	for _, format := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x"} {
 		fmt.Printf(how+": "+format+"\n", v)

@@ -82,7 +82,7 @@ func TestALockOnThreeSentinelGroupsSurvivesAFailoverThatLosesItsKey(t *testing.T
 	acquire(t, rival, "job", failoverTTL)
 }
 
-// One group is one node. If its failover loses the key, nothing excludes a second holder.
+// A Sentinel group counts as one node. If its failover loses the key, a second holder is possible.
 func TestAFailoverOfASingleGroupAllowsTwoHoldersAndIsNotSeenAsARestart(t *testing.T) {
 	t.Parallel()
 	const guard = time.Second

@@ -18,10 +18,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// What servers answer when something is wrong with them or with their
-// configuration.
+// These tests cover the error replies of unhealthy or misconfigured servers.
 
-// says checks that the error names the master with a reply that has the word.
+// says checks that err contains a result for m whose error includes word.
 func says(t *testing.T, err error, m master, word string) {
 	t.Helper()
 	n := result(t, err, m)
@@ -159,7 +158,7 @@ func testFailedSave(t *testing.T, l layer) {
 		require.ErrorContains(l.timing, kept.Err(), "MISCONF")
 	}
 
-	for _, m := range masters[:2] { // somebody repairs them
+	for _, m := range masters[:2] { // fix two of the servers, as an operator would
 		m.Do("CONFIG", "SET", "save", "")
 	}
 	require.NoError(t, manual.Release(context.Background()), "calling again tries again")
@@ -185,7 +184,8 @@ func TestFlushedScriptsFailNoCall(t *testing.T) {
 				flush()
 				l.within(nodeTimeout, "extend", func() { require.NoError(t, lock.Extend(context.Background(), time.Minute)) })
 				flush()
-				_, err := client.TryAcquire(context.Background(), "job", time.Minute) // undo
+				// This attempt fails, and runs the rollback script.
+				_, err := client.TryAcquire(context.Background(), "job", time.Minute)
 				require.ErrorIs(t, err, redlock.ErrHeld)
 				flush()
 				l.within(nodeTimeout, "release", func() { require.NoError(t, lock.Release(context.Background())) })
@@ -219,8 +219,8 @@ func TestRestartedServersFailNoCall(t *testing.T) {
 	eventuallyClean(t, masters, bound)
 }
 
-// A master fails over: its name leads to a new server, and the old one becomes a
-// replica, which accepts connections and refuses to write.
+// After a failover, the master's host name resolves to a new server. The old server becomes a
+// replica, which accepts connections but refuses writes.
 func TestNameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 	t.Parallel()
 	process.Need(t)
@@ -240,7 +240,7 @@ func TestNameThatMovesIsFollowedWithoutARestart(t *testing.T) {
 	host, port, err := net.SplitHostPort(promoted.String())
 	require.NoError(t, err)
 	old.Do("REPLICAOF", host, port)
-	lock := acquire(t, client, "job", time.Minute) // by the other two
+	lock := acquire(t, client, "job", time.Minute) // the other two nodes form the quorum
 	require.NoError(t, lock.Extend(context.Background(), time.Minute))
 	require.NoError(t, lock.Release(context.Background()))
 	second.Down()
@@ -283,7 +283,7 @@ func testHandshakeFailures(t *testing.T, l layer) {
 	for _, c := range []struct {
 		what string
 		bad  redis.Options
-		want string // in the node's error; "": it is no error
+		want string // expected text in the node's error; "" if no specific error is expected
 	}{
 		{"wrong password", redis.Options{Addr: closed.String(), Password: "nonsense"}, "WRONGPASS"},
 		{"wrong user", redis.Options{Addr: closed.String(), Username: "nobody", Password: "sesame"}, "WRONGPASS"},
@@ -308,7 +308,7 @@ func testHandshakeFailures(t *testing.T, l layer) {
 					lock := acquire(l.timing, client, name, time.Minute)
 					require.NoError(l.timing, lock.Release(context.Background()))
 				})
-				// Alone, so that it shows what it has.
+				// With the faulty node as the only node, its error decides the call.
 				patient := l.quick()
 				patient.ConnectTimeout = l.timeout(3 * time.Second) // includes the probes for TLS
 				alone := newClient(t, []*redis.Options{&bad}, patient)
@@ -334,8 +334,8 @@ func testHandshakeFailures(t *testing.T, l layer) {
 	}
 }
 
-// Waiting cannot cure a server that refuses the command itself: Acquire without an
-// end says why, instead of trying forever.
+// If a server refuses the command permanently, Acquire must return the error instead of retrying
+// forever, even without a wait limit.
 func TestRefusedCommandsEndTheWait(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testRefusedCommands, functional)
@@ -357,7 +357,7 @@ func testRefusedCommands(t *testing.T, l layer) {
 		"no such command":  {[]string{"--rename-command", "SET", ""}, func(master) {}, "unknown command"},
 		"another's prefix": {nil, func(m master) { m.Do("ACL", "SETUSER", "default", "resetkeys", "~theirs:*") }, "NOPERM"},
 		"wrong password":   {nil, nil, "WRONGPASS"},
-		"not in a script": {nil, func(m master) { // which looks whose the key is
+		"not in a script": {nil, func(m master) { // the denied GET is in the script that identifies the holder
 			m.Do("SET", "job", "theirs")
 			m.Do("ACL", "SETUSER", "default", "-get")
 		}, "script"},

@@ -13,8 +13,8 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// Programs that are stopped while they acquire leave nothing that would keep the next
-// ones out for an hour.
+// A client that shuts down during an acquisition must leave no key, which would block other clients
+// for its whole TTL.
 func TestShutdownsDuringAcquisitionsLeaveNoKeys(t *testing.T) {
 	onEachLayerAtOnce(t, func(t *testing.T, l layer) {
 		masters := l.start(t, 3)

@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// throttledClient returns a client of n nearby nodes. The links to the first slow
-// nodes carry only rate bytes per second.
+// throttledClient returns a client of n low-latency nodes. slow is the number of nodes whose links
+// carry only rate bytes per second.
 func throttledClient(t *testing.T, n, slow, rate int) (*redlock.Client, []*proxy.Proxy) {
 	nodes := options(startEmbedded(t, n))
 	var links []*proxy.Proxy
@@ -47,8 +47,8 @@ func TestTricklingMajorityIsReportedPromptlyAndNotAsOverload(t *testing.T) {
 	})
 }
 
-// Without a smaller window after a timeout, callers that retry keep the pipeline full
-// of expired commands, and every later command expires behind them.
+// After a timeout the client limits the commands in flight. Otherwise callers that retry would keep
+// the pipeline full of expired commands, and every later command would expire behind them.
 func TestSaturatedNodeRecoversFromAPauseUnderLoad(t *testing.T) {
 	fakeTime.run(t, func(t *testing.T, _ layer) {
 		client, links := throttledClient(t, 1, 1, 300_000)

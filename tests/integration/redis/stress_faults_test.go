@@ -64,7 +64,8 @@ func testStressWithFaults(t *testing.T, l layer) {
 	}
 
 	s := &stress{layer: l, t: t, log: history.NewRecorder(func() time.Duration { return time.Since(start) })}
-	// Without time limits, two of the clients make progress on any machine.
+	// On an untimed layer, two of the clients get long timeouts, so they make progress on any
+	// machine.
 	for i, timeout := range []time.Duration{l.timeout(stressTimeout), l.timeout(stressTimeout), stressTimeout, stressTimeout} {
 		opts := &redlock.Options{NodeTimeout: timeout, RetryMax: 200 * time.Millisecond, Owner: fmt.Sprint("contender-", i)}
 		s.clients = append(s.clients, newClient(t, nodes, opts))

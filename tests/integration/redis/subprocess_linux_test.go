@@ -23,24 +23,25 @@ import (
 	"github.com/quorumlock/redlock"
 )
 
-// order is what a program is told on its standard input. It ends when that does.
+// An order is the configuration that a program reads from its standard input. The program exits
+// when that input is closed.
 type order struct {
 	Addrs    []string
 	Name     string
 	TTL      time.Duration
 	Owner    string
-	RetryMax time.Duration // 0: short
-	Marker   string        // a file that exists while somebody is inside
+	RetryMax time.Duration // 0 selects a short default
+	Marker   string        // path of a file that exists while a process holds the lock
 
-	NodeTimeout time.Duration // 0: the hang guard
+	NodeTimeout time.Duration // 0 selects bound
 }
 
-// A program is this test binary in a process of its own.
+// A program is this test binary, running as a subprocess.
 type program struct {
 	tb    testing.TB
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
-	lines chan string // of its standard output; closed at its end
+	lines chan string // lines of standard output; closed at EOF
 	ended chan struct{}
 	end   sync.Once
 }
@@ -64,8 +65,8 @@ func run(tb testing.TB, name string, o order) *program {
 
 	started := make(chan error)
 	go func() {
-		// The kernel takes the thread that starts a process for its parent:
-		// it must live as long.
+		// Pdeathsig kills the child when the thread that started it exits, so keep this thread
+		// alive as long as the child.
 		runtime.LockOSThread()
 		err := p.cmd.Start()
 		started <- err
@@ -95,7 +96,7 @@ func (p *program) signal(s syscall.Signal) {
 func (p *program) kill() {
 	p.end.Do(func() {
 		_ = p.cmd.Process.Kill()
-		go func() { // whatever else it said
+		go func() { // drain the remaining output
 			for range p.lines {
 			}
 		}()
@@ -124,15 +125,15 @@ func (p *program) next(words ...string) string {
 	}
 }
 
-// unwanted is go-redis's log, which goes to the program's stderr: a client of this library
-// gives it nothing to say, whatever happens to the servers.
+// unwanted is a go-redis logger that fails the test. This library must never make go-redis log to
+// stderr, whatever happens to the servers.
 type unwanted struct{}
 
 func (unwanted) Printf(_ context.Context, format string, v ...any) {
 	fmt.Println("WRONG go-redis says:", fmt.Sprintf(format, v...))
 }
 
-// begin reads the order and makes the client, in the program.
+// begin runs in the subprocess. It reads the order and creates the client.
 func begin() (order, *redlock.Client) {
 	redis.SetLogger(unwanted{})
 	in := bufio.NewReader(os.Stdin)
@@ -166,8 +167,8 @@ func init() {
 	programs["holder"] = holder
 }
 
-// contender goes in and out under the lock and tells of every time. Inside is
-// where the marker is: its creation fails if anybody is there.
+// contender acquires and releases the lock in a loop, and prints each grant. It creates the marker
+// file while it holds the lock, which fails if another process also holds the lock.
 func contender() {
 	o, client := begin()
 	for n := 0; ; n++ {
@@ -189,12 +190,12 @@ func contender() {
 			fmt.Println("WRONG somebody else was inside:", err)
 			return
 		}
-		_ = lock.Release(context.Background()) // with nodes down it may not be confirmed
+		_ = lock.Release(context.Background()) // may fail while nodes are down
 		fmt.Println("grant", n)
 	}
 }
 
-// holder acquires the lock and looks at it until it is lost.
+// holder acquires the lock, and polls its state until it is lost.
 func holder() {
 	o, client := begin()
 	lock, err := client.Acquire(context.Background(), o.Name, o.TTL)
@@ -207,8 +208,8 @@ func holder() {
 	defer cancel()
 	fmt.Println("held")
 	for lock.Err() == nil {
-		// The program may be stopped anywhere here. What counts is the first
-		// look that begins after the end.
+		// The process may be stopped at any point in this loop. Only a check that begins after the
+		// TTL has passed must report the loss.
 		before := time.Since(start)
 		err, remaining := lock.Err(), lock.Remaining()
 		if before >= o.TTL && (err == nil || remaining > 0) {

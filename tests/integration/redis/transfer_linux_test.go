@@ -49,7 +49,7 @@ func testResumeRace(t *testing.T, killed int) {
 
 	wins := make([]int, len(children))
 	var neither, undecided int
-	var fence int64 // of the latest holder
+	var fence int64 // fencing token of the latest holder
 	for round := range rounds {
 		ctx, cancel := context.WithTimeout(t.Context(), bound)
 		lock, err := parent.Acquire(ctx, "job", ttl)
@@ -60,7 +60,7 @@ func testResumeRace(t *testing.T, killed int) {
 		ticket, err := lock.Detach()
 		require.NoError(t, err)
 
-		for i := range children { // the children take turns at being told first
+		for i := range children { // alternate which child gets the ticket first
 			children[(round+i)%len(children)].tell("resume " + ticket)
 		}
 		answers := make([]string, len(children))
@@ -70,7 +70,8 @@ func testResumeRace(t *testing.T, killed int) {
 		winner := -1
 		for i, answer := range answers {
 			if answer == "no quorum" {
-				// The check ran during the other exchange, and the dead node might have decided it.
+				// This Resume overlapped the other child's Resume, so its result depended on the
+				// dead node.
 				require.Positive(t, killed, "round %d: ErrNoQuorum with all nodes up", round)
 				undecided++
 				children[i].tell("resume " + ticket)

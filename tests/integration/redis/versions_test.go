@@ -12,11 +12,11 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// serversEnv names server programs of other versions, separated by commas:
-// .ci/servers fetches some and prints them.
+// serversEnv names a comma-separated list of server binaries of other versions. .ci/servers
+// downloads some and prints the list.
 const serversEnv = "REDLOCK_SERVERS"
 
-// Redis and Valkey, old and new, are nodes alike.
+// Old and new versions of Redis and Valkey must all pass the conformance rules.
 func TestRedisNodeConformsOnServersOfOtherVersions(t *testing.T) {
 	t.Parallel()
 	programs := strings.FieldsFunc(os.Getenv(serversEnv), func(r rune) bool { return r == ',' })
@@ -41,7 +41,7 @@ func TestRedisNodeConformsOnServersOfOtherVersions(t *testing.T) {
 	}
 }
 
-// versionOf returns the lines of INFO that say what the server is.
+// versionOf returns the server's name and version fields from an INFO reply.
 func versionOf(info string) (version string) {
 	for line := range strings.Lines(info) {
 		if name, value, _ := strings.Cut(strings.TrimSpace(line), ":"); strings.HasSuffix(name, "_version") && name != "gcc_version" || name == "server_name" {

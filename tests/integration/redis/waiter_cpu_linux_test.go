@@ -17,8 +17,7 @@ import (
 
 func init() { programs["waiter"] = waiter }
 
-// waiter waits for a lock that it does not get, for the time of its TTL, and tells
-// how much CPU time that took.
+// waiter waits for an unavailable lock for the order's TTL, and prints the CPU time that it used.
 func waiter() {
 	o, client := begin()
 	wait := func(d time.Duration) {
@@ -28,14 +27,14 @@ func waiter() {
 			fmt.Println("WRONG", err)
 		}
 	}
-	wait(o.TTL / 10) // connects, and touches memory for the first time
+	wait(o.TTL / 10) // warm up: connect and allocate memory
 	before := cpuTime()
 	wait(o.TTL)
 	fmt.Println("cpu", int64(cpuTime()-before))
 	select {}
 }
 
-// cpuTime is what this process has used so far.
+// cpuTime returns the CPU time that this process has used so far.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -44,7 +43,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// A waiter in a process of its own, which does nothing else.
+// The waiter runs in its own process, so that its CPU time can be measured.
 func TestWaiterUsesLittleCPUAndFewCommands(t *testing.T) {
 	t.Parallel()
 	onLayers(t, testWaiterCost, functional)
@@ -56,7 +55,8 @@ func TestSoakWaiterUsesLittleCPUAndFewCommands(t *testing.T) {
 }
 
 func testWaiterCost(t *testing.T, l layer) {
-	const wait, turns = 5 * time.Second, 50 // 505 ms each in the mean, once the window is open
+	// The limit on attempts is turns. At full backoff they average 505 ms apart.
+	const wait, turns = 5 * time.Second, 50
 	for name, block := range map[string]func(m master){
 		"held":      func(m master) { set(m, "job", stranger, time.Hour) },
 		"read only": func(m master) { m.Do("REPLICAOF", "127.0.0.1", 1) },

@@ -18,21 +18,20 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// Servers expire keys by their wall clock. One whose clock is set costs a vote, so
-// many that the others are no quorum cost the lock, and its holder learns of it from
-// its next extension.
+// Servers expire keys by their wall clock, so a forward jump on one server loses that server's
+// vote. Jumps on a majority lose the lock, and the holder finds out at its next extension.
 func TestAServerWhoseClockIsSetCostsAVote(t *testing.T) {
 	t.Parallel()
 	skew.Need(t)
 	for _, c := range []struct {
 		jump    time.Duration
-		servers int // of three
+		servers int // how many of the three servers have the jump
 		lost    bool
 	}{
 		{time.Hour, 1, false},
 		{time.Hour, 2, true},
 		{-time.Hour, 1, false},
-		{-time.Hour, 3, false}, // keys live longer than their holder
+		{-time.Hour, 3, false}, // the keys outlive the lock's validity
 	} {
 		var masters []master
 		var clocks []*skew.Control
@@ -62,7 +61,7 @@ func TestAServerWhoseClockIsSetCostsAVote(t *testing.T) {
 			lock = next
 		} else {
 			require.ErrorIs(t, err, redlock.ErrHeld, "%+v", c)
-			// The other's key may still be where ours ran out, when an extension looks.
+			// Retry, because the rival's key may briefly occupy the node on which our key expired.
 			eventually(t, bound, "the one that forgot is healed", func() bool {
 				require.NoError(t, lock.Extend(context.Background(), time.Minute))
 				return holders(masters, lock) == 3
@@ -73,8 +72,8 @@ func TestAServerWhoseClockIsSetCostsAVote(t *testing.T) {
 	}
 }
 
-// The wall clock of a client moves by two hours between any two readings, and its
-// lock lives exactly as long as another. The test recompiles the standard library.
+// The client's wall clock jumps by two hours between any two readings, which must not change how
+// long its lock is valid. The test recompiles the standard library.
 func TestSoakWallClockJumpsOnTheClientDoNotAffectLocks(t *testing.T) {
 	soak.Only(t)
 	onLayers(t, testClientClockJumps, realTime)
@@ -91,8 +90,8 @@ func testClientClockJumps(t *testing.T, l layer) {
 	eventuallyClean(t, masters, bound)
 }
 
-// jumpingTime returns an overlay in which time.Now's wall clock is an hour ahead
-// and an hour behind by turns, and its monotonic clock as ever.
+// jumpingTime returns a build overlay in which the wall clock of time.Now is alternately an hour
+// ahead and an hour behind. The monotonic clock is unchanged.
 func jumpingTime(t *testing.T) (overlay string) {
 	t.Helper()
 	root, err := exec.Command("go", "env", "GOROOT").Output()

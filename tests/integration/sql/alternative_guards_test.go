@@ -11,9 +11,11 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// The other guards of docs/store.md, in the order of events of lateWrite.
+// These tests cover the alternative guards in docs/store.md, with the sequence of events in
+// lateWrite.
 
-// A version loses no update either, but it is the new holder that is refused.
+// A version column also prevents a lost update, but it refuses the new holder instead of the old
+// holder.
 func TestAVersionRefusesTheSecondWriter(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		row := d.counter(t)
@@ -28,7 +30,7 @@ func TestAVersionRefusesTheSecondWriter(t *testing.T) {
 	})
 }
 
-// An advisory lock lets one transaction in after the other, in whatever order they come.
+// An advisory lock only serializes transactions, so it does not refuse a stale holder.
 func TestAnAdvisoryLockRefusesNobody(t *testing.T) {
 	on(t, []kind{onPostgres}, func(t *testing.T, d *database) {
 		lost, late := lateWrite(t, d, func(ctx context.Context, tx *sql.Tx, name string, _ int64) error {

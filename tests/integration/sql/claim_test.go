@@ -46,7 +46,7 @@ func TestClaimIsRolledBackWithItsTransaction(t *testing.T) {
 func TestBlockedClaimIsDecidedWhenTheOtherTransactionEnds(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		before int64 // claimed before both; 0: the row does not exist
+		before int64 // token claimed before both transactions; 0 if the row does not exist
 		end    func(*sql.Tx) error
 		want   error
 	}{
@@ -95,7 +95,7 @@ func TestEveryNameHasAFenceOfItsOwn(t *testing.T) {
 		strings.Repeat("x", 1023), strings.Repeat("x", 1024),
 	}
 	on(t, all, func(t *testing.T, d *database) {
-		for i, name := range names { // two names with one row would refuse the second
+		for i, name := range names { // tokens decrease, so a name that shared a row would be refused
 			tx := d.begin(t, sql.LevelDefault)
 			require.NoError(t, d.guard.Claim(t.Context(), tx, name, int64(len(names)-i)), "%q", name)
 			require.NoError(t, tx.Commit())
@@ -123,7 +123,7 @@ func TestAGuardOfAnotherDialectLetsNoStaleClaimPass(t *testing.T) {
 			wrong := *d
 			wrong.guard.Dialect = dialect
 			err := wrong.claim(t, 33)
-			if !errors.Is(err, fence.ErrStale) { // SQLite understands PostgreSQL's
+			if !errors.Is(err, fence.ErrStale) { // SQLite also accepts the PostgreSQL statement
 				require.ErrorContains(t, err, fmt.Sprintf("in a %v database", dialect))
 			}
 		}
@@ -140,7 +140,8 @@ func TestAClaimWithoutATableIsAnErrorThatSaysSo(t *testing.T) {
 	})
 }
 
-// Claim refuses it before. Programs that use the statement alone would guard nothing.
+// Claim rejects a zero token itself. The table must reject it too, for programs that run ClaimSQL
+// directly.
 func TestTheTableRefusesALockWithoutAFence(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		_, err := d.Exec(d.guard.ClaimSQL(), t.Name(), 0)
@@ -151,7 +152,8 @@ func TestTheTableRefusesALockWithoutAFence(t *testing.T) {
 	})
 }
 
-// Schema says which rows may be deleted: those whose claimed_at is long ago.
+// The documentation of Schema allows deleting rows by claimed_at, so only an accepted claim may
+// update it.
 func TestOnlyAnAcceptedClaimUpdatesClaimedAt(t *testing.T) {
 	on(t, all, func(t *testing.T, d *database) {
 		since := func() (rows int) {
@@ -167,7 +169,7 @@ func TestOnlyAnAcceptedClaimUpdatesClaimedAt(t *testing.T) {
 	})
 }
 
-// Programs without database/sql go by the row that the statement returns.
+// Programs that do not use database/sql read the result from the row that the statement returns.
 func TestTheStatementAloneTellsWhetherAClaimHolds(t *testing.T) {
 	on(t, []kind{onPostgres, onSQLite}, func(t *testing.T, d *database) {
 		claim := func(token int64) (have int64, err error) {

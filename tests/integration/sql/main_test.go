@@ -26,18 +26,19 @@ import (
 // hangGuard limits the wait for an event that must happen.
 const hangGuard = time.Minute
 
-// A database is one that all tests share, with the table of its guard.
+// A database is a connection pool that all tests share, and a guard whose table exists in it.
 type database struct {
 	*sql.DB
 	guard fence.Guard
 
-	// waiting counts the transactions that wait for a row. Empty: nothing tells.
+	// waiting is a query that counts the transactions blocked on a row lock, or "" if the database
+	// has no such query.
 	waiting string
 
 	driver, dsn string
 }
 
-// A kind of database starts with the first test that needs it.
+// A kind is a database engine. Its server starts with the first test that needs it.
 type kind struct {
 	dialect fence.Dialect
 	need    func(testing.TB)
@@ -51,7 +52,7 @@ var (
 	all        = []kind{onPostgres, onMariaDB, onSQLite}
 )
 
-// started are the servers and folders to remove after the last test.
+// started holds the functions that remove servers and directories after the last test.
 var started []func() error
 
 func TestMain(m *testing.M) {
@@ -99,7 +100,7 @@ func open(driver, dsn string, dialect fence.Dialect, waiting string) (*database,
 		return nil, err
 	}
 	d := &database{DB: db, guard: fence.Guard{Dialect: dialect}, waiting: waiting, driver: driver, dsn: dsn}
-	for range 2 { // the second finds the table there
+	for range 2 { // Schema must also succeed if the table already exists
 		_, err = db.Exec(d.guard.Schema())
 		if err != nil {
 			return nil, errors.Join(err, db.Close())
@@ -108,8 +109,8 @@ func open(driver, dsn string, dialect fence.Dialect, waiting string) (*database,
 	return d, nil
 }
 
-// on runs a test on databases where nothing has been claimed. Tests do not run beside
-// each other, since they count the transactions that wait.
+// on runs test on each kind of database, with an empty fence table. The tests must not run in
+// parallel, because they count blocked transactions.
 func on(t *testing.T, kinds []kind, test func(t *testing.T, d *database)) {
 	t.Helper()
 	for _, k := range kinds {
@@ -123,7 +124,7 @@ func on(t *testing.T, kinds []kind, test func(t *testing.T, d *database)) {
 	}
 }
 
-// with returns the database as connections with other settings see it.
+// with returns a copy of d that has its own connection pool, with the given DSN settings.
 func (d *database) with(t *testing.T, settings string) *database {
 	t.Helper()
 	other := *d
@@ -143,7 +144,7 @@ func (d *database) begin(t *testing.T, level sql.IsolationLevel) *sql.Tx {
 	return tx
 }
 
-// claim claims the test's own name in a transaction of its own.
+// claim claims the test's name with token, in a new transaction.
 func (d *database) claim(t *testing.T, token int64) error {
 	t.Helper()
 	tx := d.begin(t, sql.LevelDefault)
@@ -153,8 +154,8 @@ func (d *database) claim(t *testing.T, token int64) error {
 	return tx.Commit()
 }
 
-// claimBehind starts a claim that has to wait for another transaction, and returns its
-// result to come.
+// claimBehind starts a claim that blocks behind another transaction, and returns a channel for its
+// result.
 func (d *database) claimBehind(ctx context.Context, t *testing.T, tx *sql.Tx, token int64) <-chan error {
 	t.Helper()
 	result := make(chan error, 1)
@@ -170,14 +171,14 @@ func (d *database) claimBehind(ctx context.Context, t *testing.T, tx *sql.Tx, to
 	return result
 }
 
-// create makes a table that is there until the test ends.
+// create creates a table, and drops it when the test ends.
 func (d *database) create(t *testing.T, table, columns string) {
 	t.Helper()
 	d.exec(t, "CREATE TABLE "+table+" ("+columns+")")
 	t.Cleanup(func() { d.exec(t, "DROP TABLE "+table) })
 }
 
-// A counter is a row with a number, which holders read, raise by one and write back.
+// A counter is a row with a number that holders read, increment and write back.
 type counter struct{ d *database }
 
 func (d *database) counter(t *testing.T) counter {
@@ -197,7 +198,7 @@ func (counter) read(ctx context.Context, q fence.Querier) (n int, err error) {
 	return n, q.QueryRowContext(ctx, "SELECT n FROM counter").Scan(&n)
 }
 
-// now returns the number that is committed.
+// now returns the counter's committed value.
 func (c counter) now(t *testing.T) int {
 	t.Helper()
 	n, err := c.read(t.Context(), c.d)
@@ -210,7 +211,7 @@ type execer interface {
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
-// write writes n with a row guard.
+// write stores n, unless the row has a newer fencing token.
 func (counter) write(ctx context.Context, e execer, n int, token int64) error {
 	return fence.Check(e.ExecContext(ctx, fmt.Sprintf("UPDATE counter SET n = %d, fence = %d WHERE fence <= %[2]d", n, token)))
 }

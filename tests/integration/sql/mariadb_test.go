@@ -39,17 +39,18 @@ func TestMySQLsLockTimeoutSaysNothingAboutTheFence(t *testing.T) {
 func TestAnIdleTransactionOfMariaDBBlocksTheNextHolderUntilItsTimeout(t *testing.T) {
 	on(t, []kind{onMariaDB}, func(t *testing.T, d *database) {
 		row := d.counter(t)
-		stopped := d.with(t, "").begin(t, sql.LevelDefault) // in a pool of its own
+		stopped := d.with(t, "").begin(t, sql.LevelDefault) // uses a separate connection pool
 		require.NoError(t, d.guard.Claim(t.Context(), stopped, t.Name(), 33))
-		_, err := stopped.Exec("SET SESSION idle_transaction_timeout = 1") // set last, so that it cannot end the claim
+		// Set the timeout after the claim, so that it cannot abort the claim.
+		_, err := stopped.Exec("SET SESSION idle_transaction_timeout = 1")
 		require.NoError(t, err)
 		require.NoError(t, d.claim(t, 34), "after the timeout")
 		require.Error(t, row.overwrite(t.Context(), stopped, 1))
 	})
 }
 
-// What a transaction sees may be from before the newer holder's claim; its own claim must
-// look at the row as it is.
+// A transaction's snapshot may predate the newer holder's claim, so its own claim must read the
+// current row.
 func TestMySQLRefusesAStaleClaimThatCannotSeeTheNewerOne(t *testing.T) {
 	on(t, []kind{onMariaDB}, func(t *testing.T, d *database) {
 		require.NoError(t, d.claim(t, 33))

@@ -22,8 +22,8 @@ func code(err error) string {
 	return ""
 }
 
-// PostgreSQL does not look at the fence of a claim that had to wait in these levels: the
-// newer one is refused as well. So the error cannot mean that the claim is stale.
+// At these isolation levels, PostgreSQL fails a blocked claim without comparing tokens, even if the
+// blocked claim is newer. The error therefore does not mean that the claim is stale.
 func TestASerializationFailureSaysNothingAboutTheFence(t *testing.T) {
 	for _, level := range []sql.IsolationLevel{sql.LevelRepeatableRead, sql.LevelSerializable} {
 		for _, c := range []struct {
@@ -114,7 +114,7 @@ func TestADatabaseThatDropsTheClaimIsAnError(t *testing.T) {
 	})
 }
 
-// As the comment of ClaimSQL and docs/store.md say.
+// This test follows the pgx usage that ClaimSQL and docs/store.md document.
 func TestTheStatementsWorkWithPgxAlone(t *testing.T) {
 	on(t, []kind{onPostgres}, func(t *testing.T, d *database) {
 		conn, err := pgx.Connect(t.Context(), d.dsn)

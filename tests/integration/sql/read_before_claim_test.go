@@ -9,15 +9,15 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// What was read before the claim may be old by then. Some databases tell.
+// Data that a transaction read before its claim may be stale. Some databases then fail the claim.
 func TestAReadBeforeTheClaimIsOldOrEndsTheTransaction(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		on       kind
 		level    sql.IsolationLevel
 		settings string
-		want     string // in the claim's error; empty: it passes
-		again    int    // what is read after the claim, where 1 is right
+		want     string // expected text in the claim's error; empty if the claim succeeds
+		again    int    // the value read after the claim; the current value is 1
 	}{
 		{"read committed", onPostgres, sql.LevelReadCommitted, "", "", 1},
 		{"repeatable read", onPostgres, sql.LevelRepeatableRead, "", "SQLSTATE 40001", 0},

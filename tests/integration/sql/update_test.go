@@ -15,15 +15,15 @@ import (
 	"github.com/quorumlock/redlock/fence"
 )
 
-// A claim is a [fence.Guard.Claim], or what a test puts in its place.
+// A claim is [fence.Guard.Claim], or a test's replacement for it.
 type claim func(ctx context.Context, tx *sql.Tx, name string, token int64) error
 
 func noClaim(context.Context, *sql.Tx, string, int64) error { return nil }
 
-// A holder raises a counter in two transactions: it reads, works, and writes.
+// A holder increments a counter. It reads in one transaction and writes in another.
 type holder struct {
 	counter
-	name  string // of the lock
+	name  string // the lock's name
 	token int64
 	claim claim
 }
@@ -56,15 +56,15 @@ func (h holder) writes(ctx context.Context, n int) error {
 	return h.in(ctx, func(tx *sql.Tx) error { return h.write(ctx, tx, n, h.token) })
 }
 
-// lateWrite lets the late write of an old holder come when the new one has read, and not
-// written yet. It returns how many accepted updates are lost, and the late write's error.
+// lateWrite makes an old holder write between the new holder's read and write. It returns the
+// number of accepted updates that were lost, and the error of the old holder's write.
 func lateWrite(t *testing.T, d *database, claim claim) (lost int, late error) {
 	t.Helper()
 	row := d.counter(t)
 	older, newer := holder{row, t.Name(), 33, claim}, holder{row, t.Name(), 34, claim}
 	seen, err := older.reads(t.Context())
 	require.NoError(t, err)
-	// Here the old holder is stopped, for longer than its lock lasts.
+	// The old holder pauses here until its lock has expired.
 	seenByNewer, err := newer.reads(t.Context())
 	require.NoError(t, err)
 	late = older.writes(t.Context(), seen+1)
@@ -92,10 +92,10 @@ func TestAClaimBeforeTheReadLosesNoUpdate(t *testing.T) {
 	})
 }
 
-// contend lets holders with distinct fences raise a counter at the same time, in one
-// transaction or in two, and returns how often they succeeded and how often a claim was
-// refused. A transaction that the database asks to be repeated is neither.
-// In the first round every holder reads before any holder writes, so conflicts are certain.
+// contend lets holders with distinct fencing tokens increment a counter concurrently, in one
+// transaction or in two. It returns the numbers of accepted updates and refused claims. A
+// transaction that fails with a retryable error counts as neither. In the first round every holder
+// reads before any holder writes, so conflicts are certain.
 func contend(t *testing.T, row counter, claim claim) (accepted, refused int64) {
 	t.Helper()
 	const workers, rounds = 8, 10
@@ -129,7 +129,7 @@ func contend(t *testing.T, row counter, claim claim) (accepted, refused int64) {
 	return yes.Load(), stale.Load()
 }
 
-// raise raises the counter by one, and calls work between the read and the write.
+// raise increments the counter, and calls work between the read and the write.
 func (h holder) raise(ctx context.Context, atOnce bool, work func()) error {
 	if atOnce {
 		return h.in(ctx, func(tx *sql.Tx) error {
@@ -142,7 +142,7 @@ func (h holder) raise(ctx context.Context, atOnce bool, work func()) error {
 		})
 	}
 	n, err := h.reads(ctx)
-	work() // also after a refused read, because other holders may be waiting in it
+	work() // even after a refused read, because other holders may be waiting for this call
 	if err != nil {
 		return err
 	}

@@ -19,13 +19,13 @@ const (
 	statusHeld            = 75
 )
 
-// calendars has the flags and the name of a job for each kind of period, which has its own form of ID.
+// calendars has the flags and job name for each kind of period. Each kind has its own ID format.
 var calendars = []string{
 	"-period hour hourly", "-period day daily", "-period week weekly", "-period month monthly", "-period 15m often",
 	"-period hour -tz Asia/Kolkata local", "-period day -tz Europe/Berlin -offset 2h shifted",
 }
 
-// -for keeps the test away from period boundaries.
+// The -for flag fixes the period, so the test cannot cross a period boundary.
 func testPeriodRecords(t *testing.T, c *cluster, a, b version) {
 	earlier := time.Now().Add(-2 * time.Hour).Format(time.RFC3339)
 	once := func(v version, wantStatus int, flags string, job ...string) string {
@@ -68,10 +68,10 @@ func testGoRecords(t *testing.T, c *cluster, a, b version) {
 	assert.Contains(t, c.run(0, goJob(a, "-period day running", other...)), "the lock is held")
 }
 
-// -held-exit 0 applies only if the holder's owner names the same period.
+// The flag -held-exit 0 applies only if the holder's owner string names the same period.
 func testRunningPeriods(t *testing.T, c *cluster, a, b version) {
 	flags := []string{"-period", "day", "-for", time.Now().UTC().Format(time.DateOnly), "-wait", "0", "-held-exit", "0", "job"}
-	// The job of a is a call of b, which must not look like a nested call.
+	// Version a runs version b as its job. Unsetting REDLOCK_TOKEN hides that the call is nested.
 	other := c.commandLine(b, "once", append(flags, "false")...)
 	assert.Contains(t, c.runCLI(a, 0, "once", slices.Concat(flags, []string{"env", "-u", "REDLOCK_TOKEN"}, other)...), "the lock is held")
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// attemptTests run a release that has periods but ignores attempts beside the current version.
+// attemptTests run the current version together with a release that supports periods but ignores
+// attempt records.
 var attemptTests = map[string]func(t *testing.T, c *cluster, old, current version){
 	"status shows old records":               testStatusOfOldRecords,
 	"a skip stops old clients":               testSkipStopsOldClients,

@@ -182,7 +182,7 @@ func testGuardTable(t *testing.T, c *cluster, a, b version) {
 }
 
 func testRun(t *testing.T, c *cluster, a, b version) {
-	// The job of a is a call of b for the same lock.
+	// Version a runs version b as its job, for the same lock.
 	nested := append([]string{"job"}, c.commandLine(b, "run", "job", "true")...)
 	assert.Contains(t, c.runCLI(a, statusHeld, "run", nested...), a.name)
 	c.runCLI(b, 0, "run", "-wait", "1m", "job", "true")

@@ -36,9 +36,9 @@ func TestSoakGoAndTwoCommandsSucceedOncePerDayForAYear(t *testing.T) {
 	runDays(t, startCluster(t), buildVersion(t, releases[len(releases)-1]), buildVersion(t, unreleased), 365)
 }
 
-// runDays lets the commands and package once of both versions compete for a daily job. A released
-// program cannot run in fake time, so each host is given a time of the day, from which it derives
-// the period.
+// runDays lets the CLI and package once of both versions compete for a daily job. A released
+// program cannot run in fake time, so each host gets a simulated time, from which it derives the
+// period.
 func runDays(t *testing.T, c *cluster, a, b version, days int) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func runDays(t *testing.T, c *cluster, a, b version, days int) {
 			v := []version{a, b}[day%2]
 			c.crash(command(v, dates[day], "sleep", "3600"), v.name+" [period "+dates[day]+"]")
 		}
-		var failures atomic.Int64 // that have yet to be reported
+		var failures atomic.Int64 // injected job failures that no host has reported yet
 		if day%5 == 4 {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "fail"), nil, 0o600))
 			failures.Add(1)
@@ -120,7 +120,7 @@ func runDays(t *testing.T, c *cluster, a, b version, days int) {
 
 // crash kills cmd once it holds the lock "job", and lets that lock expire soon.
 func (c *cluster) crash(cmd *exec.Cmd, owner string) {
-	for _, node := range c.nodes { // a release returns at a quorum, and cmd must get every node
+	for _, node := range c.nodes { // the last release may still be in flight, and cmd must get every node
 		require.NoError(c.t, node.Del(c.t.Context(), keyPrefix+"job").Err())
 	}
 	child, err := process.StartChild(cmd)

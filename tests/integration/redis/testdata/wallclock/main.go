@@ -1,5 +1,5 @@
-// Command wallclock holds a lock of the servers that its arguments name, and says
-// what is wrong. It is built with a time package whose wall clock jumps.
+// Command wallclock holds locks on the servers named by its arguments, and reports any incorrect
+// behavior. It is built with a modified time package whose wall clock jumps.
 package main
 
 import (
@@ -41,7 +41,7 @@ func hold(addrs []string, ttl time.Duration) error {
 	}
 	defer client.Close()
 
-	// Kept alive for longer than shortTTL.
+	// A lock with keep-alive must outlive shortTTL.
 	ctx := context.Background()
 	lock, err := client.TryAcquire(ctx, "wall", ttl)
 	if err != nil {
@@ -59,7 +59,7 @@ func hold(addrs []string, ttl time.Duration) error {
 		return err
 	}
 
-	// Left to run out.
+	// A lock without keep-alive must expire after shortTTL.
 	if lock, err = client.Acquire(ctx, "wall", shortTTL); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ const (
 	roundTrip = 10 * time.Millisecond
 	hold      = 2 * time.Millisecond
 	pause     = 10 * time.Millisecond
-	stagger   = 200 * time.Millisecond // between the first calls, so that the clients queue in order
+	stagger   = 200 * time.Millisecond // delay between the clients' first calls, so that they queue in order
 	warmUp    = 40                     // grants that are not measured
 	turns     = 10                     // measured grants for each client
 )
@@ -89,7 +89,7 @@ func contend(t *testing.T, versions ...version) (r result) {
 		options := startNodes(t, &announcements)
 		var (
 			mu      sync.Mutex
-			owners  []int // of each grant; guarded by mu, as is times
+			owners  []int // the client of each grant; mu guards owners and times
 			times   []time.Time
 			holders atomic.Int32
 			wg      sync.WaitGroup
@@ -140,7 +140,7 @@ func startNodes(t *testing.T, announcements *atomic.Int64) (options []*redis.Opt
 			if strings.HasSuffix(args[len(args)-1], " (waiting)") {
 				announcements.Add(1)
 			}
-			return false // only counts
+			return false // count the command without duplicating it
 		}})
 		o := server.Options()
 		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.Dial(ctx) }
