@@ -42,7 +42,8 @@ func run() (status int) {
 	return b.Main(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }
 
-// defaultOut returns bench/out, unless bench is a file, as it is in the installed program's folder.
+// defaultOut returns the default output folder. In the folder where the program is installed,
+// "bench" is the executable, so bench/out cannot be created there.
 func defaultOut() string {
 	if info, err := os.Stat("bench"); err == nil && !info.IsDir() {
 		return "bench-out"

@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// build builds the command into a folder of its own, and returns the path of the program.
+// build builds the command in a temporary folder, and returns the path of the program.
 func build(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "bench")

@@ -21,9 +21,8 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// BenchmarkPair measures acquire + release of names of their own over five
-// redis-server processes: ours, with and without fencing or the loss guard, through
-// NewFromClients, and raw sockets as the limit.
+// BenchmarkPair measures acquiring and releasing distinct locks on five redis-server processes. It
+// compares the default client, fencing, the loss guard, NewFromClients and the raw-socket baseline.
 //
 //	go test -run - -bench Pair ./bench
 func BenchmarkPair(b *testing.B) {
@@ -40,7 +39,7 @@ func BenchmarkPair(b *testing.B) {
 		require.NoError(b, err)
 		b.Cleanup(func() { f.Close() })
 		return func(name string) error {
-			name = "raw-" + name // the run before may have left stragglers
+			name = "raw-" + name // late commands of the previous run may still affect its names
 			f.Release(name, f.Acquire(name, 30*time.Second))
 			return nil
 		}
@@ -65,7 +64,7 @@ func BenchmarkPair(b *testing.B) {
 	require.NoError(b, servers[4].Resume())
 }
 
-// BenchmarkDistance measures the same over servers that are a round trip away.
+// BenchmarkDistance is like BenchmarkPair, but with network latency to the servers.
 //
 //	go test -run - -bench Distance ./bench
 func BenchmarkDistance(b *testing.B) {
@@ -111,7 +110,7 @@ func ours(b *testing.B, nodes []*redis.Options) func(name string) error {
 }
 
 func with(b *testing.B, nodes []*redis.Options, opts redlock.Options) func(name string) error {
-	opts.NodeTimeout = time.Second // two cores cannot answer 1,024 in 50 ms
+	opts.NodeTimeout = time.Second // two cores cannot serve 1,024 callers within the default 50 ms
 	client, err := redlock.New(nodes, &opts)
 	require.NoError(b, err)
 	return pairsOf(b, client)
@@ -145,7 +144,8 @@ func fromClients(b *testing.B, nodes []*redis.Options, hooks ...redis.Hook) func
 }
 
 func pairsOf(b *testing.B, client *redlock.Client) func(name string) error {
-	b.Cleanup(func() { assert.NoError(b, client.Shutdown(context.Background())) }) // the next run finds no key of this one
+	// Shutdown finishes pending releases, so that no keys remain for the next run.
+	b.Cleanup(func() { assert.NoError(b, client.Shutdown(context.Background())) })
 	require.NoError(b, client.Connect(context.Background()))
 	return func(name string) error { return pair(client, name) }
 }
@@ -158,10 +158,10 @@ func pair(client *redlock.Client, name string) error {
 	return lock.Release(context.Background())
 }
 
-// measure runs b.N pairs on so many goroutines and reports pairs/s, p50, p99 and the CPU time of
-// this process per pair.
+// measure runs b.N pairs on the given number of goroutines. It reports pairs/s, p50, p99 and the
+// CPU time of this process per pair.
 func measure(b *testing.B, goroutines int, pair func(name string) error) {
-	for i := range 5 * min(goroutines, 64) { // connections, scripts, suspicion
+	for i := range 5 * min(goroutines, 64) { // connect, load the scripts and detect a hung node
 		require.NoError(b, pair(fmt.Sprint("warm-", i)))
 	}
 	b.ReportAllocs()
@@ -177,7 +177,7 @@ func measure(b *testing.B, goroutines int, pair func(name string) error) {
 				start := time.Now()
 				if err := pair(name); err != nil {
 					b.Error(err)
-					next.Store(int64(b.N)) // nobody begins another
+					next.Store(int64(b.N)) // stop all goroutines
 				}
 				times[g] = append(times[g], time.Since(start))
 			}

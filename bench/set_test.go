@@ -13,8 +13,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// BenchmarkSet measures the acquisition of free names on five servers that are 10 ms away. It
-// reports the median in round trips, which it measures in the same run with one Extend each.
+// BenchmarkSet measures AcquireAll of free names on five servers with a 10 ms round trip. It also
+// reports the median latency in round trips, and times one Extend per iteration as the round trip.
 //
 //	go test -run - -bench Set ./bench
 func BenchmarkSet(b *testing.B) {

@@ -95,7 +95,7 @@ func (c *chart) plot(last time.Duration) (*plot.Plot, *plot.Legend, error) {
 	return p, &legend, nil
 }
 
-// ticks writes values in the panel's unit.
+// ticks labels the Y axis in the panel's unit.
 type ticks struct{ unit string }
 
 func (t ticks) Ticks(least, most float64) []plot.Tick {

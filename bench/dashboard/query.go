@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// A source is what a Prometheus has recorded in a time.
+// A source is a Prometheus server and the time range to query.
 type source struct {
 	server string
 	end    time.Time
 	last   time.Duration
 }
 
-// A line is a series: its values by seconds since the beginning.
+// A line is one time series. Its times are in seconds since the start of the range.
 type line struct {
 	name   string
 	points []point
@@ -29,7 +29,7 @@ type point struct{ at, value float64 }
 
 var label = regexp.MustCompile(`{{(\w+)}}`)
 
-// query evaluates an expression of a panel.
+// query evaluates a panel's PromQL expression over the time range.
 func (s *source) query(expression, legend string) ([]line, error) {
 	const points = 240
 	step := max(s.last/points, time.Second)
@@ -65,7 +65,8 @@ func (s *source) query(expression, legend string) ([]line, error) {
 		for _, v := range series.Values {
 			at, _ := v[0].(float64)
 			text, _ := v[1].(string)
-			if value, err := strconv.ParseFloat(text, 64); err == nil && value == value { // NaN: there was nothing
+			// Skip NaN, which means that there is no data.
+			if value, err := strconv.ParseFloat(text, 64); err == nil && value == value {
 				l.points = append(l.points, point{at - float64(start.Unix()), value})
 			}
 		}

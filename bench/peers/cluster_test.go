@@ -53,7 +53,7 @@ func BenchmarkClusterAgainstRedsync(b *testing.B) {
 	require.GreaterOrEqual(b, ratio, 2.0, "redlock took %v and redsync %v for %.0f pairs", ours, theirs, pairs)
 }
 
-// BenchmarkClusterShards shows how much load more shards take from the busiest server.
+// BenchmarkClusterShards measures how adding shards reduces the load on the busiest server.
 func BenchmarkClusterShards(b *testing.B) {
 	for _, shards := range []int{1, 3, 6} {
 		b.Run(fmt.Sprint("shards=", shards), func(b *testing.B) {

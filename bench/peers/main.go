@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	// quorums lists the peers that use all nodes, and single the peers that use one.
+	// quorums lists the peers that use all nodes, and single lists the peers that use one node.
 	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncPooled, redsyncShort, redsyncRueidis}
 	single  = []contender.Contender{rueidisLock, bsmLock, bsmPooled}
 

@@ -55,7 +55,7 @@ func must(r reporter, step string, err error) {
 	}
 }
 
-// A peer that would not exclude would win every comparison.
+// An adapter that did not provide mutual exclusion would look unfairly fast in every comparison.
 func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 	process.Need(t)
 	for _, c := range adapters {
@@ -63,7 +63,7 @@ func TestEveryPeerExcludesWaitsAndReleases(t *testing.T) {
 	}
 }
 
-// The benchmarked configurations have timeouts as short as 10 ms.
+// This is a soak test because the benchmarked configurations have timeouts as short as 10 ms.
 func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
@@ -72,7 +72,8 @@ func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	}
 }
 
-// testPeer reports errors that a timeout could cause to timing, and all others to t.
+// testPeer checks that c excludes, waits and releases. It reports errors that a timeout could cause
+// through timing, and all other errors through t.
 func testPeer(t *testing.T, timing reporter, c contender.Contender) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -82,7 +83,7 @@ func testPeer(t *testing.T, timing reporter, c contender.Contender) {
 	holder, err := c.Open(ctx, f.Addrs())
 	must(timing, "open", err)
 	defer holder.Close()
-	// rueidislock can miss a release by the waiter's own client.
+	// Use a second client, because a rueidislock waiter can miss a release by its own client.
 	waiter, err := c.Open(ctx, f.Addrs())
 	must(timing, "open", err)
 	defer waiter.Close()

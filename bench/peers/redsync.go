@@ -62,8 +62,8 @@ func redsyncWithTimeout(timeout time.Duration) contender.Contender {
 		Open: func(ctx context.Context, addrs []string) (contender.Client, error) {
 			return open(ctx, addrs, peer.Redsync(func(o *redis.Options) {
 				o.ReadTimeout, o.WriteTimeout = timeout, timeout
-				o.DialTimeout = 250 * time.Millisecond // 20 connections are made at once
-				o.PoolTimeout = time.Second            // hundreds of goroutines share them
+				o.DialTimeout = 250 * time.Millisecond // allows for 20 concurrent dials
+				o.PoolTimeout = time.Second            // hundreds of goroutines share the pool
 				o.MaxRetries, o.DialerRetries = -1, 1
 				o.ContextTimeoutEnabled = true
 			}, fastRetry, unlimitedTries))
@@ -95,7 +95,7 @@ func overRueidis(config *tls.Config, opts ...redsync.Option) driver.Driver {
 			TLSConfig:         config,
 			DisableCache:      true, // nothing is read that could be cached
 			ForceSingleClient: true, // do not look for a cluster
-			PipelineMultiplex: -1,   // one connection: larger pipelines, faster here than its four
+			PipelineMultiplex: -1,   // one connection is faster here than the default of four
 		})
 		if err != nil {
 			return nil, nil, err
@@ -107,8 +107,8 @@ func overRueidis(config *tls.Config, opts ...redsync.Option) driver.Driver {
 // unlimitedTries retries until the context ends. By default, redsync gives up after 32 attempts.
 var unlimitedTries = redsync.WithTries(1 << 30)
 
-// fastRetryMaxWaiters is the most waiters with which briskly is competitive. With 128, the retries
-// overload the nodes and the default delay is several times faster.
+// fastRetryMaxWaiters is the largest number of waiters for which fastRetry is competitive. With 128
+// waiters, the retries overload the nodes and the default delay is several times faster.
 const fastRetryMaxWaiters = 16
 
 // fastRetry retries after 10 to 20 ms, like this module's first retry. The default delay of

@@ -34,7 +34,7 @@ type Bench struct {
 	Modules   []string // modules whose versions the report lists
 	Scenarios []scenario.Scenario
 
-	// Peers are the clients whose configurations the report describes.
+	// Peers are the other libraries' clients. The report describes their configurations.
 	Peers []contender.Contender
 }
 

@@ -17,8 +17,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/scenario"
 )
 
-// run runs a command with one scenario and returns its status and what it
-// printed.
+// run runs a command with one scenario and returns its exit status and output.
 func run(t *testing.T, do func(ctx context.Context, e *scenario.Env) error, args ...string) (status int, out, progress string) {
 	t.Helper()
 	b := command.Bench{

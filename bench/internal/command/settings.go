@@ -25,14 +25,13 @@ type settings struct {
 	rounds    int
 	out       string
 	render    string      // the folder of data to render instead of measuring
-	saved     *report.Run // the run in out, if -update is set
+	saved     *report.Run // the earlier run in the output folder, if -update is set
 	nodes     fleet.Kind
-	before    string // an earlier build of the command
+	before    string // path of an earlier build of the command to compare with
 	scenarios []scenario.Scenario
 	workload  *workload.Config
 }
 
-// parse reads the flags.
 func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	s := settings{command: commandLine(b.Use, args), workload: new(workload.Config)}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
@@ -91,8 +90,8 @@ func (b *Bench) parse(args []string, help io.Writer) (settings, error) {
 	return s, err
 }
 
-// loadSaved reads the run to update. A report's caveats apply to all of its tables, so the
-// settings that cause caveats must match.
+// loadSaved reads the run that -update modifies. -quick and -nodes must match that run, because the
+// report states their caveats once for all of its tables.
 func (s *settings) loadSaved(name string) (err error) {
 	if s.saved, err = report.Read(s.out, name); err != nil {
 		return fmt.Errorf("-update: %w", err)

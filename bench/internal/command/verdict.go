@@ -52,7 +52,8 @@ func (o outcome) notes(w io.Writer) {
 	}
 }
 
-// printErrors gives the reason in the verdict line if it fits, and otherwise above it.
+// printErrors prints the ERROR verdict. A single short error goes into the verdict line; otherwise,
+// the errors are printed above that line.
 func (o outcome) printErrors(w io.Writer) {
 	line := fmt.Sprintf("ERROR: could not measure: %v.", o.errs[0])
 	if len(o.errs) > 1 || !fits(line+o.location()) {

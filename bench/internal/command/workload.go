@@ -17,7 +17,8 @@ func hasWorkload(scenarios []scenario.Scenario) bool {
 	return slices.Contains(names(scenarios), scenario.Workload.Name)
 }
 
-// completeWorkload checks the workload's own flags against all flags that were given.
+// completeWorkload checks that the workload flags (own) are consistent with the rest of the command
+// line (all), and sets the kind of nodes that the workload needs.
 func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 	alone, nodesGiven := len(s.scenarios) == 1 && hasWorkload(s.scenarios), false
 	all.Visit(func(f *flag.Flag) {
@@ -50,8 +51,8 @@ func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 	return nil
 }
 
-// credentials matches from the first URL's scheme to the last @, because a mistyped password may
-// contain any character.
+// credentials matches from the first "://" to the last "@", because a password that is not
+// percent-encoded may contain any character.
 var credentials = regexp.MustCompile(`(?s)://.*@`)
 
 // redact hides the credentials of URLs in an error message.

@@ -145,7 +145,7 @@ func TestSoakServersSeeOnlyTheAnnouncedTraffic(t *testing.T) {
 	received := 0
 	for _, c := range commands {
 		assert.Regexp(t, `\b`+strings.ToUpper(c.Args[0])+`\b`, consent)
-		if c.Client != "lua" && c.Client != commands[0].Client { // the observer connects first
+		if c.Client != "lua" && c.Client != commands[0].Client { // skip the observer, which connects first
 			received++
 		}
 	}

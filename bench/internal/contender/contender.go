@@ -20,38 +20,38 @@ type Client interface {
 	Close() error
 }
 
-// A Waiter is a Client that can wait for a holder, until ctx ends.
+// A Waiter is a Client that can wait for a held lock until ctx is done.
 type Waiter interface {
 	Client
 	Wait(ctx context.Context, name string, ttl time.Duration) (Lock, error)
 }
 
-// A Lock is one that a Client has acquired.
+// A Lock is a lock that a Client has acquired.
 type Lock interface {
 	Release(ctx context.Context) error
 }
 
-// An Extender is a Lock that can be made to last longer.
+// An Extender is a Lock whose TTL can be extended.
 type Extender interface {
 	Lock
 	Extend(ctx context.Context, ttl time.Duration) error
 }
 
-// A Contender is a kind of client.
+// A Contender is a lock library with a particular configuration.
 type Contender struct {
 	Name  string
 	About string // describes the configuration, for the report
 
-	// Open returns a client of the servers at addrs, connected to them all.
+	// Open returns a client of the servers at addrs.
 	Open func(ctx context.Context, addrs []string) (Client, error)
 
 	// OpenTLS is like Open but connects with TLS. It is nil if the adapter has no TLS support.
 	OpenTLS func(ctx context.Context, addrs []string, config *tls.Config) (Client, error)
 
-	// Nodes is how many of the servers it uses; 0: all.
+	// Nodes is the number of servers that the client uses. Zero means all servers.
 	Nodes int
 
-	// Connections is how many connections it keeps to a node; 0: it depends.
+	// Connections is the expected number of connections per node. Zero means that it varies.
 	Connections int
 
 	// MaxWaiters excludes the client from contention cases with more waiters. Zero means
@@ -67,7 +67,8 @@ type Contender struct {
 	// Ours marks this module's client, to which predictions and targets apply.
 	Ours bool
 
-	// Program is an earlier build of this program, whose own client this is.
+	// Program, if not empty, is the path of an earlier build of this program. The client then runs
+	// in child processes of that build.
 	Program string
 }
 
@@ -82,7 +83,7 @@ func (c Contender) WithTLS(open func(context.Context, []string, *tls.Config) (Cl
 	return c
 }
 
-// Redlock is this module's client, with nodeTimeout; 0 means its default.
+// Redlock returns this module's client with the given node timeout, or the default timeout for 0.
 func Redlock(name string, nodeTimeout time.Duration) Contender {
 	return Contender{Name: name, Ours: true, Connections: 1}.WithTLS(func(ctx context.Context, addrs []string, config *tls.Config) (Client, error) {
 		nodes := fleet.Options(addrs)
@@ -97,13 +98,13 @@ func Redlock(name string, nodeTimeout time.Duration) Contender {
 	})
 }
 
-// Before is this module's client as it was in an earlier build of this program. It can only
-// run in processes of its own.
+// Before returns this module's client from an earlier build of this program. It has no Open
+// function and can run only in child processes.
 func Before(program string) Contender {
 	return Contender{Name: report.Ours + ", before", Program: program}
 }
 
-// Raw is the raw-socket baseline.
+// Raw returns the raw-socket baseline.
 func Raw() Contender {
 	return Contender{Name: report.Baseline, Fragile: true, Open: func(_ context.Context, addrs []string) (Client, error) {
 		f, err := raw.Dial(addrs)

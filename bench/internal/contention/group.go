@@ -1,4 +1,5 @@
-// Package crowd runs goroutines, clients and processes that contend for one lock.
+// Package contention runs a contention workload: goroutines in child processes that repeatedly
+// acquire the same lock.
 package contention
 
 import (
@@ -14,18 +15,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// A Size is how many wait: in so many processes, each with so many clients, each with so
-// many goroutines.
+// A Size is the number of processes, of clients per process and of goroutines per client. Each
+// goroutine is one waiter.
 type Size struct{ Processes, Clients, Goroutines int }
 
-// A Group waits for one lock when it is told to. Close it.
+// A Group is a set of child processes that contend for one lock. The caller must call Close.
 type Group struct {
 	children        []*child
-	waitersPerChild int // waiters of a member
+	waitersPerChild int
 }
 
-// A child is a process. It writes its turns when it is ready to begin, which are none at
-// first, and reads an order to begin and another one to end.
+// A child is a child process. It writes a JSON list of turns at startup (empty, to signal that it
+// is ready) and after each run. It reads one request to begin a run and another to end the run.
 type child struct {
 	cmd      *exec.Cmd
 	stdin    io.Closer
@@ -34,14 +35,14 @@ type child struct {
 	errs     process.Tail
 }
 
-// An request begins or ends the waiting.
+// A request begins or ends a run. The fields of the request that ends a run are ignored.
 type request struct {
 	Lock string
-	Hold time.Duration // how long each keeps the lock
+	Hold time.Duration // how long each waiter holds the lock
 }
 
-// Start runs the processes, which open their clients, and returns when all are ready. The
-// client must be one that [Serve] was called for.
+// Start starts the processes and waits until they have opened their clients. The program must have
+// passed c to [Serve].
 func Start(c *contender.Contender, addrs []string, size Size) (*Group, error) {
 	group := &Group{waitersPerChild: size.Clients * size.Goroutines}
 	for range size.Processes {
@@ -83,10 +84,10 @@ func start(c *contender.Contender, config childConfig) (*child, error) {
 	return p, cmd.Start()
 }
 
-// Begin lets everybody wait for the lock, hold it, release it, and come again at once.
+// Begin starts a run, in which every waiter repeatedly acquires the lock, holds it and releases it.
 func (c *Group) Begin(lock string, hold time.Duration) error { return c.send(request{lock, hold}) }
 
-// End ends that and returns all turns.
+// End stops the run and returns the turns of all waiters.
 func (c *Group) End() ([]Turn, error) {
 	if err := c.send(request{}); err != nil {
 		return nil, err
@@ -118,7 +119,7 @@ func (c *Group) read() ([]Turn, error) {
 	return all, nil
 }
 
-// Close ends the processes, which close their clients before.
+// Close tells the processes to close their clients, and waits for them to exit.
 func (c *Group) Close() error {
 	var errs []error
 	for _, p := range c.children {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	progressEnv  = "CROWD_TEST_PROGRESS" // a directory
+	progressEnv  = "CROWD_TEST_PROGRESS" // names the progress directory
 	enoughGrants = 10
 )
 

@@ -19,18 +19,18 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/reexec"
 )
 
-// childConfig are those of one process.
+// childConfig is the argument of a child process.
 type childConfig struct {
 	Addrs      []string
 	Clients    int
-	Goroutines int // of each client
+	Goroutines int // per client
 }
 
-// ttl is of locks that are released long before.
+// ttl is much longer than any hold, so that no lock expires.
 const ttl = 30 * time.Second
 
-// Serve makes this program able to be the processes of crowds of these clients. It belongs
-// into an init function: in such a process it never returns.
+// Serve registers the clients that [Start] can run in child processes of this program. Call it from
+// an init function. In such a child process, Serve does not return.
 func Serve(all ...contender.Contender) {
 	for i := range all {
 		reexec.Register(role(&all[i]), func(argument string) (status int) {
@@ -95,7 +95,7 @@ func serve(c *contender.Contender, argument string) (err error) {
 	}
 }
 
-// ignoreEOF returns nil if there are no more orders.
+// ignoreEOF returns nil for io.EOF, which means that the parent has no more requests.
 func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -103,7 +103,7 @@ func ignoreEOF(err error) error {
 	return err
 }
 
-// runWaiter is what one waiter does until ctx ends.
+// runWaiter acquires, holds and releases the lock repeatedly until ctx is done.
 func runWaiter(ctx context.Context, c contender.Waiter, number int, o *request) []Turn {
 	var turns []Turn
 	for ctx.Err() == nil {
@@ -112,9 +112,9 @@ func runWaiter(ctx context.Context, c contender.Waiter, number int, o *request) 
 		t.Ended = time.Now().UnixNano()
 		t.Failed = err != nil && ctx.Err() == nil
 		if err == nil {
-			time.Sleep(o.Hold) // the work
+			time.Sleep(o.Hold)
 			t.Released = time.Now().UnixNano()
-			// The end of the crowd is no reason to leave the lock behind.
+			// Release the lock even if the run has ended.
 			t.Failed = l.Release(context.WithoutCancel(ctx)) != nil
 		}
 		turns = append(turns, t)

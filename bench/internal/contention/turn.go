@@ -6,34 +6,34 @@ import (
 	"time"
 )
 
-// A Turn is one wait for the lock and what came of it. Its times are those of the wall
-// clock, which all processes of a machine share, in nanoseconds.
+// A Turn records one wait for the lock and its outcome. Times are Unix nanoseconds, because the
+// wall clock is shared by all processes of a machine.
 type Turn struct {
 	Waiter   int
 	Asked    int64
-	Ended    int64 // the wait was over: it has the lock, or an error
-	Released int64 // the release began; zero: it never had the lock
-	Failed   bool  // the wait or the release failed, not because the crowd was ended
+	Ended    int64 // when the wait returned the lock or an error
+	Released int64 // when the release began; zero if the lock was not acquired
+	Failed   bool  // the release failed, or the wait failed before the end of the run
 }
 
-// Stats are what happened within a time.
+// Stats summarizes the turns of one period.
 type Stats struct {
 	Grants      int
-	PerWaiter   []int           // grants of each waiter, sorted
-	Handoffs    []time.Duration // from the beginning of a release until the next has the lock, sorted
-	LongestWait time.Duration   // wait, those included that were not over
+	PerWaiter   []int           // number of grants for each waiter, sorted
+	Handoffs    []time.Duration // times from the start of a release to the next grant, sorted
+	LongestWait time.Duration   // includes waits that were unfinished at the end of the period
 	Failed      int
 }
 
-// Measure returns what happened from one time to another.
+// Measure summarizes the turns in the period [from, to).
 func Measure(turns []Turn, from, to time.Time) Stats {
 	turns = slices.SortedFunc(slices.Values(turns), func(a, b Turn) int { return cmp.Compare(a.Ended, b.Ended) })
 	begin, end := from.UnixNano(), to.UnixNano()
 	var f Stats
 	grantsByWaiter := map[int]int{}
-	var released int64 // when the last release began
+	var released int64 // when the previous release began
 	for _, t := range turns {
-		grantsByWaiter[t.Waiter] += 0 // who got nothing counts
+		grantsByWaiter[t.Waiter] += 0 // include waiters that never got the lock
 		if until := min(t.Ended, end); until >= begin {
 			f.LongestWait = max(f.LongestWait, time.Duration(until-t.Asked))
 		}

@@ -12,12 +12,12 @@ import (
 func TestMeasureCountsOnlyTheGivenPeriod(t *testing.T) {
 	turns := []contention.Turn{
 		{Waiter: 1, Asked: 0, Ended: 12, Released: 15},
-		{Waiter: 0, Asked: 0, Ended: 5, Released: 9}, // before
+		{Waiter: 0, Asked: 0, Ended: 5, Released: 9}, // granted before the period
 		{Waiter: 0, Asked: 9, Ended: 18, Released: 20, Failed: true},
-		{Waiter: 1, Asked: 15, Ended: 31, Released: 33},   // after
-		{Waiter: 2, Asked: 4, Ended: 40},                  // never
-		{Waiter: 0, Asked: 20, Ended: 22, Failed: true},   // an error
-		{Waiter: 0, Asked: 22, Ended: 35, Released: 1000}, // after
+		{Waiter: 1, Asked: 15, Ended: 31, Released: 33},   // granted after the period
+		{Waiter: 2, Asked: 4, Ended: 40},                  // never granted
+		{Waiter: 0, Asked: 20, Ended: 22, Failed: true},   // the wait failed
+		{Waiter: 0, Asked: 22, Ended: 35, Released: 1000}, // granted after the period
 	}
 	f := contention.Measure(turns, time.Unix(0, 10), time.Unix(0, 30))
 	assert.Equal(t, contention.Stats{

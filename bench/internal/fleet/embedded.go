@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/resp"
 )
 
-// A embeddedNode is a node inside this process, behind a proxy that gives it a real
-// address and counts what comes in.
+// An embeddedNode is an in-process node behind a proxy, which gives the node a TCP address and
+// counts its commands.
 type embeddedNode struct {
 	node  *embedded.Node
 	front *proxy.Proxy
@@ -41,8 +41,8 @@ func startEmbedded(n int) (*Fleet, error) {
 	return f, nil
 }
 
-// startCounting makes the proxy show every command but those that prepare a connection:
-// to a fault that never acts.
+// startCounting passes every command except the handshake to countCommand, by making it the filter
+// of a proxy fault. countCommand always returns false, so the fault is never injected.
 func (m *embeddedNode) startCounting() {
 	m.front.Add(proxy.Fault{Kind: proxy.Cut, Match: m.countCommand})
 }
@@ -117,13 +117,13 @@ func (m *embeddedNode) Record() (Recording, error) {
 	return &embeddedRecording{m, before}, err
 }
 
-// A embeddedRecording is the record of a member: what it counts from then on.
+// An embeddedRecording counts the commands that an embeddedNode has received since Record.
 type embeddedRecording struct {
 	embeddedNode *embeddedNode
 	before       Stats
 }
 
-// Commands counts what came until now, a moment later than asked for.
+// Commands ignores its argument and counts up to now, because the counters have no timestamps.
 func (s *embeddedRecording) Commands(time.Time) (map[string]int, error) {
 	now, err := s.embeddedNode.Stats()
 	counts := map[string]int{}

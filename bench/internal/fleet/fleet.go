@@ -15,18 +15,17 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// A Kind is what the nodes are.
+// A Kind selects how the nodes run.
 type Kind string
 
-// The kinds of nodes. With Embedded, counts mean what they mean with Process;
-// times, bytes and processor use do not, since the nodes are part of the program
-// that is measured.
+// Process nodes are redis-server processes. Embedded nodes run inside the measured process, so
+// their command counts are valid, but times, byte counts and CPU use are not.
 const (
 	Process  Kind = "process"
 	Embedded Kind = "embedded"
 )
 
-// DefaultKind returns Process where this machine has a redis-server, else Embedded.
+// DefaultKind returns Process if redis-server is installed, and Embedded otherwise.
 func DefaultKind() Kind {
 	if _, err := exec.LookPath("redis-server"); err == nil {
 		return Process
@@ -34,47 +33,47 @@ func DefaultKind() Kind {
 	return Embedded
 }
 
-// A Node is one server. Its methods look at it without the client that is
-// measured.
+// A Node is one server. Its methods do not use the connections of the client under test.
 type Node interface {
-	Addr() string // host:port, the same over restarts
+	Addr() string // returns host:port, which a restart does not change
 
-	Reset() error          // begins counting anew
-	Stats() (Stats, error) // since Reset
-	Keys() (int, error)    // how many keys there are
+	Reset() error          // sets the counters to zero
+	Stats() (Stats, error) // returns the counters since the last Reset
+	Keys() (int, error)    // returns the number of keys
 
-	// Executed returns a counter of executed commands, including the calls inside scripts and
-	// excluding this package's own commands. Only differences without a Reset in between are meaningful.
+	// Executed returns a counter of executed commands. It includes the calls inside scripts and
+	// excludes this package's own commands. Only the difference between two readings is meaningful,
+	// and only if Reset was not called in between.
 	Executed() (int64, error)
 
 	// Record records every command that clients send from now on.
 	Record() (Recording, error)
 
-	Kill() error    // connecting is refused at once
-	Restart() error // ends Kill; the node has forgotten everything
-	Pause() error   // the node hangs: it accepts and never answers
-	Resume() error  // ends Pause
+	Kill() error    // takes the node down, so that it refuses connections
+	Restart() error // starts a killed node again, without its data
+	Pause() error   // makes the node hang: it accepts connections but never replies
+	Resume() error  // resumes a paused node
 
 	stop() error
 }
 
-// A Recording is the record of a [Node].
+// A Recording collects the commands that clients send to a [Node].
 type Recording interface {
-	// Commands returns how often each command, in lower case, was sent until
-	// then, which is not in the future. What scripts call is not counted.
+	// Commands returns the number of calls of each command, by lower-case name, up to the given
+	// time, which must not be in the future. Calls inside scripts are not counted.
 	Commands(until time.Time) (map[string]int, error)
 	Close() error
 }
 
-// A Fleet is a set of nodes. Close it.
+// A Fleet is a set of nodes. The caller must call Close.
 type Fleet struct {
 	Kind  Kind
 	Nodes []Node
 
-	cleanup func() // what ends with the last node; nil: nothing
+	cleanup func() // called after all nodes have stopped; may be nil
 }
 
-// Start runs n nodes and returns when they answer.
+// Start starts n nodes and waits until they accept commands.
 func Start(ctx context.Context, kind Kind, n int) (*Fleet, error) {
 	if kind == Embedded {
 		return startEmbedded(n)
@@ -95,7 +94,7 @@ func startProcesses(ctx context.Context, n int, authority *process.Authority) (*
 	return f, nil
 }
 
-// Close ends all nodes.
+// Close stops all nodes.
 func (f *Fleet) Close() error {
 	var errs []error
 	for _, n := range f.Nodes {
@@ -116,7 +115,7 @@ func (f *Fleet) Addrs() []string {
 	return addrs
 }
 
-// Options returns go-redis options for addresses.
+// Options returns the default go-redis options for each address.
 func Options(addrs []string) []*redis.Options {
 	opts := make([]*redis.Options, len(addrs))
 	for i, addr := range addrs {
@@ -125,7 +124,7 @@ func Options(addrs []string) []*redis.Options {
 	return opts
 }
 
-// Reset begins counting anew on all nodes.
+// Reset sets the counters of all nodes to zero.
 func (f *Fleet) Reset() error {
 	var errs []error
 	for _, n := range f.Nodes {
@@ -134,7 +133,7 @@ func (f *Fleet) Reset() error {
 	return errors.Join(errs...)
 }
 
-// Stats returns what each node has counted.
+// Stats returns the counters of each node.
 func (f *Fleet) Stats() ([]Stats, error) {
 	stats := make([]Stats, len(f.Nodes))
 	for i, n := range f.Nodes {
@@ -147,7 +146,7 @@ func (f *Fleet) Stats() ([]Stats, error) {
 	return stats, nil
 }
 
-// Keys returns how many keys there are on all nodes together.
+// Keys returns the total number of keys on all nodes.
 func (f *Fleet) Keys() (int, error) {
 	sum := 0
 	for _, n := range f.Nodes {
@@ -160,7 +159,8 @@ func (f *Fleet) Keys() (int, error) {
 	return sum, nil
 }
 
-// AddLatency returns an address at which addr is a round trip away.
+// AddLatency starts a proxy to addr that adds roundTrip to every round trip, and returns the
+// proxy's address.
 func AddLatency(addr string, roundTrip time.Duration) (_ string, stop func() error, err error) {
 	p, err := proxy.Start(addr, 1)
 	if err != nil {

@@ -41,7 +41,7 @@ func TestNodesCountClientCommandsButNotTheFleetsOwnCommands(t *testing.T) {
 		client := connect(f, time.Minute)
 		defer client.Close()
 		ctx := context.Background()
-		require.NoError(t, client.Ping(ctx).Err()) // connected
+		require.NoError(t, client.Ping(ctx).Err()) // complete the handshake before counting
 		require.NoError(t, f.Reset())
 		record, err := f.Nodes[0].Record()
 		require.NoError(t, err)
@@ -80,7 +80,7 @@ func TestByteCountsExcludeTheFleetsOwnTraffic(t *testing.T) {
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()).Err())
 	require.NoError(t, f.Reset())
-	for range 3 { // looking leaves no trace
+	for range 3 { // Keys and Stats must not change the byte counts
 		_, err := f.Keys()
 		require.NoError(t, err)
 		stats, err := f.Stats()

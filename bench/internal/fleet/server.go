@@ -10,20 +10,20 @@ import (
 	"github.com/quorumlock/redlock/internal/resp"
 )
 
-// A server is a redis-server process. It counts the bytes that it moves itself,
-// to leave them out.
+// A server is a redis-server process. It tracks the size of its own commands and their replies, so
+// that Stats can subtract them from the byte counts.
 type server struct {
 	*process.Server
 
 	mu      sync.Mutex
-	in, out int64 // since Reset; guarded by mu
+	in, out int64 // bytes of our own traffic since Reset; guarded by mu
 }
 
 func (s *server) Reset() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, err := s.Do("CONFIG", "RESETSTAT")
-	s.in, s.out = 0, int64(len("+OK\r\n")) // written when the counts are zero
+	s.in, s.out = 0, int64(len("+OK\r\n")) // Redis sends this reply after the reset
 	return err
 }
 
@@ -39,11 +39,11 @@ func (s *server) Stats() (Stats, error) {
 		return Stats{}, fmt.Errorf("fleet: INFO answered with %T", reply)
 	}
 	stats, err := parseInfo(info)
-	s.in += sizeOf("INFO", "everything") // read by now, and its reply not yet written
+	s.in += sizeOf("INFO", "everything") // INFO counts its own request, but not its reply
 	stats.BytesIn -= s.in
 	stats.BytesOut -= s.out
 	s.out += int64(len(fmt.Sprintf("$%d\r\n%s\r\n", len(info), info)))
-	stats.Clients-- // the one that asks
+	stats.Clients-- // exclude the connection that sent INFO
 	return stats, err
 }
 
@@ -61,7 +61,7 @@ func (s *server) Keys() (int, error) {
 	return n, err
 }
 
-// sizeOf returns how many bytes a command is on the wire.
+// sizeOf returns the size of a command in bytes, encoded as RESP.
 func sizeOf(args ...string) int64 { return int64(len(resp.AppendCommand(nil, args...))) }
 
 func (s *server) Restart() error { return s.Server.Restart(false) }
@@ -76,10 +76,10 @@ func (s *server) Record() (Recording, error) {
 	return recording{m}, nil
 }
 
-// A recording is MONITOR's.
+// A recording implements Recording with MONITOR.
 type recording struct{ *process.Monitor }
 
-// ignoredCommands are commands that prepare a connection, or are the looking's.
+// ignoredCommands are not recorded, because they set up a connection or belong to the measurement.
 var ignoredCommands = map[string]bool{
 	"hello": true, "auth": true, "select": true, "client": true, "script": true,
 	"info": true, "config": true, "echo": true, "dbsize": true, "monitor": true,
@@ -107,12 +107,13 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 	return counts, nil
 }
 
-// RepeatedRound is the name under which a real server's Recording counts the second and later
-// rounds of an early attempt.
+// RepeatedRound is the name under which the Recording of a redis-server counts the second and later
+// rounds of an early attempt (see docs/algorithm.md#early-attempts).
 const RepeatedRound = "repeated round"
 
-// renewedValue returns the value of a swap that replaces its own value, as each round of an early
-// attempt does. Without fencing, the arguments are EVALSHA SCRIPT 1 KEY VALUE TTL OLD.
+// renewedValue reports whether args is a compare-and-swap whose old and new values are equal, and
+// returns that value. Each round of an early attempt sends such a command. Without fencing, the
+// arguments are EVALSHA SCRIPT 1 KEY VALUE TTL OLD.
 func renewedValue(args []string) (string, bool) {
 	if len(args) < 7 || args[2] != "1" || args[4] != args[6] {
 		return "", false

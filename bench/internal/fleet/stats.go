@@ -7,25 +7,24 @@ import (
 	"strings"
 )
 
-// Stats is what a node counted.
+// Stats holds the counters of one node.
 type Stats struct {
-	// Calls is how often each command was carried out, those of scripts
-	// included: INFO commandstats.
+	// Calls is the number of calls of each command. For a redis-server, it comes from INFO
+	// commandstats and includes the calls inside scripts.
 	Calls map[string]int64
 
-	// BytesIn and BytesOut came in and went out, what this package moved itself
-	// left out. Not counted on embedded nodes.
+	// BytesIn and BytesOut are the bytes that the node received and sent, excluding this package's
+	// own traffic. They are zero for embedded nodes.
 	BytesIn, BytesOut int64
 
-	// Clients is how many connections there are, the looking one left out.
+	// Clients is the number of connections, excluding the connection that read the counters.
 	Clients int64
 }
 
-// Locking returns how often the three commands were carried out of which locks
-// are made: set, evalsha, eval.
+// Locking returns the number of SET, EVAL and EVALSHA calls.
 func (s Stats) Locking() int64 { return s.Calls["set"] + s.Scripts() }
 
-// Scripts returns how often scripts were called for.
+// Scripts returns the number of EVAL and EVALSHA calls.
 func (s Stats) Scripts() int64 { return s.Calls["evalsha"] + s.Calls["eval"] }
 
 // ownCommands are sent by the measurement itself.
@@ -41,7 +40,6 @@ func (s Stats) Total() (total int64) {
 	return total
 }
 
-// parseInfo reads the reply to INFO.
 func parseInfo(info string) (Stats, error) {
 	s := Stats{Calls: map[string]int64{}}
 	numbers := map[string]*int64{
@@ -53,7 +51,7 @@ func parseInfo(info string) (Stats, error) {
 	for lines.Scan() {
 		field, value, ok := strings.Cut(lines.Text(), ":")
 		if !ok {
-			continue // a heading
+			continue // a section heading or a blank line
 		}
 		var err error
 		if name, isCall := strings.CutPrefix(field, "cmdstat_"); isCall {
@@ -68,7 +66,7 @@ func parseInfo(info string) (Stats, error) {
 	return s, lines.Err()
 }
 
-// parseCalls reads "calls=5,usec=120,...".
+// parseCalls returns the call count in a commandstats value such as "calls=5,usec=120".
 func parseCalls(value string) (int64, error) {
 	for pair := range strings.SplitSeq(value, ",") {
 		if n, ok := strings.CutPrefix(pair, "calls="); ok {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// ProcessTime returns how much processor time this process has used.
+// ProcessTime returns the user and system CPU time that this process has used.
 func ProcessTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

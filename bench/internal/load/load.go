@@ -17,39 +17,39 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// A Load says who does what for how long.
+// A Load describes the work to repeat, its concurrency and its duration.
 type Load struct {
 	Goroutines int
-	WarmUp     time.Duration // before measuring: connections, scripts, suspicion of nodes
-	For        time.Duration // iterations are begun for so long
-	Steps      int           // of a turn
-	Names      string        // the first letters of the names
+	WarmUp     time.Duration // unmeasured time to connect, load scripts and detect faulty nodes
+	For        time.Duration // how long new iterations are started after the warm-up
+	Steps      int           // number of separately timed steps in an iteration
+	Names      string        // prefix of every Worker.Name
 
-	// Jitter is the upper bound of a random, untimed delay before each turn. Without
-	// it, workers that receive their replies together stay in lockstep.
+	// Jitter is the upper bound of a random, untimed delay before each iteration. Without it,
+	// workers that receive their replies together stay in lockstep.
 	Jitter time.Duration
 
-	// Work is one turn. It calls Lap after each step. A turn that fails is
-	// counted, and the steps that it made are measured all the same.
+	// Work runs one iteration and calls Lap after each step. If Work returns an error, the
+	// iteration counts as failed, but the steps that it completed are still timed.
 	Work func(ctx context.Context, w *Worker) error
 }
 
-// A Worker is one of the goroutines.
+// A Worker holds the state of one goroutine of a Load.
 type Worker struct {
-	Name  string // of this turn, different from all others
+	Name  string // a lock name that is unique to the current iteration
 	Index int    // from 0 to Goroutines-1
 
 	names     []byte
 	iteration int64
 	last      time.Time
 	step      int
-	times     [][]time.Duration // by step; while measuring
+	times     [][]time.Duration // latencies by step; the last element holds whole iterations
 	measuring bool
 
-	failed []int // indexes of the measured turns that failed, ascending
+	failed []int // indexes of the measured iterations that failed, ascending
 }
 
-// Lap ends a step of the turn.
+// Lap records the latency of the current step and starts the next step.
 func (w *Worker) Lap() {
 	now := time.Now()
 	if w.measuring {
@@ -59,34 +59,35 @@ func (w *Worker) Lap() {
 	w.step++
 }
 
-// Skip leaves out a step of the turn.
+// Skip advances to the next step without recording a latency.
 func (w *Worker) Skip() { w.step++ }
 
-// A Result is what was measured. A turn is measured if it was begun while
-// measuring, and the time ends with the last of them: slow turns count as well,
-// and there is one of every worker.
+// A Result describes the iterations that started after the warm-up. Every worker contributes at
+// least one iteration, and Took lasts until the last iteration has finished, so that slow
+// iterations are not missed.
 type Result struct {
-	Iterations int // that were measured
-	Failed     int // of them
+	Iterations int
+	Failed     int // number of iterations that returned an error
 	Error      error
 	Took       time.Duration
-	CPU        time.Duration // of this process
+	CPU        time.Duration // CPU time of this process
 	Allocs     uint64
-	Steps      []*hdrhistogram.Histogram // times in ns
-	Whole      *hdrhistogram.Histogram   // of turns
+	Steps      []*hdrhistogram.Histogram // latency of each step, in nanoseconds
+	Whole      *hdrhistogram.Histogram   // latency of whole iterations, in nanoseconds
 
-	Succeeded    *hdrhistogram.Histogram // like Whole, but without failed turns
-	WarmUpFailed int                     // iterations that failed during the warm-up; not included in Failed
+	Succeeded    *hdrhistogram.Histogram // like Whole, but without failed iterations
+	WarmUpFailed int                     // failures during the warm-up; not included in Failed
 }
 
-// maxLatency is the longest time that a histogram can hold.
+// maxLatency is the highest value that a histogram can hold.
 const maxLatency = 5 * time.Minute
 
 // preallocated limits the samples per step that all workers together allocate in
 // advance, so that the harness does not dominate the heap of a large load.
 const preallocated = 128 << 10
 
-// Run runs the load. Its error is ctx's.
+// Run runs the load. It returns an error only if ctx is done; the first error from Work after the
+// warm-up is in Result.Error.
 func Run(ctx context.Context, l Load) (Result, error) {
 	var measuring, stopping atomic.Bool
 	var failed, warmUpFailed, iterations atomic.Int64
@@ -102,7 +103,7 @@ func Run(ctx context.Context, l Load) (Result, error) {
 		workers[i] = w
 		all.Go(func() {
 			<-start
-			measured := false // every worker has at least one turn that counts
+			measured := false // run until at least one iteration has been measured
 			for ctx.Err() == nil && (!stopping.Load() || !measured) {
 				if l.Jitter > 0 {
 					_ = wait.For(ctx, rand.N(l.Jitter))
@@ -158,7 +159,7 @@ func (r *Result) collect(workers []*Worker, steps int) {
 		h := newHistogram()
 		for _, w := range workers {
 			for _, d := range w.times[s] {
-				_ = h.RecordValue(int64(min(d, maxLatency))) // fits
+				_ = h.RecordValue(int64(min(d, maxLatency))) // fails only above maxLatency
 			}
 		}
 		r.Steps = append(r.Steps, h)
@@ -168,13 +169,12 @@ func (r *Result) collect(workers []*Worker, steps int) {
 	for _, w := range workers {
 		for iteration, d := range w.times[steps] {
 			if _, failed := slices.BinarySearch(w.failed, iteration); !failed {
-				_ = r.Succeeded.RecordValue(int64(min(d, maxLatency))) // fits
+				_ = r.Succeeded.RecordValue(int64(min(d, maxLatency))) // fails only above maxLatency
 			}
 		}
 	}
 }
 
-// do makes one turn.
 func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) error) error {
 	w.iteration++
 	w.Name = string(strconv.AppendInt(w.names[:len(w.names):len(w.names)], w.iteration, 10))
@@ -191,7 +191,7 @@ func (w *Worker) do(ctx context.Context, work func(context.Context, *Worker) err
 	return err
 }
 
-// A snapshot is what the process had used by then.
+// A snapshot holds the cumulative CPU time and allocations of this process at one time.
 type snapshot struct {
 	at     time.Time
 	cpu    time.Duration

@@ -18,19 +18,18 @@ import (
 	"time"
 )
 
-// A Fleet is one connection to each of several servers. Its methods are safe for
-// concurrent use, but for Close.
+// A Fleet has one connection to each server. All methods except Close are safe for concurrent use.
 type Fleet struct {
 	nodes []*node
-	sha   string // of the script that releases
+	sha   string // SHA-1 of the release script
 }
 
 type node struct {
 	conn net.Conn
 
 	mu      sync.Mutex
-	out     []byte  // guarded by mu
-	waiting []*call // guarded by mu: in the order of their commands
+	out     []byte  // commands that are not yet written; guarded by mu
+	waiting []*call // calls that await a reply, in command order; guarded by mu
 	wake    chan struct{}
 	ended   chan struct{} // closed by Close
 }
@@ -42,8 +41,8 @@ type call struct {
 
 const release = "if redis.call('GET',KEYS[1])==ARGV[1] then return redis.call('DEL',KEYS[1]) end return 0"
 
-// Dial connects to servers that all answer. The caller must call Close when
-// nothing waits for a quorum any more.
+// Dial connects to the servers, all of which must be up. The caller must call Close, but only after
+// all other calls have returned.
 func Dial(addrs []string) (*Fleet, error) {
 	sum := sha1.Sum([]byte(release))
 	f := &Fleet{sha: hex.EncodeToString(sum[:])}
@@ -57,11 +56,11 @@ func Dial(addrs []string) (*Fleet, error) {
 		go n.read()
 		f.nodes = append(f.nodes, n)
 	}
-	f.send(len(f.nodes), command("SCRIPT", "LOAD", release)) // all have the script
+	f.send(len(f.nodes), command("SCRIPT", "LOAD", release)) // wait for every server
 	return f, nil
 }
 
-// Close ends the connections.
+// Close closes the connections.
 func (f *Fleet) Close() error {
 	var errs []error
 	for _, n := range f.nodes {
@@ -71,8 +70,8 @@ func (f *Fleet) Close() error {
 	return errors.Join(errs...)
 }
 
-// Acquire sends a SET to every server and returns its value when a quorum has
-// answered, whatever it said.
+// Acquire sends a SET with a random value to every server. It returns that value when a quorum has
+// replied, and does not check whether the SET succeeded.
 func (f *Fleet) Acquire(name string, ttl time.Duration) (value string) {
 	var token [20]byte
 	rand.Read(token[:]) // never fails
@@ -81,15 +80,15 @@ func (f *Fleet) Acquire(name string, ttl time.Duration) (value string) {
 	return value
 }
 
-// Release sends a compare-and-delete to every server and returns when a quorum
-// has answered, whatever it said.
+// Release sends a compare-and-delete to every server and returns when a quorum has replied. It does
+// not check whether the key was deleted.
 func (f *Fleet) Release(name, value string) {
 	f.send(f.quorum(), command("EVALSHA", f.sha, "1", name, value))
 }
 
 func (f *Fleet) quorum() int { return len(f.nodes)/2 + 1 }
 
-// send sends one command to every node and returns at so many answers.
+// send sends cmd to every node and waits for the given number of replies.
 func (f *Fleet) send(answers int, cmd []byte) {
 	c := &call{quorum: make(chan struct{})}
 	c.missing.Store(int32(answers))
@@ -114,7 +113,7 @@ func (n *node) write() {
 		case <-n.ended:
 			return
 		}
-		runtime.Gosched() // goroutines that are about to send get the chance to: fewer system calls
+		runtime.Gosched() // let other goroutines add commands, so that one write sends them all
 		n.mu.Lock()
 		buf, n.out = n.out, buf[:0]
 		n.mu.Unlock()

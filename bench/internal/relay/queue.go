@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// queueLimit is far more chunks than one thread can read during a round trip.
+// queueLimit is the queue's capacity in chunks. It is far more than the relay's single thread can
+// read during one round trip, so the queue does not fill up.
 const queueLimit = 1 << 16
 
 // A queue delays the data of all connections. The delay is constant, so arrival order is
@@ -30,7 +31,7 @@ func newQueue(delay time.Duration) *queue {
 	return &queue{delay: delay, chunks: make(chan chunk, queueLimit)}
 }
 
-// forward queues everything read from src for dst, followed by the closing of dst.
+// forward queues the data from src for dst. When src ends, it queues a chunk that closes dst.
 func (q *queue) forward(dst io.WriteCloser, src io.Reader) {
 	buf := make([]byte, 32<<10)
 	for {
@@ -68,7 +69,7 @@ func (q *queue) deliver(sleep func(time.Duration) error) error {
 	return nil
 }
 
-// takeMaxLag returns the maximum lag and resets it.
+// takeMaxLag returns the longest time by which a chunk was late, and resets that maximum.
 func (q *queue) takeMaxLag() time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -85,7 +85,7 @@ func accept(listener net.Listener, target string, q *queue) error {
 		go q.forward(server, client)
 		go func() {
 			defer client.Close()
-			// The wrappers disable splice, which needs a pipe for every connection.
+			// The wrappers keep io.Copy from using splice, which needs a pipe per connection.
 			_, _ = io.Copy(struct{ io.Writer }{client}, struct{ io.Reader }{server})
 		}()
 	}

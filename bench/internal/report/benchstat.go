@@ -9,13 +9,13 @@ import (
 
 func number(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }
 
-// writeBenchstat writes the run as `go test -bench` would, a line for each round
-// of each case, for golang.org/x/perf/cmd/benchstat.
+// writeBenchstat writes the run in the format of "go test -bench", for benchstat. Each round of
+// each case is one line.
 func writeBenchstat(r *Run, b *bytes.Buffer) error {
 	fmt.Fprintf(b, "pkg: github.com/quorumlock/redlock/bench\ncpu: %s\n", r.Machine.Processor)
 	for _, section := range r.Sections {
 		var order []string
-		lines := map[string][]string{} // by name: a line for each round
+		lines := map[string][]string{} // one line per round, by benchmark name
 		for _, s := range section.Samples {
 			name := s.benchmark(section.Name)
 			if _, ok := lines[name]; !ok {
@@ -37,7 +37,7 @@ func writeBenchstat(r *Run, b *bytes.Buffer) error {
 	return nil
 }
 
-// benchmark returns the name of the sample's case.
+// benchmark returns the benchmark name for the sample's section, case and client.
 func (s *Sample) benchmark(section string) string {
 	name := "Benchmark" + strings.ToUpper(section[:1]) + section[1:]
 	for _, p := range s.Case {
@@ -49,8 +49,8 @@ func (s *Sample) benchmark(section string) string {
 	return name
 }
 
-// benchmarkUnit returns quantity and unit as one word. For a rate it ends in
-// "/s", so that more is better.
+// benchmarkUnit joins the quantity and its unit into a benchstat unit. The unit of a rate ends in
+// "/s", which shows that higher is better.
 func (s *Sample) benchmarkUnit() string {
 	name := sanitize(strings.TrimSuffix(s.Quantity, "/s"))
 	switch s.Unit {
@@ -63,7 +63,7 @@ func (s *Sample) benchmarkUnit() string {
 	}
 }
 
-// sanitize makes one word that benchstat takes for a part of a name.
+// sanitize replaces the characters that have a meaning in a benchmark name.
 func sanitize(s string) string {
 	return strings.Join(strings.FieldsFunc(strings.ReplaceAll(s, "%", "percent"), func(r rune) bool {
 		return strings.ContainsRune(" /,=-()", r)

@@ -7,8 +7,8 @@ type chart struct {
 	title   string
 	about   string  // subtitle
 	columns string  // parameter whose values are the columns
-	rows    string  // parameter whose values are the rows if there is one client; empty for no chart
-	only    []Param // with several clients, restricts the samples shown
+	rows    string  // with one client, the parameter that labels the rows; empty for no chart
+	only    []Param // with several clients, only samples with these parameters are shown
 	to      string  // quantity at which a bar ends, printed beside the bar
 	from    string  // quantity at which a bar starts on a log scale; empty for linear bars from zero
 }

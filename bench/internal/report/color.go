@@ -15,8 +15,8 @@ var (
 	hairline      = color.RGBA{234, 236, 239, 255}
 )
 
-// colorOf returns the color of a row. All configurations of a library share a color in
-// every chart of a run, and a row that is not a client has our client's color.
+// colorOf returns the color of a row. All configurations of a library have the same color in every
+// chart of a run. Rows that stand for a parameter value use our client's color.
 func colorOf(row string, clients []string) color.Color {
 	if row == Baseline {
 		return baselineColor

@@ -10,18 +10,17 @@ type grid struct {
 	rows, columns []string
 	bars          map[cell]bar
 	logScale      bool
-	spread        bool // some bar has a whisker
+	spread        bool // whether any bar has a whisker for the range of its rounds
 }
 
 type cell struct{ row, column string }
 
 type bar struct {
 	from, to  float64
-	low, high float64 // range of the rounds; linear scale only
+	low, high float64 // minimum and maximum of the rounds; linear scale only
 	text      string
 }
 
-// grid arranges the samples that the chart shows.
 func (c *chart) grid(s *Section) *grid {
 	g := &grid{bars: map[cell]bar{}, logScale: c.from != ""}
 	several := len(s.subjects()) > 1

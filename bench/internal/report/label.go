@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Ours and Limit are the names of this module's client and of the baseline that sends the
-// same commands over raw sockets.
+// Ours is the name of this module's client. Baseline is the name of the reference client that sends
+// the same commands over raw sockets.
 const (
 	Ours     = "redlock"
 	Baseline = "raw sockets"
@@ -102,7 +102,7 @@ func (s *Section) label(key string) string {
 	return key
 }
 
-// phrases describe a parameter's value where no column header names the parameter.
+// phrases maps a parameter name to the format of its values, for text that has no column header.
 var phrases = map[string]string{
 	"N": "%s nodes", "goroutines": "%s goroutines", "waiters": "%s clients", "clients": "%s clients",
 	"hold": "%s hold", "each node down": "%s node downtime", "RTT": "%s RTT", "idle": "%s idle",

@@ -15,16 +15,16 @@ import (
 	"github.com/quorumlock/redlock/internal/program"
 )
 
-// Machine is what the measuring was done on.
+// Machine describes the machine on which the benchmark ran.
 type Machine struct {
 	Processor string `json:"processor"`
 	Cores     int    `json:"cores"`
 	Memory    string `json:"memory"`
 	System    string `json:"system"`
-	Load      string `json:"load"` // the mean load of the minute before the run: others' work
+	Load      string `json:"load"` // one-minute load average before the run
 }
 
-// ThisMachine describes the machine, as far as the system tells.
+// ThisMachine describes the local machine. Fields that the system does not report are empty.
 func ThisMachine() Machine {
 	m := Machine{Cores: runtime.NumCPU(), System: runtime.GOOS + "/" + runtime.GOARCH}
 	m.Processor = firstMatch("/proc/cpuinfo", `model name\s*:\s*(.*)`)
@@ -55,8 +55,8 @@ func firstMatch(file, pattern string) string {
 	return ""
 }
 
-// Versions returns the versions of Go, of the modules named as far as they are in
-// the program, of redis-server, and the commit of this module.
+// Versions returns this module's commit and the versions of Go, of the named modules that the
+// program uses, and of redis-server if it is installed.
 func Versions(modules ...string) []Param {
 	versions := []Param{{"commit", commit()}, {"Go", runtime.Version()}}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -94,7 +94,7 @@ func firstField(s, prefix string) string {
 	return ""
 }
 
-// run returns what a program prints, or "" if it fails.
+// run returns the output of a program, or "" if the program fails.
 func run(name string, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -25,7 +25,6 @@ var titles = map[string]string{
 	"peers":  "Comparison with other libraries",
 }
 
-// page writes the run's part of the report.
 func (r *Run) page(b *bytes.Buffer, name string, images []image) {
 	fmt.Fprintf(b, "## %s\n\n", titles[name])
 	for _, caveat := range r.Caveats() {

@@ -16,23 +16,23 @@ const (
 	width      = 720 * vg.Length(1)
 	margin     = 12 * vg.Length(1)
 	gap        = 14 * vg.Length(1) // between columns
-	top        = 66 * vg.Length(1) // for the title, subtitle and column headers
+	top        = 66 * vg.Length(1) // height of the title, subtitle and column headers
 	lineHeight = 20 * vg.Length(1)
-	thickness  = 12 * vg.Length(1) // of a bar
+	thickness  = 12 * vg.Length(1) // height of a bar
 	valueGap   = 8 * vg.Length(1)  // between a bar and its value
 	nameSize   = 10 * vg.Length(1) // font size
 	valueSize  = 9 * vg.Length(1)
 	resolution = 144
 )
 
-// A painter paints a grid.
+// A painter draws a grid as a bar chart.
 type painter struct {
 	*grid
 	*vgimg.Canvas
 	height       vg.Length
 	left, step   vg.Length // start of the first column, and distance between columns
-	maxBarLength vg.Length // length of the longest bar
-	least, most  float64   // values at the ends of the scale
+	maxBarLength vg.Length
+	least, most  float64 // values at the ends of the scale
 }
 
 // newPainter lays out the chart. It reserves the measured width of the row names to the
@@ -79,7 +79,6 @@ func (p *painter) paint(title, about string, clients []string) *vgimg.Canvas {
 	return p.Canvas
 }
 
-// row draws a row of the grid centered at y.
 func (p *painter) row(name string, y vg.Length, shade color.Color) {
 	p.write(name, margin, y+3.5, nameSize, name == Ours, ink)
 	for i, column := range p.columns {
@@ -130,7 +129,7 @@ func (p *painter) place(v float64) vg.Length {
 	return p.maxBarLength * vg.Length(v/p.most)
 }
 
-// box fills a box with its middle at y, which is counted from the top.
+// box fills a horizontal rectangle that is centered at y, measured from the top of the chart.
 func (p *painter) box(from, to, y, thick vg.Length) {
 	var path vg.Path
 	low, high := p.height-y-thick/2, p.height-y+thick/2

@@ -11,7 +11,7 @@ import (
 // An image is a chart that was written to a file.
 type image struct{ section, title, file string }
 
-// draw draws the charts of a run into a folder.
+// draw writes the run's charts into a folder.
 func (r *Run) draw(folder, name string) ([]image, error) {
 	var images []image
 	for i := range charts {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Unlike the golden files, the data of a release must never be regenerated.
+// These files were written by earlier versions of the benchmark, so they must never be regenerated.
 func TestDataOfAReleaseCanBeRendered(t *testing.T) {
 	for commit, wants := range map[string][]string{
 		"b99e3e6": {"0123456789ab", "A processor, 2 cores", "4,000 (3,900 to 4,100)", "220 us", "[predicted = 2]", "[target >= 0.850x]"},

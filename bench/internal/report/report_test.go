@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// golden compares with a file in testdata.
+// golden compares got with a file in testdata. With -update, it rewrites the file first.
 func golden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
@@ -32,7 +32,7 @@ func golden(t *testing.T, name string, got []byte) {
 	assert.Equal(t, string(want), string(got))
 }
 
-// aRun has a bit of everything.
+// aRun returns a run with predictions, targets, several units and several clients.
 func aRun() *report.Run {
 	n := func(v any) []report.Param { return []report.Param{report.P("N", v), report.P("what", "lock, alone")} }
 	g := func(v any) []report.Param { return []report.Param{report.P("goroutines", v)} }
@@ -140,7 +140,7 @@ func TestChartsAreNotCutOffAndStaleChartsAreRemoved(t *testing.T) {
 	}
 }
 
-// inked returns the bounds of all that is not white.
+// inked returns the bounding box of the pixels that are not white.
 func inked(chart image.Image) image.Rectangle {
 	var ink image.Rectangle
 	for y := range chart.Bounds().Dy() {

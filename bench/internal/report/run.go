@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// UserServers is the kind of nodes of a run on the user's own servers.
+// UserServers is the value of Run.Nodes for a run on the user's own servers.
 const UserServers = "urls"
 
 // A Run is one execution of a benchmark command.
 type Run struct {
-	Command  string    `json:"command"` // reproduces the run
+	Command  string    `json:"command"` // command line that reproduces the run
 	Date     time.Time `json:"date"`
 	Took     string    `json:"took"`
 	Machine  Machine   `json:"machine"`
@@ -28,14 +28,15 @@ type Run struct {
 	Unfinished []string `json:"unfinished,omitempty"`
 }
 
-// A Section is what one scenario measured.
+// A Section is one table of a scenario's results.
 type Section struct {
 	Name    string   `json:"name"`
 	Title   string   `json:"title"`
 	About   string   `json:"about"` // describes the method
 	Samples []Sample `json:"samples"`
 
-	// Notes are needed to read the figures, so the terminal shows them too.
+	// Notes explain how to interpret the figures. Unlike About, they are also printed to the
+	// terminal.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -86,7 +87,7 @@ func (s *Section) subjects() []string {
 	return distinct(all)
 }
 
-// distinct returns the names that are not empty, each once.
+// distinct returns names without duplicates and empty strings, in the original order.
 func distinct(names []string) []string {
 	var all []string
 	for _, name := range names {
@@ -97,7 +98,7 @@ func distinct(names []string) []string {
 	return all
 }
 
-// Caveats returns sentences that limit how the run's figures can be used.
+// Caveats returns warnings about the reliability of the run's figures.
 func (r *Run) Caveats() []string {
 	var caveats []string
 	if len(r.Unfinished) > 0 {

@@ -24,7 +24,7 @@ type Param struct {
 	Value string `json:"value"`
 }
 
-// P makes a Param.
+// P returns a Param whose value is formatted with fmt.Sprint.
 func P(name string, value any) Param { return Param{name, fmt.Sprint(value)} }
 
 // A Want is a prediction or a target.
@@ -39,7 +39,7 @@ type Want struct {
 // A Relation is how a measured value compares with a prediction.
 type Relation string
 
-// The relations.
+// The supported relations.
 const (
 	Exactly Relation = "="
 	AtMost  Relation = "<="
@@ -47,16 +47,16 @@ const (
 	Near    Relation = "~" // within 10%
 )
 
-// Equals predicts a value.
+// Equals returns the prediction that a measurement equals v.
 func Equals(v float64) *Want { return &Want{Relation: Exactly, Value: v} }
 
-// Max predicts that a value is not exceeded.
+// Max returns the prediction that a measurement is at most v.
 func Max(v float64) *Want { return &Want{Relation: AtMost, Value: v} }
 
 // Target returns a performance goal for an idle machine.
 func Target(r Relation, v float64) *Want { return &Want{Relation: r, Value: v, Target: true} }
 
-// met reports whether v is as predicted.
+// met reports whether v satisfies the prediction or target.
 func (w *Want) met(v float64) bool {
 	switch w.Relation {
 	case Exactly:
@@ -109,7 +109,7 @@ func (s *Sample) Met() bool {
 	return len(s.Rounds) > 0
 }
 
-// Fails reports whether the run fails because of the sample.
+// Fails reports whether the sample violates a prediction, which fails the run.
 func (s *Sample) Fails() bool { return !s.Met() && !s.Want.Target }
 
 // Param returns the value of a parameter, or "".
@@ -127,5 +127,4 @@ func (s *Sample) hasParams(all []Param) bool {
 	return !slices.ContainsFunc(all, func(p Param) bool { return !slices.Contains(s.Case, p) })
 }
 
-// value returns the formatted median.
 func (s *Sample) value() string { return s.Unit.Format(s.Median()) }

@@ -56,8 +56,8 @@ func (s *Section) sheet(spread bool) sheet {
 
 const predictedTotal = "predicted total"
 
-// withPredictions returns the samples with each predicted total after the measured total.
-// The data files store a prediction in the Want of its sample instead.
+// withPredictions returns the samples with an additional "predicted total" sample after each
+// measured total, so that the table shows both side by side.
 func (s *Section) withPredictions() []Sample {
 	var samples []Sample
 	for _, m := range s.Samples {

@@ -63,7 +63,7 @@ func (t sheet) text() string {
 		}
 		var b strings.Builder
 		_ = t.part(from, to).WriteText(&b)                          // a Builder does not fail
-		parts = append(parts, strings.TrimPrefix(b.String(), "\n")) // the first line of the titles may be empty
+		parts = append(parts, strings.TrimPrefix(b.String(), "\n")) // drop an empty header line
 	}
 	return strings.Join(parts, "\n")
 }
@@ -79,8 +79,8 @@ func (t sheet) part(from, to int) *table.Table {
 	return part
 }
 
-// titles returns the column titles for [table.New]. Each title has two lines, and widens its
-// column as little as possible.
+// titles returns the column titles for [table.New]. Each title is wrapped to two lines, so that it
+// widens its column as little as possible.
 func (t sheet) titles() []string {
 	titles := make([]string, len(t.head))
 	for i, head := range t.head {

@@ -7,21 +7,21 @@ import (
 	"strings"
 )
 
-// A Unit is what a quantity is measured in.
+// A Unit is the unit of a measured quantity.
 type Unit string
 
-// The units.
+// The supported units.
 const (
-	Number  Unit = ""     // of commands, of keys
-	Rate    Unit = "/s"   // of something a second
-	Time    Unit = "us"   // microseconds
-	Bytes   Unit = "B"    // bytes
-	Ratio   Unit = "x"    // times as much
-	Percent Unit = "%"    // of a whole
-	Nines   Unit = "part" // a part that is nearly 1, such as an availability
+	Number  Unit = ""   // a count, for example of commands or keys
+	Rate    Unit = "/s" // events per second
+	Time    Unit = "us" // microseconds
+	Bytes   Unit = "B"
+	Ratio   Unit = "x" // one quantity divided by another
+	Percent Unit = "%"
+	Nines   Unit = "part" // a fraction close to 1, such as an availability
 )
 
-// Format writes a value with as many digits as it deserves.
+// Format formats v with the precision and suffix of its unit.
 func (u Unit) Format(v float64) string {
 	switch u {
 	case Time:
@@ -42,7 +42,7 @@ func (u Unit) Format(v float64) string {
 	}
 }
 
-// formatTime writes microseconds.
+// formatTime formats a number of microseconds in a unit that suits its magnitude.
 func formatTime(us float64) string {
 	const minute = 60e6
 	switch {
@@ -61,19 +61,18 @@ func formatTime(us float64) string {
 	}
 }
 
-// formatNines writes a part as a percentage with two digits after its nines.
+// formatNines formats a fraction as a percentage with at least two digits after the leading nines.
 func formatNines(v float64) string {
 	if v >= 1 {
 		return "100 %"
 	}
-	// A thousandth of the last digit makes up for what binary fractions lack.
+	// The slack keeps a floating-point error from adding a digit to a value such as 0.999.
 	const slack = 1e-3
-	digits := int(math.Ceil(-math.Log10(1-v)-slack)) - 1 // 99.9... before the digits that tell
+	digits := int(math.Ceil(-math.Log10(1-v)-slack)) - 1
 	return strconv.FormatFloat(math.Round(v*math.Pow10(digits+3))/math.Pow10(digits+1), 'f', max(digits+1, 0), 64) + " %"
 }
 
-// significant writes v with n significant digits, but never less than its whole
-// part.
+// significant formats v with n significant digits, or more if its integer part is longer.
 func significant(v float64, n int) string {
 	if v == 0 || math.IsInf(v, 0) || math.IsNaN(v) {
 		return strconv.FormatFloat(v, 'f', -1, 64)
@@ -82,7 +81,7 @@ func significant(v float64, n int) string {
 	return thousands(strconv.FormatFloat(v, 'f', max(n-whole, 0), 64))
 }
 
-// thousands puts commas into the whole part.
+// thousands inserts thousands separators into a formatted number.
 func thousands(s string) string {
 	sign, s := s[:len(s)-len(strings.TrimPrefix(s, "-"))], strings.TrimPrefix(s, "-")
 	whole, rest, _ := strings.Cut(s, ".")

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// scores lists by section the quantities on which clients are ranked. Higher is better for
+// scores lists the quantities on which clients are ranked, for each section. Higher is better for
 // rates, and lower is better for everything else.
 var scores = map[string][]string{
 	"price":                {"sent for a lock", "carried out"},

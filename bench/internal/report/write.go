@@ -12,7 +12,7 @@ import (
 	"slices"
 )
 
-// pageName is the report's file name. Data and charts go into folderName beside it.
+// pageName is the report's file name, and folderName is the folder for its data and charts.
 const (
 	pageName   = "benchmarks.md"
 	folderName = "benchmarks"
@@ -76,7 +76,7 @@ func Render(folder string) error {
 	return os.WriteFile(Path(folder), page, 0o666)
 }
 
-// removeCharts removes a run's charts, because an earlier run may have had other scenarios.
+// removeCharts removes a run's old charts, which may show scenarios that the current data lacks.
 func removeCharts(dir, name string) error {
 	old, err := filepath.Glob(filepath.Join(dir, name+"-*.png"))
 	if err != nil {
@@ -94,7 +94,6 @@ func removeCharts(dir, name string) error {
 // four levels deep, and a JSON string cannot contain a line break.
 var indentedSample = regexp.MustCompile(`(?ms)^\t{4}\{$.*?^\t{4}\}`)
 
-// lineBreak matches a line break and the indentation after it.
 var lineBreak = regexp.MustCompile(`\n\t*`)
 
 // writeJSON writes indented JSON with each sample on one line.

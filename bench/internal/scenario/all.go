@@ -8,9 +8,9 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// Ours is the client with its defaults. LongTimeoutOurs has a long node timeout, for
-// scenarios whose command counts a single timeout would change.
-// Baseline is the raw-socket baseline.
+// Ours is this module's client with its default options. LongTimeoutOurs has a long node timeout,
+// for scenarios in which a single timeout would change the command counts. Baseline is the
+// raw-socket baseline.
 var (
 	Ours            = contender.Redlock(report.Ours, 0)
 	LongTimeoutOurs = contender.Redlock(report.Ours, time.Second)
@@ -19,7 +19,7 @@ var (
 
 func init() { contention.Serve(LongTimeoutOurs) }
 
-// All are the scenarios of this module's client, in the order of the report.
+// All lists the scenarios for this module's client, in the order of the report.
 var All = []Scenario{
 	Commands,
 	Workload,

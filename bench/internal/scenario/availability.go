@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// Down lists the fractions of time for which each node is down.
+// Down lists the per-node downtimes to evaluate, as fractions of the time.
 var Down = []float64{0.001, 0.01}
 
 // Availability compares the predicted availability with the behavior of the client.
@@ -74,7 +74,7 @@ func (e *Env) measureAvailability(ctx context.Context, n int) error {
 // tryEverySubset tries to acquire a lock with each subset of n nodes failed. It returns the
 // result for each subset and the number of wrong outcomes.
 func tryEverySubset(ctx context.Context, n int, fail func(*redlocktest.Node)) (acquired []bool, wrong int, err error) {
-	acquired = make([]bool, 1<<n) // by set: bit i is node i
+	acquired = make([]bool, 1<<n) // indexed by subset; bit i is set if node i has failed
 	for set := range acquired {
 		nodes := redlocktest.Nodes(n)
 		for i, node := range nodes {
@@ -149,7 +149,7 @@ func openMemory(nodes []*redlocktest.Node) (*redlock.Client, error) {
 		conns[i] = n.Conn()
 	}
 	return redlock.NewFrom(conns, &redlock.Options{
-		NodeTimeout:    20 * time.Millisecond, // many cases wait for a hung node
+		NodeTimeout:    20 * time.Millisecond, // short, because many cases wait for a hung node
 		ConnectTimeout: 20 * time.Millisecond,
 	})
 }
@@ -163,6 +163,6 @@ func tryOnce(ctx context.Context, client *redlock.Client) (bool, error) {
 	case err != nil:
 		return false, err
 	}
-	_ = l.Release(ctx) // a node that is down cannot confirm
+	_ = l.Release(ctx) // an error is irrelevant here; only the acquisition is measured
 	return true, nil
 }

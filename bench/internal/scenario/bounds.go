@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
-// Bounds counts commands where there is no exact formula.
+// Bounds checks command counts against upper limits, in cases that have no exact formula.
 var Bounds = Scenario{
 	Name:  "bounds",
 	Title: "Commands under contention and with a faulty node",
@@ -65,7 +65,7 @@ func (e *Env) boundContended(ctx context.Context, n int, w waiters) error {
 	return nil
 }
 
-// boundFault counts what locks cost while the last node fails.
+// boundFault counts commands while the last node is down or hung.
 func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	e.Say("node count %d, %s", n, fault)
 	f, err := fleet.Start(ctx, e.Kind, n)
@@ -94,7 +94,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	}
 	f.Nodes = f.Nodes[:counting]
 	defer func() { f.Nodes = append(f.Nodes[:counting], bad)[:n] }()
-	// The hung node's counts began with the process.
+	// The faulty node cannot be reset, so a hung node's counts start at its launch.
 	for _, node := range f.Nodes[:n-1] {
 		if err := node.Reset(); err != nil {
 			return err

@@ -21,7 +21,7 @@ func Busy(clients []contender.Contender) Scenario {
 			if err := e.compareBusy(ctx, f.Addrs(), clients, "b"); err != nil {
 				return err
 			}
-			// On loopback, a reply can arrive before the caller yields its CPU.
+			// Repeat with latency, because on loopback a reply can arrive before the caller yields.
 			network, err := relay.Start(f.Addrs(), time.Millisecond)
 			if err != nil {
 				return err

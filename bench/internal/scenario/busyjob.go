@@ -58,8 +58,8 @@ type jobResult struct {
 	err  error // returned by Do
 }
 
-// runJobs runs one job of the given length on each client, and calls disturb once all jobs
-// have started. It returns an error if a job could not acquire its lock.
+// runJobs runs one job of the given length on each client. It calls disturb to inject a fault or
+// load once all jobs have started, and returns an error if a job could not acquire its lock.
 func runJobs(ctx context.Context, clients []*redlock.Client, length time.Duration, disturb func() (stop func())) ([]jobResult, error) {
 	results := make([]jobResult, len(clients))
 	var started, finished sync.WaitGroup

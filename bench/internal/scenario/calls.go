@@ -11,11 +11,11 @@ const (
 	failedCalls    = "failed"
 )
 
-// aboutCalls explains the columns of addCalls.
+// aboutCalls is the report's explanation of the columns that addCalls adds.
 const aboutCalls = "A pair is one acquisition and its release, and ends at its first failed call. " +
 	"Rates and latencies count successful pairs only; a latency of 0 means that no pair succeeded. The clients alternate within each round."
 
-// addCalls adds one round of a load during which no call should fail. It excludes failed
+// addCalls records one round of a load in which no call is expected to fail. It excludes failed
 // pairs from the latencies, because failing early must not make a client look fast.
 func (t *table) addCalls(subject string, params []report.Param, r load.Result) {
 	t.add(subject, params, pairsPerSecond, report.Rate, float64(r.Iterations-r.Failed)/r.Took.Seconds(), nil)

@@ -16,8 +16,7 @@ import (
 // NodeCounts lists the node counts that are compared.
 var NodeCounts = []int{1, 3, 5, 7}
 
-// Commands counts what a lock costs on the servers and compares it with the
-// cost model.
+// Commands counts the commands per lock on the servers and compares them with the cost model.
 var Commands = Scenario{
 	Name:  "commands",
 	Title: "Commands per lock, by node count",
@@ -38,8 +37,8 @@ var Commands = Scenario{
 
 var exampleJob = cost.Workload{Jobs: 1, Duration: time.Minute, TTL: 30 * time.Second}
 
-// countTimeout is how long counts may take to settle, and how long a node may take to
-// answer while commands are counted: a timeout would add a rollback to the count.
+// countTimeout limits the wait for commands to reach the servers, and is also the node timeout
+// while counting. It is long because a timeout would add a rollback to the count.
 const countTimeout = time.Minute
 
 func (e *Env) measureCommands(ctx context.Context, n int) error {
@@ -96,8 +95,7 @@ func (e *Env) addCounts(n int, what string, locks int, predicted cost.Breakdown,
 	sample("executed", predicted.Locking().Executed, t.executed)
 }
 
-// countJobs runs concurrent jobs, each of which extends its own lock the given number
-// of times.
+// countJobs counts the commands of jobs that each extend their own lock a given number of times.
 func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally, error) {
 	simulated := clock.NewSkewed(nil)
 	client, err := openEager(ctx, f, &redlock.Options{
@@ -122,7 +120,8 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	}
 	n := int64(len(f.Nodes) * jobs)
 	for i := range extensions {
-		// Wait for every node, because an unsent extension is replaced by the next.
+		// Wait for every node, because the client replaces an unsent extension with the next
+		// extension, which would lower the count.
 		if err := m.expect(ctx, n*int64(1+i)); err != nil {
 			return tally{}, err
 		}
@@ -150,7 +149,7 @@ func countJobs(ctx context.Context, f *fleet.Fleet, jobs, extensions int) (tally
 	return t, err
 }
 
-// countFailures makes attempts to acquire a lock that another client holds.
+// countFailures counts the commands of attempts to acquire a lock that another client holds.
 func countFailures(ctx context.Context, f *fleet.Fleet, attempts int) (tally, error) {
 	holder, err := openEager(ctx, f, &redlock.Options{NodeTimeout: countTimeout})
 	if err != nil {

@@ -14,7 +14,7 @@ type topology struct {
 	processes          bool          // each client runs in its own process
 	rtt                time.Duration // added to every round trip
 	holds              []time.Duration
-	lead               float64 // target for our rate divided by redsync's, with 16 clients; 0 for no comparison
+	lead               float64 // target for our rate divided by redsync's with 16 clients; 0 for none
 
 	waiters  []waiters // cases for our client alone
 	compared []waiters // cases for a comparison with other libraries

@@ -21,9 +21,9 @@ type contentionRun struct {
 	*Env
 	topology *topology
 	nodes    []fleet.Node
-	addrs    []string   // at which clients reach the nodes
+	addrs    []string   // addresses of the nodes, or of their latency proxies
 	baseline *raw.Fleet // measures the round-trip time
-	results  *table     // of the current number of waiters
+	results  *table     // samples for the current number of waiters
 	locks    int        // number of lock names used
 }
 
@@ -53,7 +53,7 @@ func (e *Env) measureContention(ctx context.Context, t *topology, clients []cont
 	return nil
 }
 
-// start starts the nodes and their proxies, and registers their shutdown with ends.
+// start starts the nodes and their proxies, and adds their stop functions to cleanups.
 func (r *contentionRun) start(ctx context.Context, cleanups *cleanup) error {
 	f, err := fleet.Start(ctx, r.Kind, 5)
 	if err != nil {
@@ -78,8 +78,8 @@ func (r *contentionRun) start(ctx context.Context, cleanups *cleanup) error {
 	return nil
 }
 
-// roundTrip returns the median round-trip time after an idle period. It is measured next to
-// each case because a machine's speed can change within minutes.
+// roundTrip returns the median round-trip time, with a pause of idle before each request. It is
+// measured again for each case, because a machine's speed can change within minutes.
 func (r *contentionRun) roundTrip(ctx context.Context, idle time.Duration) (time.Duration, error) {
 	trips := make([]time.Duration, 31)
 	for i := range trips {
@@ -94,8 +94,8 @@ func (r *contentionRun) roundTrip(ctx context.Context, idle time.Duration) (time
 	return trips[len(trips)/2], nil
 }
 
-// measureWithRetries measures one round of a client. A peer that fails three times loses
-// the round instead of failing the scenario.
+// measureWithRetries measures one round of a client. If a peer fails three times, its round is
+// omitted and the scenario continues.
 func (r *contentionRun) measureWithRetries(ctx context.Context, c *contender.Contender, w waiters) error {
 	for range 3 {
 		err := r.measure(ctx, c, w)
@@ -172,7 +172,7 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 	}
 	commands, repeated, listening := result.commandsPerLock()
 	limit := report.Max(w.commandLimit() + w.queueNodeExtra()/float64(len(result.counts)))
-	if c.Ours && r.topology.rtt > 0 { // the cost model does not predict repeated rounds
+	if c.Ours && r.topology.rtt > 0 { // the cost model omits the repeated rounds of early attempts
 		add("commands a lock and node", report.Number, commands, nil)
 		add("without repeated rounds", report.Number, commands-repeated, limit)
 	} else {

@@ -10,10 +10,10 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// An eager node claims every request at once for sending, so that none can be
-// withdrawn: a client takes back what has not left for a slow node when the
-// others have decided, and pays less than the formula then. With eager nodes
-// counts are the formula's, whatever else the machine does.
+// An eager node marks every request as begun immediately, so that the client cannot cancel it. A
+// client normally cancels the unsent requests of a slow node once a quorum has decided, and then
+// sends fewer commands than the formula predicts. Eager nodes keep the counts exact on a busy
+// machine.
 type eager struct{ node.Node }
 
 func (n eager) Send(r *node.Request) {
@@ -22,8 +22,8 @@ func (n eager) Send(r *node.Request) {
 	}
 }
 
-// openEager returns a client of eager nodes that is connected to all of them, so
-// that nothing but what it is asked for is sent from now on.
+// openEager returns a client of eager nodes. It connects to all nodes first, so that no handshake
+// is counted later.
 func openEager(ctx context.Context, f *fleet.Fleet, opts *redlock.Options) (*redlock.Client, error) {
 	var nodes []node.Node
 	var failed []error

@@ -19,7 +19,7 @@ const (
 	slow    = "one slow (10 ms)"
 )
 
-// slowNodeRTT is the round trip to the slow node.
+// slowNodeRTT is the round-trip time to the slow node.
 const slowNodeRTT = 10 * time.Millisecond
 
 // Faults returns the scenario in which one node is faulty.
@@ -55,7 +55,7 @@ func Faults(clients []contender.Contender, goroutines []int) Scenario {
 	}
 }
 
-// A faultCase is a client whose node set has a fault.
+// A faultCase is a client that is connected to a set of nodes with one kind of fault.
 type faultCase struct {
 	kind   contender.Contender
 	fault  string
@@ -75,8 +75,7 @@ func (c *cleanup) run() {
 	}
 }
 
-// setUpFault starts servers, connects the clients, and then injects the fault into the last
-// server.
+// setUpFault starts servers, connects the clients, and injects the fault into the last server.
 func (e *Env) setUpFault(ctx context.Context, kinds []contender.Contender, fault string, cleanups *cleanup) ([]*faultCase, error) {
 	f, err := fleet.Start(ctx, e.Kind, 5)
 	if err != nil {

@@ -32,7 +32,7 @@ func TestTheCostModelPredictsTheClient(t *testing.T) {
 		require.NoError(t, err, name)
 		want, tolerance := w.Predict(3).Total(), 0.0
 		if w.Wait {
-			tolerance = 0.1 // jitter adds or removes at most one poll per waiter, which is far less
+			tolerance = 0.1 // jitter changes a count by at most one poll per waiter, far below 10%
 		}
 		assert.InEpsilon(t, want.Received, got.Received, tolerance, name)
 		assert.InEpsilon(t, want.Executed, got.Executed, tolerance, name)

@@ -93,7 +93,7 @@ func (e *Env) held(ctx context.Context, h holding) error {
 		return err
 	}
 	lostLocks, failedExtensions := lost.Load(), failed.Load()
-	_ = client.Close() // all are lost now; the servers end with the scenario
+	_ = client.Close() // abandons the locks, which is harmless because the servers stop next
 	runtime.KeepAlive(locks)
 
 	var commands int64
@@ -112,7 +112,6 @@ func (e *Env) held(ctx context.Context, h holding) error {
 	return nil
 }
 
-// acquireAll acquires the locks and keeps them alive.
 func acquireAll(ctx context.Context, client *redlock.Client, h holding) ([]*redlock.Lock, error) {
 	locks := make([]*redlock.Lock, h.locks)
 	var g errgroup.Group
@@ -151,7 +150,7 @@ func watchGoroutines(ctx context.Context, d time.Duration) (float64, error) {
 			readings.Rounds = append(readings.Rounds, float64(runtime.NumGoroutine()))
 		case <-ctx.Done():
 			tick.Stop()
-			if context.Cause(ctx) != context.DeadlineExceeded { //nolint:errorlint // this context's own, as it is
+			if context.Cause(ctx) != context.DeadlineExceeded { //nolint:errorlint // the cause is never wrapped
 				return 0, context.Cause(ctx)
 			}
 			return readings.Median(), nil

@@ -47,7 +47,7 @@ func (e *Env) measureHygiene(ctx context.Context, c contender.Contender, how str
 		if err != nil {
 			return err
 		}
-		defer stop() //nolint:errcheck // nothing is sent any more
+		defer stop() //nolint:errcheck // the measurement is over by then
 		addrs[4] = far
 	}
 	client, err := c.Open(ctx, addrs)
@@ -80,8 +80,8 @@ func (e *Env) measureHygiene(ctx context.Context, c contender.Contender, how str
 	return nil
 }
 
-// hygienePairs makes pairs whose keys live longer than the scenario, and returns
-// how many failed.
+// hygienePairs acquires and releases the given number of locks, and returns how many pairs failed.
+// The TTL is longer than the scenario, so that an orphaned key cannot expire before it is counted.
 func hygienePairs(ctx context.Context, client contender.Client, pairs int, cancels bool) int {
 	var next, failed atomic.Int64
 	var all sync.WaitGroup

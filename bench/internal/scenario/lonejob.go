@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
-// loneJobs adds the part of [Commands] that depends on the passing of time.
+// loneJobs adds the cases of [Commands] that depend on elapsed time, such as idle PINGs and polls.
 func (e *Env) loneJobs(ctx context.Context) error {
 	e.section("commands-lone", "Commands for a lone job and for a wait, by node count",
 		"The job has a 30 s TTL. An idle client is connected, but sends a PING before the acquisition and before the release. "+

@@ -9,23 +9,23 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/fleet"
 )
 
-// A meter reads what the servers count.
+// A meter reads the command counters of the servers.
 type meter struct {
 	fleet          *fleet.Fleet
 	records        []fleet.Recording
-	sets, scripts  int64 // at the last reading, on all nodes
-	executedBefore int64 // when the meter started
+	sets, scripts  int64 // calls on all nodes at the last reading
+	executedBefore int64 // executed commands when the meter started
 }
 
-// A tally is what the servers counted.
+// A tally holds the command counts of one measurement.
 type tally struct {
-	acquired, extended, released int64   // on all nodes
-	nodes                        []int64 // all, on each node
-	sent                         int64   // by clients, whatever it was, as MONITOR saw it
+	acquired, extended, released int64   // commands per operation, summed over all nodes
+	nodes                        []int64 // SET, EVAL and EVALSHA calls on each node
+	sent                         int64   // all commands that MONITOR recorded from clients
 	executed                     int64   // includes the calls inside scripts
 }
 
-// startMeter sets the counts to zero. close ends it.
+// startMeter resets the servers' counters and starts recording. The caller must call close.
 func startMeter(f *fleet.Fleet) (*meter, error) {
 	m := &meter{fleet: f}
 	if err := f.Reset(); err != nil {
@@ -52,7 +52,7 @@ func (m *meter) close() {
 	}
 }
 
-// read takes a reading.
+// read returns the counters of each node, and updates m.sets and m.scripts.
 func (m *meter) read() ([]fleet.Stats, error) {
 	stats, err := m.fleet.Stats()
 	m.sets, m.scripts = 0, 0
@@ -63,8 +63,8 @@ func (m *meter) read() ([]fleet.Stats, error) {
 	return stats, err
 }
 
-// expect waits until the servers have carried out so many commands: an operation
-// returns at a quorum, and the other nodes follow.
+// expect waits until the servers have executed the given number of commands. The wait is needed
+// because an operation returns once a quorum has replied, before the other nodes have.
 func (m *meter) expect(ctx context.Context, commands int64) error {
 	arrived, err := pollUntil(ctx, countTimeout, func() (bool, error) {
 		_, err := m.read()
@@ -79,7 +79,8 @@ func (m *meter) expect(ctx context.Context, commands int64) error {
 	return nil
 }
 
-// settle waits briefly for the given number of commands. Other libraries may send fewer.
+// settle waits up to 300 ms for the given number of commands. A timeout is not an error, because
+// other libraries may send fewer commands.
 func (m *meter) settle(ctx context.Context, commands int) (stats []fleet.Stats, err error) {
 	_, err = pollUntil(ctx, 300*time.Millisecond, func() (bool, error) {
 		stats, err = m.read()
@@ -88,8 +89,7 @@ func (m *meter) settle(ctx context.Context, commands int) (stats []fleet.Stats, 
 	return stats, err
 }
 
-// end shuts the client down, after which nothing comes any more, and returns
-// what was counted in all.
+// end shuts the client down, so that no more commands arrive, and returns the final counts.
 func (m *meter) end(ctx context.Context, client *redlock.Client) (t tally, err error) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -123,7 +123,6 @@ func (m *meter) executed() (total int64, err error) {
 	return total - m.executedBefore, nil
 }
 
-// sent returns how many commands clients have sent.
 func (m *meter) sent() (sent int64, err error) {
 	for _, r := range m.records {
 		commands, err := r.Commands(time.Now())

@@ -10,7 +10,7 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// nodeTimeout is the client's default.
+// nodeTimeout is the default of redlock.Options.NodeTimeout.
 const nodeTimeout = 50 * time.Millisecond
 
 // Outage returns the scenario in which a majority of the nodes is faulty.
@@ -75,7 +75,7 @@ func (e *Env) measureOutage(ctx context.Context, c contender.Contender, how stri
 			continue
 		}
 		err = errors.Join(err, n.Pause())
-		defer n.Resume() //nolint:errcheck // so that the client can shut down
+		defer n.Resume() //nolint:errcheck // best effort, so that the client can shut down
 	}
 	if err != nil {
 		return err
@@ -104,14 +104,14 @@ func (e *Env) measureOutage(ctx context.Context, c contender.Contender, how stri
 	if err != nil {
 		return err
 	}
-	if _, err := f.Nodes[2].Keys(); err != nil { // it answers
+	if _, err := f.Nodes[2].Keys(); err != nil { // start timing only after the node replies
 		return err
 	}
 	back := time.Now()
 	locked, err := pollUntil(ctx, recoveryTimeout, func() (bool, error) {
 		l, err := client.Acquire(ctx, "back", ttl)
 		if err != nil {
-			return false, nil //nolint:nilerr // not yet
+			return false, nil //nolint:nilerr // keep polling
 		}
 		return true, l.Release(ctx)
 	})
@@ -119,7 +119,7 @@ func (e *Env) measureOutage(ctx context.Context, c contender.Contender, how stri
 		return err
 	}
 	if !locked {
-		back = time.Time{} // shows as a very long time
+		back = time.Time{} // makes the recovery time below equal recoveryTimeout
 	}
 	add("lock after the return", min(time.Since(back), recoveryTimeout), 1500*time.Millisecond)
 	return nil

@@ -39,7 +39,7 @@ func Overload(clients []contender.Contender) Scenario {
 	}
 }
 
-// measureOverload uses a new client, so that no backlog runs into the next measurement.
+// measureOverload opens a new client, so that no backlog affects the next measurement.
 func (e *Env) measureOverload(ctx context.Context, f *fleet.Fleet, c contender.Contender, names string) error {
 	client, err := c.Open(ctx, f.Addrs())
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/load"
 )
 
-// ttl is of locks that are released long before.
+// ttl is much longer than any hold, so that no lock expires.
 const ttl = 30 * time.Second
 
-// openAll opens one client of each kind and registers its Close with ends.
+// openAll opens one client of each kind and adds its Close method to cleanups.
 func openAll(ctx context.Context, kinds []contender.Contender, addrs []string, cleanups *cleanup) ([]contender.Client, error) {
 	clients := make([]contender.Client, len(kinds))
 	for i, c := range kinds {
@@ -28,9 +28,8 @@ func openAll(ctx context.Context, kinds []contender.Contender, addrs []string, c
 	return clients, nil
 }
 
-// runPairs acquires and releases so many locks, each with a name of its own, in
-// so many goroutines. It fails if all do: some may on a machine that has much
-// else to do.
+// runPairs acquires and releases the given number of distinct locks concurrently. It returns a lock
+// error only if every pair fails, because some calls may time out on a busy machine.
 func runPairs(ctx context.Context, client contender.Client, names string, goroutines, pairs int) error {
 	var next, failed atomic.Int64
 	var first atomic.Pointer[error]
@@ -56,7 +55,6 @@ func runPairs(ctx context.Context, client contender.Client, names string, gorout
 	return ctx.Err()
 }
 
-// acquireRelease acquires and releases a lock.
 func acquireRelease(client contender.Client) func(context.Context, *load.Worker) error {
 	return func(ctx context.Context, w *load.Worker) error {
 		l, err := client.Acquire(ctx, w.Name, ttl)
@@ -70,7 +68,7 @@ func acquireRelease(client contender.Client) func(context.Context, *load.Worker)
 	}
 }
 
-// acquireExtendRelease acquires, extends, if that can be, and releases a lock.
+// acquireExtendRelease skips the extension if the client does not support it.
 func acquireExtendRelease(client contender.Client) func(context.Context, *load.Worker) error {
 	return func(ctx context.Context, w *load.Worker) error {
 		l, err := client.Acquire(ctx, w.Name, ttl)

@@ -49,7 +49,7 @@ func (e *Env) measurePrice(ctx context.Context, c contender.Contender, n int) er
 	}
 	defer client.Close()
 	const locks = 100
-	if err := runPairs(ctx, client, "warm", 1, 10); err != nil { // connections, scripts
+	if err := runPairs(ctx, client, "warm", 1, 10); err != nil { // connect and load the scripts
 		return err
 	}
 	if _, err := (&meter{fleet: f}).settle(ctx, 10*cost.Pair(n)); err != nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/contender"
 )
 
-// A trial is one measurement of one case. Both numbers start at 0.
+// A trial identifies one measurement by its round and the index of its case, both starting at 0.
 type trial struct{ round, index int }
 
-// names returns a prefix for lock names that no other trial of the same rounds has.
+// names returns a prefix for lock names that is unique within one call of inRounds.
 func (t trial) names(prefix string) string { return fmt.Sprintf("%s%d-%d-", prefix, t.round, t.index) }
 
 // inRounds measures every case once per round, in order, so that a change in the machine's speed
-// affects all cases alike. It stops at the first error. Progress lines and the error name the
-// case after label.
+// affects all cases alike. It stops at the first error. In progress lines and in the error, label
+// precedes the name of the case.
 func inRounds[C fmt.Stringer](e *Env, label string, cases []C, measure func(C, trial) error) error {
 	for round := range e.Rounds {
 		for i, c := range cases {

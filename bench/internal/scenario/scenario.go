@@ -1,4 +1,5 @@
-// Package scenario contains the benchmark's scenarios.
+// Package scenario contains the benchmark's scenarios. In this package, a pair is one acquisition
+// and its release, and a peer is a client of another lock library.
 package scenario
 
 import (
@@ -40,10 +41,10 @@ type Env struct {
 
 	progress io.Writer
 	began    time.Time
-	nextSay  time.Time // Say is silent until then
+	nextSay  time.Time // Say prints nothing before this time
 	name     string
 	sections []report.Section
-	table    *table // the last of sections
+	table    *table // the current section, which is the last element of sections
 }
 
 // NewEnv returns an Env that writes progress lines to progress.
@@ -89,7 +90,6 @@ func (e *Env) Add(samples ...report.Sample) {
 	e.table.Samples = append(e.table.Samples, samples...)
 }
 
-// note adds a note to the section.
 func (e *Env) note(format string, args ...any) {
 	e.table.Notes = append(e.table.Notes, fmt.Sprintf(format, args...))
 }
@@ -110,7 +110,6 @@ func onProcesses(run func(context.Context, *Env, *fleet.Fleet) error) func(conte
 	}
 }
 
-// fullOrQuick returns quick if the run is quick, else full.
 func fullOrQuick[T any](e *Env, full, quick T) T {
 	if e.Quick {
 		return quick
@@ -118,8 +117,8 @@ func fullOrQuick[T any](e *Env, full, quick T) T {
 	return full
 }
 
-// pollUntil polls done until it returns true or an error, for at most limit. It reports
-// whether done returned true.
+// pollUntil calls done until it returns true or an error, for at most limit. It reports whether
+// done returned true.
 func pollUntil(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -20,7 +20,7 @@ import (
 
 const (
 	pauseLength  = 90 * time.Millisecond
-	pauseAfter   = 400 * time.Millisecond // from the start of the load
+	pauseAfter   = 400 * time.Millisecond // time from the start of the load to the pause
 	lockInterval = 200 * time.Millisecond // mean time between a client's pairs
 )
 

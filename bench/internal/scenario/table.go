@@ -7,18 +7,18 @@ import (
 	"github.com/quorumlock/redlock/bench/internal/report"
 )
 
-// A table is a section that collects its samples a round at a time.
+// A table is a report section to which samples are added one round at a time.
 type table report.Section
 
-// A Comparison asks how one client's quantity compares with another's.
+// A Comparison specifies a ratio: a quantity of the client Of divided by that of the client To.
 type Comparison struct {
-	Of, To   string // clients
+	Of, To   string // client names
 	Quantity string
-	Relation report.Relation    // of the targets
-	Targets  map[string]float64 // by value of the first parameter
+	Relation report.Relation    // how the ratio should compare with its target
+	Targets  map[string]float64 // target ratios, keyed by the value of the case's first parameter
 }
 
-// add adds a round of one quantity.
+// add records the value of one quantity in one round.
 func (t *table) add(subject string, params []report.Param, quantity string, unit report.Unit, v float64, want *report.Want) {
 	if s := t.find(subject, params, quantity); s != nil {
 		s.Rounds = append(s.Rounds, v)
@@ -39,7 +39,6 @@ func (t *table) find(subject string, params []report.Param, quantity string) *re
 	return nil
 }
 
-// samplesOf returns the samples of a case.
 func (t *table) samplesOf(params []report.Param) []report.Sample {
 	var samples []report.Sample
 	for _, s := range t.Samples {
@@ -50,7 +49,7 @@ func (t *table) samplesOf(params []report.Param) []report.Sample {
 	return samples
 }
 
-// ratios returns the comparisons, each round by itself.
+// ratios returns a ratio sample for each comparison and each case that both clients have.
 func (t *table) ratios(comparisons ...Comparison) []report.Sample {
 	var ratios []report.Sample
 	for _, c := range comparisons {
@@ -74,7 +73,7 @@ func (t *table) ratios(comparisons ...Comparison) []report.Sample {
 	return ratios
 }
 
-// ratio returns of / to, each round by itself.
+// ratio divides of by to, round by round. It omits rounds in which to is missing or zero.
 func ratio(of, to *report.Sample) report.Sample {
 	r := report.Sample{Subject: of.Subject, Case: of.Case, Unit: report.Ratio}
 	for i, v := range of.Rounds {

@@ -38,8 +38,7 @@ func Throughput(clients []contender.Contender, comparisons []Comparison) Scenari
 	}
 }
 
-// measureThroughput opens new clients, so that none has more connections than this number of
-// goroutines needs.
+// measureThroughput opens new clients, so that no connections remain from an earlier case.
 func (e *Env) measureThroughput(ctx context.Context, f *fleet.Fleet, kinds []contender.Contender, goroutines int) error {
 	var cleanups cleanup
 	defer cleanups.run()
@@ -65,7 +64,6 @@ func (e *Env) measureThroughput(ctx context.Context, f *fleet.Fleet, kinds []con
 	})
 }
 
-// addPairs adds a round of one client.
 func (t *table) addPairs(c *contender.Contender, params []report.Param, r load.Result) {
 	good := float64(r.Iterations - r.Failed)
 	add := func(quantity string, unit report.Unit, v float64, want *report.Want) {

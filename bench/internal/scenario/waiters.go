@@ -15,7 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/wait"
 )
 
-// waiters is a number of clients and the number of goroutines of each that wait for one lock.
+// waiters describes the callers that contend for one lock: a number of clients, each with a number
+// of goroutines.
 type waiters struct{ clients, goroutines int }
 
 func (w waiters) number() int { return w.clients * w.goroutines }
@@ -38,8 +39,8 @@ func (w waiters) formula(n int) float64 {
 	return float64(commands) / float64(locks*n)
 }
 
-// commandLimit returns the limit on commands per lock for any node but the queue node. It allows
-// for first attempts and for polls.
+// commandLimit returns the maximum commands per lock on every node except the queue node. It is
+// higher than the formula to allow for failed first attempts and for polls.
 func (w waiters) commandLimit() float64 {
 	if w.goroutines == 1 {
 		return 2.1
@@ -47,13 +48,13 @@ func (w waiters) commandLimit() float64 {
 	return 1.2
 }
 
-// queueNodeExtra returns the additional commands per lock on the queue node.
+// queueNodeExtra returns the additional commands per lock on the node that stores the wait queue.
 func (w waiters) queueNodeExtra() float64 {
 	_, locks := cost.Turn(1, w.goroutines)
 	return 1 / float64(locks)
 }
 
-// start starts the waiters, with one process per client if apart is set.
+// start starts the waiters, either in one process or with one process per client.
 func (w waiters) start(c *contender.Contender, addrs []string, separateProcesses bool) (*contention.Group, error) {
 	if separateProcesses {
 		return contention.Start(c, addrs, contention.Size{Processes: w.clients, Clients: 1, Goroutines: w.goroutines})
@@ -66,12 +67,13 @@ type contentionResult struct {
 	took   time.Duration
 	stats  contention.Stats
 	counts []count       // one per node, taken after the timed period
-	trip   time.Duration // a round trip, after a pause as long as the hold
+	trip   time.Duration // median round-trip time, each after a pause as long as the hold
 }
 
-// commandsPerLock returns the commands per lock and node, how many of them repeat a round, and separately
-// SUBSCRIBE and PING. If no lock was acquired, it divides by one. Nodes have equal weight, although
-// a node with fewer commands may have been counted for longer.
+// commandsPerLock returns the mean commands per lock and node. repeated is the part of commands
+// that repeats a round of an early attempt. listening counts SUBSCRIBE and PING, which commands
+// excludes. If no lock was acquired, the totals are divided by one. All nodes have equal weight,
+// even though a node with fewer commands may have been counted for longer.
 func (c *contentionResult) commandsPerLock() (commands, repeated, listening float64) {
 	for _, n := range c.counts {
 		divisor := float64(max(n.grants, 1) * len(c.counts))
@@ -82,8 +84,8 @@ func (c *contentionResult) commandsPerLock() (commands, repeated, listening floa
 	return commands, repeated, listening
 }
 
-// compete lets a crowd contend for a lock. It takes timings before it counts commands,
-// because MONITOR slows the servers down.
+// compete runs the group on one lock and measures it. It takes the timings before it counts
+// commands, because MONITOR slows the servers down.
 func compete(ctx context.Context, nodes []fleet.Node, group *contention.Group, lock string, hold time.Duration, periods phases) (*contentionResult, error) {
 	if err := group.Begin(lock, hold); err != nil {
 		return nil, err
@@ -119,12 +121,12 @@ type phases struct{ warmUp, measure, count time.Duration }
 // hundred handoffs.
 const checkedCountPeriod = 1500 * time.Millisecond
 
-// A count is the number of commands that a node received and of locks acquired in a period.
+// A count holds the commands that one node received and the locks that were granted in a period.
 type count struct {
 	from, to  time.Time
 	commands  int
-	repeated  int // the repeated rounds of early attempts, which commands includes
-	listening int // SUBSCRIBE, PING and the like, which commands excludes
+	repeated  int // repeated rounds of early attempts; included in commands
+	listening int // SUBSCRIBE, UNSUBSCRIBE and PING; not included in commands
 	grants    int
 }
 
@@ -160,7 +162,7 @@ func countOn(ctx context.Context, n fleet.Node, d time.Duration) (count, error) 
 	}
 	defer record.Close()
 	const enough, longest = 200, 10 * time.Second
-	// Recording began before from. Locks are counted from then on, so commands must be too.
+	// Locks are counted starting at from, so subtract the commands that were recorded earlier.
 	from := time.Now()
 	early, err := record.Commands(from)
 	if err != nil {

@@ -54,7 +54,7 @@ func (e *Env) measureWire(ctx context.Context, c contender.Contender, n int) err
 	if err := f.Reset(); err != nil {
 		return err
 	}
-	if err := runPairs(ctx, client, "warm", goroutines, pairs); err != nil { // connections, scripts
+	if err := runPairs(ctx, client, "warm", goroutines, pairs); err != nil { // warm-up
 		return err
 	}
 	before, err := m.settle(ctx, pairs*cost.Pair(n))

@@ -59,7 +59,7 @@ type workloadRow struct {
 func (r *workloadRun) measureAll(ctx context.Context) error {
 	c, length := r.Workload, workload.Length(r.sample)
 	group, running := errgroup.WithContext(ctx)
-	if c.Servers != nil { // the node counts share the servers' counters
+	if c.Servers != nil { // run one at a time, because the runs share the servers' counters
 		group.SetLimit(1)
 		length *= time.Duration(len(c.Masters))
 	}
@@ -106,8 +106,8 @@ func (r *workloadRun) measure(ctx context.Context, nodes int) (workload.Result, 
 	return workload.Run(ctx, r.sample, fleet.Options(f.Addrs()), c.Prefix)
 }
 
-// check compares the sample's counts with their predictions, and completes the row. It clears an
-// executed count that may include other clients.
+// check compares the measured counts with their predictions, and fills in the row's per-job
+// figures. It clears the executed count if other clients of the user's servers may have raised it.
 func (r *workloadRun) check(row *workloadRow) {
 	row.predicted, row.measured = r.Workload.SteadyState(r.sample, row.nodes, row.Result)
 	total := func(kind string, measured, predicted int) report.Sample {
@@ -137,7 +137,7 @@ func (r *workloadRun) check(row *workloadRow) {
 	}
 }
 
-// scaledSection starts a section whose figures describe the workload instead of the sample.
+// scaledSection starts a section whose figures are scaled from the sample to the whole workload.
 func (r *workloadRun) scaledSection(name, title, about string) {
 	r.section(name, title, about)
 	if r.Workload.Reduced(r.sample) {
@@ -223,7 +223,8 @@ func (r *workloadRun) reportLossGuard() {
 	}
 }
 
-// sample returns a sample for the row's node count and, unless it is empty, a kind of commands.
+// sample returns a sample for the row's node count. kind is "received" or "executed" for a command
+// count, and empty otherwise.
 func (row *workloadRow) sample(kind, quantity string, unit report.Unit, v float64) report.Sample {
 	s := report.Sample{Case: []report.Param{report.P("N", row.nodes)}, Quantity: quantity, Unit: unit, Rounds: []float64{v}}
 	if kind != "" {

@@ -22,18 +22,18 @@ import (
 const (
 	day      = 24 * time.Hour
 	maxHosts = 5      // the predictions are tested up to this number
-	maxTTLs  = 10_000 // per job; limits the running time of a prediction
+	maxTTLs  = 10_000 // maximum job length in TTLs; keeps a prediction fast
 )
 
 // A Config describes a workload benchmark. Parse its [Config.Flags], and then call [Config.Complete].
 type Config struct {
-	Workload cost.Workload // without Jobs; see [Config.Sample]
+	Workload cost.Workload // Jobs is not set; see [Config.Sample]
 	Masters  []int         // the node counts to measure
 	Down     float64       // the fraction of time for which each node is down
 	RealTime bool
 	Servers  []*redis.Options // the user's servers, or nil
-	Consent  bool             // to use Servers
-	Prefix   string           // of this run's keys
+	Consent  bool             // whether -yes allows traffic to Servers
+	Prefix   string           // prefix of this run's keys
 
 	rate string
 	urls *string // nil without -urls
@@ -61,7 +61,7 @@ func (c *Config) Flags() *flag.FlagSet {
 	flags.BoolVar(&c.Consent, "yes", false, "allow the traffic that -urls describes")
 	flags.Func("urls", "run in real time on your servers, a comma-separated `list` of Redis URLs;\n\"env\" reads the list from "+urlsEnv,
 		func(list string) error {
-			c.urls = &list // parsed later, because package flag quotes an invalid value
+			c.urls = &list // parse later, because package flag would print passwords in its error
 			return nil
 		})
 	return flags

@@ -73,7 +73,7 @@ type meteredConn struct {
 	partial   []byte // an incompletely written command; guarded by meter.mu
 }
 
-// NetConn returns the socket, which the client inspects for unread replies.
+// NetConn returns the underlying socket, which the lock client checks for unread replies.
 func (c *meteredConn) NetConn() net.Conn {
 	if secure, ok := c.Conn.(*tls.Conn); ok {
 		return secure.NetConn()
@@ -89,7 +89,8 @@ func (c *meteredConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write counts first, because the reply can end the run before the write returns.
+// Write counts the commands before it sends them, because the reply can end the run before the
+// write returns.
 func (c *meteredConn) Write(b []byte) (int, error) {
 	c.count(b)
 	return c.Conn.Write(b)
@@ -104,7 +105,7 @@ func (c *meteredConn) count(written []byte) {
 		if err != nil {
 			return
 		}
-		first, _, _ := resp.Parse(command.Data) // valid, because the whole command is
+		first, _, _ := resp.Parse(command.Data) // cannot fail, because the whole command was parsed
 		name := strings.ToUpper(string(first.Data))
 		c.meter.result.Commands[name]++
 		c.inSetup = c.inSetup && slices.Contains(setupCommands, name)

@@ -31,7 +31,7 @@ type Result struct {
 	Setup      Traffic        // the part of Traffic that opened each client's first connections
 	Contenders Traffic        // the contenders' part of Traffic, without Setup
 	Commands   map[string]int // received, by upper-case name
-	Executed   int            // includes the servers' other clients; 0 if a server did not report it
+	Executed   int            // includes other clients' commands; 0 if a server did not report it
 	Lag        time.Duration  // the longest delay of a job's start or end
 }
 
@@ -48,8 +48,8 @@ func (r Result) Logins() (n int) {
 func Run(ctx context.Context, w cost.Workload, servers []*redis.Options, prefix string) (Result, error) {
 	o := newObserver(servers)
 	defer o.close()
-	// Write nothing that cannot be deleted. Test only one key, because a server that needs a
-	// password answers a long command with a protocol error.
+	// Check that keys can be deleted before creating any. Use only one key, because a server that
+	// needs a password replies to a long command with a protocol error.
 	if err := o.deleteKeys(ctx, prefix+lockName(0)); err != nil {
 		if strings.Contains(err.Error(), "NOAUTH") {
 			return Result{}, fmt.Errorf("a server needs a password; use redis://:PASSWORD@host:6379 in -urls:\n%w", err)
@@ -88,7 +88,7 @@ type runner struct {
 	clients []*redlock.Client // by host; empty if clients are short-lived
 }
 
-// run opens the remaining long-lived clients, and then runs the jobs.
+// run opens one long-lived client per host, recursively, and then runs the jobs.
 func (r *runner) run(ctx context.Context) error {
 	if r.ShortLived || len(r.clients) > r.OtherHosts() {
 		return r.runJobs(ctx)
@@ -148,7 +148,8 @@ func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
 	})
 }
 
-// contend runs a host's contender for job i, which must not overtake a slow holder.
+// contend runs another host's attempt at job i. It waits until held is closed, so that it cannot
+// acquire the lock before the intended holder.
 func (r *runner) contend(ctx context.Context, host, i int, held <-chan struct{}) error {
 	select {
 	case <-held:
@@ -163,7 +164,8 @@ func (r *runner) contend(ctx context.Context, host, i int, held <-chan struct{})
 			do = client.Do
 		}
 		err := do(ctx, lockName(i), r.TTL, func(context.Context, *redlock.Lock) error {
-			time.Sleep(time.Microsecond) // otherwise, simulated waiters propose the same time-based fencing token
+			// Let time pass, or simulated waiters would propose the same time-based fencing token.
+			time.Sleep(time.Microsecond)
 			return nil
 		})
 		if !r.Wait && errors.Is(err, redlock.ErrHeld) {
@@ -173,7 +175,7 @@ func (r *runner) contend(ctx context.Context, host, i int, held <-chan struct{})
 	})
 }
 
-// sleepUntil waits for a time in the schedule, or for ctx to end.
+// sleepUntil waits until the given time since the start of the run, or until ctx is done.
 func (r *runner) sleepUntil(ctx context.Context, at time.Duration) error {
 	if d := at - time.Since(r.began); d > 0 {
 		select {

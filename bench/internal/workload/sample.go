@@ -10,14 +10,14 @@ import (
 
 const (
 	steadyJobs   = 200         // enough that the first and last jobs hardly affect the mean
-	fewJobs      = 10          // a simulation shortens its jobs instead of running fewer
-	maxLongWaits = 20          // waiters that poll hundreds of times or more
-	maxSimulated = 50_000      // commands, over all node counts; about 10 s of CPU time
-	startWindow  = time.Minute // in which a real-time run starts its jobs
+	fewJobs      = 10          // below this number, a simulation shortens its jobs instead
+	maxLongWaits = 20          // limit on waiters that poll hundreds of times or more
+	maxSimulated = 50_000      // limit on commands for all node counts; about 10 s of CPU time
+	startWindow  = time.Minute // a real-time run starts all its jobs within this time
 )
 
-// steady returns the jobs that represent the steady state. Their number is adjusted to give a
-// whole number of contenders.
+// steady returns the workload with enough jobs to represent the steady state. The number of jobs is
+// adjusted to give a whole number of contended jobs.
 func (c *Config) steady() cost.Workload {
 	w := c.Workload
 	w.Jobs = steadyJobs
@@ -25,15 +25,15 @@ func (c *Config) steady() cost.Workload {
 		return w
 	}
 	contenders := max(w.Contenders(), 1)
-	if w.Wait && w.Duration > min(time.Hour, 500*w.TTL) { // a prediction visits every poll
+	if w.Wait && w.Duration > min(time.Hour, 500*w.TTL) { // predicting a long wait is slow
 		contenders = min(contenders, maxLongWaits)
 	}
 	w.Jobs = int(math.Round(float64(contenders) / w.Contended))
 	return w
 }
 
-// Sample returns the part of the workload that is measured. It has at least one contender if the
-// workload has any. Only a simulation may have shorter jobs than the workload.
+// Sample returns the reduced workload that is actually run. It has at least one contended job if
+// the full workload has any. Its jobs may be shortened in a simulation, but never in real time.
 func (c *Config) Sample(quick bool) cost.Workload {
 	w := c.steady()
 	limit := func(jobs int) {
@@ -100,8 +100,8 @@ func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predict
 	}
 }
 
-// scaleBytes scales the bytes of the holders or of the contenders from one breakdown to another. It
-// treats PINGs separately, because they are short and a small sample may have none.
+// scaleBytes scales measured bytes by the ratio of the predicted commands in to and from. It treats
+// PINGs separately, because they are short and a small sample may have none.
 func scaleBytes(bytes, perPing int, from, to cost.Breakdown) float64 {
 	factor := ratio(to.Locking().Received, max(from.Locking().Received, 1))
 	return float64(bytes-perPing*from.Ping.Received)*factor + float64(perPing*to.Ping.Received)

@@ -56,8 +56,8 @@ func Simulate(ctx context.Context, w cost.Workload, nodes int) (result Result, e
 
 func init() {
 	reexec.Register(simulatorRole, func(argument string) int {
-		runtime.GOMAXPROCS(1)   // orders the events of one instant more repeatably
-		debug.SetGCPercent(400) // every script call allocates a Lua interpreter
+		runtime.GOMAXPROCS(1)   // makes the order of simultaneous events more repeatable
+		debug.SetGCPercent(400) // collect less often: every script call allocates a Lua interpreter
 		test := func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				if err := simulate(t.Context(), argument); err != nil {
@@ -92,8 +92,8 @@ func simulate(ctx context.Context, argument string) error {
 	return json.NewEncoder(os.Stdout).Encode(result)
 }
 
-// A delayedConn has a minimal latency. Without it, a quorum can refuse an attempt before the
-// client has written to the other nodes, and the client then skips those commands.
+// A delayedConn delays each write by 1 ns. Without the delay, a quorum can refuse an attempt before
+// the client has written to the other nodes, and the client then skips those commands.
 type delayedConn struct{ net.Conn }
 
 func (c delayedConn) Write(b []byte) (int, error) {

@@ -36,7 +36,7 @@ func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
 	for args, perNode := range map[string]float64{
 		"":                               2,
 		"-short-lived":                   2 + 6,
-		"-contended 1% -contenders skip": 2 + 0.01*2, // the sample has 10%
+		"-contended 1% -contenders skip": 2 + 0.01*2, // scaled from a sample with 10% contention
 	} {
 		c := configure(t, "-masters 3 -job 1s -rate 10000/s "+args)
 		sample := c.Sample(true)
@@ -55,7 +55,8 @@ func TestSteadyStateCountsHandshakesOnlyForShortLivedClients(t *testing.T) {
 
 func TestBytesScaledFromOneContendedJobMatchAFullSample(t *testing.T) {
 	perJob := func(args string) workload.PerJob {
-		c := configure(t, "-masters 3 -job 200ms -rate 1/h -contended 1% -fencing "+args) // ends before any jittered poll
+		// The job is so short that it ends before the first poll, whose time is random.
+		c := configure(t, "-masters 3 -job 200ms -rate 1/h -contended 1% -fencing "+args)
 		result, err := workload.Simulate(t.Context(), c.Sample(false), 3)
 		require.NoError(t, err)
 		_, measured := c.SteadyState(c.Sample(false), 3, result)

@@ -18,7 +18,7 @@ import (
 
 // libraries returns the drivers to compare in a scenario.
 func libraries(s harness.Scenario) map[string]driver.Driver {
-	const defaultTTL = 2 * time.Second // of a scenario
+	const defaultTTL = 2 * time.Second // for a scenario that sets no TTL
 	drivers := map[string]driver.Driver{
 		"redlock":             harness.Redlock(nil),
 		"redlock, loss guard": harness.Redlock(&redlock.Options{LossGuard: cmp.Or(s.TTL, defaultTTL)}),

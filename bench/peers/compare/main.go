@@ -99,7 +99,7 @@ func compare(names []string) error {
 	return os.WriteFile(filepath.Join(*out, "chaos.json"), data.Bytes(), 0o666)
 }
 
-// A comparison is the content of chaos.json. Its header has the fields of a [report.Run].
+// A comparison is the content of chaos.json. All fields except Runs are as in [report.Run].
 type comparison struct {
 	Command  string         `json:"command"`
 	Date     time.Time      `json:"date"`

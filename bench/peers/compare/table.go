@@ -10,8 +10,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/report"
 )
 
-// A run has the figures of one library in one scenario with one seed. It omits the verdict, which
-// is PASS for a violation that the scenario expects.
+// A run holds the results of one library in one scenario with one seed. It omits the harness's
+// verdict, because that is PASS even for a violation if the scenario expects the violation.
 type run struct {
 	Scenario     string          `json:"scenario"`
 	Library      string          `json:"library"`
@@ -65,8 +65,8 @@ func table(runs []run) string {
 	for _, key := range keys {
 		text += "| " + key + " | " + cells(groups[key]) + " |\n"
 	}
-	// The lost updates are those of a store that ignores fencing tokens. Only the fencing check
-	// says what the tokens would have prevented.
+	// The table counts lost updates in a store that ignores fencing tokens. Add the result of the
+	// fencing check, which shows how many of them the tokens would have prevented.
 	for _, r := range runs {
 		for _, c := range r.Checks {
 			if c.Name == "fencing" && c.Status == check.Passed {

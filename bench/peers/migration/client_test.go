@@ -41,7 +41,7 @@ func newLock(l driver.Lock, err error) (lock, error) {
 	return lock{func(ctx context.Context) error { return l.(driver.Extender).Extend(ctx, ttl) }, l.Release}, nil
 }
 
-// A deployment is a library with its settings, on the first few servers of a test.
+// A deployment is a library with its settings and the number of the test's servers that it uses.
 type deployment struct {
 	name  string
 	nodes int
@@ -70,7 +70,8 @@ func testContext(t *testing.T) context.Context {
 
 type redlockClient struct{ *redlock.Client }
 
-// redlockWith returns redlock with opts, the tests' key prefix and a timeout that never fires.
+// redlockWith returns a redlock deployment with opts, the tests' key prefix and a long node
+// timeout.
 func redlockWith(name string, nodes int, opts redlock.Options) deployment {
 	opts.KeyPrefix, opts.NodeTimeout = prefix, timeout
 	return deployment{name, nodes, func(tb testing.TB, servers []*process.Server) client {
@@ -93,12 +94,13 @@ func (c redlockClient) wait(ctx context.Context, name string) (lock, error) {
 	return newLock(c.Acquire(ctx, name, ttl))
 }
 
-// redsyncWith returns redsync on three nodes. Its wait retries until the context ends.
+// redsyncWith returns a redsync deployment on three nodes. It retries until the context is done.
 func redsyncWith(name string, opts ...redsync.Option) deployment {
 	return oldDeployment(name, 3, peer.Redsync(longTimeouts, append(opts, redsync.WithTries(math.MaxInt))...))
 }
 
-// redislockWith returns redislock on one node. All waits share retry, so it must be stateless.
+// redislockWith returns a redislock deployment on one node. All waits share retry, so it must be
+// stateless.
 func redislockWith(name string, retry redislock.RetryStrategy) deployment {
 	return oldDeployment(name, 1, peer.Redislock(longTimeouts, retry))
 }

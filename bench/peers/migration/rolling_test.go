@@ -19,13 +19,14 @@ func polling(nodes int) deployment {
 	return redlockWith(fmt.Sprintf("polling on %d", nodes), nodes, opts)
 }
 
-// queueing returns redlock with the options that the last step enables.
+// queueing returns a redlock deployment with the wait queue and fencing, which the last step of the
+// migration enables.
 func queueing(nodes int) deployment {
 	opts := redlock.Options{Fencing: true, RetryMin: time.Millisecond, RetryMax: 5 * time.Millisecond}
 	return redlockWith(fmt.Sprintf("queueing on %d", nodes), nodes, opts)
 }
 
-// rollouts are the pairs of deployments that run together during a step or its rollback.
+// rollouts are the pairs of deployments that run together during a migration step or its rollback.
 var rollouts = [][2]deployment{
 	{oldRedsync, polling(3)},
 	{oldRedislock, polling(1)},
@@ -34,7 +35,8 @@ var rollouts = [][2]deployment{
 	{polling(3), queueing(3)},
 }
 
-// earlyRollouts enable the last step's options too soon, which is unfair but must be safe.
+// earlyRollouts enable the wait queue and fencing while old clients still run. That is unfair to
+// the old clients, but must be safe.
 var earlyRollouts = [][2]deployment{
 	{oldRedsync, queueing(3)},
 	{oldRedislock, queueing(1)},
@@ -76,8 +78,8 @@ func awaitValue(t *testing.T, servers []*process.Server, name string) (value str
 	return value
 }
 
-// The holder gets every possible subset of its nodes, because a lock on all of them would
-// also exclude clients whose quorums do not always intersect.
+// The test lets the holder acquire every possible subset of its nodes. A lock on all nodes would
+// exclude the other client even if the two clients' quorums did not always intersect.
 func TestAHolderWithAnyQuorumExcludesTheOtherDeployment(t *testing.T) {
 	servers := process.Nodes(t, 3, process.Config{})
 	inBothOrders(t, func(t *testing.T, first, second deployment) {
@@ -146,7 +148,7 @@ func TestEveryClientGetsABusyLockAndNoneOverlap(t *testing.T) {
 			for _, d := range deployments {
 				c := d.open(t, servers)
 				group.Go(func() error {
-					// Clients that have had their turns continue, to keep the lock busy.
+					// A client continues after its last required turn, to keep the lock busy.
 					for turn := 1; int(finished.Load()) < len(deployments); turn++ {
 						if err := takeTurn(ctx, c, t.Name(), &holders, time.Millisecond); err != nil {
 							return fmt.Errorf("%s, turn %d: %w", d.name, turn, err)

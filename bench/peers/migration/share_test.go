@@ -18,9 +18,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// BenchmarkShare counts who gets a busy lock: one old client, or three redlock clients with
-// the default backoff. Each client holds the lock for 5 ms, pauses, and asks again. One
-// iteration is one lock, so run it with a count such as -benchtime 1000x.
+// BenchmarkShare measures how a contended lock is shared between one old client and three redlock
+// clients with the default backoff. Each client holds the lock for 5 ms, pauses, and acquires it
+// again. One iteration is one lock, so run it with a count such as -benchtime 1000x.
 func BenchmarkShare(b *testing.B) {
 	for _, old := range []deployment{
 		redsyncWith("redsync-default"),
@@ -66,7 +66,7 @@ func countLocks(b *testing.B, pause time.Duration, deployments ...deployment) []
 					case <-ctx.Done():
 					}
 					time.Sleep(pause)
-				case errors.Is(err, redislock.ErrNotObtained): // without retries, the caller comes back later
+				case errors.Is(err, redislock.ErrNotObtained): // NoRetry was used, so retry here
 					time.Sleep(100 * time.Millisecond)
 				case errors.Is(err, errOverlap) || ctx.Err() == nil:
 					b.Errorf("%s: %v", d.name, err)
@@ -89,8 +89,8 @@ func countLocks(b *testing.B, pause time.Duration, deployments ...deployment) []
 
 var errOverlap = errors.New("two clients hold the lock")
 
-// takeTurn waits for a lock, holds it for a time and releases it. All clients of the lock
-// share the count of holders.
+// takeTurn waits for a lock, holds it and releases it. It returns errOverlap if holders, a counter
+// that all clients share, shows a second holder.
 func takeTurn(ctx context.Context, c client, name string, holders *atomic.Int32, hold time.Duration) error {
 	l, err := c.wait(ctx, name)
 	if err != nil {

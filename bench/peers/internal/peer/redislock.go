@@ -50,8 +50,8 @@ func redislockGrant(l *redislock.Lock, err error) (driver.Lock, error) {
 
 type redislockLock struct{ *redislock.Lock }
 
-// Remaining asks the server, as the README of redislock does, because the library computes no
-// validity of its own. If the request fails, the library has claimed nothing.
+// Remaining asks the server, as the README of redislock does, because the library does not compute
+// a validity. It returns 0 if the request fails.
 func (l redislockLock) Remaining() time.Duration {
 	ttl, err := l.TTL(context.Background())
 	if err != nil {
