@@ -1,5 +1,5 @@
-# Kubernetes may start a CronJob twice, and several clusters may share this one. The job still
-# runs once per day, from 02:00 UTC.
+# Kubernetes may start a CronJob twice, and several clusters may run this manifest. The job
+# still runs once per day, from 02:00 UTC.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -27,7 +27,7 @@ kind: PodDisruptionBudget
 metadata:
   name: locks
 spec:
-  minAvailable: 2 # a quorum; 3 for four or five masters
+  minAvailable: 2 # the quorum; use 3 for four or five masters
   selector:
     matchLabels: {app.kubernetes.io/name: locks}
 ---
@@ -100,9 +100,9 @@ spec:
           ports:
             - {name: redis, containerPort: 6379}
           readinessProbe:
-            # A master must vote again before an update or a drain stops the next master. Keep
-            # this delay above the clients' restart guard (30s in cronjob.yaml) plus 1% and 2s.
-            # minReadySeconds would not delay a drain.
+            # A restarted master must count toward the quorum again before an update or a drain
+            # stops the next master. Keep this delay above the clients' restart guard (30s in
+            # cronjob.yaml) plus 1% and 2s. minReadySeconds would not delay a drain.
             initialDelaySeconds: 40
             periodSeconds: 5
             timeoutSeconds: 5

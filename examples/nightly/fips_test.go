@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// In a process that allows only what FIPS 140-3 approves, SHA-1 panics. The servers
-// name their scripts themselves.
+// With GODEBUG=fips140=only, computing a SHA-1 panics. The client must therefore get the hashes of
+// its scripts from the servers.
 func TestTheScenarioInAProcessRestrictedToFIPS(t *testing.T) {
 	forEachFleet(t, withFIPSOnly(testScenarioCommands))
 }

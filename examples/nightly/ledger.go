@@ -9,7 +9,7 @@ import "sync"
 // The ledger also counts runs and overlaps for the example's verdict.
 type ledger struct {
 	mu       sync.Mutex
-	doneBy   map[string]string // server by period; guarded by mu
+	doneBy   map[string]string // the server that completed each period; guarded by mu
 	working  int               // runs in progress; guarded by mu
 	runs     int               // runs started; guarded by mu
 	overlaps int               // runs started during another run; guarded by mu

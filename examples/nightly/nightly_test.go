@@ -15,7 +15,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// drain is how long a client may still be busy after its Close.
+// drain is how long a client's goroutines may keep running after Close.
 const drain = 2 * time.Second
 
 func TestOneServerWorksTheOthersSkipAndTheLateOneFindsItDone(t *testing.T) {
@@ -130,9 +130,8 @@ var (
 	extends = regexp.MustCompile(`step 8 of 8 \(extensions: [3-9],`)
 )
 
-// requireExpectedOutput checks that exactly one server worked, that the two others of
-// those that started together skipped and named it, and that the late one left
-// the finished job alone.
+// requireExpectedOutput checks that exactly one server ran the job, that the other two skipped the
+// job and named that server, and that the late server found the job already done.
 func requireExpectedOutput(t require.TestingT, printed string) {
 	started := starts.FindAllStringSubmatch(printed, -1)
 	require.Len(t, started, 1, printed)

@@ -30,7 +30,7 @@ var errNotOnce = errors.New("the job did not run exactly once")
 
 const (
 	contenders = 3
-	killAfter  = 3 // steps
+	killAfter  = 3 // the step after which a node crashes
 	lateness   = 300 * time.Millisecond
 )
 

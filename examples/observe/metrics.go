@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// shownMetrics are the metrics that the example prints. It prints all their series, because
-// a zero is information: redlock_node_up is 0 for a node that is down.
+// shownMetrics are the metrics that the example prints. It also prints series whose value is zero,
+// because redlock_node_up is 0 for a node that is down.
 var shownMetrics = []string{
 	"redlock_acquisitions_total", "redlock_extensions_total", "redlock_held", "redlock_lost_total",
 	"redlock_node_forgotten_total", "redlock_node_healed_total", "redlock_node_up", "redlock_waiting",

@@ -39,7 +39,7 @@ func (m *masters) urls() (urls []string) {
 	return urls
 }
 
-// loseData deletes all data of the first n masters.
+// loseData deletes all data on the first n masters.
 func (m *masters) loseData(n int) {
 	for _, node := range m.nodes[:n] {
 		node.Forget()

@@ -87,7 +87,8 @@ func (s *server) until(ctx context.Context, text string, never ...string) error 
 	}
 }
 
-// proceed releases a server from its WaitAt message, even if it has not reached it yet.
+// proceed lets the server continue past its WaitAt message. It may be called before the server has
+// printed that message.
 func (s *server) proceed() error {
 	_, err := s.in.WriteString("\n")
 	return err

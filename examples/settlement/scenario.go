@@ -23,9 +23,9 @@ var errDiffers = fmt.Errorf("%w: the faults changed the settlement", errBroken)
 // longTTL is the TTL of locks that must not expire.
 const longTTL = time.Hour
 
-// timing holds the durations that tie the scenario to the speed of the machine.
+// timing holds the durations that differ between a real-time run and a test with simulated clocks.
 type timing struct {
-	ttl         time.Duration // of the servers that are killed or paused
+	ttl         time.Duration // lock TTL of the servers that are killed or paused
 	nodeTimeout time.Duration
 	skip        time.Duration // how far clocks advance after a server is killed or paused
 }

@@ -30,12 +30,12 @@ type task struct {
 	Name        string
 	Day         string
 	Again       bool          // rerun a day that is already registered
-	TTL         time.Duration // of the lock
+	TTL         time.Duration // the lock's TTL
 	NodeTimeout time.Duration
 	Chunk       int           // merchants per transaction
-	Behind      time.Duration // how far its wall clock is behind
-	WaitAt      string        // log message after which it waits for a line on standard input
-	Skip        time.Duration // how far its clock advances during that wait
+	Behind      time.Duration // how far the server's wall clock is behind
+	WaitAt      string        // log message after which the server waits for a line on stdin
+	Skip        time.Duration // how far the server's clock advances during that wait
 	Unaware     bool          // keep writing after the lock is lost
 }
 

@@ -19,7 +19,7 @@ import (
 
 var unused = regexp.MustCompile(`(declared|imported( as \w+)?) and not used`)
 
-// A snippet is a Go block that has been completed to a file.
+// A snippet is a Go code block, wrapped if necessary so that it parses as a file.
 type snippet struct {
 	syntax    *ast.File
 	wholeFile bool // the block has its own package clause and cannot use the prelude

@@ -6,15 +6,15 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The statements that have a guard.
+// These statements contain the guards that TestEveryGuardIsNeeded removes.
 var (
 	ClaimStatement    = guard.ClaimSQL()
 	MoveStatement     = moveRun
 	RegisterStatement = register
 )
 
-// Settle does the work of Run, or of Rerun if version is not 0, for the holder of a fence:
-// tests give them out themselves.
+// Settle is like Run, or like Rerun if version is not 0, but takes no lock. The test supplies the
+// fencing token.
 func (j *Job) Settle(ctx context.Context, day string, version, token int64) error {
 	h := j.holder(day, token)
 	if version != 0 {
@@ -25,7 +25,7 @@ func (j *Job) Settle(ctx context.Context, day string, version, token int64) erro
 	return h.settle(ctx)
 }
 
-// Claimed runs fn in a transaction of the holder of a fence.
+// Claimed runs fn in a transaction that begins with a claim for the given fencing token.
 func (j *Job) Claimed(ctx context.Context, day string, token int64, fn func(tx pgx.Tx) error) error {
 	return j.holder(day, token).claimed(ctx, fn)
 }

@@ -14,17 +14,18 @@ import (
 	"github.com/quorumlock/redlock/examples/settlement/batch"
 )
 
-// A kind of strike is what happens to a server in the middle of its work.
+// A kind is a type of fault that interrupts a server's work.
 type kind int
 
 const (
-	killed          kind = iota + 1 // nothing that it was about to send arrives
-	disconnected                    // a connection breaks before a statement
-	commitReplyLost                 // a connection breaks after a commit
-	paused                          // it stands still before a transaction, and goes on when others have worked
+	killed          kind = iota + 1 // the server's context is cancelled before a statement
+	disconnected                    // the connection is closed before a statement
+	commitReplyLost                 // a commit succeeds, but returns a connection error
+	paused                          // the server blocks before a transaction until it is resumed
 )
 
-// faults are drawn from these, and from the calls that they can hit in a whole run, about.
+// faults lists the faults to choose from; repeated entries are more likely. calls is roughly the
+// number of calls in a complete run at which that kind of fault can be injected.
 var faults = []struct {
 	kind  kind
 	calls int
@@ -32,21 +33,22 @@ var faults = []struct {
 
 var errKilled = errors.New("killed")
 
-// A server's database, which strikes once: at a call that is chosen by its number among
-// those that the strike can hit.
+// A faultyDB wraps a server's database and injects one fault, after a given number of the calls to
+// which that kind of fault applies.
 type faultyDB struct {
 	batch.DB
-	edit func(sql string) string // changes statements on their way
+	edit func(sql string) string // rewrites each statement before it is sent
 	kind kind
-	kill context.CancelCauseFunc // ends the server
+	kill context.CancelCauseFunc // cancels the server's context
 
 	mu       sync.Mutex
-	calls    int           // until the strike; guarded by mu
-	injected chan struct{} // closed by the strike
-	resumed  chan struct{} // closed when a server that stands still may go on
+	calls    int           // calls left until the fault; guarded by mu
+	injected chan struct{} // closed when the fault is injected
+	resumed  chan struct{} // closed to resume a paused server
 }
 
-// faults reports whether this call is the one that a strike of one of the kinds hits.
+// triggers counts a call to which the given kinds of fault apply, and reports whether the fault
+// must be injected at this call.
 func (s *faultyDB) triggers(of ...kind) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +65,7 @@ func (s *faultyDB) triggers(of ...kind) bool {
 	return false
 }
 
-// isPaused reports whether the server stands still.
+// isPaused reports whether a pause fault has been injected.
 func (s *faultyDB) isPaused() bool {
 	select {
 	case <-s.injected:
@@ -89,7 +91,7 @@ type faultyTx struct {
 	db *faultyDB
 }
 
-// before is called with each statement.
+// before runs before each statement, and kills or disconnects the server if its fault is due.
 func (t *faultyTx) before() {
 	if !t.db.triggers(killed, disconnected) {
 		return
@@ -125,7 +127,8 @@ func (t *faultyTx) Commit(ctx context.Context) error {
 	return err
 }
 
-// newFaultyDB returns a database that strikes at a random moment, or after the end.
+// newFaultyDB returns a database with a random fault at a random call. The run may finish before
+// that call.
 func newFaultyDB(db batch.DB, edit func(string) string, random *rand.Rand, kill context.CancelCauseFunc) *faultyDB {
 	s := faults[random.IntN(len(faults))]
 	return &faultyDB{
@@ -134,7 +137,8 @@ func newFaultyDB(db batch.DB, edit func(string) string, random *rand.Rand, kill 
 	}
 }
 
-// without returns what removes a guard from a statement, and leaves others alone.
+// without returns an edit function that replaces guard with instead in the given statement, and
+// leaves other statements unchanged.
 func without(statement, guard, instead string) func(sql string) string {
 	if !strings.Contains(statement, guard) {
 		panic("there is no " + guard + " in " + statement)

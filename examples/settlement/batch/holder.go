@@ -24,12 +24,12 @@ type DB interface {
 type holder struct {
 	*Job
 	day   string
-	name  string // of the lock
+	name  string // the lock's name
 	token int64  // the lock's fencing token
 }
 
-// claimed runs fn in a transaction that fails if a newer holder has made a claim. It may call
-// fn more than once; see retry.
+// claimed runs fn in a transaction that begins with a claim, and so fails if the database has seen
+// a higher fencing token. It may call fn more than once; see retry.
 func (h *holder) claimed(ctx context.Context, fn func(tx pgx.Tx) error) error {
 	return retry(ctx, func() error {
 		return pgx.BeginFunc(ctx, h.DB, func(tx pgx.Tx) error {

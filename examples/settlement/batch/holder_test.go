@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// What passes by itself must not use up one of a day's attempts.
+// A temporary database error must be retried, instead of marking the day as failed.
 func TestOnlyTemporaryPostgreSQLErrorsAreTransient(t *testing.T) {
 	for code, want := range map[string]bool{
 		"40P01": true, "08006": true, "57P01": true, "53300": true, "55P03": true, "25P03": true,

@@ -34,8 +34,8 @@ import (
 
 // A Job settles days. All fields are required.
 type Job struct {
-	Locks    *redlock.Client // with Options.Fencing
-	DB       DB              // with the tables of Schema, and at least 6 connections
+	Locks    *redlock.Client // must have Options.Fencing set
+	DB       DB              // needs the tables of Schema and at least 6 connections
 	TTL      time.Duration   // the lock's TTL: how long other servers wait after a crash
 	Attempts int64           // how many holders work on a day before it is abandoned
 	Chunk    int             // merchants per transaction
@@ -88,8 +88,9 @@ func (j *Job) underLock(ctx context.Context, day string, work func(*holder, cont
 	return err
 }
 
-// hold runs work while it extends the lock and sends heartbeats. When any of the three stops,
-// the other two are cancelled. valid reports whether the lock was still valid when work returned.
+// hold acquires the lock and runs work, while it extends the lock and sends heartbeats. If the work
+// ends, the lock is lost or a heartbeat fails, the other activities are cancelled. valid reports
+// whether the lock was still valid when work returned.
 func (j *Job) hold(ctx context.Context, day string, work func(*holder, context.Context) error) (valid bool, err error) {
 	err = j.Locks.Do(ctx, LockName(day), j.TTL, func(ctx context.Context, lock *redlock.Lock) error {
 		defer func() { valid = lock.Err() == nil }()

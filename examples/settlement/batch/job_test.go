@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// newJob returns a job with tables and nodes of its own.
+// newJob returns a job with its own schema and nodes.
 func newJob(t *testing.T) (*batch.Job, *sandbox.Sandbox) {
 	t.Helper()
 	s, err := sandbox.New(t.Context(), database(t), newSchema(), sandbox.Size{Days: []string{day}, Merchants: 7, Payments: 40})
@@ -113,8 +113,7 @@ func TestOnlyOneOfTwoConcurrentRerunsSucceeds(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
-// The holder waits for the database, and so does not learn from its work that there is a
-// newer one.
+// The work is blocked on a table lock, so only the heartbeat can detect the newer holder.
 func TestARejectedHeartbeatCancelsTheWorkAndTheRetryHasANewerToken(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -126,7 +125,7 @@ func TestARejectedHeartbeatCancelsTheWorkAndTheRetryHasANewerToken(t *testing.T)
 
 	busy, err := s.Begin(ctx)
 	require.NoError(t, err)
-	defer busy.Rollback(context.WithoutCancel(ctx)) //nolint:errcheck // it may have ended
+	defer busy.Rollback(context.WithoutCancel(ctx)) //nolint:errcheck // may already be rolled back
 	_, err = busy.Exec(ctx, "SET idle_in_transaction_session_timeout = 0; LOCK TABLE payment")
 	require.NoError(t, err)
 	done := make(chan error, 1)

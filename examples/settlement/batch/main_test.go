@@ -13,7 +13,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/postgres"
 )
 
-// All tests share a database, which starts with the first that needs it.
+// All tests share one PostgreSQL server, which is started on first use.
 var (
 	shared *postgres.Server
 	start  = sync.OnceValue(func() (err error) {
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// database returns how to connect to it.
+// database starts the shared server if necessary and returns its connection string.
 func database(t *testing.T) (dsn string) {
 	t.Helper()
 	postgres.Need(t)

@@ -22,8 +22,8 @@ const (
 	daysAtOnce  = 6
 )
 
-// 200 servers are killed at random moments, and others cut off from the database, or stopped.
-// What they leave is what a single server would have made of the same payments.
+// The test kills 200 servers at random points, and disconnects or pauses others. The tables must
+// end up the same as after a single run without faults on the same payments.
 func TestRandomFaultsLeaveTheSameResultAsOneRunWithoutFaults(t *testing.T) {
 	t.Parallel()
 	days := 20
@@ -44,7 +44,7 @@ func TestRandomFaultsLeaveTheSameResultAsOneRunWithoutFaults(t *testing.T) {
 	require.NoError(t, group.Wait())
 }
 
-// Without any one of its guards the job fails the test above.
+// Removing any one guard from the SQL statements must make the random fault test fail.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	t.Parallel()
 	// The first seed usually exposes every missing guard, but that depends on the scheduler.
@@ -70,26 +70,27 @@ WHERE s.fence <= EXCLUDED.fence`, ""),
 	}
 }
 
-// errDiffers: the result is not that of a single run.
+// errDiffers means that the result differs from that of a single run without faults.
 var errDiffers = errors.New("not as after one run")
 
-// A simulation is a day on which servers are struck.
+// A simulation settles one day with a series of servers, each of which gets a random fault.
 type simulation struct {
 	*sandbox.Sandbox
 	random        *rand.Rand
 	edit          func(string) string
-	token         int64     // the latest
-	pausedServers []*server // those that stand still
+	token         int64     // the latest fencing token
+	pausedServers []*server // servers with a pause fault that have not been resumed
 }
 
-// A server works on the day until it is done, or struck.
+// A server is a goroutine that settles the day, unless a fault stops it.
 type server struct {
 	db    *faultyDB
 	ended chan struct{}
-	err   error // after ended
+	err   error // valid after ended is closed
 }
 
-// simulateDay strikes servers at random moments, and compares the result.
+// simulateDay injects random faults into the servers of one day, and compares the result with a run
+// without faults. edit is applied to every SQL statement of those servers.
 func simulateDay(ctx context.Context, dsn string, seed uint64, edit func(string) string) error {
 	s, err := sandbox.New(ctx, dsn, newSchema(), sandbox.Size{Days: []string{day}, Merchants: 7, Payments: 40})
 	if err != nil {
@@ -120,15 +121,15 @@ func simulateDay(ctx context.Context, dsn string, seed uint64, edit func(string)
 		return err
 	}
 	err = sim.finish(ctx)
-	sim.resumePaused(len(sim.pausedServers)) // these are later than everybody
+	sim.resumePaused(len(sim.pausedServers)) // these servers try to write after the final run
 	if err != nil {
 		return fmt.Errorf("%w: %w", errDiffers, err)
 	}
 	return sim.compare(ctx)
 }
 
-// correctPayment changes a payment, as a program that knows the rules: it claims, so that no
-// server that has read the old payments can register them any more.
+// correctPayment changes a random payment. It claims a new fencing token in the same transaction,
+// so that the database rejects the writes of any server that has read the old payments.
 func (sim *simulation) correctPayment(ctx context.Context) error {
 	sim.token++
 	return sim.job(sim.Sandbox).Claimed(ctx, day, sim.token, func(tx pgx.Tx) error {
@@ -142,7 +143,7 @@ func (sim *simulation) job(db batch.DB) *batch.Job {
 	return &batch.Job{DB: db, Attempts: 1000, Chunk: 2, Log: slog.New(slog.DiscardHandler)}
 }
 
-// start starts a server with a new fence.
+// start starts a server with a new fencing token and a random fault.
 func (sim *simulation) start(ctx context.Context) (*server, error) {
 	version, err := sim.version(ctx)
 	if err != nil {
@@ -163,7 +164,8 @@ func (sim *simulation) start(ctx context.Context) (*server, error) {
 	return s, nil
 }
 
-// version returns that of the run if it is registered: then the day is done again.
+// version returns the run's version if the day is registered, which makes Settle rerun the day.
+// Otherwise it returns 0.
 func (sim *simulation) version(ctx context.Context) (int64, error) {
 	r, err := batch.Find(ctx, sim, day)
 	if errors.Is(err, pgx.ErrNoRows) || err == nil && r.State != batch.Registered {
@@ -172,7 +174,7 @@ func (sim *simulation) version(ctx context.Context) (int64, error) {
 	return r.Version, err
 }
 
-// wait returns when the server has ended or stands still, and whether it was struck.
+// wait waits until the server has exited or is paused, and reports whether its fault was injected.
 func (s *server) wait() bool {
 	if s.db.kind == paused {
 		select {
@@ -190,7 +192,7 @@ func (s *server) wait() bool {
 	}
 }
 
-// resumePaused lets some of those go on that stand still, and waits for their end.
+// resumePaused resumes the first n paused servers and waits for them to exit.
 func (sim *simulation) resumePaused(n int) {
 	for _, s := range sim.pausedServers[:n] {
 		close(s.db.resumed)
@@ -201,7 +203,7 @@ func (sim *simulation) resumePaused(n int) {
 	sim.pausedServers = sim.pausedServers[n:]
 }
 
-// finish does the day without a strike.
+// finish settles the day without a fault.
 func (sim *simulation) finish(ctx context.Context) error {
 	version, err := sim.version(ctx)
 	if err != nil {
@@ -212,7 +214,7 @@ func (sim *simulation) finish(ctx context.Context) error {
 	return sim.job(db).Settle(ctx, day, version, sim.token)
 }
 
-// compare returns an error if the tables are not as after one run.
+// compare returns errDiffers if the tables differ from those of a single run without faults.
 func (sim *simulation) compare(ctx context.Context) error {
 	serial, err := sim.Copy(ctx)
 	if err != nil {

@@ -112,7 +112,7 @@ func (h *holder) requireRun(ctx context.Context, tx pgx.Tx, want Run) error {
 	return err
 }
 
-// account keeps the table owed equal to the total of the registered days.
+// account keeps the amount in the table "owed" equal to the total of the registered days.
 func (h *holder) account(ctx context.Context, tx pgx.Tx, from, to State) error {
 	sign := 0
 	switch {

@@ -169,7 +169,7 @@ func (h *holder) write(ctx context.Context, s settlements) error {
 	if !errors.Is(err, fence.ErrStale) {
 		return err
 	}
-	// A claim fails too, and its error includes the newer token.
+	// Make a claim, which also fails, to get an error that includes the newer token.
 	if newer := h.claimed(ctx, func(pgx.Tx) error { return nil }); newer != nil {
 		return newer
 	}

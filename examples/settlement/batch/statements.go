@@ -27,7 +27,7 @@ ON CONFLICT (day) DO NOTHING`
 SET state = $4, version = version + 1, attempt = $5, error = coalesce($6, error), changed_at = now()
 WHERE day = $1 AND state = $2 AND version = $3`
 
-	// addToOwed is not idempotent.
+	// addToOwed is not idempotent, so it runs only in the transaction that changes the day's state.
 	addToOwed = `UPDATE owed SET amount = amount + $2 *
 (SELECT coalesce(sum(amount), 0)::bigint FROM settlement_daily WHERE day = $1)`
 

@@ -114,11 +114,11 @@ func (s *Sandbox) Remove() {
 
 // A Result summarizes the settlement of all days.
 type Result struct {
-	Rows     int64 // in settlement_daily
+	Rows     int64 // number of rows in settlement_daily
 	Payments int64 // summed over those rows, as is Amount
 	Amount   int64
 	Owed     int64
-	Digest   string // of all rows, without the fence column
+	Digest   string // hash of all rows, without the fence column
 }
 
 // String formats the result without its digest.
