@@ -48,7 +48,8 @@ func (l *goZeroLock) Extend(ctx context.Context, ttl time.Duration) error {
 	})
 }
 
-// Release matches every Acquire with a Release, as the versions that count them require.
+// Release calls the library's Release once per successful Acquire, because some versions of go-zero
+// count reentrant acquisitions.
 func (l *goZeroLock) Release(context.Context) (err error) {
 	for range l.acquired {
 		_, failure := l.lock.Release()

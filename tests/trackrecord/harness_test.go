@@ -18,7 +18,7 @@ var (
 	name     = flag.String("name", "", "the name of the lock in the report")
 )
 
-// test completes config from the flags, and fails unless the verdict is PASS.
+// test fills in config from the flags, runs the harness, and fails unless the verdict is PASS.
 func test(t *testing.T, config harness.Config) {
 	t.Helper()
 	s, err := harness.Load(*scenario)
@@ -29,8 +29,8 @@ func test(t *testing.T, config harness.Config) {
 	harness.Test(t, config)
 }
 
-// A lease is the validity of a lock whose library does not report it. Such a library promises the
-// TTL whenever it acquires or extends the lock, so the lease counts from the start of that call.
+// A lease tracks the validity of a lock whose library does not report it. Such a library promises
+// the full TTL on every acquisition or extension, so the lease runs from the start of that call.
 type lease struct{ until time.Time }
 
 func (l *lease) Remaining() time.Duration { return time.Until(l.until) }

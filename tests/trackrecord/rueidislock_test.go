@@ -15,11 +15,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/harness"
 )
 
-// wrapperArgument makes the test binary run as a command like flock.
+// wrapperArgument makes the test binary run a command under the lock, like flock(1).
 const wrapperArgument = "with-rueidislock"
 
-// TestRueidislock tests a command, because the library reports no validity: it renews the lock
-// itself, and cancels a context when the lock is lost. It needs client tracking, and so real servers.
+// TestRueidislock tests the library through a wrapper command, because the library reports no
+// validity: it renews the lock itself and cancels a context when the lock is lost. The library
+// needs client tracking, so the test uses real servers.
 func TestRueidislock(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
