@@ -6,22 +6,33 @@ import (
 	"github.com/quorumlock/redlock/quorum"
 )
 
-// A Plan says which nodes a round asks, and what it waits for.
+// A Plan says which nodes a round asks, and what it waits for. After Start, only the round itself
+// changes the plan, and only the fields Required and Deferred.
 type Plan struct {
 	Op   node.Op
 	Goal Goal
-	Need int // the size of a quorum
-	Want int // if more than Need, a Vote waits for this many yes votes while they are still possible
 
-	Nodes     nodeset.Mask // have a request
-	Required  nodeset.Mask // get their request even if they are suspect
-	Ignored   nodeset.Mask // are neither awaited nor counted
-	Essential nodeset.Mask // are awaited even after a Vote has been won
+	// Need is the number of yes votes that win the round, usually the size of a quorum.
+	// Invariant: 1 <= Need <= the number of nodes.
+	Need int
+	// Want makes a Vote that has won keep waiting until it has this many yes votes, or can no
+	// longer get them. A value up to Need has no effect.
+	Want int
 
-	// The round is decided without Suspects once the other nodes have answered. With Fallback,
-	// it waits for them if they can complete a quorum. Deferred suspects are not asked until then.
-	Suspects, Deferred nodeset.Mask
-	Fallback           bool
+	// Nodes have a request in this round. The following masks have no effect on other nodes.
+	Nodes     nodeset.Mask
+	Required  nodeset.Mask // nodes that get their request even if they are suspect
+	Ignored   nodeset.Mask // nodes whose answers are neither awaited nor counted
+	Essential nodeset.Mask // nodes whose answers a Vote awaits even after it has won
+
+	// Suspects are the nodes that have timed out before. The round is decided without them once the
+	// other nodes have answered. With Fallback, it waits for them if they can complete a quorum.
+	Suspects nodeset.Mask
+	Fallback bool
+	// Deferred are the suspects whose requests are not submitted until AskSuspects.
+	// Invariant: Deferred is a subset of Suspects and of Round.pending, and is empty once the
+	// round is decided.
+	Deferred nodeset.Mask
 }
 
 // A Round is the state of one command on all nodes. Set Plan and Driver, and then call Start.
@@ -29,26 +40,37 @@ type Round struct {
 	Plan
 	Driver Driver
 
-	token          *Token
-	pending        nodeset.Mask // requests that have not ended
-	overdue        nodeset.Mask // see Expire
-	expired        bool
-	onlySuspects   bool // the other nodes have answered
-	quorumSuffices bool // see AcceptQuorum
-	decided        bool
+	token *Token // set by Start
 
-	// These fields do not change after the decision.
-	awaited   nodeset.Mask
-	yes, no   nodeset.Mask
-	deleted   nodeset.Mask // held the key until this round's delete
-	contended bool         // a node has another token
+	// pending are the nodes whose requests have not ended. It begins as Nodes, and keeps shrinking
+	// after the decision. Invariant: the round is decided by the time pending is empty.
+	pending nodeset.Mask
+	// overdue are the nodes that the round does not await beyond its deadline. It only grows.
+	overdue nodeset.Mask
+
+	// Each flag changes at most once, from false to true.
+	expired        bool // the deadline has passed; see Expire
+	onlySuspects   bool // all awaited nodes are suspects, and turnToSuspects has run
+	quorumSuffices bool // Want no longer applies; see AcceptQuorum
+	decided        bool // the Decide action was issued
+
+	// The remaining fields do not change after the decision. A node leaves awaited with its first
+	// answer, and then joins yes or no, or neither if it failed.
+	// Invariant: awaited, yes and no are disjoint subsets of Nodes that exclude Ignored.
+	// Invariant: awaited is a subset of pending until the decision.
+	awaited, yes, no nodeset.Mask
+	// deleted are the nodes that held the key until a delete removed it, as of their counted
+	// answers. Invariant: deleted and awaited are disjoint.
+	deleted nodeset.Mask
+	// contended reports that a node has another token. Invariant: contended implies no != 0.
+	contended bool
 }
 
 // An Answer is the end of a request, or a reply that arrives after the request's timeout.
 type Answer struct {
 	Node       int
 	Vote       node.Vote   // what the node did
-	Ballot     quorum.Vote // how that counts, which differs for a node that may not vote
+	Ballot     quorum.Vote // how Vote counts; the yes of a node that may not vote is a Fault
 	TimedOut   bool
 	KeyExpired bool // the lock's validity has ended, so a missing key is no loss
 }

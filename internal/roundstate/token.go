@@ -19,14 +19,14 @@ type Token struct {
 // A slot is a token's state on one node.
 type slot struct {
 	ledger.Entry
-	current *Round // its request was passed to the node, and has not ended
-	next    *Round // its request waits for current
+	current *Round // the round whose request the node is working on, or nil
+	next    *Round // the round whose request waits for that of current, or nil
 }
 
 // NewToken returns a token that no node has received.
 func NewToken(nodes int) Token { return Token{slots: make([]slot, nodes)} }
 
-// Adopt records that another process may have set a new token's key on any node.
+// Adopt records that another process may have set the key on any node. Call it before any round.
 func (t *Token) Adopt() {
 	for i := range t.slots {
 		t.slots[i].Entry = ledger.Adopted()

@@ -73,10 +73,23 @@ func (w *world) explore(visit func(try func(event func()))) {
 			c := &w.calls[i]
 			w.check(!final || c.Pending() == 0 && w.token.Idle(), "every request ends")
 			w.check(!c.started || c.woken || c.Pending() != 0, "the last answer wakes the caller")
+			if c.started {
+				w.checkFields(&c.Round)
+			}
 		}
 	}
 	search(w.snapshot)
 	w.t.Logf("%d states", len(seen))
+}
+
+// checkFields checks the invariants that the fields of Plan and Round document.
+func (w *world) checkFields(r *Round) {
+	w.check(r.Deferred&^(r.Suspects&r.pending) == 0 && (!r.decided || r.Deferred == 0), "deferred nodes are pending suspects")
+	w.check(r.awaited&r.yes|r.awaited&r.no|r.yes&r.no == 0, "awaited, yes and no are disjoint")
+	w.check((r.awaited|r.yes|r.no)&^(r.Nodes&^r.Ignored) == 0, "only planned nodes count")
+	w.check(r.decided || r.awaited&^r.pending == 0, "an awaited node is pending")
+	w.check(r.deleted&r.awaited == 0, "a delete counts only with its answer")
+	w.check(!r.contended || r.no != 0, "contention is a denial")
 }
 
 func (w *world) check(ok bool, rule string) {
