@@ -15,8 +15,23 @@
 // finished runs it again. To run a scheduled job once per period, use
 // [github.com/quorumlock/redlock/once].
 //
-// [Client.DoAll] holds several names at once, [Lock.Detach] and [Client.Resume] move a lock to
-// another process, and [Client.Lead] elects a leader.
+// # Start here
+//
+// Most programs need only these names:
+//
+//   - [Open] creates a client from the addresses of the nodes.
+//   - [Options] configures the client. The defaults suit nodes in one data center.
+//   - [Client.Do] waits for a lock, runs a function and releases the lock.
+//   - [Client.TryDo] does the same, but does not wait for another holder.
+//   - [Client.Acquire] returns the lock itself, for work that does not fit into one function.
+//   - [Lock.Release] releases a lock from Acquire.
+//   - [Lock.Fence] returns the fencing token, with which a store can reject a stale holder.
+//   - [ErrHeld] means that another owner has the lock.
+//   - [ErrLost] means that the lock ended before the work did.
+//   - [Client.Shutdown] finishes pending releases and closes the client.
+//
+// Beyond those, [Client.DoAll] holds several names at once, [Lock.Detach] and [Client.Resume] move
+// a lock to another process, [Client.Lead] elects a leader, and [Trace] feeds logs and metrics.
 //
 // # Guarantees
 //
