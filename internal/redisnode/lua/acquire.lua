@@ -1,7 +1,7 @@
--- KEYS[1] key, KEYS[2] counters. ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] which counter,
--- ARGV[4] the least number wanted.
--- A number: the key is ours now, and this is its number. Else: the value found.
--- What can be refused comes before the key is set.
+-- KEYS[1] key, KEYS[2] fencing counters. ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] the counter's
+-- field, ARGV[4] the smallest acceptable fencing token.
+-- Sets an absent key and returns its fencing token. If the key exists, returns the key's value.
+-- The key is set last, so that an error in an earlier command leaves no key behind.
 local found = redis.call('GET', KEYS[1])
 if found then
 	return string.sub(found, 1, 256)

@@ -1,4 +1,4 @@
 -- KEYS[1] key.
--- Nil: absent. Else: the value found, and its TTL in ms, -1 if it has none.
+-- Returns the key's value and its TTL in ms (-1 without an expiry), or nil if the key is absent.
 local found = redis.call('GET', KEYS[1])
 return found and {string.sub(found, 1, 256), redis.call('PTTL', KEYS[1])}

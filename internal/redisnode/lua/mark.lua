@@ -1,5 +1,5 @@
--- KEYS[1] key, ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] the mark.
--- 1: ours, and replaced by the mark. Nil: absent. Else: the value found.
+-- KEYS[1] key, ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] minimum-hold marker. If the key has the
+-- value, replaces it with the marker and returns 1. Otherwise returns the key's value, or nil.
 local found = redis.call('GET', KEYS[1])
 if found == ARGV[1] then
 	-- At maxmemory Redis refuses SET only as a script's first write, and never refuses PEXPIRE.

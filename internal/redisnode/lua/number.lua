@@ -1,6 +1,6 @@
--- KEYS[1] key, KEYS[2] counters. ARGV[1] value, ARGV[2] which counter, ARGV[3] the least
--- number wanted.
--- A number: the key is ours, and this is its new number. Nil: absent. Else: the value found.
+-- KEYS[1] key, KEYS[2] fencing counters. ARGV[1] value, ARGV[2] the counter's field, ARGV[3] the
+-- smallest acceptable fencing token. If the key has the value, issues and returns a new fencing
+-- token. Otherwise returns the key's value, or nil if the key is absent.
 local found = redis.call('GET', KEYS[1])
 if found ~= ARGV[1] then
 	return found and string.sub(found, 1, 256)

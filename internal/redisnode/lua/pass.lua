@@ -1,7 +1,7 @@
--- KEYS[1] key, ARGV[1] value. If that may wait in the queue also ARGV[2] TTL in ms, ARGV[3]
--- channel.
--- 1: ours, and deleted. 2: ours, and passed on. Nil: absent. 3: absent, and now the next
--- has it. Else: the value found.
+-- KEYS[1] key, ARGV[1] value. If the value may be queued, ARGV[2] (TTL in ms) and ARGV[3] (channel)
+-- identify its queue entry. Returns 1 if it deleted the key, 2 if it released the key to the next
+-- waiter, 3 if it granted an absent key to the next waiter, and nil if the key stays absent. If
+-- the key has another value, returns that value.
 if ARGV[3] then
 	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[2] .. ' ' .. ARGV[1])
 end

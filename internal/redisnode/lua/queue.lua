@@ -1,7 +1,7 @@
--- KEYS[1] key. ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] channel, ARGV[4] 1: before all
--- others.
--- 1: the key is ours. Else: the value found, its TTL in ms, -1 if it has none, and how
--- many wait before us.
+-- KEYS[1] key. ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] channel, ARGV[4] 1 to join the front of
+-- the queue. Returns 1 if the key now has the value. Otherwise queues the value, and returns the
+-- key's current value, the key's TTL in ms (-1 without an expiry), and the number of waiters
+-- ahead.
 local place = ARGV[3] .. ' ' .. ARGV[2] .. ' ' .. ARGV[1]
 local found = redis.call('GET', KEYS[1])
 if not found and ARGV[4] ~= '1' then

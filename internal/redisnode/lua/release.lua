@@ -1,5 +1,5 @@
--- KEYS[1] key, ARGV[1] value.
--- 1: ours, and deleted. Nil: absent. Else: the value found.
+-- KEYS[1] key, ARGV[1] value. If the key has the value, deletes the key and returns 1. Otherwise
+-- returns the key's value, or nil if the key is absent.
 local found = redis.call('GET', KEYS[1])
 if found == ARGV[1] then
 	return redis.call('DEL', KEYS[1])
