@@ -195,8 +195,8 @@ func closedError(op, name string) error {
 	return fmt.Errorf("redlock: %s %s: %w", op, quote.Name(name), ErrClosed)
 }
 
-// This file connects Options.RestartGuard and Options.LossGuard to package lockkey, which
-// implements them.
+// The rest of this file connects Options.RestartGuard and Options.LossGuard to package lockkey,
+// which implements them.
 
 // guardWindow returns the time after which every lock has expired, given the longest TTL. It
 // returns 0 if the guard is disabled.

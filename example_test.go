@@ -56,8 +56,8 @@ func nightly(ctx context.Context) error {
 // settle is the job. ctx is cancelled when the lock is lost or a signal arrives.
 func settle(ctx context.Context, lock *redlock.Lock) error { return ctx.Err() }
 
-// exampleClient returns a client of nodes in memory; a program would use Open or New.
-// Every client has connections of its own to the nodes.
+// exampleClient returns a client with its own connections to in-memory nodes. A real program calls
+// Open or New.
 func exampleClient(nodes []*redlocktest.Node, opts *redlock.Options) *redlock.Client {
 	var conns []node.Node
 	for _, n := range nodes {
@@ -81,7 +81,7 @@ func ExampleNew() {
 		{Addr: "redis-c:6379", Username: "locks", Password: os.Getenv("REDIS_PASSWORD")},
 	}, &redlock.Options{KeyPrefix: "locks:", Owner: "billing-7"})
 	if err != nil {
-		fmt.Println(err) // a mistake in the arguments: New does no I/O
+		fmt.Println(err) // New does no I/O, so only invalid arguments cause an error
 		return
 	}
 	defer client.Close()
@@ -134,7 +134,7 @@ func ExampleClient_TryDo() {
 	// server-1: <nil>
 }
 
-// A QuorumError tells who holds the lock, and what each node said.
+// A QuorumError names the holder of the lock, and has each node's reply.
 func ExampleClient_TryAcquire() {
 	nodes := redlocktest.Nodes(3)
 	one := exampleClient(nodes, &redlock.Options{Owner: "server-1"})
@@ -159,7 +159,7 @@ func ExampleClient_TryAcquire() {
 	// released: true
 }
 
-// Acquire waits for the lock as long as its context lasts.
+// Acquire waits for the lock until its context ends.
 func ExampleClient_Acquire() {
 	nodes := redlocktest.Nodes(3)
 	one := exampleClient(nodes, &redlock.Options{Owner: "server-1"})
@@ -192,7 +192,7 @@ func ExampleClient_Acquire() {
 	// released: true
 }
 
-// Work under the lock's context ends when the lock does.
+// The lock's context is cancelled when the lock is lost.
 func ExampleLock_Context() {
 	skewed := clock.NewSkewed(clock.System())
 	client := exampleClient(redlocktest.Nodes(3), &redlock.Options{Clock: skewed})
@@ -217,7 +217,7 @@ func ExampleLock_Fence() {
 	nodes := redlocktest.Nodes(3)
 	client := exampleClient(nodes, &redlock.Options{Fencing: true})
 	defer client.Close()
-	newest := int64(0) // in the store, which compares and writes in one transaction
+	newest := int64(0) // the store's greatest token; a real store checks it in the write's transaction
 	write := func(lock *redlock.Lock) bool {
 		if lock.Fence() < newest {
 			return false
@@ -233,7 +233,7 @@ func ExampleLock_Fence() {
 		return
 	}
 	for _, n := range nodes {
-		n.Delete("settle:2026-06-30") // as a server does that evicts keys
+		n.Delete("settle:2026-06-30") // simulates an eviction
 	}
 	second, err := client.TryAcquire(ctx, "settle:2026-06-30", 30*time.Second)
 	if err != nil {
@@ -305,7 +305,7 @@ func ExampleLock_Extend() {
 	// still held: true true
 }
 
-// Shutdown lets the work that is under way stop and release.
+// Shutdown cancels running work, and waits until it has released its lock.
 func ExampleClient_Shutdown() {
 	client := exampleClient(redlocktest.Nodes(3), nil)
 	working, done := make(chan struct{}), make(chan error)
@@ -330,7 +330,7 @@ func ExampleClient_Shutdown() {
 	// the lock was held until the end: true
 }
 
-// Trace tells a program's log, and its metrics, what happens to locks and nodes.
+// A Trace reports lock and node events to logs or metrics.
 func ExampleTrace() {
 	log := slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -360,7 +360,7 @@ func ExampleTrace() {
 	ctx := context.Background()
 
 	if lock, err := client.TryAcquire(ctx, "report", 30*time.Second); err == nil {
-		_ = lock.Release(ctx) // Trace has it
+		_ = lock.Release(ctx) // the trace logs the result
 	}
 	_, _ = client.TryAcquire(ctx, "bill", 30*time.Second)
 	_ = client.Close() // while "bill" is held

@@ -55,7 +55,7 @@ func (l *Lock) joinExtenders() chan struct{} {
 	return l.extending
 }
 
-// leaveExtenders frees an unused semaphore, which would be a tenth of a held lock's memory.
+// leaveExtenders frees an unused semaphore, which would take a tenth of a held lock's memory.
 func (l *Lock) leaveExtenders() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,7 +128,7 @@ func (l *Lock) prolong(terms lease.Terms, start, now time.Duration) {
 	defer l.mu.Unlock()
 	if l.reason == nil {
 		l.extendErr = nil
-		l.lease.Extend(terms, start, now) // the timer finds out when it fires
+		l.lease.Extend(terms, start, now) // onTimer resets the timer to the new deadline
 	}
 }
 
@@ -152,7 +152,7 @@ func (l *Lock) extendInterrupted(ctx context.Context, cause error) error {
 		return l.loseToClose()
 	}
 	if err := l.Err(); err != nil {
-		return err // ctx may be the lock's own
+		return err // ctx may have ended because the lock did
 	}
 	return l.client.interruptedError(ctx, node.OpExtend, l.Name(), cause)
 }
@@ -259,7 +259,7 @@ func (l *Lock) stopKeepAlive() {
 }
 
 // onRenewalDue renews l, and then the locks that queued up meanwhile. If too many renewals
-// are running, it leaves l to one of them.
+// are running, it queues l for one of their goroutines.
 func (l *Lock) onRenewalDue() {
 	limiter := &l.client.renewals
 	for next, ok := l, limiter.Begin(l, l.state().LostAt, l.now(), l.client.opts.NodeTimeout); ok; next, ok = limiter.End() {

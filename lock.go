@@ -34,14 +34,14 @@ type Lock struct {
 	timer  clock.Timer // fires at or before lease.LostAt and the next renewal
 	reason error       // why the lock is no longer held, or nil
 
-	done    chan struct{}              // created on demand
+	done    chan struct{}              // see Done; created on demand
 	cancels []*context.CancelCauseFunc // of the contexts that end with the lock
 
 	extending chan struct{} // a semaphore that serializes extensions, or nil
 	extenders int           // the calls that hold or await that semaphore
-	extendErr *QuorumError  // of the last extension
-	keepAlive *keepAlive    // or nil
-	release   *releaseCall  // in progress or final, or nil
+	extendErr *QuorumError  // the error of the last extension, or nil
+	keepAlive *keepAlive    // nil without automatic extension
+	release   *releaseCall  // the release that is running or has a final result, or nil
 
 	denied    bool // so many nodes have lost the key that no quorum is left
 	released  bool // Release was called
@@ -63,7 +63,7 @@ func (c *Client) newLock(key *lockkey.Key, state lease.State, opts *Options, pla
 	defer l.mu.Unlock()
 	l.timer = c.nodes.Clock.AfterFunc(state.LostAt-state.Since, l.onTimer)
 	if !c.register(l) {
-		l.reason = errClosed // nobody must hear of its loss
+		l.reason = errClosed // keeps a timer that has already fired from reporting a loss
 		l.timer.Stop()
 		return nil, false
 	}
@@ -307,7 +307,7 @@ func (l *Lock) endAndUnlock(class error, causes ...error) error {
 	if announced {
 		l.traceEnd(reason)
 	}
-	if lost { // a release gives up the place when it sends its deletes
+	if lost { // a release leaves the wait list later, when it sends its deletes
 		l.place.Done()
 	}
 	return reason

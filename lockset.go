@@ -21,7 +21,7 @@ import (
 type LockSet struct {
 	locks   []*Lock       // sorted by name
 	since   time.Duration // when the set was complete
-	minHold time.Duration // what the loss guard has left of Options.MinHold; see SkipHeld
+	minHold time.Duration // Options.MinHold minus any delay by the loss guard; see SkipHeld
 }
 
 // members returns the locks, or a nil Lock if s was never acquired.
@@ -343,7 +343,7 @@ func awaitDelays(parts []*part, wait bool) error {
 		case !errors.As(p.err, &failure):
 			return p.err
 		case p.ctx.Err() != nil:
-			own := *failure // the trace may have kept the original
+			own := *failure // a copy, because a trace hook may still refer to the original
 			return p.interrupted(&own)
 		case !p.mayStartOver(wait, last.CutShort):
 			return p.err
@@ -361,7 +361,7 @@ var (
 // A part is the acquisition of one name of a set.
 type part struct {
 	acquisition
-	lock *Lock // or nil
+	lock *Lock // nil if the name is not acquired
 	err  error // of the last call of acquire
 
 	// While the loss guard delays the name, a goroutine owns the fields above.
@@ -433,7 +433,7 @@ func (p *part) refresh() error {
 }
 
 // acquire returns when the name is held, or won and delayed by the loss guard. The delay continues
-// in the background, so that a set takes one delay, and gives way to a contender at once.
+// in the background, so that the delays of all names overlap, and the set can abort them at once.
 func (p *part) acquire(policy retry.Policy) error {
 	if p.opts.LossGuard == 0 {
 		return p.hold(policy)

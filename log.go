@@ -186,8 +186,8 @@ func errAttr(err error) slog.Attr {
 	return slog.Any("err", oneLine{err})
 }
 
-// oneLine is an error without its details, which text handlers would show. It costs nothing
-// unless it is logged.
+// oneLine logs only an error's message, whereas text handlers would print its details with %+v.
+// The message is formatted only if the record is logged.
 type oneLine struct{ error }
 
 func (e oneLine) LogValue() slog.Value { return slog.StringValue(e.Error()) }

@@ -229,7 +229,7 @@ func newClient(nodes []node.Node, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	trace := *o.Trace // the caller may change it
+	trace := *o.Trace // copied, because the caller may change it later
 	o.Trace = &trace
 
 	c := &Client{opts: o, hasCluster: redisnode.Distinguish(nodes), locks: make(map[string]*Lock)}

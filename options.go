@@ -169,7 +169,7 @@ func (o *Options) complete() (Options, error) {
 	setDefault(&c.RetryMin, 10*time.Millisecond)
 	drift := DefaultDrift()
 	if c.Drift != nil {
-		drift = *c.Drift // the caller may change it
+		drift = *c.Drift // copied, because the caller may change it later
 	}
 	c.Drift = &drift
 	if c.Owner == "" {
@@ -245,7 +245,7 @@ func (o *Options) key(name string) string { return o.KeyPrefix + name }
 // TCPKeepAlive, RestartGuard, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
 type CallOption func(*Options)
 
-// with returns the options of a call, o itself if it changes none.
+// with returns the options of a call. Without call options, that is o itself.
 func (o *Options) with(call []CallOption) (*Options, error) {
 	if len(call) == 0 {
 		return o, nil

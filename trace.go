@@ -193,7 +193,7 @@ type DelayedInfo struct {
 
 // AcquireDoneInfo is the argument of [Trace.AcquireDone].
 type AcquireDoneInfo struct {
-	LockInfo               // of the lock; only Name if there is none
+	LockInfo               // only Name is set if the acquisition failed
 	Call     uint64        // see AcquireStartInfo
 	Elapsed  time.Duration // from AcquireStart
 	Err      error         // why there is no lock
@@ -278,8 +278,8 @@ func (s OrphanState) String() string {
 	}
 }
 
-// This file delivers events to a Trace. A hook that the Trace does not set stays nil, so
-// that it costs nothing.
+// The rest of this file delivers events to a Trace. A hook that the Trace does not set stays nil,
+// so that it costs nothing.
 
 func (t *Trace) nodeHooks() nodeset.Hooks {
 	hooks := nodeset.Hooks{Suspect: t.Suspect}

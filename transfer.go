@@ -46,7 +46,7 @@ func (l *Lock) Detach() (string, error) {
 		defer l.mu.Unlock()
 		return "", l.reason
 	}
-	call := &releaseCall{done: make(chan struct{})} // takes the place of a release
+	call := &releaseCall{done: make(chan struct{})} // makes later calls of Release return ErrReleased
 	defer close(call.done)
 	l.release, l.released = call, true
 	call.err = l.endAndUnlock(ErrReleased, errDetached)
@@ -136,7 +136,7 @@ func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Loc
 	votes := key.Replace(ctx, old)
 	spent := votes.Won
 	if spent {
-		old.Discard() // from the nodes that missed the exchange
+		old.Discard() // deletes the old token on the nodes that missed the exchange
 	}
 	if votes.IsBare() {
 		votes, start = a.delay(ctx, key, votes, start)

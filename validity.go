@@ -40,8 +40,8 @@ func (d Drift) For(ttl time.Duration) (time.Duration, error) {
 	if ttl < 0 {
 		return 0, fmt.Errorf("%w: TTL %v, want at least 0", ErrInvalid, ttl)
 	}
-	// Factor < 1 keeps the product within the range of ttl, but for the
-	// rounding of float64 at its very top.
+	// Factor < 1, so the product can overflow only if float64 rounds up a ttl that is
+	// close to math.MaxInt64.
 	part := math.Ceil(float64(ttl) * d.Factor)
 	if part >= math.MaxInt64-float64(d.Fixed) {
 		return 0, fmt.Errorf("%w: drift of TTL %v with factor %v and fixed part %v overflows", ErrInvalid, ttl, d.Factor, d.Fixed)
@@ -66,7 +66,7 @@ func Validity(ttl, elapsed time.Duration, d Drift) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	left := ttl - drift // both at least 0: no overflow
+	left := ttl - drift // cannot overflow, because neither is negative
 	if elapsed > 0 && left < math.MinInt64+elapsed {
 		return 0, fmt.Errorf("%w: TTL %v less elapsed %v less drift %v overflows", ErrInvalid, ttl, elapsed, drift)
 	}

@@ -1,5 +1,5 @@
-// Package fence_test tests what package fence decides without a database. The tests on
-// databases are in tests/integration/sql.
+// Package fence_test has the tests that need no database. The other tests are in
+// tests/integration/sql.
 package fence_test
 
 import (
@@ -37,7 +37,7 @@ func TestAGuardRefusesWhatItCannotUse(t *testing.T) {
 		{"table of a number", fence.Guard{Table: "1"}, "job", 1, `table "1", want`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := c.guard.Claim(context.Background(), nil, c.lock, c.token) // no statement is tried
+			err := c.guard.Claim(context.Background(), nil, c.lock, c.token) // fails before it uses the nil transaction
 			require.ErrorContains(t, err, "fence: "+c.want)
 			assert.NotErrorIs(t, err, fence.ErrStale)
 			if strings.Contains(c.want, "claim") {
@@ -66,7 +66,7 @@ func TestTheStatementsNameTheTableOfTheGuard(t *testing.T) {
 	}
 }
 
-// A result is a [sql.Result] of a driver.
+// A result is a fake [sql.Result].
 type result struct {
 	rows int64
 	err  error

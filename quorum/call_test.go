@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// voters answers like people who take their time: voter i says votes[i], i+1
-// seconds after the question, and ignores that nobody waits any more.
+// voters returns an ask function for Call. Voter i returns votes[i] after i+1 seconds, even if its
+// context has ended.
 func voters(votes ...quorum.Vote) func(context.Context, int) (int, quorum.Vote) {
 	return func(_ context.Context, i int) (int, quorum.Vote) {
 		time.Sleep(time.Duration(i+1) * time.Second)
@@ -24,7 +24,7 @@ func voters(votes ...quorum.Vote) func(context.Context, int) (int, quorum.Vote) 
 	}
 }
 
-// lateAnswers remembers what Call handed to late.
+// lateAnswers records the answers that Call passes to its late callback.
 type lateAnswers struct {
 	mu  sync.Mutex
 	got []quorum.Ballot[int]
@@ -82,7 +82,7 @@ func TestCallAsksEverybodyAtOnce(t *testing.T) {
 		asked.Add(5)
 		d, _ := quorum.Call(t.Context(), 5, 5, func(context.Context, int) (struct{}, quorum.Vote) {
 			asked.Done()
-			asked.Wait() // for the others: asked in turn, they would never come
+			asked.Wait() // deadlocks unless the voters run concurrently
 			return struct{}{}, quorum.Yes
 		}, nil)
 		require.Equal(t, quorum.Won, d)
@@ -131,7 +131,7 @@ func TestCallWithoutLateIgnoresStragglers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _ := quorum.Call(t.Context(), 3, 1, voters(quorum.Yes, quorum.Yes, quorum.Yes), nil)
 		require.Equal(t, quorum.Won, d)
-		time.Sleep(time.Minute) // a call of nil would panic
+		time.Sleep(time.Minute) // the late answers arrive, and must not call the nil callback
 	})
 }
 
@@ -147,8 +147,7 @@ func TestCallRefusesAnImpossibleNeedBeforeItAsks(t *testing.T) {
 	})
 }
 
-// Answers, stragglers and the end of the context meet at the same instants of
-// the bubble's time, where they run in parallel.
+// Answers and the cancellation occur at the same instants of fake time, so they race.
 func TestCallNeverLosesOrDoublesAnAnswer(t *testing.T) {
 	decisions, ended := map[quorum.Decision]int{}, 0
 	for seed := range uint64(1000) {

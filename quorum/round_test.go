@@ -99,7 +99,7 @@ func TestDoubtWakesTheWaiterOfARoundThatTheOthersCannotWin(t *testing.T) {
 		require.True(t, round.Answer(1, quorum.No, "b"), "voters 0 and 2 could win, but nobody waits for 0")
 		synctest.Wait()
 		require.True(t, woken)
-		round.Doubt(2) // after the decision: nothing to wake
+		round.Doubt(2) // has no effect after the decision
 
 		d, _, got := round.Result()
 		require.Equal(t, quorum.Lost, d)
@@ -136,9 +136,8 @@ func TestARoundRefusesMisuseAndStaysUsable(t *testing.T) {
 	require.Panics(t, func() { round.Answer(2, quorum.Yes, "") }, "also once it is decided")
 }
 
-// Every voter answers twice while others doubt and close: each answer must be
-// either in the ballots or handed back, and the decision must be announced once
-// (a second time would panic).
+// Every voter answers twice while other goroutines call Doubt and Close. Each answer must be either
+// in the ballots or reported as not counted. Closing the Decided channel twice would panic.
 func TestConcurrentAnswersAreCountedOrHandedBackExactlyOnce(t *testing.T) {
 	decisions := map[quorum.Decision]int{}
 	for seed := range uint64(2000) {
@@ -146,7 +145,7 @@ func TestConcurrentAnswersAreCountedOrHandedBackExactlyOnce(t *testing.T) {
 		n := 1 + random.IntN(9)
 		need := 1 + random.IntN(n)
 		round := quorum.NewRound[int](n, need)
-		counted := make([]atomic.Int32, 2*n) // by answer: 2*voter and 2*voter+1
+		counted := make([]atomic.Int32, 2*n) // a voter's two answers are at 2*voter and 2*voter+1
 
 		var all sync.WaitGroup
 		start := make(chan struct{})
@@ -173,7 +172,7 @@ func TestConcurrentAnswersAreCountedOrHandedBackExactlyOnce(t *testing.T) {
 			run(round.Close)
 			run(round.Close)
 		}
-		run(func() { // a reader sees a decision that stays
+		run(func() { // a decision must never change
 			for range 3 {
 				before, _, _ := round.Result()
 				runtime.Gosched()
@@ -185,7 +184,7 @@ func TestConcurrentAnswersAreCountedOrHandedBackExactlyOnce(t *testing.T) {
 		})
 		close(start)
 		all.Wait()
-		round.Close() // a doubt may leave it open: no voter is left to decide it
+		round.Close() // ends the round if it is still open
 		<-round.Decided()
 
 		d, yes, got := round.Result()
@@ -223,8 +222,6 @@ func playRound() quorum.Decision {
 	return d
 }
 
-// A lock's acquisition and its release are a round each, and both are on the
-// caller's path.
 func TestARoundOfFiveAllocatesThreeTimes(t *testing.T) {
 	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { playRound() }), 3.0)
 }

@@ -12,17 +12,15 @@ import (
 
 var everyVote = []quorum.Vote{quorum.Yes, quorum.No, quorum.Fault, quorum.Late}
 
-// A history is what has happened to a tally before its decision.
+// A history is the set of votes and Doubt calls that a tally received before its decision.
 type history struct {
-	votes   [7]quorum.Vote // zero: has not voted
+	votes   [7]quorum.Vote // zero if the voter has not voted
 	doubted [7]bool
 }
 
-// The two tests below walk every order of every assignment of votes, by walking
-// the histories that they pass through. A Tally is a plain value: what it does
-// next depends on that value alone. So once the tally is known to be the same
-// whichever order led to a history, which visit checks, it is enough to try
-// every event once after every history, instead of 7! x 4^7 orders one by one.
+// The next two tests cover all 7! x 4^7 orders of votes without enumerating them. A Tally's
+// behavior depends only on its value, and visit checks that all orders that lead to the same
+// history give the same value. It is therefore enough to try each event once after each history.
 
 func TestEveryOrderOfEveryVoteUpToSevenVotersDecidesAtTheRightVote(t *testing.T) {
 	for n := 1; n <= 7; n++ {
@@ -114,9 +112,8 @@ func (w *walk) close(tally quorum.Tally, past history) {
 	}
 }
 
-// check compares a tally with the obvious: try all that the voters we still
-// wait for may say. If every ending wins the round is won, if none does it is
-// lost, else it is open.
+// check compares a tally with a brute-force oracle, which tries all votes of the remaining voters.
+// The round is won if every combination wins, lost if none does, and open otherwise.
 func (w *walk) check(tally quorum.Tally, past history) {
 	yes := 0
 	for i := range w.n {
@@ -137,7 +134,7 @@ func (w *walk) check(tally quorum.Tally, past history) {
 	equal(w, tally.Need(), w.need, "need and what was asked for", &past)
 }
 
-// endings counts the ways in which voters i and up can vote that win and lose.
+// endings counts the winning and the losing combinations of the votes of voters i and above.
 func (w *walk) endings(past *history, i, yes int) (wins, losses int) {
 	switch {
 	case i == w.n && yes >= w.need:
@@ -152,7 +149,7 @@ func (w *walk) endings(past *history, i, yes int) (wins, losses int) {
 	return wins + w2, losses + l2
 }
 
-// equal is require.Equal for millions of calls.
+// equal is like require.Equal, but fast enough for millions of calls.
 func equal[T comparable](w *walk, got, want T, what string, past *history) {
 	if got != want {
 		w.t.Helper()

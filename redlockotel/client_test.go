@@ -19,7 +19,6 @@ func newClient(tb testing.TB, telemetry *redlockotel.Telemetry) *redlock.Client 
 	return redlocktest.NewClient(tb, redlocktest.Nodes(3), &redlock.Options{Trace: telemetry.Trace()})
 }
 
-// Without an SDK nothing is kept, and nothing fails.
 func TestAProgramWithoutAnSDKCanHaveTheTrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := newClient(t, redlockotel.New(nil))

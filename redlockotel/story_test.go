@@ -26,7 +26,7 @@ import (
 	"github.com/quorumlock/redlock/redlockotel"
 )
 
-// An sdk keeps what it is told.
+// An sdk records spans and metrics in memory.
 type sdk struct {
 	spans   *tracetest.SpanRecorder
 	metrics *metric.ManualReader
@@ -39,7 +39,7 @@ func newSDK(opts *redlockotel.Options) (*sdk, *redlockotel.Telemetry) {
 	return s, redlockotel.New(opts)
 }
 
-// text shows spans and metrics, a line for each.
+// text formats the spans and metrics, one per line.
 func (s *sdk) text(t *testing.T) string {
 	t.Helper()
 	var b strings.Builder
@@ -91,7 +91,7 @@ func points(data metricdata.Aggregation) (lines []string) {
 	return lines
 }
 
-// told returns spans and metrics of the story, without the given function of the trace.
+// told runs the story with the named hook disabled, and returns the resulting spans and metrics.
 func told(t *testing.T, without string) string {
 	t.Helper()
 	s, telemetry := newSDK(&redlockotel.Options{})

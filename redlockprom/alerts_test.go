@@ -39,10 +39,10 @@ type fleet struct {
 	clients []*redlock.Client
 }
 
-// failures are what may happen in the hour, and the alert that has to come of it, how soon.
+// failures lists faults, each with the alert that must fire and the time limit for that alert.
 var failures = []struct {
 	name    string
-	alert   string // "": none
+	alert   string // empty if no alert may fire
 	within  time.Duration
 	guard   time.Duration // Options.LossGuard
 	begin   func(f *fleet)
@@ -82,14 +82,14 @@ var failures = []struct {
 	},
 	{
 		name: "a forgetful node", alert: "RedlockNodeForgets", within: time.Minute,
-		begin: func(f *fleet) { // twice: the lock may just have been extended for the last time
+		begin: func(f *fleet) { // flush twice, because no extension may follow the first flush
 			f.nodes[4].Forget()
 			time.AfterFunc(15*time.Second, f.nodes[4].Forget)
 		},
 	},
 	{
 		name: "a lost lock", alert: "RedlockLockLost", within: time.Minute,
-		begin: func(f *fleet) { // nobody extends it
+		begin: func(f *fleet) { // the lock expires, because nobody extends it
 			_, err := f.clients[0].TryAcquire(context.Background(), "forgotten", 10*time.Second)
 			assert.NoError(f.t, err)
 		},
@@ -115,7 +115,7 @@ func (f *fleet) each(count int, do func(*redlocktest.Node)) {
 	}
 }
 
-// work takes a lock that all servers want, for two extensions.
+// work repeatedly acquires the shared lock, and holds it long enough for two extensions.
 func (f *fleet) work(ctx context.Context, client *redlock.Client) {
 	for ctx.Err() == nil {
 		_ = client.Do(ctx, "shared", 30*time.Second, func(context.Context, *redlock.Lock) error {
@@ -126,7 +126,7 @@ func (f *fleet) work(ctx context.Context, client *redlock.Client) {
 	}
 }
 
-func TestEachAlertComesInItsHourAndNoOther(t *testing.T) {
+func TestEachFaultFiresOnlyItsOwnAlert(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil && !strings.Contains(os.Getenv("REDLOCK_REQUIRE"), "promtool") {
 		t.Skip("needs promtool, of Debian's package prometheus")
@@ -158,7 +158,7 @@ func TestEachAlertComesInItsHourAndNoOther(t *testing.T) {
 	}
 }
 
-// expect adds a test that at a time the expression has that alert, or nothing.
+// expect adds a promtool test: at the given time, expression yields alert, or nothing if alert is "".
 func expect(b *strings.Builder, expression string, at time.Duration, alert string) {
 	fmt.Fprintf(b, "  - {expr: '%s', eval_time: %v, exp_samples: [", expression, at)
 	if alert != "" {
@@ -180,7 +180,7 @@ func simulate(t *testing.T, failure int, rules string) []string {
 		client := redlocktest.NewClient(t, f.nodes, &redlock.Options{
 			Trace:     redlockprom.New(reg, nil).Trace(),
 			LossGuard: failures[failure].guard,
-			RetryMax:  10 * time.Second, // those that wait ask less often: an hour is long
+			RetryMax:  10 * time.Second, // fewer polls keep the simulated hour fast
 		})
 		registries, f.clients = append(registries, reg), append(f.clients, client)
 		go f.work(ctx, client)
@@ -198,11 +198,11 @@ func simulate(t *testing.T, failure int, rules string) []string {
 		time.Sleep(scrapes)
 	}
 	cancel()
-	time.Sleep(time.Minute) // until all have ended
+	time.Sleep(time.Minute) // lets the workers exit
 	return recorded.series()
 }
 
-// A recording has the values of each series; "_" where there was none.
+// A recording holds the scraped values of each series, with "_" for a missing sample.
 type recording map[string][]string
 
 func (r recording) scrape(t *testing.T, scrape int, instance string, reg prometheus.Gatherer, rules string) {
@@ -214,7 +214,7 @@ func (r recording) scrape(t *testing.T, scrape int, instance string, reg prometh
 			continue
 		}
 		for _, m := range f.Metric {
-			value := m.GetCounter().GetValue() + m.GetGauge().GetValue() // it is one of them
+			value := m.GetCounter().GetValue() + m.GetGauge().GetValue() // one of the two is zero
 			labels := fmt.Sprintf(`job="settle",instance=%q`, instance)
 			for _, l := range m.Label {
 				labels += fmt.Sprintf(",%s=%q", l.GetName(), l.GetValue())

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/redlockprom"
 )
 
-// An eager node says yes to everything, at once: what is left is the client's own work.
+// An eager node answers every request with yes at once, so that only the client's cost is measured.
 type eager string
 
 func (n eager) String() string              { return string(n) }
@@ -55,8 +55,8 @@ func pair(tb testing.TB, trace *redlock.Trace) func() {
 	}
 }
 
-// BenchmarkPair measures what metrics add to a pair. Pairs with and without them take turns,
-// so that whatever else the machine does slows down both.
+// BenchmarkPair measures what metrics add to an acquisition and its release. It alternates between
+// clients with and without metrics, so that other load on the machine affects both equally.
 func BenchmarkPair(b *testing.B) {
 	const turn = 100
 	without, with := pair(b, nil), pair(b, redlockprom.New(prometheus.NewRegistry(), nil).Trace())

@@ -22,7 +22,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// job returns what stands before the colon.
+// job returns the part of a lock name before the colon.
 func job(name string) string {
 	before, _, _ := strings.Cut(name, ":")
 	return before
@@ -85,8 +85,8 @@ func TestOnlyStaleWritesAreCounted(t *testing.T) {
 	assert.Contains(t, text(t, reg), `redlock_stale_writes_total{store="ledger"} 1`)
 }
 
-// The first client finds a node in trouble and is closed. Nobody tells it of the node's
-// recovery, which the second one sees.
+// The first client sees a node fail, and is closed before the node recovers. The shared gauge must
+// recover when a second client gets a reply.
 func TestANodeIsUpAgainOnceAnyClientHasItsAnswer(t *testing.T) {
 	for name, trouble := range map[string]func(n *redlocktest.Node){
 		"down":    func(n *redlocktest.Node) { n.Down() },
@@ -101,7 +101,7 @@ func TestANodeIsUpAgainOnceAnyClientHasItsAnswer(t *testing.T) {
 				first := redlocktest.NewClient(t, nodes, opts)
 				trouble(nodes[2])
 				lock := acquire(t, first, "one")
-				_ = lock.Extend(t.Context(), time.Minute) // what the second client does not ask for
+				_ = lock.Extend(t.Context(), time.Minute) // fails an operation that the second client never sends
 				time.Sleep(time.Second)
 				assert.Contains(t, text(t, reg), `redlock_node_up{node="node-3"} 0`)
 				require.NoError(t, first.Close())

@@ -14,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/redlockprom"
 )
 
-// told returns the metrics after the story, without the given function of the trace.
+// told runs the story with the named hook disabled, and returns the resulting metrics.
 func told(t *testing.T, without string) string {
 	t.Helper()
 	reg := prometheus.NewPedanticRegistry()

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	firstPoll    = 250 * time.Millisecond // jitter adds up to as much again
+	firstPoll    = 250 * time.Millisecond // jitter can double it
 	retryMin     = 10 * time.Millisecond  // the default of Options.RetryMin
 	listenerBeat = time.Second            // how often a client considers a PING on its subscription
 	listenerIdle = 30 * time.Second       // how long a client keeps an unused subscription
@@ -90,7 +90,7 @@ func looksAfter(polls, nodes int) int {
 // traffic describes how a client's contenders use one node.
 type traffic struct {
 	requests []time.Duration
-	waiters  []Job // whose queue is on this node
+	waiters  []Job // the jobs whose queue is on this node
 }
 
 // traffic returns the contenders' use of each node, if they share a client.
@@ -140,7 +140,7 @@ func (t traffic) listen(polls []time.Duration) (subscriptions, pings int) {
 	for i, job := range t.waiters {
 		if i == 0 || job.Arrival-t.waiters[i-1].End >= listenerIdle {
 			subscriptions++
-			// The handshake delays the beats slightly. The first beat always sends a PING.
+			// The handshake delays the listener's timer slightly. Its first tick always sends a PING.
 			beat, checked = job.Arrival+listenerBeat+time.Millisecond, 0
 		}
 		if i+1 < len(t.waiters) {

@@ -90,7 +90,7 @@ type Delay struct {
 type Outcome struct {
 	NotDue bool // the period began before the calendar's Since
 
-	Record  record.Record // rules out running the job
+	Record  record.Record // an existing record, because of which the job did not run
 	Adopted bool          // Record is a -keep record that counts for the period
 
 	Refusal   error // why the job did not run: ErrTooOld, ErrInvalid, or an error of the client
@@ -102,7 +102,7 @@ type Outcome struct {
 	RecordErr     error // why the run is not recorded; see [record.Slot.Write]
 	OutlastedKeep bool  // the job took longer than Keep
 
-	Delay *Delay // the latest, or nil
+	Delay *Delay // the latest delay by the loss guard, or nil
 }
 
 // client is a *redlock.Client with the operations of package bridge.
@@ -135,7 +135,7 @@ type Call struct {
 	call   []redlock.CallOption
 
 	start  time.Time // of the call, moved forward by the time that does not count as waiting
-	gaveUp error     // of the task that has reached the wait limit, or nil
+	gaveUp error     // the error of the task that has reached the wait limit, or nil
 }
 
 // NewCall returns a call for the named lock. It does no I/O. The error wraps [redlock.ErrInvalid] or

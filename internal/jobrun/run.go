@@ -20,7 +20,7 @@ type run struct {
 	job  Func
 	slot record.Slot // has no name if the job has no record
 
-	attempt record.Attempt // the latest that was read or written
+	attempt record.Attempt // the latest attempt that was read or written
 
 	lastSeenAbsent     time.Time // the latest time at which the period is known to have had no record
 	readErr            error     // of the latest read

@@ -20,7 +20,7 @@ func (c *Call) awaitDue(ctx context.Context, due time.Time) {
 	defer cancel()
 	defer c.exclude(time.Now())
 	for time.Now().Before(due) && ctx.Err() == nil {
-		c.gaveUp = nil // the obstacle may be gone by then
+		c.gaveUp = nil // the earlier holder or outage may be gone by the due time
 		_ = wait.For(ctx, time.Until(due))
 	}
 }
@@ -62,7 +62,7 @@ func (r *run) forWholeCall(err error, limit time.Duration) error {
 	if !errors.As(err, &failure) || failure.WaitLimit == 0 {
 		return err
 	}
-	whole := *failure // the trace may have kept failure
+	whole := *failure // a copy, because a trace hook may still refer to failure
 	whole.WaitLimit = limit
 	if whole.Connecting > 0 && errors.As(r.readErr, &read) {
 		whole.Connecting = max(whole.Connecting, read.Connecting)
@@ -80,7 +80,7 @@ func (r *run) acquireOnce(ctx context.Context, limit time.Duration, skipHeld boo
 	defer cancel()
 	onDelay, stopWatching := r.watch(ctx, cancel)
 
-	var refusal error // is kept apart, because Do would report it as a failure of the job
+	var refusal error // not returned to Do, which would report it as a failure of the job
 	err = r.client.DoJob(ctx, r.name, r.ttl, waits, append(slices.Clip(r.call), options), onDelay, func(held context.Context, lock *redlock.Lock) error {
 		if stopWatching(); r.Record == "" {
 			refusal = r.decide(ctx, held, lock, limit)

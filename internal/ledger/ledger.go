@@ -73,7 +73,7 @@ type Entry struct {
 	key     keyState
 	release releaseState
 
-	// The key can appear or vanish without a reply in two ways, whatever the states are.
+	// In any state, the key can appear or disappear without a reply, in these two ways.
 	queued  bool // our value joined the node's queue, which may grant it the key at any time
 	excused bool // a denial is no loss: an unanswered delete may have run, or the key expired
 }
@@ -167,7 +167,7 @@ func (e *Entry) recordRelease(v node.Vote) (reap bool) {
 	mine := e.key.isHeld() || e.open > 0 || e.queued
 	switch {
 	case v == node.VoteYes:
-		// One SET is undone. If the node was repaired, another may still arrive.
+		// The delete has removed the key of one SET. If the node was repaired, another may still arrive.
 		e.open = int32(max(e.keys()-1, 0))
 		e.queued, e.excused = false, false
 		if e.key != lost {
@@ -177,7 +177,7 @@ func (e *Entry) recordRelease(v node.Vote) (reap bool) {
 		return e.open > 0
 	case v.Denies():
 		e.absent()
-		e.queued = e.queued && e.excused // it may have had the key until a delete of ours
+		e.queued = e.queued && e.excused // the queue may have granted the key, and an earlier delete removed it
 		if !e.excused && !e.Clean() {
 			e.release = missed
 		}

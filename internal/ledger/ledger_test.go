@@ -1,7 +1,6 @@
 //go:build go1.25
 
-// Package ledger_test compares the account of a token with all that can happen to its
-// keys on a node.
+// Package ledger_test checks a ledger entry against an exhaustive model of one node.
 package ledger_test
 
 import (
@@ -15,7 +14,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// key is what the node holds.
+// key is the state of the key on the node.
 type key uint8
 
 const (
@@ -24,43 +23,43 @@ const (
 	foreign
 )
 
-// A command was sent and is not accounted for: the client waits for it, or has given it
-// up, and its answer may still come.
+// A command is a request that was sent and whose answer may still arrive. The client is either
+// waiting for it or has timed out.
 type command struct {
 	op   node.Op
 	seq  uint8
-	mute bool // its connection has broken: no answer will come
-	done bool // the node has carried it out
+	mute bool // the connection has broken, so no answer will arrive
+	done bool // the node has executed the command
 	vote node.Vote
 }
 
-// limits are how often things may happen on one path.
+// limits bound the number of events of each kind on one path of the search.
 var limits = struct{ sets, extensions, releases, events uint8 }{sets: 3, extensions: 2, releases: 2, events: 2}
 
-// A world is the truth about a node, and what the client knows and does. It is
-// comparable, so that each is looked at once.
+// A world is the real state of a node together with the client's state. It is comparable, so that
+// the search visits each world once.
 type world struct {
-	first node.Op // how the client asks for the key
+	first node.Op // the operation with which the client acquires the key
 
-	key  key
-	line bool // our value waits in the node's queue
-	had  bool // the node has held our value
-	lost bool // it vanished, and we did not delete it
+	key    key
+	queued bool // our value waits in the node's queue
+	had    bool // the node has held our value
+	lost   bool // the key disappeared without our delete
 
 	entry    ledger.Entry
 	current  command
 	open     [4]command
-	sent     uint8 // commands
-	reached  uint8 // the last that was carried out, in the order of sending
-	missing  bool  // the node has said that the key is not ours: it may be asked for again
+	sent     uint8 // the number of commands sent
+	reached  uint8 // the highest seq that the node has executed
+	missing  bool  // the node has reported that it lacks our value, so the client may set it again
 	released bool
 	reaped   bool
 
 	sets, extensions, releases, events uint8
 }
 
-// carryOut returns the world after the node has carried out c, and c with its answer.
-func (w world) carryOut(c command) (world, command) {
+// execute returns the world after the node has executed c, and c with its answer.
+func (w world) execute(c command) (world, command) {
 	mute := c.mute || c.seq < w.reached
 	c.done, w.reached = true, max(w.reached, c.seq)
 	switch {
@@ -69,9 +68,9 @@ func (w world) carryOut(c command) (world, command) {
 	case c.op == node.OpQueue && w.key == ours:
 		c.vote = node.VoteYes
 	case c.op == node.OpQueue:
-		w.line, c.vote = true, node.VoteQueued
+		w.queued, c.vote = true, node.VoteQueued
 	case c.op.Sets():
-		c.vote = node.VoteForeign // also if it is ours
+		c.vote = node.VoteForeign // SET NX fails even if the key has our value
 	case w.key == ours:
 		c.vote = node.VoteYes
 		if c.op.Deletes() {
@@ -83,16 +82,16 @@ func (w world) carryOut(c command) (world, command) {
 		c.vote = node.VoteForeign
 	}
 	if c.op == node.OpQueue && w.key == ours || c.op.Deletes() {
-		w.line = false
+		w.queued = false
 	}
-	if mute { // only what is carried out in the order of sending is answered, see node.Node
+	if mute { // a command that is executed out of order gets no answer; see node.Node
 		c = command{}
 	}
 	return w, c
 }
 
-// hear returns the world after the client has heard the answer to c.
-func (w world) hear(t *testing.T, c command, vote node.Vote, current bool) world {
+// receive returns the world after the client has received the answer to c.
+func (w world) receive(t *testing.T, c command, vote node.Vote, current bool) world {
 	effect := w.entry.Record(c.op, vote, current)
 	if current && (c.op == node.OpExtend && vote == node.VoteAbsent || vote == node.VoteQueued) {
 		w.missing = true
@@ -102,7 +101,7 @@ func (w world) hear(t *testing.T, c command, vote node.Vote, current bool) world
 	if c.op.Deletes() || effect.Reap {
 		w.reaped = w.reaped || effect.Reap
 		left := pending
-		if w.key == ours || w.line {
+		if w.key == ours || w.queued {
 			left++
 		}
 		require.True(t, w.reaped || left == 0, "%d keys may be left, and nobody looks for them: %v %v, %+v", left, c.op, vote, w)
@@ -115,7 +114,7 @@ func (w world) hear(t *testing.T, c command, vote node.Vote, current bool) world
 	return w
 }
 
-// pendingSets returns how many SETs the node may still carry out.
+// pendingSets returns how many SETs the node may still execute.
 func (w world) pendingSets() (n int) {
 	for _, c := range w.open {
 		if c.op.Sets() && !c.done {
@@ -128,8 +127,8 @@ func (w world) pendingSets() (n int) {
 	return n
 }
 
-// isFirst reports whether the answer to c is the next to come: answers come in the order
-// in which the commands were carried out, see node.Node.
+// isFirst reports whether the answer to c is the next to arrive. Answers arrive in the order of
+// execution; see node.Node.
 func (w world) isFirst(c command) bool {
 	for _, other := range append([]command{w.current}, w.open[:]...) {
 		if other.done && other.seq < c.seq {
@@ -162,23 +161,23 @@ func (w world) giveUp(t *testing.T) (world, bool) {
 		if w.open[i].op == 0 {
 			c := w.current
 			w.open[i], w.current = c, command{}
-			return w.hear(t, c, node.VoteUnknown, true), true
+			return w.receive(t, c, node.VoteUnknown, true), true
 		}
 	}
 	return w, false
 }
 
-// turn returns the world after the node has given the key to our value, which was the next
-// in the queue. told: it answers the request that waits.
-func (w world) turn(told bool) world {
-	w.key, w.line, w.had = ours, false, true
-	if told && w.current.vote == node.VoteQueued {
+// grant returns the world after the node's queue has granted the key to our value. notified means
+// that the node also answers the waiting request.
+func (w world) grant(notified bool) world {
+	w.key, w.queued, w.had = ours, false, true
+	if notified && w.current.vote == node.VoteQueued {
 		w.current.vote = node.VoteYes
 	}
 	return w
 }
 
-// next calls visit with all worlds that may come after w.
+// next calls visit with every world that can follow w.
 func (w world) next(t *testing.T, visit func(world)) {
 	if w.current.op == 0 {
 		if w.sets == 0 {
@@ -201,15 +200,15 @@ func (w world) next(t *testing.T, visit func(world)) {
 			v := w
 			c := v.current
 			v.current = command{}
-			visit(v.hear(t, c, c.vote, true))
+			visit(v.receive(t, c, c.vote, true))
 		} else if !w.current.done {
-			v, c := w.carryOut(w.current)
+			v, c := w.execute(w.current)
 			v.current = c
 			visit(v)
 			v = w // withdrawn before it was sent
 			c = v.current
 			v.current = command{}
-			visit(v.hear(t, c, node.VoteNotSent, true))
+			visit(v.receive(t, c, node.VoteNotSent, true))
 		}
 		if v, ok := w.giveUp(t); ok {
 			visit(v)
@@ -219,7 +218,7 @@ func (w world) next(t *testing.T, visit func(world)) {
 		switch {
 		case c.op == 0:
 		case !c.done:
-			v, c := w.carryOut(c)
+			v, c := w.execute(c)
 			v.open[i] = c
 			visit(v)
 			if !w.open[i].mute {
@@ -230,19 +229,19 @@ func (w world) next(t *testing.T, visit func(world)) {
 		case w.isFirst(c):
 			v := w
 			v.open[i] = command{}
-			visit(v.hear(t, c, c.vote, false))
-			visit(v) // it gets lost
+			visit(v.receive(t, c, c.vote, false))
+			visit(v) // the answer is lost
 		}
 	}
-	if w.line && w.key == none {
-		visit(w.turn(true))
-		visit(w.turn(false))
+	if w.queued && w.key == none {
+		visit(w.grant(true))
+		visit(w.grant(false))
 	}
 	if w.events < limits.events {
 		v := w
 		v.events++
 		switch w.key {
-		case ours: // it is flushed, or another's takes its place
+		case ours: // the key is flushed, or replaced by another value
 			v.lost = true
 			v.key = none
 			visit(v)
@@ -258,20 +257,20 @@ func (w world) next(t *testing.T, visit func(world)) {
 	}
 }
 
-// check compares what the entry says with the truth.
+// check compares the ledger entry with the node's real state.
 func (w world) check(t *testing.T) {
 	setting := w.current.op.Sets()
 	require.True(t, !w.had || w.lost || w.entry.MayHold(setting), "the node has held the key all the time: %+v", w)
 	require.True(t, !w.had || w.entry.Touched() || setting, "a SET has reached the node: %+v", w)
 }
 
-func TestTheAccountIsTrueInAllWorlds(t *testing.T) {
+func TestTheEntryMatchesTheNodeInEveryReachableState(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the search is slow and uses one goroutine")
 	}
 	for _, start := range []world{
 		{first: node.OpAcquire},
-		{first: node.OpQueue, key: foreign, extensions: 1}, // not all at once: the worlds are many
+		{first: node.OpQueue, key: foreign, extensions: 1}, // some limits start used up, to keep the search small
 		{first: node.OpQueue, key: foreign, releases: 1},
 	} {
 		seen := map[world]bool{}
@@ -292,8 +291,8 @@ func TestTheAccountIsTrueInAllWorlds(t *testing.T) {
 	}
 }
 
-// The account may not be too careful either: a key that is counted twice is looked for
-// until its TTL is over.
+// The ledger must not overestimate either. If it counted a key twice, the cleanup would keep
+// looking for the second key until the TTL has passed.
 func TestNoKeyIsCountedTwice(t *testing.T) {
 	type answer struct {
 		op   node.Op

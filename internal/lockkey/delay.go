@@ -80,7 +80,7 @@ func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Resul
 }
 
 // losesVote reports whether a voter's reply rules out a confirmation. A node that has restarted may
-// have the key from a snapshot, and stays young for longer than the attempt's validity.
+// have the key from a snapshot, and is barred from voting for longer than the attempt's validity.
 func losesVote(r nodeset.Reply) bool { return r.Vote.Denies() || r.Restart != nil }
 
 // extend extends the key on the voters. It must never set the key there, because the result has
@@ -115,7 +115,7 @@ func (d *Delay) seekVote(ctx context.Context, pause, limit time.Duration) bool {
 		switch d.queueAt(ctx, i, pause) {
 		case node.VoteYes:
 			return true
-		case node.VoteQueued: // the node has waited, but not beyond the expiry of the other key
+		case node.VoteQueued: // the request has already waited, at most until the other key's expiry
 			pause = minPause
 		}
 	}

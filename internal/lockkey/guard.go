@@ -27,14 +27,14 @@ const (
 // Only [Key.Extend] and [Put] lower the result.
 func minUptime(op node.Op, window time.Duration) time.Duration {
 	switch op {
-	case node.OpRelease, node.OpMark, node.OpLook, node.OpRaise, node.OpQueue: // never votes for a lock
+	case node.OpRelease, node.OpMark, node.OpLook, node.OpRaise, node.OpQueue: // these never count toward holding a lock
 		return 0
 	default:
 		return window
 	}
 }
 
-// isTooYoung reports whether a is a yes that must not count.
+// isTooYoung reports whether a is a yes from a node that restarted too recently to count.
 func (r *round) isTooYoung(a *node.Answer) bool {
 	return a.Vote == node.VoteYes && r.minUptime > 0 && a.Uptime < r.minUptime
 }

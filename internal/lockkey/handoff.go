@@ -17,7 +17,7 @@ import (
 type handoff struct {
 	round
 	set        node.Command // for the nodes that cannot swap
-	release    *Release     // of the previous holder
+	release    *Release     // the previous holder's release
 	stillLocal func() bool
 	swaps      nodeset.Mask // the nodes that get a swap
 }
@@ -58,7 +58,9 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 	return r
 }
 
-// replace reports whether a swap takes the place of an action of the release.
+// replace intercepts the release's Send action for a node that gets a swap, and reports whether it
+// did. The delete is then not sent, and Answered completes it with the swap's answer. If the swap
+// was already answered, replace sends the delete after all.
 func (h *handoff) replace(a roundstate.Action) bool {
 	del := &h.release.requests[a.Node]
 	if a.Kind != roundstate.Send || !h.swaps.Has(a.Node) || !del.Begin() {

@@ -24,7 +24,7 @@ func (k *Key) Retire(validTo time.Duration) {
 // A Release is a round that deletes a held key.
 type Release struct {
 	round
-	handoff *handoff // or nil
+	handoff *handoff // nil unless the key goes directly to the next waiter
 
 	answers  atomic.Uint64          // a nodeset.Mask of the nodes that have answered or timed out
 	onAnswer atomic.Pointer[func()] // see QueueReply; or nil

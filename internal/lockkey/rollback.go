@@ -13,11 +13,11 @@ import (
 
 // A Report describes a failed attempt.
 type Report struct {
-	Err error // why the attempt was interrupted; if it is set, the other fields are not
+	Err error // why the attempt was interrupted; if it is not nil, the other fields are zero
 
 	Set       nodeset.Partial
-	Rollback  nodeset.Partial // nil if there was no time to wait for them
-	RoundTrip time.Duration   // the longest among Set
+	Rollback  nodeset.Partial // the replies to the deletes, or nil if there was no time to wait
+	RoundTrip time.Duration   // the latency of the slowest reply in Set
 
 	Late          bool // a quorum set the key, but too slowly
 	FenceConflict bool // a quorum set the key, but with different fencing tokens

@@ -18,7 +18,7 @@ type round struct {
 	op        operation
 	command   node.Command
 	requests  []request     // by node
-	minUptime time.Duration // of a node whose yes counts; see guard.go
+	minUptime time.Duration // the uptime that a node needs for its yes to count; see guard.go
 
 	start      time.Duration // just before the first request was sent
 	began      time.Time     // the same instant by the system clock, for latencies
@@ -35,7 +35,7 @@ type request struct {
 	node.Request
 	ballot  ballot        // zero unless an answer was counted; guarded by tracker.mu
 	unknown atomic.Bool   // it was answered with VoteUnknown
-	events  atomic.Uint32 // of a delete that a handoff replaces
+	events  atomic.Uint32 // flags for a delete that a handoff replaces; see deleteDue
 }
 
 // An operation customizes a round. Operations embed round and override its defaults.
@@ -135,7 +135,7 @@ func (r *round) send(req *request, a roundstate.Action) {
 
 // finish is called when every request has ended, and any cleanup has been registered.
 func (r *round) finish() {
-	for _, timer := range r.timers { // constant by now; see afterLocked
+	for _, timer := range r.timers { // no longer changes, so tracker.mu is not needed; see afterLocked
 		timer.Stop()
 	}
 	if r.command.Op.Deletes() {

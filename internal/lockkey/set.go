@@ -90,7 +90,7 @@ func (k *Key) sendSet() *round {
 		announce := swap
 		announce.Hold = k.announcement()
 		r.requests[k.grantedBy].Command = &announce
-		if !k.granted { // SetEarly needs this node's answer
+		if !k.granted { // an early attempt must learn whether the queue node refuses the key
 			r.state.Essential = nodeset.Bit(int(k.grantedBy))
 		}
 	}

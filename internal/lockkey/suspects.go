@@ -43,8 +43,9 @@ func (r *round) ignore(suspects nodeset.Mask) {
 	}
 }
 
-// contend limits the wait for suspects of an acquisition that has met a contender, which it
-// blocks meanwhile. It waits only about two round trips, and not every time.
+// contend handles an acquisition that has met a contender and needs the votes of suspects. While
+// it waits, its keys block the contender. It therefore waits only about two round trips, and gives
+// up at once if a suspect has recently caused such a wait.
 func (r *round) contend() {
 	t, members := r.tracker, r.nodes().Members
 	maxWait := 2*time.Since(r.began) + nodeset.MinBackoff

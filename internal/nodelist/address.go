@@ -70,7 +70,7 @@ func parseURL(s string) (*Address, error) {
 	if err != nil {
 		return nil, errors.New("does not parse as a URL")
 	}
-	if strings.Contains(s, "#") { // what is before it would be taken for the host
+	if strings.Contains(s, "#") { // the text before the # would be parsed as the host
 		return nil, errors.New("has a #, which a password needs as %23")
 	}
 	switch u.Scheme {
@@ -113,7 +113,7 @@ func parseURL(s string) (*Address, error) {
 	}
 }
 
-// checkHost rejects what an unset or unexpanded variable leaves of a host and port.
+// checkHost rejects a host or port that results from an unset or unexpanded variable.
 func checkHost(u *url.URL) error {
 	host, hasPort := strings.CutSuffix(u.Host, ":"+u.Port())
 	port, err := strconv.ParseUint(u.Port(), 10, 16)

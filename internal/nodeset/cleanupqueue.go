@@ -12,8 +12,8 @@ const (
 	maxTasks   = 10_000 // per node; the oldest task is dropped
 	maxDeletes = 256    // outstanding per node
 
-	// Rechecks on one node are at least minRecheckGap apart. Those that wait for a SET back
-	// off until they are idleRecheckGap apart on average.
+	// A recheck repeats a delete that settled nothing. Rechecks on one node are at least minRecheckGap
+	// apart. While a SET is in flight, they back off until they are idleRecheckGap apart on average.
 	minRecheckGap  = 6 * time.Millisecond
 	idleRecheckGap = 50 * time.Millisecond
 )
@@ -24,7 +24,7 @@ type cleanupQueue struct {
 	tasks       map[string]*task // by value
 	byDue       minheap.Heap[*task]
 	byAge       list.List
-	outstanding int           // deletes
+	outstanding int           // deletes that await their answers
 	nextRecheck time.Duration // the earliest free time slot
 }
 
@@ -73,8 +73,8 @@ func (q *cleanupQueue) expedite(now time.Duration) {
 	})
 }
 
-// nextDue returns when to call take, or false if answers must arrive first. Waiting for half
-// of them keeps the batches large.
+// nextDue returns when to call take, or false if answers must arrive first. Waiting until half
+// of the maxDeletes slots are free keeps the batches large.
 func (q *cleanupQueue) nextDue() (time.Duration, bool) {
 	if q.byDue.Len() == 0 || q.outstanding > maxDeletes/2 {
 		return 0, false
@@ -108,7 +108,7 @@ func (q *cleanupQueue) pace(t *task, now time.Duration) {
 func (q *cleanupQueue) answered(t *task, vote node.Vote, raced bool, now time.Duration) CleanupState {
 	q.outstanding--
 	if q.tasks[t.Delete.Value] != t {
-		return Pending // it was dropped, and reported then
+		return Pending // the task was dropped, which has already been reported
 	}
 	if vote.Denies() && raced && !t.SetInFlight {
 		vote, t.backoff = node.VoteUnknown, 0 // the SET may have run after this delete

@@ -45,13 +45,13 @@ func (s Status) at(now time.Time) Status {
 	return s
 }
 
-// reach is what a request to a node is expected to do, judging by the last one.
+// reach predicts how a node responds to the next request, based on its last response.
 type reach uint32
 
 const (
-	reachable reach = iota // get a reply
-	silent                 // time out, so operations avoid waiting for the node
-	refusing               // fail at once, so asking the node costs nothing
+	reachable reach = iota // it replies
+	silent                 // it times out, so operations avoid waiting for it
+	refusing               // it fails at once, so asking it costs nothing
 )
 
 // forgetErrorsAfter is the number of consecutive successful replies after which transient
@@ -71,7 +71,7 @@ type health struct {
 	young   string    // the run ID of a process within its restart window, or ""
 	votesAt time.Time // when that window ends
 
-	since time.Time // of the current state
+	since time.Time // when the current state began
 	err   error
 	errAt time.Time
 }

@@ -32,7 +32,7 @@ type Member struct {
 	cachedReach  atomic.Uint32            // health.reach; written with mu held
 	troubled     atomic.Bool              // the state is not Up; written with mu held
 	untimed      atomic.Bool              // see Set.Untimed
-	noQueueUntil []atomic.Int64           // one, or one per slot of a sharded node
+	noQueueUntil []atomic.Int64           // see CanQueue; a sharded node has one element per slot
 	identity     atomic.Pointer[identity] // nil until a reply names a process
 
 	connecting atomic.Bool // a connection attempt is running in the background; see connect
@@ -139,8 +139,8 @@ func (m *Member) Admit(r *node.Request) bool {
 	return m.probe.request == r
 }
 
-// MayWait reports whether a contended acquisition may wait d for this suspect, and charges
-// the wait if so.
+// MayWait reports whether a contended acquisition may wait d for this suspect. If so, it refuses
+// further waits for the next waitShare*d.
 func (m *Member) MayWait(d time.Duration) bool {
 	now := m.set.Now()
 	m.mu.Lock()

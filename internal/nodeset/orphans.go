@@ -14,8 +14,8 @@ const maxLingering = 10_000
 // Orphans are the values of this client that nobody holds but that may still be on a node.
 // An attempt that finds one must not mistake it for another client's lock.
 //
-// Values are reference counted. A removed reference lingers for a while, because an earlier
-// attempt may have met its value and not have heard so yet.
+// Values are reference counted. A removed reference lingers for a while, because a reply that
+// contains the value may still be on its way to an attempt.
 type Orphans struct {
 	linger time.Duration
 

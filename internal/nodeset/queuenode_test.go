@@ -9,8 +9,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// The rankings come from fleet.lead as it was before this package existed. Clients of
-// different versions must choose the same queue node.
+// Clients of different versions must choose the same queue node, so these rankings must not change.
 func TestTheQueueNodeRankingIsFixed(t *testing.T) {
 	for key, ranking := range map[string][]int{
 		"":               {4, 1, 0, 3, 2},

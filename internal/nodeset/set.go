@@ -66,7 +66,7 @@ func New(nodes []node.Node, config Config) *Set {
 	s := &Set{Quorum: quorum.Majority(len(nodes))}
 	s.Config, s.origin = config, config.Clock.Now()-1
 	s.Activity.init()
-	s.Orphans.linger = 2 * config.NodeTimeout // an attempt has its answers within one
+	s.Orphans.linger = 2 * config.NodeTimeout // an attempt gets its answers within one NodeTimeout
 	for _, n := range nodes {
 		s.Members = append(s.Members, newMember(&s.shared, n))
 	}

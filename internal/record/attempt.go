@@ -17,7 +17,7 @@ type Result string
 
 // The results. If a Succeeded attempt has no record, "redlock unlock" has removed it.
 const (
-	Planned    Result = "planned" // nothing has started; it only stores the schedule
+	Planned    Result = "planned" // no run has started; the attempt only stores the schedule
 	Open       Result = "open"
 	Failed     Result = "failed"
 	Succeeded  Result = "succeeded"

@@ -44,7 +44,7 @@ type Copies struct {
 	Attempt Attempt          // the latest, or zero
 	Missing nodeset.Mask     // the nodes that need a copy of Record or Attempt
 
-	value token.Value // that contains Record or Attempt
+	value token.Value // the stored form of Record or Attempt
 	until time.Time   // when a new copy must expire
 }
 

@@ -17,7 +17,7 @@ type Class uint8
 
 // The classes correspond to the errors of package redlock.
 const (
-	Undecided Class = iota // another attempt can tell
+	Undecided Class = iota // another attempt is needed to find the reason
 	Held
 	Split
 	NoQuorum

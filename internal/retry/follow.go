@@ -35,7 +35,7 @@ type Follower struct {
 
 	quorum []int         // nodes that agreed on value, fastest first; nil if no quorum agreed
 	value  token.Found   // zero if those nodes have no key
-	expiry time.Duration // of value on the first of those nodes, or 0 if there is none
+	expiry time.Duration // when value expires on the first of those nodes, or 0
 
 	began   time.Duration // when the Follower was created
 	held    time.Duration // when the key was last known to be held, or began
@@ -43,7 +43,7 @@ type Follower struct {
 	checked time.Duration // when a quorum was last read
 
 	// These fields describe the polled node since that check; see mayBeStale.
-	connections uint64        // its count at the check
+	connections uint64        // its Member.Connections at the check
 	longestTTL  time.Duration // the greatest remaining TTL that it has reported
 }
 

@@ -47,7 +47,7 @@ func (h *holder) observeTTLs(replies nodeset.Complete, now time.Duration) {
 	}
 }
 
-// doubts reports whether value is known to lack the evidence of a holder.
+// doubts reports whether value was observed, but neither on a quorum nor being extended.
 func (h *holder) doubts(value token.Found) bool {
 	return value.Known && value == h.value && !h.confirmed && !h.extended
 }

@@ -26,7 +26,7 @@ type Loop struct {
 	interrupted bool          // ctx ended or the client is draining
 	slot        chan struct{} // the semaphore that the current attempt holds, or nil
 	throttled   bool          // an attempt had to wait for a slot
-	connectWait time.Duration // wasted in the current series
+	connectWait time.Duration // time spent connecting without success in the current series
 }
 
 // NewLoop returns the loop for one acquisition, which ends with ctx. id is passed to the hooks.
@@ -54,7 +54,7 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 	return nil, false
 }
 
-// Place returns the place that the lock must give up when it is released or lost.
+// Place returns the caller's place in the wait list, which the lock must give up when it ends.
 func (l *Loop) Place() Place { return l.place }
 
 // Acquired records that the current attempt succeeded.

@@ -35,8 +35,8 @@ type step struct {
 	backoff bool          // a new local waiter cuts the delay short
 
 	queue    bool          // then wait on the queue node
-	front    bool          // ahead of its other waiters
-	queueFor time.Duration // for at most this long, if positive
+	front    bool          // join the front of that queue
+	queueFor time.Duration // limits the time in the queue, if positive
 }
 
 // An attempt holds the circumstances of a failure.
@@ -63,8 +63,8 @@ type planner struct {
 	probed        bool // a step in this series has probed them
 
 	series   int           // completed series
-	splits   int           // in all series: the more splits, the larger the crowd to spread
-	window   time.Duration // of the last backoff
+	splits   int           // split votes in all series; each doubles the window of the random delay
+	window   time.Duration // the upper bound of the last backoff
 	timedOut bool          // timeouts ended the previous series
 
 	holder    holder

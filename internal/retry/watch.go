@@ -12,14 +12,14 @@ import (
 
 // A queueWatch follows the polls of one waiter. It does no I/O.
 type queueWatch struct {
-	holder token.Found // at the last poll
+	holder token.Found // the key's value at the last poll
 	polls  int         // consecutive polls that found holder since join
 	ahead  int         // earlier waiters at the last poll, or 0 if the node does not say
 	front  frontWatch
 }
 
-// join starts a new stay in the queue. Changes still count after a grant that was
-// overtaken, but the time before it does not.
+// join resets the poll count and the waiting time when the waiter enters the queue. It keeps the
+// count of holder changes, so that count survives a grant that another caller has overtaken.
 func (w *queueWatch) join(now time.Duration) { w.polls, w.front.since, w.front.polled = 0, now, now }
 
 // isEager reports whether the next poll should return quickly, to see if the key keeps changing.
@@ -77,7 +77,7 @@ type frontWatch struct {
 	first   bool          // the waiter was first at the last poll
 	since   time.Duration // when it became first
 	polled  time.Duration // when the last poll was sent
-	changes int           // of the holder since the waiter became first
+	changes int           // how often the holder has changed since the waiter became first
 }
 
 // observe records a poll that was sent at asked, and reports whether the queue is bypassed.

@@ -1,6 +1,7 @@
 //go:build go1.25
 
-// Package story has an hour in the life of a client, for tests of what people see of it.
+// Package story runs a fixed sequence of lock and node events. Tests use it to compare the logs,
+// metrics and spans of a trace with a golden file.
 package story
 
 import (
@@ -24,16 +25,15 @@ import (
 // Name is the name of the story's lock.
 const Name = "settle:2026-06-30"
 
-// A teller makes the nodes and the clients do what they do in the story.
+// A teller runs the steps of the story.
 type teller struct {
 	t      *testing.T
 	nodes  []*redlocktest.Node
-	client *redlock.Client // the one that is watched
+	client *redlock.Client // the client with the trace under test
 	other  *redlock.Client
 }
 
-// Tell calls every function of the trace, the same way each time, in a bubble with a clock of
-// its own.
+// Tell runs the story in fake time. It calls every hook of trace, in a deterministic order.
 func Tell(t *testing.T, trace *redlock.Trace) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,8 @@ func Tell(t *testing.T, trace *redlock.Trace) {
 	})
 }
 
-// TellWithout does so without the function of the trace that has this name, if it is not empty.
+// TellWithout is like Tell, but first clears the hook of trace with the given name, unless the name
+// is empty.
 func TellWithout(t *testing.T, trace *redlock.Trace, function string) {
 	t.Helper()
 	if function != "" {
@@ -67,7 +68,7 @@ func TellWithout(t *testing.T, trace *redlock.Trace, function string) {
 
 var update = flag.Bool("update", false, "write testdata/story.txt anew")
 
-// Compare compares what people see of the story with testdata/story.txt.
+// Compare compares got with the golden file testdata/story.txt.
 func Compare(t *testing.T, got string) {
 	t.Helper()
 	const file = "testdata/story.txt"
@@ -79,8 +80,8 @@ func Compare(t *testing.T, got string) {
 	assert.Equal(t, string(want), got)
 }
 
-// NeedsEachFunction fails for functions of the trace without which people see the same. told
-// returns that, without the function named. Nothing is expected of the silent ones.
+// NeedsEachFunction checks that disabling any hook of the trace changes the output, except for the
+// hooks named in silent. told returns the output of the story with the named hook disabled.
 func NeedsEachFunction(t *testing.T, told func(t *testing.T, without string) string, silent ...string) {
 	t.Helper()
 	whole := told(t, "")
@@ -94,7 +95,7 @@ func NeedsEachFunction(t *testing.T, told func(t *testing.T, without string) str
 	}
 }
 
-// settle gives what goes on after the calls its time.
+// settle waits for background work to finish.
 func (s *teller) settle() { time.Sleep(time.Minute) }
 
 func (s *teller) acquire(c *redlock.Client, ttl time.Duration) *redlock.Lock {
@@ -120,7 +121,7 @@ func (s *teller) expect(err, want error) {
 	}
 }
 
-// aJob takes 25 s under a TTL of 30 s: two extensions.
+// aJob holds the lock for 25 s with a TTL of 30 s, which takes two extensions.
 func (s *teller) aJob() {
 	err := s.client.Do(context.Background(), Name, 30*time.Second, func(context.Context, *redlock.Lock) error {
 		time.Sleep(25 * time.Second)
@@ -130,7 +131,7 @@ func (s *teller) aJob() {
 	s.settle()
 }
 
-// anotherHolds the lock for 0.2 s: one call does not wait for it, the next one does.
+// anotherHolds lets another client hold the lock for 0.2 s. TryAcquire fails, and Acquire waits.
 func (s *teller) anotherHolds() {
 	held := s.acquire(s.other, 30*time.Second)
 	_, err := s.client.TryAcquire(context.Background(), Name, 30*time.Second)
@@ -142,7 +143,7 @@ func (s *teller) anotherHolds() {
 	s.settle()
 }
 
-// aNodeForgets the lock, and is given it again by the next extension.
+// aNodeForgets flushes a node while the lock is held. The next extension repairs the key.
 func (s *teller) aNodeForgets() {
 	lock := s.acquire(s.client, 30*time.Second)
 	time.Sleep(time.Second)
@@ -153,15 +154,15 @@ func (s *teller) aNodeForgets() {
 	s.settle()
 }
 
-// aLockRunsOut because nobody extends it.
+// aLockRunsOut lets a lock expire without extending it.
 func (s *teller) aLockRunsOut() {
 	lock := s.acquire(s.client, 10*time.Second)
 	s.settle()
 	s.expect(lock.Release(context.Background()), redlock.ErrLost)
 }
 
-// answersAreLost of a node that has set the key, and deletes it: it is suspect each time, and
-// the key is looked for.
+// answersAreLost drops one node's replies to the SET and to the delete. Each loss makes the node
+// suspect, and the second starts a background cleanup.
 func (s *teller) answersAreLost() {
 	s.nodes[2].DropReplies(1)
 	lock := s.acquire(s.client, 30*time.Second)
@@ -171,8 +172,9 @@ func (s *teller) answersAreLost() {
 	s.settle()
 }
 
-// anOutage takes down two of three nodes, one of them for good. They fail one after the other,
-// because the client dials concurrently and would report simultaneous failures in either order.
+// anOutage takes down two of three nodes, and brings only the first back. They fail one after the
+// other, because the client dials concurrently and would report simultaneous failures in either
+// order.
 func (s *teller) anOutage() {
 	s.nodes[0].Down()
 	s.expect(s.client.Connect(context.Background()), nil)

@@ -149,7 +149,7 @@ func (e *Entry[W, F]) advanceLocked(now time.Duration) *Entry[W, F] {
 		return nil
 	}
 	select {
-	case <-l.rest.joined: // it was meant for e
+	case <-l.rest.joined: // discard a signal that was meant for e
 	default:
 	}
 	l.first = l.rest.Remove(l.rest.Front()).(*Entry[W, F])
