@@ -201,9 +201,6 @@ func TestTheOldestCleanupTaskIsDroppedFirst(t *testing.T) {
 			_, err := client.TryAcquire(ctx, fmt.Sprint("job-", i), time.Hour)
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			nodes[0].Hang() // so that the rollback fails and leaves a cleanup task
-			if i%1000 == 999 {
-				nodes[0].Hang()
-			}
 		}
 		require.NotEmpty(t, dropped)
 		for key := range dropped {

@@ -5,6 +5,7 @@ package tests
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -51,7 +52,7 @@ func TestAcquireWrapsTheContextErrorAndTheLastAttemptsError(t *testing.T) {
 		"in the middle of the first attempt": {func(c *fixture) {
 			c.each(func(n *redlocktest.Node) { n.Slow(150 * time.Millisecond) })
 		}, nil},
-		"in the middle of the undo": {func(c *fixture) {
+		"in the middle of the rollback": {func(c *fixture) {
 			occupy("holder", time.Hour, c.nodes[:1]...)
 			c.each(func(n *redlocktest.Node) { n.Slow(60 * time.Millisecond) })
 			c.nodes[2].Down()
@@ -77,10 +78,11 @@ func TestAcquireWrapsTheContextErrorAndTheLastAttemptsError(t *testing.T) {
 					} else {
 						requireClass(t, context.Canceled, err) // wraps none of the library's errors
 					}
-					c.each(func(n *redlocktest.Node) { n.Delete(lockName) })
-					c.clean(0) // the test has just deleted the keys
-					time.Sleep(time.Second)
-					c.clean(0)
+					time.Sleep(time.Second) // the rollback reaches the slow nodes
+					c.each(func(n *redlocktest.Node) {
+						value, _, ok := n.Get(lockName)
+						assert.True(t, !ok || strings.HasSuffix(value, "/holder"), "the attempt has left %q", value)
+					})
 				})
 			})
 		}

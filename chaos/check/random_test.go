@@ -220,7 +220,9 @@ func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 
 		report := check.Judge(h, history.Floors{})
 		number("contended attempts", report.Stats.Contended, want.contended())
-		require.NotContains(t, report.Why, "one of the checkers is wrong")
+		if opinion := report.Stats.Opinion.Result; opinion != check.Unknown {
+			require.Equal(t, check.Overlaps(h).Count > 0, opinion == check.Illegal, "porcupine and the overlap check disagree")
+		}
 	}
 	for name, n := range bad {
 		t.Logf("%s: %d good histories, %d bad ones", name, good[name], n)

@@ -1,6 +1,7 @@
 package quiet_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -71,7 +72,7 @@ func TestFloorsListsUnmetMinimumCounts(t *testing.T) {
 	h.Closed, h.Forgotten, h.Restarts, h.Blackouts, h.Short = 20, 20, 2, 1, 1
 	missing := quiet.Floors(h, 40)
 	assert.Contains(t, missing, "too few extensions after an idle period (0, need 2)")
-	assert.NotContains(t, missing, "restarts during silences")
+	assert.NotContains(t, strings.Join(missing, "\n"), "restarts while idle")
 	for _, spoil := range []func(){
 		func() { h.Closed-- }, func() { h.Forgotten-- }, func() { h.Restarts-- }, func() { h.Blackouts-- }, func() { h.Short-- },
 	} {
