@@ -5,7 +5,7 @@
 #   promtool check rules docs/alerts.yaml
 #   promtool test rules docs/alerts_test.yaml
 #
-# go test -run Hour ./redlockprom injects node and client failures, and checks that the
+# go test -run EachFault ./redlockprom injects node and client failures, and checks that the
 # expected alert fires in time and that no other alert fires.
 groups:
   - name: redlock

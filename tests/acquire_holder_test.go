@@ -173,7 +173,7 @@ func TestAcquireSucceedsAfterACancelledAttemptLeftKeys(t *testing.T) {
 		require.Equal(t, 3, keys(nodes))
 
 		lock, err := client.Acquire(ctx, "job", time.Minute)
-		require.NoError(t, err, "the keys are undone meanwhile")
+		require.NoError(t, err, "the keys are rolled back meanwhile")
 		require.NoError(t, lock.Release(ctx))
 		time.Sleep(time.Second)
 		require.Zero(t, keys(nodes))
@@ -288,7 +288,7 @@ func TestAnOwnOrphanOnAQuorumIsNotReportedAsHeld(t *testing.T) {
 				}
 				require.NoError(t, err)
 				time.Sleep(2 * time.Second)
-				assert.NoError(t, lock.Extend(t.Context(), time.Minute), "a late undo is of another token")
+				assert.NoError(t, lock.Extend(t.Context(), time.Minute), "a late rollback deletes only its own token")
 			})
 		})
 	}

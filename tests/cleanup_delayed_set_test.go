@@ -46,7 +46,7 @@ func TestASetThatArrivesAfterItsReleaseIsFoundAndDeleted(t *testing.T) {
 				time.Sleep(1001 * time.Millisecond) // the longest backoff of cleanup
 				synctest.Wait()
 				_, _, ok = c.nodes[2].Get(lockName)
-				assert.False(t, ok, "the orphan, or the next holder's heal")
+				assert.False(t, ok, "the orphan, or the next holder's repair")
 				assert.Contains(t, found, redlock.OrphanDeleted)
 				assert.NoError(t, next.Err())
 				require.NoError(t, next.Release(t.Context()))
@@ -87,7 +87,7 @@ func TestASetThatArrivesAfterItsRollbackIsFoundAndDeleted(t *testing.T) {
 				time.Sleep(late + time.Second)
 				require.Zero(t, keys(nodes))
 				require.Equal(t, 1, log.count(redlock.OrphanDeleted))
-				require.Less(t, nodes[2].Count(node.OpRelease), 25, "an undo a second, and some to begin with")
+				require.Less(t, nodes[2].Count(node.OpRelease), 25, "one delete per second, after a few faster retries")
 			})
 		})
 	}
@@ -114,11 +114,11 @@ func TestASetThatArrivesAfterTheReleaseOfARepairedLockIsCleanedUp(t *testing.T) 
 		repair, release func(n *redlocktest.Node) // faults to inject before each request
 	}{
 		"the SET is late":             {},
-		"the heal is late, too":       {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
+		"the repair is late, too":     {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }},
 		"the release is lost":         {release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
 		"its answer is lost":          {release: func(n *redlocktest.Node) { n.DropReplies(1) }},
 		"both SETs, and it, are late": {repair: func(n *redlocktest.Node) { n.DeliverLate(1, 3*late) }, release: func(n *redlocktest.Node) { n.DeliverLate(1, time.Hour) }},
-		"the heal's answer is lost":   {repair: func(n *redlocktest.Node) { n.DropReplies(1) }},
+		"the repair's answer is lost": {repair: func(n *redlocktest.Node) { n.DropReplies(1) }},
 	} {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

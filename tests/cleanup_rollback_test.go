@@ -78,8 +78,8 @@ func (n *connectingNode) open() {
 // A release or rollback withdraws a SET that is still waiting for its connection.
 func TestASetThatWasNotSentIsWithdrawn(t *testing.T) {
 	for name, end := range map[string]func(c *fixture, lock *redlock.Lock){
-		"release": func(c *fixture, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
-		"undo":    nil, // the attempt fails
+		"release":  func(c *fixture, lock *redlock.Lock) { require.NoError(c.t, lock.Release(c.t.Context())) },
+		"rollback": nil, // the attempt fails
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {

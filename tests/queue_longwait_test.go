@@ -251,12 +251,18 @@ func TestALongWaitSurvivesTheFailureOfAnyNode(t *testing.T) {
 	}
 }
 
+// queueTwo queues w.waiter and then another client, and lets their connections become idle.
+func (w longWait) queueTwo(t *testing.T) (first, second <-chan time.Time) {
+	first = w.waiter.wait(t, lockName)
+	time.Sleep(time.Second)
+	second = newTappedClient(t, w.servers, nil).wait(t, lockName)
+	time.Sleep(time.Minute)
+	return first, second
+}
+
 func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		first := w.waiter.wait(t, lockName)
-		time.Sleep(time.Second)
-		second := newTappedClient(t, w.servers, nil).wait(t, lockName)
-		time.Sleep(time.Minute)
+		first, second := w.queueTwo(t)
 		w.waiter.resetIdle.Store(true)
 		notified := w.release(t)
 		assert.Zero(t, (<-first).Sub(notified))
@@ -266,10 +272,7 @@ func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereReset(t *testing.T) {
 
 func TestAWaiterKeepsItsTurnIfItsIdleConnectionsWereDropped(t *testing.T) {
 	withLongWait(t, nil, func(t *testing.T, w longWait) {
-		first := w.waiter.wait(t, lockName)
-		time.Sleep(time.Second)
-		second := newTappedClient(t, w.servers, nil).wait(t, lockName)
-		time.Sleep(time.Minute)
+		first, second := w.queueTwo(t)
 		w.waiter.dropIdle.Store(true)
 		notified := w.release(t)
 		acquired := <-first

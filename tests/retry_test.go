@@ -122,7 +122,7 @@ func TestNothingIsWaitedForAfterTheLastAttempt(t *testing.T) {
 					for _, d := range waits {
 						took -= d
 					}
-					assert.LessOrEqual(t, took, time.Duration(attempts)*2*roundTrip, "a SET and its undo")
+					assert.LessOrEqual(t, took, time.Duration(attempts)*2*roundTrip, "a SET and its rollback")
 					synctest.Wait()
 				})
 			})
@@ -175,7 +175,7 @@ func TestAWaiterBacksOffBetweenAttempts(t *testing.T) {
 					assert.Greater(t, len(trace.attempts), 10, "it does try")
 					for _, n := range f.nodes {
 						assert.LessOrEqual(t, n.Count(node.OpAcquire)-before, most, "one a try")
-						assert.LessOrEqual(t, n.Count(node.OpRelease), most+1, "and its undo")
+						assert.LessOrEqual(t, n.Count(node.OpRelease), most+1, "and its rollback")
 					}
 				})
 			})

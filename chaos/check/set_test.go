@@ -45,7 +45,7 @@ func TestTheKeysOfAFailedSetAreDeleted(t *testing.T) {
 	})
 }
 
-func TestEveryCallReturnsWithinMaxWaitOfTheHealing(t *testing.T) {
+func TestEveryCallReturnsWithinMaxWaitAfterTheFaultsEnd(t *testing.T) {
 	stuck := func(h *history.History) check.Findings { return check.Deadlocks(h).Stuck }
 	requireCounts(t, stuck, map[string]counted{
 		"granted in time": {waitingForASet().healed(1000).holds(6000, 1, "a", 7000), 0},

@@ -45,7 +45,7 @@ func TestYoungNodesExcuseAnIdleWaiterOnlyWhileTheyAreNeeded(t *testing.T) {
 	require.Equal(t, 1, idle(2035, 1, 2, 3))
 }
 
-func TestRecoveryAfterHealingWaitsForAQuorumOfOldNodes(t *testing.T) {
+func TestRecoveryAfterTheFaultsWaitsForAQuorumOfOldNodes(t *testing.T) {
 	stuck := func(granted int, young ...int) int {
 		s := guarded().with(func(h *history.Header) { h.RestartGuard, h.MinUptime = ms(3000), ms(3032) })
 		s.starts(0, young...).healed(0).asks(0, 1).holds(granted, 1, "a", granted+900)

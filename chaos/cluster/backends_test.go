@@ -14,13 +14,13 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-func TestProcessBackendInjectsAndHealsServerFaults(t *testing.T) {
+func TestProcessBackendInjectsAndEndsServerFaults(t *testing.T) {
 	process.Need(t)
 	t.Parallel()
 	testServerFaults(t, func(s Setup) (Cluster, error) { return NewProcess(s, nil) })
 }
 
-func TestDockerBackendInjectsAndHealsServerFaults(t *testing.T) {
+func TestDockerBackendInjectsAndEndsServerFaults(t *testing.T) {
 	image := docker.Need(t)
 	t.Parallel()
 	testServerFaults(t, func(s Setup) (Cluster, error) { return NewDocker(s, []string{image}) }, serverFault{plan.Cut, true})

@@ -7,9 +7,9 @@ var connectionMutants = []Mutant{
 	{
 		Name: "silent-connections-trusted", Breaks: "a vote is sent on a connection that was idle for long, without a PING before",
 		Edits: []Edit{
-			{"internal/redisnode/conn.go", ">= c.sender.settings.silence()", ">= c.sender.settings.silence() && hit(false)"},
+			{"internal/redisnode/conn.go", ">= c.sender.settings.pingAfterIdle()", ">= c.sender.settings.pingAfterIdle() && hit(false)"},
 		},
-		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
 	{
 		Name: "yesterdays-error", Breaks: "a request or a wait for a connection fails with the error of an earlier attempt, however old",
@@ -61,7 +61,7 @@ var connectionMutants = []Mutant{
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\ns.changeLocked()\nc.wakeWriter()"},
 		},
-		Trials: byLiveTest("TestConnectionsThatTheNetworkForgotAreNotStakedOn"), Killers: []string{killTest},
+		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
 	{
 		Name: "hung-dial-alone", Breaks: "while an attempt to connect hangs, no other is begun",

@@ -15,7 +15,7 @@ var harnessMutants = []Mutant{
 	{
 		Name: "suite-late-is-not", Breaks: "requests that are to arrive late arrive in time",
 		Edits: []Edit{{
-			"chaos/sim/message.go", "way += m.late.sum", "reached()",
+			"chaos/sim/message.go", "transit += m.late.sum", "reached()",
 		}},
 		Trials: simulated("network", "orphans"), Killers: []string{string(check.ProvedNothing)},
 	},

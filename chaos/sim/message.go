@@ -91,44 +91,44 @@ func (l *link) recordProlonging(r *node.Request) {
 // transmitLocked applies the network's random latency, loss and duplication to the request.
 func (m *message) transmitLocked() {
 	network := &m.link.sim.network
-	way := m.diceFor("there").In(network.Delay.Ends())
+	transit := m.diceFor("there").In(network.Delay.Ends())
 	if m.diceFor("delayed").Chance(network.Delayed) {
-		way += m.diceFor("late").In(network.Late.Ends())
+		transit += m.diceFor("late").In(network.Late.Ends())
 	}
 	m.twice = m.diceFor("duplicate").Chance(network.Duplicate)
 	switch {
 	case !m.diceFor("drop").Chance(network.DropRequest):
-		m.applyNetworkFaultsLocked(way)
+		m.applyNetworkFaultsLocked(transit)
 	case m.twice:
-		m.copyLocked(way)
+		m.copyLocked(transit)
 	}
 }
 
-// copyLocked schedules the arrival of a duplicate, later than the request's transit time way. A
+// copyLocked schedules the arrival of a duplicate, later than the request's transit time. A
 // duplicate that arrived first would change the reply to the original request.
-func (m *message) copyLocked(way time.Duration) {
-	again := way + m.diceFor("copy").In(m.link.sim.Plan.Network.Late.Ends()) + m.jitter("copy")
+func (m *message) copyLocked(transit time.Duration) {
+	again := transit + m.diceFor("copy").In(m.link.sim.Plan.Network.Late.Ends()) + m.jitter("copy")
 	m.link.sim.events.after(again+time.Nanosecond, m.arriveCopy)
 }
 
-// applyNetworkFaultsLocked applies the active network faults to the request. way is the transit
+// applyNetworkFaultsLocked applies the active network faults to the request. transit is its travel
 // time without faults. As with TCP, a lost request blocks all later requests on its connection.
-func (m *message) applyNetworkFaultsLocked(way time.Duration) {
+func (m *message) applyNetworkFaultsLocked(transit time.Duration) {
 	e := m.networkLocked(proxy.ToServer)
 	switch {
 	case e.lost || m.conn.dropsRequests:
 		m.conn.dropsRequests = true
 	case e.hold != nil:
-		e.hold.held = append(e.hold.held, func() { m.applyNetworkFaultsLocked(way) })
+		e.hold.held = append(e.hold.held, func() { m.applyNetworkFaultsLocked(transit) })
 	default:
 		m.late, m.fault = e.late, m.requestFaultLocked()
-		m.applyRequestFaultLocked(way)
+		m.applyRequestFaultLocked(transit)
 	}
 }
 
 // applyRequestFaultLocked drops, delays or duplicates the request, or resets its connection,
 // according to m.fault. It schedules the arrival of a request that is not lost.
-func (m *message) applyRequestFaultLocked(way time.Duration) {
+func (m *message) applyRequestFaultLocked(transit time.Duration) {
 	l := m.link
 	switch m.kind() {
 	case proxy.DropRequest:
@@ -137,24 +137,24 @@ func (m *message) applyRequestFaultLocked(way time.Duration) {
 		return
 	case proxy.Reset:
 		l.server.recordEffectLocked(m.fault.name)
-		l.sim.events.after(way, func() { l.endConn(m.conn, errReset) })
+		l.sim.events.after(transit, func() { l.endConn(m.conn, errReset) })
 		return
 	case proxy.LateDeliver:
 		m.late.addLocked(m, m.fault)
 	}
-	way += m.late.sum
+	transit += m.late.sum
 	now := l.sim.Log.Now()
-	m.conn.toServer = max(now+way, m.conn.toServer+time.Nanosecond)
+	m.conn.toServer = max(now+transit, m.conn.toServer+time.Nanosecond)
 	m.conn.arriving = append(m.conn.arriving, m)
-	way = m.conn.toServer - now
-	l.sim.events.after(way, m.conn.arrive)
+	transit = m.conn.toServer - now
+	l.sim.events.after(transit, m.conn.arrive)
 	if m.twice {
-		m.copyLocked(way)
+		m.copyLocked(transit)
 	}
 	if m.kind() == proxy.Duplicate {
 		var later delay
 		later.addLocked(m, m.fault)
-		m.copyLocked(way + later.sum)
+		m.copyLocked(transit + later.sum)
 	}
 }
 
@@ -257,8 +257,8 @@ func (m *message) returnLocked() {
 	}
 	now := m.link.sim.Log.Now()
 	m.answered, m.slow = now, e.late
-	way := m.diceFor("back").In(m.link.sim.Plan.Network.Delay.Ends()) + m.slow.sum
-	m.conn.toClient = max(now+way, m.conn.toClient+time.Nanosecond)
+	transit := m.diceFor("back").In(m.link.sim.Plan.Network.Delay.Ends()) + m.slow.sum
+	m.conn.toClient = max(now+transit, m.conn.toClient+time.Nanosecond)
 	m.link.sim.events.after(m.conn.toClient-now, m.reply)
 }
 

@@ -205,13 +205,13 @@ func (l *link) endSubscription(e *subscription, err error) {
 // retransmitted.
 func (l *link) hangUpLocked(e *subscription, dice chance.Dice) {
 	m := &message{link: l, conn: e.connection, dice: dice}
-	way, then := dice.In(l.sim.Plan.Network.Delay.Ends()), func() { e.ended = true; _ = e.server.Close() }
+	transit, then := dice.In(l.sim.Plan.Network.Delay.Ends()), func() { e.ended = true; _ = e.server.Close() }
 	switch met := m.networkLocked(proxy.ToServer); {
 	case l.server.down != "":
 		then()
 		return
 	case met.lost || met.hold != nil:
-		way, then = 200*time.Millisecond, func() { l.hangUpLocked(e, dice.For(1)) }
+		transit, then = 200*time.Millisecond, func() { l.hangUpLocked(e, dice.For(1)) }
 	}
-	l.sim.events.after(way, func() { l.sim.change(then) })
+	l.sim.events.after(transit, func() { l.sim.change(then) })
 }

@@ -304,22 +304,22 @@ func TestNoKeyIsCountedTwice(t *testing.T) {
 		keys    int
 		open    bool
 	}{
-		"a SET given up":                     {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}}, 1, true},
-		"and extended: it had arrived":       {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}}, 1, true},
-		"and denied":                         {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteAbsent}}, 1, true},
-		"and extended, then denied":          {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent}}, 0, false},
-		"and extended, then answered":        {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}, {op: node.OpAcquire, vote: node.VoteYes, late: true}}, 1, false},
-		"and answered":                       {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpAcquire, vote: node.VoteYes, late: true}}, 1, false},
-		"and answered with another's":        {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpAcquire, vote: node.VoteForeign, late: true}}, 0, false},
-		"lost, and a heal given up":          {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent}, {op: node.OpHeal, vote: node.VoteUnknown}}, 1, true},
-		"an old denial after the heal":       {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpHeal, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent, late: true}}, 1, false},
-		"queued":                             {[]answer{{op: node.OpQueue, vote: node.VoteQueued}}, 1, false},
-		"queued twice":                       {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpQueue, vote: node.VoteQueued}}, 1, false},
-		"queued, then granted":               {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpQueue, vote: node.VoteYes}}, 1, false},
-		"given up, and queued after all":     {[]answer{{op: node.OpQueue, vote: node.VoteUnknown}, {op: node.OpQueue, vote: node.VoteQueued, late: true}}, 1, false},
-		"queued, and the release given up":   {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpRelease, vote: node.VoteUnknown}}, 1, false},
-		"queued, and taken back":             {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpRelease, vote: node.VoteForeign}}, 0, false},
-		"a SET that was answered and undone": {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpRelease, vote: node.VoteYes}}, 0, false},
+		"a SET given up":                      {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}}, 1, true},
+		"and extended: it had arrived":        {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}}, 1, true},
+		"and denied":                          {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteAbsent}}, 1, true},
+		"and extended, then denied":           {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent}}, 0, false},
+		"and extended, then answered":         {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpExtend, vote: node.VoteYes}, {op: node.OpAcquire, vote: node.VoteYes, late: true}}, 1, false},
+		"and answered":                        {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpAcquire, vote: node.VoteYes, late: true}}, 1, false},
+		"and answered with another's":         {[]answer{{op: node.OpAcquire, vote: node.VoteUnknown}, {op: node.OpAcquire, vote: node.VoteForeign, late: true}}, 0, false},
+		"lost, and a repair given up":         {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent}, {op: node.OpHeal, vote: node.VoteUnknown}}, 1, true},
+		"an old denial after the repair":      {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpHeal, vote: node.VoteYes}, {op: node.OpExtend, vote: node.VoteAbsent, late: true}}, 1, false},
+		"queued":                              {[]answer{{op: node.OpQueue, vote: node.VoteQueued}}, 1, false},
+		"queued twice":                        {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpQueue, vote: node.VoteQueued}}, 1, false},
+		"queued, then granted":                {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpQueue, vote: node.VoteYes}}, 1, false},
+		"given up, and queued after all":      {[]answer{{op: node.OpQueue, vote: node.VoteUnknown}, {op: node.OpQueue, vote: node.VoteQueued, late: true}}, 1, false},
+		"queued, and the release given up":    {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpRelease, vote: node.VoteUnknown}}, 1, false},
+		"queued, and taken back":              {[]answer{{op: node.OpQueue, vote: node.VoteQueued}, {op: node.OpRelease, vote: node.VoteForeign}}, 0, false},
+		"a SET that was answered and deleted": {[]answer{{op: node.OpAcquire, vote: node.VoteYes}, {op: node.OpRelease, vote: node.VoteYes}}, 0, false},
 	} {
 		var e ledger.Entry
 		var effect ledger.Effect

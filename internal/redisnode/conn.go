@@ -73,7 +73,7 @@ func (c *conn) markHeardLocked() {
 // load balancer drops idle connections silently, and unread input is usually an EOF
 // that the reader has not been scheduled to see.
 func (c *conn) needsPingLocked() bool {
-	return c.inFlight.len() == 0 && (c.sender.clock.Now()-c.idleSince >= c.sender.settings.silence() || c.hasInput())
+	return c.inFlight.len() == 0 && (c.sender.clock.Now()-c.idleSince >= c.sender.settings.pingAfterIdle() || c.hasInput())
 }
 
 // isRetiredLocked reports whether the connection no longer takes new requests.

@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-func TestTheMatrixIsAsPromised(t *testing.T) {
+func TestEveryPlanOfTheMatrixHasItsExpectedResult(t *testing.T) {
 	if testbed.Race {
 		t.Skip("takes half a minute with the race detector, under which other tests run the same simulation")
 	}

@@ -63,7 +63,7 @@ func TestTheLowestSeedsThatDidNotPassAreListed(t *testing.T) {
 	require.Contains(t, out.String(), "lowest seeds that did not pass: [2 4 6 8 10 12 14 16 18 20]\n")
 }
 
-func TestTheRealWireIsAsPromisedInSimulatedTime(t *testing.T) {
+func TestTheRealTransportHasNoViolationInSimulatedTime(t *testing.T) {
 	t.Parallel()
 	count := "12"
 	if testing.Short() || testbed.Race {

@@ -15,7 +15,7 @@ import (
 
 // Consecutive faults never overlap, however long a fault takes to end, and concurrent faults stay
 // concurrent.
-func TestFaultsDoNotPileUpWhereHealingTakesLong(t *testing.T) {
+func TestFaultsDoNotPileUpIfRecoveryIsSlow(t *testing.T) {
 	const second = time.Second
 	p := &plan.Plan{Length: 20 * second, Steps: []plan.Step{
 		{Fault: plan.Partition, At: 0, For: 19 * second, Nodes: []int{5}}, // concurrent with all other steps

@@ -178,12 +178,12 @@ func TestTheFirstCallAfterAnOutageFindsTheNodesThatAreBack(t *testing.T) {
 }
 
 // A NAT or load balancer drops the idle connections silently. The next calls must still succeed.
-func TestConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+func TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped(t *testing.T) {
 	t.Parallel()
 	onEachConnKind(t, testForgottenConnections, fakeTime)
 }
 
-func TestSoakConnectionsThatTheNetworkForgotAreNotStakedOn(t *testing.T) {
+func TestSoakCallsSucceedAfterIdleConnectionsAreSilentlyDropped(t *testing.T) {
 	soak.Only(t)
 	onEachConnKind(t, testForgottenConnections, realTime)
 }
