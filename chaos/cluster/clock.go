@@ -119,9 +119,9 @@ func NewClientClocks(s Setup, base clock.Clock) *ClientClocks {
 // Of returns the client's clock.
 func (c *ClientClocks) Of(client int) *clock.Skewed { return c.clocks[client-1] }
 
-// HasStrayed reports whether a change of a clock's rate from own to rate took effect. The clock's
-// offset changed by the amount by during the time passed. Because measurements are noisy, more than
-// half of the expected extra drift is enough.
+// HasStrayed reports whether a change of a clock's rate took effect. The parameters are the
+// measured change of the clock's offset, the elapsed time, the normal rate and the injected rate.
+// Because measurements are noisy, more than half of the expected extra drift is enough.
 func HasStrayed(by, passed time.Duration, own, rate float64) bool {
 	return (float64(by)-(own-1)*float64(passed))/((rate-own)*float64(passed)) > 0.5
 }
@@ -151,7 +151,7 @@ func (c *ClientClocks) Begin(s *plan.Step, client int) (end func()) {
 		if by := measure() - before; HasStrayed(by, c.log.Now()-began, own, s.Rate) {
 			seen(by)
 		}
-		c.setRate(client, c.plan.ClientRate(client)) // own may be the rate of an overlapping fault
+		c.setRate(client, c.plan.ClientRate(client)) // restore the plan's rate, because the previous rate may be that of an overlapping fault
 	}
 }
 

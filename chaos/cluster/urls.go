@@ -99,7 +99,7 @@ func readRoots() (*x509.CertPool, error) {
 func (m Master) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, database %d", m.options.Addr, m.options.DB)
-	if m.options.Username != "" && m.options.Password != "" { // a lone name may be a password
+	if m.options.Username != "" && m.options.Password != "" { // a user name alone may be a password whose colon was omitted
 		fmt.Fprintf(&b, ", user %s", m.options.Username)
 	}
 	switch {
@@ -136,9 +136,9 @@ func (m Master) directOptions() *redis.Options {
 // clientNodeTimeout is the default NodeTimeout, which the clients use.
 const clientNodeTimeout = 50 * time.Millisecond
 
-// preflight acquires and releases a lock on each server separately, to report in advance a server that
-// is down or too slow, or whose user lacks a permission. It holds all of these locks at once, so it
-// also detects two URLs that lead to the same data.
+// preflight acquires and releases a lock on each server separately, to report in advance a server
+// that is down or too slow, or whose user lacks a permission. It holds all of these locks at once,
+// so it also detects two URLs that lead to the same data.
 func preflight(masters []Master, prefix string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()

@@ -37,7 +37,7 @@ func (n checkName) is(status check.Status, detail string) check.Outcome {
 }
 
 const (
-	minStall = 50 * time.Millisecond  // a machine stall this long excuses a missed time limit
+	minStall = 50 * time.Millisecond  // a machine stall this long makes a missed time limit inconclusive
 	maxStall = 500 * time.Millisecond // a machine stall this long prevents a pass
 )
 

@@ -67,7 +67,7 @@ func newClient(ctx context.Context, nodes []driver.Node, o redlock.Options) (*re
 	o.NodeTimeout, o.Fencing = cmp.Or(s.NodeTimeout, o.NodeTimeout), s.Fencing || o.Fencing
 	o.RestartGuard, o.LossGuard = cmp.Or(s.RestartGuard, o.RestartGuard), cmp.Or(s.LossGuard, o.LossGuard)
 	o.Owner, o.KeyPrefix = history.Owner(conn.client), conn.setup.Plan.KeyPrefix
-	if o.Fencing && o.KeyPrefix != "" { // only the backend urls has a prefix
+	if o.Fencing && o.KeyPrefix != "" { // only the "urls" backend has a key prefix
 		return nil, errFencingOnURLs
 	}
 	connections, clock := conn.backend.Client(conn.client)
@@ -125,7 +125,8 @@ func Command(line string) driver.Driver {
 			}
 			urls[i] = fmt.Sprintf("redis://%s%s/%d", credentials, n.Addr, n.DB)
 		}
-		// Inherited variables must not lead the command to other servers, or look like its token.
+		// Clear inherited variables, which could point the command at other servers or be mistaken
+		// for its fencing token.
 		env := []string{"REDLOCK_NODES=" + strings.Join(urls, ","), "REDLOCK_NODES_FILE=", "REDLOCK_CHAOS_URLS=", "REDLOCK_CA=", "REDLOCK_FENCE="}
 		if conn, ok := ctx.Value(connectionKey{}).(*connection); ok {
 			env = append(env, conn.environment()...)

@@ -53,8 +53,8 @@ type scheduler struct {
 func schedule(faults []Fault, p *plan.Plan, seed uint64) error {
 	s := scheduler{Plan: p}
 	var errs []error
-	// Schedule faults with randomly picked nodes last, so that they can avoid nodes that are in
-	// use.
+	// Schedule faults with randomly picked nodes last, so that they can avoid the nodes that other
+	// faults use.
 	for _, picked := range []bool{false, true} {
 		for i, f := range faults {
 			if slices.Contains([]string{"", "one", "minority", "majority"}, f.Nodes) == picked {

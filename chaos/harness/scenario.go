@@ -216,8 +216,8 @@ func (s *Scenario) compile(seed uint64) (*plan.Plan, error) {
 	return p, nil
 }
 
-// within returns an error for key unless value is from least to most. inputs names the keys from
-// which the range is derived, so that a mistake in those keys causes no follow-on error.
+// within returns an error for key unless value is in the range [least, most]. The inputs are the
+// keys from which the range is derived, so that a mistake in those keys causes no follow-on error.
 func within[T cmp.Ordered](key string, value, least, most T, inputs ...string) error {
 	if least <= value && value <= most {
 		return nil

@@ -10,7 +10,7 @@ type Call struct {
 	Incarnation    int // number of times the client had crashed before the call
 	Name           string
 	TTL            time.Duration
-	Ends           time.Duration // when the caller's context ends; 0 if it has no deadline
+	Ends           time.Duration // deadline or planned cancellation of the caller's context; 0 if none
 	Try, Polls     bool
 	Ticket         string // the ticket's token, if this is a call of Resume
 	Set            int    // identifies a call for several names; see Event.Set

@@ -15,8 +15,9 @@ type Kind string
 const (
 	// Begin records the start of acquire call number Call, for Name and TTL. Try is set for
 	// TryAcquire, which does not wait. Polls is set if the call polls instead of queueing. Until is
-	// when the caller's context ends, or zero if it has no deadline. A call of Resume has a Ticket.
-	// A call for several names has one Begin for each name, all with the same Set.
+	// the deadline or planned cancellation of the caller's context, or zero if there is none. A
+	// call of Resume has a Ticket. A call for several names has one Begin for each name, all with
+	// the same Set.
 	Begin Kind = "begin"
 	// Holds records that the client considers itself the holder of Name under Token, until the true
 	// time Until at the latest. It is recorded at the grant, and again whenever an extension or a
@@ -97,8 +98,8 @@ const (
 const (
 	// Read: the client, holding Token, read Version.
 	Read Kind = "read"
-	// Write: the client, holding Token until the true time Until, wrote Version after it had read
-	// the version Based. If Based is not Version-1, the updates in between are lost.
+	// Write: the client, holding Token until the true time Until, wrote Version. Based is the
+	// version that it had read. If Based is not Version-1, the updates in between are lost.
 	Write Kind = "write"
 )
 
@@ -124,8 +125,8 @@ const (
 	Started Kind = "started"
 	// Served: all nodes together have executed Count commands so far.
 	Served Kind = "served"
-	// Found: an inspection found Token's key of Name on the node. It will last until the true
-	// time Until; zero: it has no TTL.
+	// Found: an inspection found Token's key of Name on the node. Until is the key's expiry in true
+	// time, or zero if the key has no TTL.
 	Found Kind = "found"
 )
 

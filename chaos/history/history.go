@@ -77,13 +77,13 @@ type Header struct {
 	Drift    float64         `json:"drift"`               // the drift factor of the clients
 	MaxTTL   time.Duration   `json:"max_ttl"`             // longest TTL in use
 	Bound    time.Duration   `json:"bound"`               // time limit, beyond the TTL, for a grant after the faults end
-	Clean    time.Duration   `json:"clean"`               // time limit, after Calm, for deleting the keys of failed attempts
+	Clean    time.Duration   `json:"clean"`               // time limit, after Calm, for deleting the keys of failed attempts from reachable nodes
 	Timeout  time.Duration   `json:"node_timeout"`        // the clients' NodeTimeout
 	Exact    bool            `json:"exact,omitempty"`     // the run used simulated time, so it has no scheduling noise
 	Watched  bool            `json:"watched,omitempty"`   // Kept and Deleted events are recorded
 	Reliable bool            `json:"reliable,omitempty"`  // only a Fault loses, duplicates or delays messages
 	Prompt   bool            `json:"prompt,omitempty"`    // a message arrives at most once, and within a TTL
-	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer within 0.9 of Timeout
+	Quick    bool            `json:"quick,omitempty"`     // without a fault, nodes answer within 90% of Timeout
 	Margin   time.Duration   `json:"margin,omitempty"`    // minimum time before its expiry at which a lock counts as lost
 	Connect  time.Duration   `json:"connect_timeout"`     // the clients' ConnectTimeout
 	RetryMax time.Duration   `json:"retry_max"`           // the clients' RetryMax
@@ -194,7 +194,7 @@ type Recorder struct {
 	calls  int          // guarded by mu
 }
 
-// NewRecorder returns an empty recorder. now must return the true time.
+// NewRecorder returns an empty recorder that reads the true time from the given function.
 func NewRecorder(now func() time.Duration) *Recorder {
 	return &Recorder{now: now, counts: map[Kind]int{}}
 }
@@ -249,9 +249,9 @@ func sortByTime(events []Event) {
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 }
 
-// Cut returns the events since the time from, with their times made relative to from, and
-// discards all recorded events. This lets a long run be checked in parts, each as an independent
-// run. At the time from, no client may hold or request a lock.
+// Cut returns the events since the given time, with their times made relative to it, and discards
+// all recorded events. This lets a long run be checked in parts, each as an independent run. At the
+// given time, no client may hold or request a lock.
 func (r *Recorder) Cut(from time.Duration) []Event {
 	r.mu.Lock()
 	events := r.events

@@ -14,7 +14,7 @@ type Key struct {
 	Client      int // the key's owner; 0 if unknown
 
 	Set   time.Duration // when the node last set or extended the key
-	Until time.Duration // the expiry at the time Set; the end of the history without a TTL
+	Until time.Duration // the expiry as of Set, or the end of the history if the key has no TTL
 	Ended Kind          // Deleted, Kept (replaced), or "" if the key expired or the history ended
 	// Over is when the key's deletion or replacement was recorded, even if the key had expired
 	// earlier. Without such an event, Over is the end of the history.
@@ -32,7 +32,7 @@ func (v *Intervals) Keys() []Key {
 		owners[v.Beliefs[i].Token] = v.Beliefs[i].Client
 	}
 	var all []Key
-	open := map[place]int{} // index in all of the current key of each node and name
+	open := map[place]int{} // for each node and name, the index of its current key
 	end := func(p place, at time.Duration, by Kind) {
 		if i, ok := open[p]; ok {
 			all[i].end(at, by)

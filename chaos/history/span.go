@@ -19,7 +19,8 @@ func (s Span) Length() time.Duration { return s.To - s.From }
 // Spans is a sorted list of disjoint spans. See [Union].
 type Spans []Span
 
-// Union merges the spans that overlap or are at most gap apart. It may reorder and overwrite all.
+// Union merges the spans that overlap or are at most gap apart. It may reorder and overwrite the
+// input slice.
 func Union(all []Span, gap time.Duration) Spans {
 	slices.SortFunc(all, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
 	merged := all[:0]

@@ -63,8 +63,8 @@ func newGroup(ctx context.Context, number int, secure bool, delay, idle time.Dur
 	return g, nil
 }
 
-// addNode starts a node. If closes is true, Redis closes idle connections. Otherwise the proxy
-// drops them silently.
+// addNode starts a node. If the parameter closes is true, Redis closes idle connections. Otherwise
+// the proxy drops them silently.
 func (g *group) addNode(ctx context.Context, a *process.Authority, closes bool, delay, idle time.Duration) error {
 	config := process.Config{AppendOnly: true}
 	if closes {

@@ -182,7 +182,8 @@ func (k *soak) acquireLongLock(ctx context.Context, g *group, job int) *redlock.
 	return l
 }
 
-// callLongLock calls do and records the result, unless long is nil. It returns long.
+// callLongLock runs an operation on the long-lived lock, records the result and returns the lock.
+// It does nothing if the lock is nil.
 func (k *soak) callLongLock(g *group, job int, op string, long *redlock.Lock, do func() error) *redlock.Lock {
 	if long == nil {
 		return nil
@@ -306,7 +307,7 @@ func (k *soak) idlePeriod(g *group, job int, dice *rand.Rand) (after func() erro
 	return after, nil
 }
 
-// restartNode kills a node, calls do, and restarts the node with its data.
+// restartNode kills a node, calls the given function, and restarts the node with its data.
 func (k *soak) restartNode(g *group, i int, do func() error) error {
 	if err := g.nodes[i].server.Kill(); err != nil {
 		return err

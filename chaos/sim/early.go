@@ -7,9 +7,9 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// trackEarlyLocked records whether a swap on the token's queue node belongs to an early attempt.
-// That is the case if the token's latest poll ended because the hold time that the holder had
-// announced was over.
+// trackEarlyLocked records whether a swap on the token's queue node belongs to an early attempt,
+// which a waiter makes before the queue grants it the lock. An attempt is early if the token's
+// latest poll ended because the holder's announced hold time was over.
 func (l *link) trackEarlyLocked(r *node.Request) {
 	poll := l.server.polls[r.Value]
 	if r.Op != node.OpSwap || poll == nil {

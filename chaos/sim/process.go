@@ -33,9 +33,9 @@ func (l *link) withUptimeLocked(a node.Answer) node.Answer {
 	return a
 }
 
-// uptimeErrorLocked returns how far the reported uptime of the current process is below the
-// truth: from 0 to 1 s. As with Redis, the error is the same for all clients. Both limits are
-// frequent, because an exact uptime is the worst case for safety and the lowest uptime is the
+// uptimeErrorLocked returns how far the reported uptime of the current process is below the real
+// uptime: from 0 to 1 s. As with Redis, the error is the same for all clients. The two extremes are
+// chosen often, because an exact uptime is the worst case for safety and the lowest uptime is the
 // worst case for liveness.
 func (s *server) uptimeErrorLocked() time.Duration {
 	dice := s.sim.dice.ForText("uptime").For(uint64(s.number), uint64(s.process.restarts))

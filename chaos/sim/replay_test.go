@@ -17,7 +17,7 @@ import (
 var repeat = flag.Int("sim.repeat", 0, "how often TestTheSameSeedMakesTheSameHistory runs each seed")
 
 // Goroutines that are runnable at the same instant are reordered by the race detector, and by
-// preemption on a busy machine. A test in chaos/mutants runs this one without either.
+// preemption on a busy machine. A test in chaos/mutants runs this test with both disabled.
 func TestTheSameSeedMakesTheSameHistory(t *testing.T) {
 	if *repeat == 0 {
 		t.Skip("needs a runtime without preemption: go test -run TheSameSeed ./chaos/mutants")

@@ -65,8 +65,8 @@ func (d *delay) addLocked(m *message, r *rule) {
 	d.by = append(d.by, r.name)
 }
 
-// recordEffectLocked records that the faults took effect, if the measured transit time took is at
-// least the injected delay.
+// recordEffectLocked records that the faults took effect, if the measured transit time is at least
+// the injected delay.
 func (d *delay) recordEffectLocked(s *server, took time.Duration) {
 	if took < d.sum {
 		return

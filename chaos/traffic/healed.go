@@ -15,7 +15,7 @@ type recoveryTracker struct {
 	enough chan struct{} // closed when the run can stop
 
 	mu         sync.Mutex
-	missing    map[string]bool    // names not granted since the faults ended; nil before; guarded by mu
+	missing    map[string]bool    // names not granted since the faults ended, or nil during the faults; guarded by mu
 	grants     int                // grants in the whole run; guarded by mu
 	contention history.Contention // guarded by mu
 	work       history.Work       // guarded by mu

@@ -54,8 +54,8 @@ func (r *run) current(client int) incarnation {
 	return r.clients[client-1]
 }
 
-// replace stops the client with the function end, starts its next incarnation, and records that the
-// fault took effect.
+// replace stops the client with the given function, starts its next incarnation, and records that
+// the fault took effect.
 func (r *run) replace(client int, fault string, end func(incarnation) error) error {
 	defer r.lockClient(client)()
 	old := r.current(client)

@@ -167,8 +167,8 @@ func (r *run) calm(ctx context.Context) error {
 	return nil
 }
 
-// stop ends the round and waits for the workers to release their locks. It calls the function then
-// for each client that has not crashed.
+// stop ends the round and waits for the workers to release their locks. Afterwards it calls the
+// given function for each client that has not crashed.
 func (r *run) stop(then func(incarnation)) {
 	r.End()
 	r.mu.Lock()
@@ -185,8 +185,8 @@ func (r *run) stop(then func(incarnation)) {
 	all.Wait()
 }
 
-// extraGoroutines returns by how much the goroutine count exceeds before. It waits up to a second
-// for goroutines that are about to exit.
+// extraGoroutines returns by how much the goroutine count exceeds the given earlier count. It waits
+// up to a second for goroutines that are about to exit.
 func extraGoroutines(before int) (more int) {
 	for range 200 {
 		if more = runtime.NumGoroutine() - before; more <= 0 {

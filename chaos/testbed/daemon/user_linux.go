@@ -2,7 +2,8 @@ package daemon
 
 import "syscall"
 
-// attributes makes a child run as the given user and receive the signal end when its parent exits.
+// attributes makes a child run as the given user and receive the given signal when its parent
+// exits.
 func attributes(as *account, end syscall.Signal) *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Pdeathsig: end}
 	if as != nil {

@@ -62,7 +62,7 @@ func (s *Server) start(ctx context.Context, program string) error {
 		"--datadir="+s.daemon.Dir(), "--socket="+s.socket(), "--skip-networking",
 		"--skip-grant-tables", // no accounts; the folder's permissions restrict access
 		"--init-file="+first,
-		"--innodb-flush-log-at-trx-commit=2", // skip the fsync at each commit, for speed
+		"--innodb-flush-log-at-trx-commit=2", // faster; only a machine crash could lose data
 		"--innodb-log-file-size=8M",
 	)
 }

@@ -23,8 +23,8 @@ var allBytes = func() string {
 	return string(b)
 }()
 
-// serve starts a fake server that answers the first command of each connection with bytes and then
-// closes the connection.
+// serve starts a fake server that answers the first command of each connection with the given
+// bytes, and then closes the connection.
 func serve(t *testing.T, bytes string) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -24,7 +24,8 @@ const (
 	timeout    = time.Minute // guards against hangs
 )
 
-// A Group is a master, its replica and one Sentinel. The fields keep their values in a failover.
+// A Group is a master, its replica and one Sentinel. A failover does not update the fields, so
+// Master is always the original master.
 type Group struct {
 	Master, Replica, Sentinel *process.Server
 

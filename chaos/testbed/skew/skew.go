@@ -30,8 +30,9 @@ const controlEnv = "REDLOCK_SKEW"
 // maxOffset keeps clocks after 1970 and within the range of a Duration.
 const maxOffset = 20 * 365 * 24 * time.Hour
 
-// A setting defines a clock that is offset nanoseconds ahead at the Unix time anchor, also in
-// nanoseconds, and that advances rate seconds per real second.
+// A setting defines a clock by its offset from real time at one moment (the anchor), and by its
+// rate in seconds per real second. The offset is in nanoseconds, and the anchor in Unix
+// nanoseconds.
 type setting struct {
 	offset, anchor int64
 	rate           uint64 // the bits of a float64
@@ -121,7 +122,7 @@ func (c *Control) Jump(d time.Duration) {
 // Rate makes the clock advance r seconds per real second, without a jump. Zero stops the clock.
 func (c *Control) Rate(r float64) { c.change(nil, &r) }
 
-// Set puts the clock offset ahead of this machine's clock, and sets its rate.
+// Set sets how far the clock is ahead of this machine's clock, and the clock's rate.
 func (c *Control) Set(offset time.Duration, rate float64) {
 	c.change(func(time.Duration) time.Duration { return offset }, &rate)
 }

@@ -23,12 +23,12 @@ func monotonic() (clockOrigin, error) {
 	return clockOrigin(ts.Nano()), nil
 }
 
-// originOf returns the CLOCK_MONOTONIC reading at which now returned zero. now must advance with
-// CLOCK_MONOTONIC, as time.Since does.
+// originOf returns the CLOCK_MONOTONIC reading at which now() was zero. That function must advance
+// with CLOCK_MONOTONIC, as time.Since does.
 //
-// The process may be preempted between readings, so originOf calls now before and after the system
-// call and keeps the fastest sample. The error is below that sample's duration, which is less than
-// the time to send an event to another process.
+// The process may be preempted between readings, so originOf calls now() before and after the
+// system call and keeps the fastest sample. The error is below that sample's duration, which is
+// less than the time to send an event to another process.
 func originOf(now func() time.Duration) (clockOrigin, error) {
 	best, origin := time.Duration(1<<62), clockOrigin(0)
 	for range 1000 {

@@ -20,7 +20,7 @@ type callArgs struct {
 	try     bool          // the call does not wait if the lock is held
 	ticket  string        // for Resume, the token of the detached lock; otherwise ""
 	set     int           // see history.Event.Set
-	ends    time.Duration // the true time at which ctx ends; 0 if it has no deadline
+	ends    time.Duration // the true time of the deadline or planned cancellation of ctx; 0 if none
 	options []redlock.CallOption
 	ctx     context.Context
 	end     func() // cancels ctx and stops its timers

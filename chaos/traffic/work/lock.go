@@ -56,7 +56,7 @@ func (c *Client) readValidity(h *heldLock) (l validity) {
 	return l
 }
 
-// announceLocked records a Holds event for h, with the expiry computed from seen.
+// announceLocked records a Holds event for h, with the expiry computed from the given reading.
 func (c *Client) announceLocked(h *heldLock, seen validity) {
 	h.until = c.deadlineOf(seen)
 	c.recordLocked(history.Event{
