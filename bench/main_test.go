@@ -44,8 +44,8 @@ func TestTheInstalledCommandWorksInAnyFolderAndUsesItsOwnName(t *testing.T) {
 	}
 }
 
-// This is "go run ./bench -quick", one scenario at a time so that a stall affects only
-// the scenario that was running.
+// The test runs "go run ./bench -quick" one scenario at a time, so that a stall affects only the
+// scenario that was running.
 func TestSoakQuickRunMatchesItsPredictions(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)

@@ -13,8 +13,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
-// BenchmarkSet measures AcquireAll of free names on five servers with a 10 ms round trip. It also
-// reports the median latency in round trips, and times one Extend per iteration as the round trip.
+// BenchmarkSet measures AcquireAll of free names on five servers with a 10 ms round trip. It
+// reports the median latency, also as a number of round trips. To measure the round-trip time, it
+// times one Extend per iteration.
 //
 //	go test -run - -bench Set ./bench
 func BenchmarkSet(b *testing.B) {

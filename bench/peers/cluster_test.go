@@ -27,7 +27,7 @@ const clusterCallers, clusterPairs = 128, 25_600
 // Run it with GOWORK=off go test -run '^$' -bench Cluster -benchtime 10x.
 func BenchmarkClusterAgainstRedsync(b *testing.B) {
 	masters := startCluster(b, 3)
-	// The pool is per shard, so no caller ever waits for a connection.
+	// PoolSize applies to each shard, so no caller ever waits for a connection.
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{masters[0].Addr()}, PoolSize: clusterCallers})
 	defer client.Close()
 	peer := redsync.New(goredis.NewPool(client))

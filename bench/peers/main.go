@@ -24,25 +24,25 @@ import (
 )
 
 var (
-	// quorums lists the peers that use all nodes, and single lists the peers that use one node.
+	// These are the peers that use a quorum of all nodes, and the peers that use a single node.
 	quorums = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncPooled, redsyncShort, redsyncRueidis}
 	single  = []contender.Contender{rueidisLock, bsmLock, bsmPooled}
 
 	peers = slices.Concat(quorums, []contender.Contender{redsyncWithTimeout(50 * time.Millisecond), redsyncRueidisBackoff}, single)
 
-	// tuned has the best configuration of each library and driver for many concurrent
-	// callers on healthy nodes.
+	// These are the best configurations of each library and driver for many concurrent callers on
+	// healthy nodes.
 	tuned = []contender.Contender{redsyncPooled, redsyncRueidis, rueidisLock, bsmPooled}
 
-	// waiting has the configurations that compete under contention, where the retry delay
-	// matters more than the pool size.
+	// These configurations compete under contention, where the retry delay matters more than the
+	// pool size.
 	waiting = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncRueidis, redsyncRueidisBackoff, rueidisLock, bsmLock}
 
-	// cleanest has the configurations that leave the fewest orphaned keys.
+	// These configurations leave the fewest orphaned keys.
 	cleanest = []contender.Contender{redsyncDefault, redsyncFailFast, rueidisLock, bsmLock}
 
-	// failing has the configurations for an outage. redsyncPooled is omitted because it
-	// differs from redsyncFailFast there only by longer timeouts.
+	// These configurations are measured in an outage. redsyncPooled is omitted because it differs
+	// from redsyncFailFast there only by longer timeouts.
 	failing = []contender.Contender{redsyncDefault, redsyncFailFast, redsyncShort, redsyncRueidis}
 )
 

@@ -72,8 +72,8 @@ func TestSoakEveryConfigurationExcludesWaitsAndReleases(t *testing.T) {
 	}
 }
 
-// testPeer checks that c excludes, waits and releases. It reports errors that a timeout could cause
-// through timing, and all other errors through t.
+// testPeer checks that c excludes, waits and releases. Errors that a timeout could cause go to the
+// timing reporter, and all other errors fail the test directly.
 func testPeer(t *testing.T, timing reporter, c contender.Contender) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -60,7 +60,7 @@ func (c rueidisClient) Wait(ctx context.Context, name string, _ time.Duration) (
 	return rueidisHeld(cancel), nil
 }
 
-// rueidisHeld releases the lock when it is called.
+// A rueidisHeld is a held rueidislock lock, represented by the function that releases it.
 type rueidisHeld context.CancelFunc
 
 func (h rueidisHeld) Release(context.Context) error {

@@ -39,7 +39,8 @@ func testScenarioCommands(t *testing.T, urls string) {
 	require.NoError(t, lock.Release(t.Context()))
 }
 
-// withFIPSOnly makes test run in a child process that allows only FIPS-approved algorithms.
+// withFIPSOnly wraps a test so that it runs in a child process that allows only FIPS-approved
+// algorithms.
 func withFIPSOnly(test fleetTest) fleetTest {
 	const setting = "fips140=only"
 	if os.Getenv("GODEBUG") == setting {

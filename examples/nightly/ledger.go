@@ -22,8 +22,8 @@ func (l *ledger) done(period string) string {
 	return l.doneBy[period]
 }
 
-// begin records the start of a run. The caller must call end with the server's name, or with
-// "" if the run did not complete.
+// begin records the start of a run. The caller must call the returned function with the server's
+// name, or with "" if the run did not complete.
 func (l *ledger) begin(period string) (end func(by string)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -35,7 +35,7 @@ func (f *nodeSet) String() string {
 	return fmt.Sprintf("%d in-memory nodes", len(f.nodes))
 }
 
-// connect returns a new client. Each server has its own, as separate processes would.
+// connect returns a new client. Each server has its own client, as separate processes would.
 func (f *nodeSet) connect(opts *redlock.Options) (*redlock.Client, error) {
 	if f.nodes == nil {
 		return redlock.Open(f.urls, opts)

@@ -61,7 +61,7 @@ func run(ctx context.Context, out io.Writer, address string, stay bool) (err err
 	registry := prometheus.NewRegistry()
 	server := &http.Server{Handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}), ReadHeaderTimeout: time.Second}
 	defer server.Close()
-	go func() { _ = server.Serve(listener) }() // until Close
+	go func() { _ = server.Serve(listener) }() // returns when the server is closed
 	url := fmt.Sprintf("http://%s/metrics", listener.Addr())
 
 	fmt.Fprint(out, introduction)

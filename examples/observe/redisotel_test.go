@@ -41,7 +41,7 @@ func TestRedisotelRecordsTheCommandsOfExistingClients(t *testing.T) {
 
 		ctx, parent := tracers.Tracer("test").Start(t.Context(), "job")
 		require.NoError(t, client.Do(ctx, "settle", time.Minute, func(context.Context, *redlock.Lock) error {
-			synctest.Wait() // until the slowest node has the key
+			synctest.Wait() // wait until the slowest node has the key
 			return nil
 		}))
 		require.NoError(t, client.Shutdown(ctx))

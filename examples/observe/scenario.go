@@ -33,7 +33,7 @@ func job(name string) string {
 	return before
 }
 
-// connect returns a new client. Each server has its own, as separate processes would.
+// connect returns a new client. Each server has its own client, as separate processes would.
 func connect(nodes []*redlocktest.Node, opts *redlock.Options) (*redlock.Client, error) {
 	conns := make([]node.Node, len(nodes))
 	for i, n := range nodes {
@@ -42,8 +42,8 @@ func connect(nodes []*redlocktest.Node, opts *redlock.Options) (*redlock.Client,
 	return redlock.NewFrom(conns, opts)
 }
 
-// runScenario performs the three runs of the introduction. It returns an error if a run has an
-// unexpected result.
+// runScenario performs the three runs that the package comment describes. It returns an error if a
+// run has an unexpected result.
 func runScenario(ctx context.Context, hooks *redlock.Trace, tracer trace.Tracer) error {
 	nodes := redlocktest.Nodes(3)
 	// A hook can still be running after the call that caused it has returned. The timeout of

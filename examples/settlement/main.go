@@ -45,7 +45,7 @@ var (
 	errNoServer = errors.New("cannot start PostgreSQL; install it, or name a database with -dsn")
 )
 
-// conclude prints the verdict for the result of run, and returns the exit status.
+// conclude prints the verdict for the scenario's result, and returns the exit status.
 func conclude(err error, out io.Writer) (status int) {
 	switch {
 	case err == nil:

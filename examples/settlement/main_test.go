@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/examples/settlement/sandbox"
 )
 
-// simulated expires locks by advancing the clocks, so no timeout depends on real time.
+// The simulated timing expires locks by advancing the clocks, so no timeout depends on real time.
 var simulated = timing{ttl: longTTL, nodeTimeout: time.Minute, skip: longTTL}
 
 func start(t *testing.T) (dsn string) {

@@ -64,8 +64,9 @@ func (s *server) listen(out *os.File) {
 	}
 }
 
-// until waits for an output line that starts with text. It returns an error if the server
-// exits first, or prints a line that starts with one of never.
+// until waits for an output line that starts with the given text. It returns an error if the server
+// exits first, or prints a line that starts with one of the forbidden prefixes that follow the
+// text.
 func (s *server) until(ctx context.Context, text string, never ...string) error {
 	for {
 		select {

@@ -97,8 +97,8 @@ func (t task) settle(ctx context.Context, c clock.Clock, log *slog.Logger) error
 	return job.Rerun(ctx, t.Day, r.Version)
 }
 
-// A lineHandler is a slog.Handler that prints one line per record. After the message waitAt,
-// it blocks all logging goroutines until it reads a line from standard input.
+// A lineHandler is a slog.Handler that prints one line per record. After it has printed the message
+// in its field waitAt, it blocks all logging goroutines until it reads a line from standard input.
 type lineHandler struct {
 	resumed func() // called after the wait
 

@@ -22,12 +22,12 @@ const backlog = 1024
 type conn struct {
 	node    *Node
 	pipe    net.Conn
-	waiting chan []string // received commands; closed when receive returns
-	done    chan struct{} // closed when execute returns
+	waiting chan []string // received commands; closed when c.receive returns
+	done    chan struct{} // closed when c.execute returns
 	cut     chan struct{} // closed by cutLocked
 
 	peer    *server.Peer // guarded by node.mu
-	replies outbox       // the output of peer that has not been sent yet
+	replies outbox       // the peer's output that has not been sent yet
 }
 
 // An outbox buffers a connection's replies and Pub/Sub messages, which miniredis can write at any
@@ -45,7 +45,7 @@ func (o *outbox) Write(p []byte) (int, error) {
 	o.mu.Unlock()
 	select {
 	case o.ready <- struct{}{}:
-	default: // a wake-up is already pending, and send will take these bytes too
+	default: // a wake-up is already pending, and the send goroutine will take these bytes too
 	}
 	return len(p), nil
 }
@@ -175,7 +175,7 @@ func (n *Node) execute(c *conn, command []string) bool {
 	return !c.peer.Closed()
 }
 
-// send writes replies until execute has returned, and then closes the connection.
+// send writes replies until c.execute has returned, and then closes the connection.
 func (c *conn) send() {
 	for open := true; open; {
 		select {

@@ -46,14 +46,14 @@ type Node struct {
 	closed  bool                 // guarded by mu
 	hung    chan struct{}        // guarded by mu; non-nil while hung, closed by Resume
 	watch   func(Change)         // guarded by mu; see Watch
-	watched map[string]keyState  // guarded by mu; the state last reported to watch, by key
+	watched map[string]keyState  // guarded by mu; the state last reported to the Watch callback, by key
 	report  func(string, bool)   // guarded by mu; see OnUnsupported
-	caller  *server.Peer         // guarded by mu; the running command's peer, if report is set
+	caller  *server.Peer         // guarded by mu; the running command's peer, if n.report is set
 	served  sync.WaitGroup       // counts the goroutines of all connections
 }
 
-// Start returns n empty, running nodes and a function that stops them. stop closes every connection
-// and waits for the nodes' goroutines to exit. Start panics unless n is 1 to 254.
+// Start returns n empty, running nodes and a function that stops them. That function closes every
+// connection and waits for the nodes' goroutines to exit. Start panics unless n is 1 to 254.
 func Start(n int) (nodes []*Node, stop func()) {
 	if n < 1 || n > maxNodes {
 		panic(fmt.Sprintf("embedded: %d nodes, want 1 to %d", n, maxNodes))

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// OnUnsupported makes n call report whenever a client uses a Redis feature that n lacks. A feature
-// is optional if the client may work without it. report must not block or use n.
-// OnUnsupported is not a method because a public package aliases Node.
+// OnUnsupported makes n call the report function whenever a client uses a Redis feature that n
+// lacks. A feature is optional if the client may work without it. The function must not block or
+// use n. OnUnsupported is not a method because a public package aliases Node.
 func OnUnsupported(n *Node, report func(feature string, optional bool)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -25,7 +25,8 @@ var (
 	missingLibrary    = regexp.MustCompile(`^-ERR Error compiling .* nonexistent global variable '(bit|cmsgpack|struct)'`)
 	panicInScript     = regexp.MustCompile(`^-ERR Error compiling .*(runtime error:|interface conversion:|type not handled)`)
 
-	// missingLua matches the source of a script, because most of these features fail silently.
+	// missingLua matches unsupported features in the source of a script. The reply would not show
+	// them, because most of them fail silently.
 	missingLua = regexp.MustCompile(`^#!|\b(redis|server)\.(REDIS_VERSION|setresp\(3\)|acl_check_cmd\()|\bcjson\.(new|null|(en|de)code_\w{1,32})`)
 
 	// probe matches the commands that clients try when they connect, and can do without.
@@ -49,7 +50,8 @@ func (n *Node) reportInline() {
 	}
 }
 
-// reportLocked reports the missing features that a command and its reply show.
+// reportLocked inspects a command and its reply, and reports any unsupported feature that the
+// command uses.
 func (n *Node) reportLocked(command []string, reply []byte, resp3 bool) {
 	name, source := nameOf(command), ""
 	switch {

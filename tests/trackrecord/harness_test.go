@@ -18,7 +18,8 @@ var (
 	name     = flag.String("name", "", "the name of the lock in the report")
 )
 
-// test fills in config from the flags, runs the harness, and fails unless the verdict is PASS.
+// test fills in the configuration from the flags, runs the harness, and fails unless the verdict is
+// PASS.
 func test(t *testing.T, config harness.Config) {
 	t.Helper()
 	s, err := harness.Load(*scenario)

@@ -1,4 +1,4 @@
-// Package command implements what the benchmark commands share: flags, progress output,
+// Package command implements the parts that the benchmark commands share: flags, progress output,
 // result files and the verdict.
 package command
 
@@ -38,8 +38,8 @@ type Bench struct {
 	Peers []contender.Contender
 }
 
-// Main runs the command and returns its exit status. Results go to out, and progress and
-// errors go to progress. Both are wrapped at [terminal.Width] columns.
+// Main runs the command and returns its exit status. It writes the results to the first writer, and
+// progress lines and errors to the second. Both outputs are wrapped at [terminal.Width] columns.
 func (b *Bench) Main(ctx context.Context, args []string, out, progress io.Writer) int {
 	out, progress = terminal.Writer(out), terminal.Writer(progress)
 	settings, err := b.parse(args, out)

@@ -17,8 +17,8 @@ func hasWorkload(scenarios []scenario.Scenario) bool {
 	return slices.Contains(names(scenarios), scenario.Workload.Name)
 }
 
-// completeWorkload checks that the workload flags (own) are consistent with the rest of the command
-// line (all), and sets the kind of nodes that the workload needs.
+// completeWorkload checks that the workload's own flags are consistent with the rest of the command
+// line, and sets the kind of nodes that the workload needs.
 func (s *settings) completeWorkload(all, own *flag.FlagSet) (err error) {
 	alone, nodesGiven := len(s.scenarios) == 1 && hasWorkload(s.scenarios), false
 	all.Visit(func(f *flag.Flag) {

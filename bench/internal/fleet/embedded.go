@@ -123,7 +123,8 @@ type embeddedRecording struct {
 	before       Stats
 }
 
-// Commands ignores its argument and counts up to now, because the counters have no timestamps.
+// Commands ignores its argument and counts the commands up to the present, because the counters
+// have no timestamps.
 func (s *embeddedRecording) Commands(time.Time) (map[string]int, error) {
 	now, err := s.embeddedNode.Stats()
 	counts := map[string]int{}

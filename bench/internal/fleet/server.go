@@ -111,9 +111,9 @@ func (r recording) Commands(until time.Time) (map[string]int, error) {
 // rounds of an early attempt (see docs/algorithm.md#early-attempts).
 const RepeatedRound = "repeated round"
 
-// renewedValue reports whether args is a compare-and-swap whose old and new values are equal, and
-// returns that value. Each round of an early attempt sends such a command. Without fencing, the
-// arguments are EVALSHA SCRIPT 1 KEY VALUE TTL OLD.
+// renewedValue reports whether the command in args is a compare-and-swap whose old and new values
+// are equal, and returns that value. Each round of an early attempt sends such a command. Without
+// fencing, the arguments are EVALSHA SCRIPT 1 KEY VALUE TTL OLD.
 func renewedValue(args []string) (string, bool) {
 	if len(args) < 7 || args[2] != "1" || args[4] != args[6] {
 		return "", false

@@ -11,7 +11,7 @@ import (
 // including garbage that had not been collected yet.
 func WatchMemory() (stop func() uint64) {
 	runtime.GC()
-	runtime.GC() // a sync.Pool keeps its contents for one more cycle
+	runtime.GC() // collect twice, because a sync.Pool's contents survive one cycle
 	baseline := memoryInUse()
 	stopped, growth := make(chan struct{}), make(chan uint64)
 	go func() {
@@ -34,7 +34,8 @@ func WatchMemory() (stop func() uint64) {
 	}
 }
 
-// memoryInUse avoids runtime.ReadMemStats, which stops the world.
+// memoryInUse returns the size of the heap and the stacks. It avoids runtime.ReadMemStats, which
+// stops the world.
 func memoryInUse() uint64 {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"},

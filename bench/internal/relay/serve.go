@@ -30,9 +30,9 @@ func init() {
 	})
 }
 
-// serve is the child process. It prints its addresses and relays until standard input is
-// closed, which also happens if the parent dies. Any error ends the process, so that a
-// broken relay fails the run instead of being measured as a client failure.
+// serve is the main function of the child process. It prints its addresses and relays until
+// standard input is closed, which also happens if the parent dies. Any error ends the process, so
+// that a broken relay fails the run instead of being measured as a client failure.
 func serve(argument string) error {
 	var c config
 	if err := json.Unmarshal([]byte(argument), &c); err != nil {

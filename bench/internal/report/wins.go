@@ -50,7 +50,7 @@ func (r *Run) wins() sheet {
 	return t
 }
 
-// winners returns the best sample of each library that beats ours in the same case.
+// winners returns the best sample of each library that beats our client's sample in the same case.
 func (s *Section) winners(ours *Sample) []*Sample {
 	var best []*Sample
 	for i := range s.Samples {

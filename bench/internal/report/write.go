@@ -47,8 +47,7 @@ func Write(folder, name string, r *Run) error {
 	return Render(folder)
 }
 
-// Render rebuilds the charts and the report from the data in a folder, which it leaves
-// unchanged.
+// Render rebuilds the charts and the report from the data in a folder. It does not change the data.
 func Render(folder string) error {
 	dir := filepath.Join(folder, folderName)
 	var sections bytes.Buffer

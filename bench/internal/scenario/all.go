@@ -9,8 +9,8 @@ import (
 )
 
 // Ours is this module's client with its default options. LongTimeoutOurs has a long node timeout,
-// for scenarios in which a single timeout would change the command counts. Baseline is the
-// raw-socket baseline.
+// for scenarios in which a single timeout would change the command counts. Baseline sends the same
+// commands over raw sockets.
 var (
 	Ours            = contender.Redlock(report.Ours, 0)
 	LongTimeoutOurs = contender.Redlock(report.Ours, time.Second)

@@ -94,7 +94,7 @@ func (e *Env) boundFault(ctx context.Context, n int, fault string) error {
 	}
 	f.Nodes = f.Nodes[:counting]
 	defer func() { f.Nodes = append(f.Nodes[:counting], bad)[:n] }()
-	// The faulty node cannot be reset, so a hung node's counts start at its launch.
+	// Reset only the healthy nodes. A hung node cannot reply, so its counts start at its launch.
 	for _, node := range f.Nodes[:n-1] {
 		if err := node.Reset(); err != nil {
 			return err

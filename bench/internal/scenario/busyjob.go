@@ -58,8 +58,9 @@ type jobResult struct {
 	err  error // returned by Do
 }
 
-// runJobs runs one job of the given length on each client. It calls disturb to inject a fault or
-// load once all jobs have started, and returns an error if a job could not acquire its lock.
+// runJobs runs one job of the given length on each client. When all jobs have started, it calls
+// disturb, which injects a fault or CPU load. It returns an error if a job could not acquire its
+// lock.
 func runJobs(ctx context.Context, clients []*redlock.Client, length time.Duration, disturb func() (stop func())) ([]jobResult, error) {
 	results := make([]jobResult, len(clients))
 	var started, finished sync.WaitGroup

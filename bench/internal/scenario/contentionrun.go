@@ -78,8 +78,9 @@ func (r *contentionRun) start(ctx context.Context, cleanups *cleanup) error {
 	return nil
 }
 
-// roundTrip returns the median round-trip time, with a pause of idle before each request. It is
-// measured again for each case, because a machine's speed can change within minutes.
+// roundTrip returns the median round-trip time, and pauses for the given time before each request.
+// The round trip is measured again for each case, because a machine's speed can change within
+// minutes.
 func (r *contentionRun) roundTrip(ctx context.Context, idle time.Duration) (time.Duration, error) {
 	trips := make([]time.Duration, 31)
 	for i := range trips {
@@ -218,8 +219,8 @@ func (t *table) againstBestPeer(w waiters, hold time.Duration) []report.Sample {
 }
 
 // againstRedsync compares our rate and longest wait with the best of any redsync configuration.
-// With 16 clients, the rate ratio should be at least lead, and the wait ratio at most 1. It
-// returns nothing if lead is 0.
+// With 16 clients, the target for the rate ratio is the parameter lead, and the wait ratio should
+// be at most 1. It returns nothing if lead is 0.
 func (t *table) againstRedsync(w waiters, hold time.Duration, lead float64) []report.Sample {
 	if lead == 0 {
 		return nil

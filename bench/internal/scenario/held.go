@@ -36,7 +36,7 @@ var Held = Scenario{
 	},
 }
 
-// A holding is a number of locks and their TTL.
+// A holding is one case of the scenario: how many locks to hold, and their TTL.
 type holding struct {
 	locks int
 	ttl   time.Duration

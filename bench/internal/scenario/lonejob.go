@@ -53,7 +53,7 @@ func (e *Env) loneJobsOn(ctx context.Context, n int) error {
 
 type commandCount struct {
 	measured, predicted cost.Count
-	handshake, pings    int // included in measured
+	handshake, pings    int // commands that the field "measured" also counts
 }
 
 func (c commandCount) minus(o commandCount) commandCount {

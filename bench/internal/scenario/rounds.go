@@ -15,8 +15,8 @@ type trial struct{ round, index int }
 func (t trial) names(prefix string) string { return fmt.Sprintf("%s%d-%d-", prefix, t.round, t.index) }
 
 // inRounds measures every case once per round, in order, so that a change in the machine's speed
-// affects all cases alike. It stops at the first error. In progress lines and in the error, label
-// precedes the name of the case.
+// affects all cases alike. It stops at the first error. Progress lines and the error show the given
+// label before the name of the case.
 func inRounds[C fmt.Stringer](e *Env, label string, cases []C, measure func(C, trial) error) error {
 	for round := range e.Rounds {
 		for i, c := range cases {

@@ -117,8 +117,8 @@ func fullOrQuick[T any](e *Env, full, quick T) T {
 	return full
 }
 
-// pollUntil calls done until it returns true or an error, for at most limit. It reports whether
-// done returned true.
+// pollUntil calls the function until it returns true or an error, or until the time limit has
+// passed. It reports whether the function returned true.
 func pollUntil(ctx context.Context, limit time.Duration, done func() (bool, error)) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

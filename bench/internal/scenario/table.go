@@ -10,7 +10,8 @@ import (
 // A table is a report section to which samples are added one round at a time.
 type table report.Section
 
-// A Comparison specifies a ratio: a quantity of the client Of divided by that of the client To.
+// A Comparison specifies a ratio: the Quantity of one client (Of) divided by that of another client
+// (To).
 type Comparison struct {
 	Of, To   string // client names
 	Quantity string
@@ -73,7 +74,8 @@ func (t *table) ratios(comparisons ...Comparison) []report.Sample {
 	return ratios
 }
 
-// ratio divides of by to, round by round. It omits rounds in which to is missing or zero.
+// ratio divides the first sample by the second, round by round. It omits rounds in which the
+// divisor is missing or zero.
 func ratio(of, to *report.Sample) report.Sample {
 	r := report.Sample{Subject: of.Subject, Case: of.Case, Unit: report.Ratio}
 	for i, v := range of.Rounds {

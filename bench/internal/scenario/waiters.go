@@ -70,10 +70,10 @@ type contentionResult struct {
 	trip   time.Duration // median round-trip time, each after a pause as long as the hold
 }
 
-// commandsPerLock returns the mean commands per lock and node. repeated is the part of commands
-// that repeats a round of an early attempt. listening counts SUBSCRIBE and PING, which commands
-// excludes. If no lock was acquired, the totals are divided by one. All nodes have equal weight,
-// even though a node with fewer commands may have been counted for longer.
+// commandsPerLock returns the mean commands per lock and node. The first result includes the
+// repeated rounds of early attempts, which the second result counts separately. Only the third
+// result counts SUBSCRIBE and PING. If no lock was acquired, the totals are divided by one. All
+// nodes have equal weight, even though a node with fewer commands may have been counted for longer.
 func (c *contentionResult) commandsPerLock() (commands, repeated, listening float64) {
 	for _, n := range c.counts {
 		divisor := float64(max(n.grants, 1) * len(c.counts))
@@ -162,7 +162,7 @@ func countOn(ctx context.Context, n fleet.Node, d time.Duration) (count, error) 
 	}
 	defer record.Close()
 	const enough, longest = 200, 10 * time.Second
-	// Locks are counted starting at from, so subtract the commands that were recorded earlier.
+	// Locks are counted only from this moment, so subtract the commands that were recorded earlier.
 	from := time.Now()
 	early, err := record.Commands(from)
 	if err != nil {

@@ -175,7 +175,7 @@ func (r *workloadRun) addCommands(row workloadRow, divisor float64) {
 	}
 	for _, per := range columns {
 		add := func(kind, source string, v float64) {
-			rounded := math.Round(v/per.divisor*1e9) / 1e9 // so that equal counts are formatted alike
+			rounded := math.Round(v/per.divisor*1e9) / 1e9 // remove float errors, so that equal counts are formatted alike
 			r.Add(row.sample(kind, source+per.suffix, per.unit, rounded))
 		}
 		add("received", "measured", row.measured.Received)

@@ -23,7 +23,8 @@ func (t *Traffic) add(more Traffic) {
 }
 
 var (
-	// loginCommands depend on a server's URL and version, so the cost model omits them.
+	// Which loginCommands a client sends depends on the server's URL and version, so the cost model
+	// omits them.
 	loginCommands = []string{"AUTH", "SELECT", "CLIENT"}
 	setupCommands = append([]string{"HELLO", "SCRIPT"}, loginCommands...)
 )

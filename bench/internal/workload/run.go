@@ -22,7 +22,7 @@ import (
 
 const (
 	nodeTimeout    = time.Second      // long, because one timeout would change the counts
-	cleanupTimeout = 10 * time.Second // for a Shutdown, and for deleting the keys
+	cleanupTimeout = 10 * time.Second // limits each Shutdown, and the deletion of the keys
 )
 
 // A Result is the traffic of a run, summed over all nodes.
@@ -99,8 +99,8 @@ func (r *runner) run(ctx context.Context) error {
 	})
 }
 
-// withClient calls use with the host's client, or with a temporary client if the host has none.
-// Host 0 holds the locks.
+// withClient calls the function with the host's client, or with a temporary client if the host has
+// none. Host 0 holds the locks, and the other hosts contend for them.
 func (r *runner) withClient(host int, use func(*redlock.Client) error) error {
 	if host < len(r.clients) {
 		return use(r.clients[host])
@@ -134,7 +134,7 @@ func (r *runner) runJobs(ctx context.Context) error {
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// hold runs job i, and closes held when it has the lock.
+// hold runs job i, and closes the channel when it has acquired the lock.
 func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
 	job := r.Job(i)
 	return r.withClient(0, func(client *redlock.Client) error {
@@ -148,8 +148,8 @@ func (r *runner) hold(ctx context.Context, i int, held chan<- struct{}) error {
 	})
 }
 
-// contend runs another host's attempt at job i. It waits until held is closed, so that it cannot
-// acquire the lock before the intended holder.
+// contend runs another host's attempt at job i. It waits until the channel "held" is closed, so
+// that it cannot acquire the lock before the intended holder.
 func (r *runner) contend(ctx context.Context, host, i int, held <-chan struct{}) error {
 	select {
 	case <-held:

@@ -100,8 +100,8 @@ func (c *Config) SteadyState(sample cost.Workload, nodes int, r Result) (predict
 	}
 }
 
-// scaleBytes scales measured bytes by the ratio of the predicted commands in to and from. It treats
-// PINGs separately, because they are short and a small sample may have none.
+// scaleBytes scales measured bytes by the ratio of two predictions: the second breakdown divided by
+// the first. It treats PINGs separately, because they are short and a small sample may have none.
 func scaleBytes(bytes, perPing int, from, to cost.Breakdown) float64 {
 	factor := ratio(to.Locking().Received, max(from.Locking().Received, 1))
 	return float64(bytes-perPing*from.Ping.Received)*factor + float64(perPing*to.Ping.Received)

@@ -22,7 +22,7 @@ import (
 
 const simulatorRole = "workload-simulator"
 
-// keyPrefix starts every key, so that an ACL can restrict a run to its own keys.
+// keyPrefix is the prefix of every key, so that an ACL can restrict a run to its own keys.
 const keyPrefix = "redlock-bench:"
 
 type simulation struct {

@@ -16,7 +16,8 @@ import (
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
 
-// urlsEnv keeps passwords off the command line, which other users of the machine can see.
+// urlsEnv is the environment variable for the URLs. It keeps passwords off the command line, which
+// other users of the machine can see.
 const urlsEnv = "REDLOCK_BENCH_URLS"
 
 // parseURLs parses the value of -urls. Its errors do not contain the URLs.

@@ -21,7 +21,7 @@ import (
 const (
 	prefix  = "locks:"    // KeyPrefix for redlock, and part of the name for the old libraries
 	ttl     = time.Hour   // no key expires during a test
-	timeout = time.Minute // ends a test that hangs
+	timeout = time.Minute // a generous timeout that only guards against hangs
 )
 
 // A client is a client of any of the three libraries.
@@ -99,8 +99,8 @@ func redsyncWith(name string, opts ...redsync.Option) deployment {
 	return oldDeployment(name, 3, peer.Redsync(longTimeouts, append(opts, redsync.WithTries(math.MaxInt))...))
 }
 
-// redislockWith returns a redislock deployment on one node. All waits share retry, so it must be
-// stateless.
+// redislockWith returns a redislock deployment on one node. All waits share the retry strategy, so
+// it must be stateless.
 func redislockWith(name string, retry redislock.RetryStrategy) deployment {
 	return oldDeployment(name, 1, peer.Redislock(longTimeouts, retry))
 }

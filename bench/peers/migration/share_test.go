@@ -89,8 +89,8 @@ func countLocks(b *testing.B, pause time.Duration, deployments ...deployment) []
 
 var errOverlap = errors.New("two clients hold the lock")
 
-// takeTurn waits for a lock, holds it and releases it. It returns errOverlap if holders, a counter
-// that all clients share, shows a second holder.
+// takeTurn waits for a lock, holds it and releases it. All clients of the lock share the counter of
+// holders, and takeTurn returns errOverlap if that counter shows a second holder.
 func takeTurn(ctx context.Context, c client, name string, holders *atomic.Int32, hold time.Duration) error {
 	l, err := c.wait(ctx, name)
 	if err != nil {

@@ -38,7 +38,7 @@ func (d *daily) id(days int) string { return d.began.AddDate(0, 0, days).Format(
 // schedule returns the flags that describe the periods.
 func (d *daily) schedule() string { return fmt.Sprintf("-period day -offset %dh", d.began.Hour()-12) }
 
-// command returns a call with the words of line and then args.
+// command returns a redlock invocation whose arguments are the words of the line, followed by args.
 func (d *daily) command(line string, args ...string) *call {
 	d.Helper()
 	c := d.masters.command(d.T, append(strings.Fields(line), args...)...)

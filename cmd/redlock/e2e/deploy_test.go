@@ -32,7 +32,7 @@ func setting(t *testing.T, file, pattern string) string {
 type scheduler struct {
 	args    []string
 	status  []string              // the arguments of the example's redlock status command
-	retries func(status int) bool // reports whether the scheduler retries that day after the status
+	retries func(status int) bool // reports whether this exit status causes a retry on the same day
 }
 
 func schedulers(t *testing.T) map[string]scheduler {
@@ -94,7 +94,7 @@ func (d *deployment) command(script string, flags ...string) *call {
 
 func (d *deployment) settled() []string { return strings.Fields(read(d.t, d.ledger)) }
 
-// retry checks that the scheduler retries after the status, and starts the retry.
+// retry checks that the scheduler retries after the given exit status, and starts the retry.
 func (d *deployment) retry(status int) *call {
 	d.t.Helper()
 	assert.NotZero(d.t, status)
@@ -126,7 +126,7 @@ func TestDeploymentsRetryAfterACrash(t *testing.T) {
 
 		retry := d.retry(c.end())
 		eventually(t, "the retry finds the dead holder's lock", func() bool { return d.hasWaiter() || retry.hasEnded() })
-		for _, s := range d.masters { // skip the rest of the TTL
+		for _, s := range d.masters { // expire the lock now, instead of waiting for its TTL
 			_, err := s.Do("EVAL", expireIfOwner, "1", "settle", ":"+strconv.Itoa(c.Pid())+" ")
 			require.NoError(t, err)
 		}
@@ -168,8 +168,8 @@ func TestDeploymentsOnThreeHostsRunTheJobOnceEvenIfTheFirstRunFails(t *testing.T
 	})
 }
 
-// Flags are validated before the job is looked up, so status 127 means that the guard covers the
-// TTL.
+// Flags are validated before the job is looked up, so status 127 means that the restart guard was
+// accepted as long enough for the TTL.
 func TestDeploymentsSetAGuardThatCoversTheirTTL(t *testing.T) {
 	all := schedulers(t)
 	for _, example := range []struct {

@@ -26,8 +26,8 @@ func init() { reexec.Register("write", write) }
 
 var killRuns = flag.Int("kill.runs", 1, "how often TestSoakKillInTime runs each case")
 
-// TestSoakKillInTime checks, with a TTL of 2 s, that the job is dead before a quorum lets
-// another client in. With -v it prints the margins. For 510 kills:
+// TestSoakKillInTime checks, with a TTL of 2 s, that the job is dead before another client can
+// acquire the lock. With -v it prints the margins. For 510 kills:
 //
 //	REDLOCK_SOAK=$(mktemp) go test -v -timeout 1h -run SoakKillInTime ./cmd/redlock/e2e -kill.runs 30
 func TestSoakKillInTime(t *testing.T) {
@@ -59,7 +59,8 @@ func TestSoakJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
 }
 
 // measure starts a job that writes continuously, applies the fault, and returns the time from the
-// job's last write until the lock was free. It fails the test if the job wrote any later.
+// job's last write until the lock was free. It fails the test if the job wrote after the lock
+// became free.
 func (k killCase) measure(t *testing.T, masters fleet) (c *call, margin time.Duration) {
 	t.Helper()
 	lock, written := t.Name(), filepath.Join(t.TempDir(), "written")

@@ -68,8 +68,9 @@ func TestKillInTime(t *testing.T) { testKills(t, inGroup, onTerminal) }
 
 func TestKillInTimeInAContainer(t *testing.T) { testKills(t, inContainer) }
 
-// testKills runs the kill cases of the given places. TestSoakKillInTime runs all cases with
-// tight margins, including those whose job forks continuously.
+// testKills runs the kill cases that start redlock in one of the given environments.
+// TestSoakKillInTime runs all cases with tight margins, including those whose job forks
+// continuously.
 func testKills(t *testing.T, places ...place) {
 	masters := start(t)
 	var watchers sync.WaitGroup
@@ -102,7 +103,8 @@ func TestJobIsDeadBeforeALockThatCannotBeExtendedRunsOut(t *testing.T) {
 // for the job to die, and fails the test if the lock is free first.
 func (k killCase) inject(t *testing.T, masters fleet, lock string) (c *call, watch func()) {
 	t.Helper()
-	// Every process of the job inherits a flock on this file.
+	// Every process of the job inherits a flock on this file, so the flock is free only when all of
+	// them are dead.
 	alive := filepath.Join(t.TempDir(), "alive")
 	c = masters.command(t, slices.Concat(
 		[]string{"run"}, expiring(time.Second), []string{lock},

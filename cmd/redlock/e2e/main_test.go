@@ -19,7 +19,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
 )
 
-// The test binary also acts as the command, its guard and the jobs.
+// The test binary also acts as the redlock command, its guard process and the jobs.
 func init() {
 	job.Main()
 	reexec.Register("redlock", func(string) int { return app.Run(os.Args, os.Stdin, os.Stdout, os.Stderr) })
@@ -140,21 +140,21 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-// eventually polls until happened returns true, and fails the test after limit.
+// eventually polls until the condition is true, and fails the test after a minute.
 func eventually(t *testing.T, what string, happened func() bool) {
 	t.Helper()
 	require.Eventually(t, happened, limit, 5*time.Millisecond, what)
 }
 
-// awaitJob waits for the job's first output, and stops the test through t if redlock exits first.
+// awaitJob waits for the job's first output, and fails t if redlock exits first.
 func (c *call) awaitJob(t require.TestingT) {
 	c.t.Helper()
 	eventually(c.t, "the job starts", func() bool { return c.output() != "" || c.hasEnded() })
 	require.NotEmpty(t, c.output(), "the job did not start")
 }
 
-// assertReleased checks that a quorum has deleted the key "lock". Redlock waits only one second
-// for the remaining node, so that node is checked by TestSoakNoKeyIsLeftOnAnyNode.
+// assertReleased checks that a quorum has deleted the key "lock". The command waits only one second
+// for the remaining node, so only TestSoakNoKeyIsLeftOnAnyNode checks that node.
 func (f fleet) assertReleased(t *testing.T) {
 	t.Helper()
 	assert.LessOrEqual(t, f.holds(t, "lock"), len(f)/2)

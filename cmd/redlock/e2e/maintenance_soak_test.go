@@ -105,8 +105,8 @@ func (s *site) removeOldest() {
 	require.NoError(s.t, server.Kill())
 }
 
-// deploy replaces one host at a time with a host that has the new list. It then waits for the TTL
-// and runs repair.
+// deploy replaces one host at a time with a host that has the new node list. It then waits for the
+// TTL and runs "redlock repair".
 func (s *site) deploy(list fleet) {
 	s.nodes = list
 	for i, stop := range s.hosts {
@@ -179,8 +179,8 @@ func (s *site) checkRuns() {
 	assert.Equal(s.t, 1, total["backfill runs"])
 }
 
-// startHost starts a host with the current list. Its Go and command-line clients share the jobs
-// "daily" and "backfill".
+// startHost starts a host with the current node list. Its Go and command-line clients share the
+// jobs "daily" and "backfill".
 func (s *site) startHost() (stop func()) {
 	t, list := s.t, s.nodes
 	client, err := redlock.Open(strings.Split(list.urls(), ","), &redlock.Options{Fencing: true, RestartGuard: siteTTL, NodeTimeout: siteTTL / 10})
@@ -195,7 +195,7 @@ func (s *site) startHost() (stop func()) {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
-	// Errors are expected while the host stops, and phase detects a client that keeps failing.
+	// Errors are expected while the host stops, and site.phase detects a client that keeps failing.
 	every := func(interval time.Duration, call func()) {
 		loops.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(interval) {
@@ -255,8 +255,8 @@ func (s *site) commandJob(list fleet, name string, flags ...string) {
 	}
 }
 
-// writer returns a function that makes count fenced writes, or writes until its context ends if
-// count is negative.
+// writer returns a function that makes the given number of fenced writes. If the number is
+// negative, the function writes until its context ends.
 func (s *site) writer(count int) func(context.Context, *redlock.Lock) error {
 	return func(ctx context.Context, lock *redlock.Lock) error {
 		for i := 0; i != count && ctx.Err() == nil; i++ {

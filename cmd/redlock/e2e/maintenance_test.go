@@ -33,15 +33,15 @@ func (f fleet) repair(t *testing.T) {
 // without returns the fleet without node i.
 func (f fleet) without(i int) fleet { return slices.Delete(slices.Clone(f), i, i+1) }
 
-// idleData is the data that no client reads or writes during maintenance, so that only repair can
-// preserve it: the records of a Go job and a command-line job, and a fencing counter that is ahead
-// of the clock.
+// idleData is the data that no client reads or writes during maintenance, so that only "redlock
+// repair" can preserve it: the records of a Go job and a command-line job, and a fencing counter
+// that is ahead of the clock.
 type idleData struct {
 	day   string
 	token int64
 }
 
-// losses names the parts of idleData that the nodes no longer have.
+// A losses value says which parts of idleData the nodes have lost.
 type losses struct{ goRecord, commandRecord, counter bool }
 
 func (f fleet) writeIdleData(t *testing.T) idleData {
@@ -101,7 +101,7 @@ func TestReplacingEveryNodeKeepsRecordsAndCounters(t *testing.T) {
 }
 
 // The data is written without the last node. After the first node has been replaced, only the
-// second node has it, unless repair has run while the first node was stopped.
+// second node has it, unless "redlock repair" has run while the first node was stopped.
 func TestAReplacementCanVoteAtOnceOnlyIfTheOtherNodesWereRepaired(t *testing.T) {
 	for repaired, want := range map[bool]losses{true: {}, false: {true, true, true}} {
 		masters := start(t)

@@ -80,7 +80,8 @@ func (f fleet) asLockUser(t *testing.T, args ...string) *call {
 	return c
 }
 
-// Doctor checks persistence only without the restart guard, and access to the uptime only with it.
+// The test runs "redlock doctor" twice, because it checks persistence only without the restart
+// guard, and access to the uptime only with the guard.
 func TestKubernetesMastersPassDoctor(t *testing.T) {
 	masters := fleet(process.Nodes(t, 3, readMasterContainer(t).config()))
 	for _, flags := range []string{"", "-restart-guard 10m"} {
@@ -137,6 +138,6 @@ func TestKubernetesMastersAreLiveButNotReadyWhileTheyReplyWithErrors(t *testing.
 func TestKubernetesMastersAreNotReadyBeforeTheyVote(t *testing.T) {
 	guard, err := time.ParseDuration(setting(t, "cronjob.yaml", `- name: REDLOCK_RESTART_GUARD.*\n *value: (.*)`))
 	require.NoError(t, err)
-	young := guard + guard/100 + 2*time.Second // drift, and the rounding of the uptime
+	young := guard + guard/100 + 2*time.Second // allows for drift and for uptimes in whole seconds
 	assert.Greater(t, time.Duration(readMasterContainer(t).Readiness.Delay)*time.Second, young)
 }

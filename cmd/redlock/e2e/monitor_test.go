@@ -45,8 +45,8 @@ func (d *deployment) assertStatus(want int) {
 	d.t.Run("alert", func(t *testing.T) { assertAlerts(t, read(t, file), firing...) })
 }
 
-// assertAlerts checks for which jobs the alert fires if status keeps writing the same metrics for
-// 20 minutes.
+// assertAlerts checks for which jobs the alert fires if "redlock status" keeps writing the same
+// metrics for 20 minutes.
 func assertAlerts(t *testing.T, metrics string, jobs ...string) {
 	t.Helper()
 	promtool, err := exec.LookPath("promtool")

@@ -35,7 +35,8 @@ func TestBuiltProgramRunsAJobAndReportsItsVersion(t *testing.T) {
 	assert.Equal(t, "redlock version "+info.Main.Version+"\n", string(out))
 }
 
-// The executable cannot run here, so the test looks for the message that replaces run and once.
+// The executable cannot run here, so the test looks for the error message that "redlock run" and
+// "redlock once" print on Windows.
 func TestProgramBuildsForWindowsWithoutRunningJobs(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "redlock.exe")
 	compile := exec.Command("go", "build", "-o", program, "..")

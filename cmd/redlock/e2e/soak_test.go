@@ -58,7 +58,7 @@ func TestSoakNoKeyIsLeftOnAnyNode(t *testing.T) {
 	}
 }
 
-// Redlock waits only one second for its guard to exit.
+// This is a soak test because redlock waits only one second for its guard process to exit.
 func TestSoakANestedInvocationLeavesNoGuardBehind(t *testing.T) {
 	soak.Only(t)
 	masters, program := start(t), build(t)

@@ -110,8 +110,8 @@ func TestStatusTellsTheOutcomesOfAPeriodApart(t *testing.T) {
 	t.Run("with one node paused", func(t *testing.T) {
 		require.NoError(t, d.masters[0].Pause())
 		defer func() { assert.NoError(t, d.masters[0].Resume()) }()
-		// status waits out the timeout for the paused node. Start with a short timeout, and double
-		// it only if the other nodes miss it too.
+		// "redlock status" waits out the timeout for the paused node. Start with a short timeout,
+		// and double it only if the other nodes miss it too.
 		var c *call
 		for timeout, status := time.Second, 69; status == 69 && timeout < limit; timeout *= 2 {
 			c = d.in(t).command("status success long -node-timeout", timeout.String())

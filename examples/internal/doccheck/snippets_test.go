@@ -89,7 +89,8 @@ func parseSnippet(fset *token.FileSet, code string) (snippet, error) {
 	return snippet{}, furthest
 }
 
-// predeclare adds the prelude's imports and variables to pkg, except for the names in taken.
+// predeclare adds the prelude's imports and variables to pkg, except for the names that are already
+// taken.
 func predeclare(pkg, prelude *types.Package, taken *types.Scope) {
 	var objects []types.Object
 	for _, imported := range prelude.Imports() {

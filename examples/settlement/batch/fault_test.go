@@ -24,8 +24,8 @@ const (
 	paused                          // the server blocks before a transaction until it is resumed
 )
 
-// faults lists the faults to choose from; repeated entries are more likely. calls is roughly the
-// number of calls in a complete run at which that kind of fault can be injected.
+// faults lists the faults to choose from; repeated entries are more likely. The field "calls" is
+// roughly the number of calls in a complete run at which that kind of fault can be injected.
 var faults = []struct {
 	kind  kind
 	calls int
@@ -137,8 +137,8 @@ func newFaultyDB(db batch.DB, edit func(string) string, random *rand.Rand, kill 
 	}
 }
 
-// without returns an edit function that replaces guard with instead in the given statement, and
-// leaves other statements unchanged.
+// without returns an edit function that replaces a guard clause in the given statement with other
+// SQL, and leaves other statements unchanged.
 func without(statement, guard, instead string) func(sql string) string {
 	if !strings.Contains(statement, guard) {
 		panic("there is no " + guard + " in " + statement)

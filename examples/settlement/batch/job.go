@@ -89,8 +89,8 @@ func (j *Job) underLock(ctx context.Context, day string, work func(*holder, cont
 }
 
 // hold acquires the lock and runs work, while it extends the lock and sends heartbeats. If the work
-// ends, the lock is lost or a heartbeat fails, the other activities are cancelled. valid reports
-// whether the lock was still valid when work returned.
+// ends, the lock is lost or a heartbeat fails, the other activities are cancelled. The first result
+// reports whether the lock was still valid when the work returned.
 func (j *Job) hold(ctx context.Context, day string, work func(*holder, context.Context) error) (valid bool, err error) {
 	err = j.Locks.Do(ctx, LockName(day), j.TTL, func(ctx context.Context, lock *redlock.Lock) error {
 		defer func() { valid = lock.Err() == nil }()

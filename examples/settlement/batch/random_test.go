@@ -86,11 +86,11 @@ type simulation struct {
 type server struct {
 	db    *faultyDB
 	ended chan struct{}
-	err   error // valid after ended is closed
+	err   error // valid after the channel above is closed
 }
 
 // simulateDay injects random faults into the servers of one day, and compares the result with a run
-// without faults. edit is applied to every SQL statement of those servers.
+// without faults. The edit function is applied to every SQL statement of those servers.
 func simulateDay(ctx context.Context, dsn string, seed uint64, edit func(string) string) error {
 	s, err := sandbox.New(ctx, dsn, newSchema(), sandbox.Size{Days: []string{day}, Merchants: 7, Payments: 40})
 	if err != nil {

@@ -101,9 +101,9 @@ func (h *holder) move(ctx context.Context, from Run, to State, attempt int64, wh
 	return next, nil
 }
 
-// requireRun returns nil if the run equals want. In that case this holder's earlier
-// transaction committed and only the reply was lost. No other holder can have made the change,
-// because the run was read under the same fencing token.
+// requireRun returns nil if the stored run equals the wanted run. In that case this holder's
+// earlier transaction committed and only the reply was lost. No other holder can have made the
+// change, because the run was read under the same fencing token.
 func (h *holder) requireRun(ctx context.Context, tx pgx.Tx, want Run) error {
 	r, err := find(ctx, tx, h.day)
 	if err == nil && r != want {

@@ -63,8 +63,9 @@ func (h *holder) step(ctx context.Context, r Run) (Run, error) {
 	}
 }
 
-// do calls work and moves the run to next, or to failed if work returns an error. It leaves
-// the state unchanged after a cancellation, a stale token or a transient error.
+// do calls the work function and moves the run to the next state, or to the failed state if the
+// function returns an error. It leaves the state unchanged after a cancellation, a stale token or a
+// transient error.
 func (h *holder) do(ctx context.Context, r Run, work func(context.Context) error, next, failed State) (Run, error) {
 	err := work(ctx)
 	switch {

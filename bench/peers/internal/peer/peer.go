@@ -1,7 +1,7 @@
-// Package peer adapts other lock libraries to the interfaces of package driver, for the
-// benchmarks, the migration tests and the chaos comparison. Every locker is a [driver.Waiter]
-// and is safe for concurrent use, and every lock is a [driver.Extender]. Neither library has
-// fencing tokens.
+// Package peer adapts other lock libraries to the interfaces of package driver, for the benchmarks,
+// the migration tests and the chaos comparison. Every locker is a [driver.Waiter] and is safe for
+// concurrent use, and every lock is a [driver.Extender]. Neither redsync nor redislock has fencing
+// tokens.
 package peer
 
 import (

@@ -12,9 +12,9 @@ import (
 	"github.com/quorumlock/redlock/chaos/driver"
 )
 
-// Redislock returns a driver for bsm/redislock, which uses only the first node. If configure is
-// not nil, it changes the default options of go-redis. All calls of Acquire share retry, so it
-// must be stateless.
+// Redislock returns a driver for bsm/redislock, which uses only the first node. If configure is not
+// nil, it changes the default options of go-redis. All calls of Acquire share the retry strategy,
+// so it must be stateless.
 func Redislock(configure func(*redis.Options), retry redislock.RetryStrategy) driver.Driver {
 	return func(_ context.Context, nodes []driver.Node) (driver.Locker, error) {
 		c := goRedis(nodes[0], configure)

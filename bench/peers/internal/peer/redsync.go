@@ -23,8 +23,8 @@ func Redsync(configure func(*redis.Options), opts ...redsync.Option) driver.Driv
 	}, opts...)
 }
 
-// RedsyncOver is like [Redsync] for any Redis client. Connect returns the pool of one node and a
-// function that closes the pool.
+// RedsyncOver is like [Redsync] for any Redis client. The connect function returns the pool of one
+// node and a function that closes the pool.
 func RedsyncOver(connect func(driver.Node) (redsyncredis.Pool, func() error, error), opts ...redsync.Option) driver.Driver {
 	return func(_ context.Context, nodes []driver.Node) (driver.Locker, error) {
 		c := &redsyncLocker{opts: opts}

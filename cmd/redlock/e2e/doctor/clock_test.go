@@ -11,7 +11,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// startSkewed returns a fleet and the control of its first server's clock.
+// startSkewed returns a fleet, and a Control that changes the clock of its first server.
 func startSkewed(t *testing.T, args ...string) (*fleet, *skew.Control) {
 	t.Helper()
 	skew.Need(t)
@@ -33,7 +33,8 @@ func TestAClockThatIsWrongIsNamed(t *testing.T) {
 	}
 }
 
-// Detecting a small offset, and telling a wrong rate from a jump, needs prompt replies.
+// This is a soak test because doctor needs fast replies to detect a small offset, and to
+// distinguish a wrong rate from a jump.
 func TestSoakAClockThatIsWrongIsNamed(t *testing.T) {
 	soak.Only(t)
 	for _, c := range []struct {

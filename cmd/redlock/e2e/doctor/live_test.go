@@ -26,8 +26,8 @@ import (
 // limit is a generous timeout that only guards against hangs.
 const limit = time.Minute
 
-// Doctor watches the clocks for 2 s, and for up to 20 s on a slow machine. The tests are idle
-// meanwhile, so more of them run in parallel than there are CPUs.
+// "redlock doctor" watches the clocks for 2 s, and for up to 20 s on a slow machine. The tests are
+// idle meanwhile, so TestMain runs more tests in parallel than there are CPUs.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
@@ -138,7 +138,8 @@ func TestAHealthyFleetYieldsNothing(t *testing.T) {
 	}
 }
 
-// REDLOCK_SERVERS is a comma-separated list of server executables, such as .ci/servers prints.
+// REDLOCK_SERVERS is a comma-separated list of server executables, for example the list that
+// .ci/servers prints.
 func TestAHealthyFleetOfOtherVersionsYieldsNothing(t *testing.T) {
 	programs := os.Getenv("REDLOCK_SERVERS")
 	if programs == "" {

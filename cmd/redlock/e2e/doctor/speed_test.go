@@ -13,8 +13,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// These faults need a short node timeout, which a slow machine exceeds as well. That can add
-// findings but not remove any, so only the soak test compares the whole list.
+// These faults need a short node timeout, which a slow machine can exceed even without a fault.
+// That can add findings but not remove any, so only the soak test compares the whole list.
 func TestSlownessYieldsItsFinding(t *testing.T) {
 	t.Parallel()
 	for want, plant := range map[string]func(*fleet){"warn slow": keepBusy, "fail latency": delayReplies} {

@@ -40,7 +40,7 @@ func newFleet(t *testing.T, n int) *fleet {
 	return f
 }
 
-// open returns a client that is closed with the test.
+// open returns a client that is closed when the test ends.
 func (f *fleet) open(owner string) *redlock.Client {
 	f.Helper()
 	client, err := redlock.Open(f.urls, &redlock.Options{Owner: owner, NodeTimeout: limit, KeyPrefix: "p:"})
@@ -287,7 +287,8 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	}
 }
 
-// The ACL is the lock user's from docs/runbook.md. Only inspect -all needs another permission.
+// The test uses the lock user's ACL from docs/runbook.md. Only "redlock inspect -all" needs another
+// permission.
 func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	f := newFleet(t, 3)
 	value := f.crashed(time.Hour)

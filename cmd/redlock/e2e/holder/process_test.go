@@ -29,7 +29,7 @@ func (f *fleet) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// interruptedUnlock starts an unlock, kills it when it prints a line that starts with until, and
+// interruptedUnlock starts an unlock, kills it when it prints a line with the given prefix, and
 // returns its standard error.
 func (f *fleet) interruptedUnlock(value, until string, flags ...string) string {
 	f.Helper()

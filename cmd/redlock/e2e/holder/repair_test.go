@@ -39,7 +39,7 @@ func (f *fleet) do(i int, command ...string) any {
 // set stores a key on server i for an hour.
 func (f *fleet) set(i int, key, value string) { f.Helper(); f.do(i, "SET", key, value, "EX", "3600") }
 
-// values returns the value of key on each server that runs.
+// values returns the value of key on each running server.
 func (f *fleet) values(key string) (values []string) {
 	f.Helper()
 	for _, s := range f.servers {
@@ -58,7 +58,7 @@ func (f *fleet) fill(i, n int) {
 	f.do(i, "EVAL", "for n = 1, ARGV[1] do redis.call('SET', 'p:job'..n..'#done:2025-06-28', ARGV[2], 'EX', 3600) end return 1", "0", strconv.Itoa(n), oldPeriodRecord)
 }
 
-// summary returns the line that repair prints for server i.
+// summary returns the line that "redlock repair" prints for server i.
 func (f *fleet) summary(i, records, counters int) string {
 	return fmt.Sprintf("%s: records copied: %d, fencing counters raised: %d\n", f.servers[i].Addr(), records, counters)
 }
@@ -209,7 +209,7 @@ func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
 	}
 	f.fill(0, 3)
 
-	grant(rules[0][1]) // locking only
+	grant(rules[0][1]) // grant only the permissions that locking needs
 	lacks("scan")
 	grant("+scan")
 	repairs(3, 0)

@@ -15,8 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hostile has a forged line, a tab, C0 and C1 escapes, DEL, a bidirectional override and an
-// unprintable character that JSON encodes as a surrogate pair.
+// hostile is a text that could corrupt terminal output. It has a forged line, a tab, C0 and C1
+// escapes, DEL, a bidirectional override and an unprintable character that JSON encodes as a
+// surrogate pair.
 const hostile = "a\nFORGED\tb\x1b[2J\u009b\x7f\u202e\U000e0001z"
 
 func assertPlainText(t *testing.T, output string) {

@@ -136,7 +136,7 @@ func Run(args []string, in io.Reader, out, errs io.Writer) int {
 // prepare converts the flags of a command, including those given before its name.
 func prepare(c *cli.Command) error {
 	if c.Root().Bool("v") {
-		_ = c.Set("v", "true") // man and version have no such flag
+		_ = c.Set("v", "true") // fails for "redlock man" and "redlock version", which have no -v
 	}
 	if err := input.Parse(c); err != nil {
 		return err

@@ -15,11 +15,11 @@ import (
 )
 
 // withHints returns a handler that adds suggestions to the usage errors of package cli, and then
-// calls next unless it is nil.
+// calls the next handler, if there is one.
 func withHints(next cli.OnUsageErrorFunc) cli.OnUsageErrorFunc {
 	return func(ctx context.Context, c *cli.Command, err error, isSubcommand bool) error {
 		if !hasStatus(err) {
-			_ = input.Parse(c) // next may need the flags that were read before the error
+			_ = input.Parse(c) // the next handler may need the flags that were read before the error
 			if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {
 				err = unknownFlag(c, name)
 			}
@@ -70,7 +70,8 @@ func unknownCommand(root *cli.Command) error {
 	return exit.Errorf(exit.Usage, "unknown command %s%s; see redlock -h", display.Value(name), suggest("", name, names))
 }
 
-// suggest names the candidate that is closest to typed, or returns "" if none is close.
+// suggest returns a hint that names the candidate closest to the typed text, or "" if no candidate
+// is close.
 func suggest(prefix, typed string, candidates []string) string {
 	flags := make([]cli.Flag, len(candidates))
 	for i, name := range candidates {
@@ -78,7 +79,8 @@ func suggest(prefix, typed string, candidates []string) string {
 	}
 	typed = strings.ToLower(typed)
 	closest := strings.TrimLeft(cli.SuggestFlag(flags, typed, true), "-")
-	// SuggestFlag returns its best match, however poor.
+	// SuggestFlag returns its best match however poor it is, so reject the match if it lacks more
+	// than a third of the typed characters.
 	foreign := strings.Map(func(r rune) rune {
 		if strings.ContainsRune(closest, r) {
 			return -1

@@ -123,7 +123,7 @@ func parseZone(text string) (*time.Location, error) {
 }
 
 var (
-	// zoneWord matches a word of a zone's name, or what separates two words.
+	// zoneWord matches a word of a zone's name, or the separator between two words.
 	zoneWord = regexp.MustCompile(`[a-z]+|[^a-z]+`)
 
 	mixedCaseWords = []string{"BajaNorte", "BajaSur", "ComodRivadavia", "DeNoronha", "DumontDUrville", "EasterIsland", "McMurdo"}

@@ -14,8 +14,8 @@ import (
 )
 
 // A reading is one measurement of how far a master's clock is ahead of the local clock. The offset
-// is a range from least to most, because the server read its clock at an unknown point of the round
-// trip.
+// has a lower and an upper bound, because the server read its clock at an unknown point of the
+// round trip.
 type reading struct {
 	at          time.Duration // the local time at which the reply arrived
 	least, most time.Duration

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
 
-// perMaster returns a reader for each master of the Cluster at a. If a is a single server or an
-// unreachable Cluster, it returns only r.
+// perMaster returns a reader for each master of the Cluster at the given address. If the address is
+// a single server or an unreachable Cluster, it returns only r.
 func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address) (shards readers) {
 	if !a.IsCluster() {
 		return readers{r}
@@ -38,7 +38,7 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 		ids := r.membersAt(ctx, a, seed)
 		return ids == nil || intersect(ids, members)
 	})
-	addrs, _ := reads.Masters(ctx) // connect and readCluster report each master's error
+	addrs, _ := reads.Masters(ctx) // the methods connect and readCluster report each master's error
 	for _, addr := range addrs {
 		shard := newReader(s, a.Server(addr), r.index)
 		shard.name, shard.cluster = name+" shard "+addr, name

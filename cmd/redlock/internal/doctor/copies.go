@@ -10,9 +10,9 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// findIncomplete looks for a "redlock once" record that some nodes lack. The scan and the reads
-// each time out after limit. The check is optional, so it ends silently on an error and does not
-// repeat a denied command.
+// findIncomplete looks for a "redlock once" record that some nodes lack. The time limit applies
+// separately to the scan and to the reads. The check is optional, so it ends silently on an error
+// and does not repeat a denied command.
 func (all readers) findIncomplete(ctx context.Context, prefix string, limit time.Duration) record.Copies {
 	var scanners []*keyscan.Node
 	all = slices.CompactFunc(slices.Clone(all), func(a, b *reader) bool { return sameNode(a.master, b.master) })

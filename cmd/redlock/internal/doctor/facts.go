@@ -25,7 +25,7 @@ type fleet struct {
 	incomplete record.Copies // a record that lacks copies, if one was found
 }
 
-// size returns the number of nodes. Like reachable, it counts a Cluster as one node.
+// size returns the number of nodes. Like the method reachable, it counts a Cluster as one node.
 func (f *fleet) size() int      { return len(perNode(f.masters)) }
 func (f *fleet) reachable() int { return len(perNode(f.answering())) }
 func (f *fleet) quorum() int    { return f.size()/2 + 1 }

@@ -78,7 +78,7 @@ func (m *master) gapFindings(enabled []check) []finding {
 }
 
 // explain returns a finding whose text is the reason why fact is missing. It returns false if
-// another finding covers the cause.
+// another finding already reports the cause.
 func (m *master) explain(fact string) (finding, bool) {
 	g := m.unread[fact]
 	x := finding{ID: "unread", Level: unknown, See: "Errors and alerts",

@@ -48,10 +48,10 @@ type reader struct {
 
 	options              *redis.Options // the connection options of the lock user
 	locks                *redis.Client
-	reads                *redis.Client // logs in as -doctor-user if set; otherwise the same as locks
+	reads                *redis.Client // logs in as -doctor-user if set; otherwise as the lock user
 	probe                string        // the test key that doctor writes to this master
 	others               map[string]string
-	nodeLocks, nodeReads *keyscan.Node // like locks and reads, but routed to the right Cluster shard
+	nodeLocks, nodeReads *keyscan.Node // like the two clients above, but routed to the right Cluster shard
 }
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
@@ -128,7 +128,7 @@ func newReader(s *settings, opt *redis.Options, index int) *reader {
 	return r
 }
 
-// doctorClient is like client, but logs in as -doctor-user if that is set.
+// doctorClient is like r.client, but logs in as -doctor-user if that is set.
 func (r *reader) doctorClient(opt *redis.Options) *redis.Client {
 	own := *opt
 	if r.user != "" {
@@ -189,7 +189,7 @@ func addresses(ctx context.Context, opt *redis.Options) []string {
 	if err != nil {
 		return nil
 	}
-	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // connect reports a DNS failure
+	ips, _ := net.DefaultResolver.LookupHost(ctx, host) // a DNS failure is reported later, when connecting
 	return ips
 }
 

@@ -103,8 +103,9 @@ func mayGuard(_ *fleet, m *master) (level, text string) {
 	return fail, "clients with the restart guard cannot use the node: " + m.noUptime
 }
 
-// young reports the nodes that the restart guard excludes from voting. That ends by itself, so the
-// finding is a warning only if no quorum remains, or if a negative uptime prolongs the wait.
+// young reports the nodes that the restart guard excludes from voting. The exclusion ends by
+// itself, so the finding is a warning only if no quorum remains, or if a negative uptime prolongs
+// the wait.
 func young(f *fleet, known []*master) []finding {
 	level, outage := note, ""
 	if f.reachable()-f.youngNodes() < f.quorum() {

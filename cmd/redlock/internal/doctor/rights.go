@@ -37,7 +37,7 @@ var rights = []struct{ right, use, command string }{
 	{"+publish", toQueue, "PUBLISH " + channel + " x"},
 	{"+pubsub|numsub", toSkip, "PUBSUB NUMSUB " + channel},
 	{"+hget", toFence, "HGET KEY:none x"},
-	{"+hset", toFence, "HSET KEY:none x x x"}, // the odd argument count makes HSET fail without writing
+	{"+hset", toFence, "HSET KEY:none x x x"}, // the last field has no value, so HSET fails without writing
 }
 
 const channel = "redlock:wake:doctor"
@@ -78,7 +78,8 @@ func (r *reader) note(right, use string, err error) {
 	}
 }
 
-// neededFor returns the keys of missing whose value is use, sorted and joined by sep.
+// neededFor returns the missing permissions or commands that the given feature needs, sorted and
+// joined by sep.
 func neededFor(use string, missing map[string]string, sep string) string {
 	var names []string
 	for name, of := range missing {

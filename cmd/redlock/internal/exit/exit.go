@@ -23,7 +23,7 @@ const (
 	NoQuorum        Code = 69  // too many nodes failed or timed out
 	Internal        Code = 70  // an unexpected error in redlock itself
 	CannotFork      Code = 71  // the system could not create a process
-	NotRecorded     Code = 73  // redlock once could not record a success, or status could not write -metrics-file
+	NotRecorded     Code = 73  // "redlock once" could not record a success, or "redlock status" could not write -metrics-file
 	Held            Code = 75  // another client holds the lock
 	Lost            Code = 76  // the lock was lost before the job had ended
 	NoRights        Code = 77  // authentication or ACL errors prevent a quorum

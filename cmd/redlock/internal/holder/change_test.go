@@ -31,7 +31,7 @@ const (
 	writing        // just before the first write arrives
 )
 
-// changing is a node that calls change, which gives another client the lock, at a given moment.
+// A changing node gives another client the lock at a given moment, by calling its change function.
 type changing struct {
 	node.Node
 	at     moment
@@ -49,7 +49,7 @@ func (c changing) Send(r *node.Request) {
 	c.Node.Send(r)
 }
 
-// changed is a receiver that calls change before it delivers a reply.
+// A changed receiver calls its change function before it delivers a reply.
 type changed struct {
 	node.Receiver
 	change func()
@@ -60,7 +60,7 @@ func (c changed) Answered(r *node.Request, a node.Answer) {
 	c.Receiver.Answered(r, a)
 }
 
-// A typist is a standard input that calls typed whenever it is read.
+// A typist simulates standard input, and calls a function before each read.
 type typist struct {
 	io.Reader
 	typed func()

@@ -29,10 +29,10 @@ func (c *claim) owner() string { return shownOwner(c.value) }
 // hasHolder reports whether the value is a held lock, rather than a mark or a record.
 func (c *claim) hasHolder() bool { return !isRecord(c.value) && !isMark(c.value) }
 
-// mark returns the value that take writes.
+// mark returns the value that replaces the claim's value in a forced unlock.
 func (c *claim) mark() string { return forcedMark(c.value) }
 
-// count returns how many nodes had value in their last reply.
+// count returns how many nodes had the given value in their last reply.
 func (c *claim) count(value string) (n int) {
 	for _, r := range c.replies {
 		if r.Vote == node.VoteForeign && r.Value == value {
@@ -129,13 +129,14 @@ func (c *claim) take(delay time.Duration) []reply {
 	return replies
 }
 
-// free deletes value from the nodes that still have it, and passes the lock to the next waiter.
+// free deletes the given value from the nodes that still have it, and passes the lock to the next
+// waiter.
 func (c *claim) free(value string) []reply {
 	return c.askWithRetries(&node.Command{Op: node.OpRelease, Key: c.key, Value: value, Pass: true})
 }
 
-// pass waits for the delay and then deletes the mark, which passes the lock to the next waiter.
-// replies are the results of take.
+// pass waits for the delay and then deletes the mark, which passes the lock to the next waiter. The
+// replies are those that c.take returned.
 func (c *claim) pass(ctx context.Context, delay time.Duration, replies []reply) error {
 	if err := wait.For(ctx, delay); err != nil {
 		return err

@@ -45,12 +45,13 @@ func (r *repair) raiseCounters(ctx context.Context, servers servers) {
 	})
 }
 
-// read fills in the values. After an error, they are incomplete.
+// read loads the node's counters into c.values. After an error, c.values is incomplete.
 func (c counters) read(ctx context.Context, n *keyscan.Node) error {
 	if c.bySlot {
 		return c.readSlots(ctx, n)
 	}
-	// Without fencing there is no such key, and the user may lack the hash commands.
+	// Check first that the key exists. Without fencing it does not, and the user may lack the
+	// permission for hash commands.
 	if left, err := n.PTTL(ctx, c.name).Result(); err != nil || left == -2 {
 		return err
 	}

@@ -33,7 +33,8 @@ func periodVerdict(h health, e history.Entry) verdict {
 	return verdict{h, e, fmt.Sprintf("period %s was %s", e.Period.ID, e.State)}
 }
 
-// judge returns the verdict on a job's recent periods. within is the flag -within, or zero.
+// judge returns the verdict on a job's recent periods. The last argument is the value of -within,
+// or zero.
 func judge(c period.Calendar, entries []history.Entry, now time.Time, within time.Duration) verdict {
 	if c.Length == 0 {
 		return judgeRecords(entries, now, within)
@@ -75,9 +76,9 @@ func isFailure(e history.Entry) bool {
 	return e.State == history.Failed || e.State == history.Interrupted || e.State == history.Missed
 }
 
-// judgeRecords returns the verdict on a job without a stored schedule, which older clients do not
-// write. The job counts as healthy if its latest record is for the current or the previous day,
-// week or month.
+// judgeRecords returns the verdict on a job that has no stored schedule, because only older clients
+// have run it. Without -within, the job is healthy if its latest record is not a failure and is for
+// the current or the previous day, week or month.
 func judgeRecords(entries []history.Entry, now time.Time, within time.Duration) verdict {
 	if len(entries) == 0 {
 		return verdict{health: unhealthy, problem: neverRan}

@@ -1,5 +1,5 @@
-// Package holder has the commands that work on the keys of other clients: status, skip,
-// inspect, unlock and repair.
+// Package holder implements the subcommands that work on the keys of other clients: "status",
+// "skip", "inspect", "unlock" and "repair".
 package holder
 
 import (

@@ -20,7 +20,7 @@ type jobReport struct {
 	Name     string         `json:"name"`
 	Health   health         `json:"health"`
 	Problem  string         `json:"problem,omitempty"`
-	Schedule string         `json:"schedule,omitempty"` // formatted as flags of redlock once
+	Schedule string         `json:"schedule,omitempty"` // formatted as flags of "redlock once"
 	Periods  []periodReport `json:"periods"`
 
 	decisive periodReport // the period on which Health is based
@@ -106,7 +106,7 @@ func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error 
 		}
 		for _, p := range r.Periods {
 			cells := []string{display.Text(name), health}
-			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // 0 can also mean "not stored"
+			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // hide 0, which can also mean "not stored"
 			for _, text := range []string{p.ID, string(p.State), attempts, p.Owner, p.Started, p.note} {
 				cells = append(cells, display.Text(cmp.Or(text, "-")))
 			}

@@ -75,7 +75,8 @@ func (j *job) latestAttempt(ctx context.Context) (latest record.Attempt, err err
 	return latest, nil
 }
 
-// calendarOf returns the calendar of a, or the zero Calendar if there is no attempt.
+// calendarOf returns the calendar that is stored in an attempt, or the zero Calendar if there is no
+// attempt.
 func calendarOf(a record.Attempt) (period.Calendar, error) {
 	c, err := a.Schedule.Calendar()
 	if err != nil && a.Result != "" {

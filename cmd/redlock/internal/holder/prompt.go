@@ -10,7 +10,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 )
 
-// fastFlags skip the watch and shorten the delay, which is otherwise half of the remaining TTL.
+// fastFlags skip the watch and shorten the delay, which is otherwise at least half of the remaining
+// TTL.
 const fastFlags = "-even-if-alive -delay 1s"
 
 // fastPath is the message that suggests fastFlags and states their risk.

@@ -67,8 +67,9 @@ func latestRecords(names []string) map[string][]string {
 	return latest
 }
 
-// summarize returns the rows of the table, and a hint if redlock status would show more. With -all,
-// the locks come first, and each job shows only its latest records unless -match contains "#".
+// summarize returns the rows of the table, and a hint if "redlock status" would show more. With
+// -all, the locks come first, and each job shows only its latest records unless -match contains
+// "#".
 func (i *inspection) summarize(locks []*lock) (rows []*lock, hint string) {
 	records := map[string]*lock{}
 	for _, l := range locks {

@@ -141,8 +141,8 @@ func (r *repair) copyRecord(ctx context.Context, store record.Store, name string
 	return err
 }
 
-// fail records the first error of node i. It closes a node that does not reply, so that the
-// remaining requests fail at once. Calls for one node must not be concurrent.
+// fail records the first error of node i. It also closes the connection to a node that did not
+// reply, so that the remaining requests fail at once. Calls for one node must not be concurrent.
 func (r *repair) fail(i int, action string, err error) {
 	if err == nil {
 		return

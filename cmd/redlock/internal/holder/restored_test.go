@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// deleting is a node that calls onDelete when it is sent a release.
+// A deleting node calls onDelete when it receives a release request.
 type deleting struct {
 	node.Node
 	onDelete func()

@@ -22,7 +22,8 @@ import (
 	"github.com/quorumlock/redlock/internal/record"
 )
 
-// briefTTL is the TTL of a job's lock while skip or unlock changes one of its periods.
+// briefTTL is the TTL of a job's lock while "redlock skip" or "redlock unlock" changes one of its
+// periods.
 const briefTTL = 30 * time.Second
 
 type skipping struct {

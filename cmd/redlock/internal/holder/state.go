@@ -17,7 +17,7 @@ import (
 type lock struct {
 	Name     string   `json:"name"`
 	State    state    `json:"state"`
-	Failed   bool     `json:"failed,omitempty"` // in state done: the record is of a failed job
+	Failed   bool     `json:"failed,omitempty"` // in the state "done": the record is for a failed job
 	Holder   string   `json:"holder,omitempty"` // the owner, safe to print
 	Value    string   `json:"value,omitempty"`
 	Nodes    []string `json:"nodes"`              // the nodes that have the value
@@ -27,7 +27,7 @@ type lock struct {
 	Waiting  int      `json:"waiting"`            // the number of waiters
 	Next     string   `json:"next,omitempty"`     // the owner of the first waiter
 	Error    string   `json:"error,omitempty"`    // why the read or the watch failed
-	Records  []*lock  `json:"records,omitempty"`  // records of redlock once; see addRecords
+	Records  []*lock  `json:"records,omitempty"`  // the records of "redlock once"; see addRecords
 
 	err  error
 	next string // Next, unquoted
@@ -118,13 +118,13 @@ func newLock(name string, r *redlock.LookResult, err error) *lock {
 // setWaiters records the length of the queue and the owner at its head.
 func (l *lock) setWaiters(n int, next string) {
 	l.Waiting, l.next, l.Next = n, next, display.Text(next)
-	if strings.ContainsAny(next, `"\`) { // version 1 of the JSON format quotes these too
+	if strings.ContainsAny(next, `"\`) { // version 1 of the JSON format also quotes an owner with these characters
 		l.Next = strconv.Quote(next)
 	}
 }
 
-// age subtracts elapsed from the time until the lock is free, unless its holder was seen to
-// extend it or the watch failed.
+// age subtracts the elapsed time from the time until the lock is free, unless its holder was seen
+// to extend it or the watch failed.
 func (l *lock) age(elapsed time.Duration) {
 	extended := l.Extended != nil && *l.Extended
 	if l.FreeInMS != nil && !extended && l.err == nil {
@@ -203,7 +203,7 @@ func table(w io.Writer, locks []*lock, watched bool) error {
 		rows = append(append(rows, l), l.Records...)
 	}
 	for _, l := range rows {
-		status, holder := string(l.State), l.Holder // Look has quoted an unprintable owner
+		status, holder := string(l.State), l.Holder // Client.Look has already quoted an unprintable owner
 		if l.Failed {
 			status = "failed"
 		}

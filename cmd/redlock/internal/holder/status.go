@@ -95,7 +95,7 @@ func (s *status) check(ctx context.Context, j *job, named bool, scanErr error) j
 		}
 		j.Calendar = cmp.Or(stored, s.calendar)
 	}
-	periods := 2 // the current and the previous period decide the health
+	periods := 2 // the job's health depends on the current and the previous period
 	if named && !s.Quiet {
 		periods = 10
 	}

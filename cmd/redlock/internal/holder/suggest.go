@@ -50,8 +50,8 @@ func (u *unlocking) suggest(ctx context.Context, name string) error {
 		"%s, run this with the same connection settings:\n%s", purpose, u.commandLine(name, l.Value))
 }
 
-// commandLine returns the bash command that frees value. It omits -nodes, which may contain
-// passwords.
+// commandLine returns the bash command that unlocks the given value. It omits -nodes, which may
+// contain passwords.
 func (u *unlocking) commandLine(name, value string) string {
 	flags := "-token " + shellWord(value)
 	if u.Prefix != "" || u.prefixSet { // an empty -prefix overrides the environment

@@ -144,8 +144,8 @@ func (u *unlocking) gone(c *claim, r *result) error {
 	return nil
 }
 
-// warnIfRecordRemains warns if a node may still have a record of redlock once. A single copy is
-// enough to make once skip the job.
+// warnIfRecordRemains warns if a node may still have a record of "redlock once". A single copy is
+// enough to make that command skip the job.
 func (u *unlocking) warnIfRecordRemains(c *claim, r *result) {
 	for _, a := range c.replies {
 		switch {

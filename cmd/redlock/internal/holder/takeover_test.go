@@ -31,7 +31,8 @@ func deadLock(t *testing.T) ([]*redlocktest.Node, *group) {
 	return nodes, g
 }
 
-// unlockDead runs u on the lock of deadLock, and returns the exit status and all messages.
+// unlockDead runs the unlock on the lock that deadLock has stored, and returns the exit status and
+// all messages.
 func unlockDead(t *testing.T, u *unlocking, g *group) (exit.Code, string) {
 	var said strings.Builder
 	u.value, u.yes, u.out, u.errs = gone, true, &said, &said
@@ -42,7 +43,8 @@ func unlockDead(t *testing.T, u *unlocking, g *group) (exit.Code, string) {
 	return exit.CodeOf(err), said.String()
 }
 
-// intercepted is a node that calls before for each swap, and loses the first reply if lose is set.
+// An intercepted node calls its "before" hook for each swap. If its field "lose" is set, it drops
+// the first reply.
 type intercepted struct {
 	node.Node
 	before func()

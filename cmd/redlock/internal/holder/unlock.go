@@ -36,7 +36,7 @@ type unlocking struct {
 	in       io.Reader
 	out      io.Writer // receives the result
 	errs     io.Writer // receives progress messages and prompts
-	terminal bool      // whether in is a terminal
+	terminal bool      // whether the input is a terminal
 }
 
 // Unlock returns the command that frees a lock whose holder is gone.

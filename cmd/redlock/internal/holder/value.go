@@ -32,24 +32,24 @@ const (
 
 var valueFormat = regexp.MustCompile(`^[0-9a-f]{40}/[^\x00]*$`)
 
-// isOurs reports whether a redlock client can have written value. Nodes truncate longer values
+// isOurs reports whether a redlock client can have written the value. Nodes truncate longer values
 // in their replies, and a command line cannot contain NUL.
 func isOurs(value string) bool {
 	return len(value) <= maxValue && valueFormat.MatchString(value)
 }
 
-// isMark reports whether a MinHold release or a forced unlock wrote value.
+// isMark reports whether a MinHold release or a forced unlock wrote the value.
 func isMark(value string) bool { return strings.HasSuffix(value, node.MarkSuffix) }
 
-// isForcedMark reports whether a forced unlock wrote value.
+// isForcedMark reports whether a forced unlock wrote the value.
 func isForcedMark(value string) bool { return strings.HasSuffix(value, forcedSuffix) }
 
-// isRecord reports whether value is a record of redlock once.
+// isRecord reports whether the value is a record of "redlock once".
 func isRecord(value string) bool {
 	return isOurs(value) && record.Parse(shownOwner(value)) != ""
 }
 
-// forcedMark returns the mark that replaces value in a forced unlock. It shortens a long owner
+// forcedMark returns the mark that replaces the value in a forced unlock. It shortens a long owner
 // to make room for the label, because clients do not recognize a mark whose owner exceeds MaxOwner.
 func forcedMark(value string) string {
 	if isForcedMark(value) {

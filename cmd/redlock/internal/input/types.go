@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/duration"
 )
 
-// Verbatim returns a flag that stores its last value unchanged, if check accepts it. A nil check
-// accepts every value.
+// Verbatim returns a flag that stores its last value unchanged, if the check function accepts it.
+// If that function is nil, every value is accepted.
 func Verbatim(to *string, check func(string) error, s Spec) *Flag {
 	s.Default = cmp.Or(s.Default, *to)
 	f := Repeated(s, func(from Source, values []string) error {
@@ -33,7 +33,7 @@ func Verbatim(to *string, check func(string) error, s Spec) *Flag {
 	return f
 }
 
-// String returns a flag that stores its last value after [Clean].
+// String returns a flag that stores its last value, cleaned with [Clean].
 func String(to *string, s Spec) *Flag {
 	s.Default = cmp.Or(s.Default, *to)
 	return Repeated(s, func(_ Source, values []string) error {
@@ -45,8 +45,8 @@ func String(to *string, s Spec) *Flag {
 // trailingComment matches a comment that systemd and docker --env-file leave in a value.
 var trailingComment = regexp.MustCompile(`\s#.*`)
 
-// Var returns a flag that stores the result of parse, which gets the value after [Clean]. An error
-// from parse is printed after the value, so it should read like "has no unit".
+// Var returns a flag that passes its value through [Clean] and the parse function, and stores the
+// result. A parse error is printed after the value, so it should read like "has no unit".
 func Var[T any](to *T, parse func(string) (T, error), s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
 		for _, value := range values {
@@ -87,7 +87,7 @@ func parseBool(text string) (bool, error) {
 	}
 }
 
-// Int returns a flag for an integer from least to most.
+// Int returns a flag for an integer in the range [least, most].
 func Int(to *int, least, most int, s Spec) *Flag {
 	s.Default = cmp.Or(s.Default, strconv.Itoa(*to))
 	return Var(to, func(text string) (int, error) {

@@ -128,8 +128,8 @@ func (g *Guard) Wait() (Result, error) {
 	return r.Result, nil
 }
 
-// Close tells the guard to stop a command that still runs, and to exit. It waits up to a second
-// for that, because an enclosing guard would report this one as a leftover process.
+// Close tells the guard to stop a command that still runs, and to exit. It waits up to a second for
+// that, because the guard of an enclosing job would report this guard as a leftover process.
 func (g *Guard) Close() {
 	_ = syscall.Shutdown(g.socket, syscall.SHUT_RDWR) // conn.Close does not interrupt a blocking read
 	_ = g.conn.Close()
@@ -175,8 +175,8 @@ func receive[T any](from *os.File, to chan<- T) {
 }
 
 // signalAll sends s to the processes. It signals whole process groups, so that no member can escape
-// by forking. The group with ID shared may contain unrelated processes, so the listed members of
-// that group are signalled individually.
+// by forking. The group given in the last argument may contain unrelated processes, so the listed
+// members of that group are signalled individually.
 func signalAll(all []Process, s syscall.Signal, shared int) {
 	done := map[int]bool{}
 	for _, p := range all {
@@ -190,7 +190,8 @@ func signalAll(all []Process, s syscall.Signal, shared int) {
 	}
 }
 
-// reap waits for child processes and calls ended for each, until no child is left.
+// reap waits for child processes and calls the function for each child that exits, until no child
+// is left.
 func reap(ended func(pid int, s syscall.WaitStatus)) {
 	for {
 		var s syscall.WaitStatus

@@ -39,7 +39,8 @@ func setProcessName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(na
 // raisePriority sets the highest scheduling priority, if permitted, so that this process gets CPU
 // time on an overloaded machine. Linux has a priority per thread, which new threads inherit.
 func raisePriority() {
-	// A thread started during a scan can inherit the old priority, so scan until none is new.
+	// A thread started during a scan can inherit the old priority, so repeat the scan until it
+	// finds no new thread.
 	for seen := 0; ; {
 		threads, _ := os.ReadDir("/proc/self/task")
 		if len(threads) <= seen {
@@ -59,7 +60,8 @@ func attributes(group int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pgid: group, Pdeathsig: syscall.SIGKILL}
 }
 
-// descendants returns this process's live descendants, omitting the subtrees rooted at except.
+// descendants returns this process's live descendants, omitting the listed children and their
+// descendants.
 func descendants(_ int, except []int) (all []Process) {
 	// If a process exits during the scan, this process adopts its children and the scan can miss
 	// them. Retry until the list of direct children is stable.

@@ -23,7 +23,8 @@ func attributes(group int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pgid: group}
 }
 
-// descendants returns one Process that represents the group pid, or nil if that group is empty.
+// descendants returns one Process that represents the process group with the given ID, or nil if
+// that group is empty.
 func descendants(pid int, _ []int) []Process {
 	if pid == 0 || syscall.Kill(-pid, 0) != nil {
 		return nil

@@ -38,9 +38,10 @@ func Names(ctx context.Context, nodes []*Node, prefix, match string) (map[string
 	return found, errs
 }
 
-// IncompleteRecords returns, in order, the names of records and attempts that some but not all
-// nodes listed, and each node's error. With allAttempts, it includes the other attempts too, whose
-// copies may be outdated. A lock can have such a name too, so the caller must read the values.
+// IncompleteRecords returns the sorted names of records and attempts that some but not all nodes
+// listed, and each node's error. With allAttempts, it also includes the attempts that all nodes
+// listed, because their copies may be outdated. A lock can have such a name too, so the caller must
+// read the values.
 func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAttempts bool) ([]string, []error) {
 	found, errs := Names(ctx, nodes, prefix, "*#*")
 	maps.DeleteFunc(found, func(name string, on nodeset.Mask) bool {

@@ -39,7 +39,8 @@ func (s *Settings) tlsConfigs() (configFor func(serverName string) *tls.Config, 
 		config := shared.Clone()
 		config.ServerName = serverName
 		if roots != nil {
-			// The built-in verification can use only a fixed RootCAs, so verify replaces it.
+			// The built-in verification can use only a fixed RootCAs, so the function verify
+			// replaces it.
 			config.InsecureSkipVerify = true
 			config.VerifyConnection = func(c tls.ConnectionState) error { return verify(c.PeerCertificates, serverName, roots()) }
 		}

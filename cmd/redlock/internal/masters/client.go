@@ -45,7 +45,7 @@ type Client struct {
 	*redlock.Client
 
 	checked   chan struct{} // closed when every node has connected or has been reported
-	checkTime time.Duration // how long Close waits for checked
+	checkTime time.Duration // how long Close waits for the channel above
 	log       *slog.Logger
 	guarded   bool // the restart guard is on
 }
@@ -126,7 +126,7 @@ func (c *Client) Close() {
 	c.warnAboutMisconfigured()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = c.Shutdown(ctx) // keys that remain expire
+	_ = c.Shutdown(ctx) // any keys that remain will expire
 	// Check the shards after Shutdown, because a shard can fail after the quorum has replied.
 	for _, h := range c.Health() {
 		if hasFailedShard(h) && c.Quorum() > 1 { // otherwise the command has reported the failure

@@ -13,7 +13,7 @@ import (
 )
 
 // RestartGuardFlag returns the -restart-guard flag. It is not part of [Settings.Flags], because
-// unlock acquires no lock and must work on restarted nodes.
+// "redlock unlock" acquires no lock and must work on restarted nodes.
 func (s *Settings) RestartGuardFlag() cli.Flag {
 	return input.Var(&s.RestartGuard, parseGuard, input.Spec{
 		Name: "restart-guard", Env: "REDLOCK_RESTART_GUARD", Default: "off", Category: Category,

@@ -168,8 +168,8 @@ func CheckArguments(c *cli.Command) error {
 
 var redisURL = regexp.MustCompile(`^(?i:rediss?|valkeys?|unix)://`)
 
-// continuesList reports whether argument is another address for list rather than a lock name.
-// A name such as "settle:2026" also looks like an address.
+// continuesList reports whether the argument is another address of the node list, rather than a
+// lock name. A name such as "settle:2026" also looks like an address.
 func continuesList(list, argument string) bool {
 	listed, _ := nodelist.ParseValue(list)
 	isOpen := len(listed) < 2 || strings.HasSuffix(list, ",")

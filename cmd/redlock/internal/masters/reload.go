@@ -8,8 +8,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
 
-// files reads configuration files repeatedly. It remembers the text of pipes and devices, which
-// can be read only once. It is safe for concurrent use after sealed is set.
+// files reads configuration files repeatedly. It remembers the text of pipes and devices, which can
+// be read only once. It is safe for concurrent use after the field sealed is set.
 type files struct {
 	streams map[string]string // text by file name
 	sealed  bool              // once set, no new pipe or device is opened, as that could block forever
@@ -32,8 +32,8 @@ func (f *files) read(name string) (string, error) {
 	return text, err
 }
 
-// reloading returns a function that calls load. While load fails, as it may in the middle of a
-// rotation, the function returns the last good value and warns once.
+// reloading returns a function that loads a value again on every call. While loading fails, as it
+// may during a credential rotation, the function returns the last good value and logs one warning.
 func reloading[T any](s *Settings, first T, load func() (T, error)) func() T {
 	var last atomic.Pointer[T]
 	var failing atomic.Bool

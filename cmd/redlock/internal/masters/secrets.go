@@ -15,7 +15,7 @@ func hasPassword(a nodelist.Address) bool { return a.Password != "" }
 
 func usesTLS(a nodelist.Address) bool { return a.TLSConfig != nil }
 
-// readSecret is like read, but its errors omit the path, which may be the secret itself.
+// readSecret is like s.read, but its errors omit the path, which may be the secret itself.
 func (s *Settings) readSecret(file *setting) (string, error) {
 	text, err := s.files.read(file.last())
 	if err != nil {

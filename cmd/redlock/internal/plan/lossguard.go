@@ -16,7 +16,7 @@ type tolerance struct {
 	Delayed      float64 `json:"delayed_minutes_a_year"`
 }
 
-// addLossGuard adds the cost of the loss guard to p, whose longest TTL is ttl.
+// addLossGuard adds the cost of the loss guard to the plan, given the plan's longest TTL.
 func (p *plan) addLossGuard(ttl time.Duration) {
 	s := p.settings
 	delay := cost.GuardWindow(s.masters.LossGuard)

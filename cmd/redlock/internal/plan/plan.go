@@ -8,13 +8,13 @@ import (
 	"github.com/quorumlock/redlock/internal/cost"
 )
 
-// A User describes the holder of a lock: either a Go program or redlock run.
+// A User describes the holder of a lock: either a Go program or "redlock run".
 type User struct {
 	NodeTimeout time.Duration
 	Grace       time.Duration // the time from SIGTERM to SIGKILL in redlock run; 0 for a Go program
 }
 
-// Slack returns the time that redlock run reserves at the end of the lease, in addition to the
+// Slack returns the time that "redlock run" reserves at the end of the lease, in addition to the
 // grace period, for killing the job and releasing the lock.
 func (u User) Slack() time.Duration { return 250*time.Millisecond + u.NodeTimeout }
 
@@ -32,7 +32,7 @@ func (u User) Workload(ttl, job time.Duration) cost.Workload {
 	return w
 }
 
-// ShortestTTL returns the shortest TTL that redlock run accepts. A third of the TTL must remain
+// ShortestTTL returns the shortest TTL that "redlock run" accepts. A third of the TTL must remain
 // after the grace period, slack and drift, or a single late extension would stop the job.
 func (u User) ShortestTTL() time.Duration {
 	d := redlock.DefaultDrift()
@@ -54,8 +54,8 @@ const recoveryTimeouts = 3
 // timeoutsPerTTL is the shortest recommended TTL, in node timeouts.
 const timeoutsPerTTL = 10
 
-// LeastTTL returns the shortest multiple of step that survives the outage as a TTL, or 0 if that
-// TTL would exceed most.
+// LeastTTL returns the shortest TTL with which a lock survives the outage, rounded up to the given
+// step. It returns 0 if that TTL would exceed the given maximum.
 func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 	for ttl := step; ttl <= most; ttl += step {
 		if u.Survives(ttl) >= outage && ttl >= timeoutsPerTTL*u.NodeTimeout && (u.Grace == 0 || ttl >= u.ShortestTTL()) {

@@ -52,7 +52,7 @@ func TestNodeTimeoutAndTTLWithoutExtension(t *testing.T) {
 	assert.Zero(t, plan.Fixed(time.Minute, 15*time.Minute))
 }
 
-// The validity figures that plan relies on match the library's calculation.
+// The validity figures that this package relies on match the library's calculation.
 func TestValidityAfterAnAcquisition(t *testing.T) {
 	fixed := redlock.Drift{Fixed: 2 * ms}
 	for _, c := range []struct{ elapsed, want time.Duration }{{4 * ms, 9994 * ms}, {50 * ms, 9948 * ms}} {

@@ -18,14 +18,14 @@ type plan struct {
 	Version     int      `json:"v"`
 	NodeTimeout millis   `json:"node_timeout_ms"`
 	Library     *timing  `json:"library"`
-	Run         *timing  `json:"run,omitempty"`            // nil if redlock run rejects -ttl
+	Run         *timing  `json:"run,omitempty"`            // nil if "redlock run" rejects -ttl
 	Fixed       millis   `json:"ttl_without_extension_ms"` // 0 if the job should extend its lock
 	Guard       millis   `json:"restart_guard_ms"`
 	GuardWait   millis   `json:"restart_wait_ms"` // the longest time for which a restarted node does not vote
 	LossGuard   millis   `json:"loss_guard_ms,omitempty"`
 	LossDelay   millis   `json:"loss_delay_ms,omitempty"`
 	Fleets      []fleet  `json:"fleets"`
-	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard misses
+	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard does not meet
 
 	settings *settings
 }
@@ -151,7 +151,7 @@ func (s *settings) daily(perJob int) float64 {
 	return float64(perJob) * float64(24*time.Hour) / float64(s.period)
 }
 
-// warnings describes the requirements that -ttl misses.
+// warnings describes the requirements that -ttl does not meet.
 func (s *settings) warnings(library, run User) (all []string) {
 	warn := func(format string, a ...any) { all = append(all, "-ttl "+short(s.ttl)+" "+fmt.Sprintf(format, a...)) }
 	checkOutage := func(u User, name string) {

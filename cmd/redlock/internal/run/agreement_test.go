@@ -33,9 +33,9 @@ type situation struct {
 	hourly   bool   // the job is hourly instead of daily
 	since    string // the value of -since, as a time on January 2
 
-	want   exit.Code     // the exit status, or the equivalent of the Go error
+	want   exit.Code     // the expected exit status; a Go error is converted to a status
 	ran    string        // the period that this host starts, or ""
-	took   time.Duration // the call's duration, which may be up to 2 s longer
+	took   time.Duration // the expected duration of the call; the test allows up to 2 s more
 	saying string        // a substring of the error or log
 }
 
@@ -81,7 +81,7 @@ func unrecorded(c *cluster) {
 	require.Equal(c.t, exit.NotRecorded, r.status, r.said)
 }
 
-// down stops the first count nodes for d.
+// down stops the given number of nodes for d.
 func down(count int, d time.Duration) func(*cluster) {
 	return func(c *cluster) {
 		for _, n := range c.nodes[:count] {
@@ -101,7 +101,7 @@ func restartedWithData(c *cluster) {
 	}
 }
 
-// recordedOn stores another host's record for today on the first count nodes.
+// recordedOn stores another host's record for today on the given number of nodes.
 func recordedOn(count int) func(*cluster) {
 	return func(c *cluster) {
 		for _, n := range c.nodes[:count] {
@@ -110,7 +110,8 @@ func recordedOn(count int) func(*cluster) {
 	}
 }
 
-// outageAfterVote makes the read under the lock fail for d.
+// outageAfterVote starts an outage of length d just after the lock is acquired, so that the read of
+// the record under the lock fails.
 func outageAfterVote(d time.Duration) func(*cluster) {
 	return func(c *cluster) {
 		for _, n := range c.nodes {

@@ -69,8 +69,8 @@ func january(day int, clock string) time.Time {
 
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
-// runOnce runs "redlock once" in this process. It parses args, and passes the invocation to run,
-// which must set its client.
+// runOnce runs "redlock once" in this process. It parses args, and passes the invocation to the
+// callback, which must set the invocation's client.
 func runOnce(ctx context.Context, args []string, log io.Writer, run func(context.Context, *invocation) error) error {
 	s := &settings{}
 	s.masters.Stderr = log
@@ -111,7 +111,7 @@ func (c *cluster) once(flags string, f fate) (r result) {
 	return r
 }
 
-// fromGo runs the same daily job with package once.
+// fromGo runs the same daily job with the Go package "once".
 func (c *cluster) fromGo(opts *once.Options, f fate) error {
 	client := redlocktest.NewClient(c.t, c.nodes, nil)
 	defer client.Close()

@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/internal/jobrun"
 )
 
-// settings are the flags and arguments of both commands.
+// settings are the flags and arguments of "redlock run" and "redlock once".
 type settings struct {
 	name string   // the lock name
 	job  []string // the program and its arguments
@@ -40,13 +40,13 @@ type settings struct {
 	schedule // unused by redlock run
 }
 
-// Command returns the run command.
+// Command returns the command "redlock run".
 func Command() *cli.Command {
 	s := &settings{}
 	return s.command("run", "run a job while holding a lock", runHelp, s.flags())
 }
 
-// Once returns the once command.
+// Once returns the command "redlock once".
 func Once() *cli.Command { return (&settings{}).onceCommand() }
 
 func (s *settings) onceCommand() *cli.Command {

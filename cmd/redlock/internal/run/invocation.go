@@ -20,7 +20,7 @@ import (
 // keeper manages the job's processes.
 //
 // The exit status is 0 in only three cases: the job succeeded on this host, the job is recorded as
-// done, or the user asked for 0 (see -since and the methods held and skip).
+// done, or the user asked for 0 (see -since, invocation.held and invocation.skip).
 type invocation struct {
 	*settings
 	log     *slog.Logger
@@ -36,7 +36,7 @@ type invocation struct {
 // errSilent is the cause of an error that only the exit status reports.
 var errSilent = errors.New("")
 
-// run calls job under the lock, unless a record shows that the job has already run.
+// run calls the job function under the lock, unless a record shows that the job has already run.
 func (v *invocation) run(ctx context.Context, job func() (started bool, err error)) error {
 	if err := v.checkNesting(ctx); err != nil {
 		return err
@@ -115,7 +115,8 @@ func (v *invocation) ran(o jobrun.Outcome) error {
 	return err
 }
 
-// skip reports that a record rules out running the job, and returns the error for the exit status.
+// skip handles a job that is not run because it already has a record. It logs the reason and
+// returns nil, or returns an error with the exit status for a recorded failure.
 func (v *invocation) skip(o jobrun.Outcome) error {
 	by, name := o.Record.String(), record.Name(v.name, v.periodID())
 	if o.Adopted {

@@ -26,9 +26,9 @@ const keepMetrics = 30 * 24 * time.Hour
 // sample matches a line of the file: its metric, lock, other labels and value.
 var sample = regexp.MustCompile(`(?m)^(redlock_run_\w+)\{lock="((?:[^"\\\n]|\\.)*)"(.*)\} (\S+)[ \t]*$`)
 
-// metrics merges this invocation into old, the previous content of the metrics file. It keeps the
-// series of other locks and other outcomes, so the time of the last success is never overwritten by
-// a failure.
+// metrics merges this invocation into the previous content of the metrics file. It keeps the series
+// of other locks and other outcomes, so the time of the last success is never overwritten by a
+// failure.
 func (o *outcome) metrics(old string) string {
 	lock := textfile.Label(o.Name)
 	known := sample.FindAllStringSubmatch(old, -1)

@@ -189,7 +189,7 @@ func (m *modelChecker) checkStart(r *modelRun) {
 		m.failf(c, r.id, "ran a period that it had not selected, or had already run")
 		return
 	}
-	p, from := c.periods[i], modelLatest(r.acquired, r.began.Add(-modelMoment)) // from is a lower bound on the start of the last read
+	p, from := c.periods[i], modelLatest(r.acquired, r.began.Add(-modelMoment)) // the last read cannot have started before this time
 	if r.began.Before(p.Start) || i == len(c.periods)-1 && r.began.Before(c.notBefore) {
 		m.failf(c, r.id, "started too early, by %v", c.notBefore.Sub(r.began))
 	}
@@ -236,8 +236,8 @@ func (m *modelChecker) limit(c *modelCall, otherWork bool) time.Duration {
 	}
 }
 
-// checkGivingUp checks that c had a reason to leave p undone at the given time: the lock was
-// unavailable, and c had reached its wait limit or could leave p to the holder.
+// checkGivingUp checks that c had a reason to give up on period p at the given time: the lock was
+// unavailable, and c had either reached its wait limit or could expect the holder to run p.
 func (m *modelChecker) checkGivingUp(c *modelCall, p period.Period, at time.Time) {
 	if !c.undisturbed(at) || m.tooOld(p, at) && (c.id == "" || !m.tooOld(p, c.began)) || c.succeeded(p) && !c.heldExit {
 		return
@@ -263,7 +263,7 @@ func (m *modelChecker) checkGivingUp(c *modelCall, p period.Period, at time.Time
 	}
 	samePeriod := m.held(from, at, func(h *modelHold) bool { return blocks(h) && (h.id == p.ID || c.keepOnly) })
 	otherWork := !samePeriod && len(m.voters(c.began, at)) >= m.quorum
-	if c.api != "CLI" { // package once assumes that a holder without a period runs the same period
+	if c.api != "CLI" { // the Go API assumes that a holder without a period runs the same period
 		samePeriod = samePeriod || m.held(from, at, func(h *modelHold) bool { return h.id == "" })
 	}
 	if _, most := m.waited(c, at); most+modelMoment < m.limit(c, otherWork) && (!c.skipHeld || !samePeriod) {

@@ -61,7 +61,8 @@ func (m *modelChecker) checkHistory(o *modelOperation) {
 }
 
 // answers returns every acceptable status: any that was true during the call, and any stale status
-// that a fault has left on the reachable nodes. failed means that the call returned an error.
+// that a fault has left on the reachable nodes. The argument says whether the call returned an
+// error.
 func (v modelView) answers(failed bool) (all []modelAnswer) {
 	if !v.reachable(v.from, v.to) {
 		if all = append(all, modelAnswer{state: once.StateUnknown}); !v.happened(-1, v.from, v.to, "up", "restart", "down", "pause", "flush") {
@@ -114,7 +115,7 @@ func (v modelView) records() (all []modelAnswer) {
 	return all
 }
 
-// written returns the write of a skip that has succeeded.
+// written returns the write that stored the record of a successful skip.
 func (o *modelOperation) written() modelWrite {
 	if o.err != nil {
 		return modelWrite{}
@@ -122,7 +123,7 @@ func (o *modelOperation) written() modelWrite {
 	return modelWrite{id: o.id, from: o.acquired, to: o.ended}
 }
 
-// lasts reports whether the call must find the record that w has stored.
+// lasts reports whether the History call must find the record that write w has stored.
 func (v modelView) lasts(w modelWrite) bool {
 	return v.sees(w, v.from, v.to) && !v.mayBeReset(v.ID, w.from, v.to)
 }
@@ -230,7 +231,7 @@ func (v modelView) unstarted(failed bool) (states []once.State) {
 }
 
 // isKnown reports whether History may find, and whether it must find, a record or an attempt in an
-// unexpired period from earliest up to this period.
+// unexpired period that starts between the given time and the start of this period.
 func (v modelView) isKnown(earliest time.Time) (may, must bool) {
 	trace := func(p period.Period, at time.Time, w modelWrite) {
 		if modelWithin(p.Start, earliest, v.Start) && !v.tooOld(p, v.from) && !at.After(v.to) {
@@ -261,7 +262,8 @@ func (v modelView) isKnown(earliest time.Time) (may, must bool) {
 	return may, must
 }
 
-// matches reports whether got has the state of want, and the details of its attempt or skip.
+// matches reports whether the reported status has the expected state, and the details of the
+// expected attempt or skip.
 func (v modelView) matches(got once.Status, want modelAnswer) bool {
 	a := want.attempt
 	switch {

@@ -18,7 +18,7 @@ import (
 type modelOperation struct {
 	modelCall
 	history     []once.Status
-	deletedFrom []int // the nodes from which unlock deleted the record
+	deletedFrom []int // the nodes from which an unlock deleted the record
 }
 
 // operate performs an operator's call at its planned time. A skip uses the call's name as its
@@ -80,7 +80,7 @@ func (w *modelWorld) repair(ctx context.Context, store record.Store) {
 	for i := range time.Duration(3) {
 		id := w.calendar.At(w.origin.Add(i * w.length)).ID
 		for _, name := range []string{record.Name(modelLock, id), record.AttemptName(modelLock, id)} {
-			copies, _ := record.Read(ctx, store, name) // like the command, repair even if the read had no quorum
+			copies, _ := record.Read(ctx, store, name) // ignore a missing quorum, as "redlock repair" does
 			copies.Repair(ctx, store)
 		}
 	}

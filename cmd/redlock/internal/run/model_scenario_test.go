@@ -40,8 +40,8 @@ type modelPlan struct {
 	skipHeld, heldExit, keepFailed bool
 	jobs                           []modelJob // the behavior of successive jobs, reused cyclically
 
-	// mishap disrupts the call. The field step says after how many requests it occurs. If step is
-	// 0, the field after gives the delay instead.
+	// A mishap disrupts the call. It occurs after the number of requests in the field "step" or, if
+	// that is 0, after the delay in the field "after".
 	mishap string // "", "cancel", "Shutdown", "crash" or "fault"
 	step   int
 	after  time.Duration
@@ -51,7 +51,7 @@ type modelPlan struct {
 const (
 	modelDefaultWait = time.Duration(-1)
 	modelForever     = 100_000 * time.Hour
-	modelOpening     = -1 // a value of step: the mishap occurs while the first attempt is being written
+	modelOpening     = -1 // a value of modelPlan.step: the mishap occurs while the first attempt is being written
 )
 
 // A modelJob describes what the job does if it starts.
@@ -270,8 +270,8 @@ func (g *modelGenerator) call(p modelPlan, start time.Time) modelPlan {
 	return p
 }
 
-// periods returns the periods that a call at now selects, and the time before which the last of
-// them must not run. It returns none if the call names a period that has not started.
+// periods returns the periods that a call at the given time selects, and the time before which the
+// last of them must not run. It returns none if the call names a period that has not started.
 func (s *modelScenario) periods(p modelPlan, now time.Time) (all []period.Period, notBefore time.Time) {
 	assumed := now.Add(p.skew)
 	if p.api == "Done" {
@@ -305,7 +305,8 @@ func (s *modelScenario) periods(p modelPlan, now time.Time) (all []period.Period
 
 func modelLatest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// flags returns the command line of a call. For a call from Go, it only appears in the log.
+// flags returns the command line of a call. For a call from Go, the command line is used only in
+// the log.
 func (s *modelScenario) flags(p modelPlan) string {
 	text := fmt.Sprintf("-ttl %v -loss-guard %v -restart-guard %v", p.ttl, s.lossGuard, s.restartGuard)
 	add := func(ok bool, format string, args ...any) {

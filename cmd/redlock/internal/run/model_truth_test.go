@@ -128,8 +128,8 @@ func (m *modelTruth) happened(n int, from, to time.Time, kinds ...string) bool {
 }
 
 // wiped reports whether node n, or any node if n is negative, lost its keys during the interval. It
-// excludes the instant from, because a command at the instant of a restart was waiting to reconnect
-// and ran after the restart.
+// excludes the first instant of the interval, because a command at the instant of a restart was
+// waiting to reconnect and ran after the restart.
 func (m *modelTruth) wiped(n int, from, to time.Time) bool {
 	return m.happened(n, from.Add(1), to, "restart", "flush")
 }
@@ -183,7 +183,7 @@ func (m *modelTruth) lost(n int, id string, from, to time.Time) bool {
 	})
 }
 
-// readable reports whether every read during the interval had to find the record of p.
+// readable reports whether every read during the interval must have found the record of p.
 func (m *modelTruth) readable(p period.Period, from, to time.Time) bool {
 	return p.ID != "" && !m.tooOld(p, to.Add(time.Second)) && m.reachable(from, to) && len(m.holders(m.steady(from, to), p.ID, from, to)) > 0
 }
@@ -255,7 +255,7 @@ func (c *modelCall) succeeded(p period.Period) bool {
 	}
 }
 
-// undisturbed reports whether c was not interrupted until t.
+// undisturbed reports whether c ran without an interruption up to time t.
 func (c *modelCall) undisturbed(t time.Time) bool {
 	return c.interrupted.IsZero() || c.interrupted.After(t)
 }
@@ -278,8 +278,8 @@ func (c *modelCall) left(i int) time.Time {
 	return c.ended
 }
 
-// renewals returns the times at which the default wait limit of Do has restarted, because a period
-// ran or had a record.
+// renewals returns the times at which the default wait limit of Do started again, because a period
+// was run or already had a record.
 func (c *modelCall) renewals() (times []time.Time) {
 	if c.api != "Do" || c.wait != modelDefaultWait {
 		return nil

@@ -138,7 +138,7 @@ func playModel(t *testing.T, s modelScenario) *modelWorld {
 	return w
 }
 
-// note calls update with the mutex held, and logs a line unless format is empty.
+// note calls the update function with w.mu held, and logs a line unless format is empty.
 func (w *modelWorld) note(update func(), format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -297,7 +297,7 @@ func (m modelConn) Send(r *node.Request) {
 		crashed = c.crashed
 	}, "")
 	if crashed {
-		_ = m.Close() // Client.Close stops the job first, which would let a dead host store its result
+		_ = m.Close() // close the connection here, because Client.Close stops the job first and would let a dead host store its result
 	}
 	if late {
 		time.AfterFunc(modelLatency, func() { m.Node.Send(r) })
@@ -371,7 +371,8 @@ func (w *modelWorld) work(ctx context.Context, c *modelCall, id string, lock *re
 	return err
 }
 
-// runCommand runs "redlock once" with the client of c, and with job in place of the job's process.
+// runCommand runs "redlock once" with the client of c, and calls the given function instead of
+// starting the job's process.
 func (c *modelCall) runCommand(ctx context.Context, args []string, job func(id string, lock *redlock.Lock) error) error {
 	return runOnce(ctx, args, io.Discard, func(ctx context.Context, v *invocation) error {
 		v.client = c.client

@@ -25,7 +25,7 @@ func (v *invocation) refused(ctx context.Context, o jobrun.Outcome) error {
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because its record may have expired during the wait; if no other host has run it, retry with -for %s", v.periodID())
 	case !jobrun.IsHeld(err):
 		return v.explainRestarts(err)
-	case v.outcome.Delay != nil: // other hosts may have left the job to this host
+	case v.outcome.Delay != nil: // other hosts may have skipped the job, expecting this host to run it
 		return exit.Errorf(exit.NoQuorum, "the job did not run, because the quorum was lost during the delay of -loss-guard: %w", err)
 	default:
 		return v.held(err, o.OtherWork || v.hasHolderLeft(ctx))
@@ -50,7 +50,7 @@ func (v *invocation) held(err error, otherWork bool) error {
 }
 
 // hasHolderLeft reports whether the holder of the period has lost the lock since the last poll of a
-// wait, which can be seconds ago. That matters only if the status would be 0.
+// wait, which can be seconds ago. The answer matters only if the exit status would be 0.
 func (v *invocation) hasHolderLeft(ctx context.Context) bool {
 	if v.heldExit != 0 || v.wait == 0 || v.skipHeld || v.periodID() == "" {
 		return false

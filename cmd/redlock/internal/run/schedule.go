@@ -16,7 +16,7 @@ import (
 	"github.com/quorumlock/redlock/internal/period"
 )
 
-// A schedule holds the flags that only the once command has.
+// A schedule holds the flags that only "redlock once" has.
 type schedule struct {
 	calendar    period.Calendar
 	skew        time.Duration

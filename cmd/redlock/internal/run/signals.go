@@ -23,8 +23,8 @@ type signals struct {
 	terminal *os.File // the controlling terminal, which the job shares; nil if there is none
 	group    int      // our process group, which the job joins if there is a terminal; otherwise 0
 
-	// interrupts receives the first termination signal directly. Unlike the field got, it does not
-	// depend on the forwarding goroutine having run.
+	// interrupts receives the first termination signal directly. Unlike s.got, it is up to date
+	// even if the forwarding goroutine has not run yet.
 	interrupts chan os.Signal
 
 	mu    sync.Mutex
@@ -105,9 +105,9 @@ func (s *signals) start(g *job.Guard, c job.Command) error {
 	return err
 }
 
-// interruption returns the first termination signal, or 0. It is called once, after
-// the job has exited. A signal sent to a whole process group can end the job before this
-// process handles it; Stop waits for such a signal to be delivered.
+// interruption returns the first termination signal, or 0. It must be called only once, after the
+// job has exited. A signal sent to a whole process group can end the job before this process
+// handles it, and signal.Stop waits for such a signal to be delivered.
 func (s *signals) interruption() syscall.Signal {
 	signal.Stop(s.interrupts)
 	select {

@@ -66,7 +66,7 @@ func startError(err error) error {
 		return &exit.Error{Code: exit.Lost, Err: err}
 	case !errors.As(err, &failed):
 		return err
-	case errors.Is(err, syscall.ENOENT): // lookPath found the program itself
+	case errors.Is(err, syscall.ENOENT): // the program exists, so its interpreter is missing
 		return exit.Errorf(exit.NotFound, "%w: check the interpreter on its #! line, and that the line does not end in CRLF", err)
 	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.ENOMEM):
 		return &exit.Error{Code: exit.CannotFork, Err: err}

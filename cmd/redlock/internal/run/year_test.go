@@ -33,7 +33,7 @@ func cronTime(berlin *time.Location, day int) time.Time {
 // A tick is one firing of a host's timer.
 type tick struct {
 	at       time.Time
-	fromGo   bool   // the host uses package once
+	fromGo   bool   // the host uses the Go package "once" instead of the command
 	attempts []fate // the scheduler makes the next attempt if the status is not 0
 }
 

@@ -71,8 +71,9 @@ func ownOutput(name string) *os.File {
 	return nil
 }
 
-// Update replaces a file's content with the result of change, which gets "" for a missing file. It
-// locks the directory, so concurrent updates in that directory run one at a time.
+// Update replaces a file's content with the result of the change function, which gets "" for a
+// missing file. It locks the directory, so concurrent updates in that directory run one at a time.
+// It fails on systems other than Unix.
 func Update(name string, change func(old string) (string, error)) error {
 	folder, err := os.Open(filepath.Dir(name))
 	if err != nil {
