@@ -18,7 +18,7 @@ import (
 )
 
 // saturate starts maxAttempts+extra acquisitions whose SETs take d, and checks that exactly
-// maxAttempts are admitted. The returned function checks that all end with want.
+// maxAttempts are admitted. The returned function waits for them and checks for the error want.
 func (c *delayCase) saturate(extra int, d time.Duration, want error) (wait func()) {
 	c.t.Helper()
 	c.delay.Store(&localDelay{read: d, ops: []node.Op{node.OpAcquire}})

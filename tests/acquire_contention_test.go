@@ -80,7 +80,7 @@ type server struct {
 	free time.Time // when the server becomes idle; guarded by mu
 }
 
-// after queues work that takes d, and returns the time until the server has finished it.
+// after adds work of duration d to the backlog, and returns the time until that work is done.
 func (s *server) after(d time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -93,7 +93,7 @@ func TestASetThatArrivesAfterItsRollbackIsFoundAndDeleted(t *testing.T) {
 	}
 }
 
-// An onRepair node calls do just before it receives a repair.
+// An onRepair node calls its do function just before it receives a repair.
 type onRepair struct {
 	*redlocktest.Node
 	do func(n *redlocktest.Node)

@@ -66,12 +66,12 @@ func TestCleanupReportsAKeyAsGoneOnlyIfTheNodeConfirmsIt(t *testing.T) {
 	})
 }
 
-// A reconnecting node simulates a lost connection: while away is set, requests time out unsent.
+// A reconnecting node simulates a lost connection. While n.away is true, requests time out unsent.
 type reconnecting struct {
 	node.Node
 	mu   sync.Mutex
 	away bool
-	sent []time.Time // when each request arrived while away was set
+	sent []time.Time // arrival times of the requests during the outage
 }
 
 func (n *reconnecting) Send(r *node.Request) {

@@ -82,8 +82,8 @@ func TestDeprecatedNodeFuncServesContendingCallers(t *testing.T) {
 	})
 }
 
-// forEachTraceSetup runs test with the Lost and Suspect hooks installed in each possible
-// way. expect asserts the hook calls since the previous expect.
+// forEachTraceSetup runs test with the Lost and Suspect hooks installed in each possible way. The
+// expect function checks which hooks were called since its previous call.
 func forEachTraceSetup(t *testing.T, test func(t *testing.T, c *fixture, acquire func() *redlock.Lock, expect func(calls ...string))) {
 	for name, setup := range map[string]struct {
 		traces int

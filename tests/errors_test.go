@@ -270,7 +270,7 @@ func TestTheFirstTimeoutAppliesToAllNodesThatHaveNotReplied(t *testing.T) {
 	})
 }
 
-// A fixedAnswerNode gives the same answer to every SET, after a delay of after * Request.Timeout.
+// A fixedAnswerNode gives the same answer to every SET, with a delay of n.after * Request.Timeout.
 type fixedAnswerNode struct {
 	*redlocktest.Node
 	after  time.Duration

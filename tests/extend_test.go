@@ -109,7 +109,7 @@ func TestAnExtensionCountsFromItsStartAndDoesNotWaitForSlowNodes(t *testing.T) {
 					n.Slow(slow.by)
 				}
 				start := time.Now()
-				for range 3 { // the slow nodes are suspects from the second iteration on
+				for range 3 { // a node that times out is a suspect from the second iteration on
 					time.Sleep(200 * time.Millisecond)
 					start = time.Now()
 					require.NoError(t, lock.Extend(t.Context(), ttl))

@@ -137,7 +137,7 @@ func TestAnAttemptWhoseKeysAreGoneGetsNoFence(t *testing.T) {
 func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
 	for name, c := range map[string]struct {
-		at   time.Duration // when end is called; zero means during the second round
+		at   time.Duration // when the test calls c.end; zero means during the second round
 		end  func(t *testing.T, client *redlock.Client, cancel func(), nodes []*redlocktest.Node)
 		want error
 		left int
@@ -198,7 +198,7 @@ func TestAnAcquisitionThatEndsBetweenItsRoundsLeavesNothing(t *testing.T) {
 	}
 }
 
-// A busyCounterNode raises its counter to next just before the second fencing round, as
+// A busyCounterNode raises its counter to n.next just before the second fencing round, as
 // acquisitions of other names would.
 type busyCounterNode struct {
 	*redlocktest.Node

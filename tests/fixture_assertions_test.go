@@ -43,7 +43,8 @@ var errorClasses = []error{
 	redlock.ErrHeld, redlock.ErrSplit, redlock.ErrNoQuorum, redlock.ErrLost, redlock.ErrReleased, redlock.ErrInvalid, redlock.ErrClosed,
 }
 
-// requireClass fails unless err and class wrap the same sentinel errors of errorClasses.
+// requireClass fails unless err wraps exactly those sentinel errors in errorClasses that the class
+// argument wraps.
 func requireClass(t *testing.T, class, err error) {
 	t.Helper()
 	require.Error(t, err)

@@ -39,7 +39,8 @@ func withFixture(t *testing.T, count int, opts *redlock.Options, test func(t *te
 	})
 }
 
-// instant is long enough for a handoff after orderHandoffs, and far shorter than any retry delay.
+// instant is a duration that is long enough for a handoff after orderHandoffs, and far shorter than
+// any retry delay.
 const instant = time.Microsecond
 
 // orderHandoffs delays replies by a nanosecond, so that a release reaches every node before it

@@ -39,7 +39,8 @@ var faults = map[string]func(n *redlocktest.Node){
 	"broken": func(n *redlocktest.Node) { n.Answer(errors.New("LOADING dataset in memory")) },
 }
 
-// transientFaults are node failures that begin with make and stop with end.
+// transientFaults are temporary node failures. Each has one function that starts the failure and
+// one that ends it.
 var transientFaults = map[string]struct{ make, end func(n *redlocktest.Node) }{
 	"down": {(*redlocktest.Node).Down, (*redlocktest.Node).Up},
 	"hung": {(*redlocktest.Node).Hang, (*redlocktest.Node).Resume},

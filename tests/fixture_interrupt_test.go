@@ -36,7 +36,7 @@ type stepper struct {
 	counting atomic.Bool
 	count    atomic.Int64
 	began    atomic.Pointer[time.Time] // when the interruption began
-	settled  atomic.Bool               // the interruption ran until it returned or blocked
+	settled  atomic.Bool               // the call was paused until the interruption returned or blocked
 	finished chan struct{}             // closed when interrupt has returned
 }
 

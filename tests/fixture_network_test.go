@@ -55,7 +55,7 @@ func (p packet) isAnnouncement() bool { return p.isNotification() && p.contains(
 type fate struct {
 	delay  time.Duration // in addition to the usual delay
 	copies int           // number of extra copies; -1 drops the packet
-	cut    bool          // close the connection instead
+	cut    bool          // close the connection instead of delivering the packet
 	replay time.Duration // if positive, the server executes the command again after this time
 }
 

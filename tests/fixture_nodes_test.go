@@ -31,7 +31,8 @@ func farClient(t *testing.T, nodes []*redlocktest.Node, i int) *redlock.Client {
 	return client
 }
 
-// A refusing node answers op with err unless err is nil, and executes all other operations.
+// A refusing node answers the operation n.op with n.err, if that is set. It executes all other
+// requests.
 type refusing struct {
 	node.Node
 	op  node.Op

@@ -19,12 +19,13 @@ import (
 
 // A localDelay is the time that a request spends inside a busy client process.
 type localDelay struct {
-	write time.Duration // before the request is written; it can still be withdrawn
-	read  time.Duration // before the reply is read
+	write time.Duration // delay before the request is written, during which it can be withdrawn
+	read  time.Duration // delay before the reply is read
 	ops   []node.Op     // the delayed operations; nil means all
 }
 
-// A selfTimedNode times its own requests and, like a Redis node, does not count local delay.
+// A selfTimedNode enforces the timeouts of its own requests. Like a Redis node, it does not count
+// local delay toward a timeout.
 type selfTimedNode struct {
 	node.Node
 	delay *atomic.Pointer[localDelay]
@@ -98,5 +99,5 @@ func requireOverloaded(t *testing.T, err error) {
 
 const (
 	shortDelay = 20 * nodeTimeout                    // a local delay that calls must survive
-	delayLimit = nodeTimeout + redlock.MaxLocalDelay // when a delayed call fails at the latest
+	delayLimit = nodeTimeout + redlock.MaxLocalDelay // the time by which a delayed call must fail
 )

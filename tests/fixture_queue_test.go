@@ -119,10 +119,10 @@ func withQueueCase(t *testing.T, count int, test func(t *testing.T, c *queueCase
 	})
 }
 
-// checkWaiterGivesUp acquires the lock with the client holds, and queues a caller of waits and then
-// a caller of a new client. It cancels the first waiter at the given time after the release, and
-// checks that the second waiter gets the lock promptly. If meanwhile is not nil, it is called just
-// before the release.
+// checkWaiterGivesUp acquires the lock with the first client. It queues a waiter of the second
+// client, and behind it a waiter of a new client. It cancels the first waiter at the given time
+// after the release, and checks that the second waiter gets the lock promptly. The optional
+// function runs just before the release.
 func (c *queueCase) checkWaiterGivesUp(t *testing.T, holds, waits *redlock.Client, after time.Duration, meanwhile func()) {
 	t.Helper()
 	holder, err := holds.Acquire(t.Context(), lockName, time.Minute)

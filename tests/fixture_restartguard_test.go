@@ -26,7 +26,7 @@ func restart(nodes ...*redlocktest.Node) {
 	}
 }
 
-// An intercepted node passes each request to send instead of its own Send method.
+// An intercepted node passes each request to a function that the test supplies.
 type intercepted struct {
 	node.UptimeReporter
 	send func(r *node.Request)
@@ -34,8 +34,8 @@ type intercepted struct {
 
 func (n intercepted) Send(r *node.Request) { n.send(r) }
 
-// interceptedClient returns another client of the nodes. Its requests go to send, which must
-// pass them to conn or answer them.
+// interceptedClient returns another client of the nodes. Its requests go to the send function,
+// which must pass them to conn or answer them.
 func (c *fixture) interceptedClient(opts *redlock.Options, send func(i int, conn node.Node, r *node.Request)) *redlock.Client {
 	var nodes []node.Node
 	for i, n := range c.nodes {
@@ -75,8 +75,8 @@ func startWaiter(t *testing.T, client *redlock.Client) <-chan acquired {
 	return inBackground(func() (*redlock.Lock, error) { return client.Acquire(t.Context(), lockName, guard) })
 }
 
-// requireAcquiredAfterWindow fails unless the waiter gets the lock right after the restart
-// window that began at restarted.
+// requireAcquiredAfterWindow fails unless the waiter gets the lock right after the restart window
+// that began at the given time.
 func requireAcquiredAfterWindow(t *testing.T, restarted time.Time, waiter <-chan acquired) {
 	t.Helper()
 	got := <-waiter

@@ -64,11 +64,11 @@ func TestSuspectsAreAskedWhenTheOthersCannotMakeAQuorum(t *testing.T) {
 		nodes[0].DropReplies(1)
 		lock, err := client.TryAcquire(ctx, "job", time.Minute)
 		require.NoError(t, err)
-		time.Sleep(60 * ms) // node-1 is suspect
+		time.Sleep(60 * ms) // nodes[0] becomes a suspect
 		require.NoError(t, lock.Release(ctx))
 		nodes[1].Down()
 		_, err = client.TryAcquire(ctx, "other", time.Minute)
-		if err != nil { // the first attempt may fail to detect that node-2 is down
+		if err != nil { // this attempt may fail, but it shows the client that nodes[1] is down
 			require.ErrorIs(t, err, redlock.ErrNoQuorum)
 			lock, err = client.TryAcquire(ctx, "other", time.Minute)
 			require.NoError(t, err)
@@ -184,7 +184,7 @@ func TestSuspectWhoseVoteMattersIsAskedBeforeItsProbeIsDue(t *testing.T) {
 	})
 }
 
-// hung hangs nodes[2] until the client treats it as a suspect and probes it rarely.
+// hung makes nodes[2] hang, and runs until the client treats it as a suspect and probes it rarely.
 func hung(t *testing.T, c *fixture) {
 	t.Helper()
 	c.nodes[2].Hang()

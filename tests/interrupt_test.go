@@ -18,7 +18,7 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// promptly is long enough for a call to finish its round and send its deletes.
+// promptly is the time that a call needs to finish its round and send its deletes.
 const promptly = 2 * nodeTimeout
 
 // effects lists the consequences of an interruption that the documentation allows.

@@ -17,8 +17,8 @@ import (
 	"github.com/quorumlock/redlock/internal/story"
 )
 
-// logged returns the log of the scenario in package story at the given level, without timestamps,
-// lock names and tokens. The Trace hook named by without is disabled.
+// logged runs the scenario of package story and returns its log at the given level, omitting
+// timestamps, lock names and tokens. The last argument names a Trace hook to disable.
 func logged(t *testing.T, level slog.Level, without string) string {
 	t.Helper()
 	var b bytes.Buffer

@@ -187,7 +187,7 @@ func TestADelayStartsOverWithAnotherQuorumIfAVoterHangs(t *testing.T) {
 		var first atomic.Pointer[string]
 		client := c.interceptedClient(lossGuarded(), func(i int, conn node.Node, r *node.Request) {
 			first.CompareAndSwap(nil, &r.Value)
-			time.AfterFunc(ms, func() { // like a custom node, which does not time its own requests
+			time.AfterFunc(ms, func() { // like a custom node, which does not enforce request timeouts
 				if i == 2 && r.Op.Sets() && (r.Value == *first.Load() || r.Op == node.OpQueue) && r.Begin() {
 					r.Answer(node.Answer{Vote: node.VoteForeign}) // a contender blocks the first attempt
 					return

@@ -229,8 +229,9 @@ func TestTheRestartGuardProtectsAHolderFromTheOtherList(t *testing.T) {
 	}
 }
 
-// The loss guard never delays a quorum of an even number of nodes, although that quorum may share
-// only one node with a bare quorum of an odd list. docs/guarantees.md states this limit.
+// The loss guard never delays a client whose node list has an even length, although its quorum may
+// share only one node with a bare quorum of an odd-length list. docs/guarantees.md states this
+// limit.
 func TestTheLossGuardProtectsAHolderFromTheOtherListUnlessItsQuorumIsBare(t *testing.T) {
 	forEveryQuorum(t, listGuards["loss guard"], func(t *testing.T, c mixedCase) {
 		c.eraseOneCopy((*redlocktest.Node).Forget)

@@ -56,7 +56,7 @@ func newConsumer(t *testing.T, env ...string) *consumer {
 }
 
 // fromProxy returns a consumer that downloads the library from a file proxy into an empty module
-// cache. Tests should not compile it, because the build cache would never apply.
+// cache. Tests should not build this consumer, because every build would miss the build cache.
 func fromProxy(t *testing.T) *consumer {
 	t.Helper()
 	needGo(t)
@@ -239,7 +239,7 @@ func TestTheREADMEStatesTheLowestGo(t *testing.T) {
 	assert.Contains(t, read(t, filepath.Join(repository, "README.md")), "Go "+lowest+" or later")
 }
 
-// A manifest holds the fields of go mod edit -json that the tests use.
+// A manifest holds the parts of the output of "go mod edit -json" that the tests use.
 type manifest struct {
 	Go      string
 	Require []struct{ Path, Version string }

@@ -56,7 +56,7 @@ func TestACallerThatGivesUpAsItsTurnComesLeavesNothing(t *testing.T) {
 	})
 }
 
-// An onSwap node runs call before it receives a node.OpSwap.
+// An onSwap node calls a function just before it receives a node.OpSwap.
 type onSwap struct {
 	node.Node
 	call func()

@@ -112,8 +112,8 @@ func copiesFor(lock *redlock.Lock, servers []*embedded.Node) (copies int) {
 	return copies
 }
 
-// withoutDrift returns options without a drift allowance, which would hide a validity that is
-// slightly too long.
+// withoutDrift returns options with no drift allowance, because an allowance would hide a validity
+// that is slightly too long.
 func withoutDrift() *redlock.Options { return &redlock.Options{Drift: &redlock.Drift{}} }
 
 func TestAnEarlyLockIsValidFromBeforeItsLastRound(t *testing.T) {

@@ -41,7 +41,7 @@ type contest struct {
 type contestResult struct {
 	perSecond        float64
 	commandsPerGrant float64
-	overtaken        int   // grants that came after the grant of a later call
+	overtaken        int   // times that a call got the lock right after a newer call
 	announcements    int64 // including the warm-up
 }
 

@@ -90,7 +90,7 @@ func TestAWaiterBacksOffFromAPersistentSplit(t *testing.T) {
 	})
 }
 
-// A lateRefresh node receives the write that follows its queue grant 200 ms late.
+// A lateRefresh node delays by 200 ms the write that follows its queue grant.
 type lateRefresh struct {
 	node.Node
 	server *redlocktest.Node

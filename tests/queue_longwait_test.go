@@ -145,7 +145,8 @@ func TestRetryMinDoesNotDelayAWaiterThatHasConfirmedTheHolder(t *testing.T) {
 	}
 }
 
-// One node keeps the key of a free lock, for example because the release missed that node.
+// One node keeps the key of a free lock, because the last extension reached only that node or the
+// release missed it.
 func TestAWaiterNoticesAFreeLockWhoseKeyRemainsOnOneNode(t *testing.T) {
 	for _, waited := range waitTimes() {
 		limits := map[time.Duration]time.Duration{

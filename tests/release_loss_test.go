@@ -155,7 +155,7 @@ func TestReleaseWaitsForAllNodesExceptASuspect(t *testing.T) {
 		lock := c.held(time.Hour)
 		c.nodes[0].Hang()
 		require.NoError(t, lock.Extend(t.Context(), time.Hour))
-		time.Sleep(2 * nodeTimeout) // node-1 is suspect
+		time.Sleep(2 * nodeTimeout) // nodes[0] becomes a suspect
 		c.nodes[1].Forget()
 		c.nodes[2].Slow(2 * time.Millisecond)
 		took := durationOf(func() { require.NoError(t, lock.Release(t.Context()), "nothing is left on two of three") })

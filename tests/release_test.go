@@ -60,8 +60,8 @@ func TestCallsOfAnExpiredHolderLeaveTheNextHolderAlone(t *testing.T) {
 	}
 }
 
-// requireStillHeld fails unless every node has the lock's key with the TTL left, and another client
-// cannot acquire the lock.
+// requireStillHeld fails unless every node has the lock's key with the given remaining TTL, and
+// another client cannot acquire the lock.
 func (c *fixture) requireStillHeld(lock *redlock.Lock, left time.Duration) {
 	c.t.Helper()
 	synctest.Wait()
@@ -198,8 +198,8 @@ func TestAReleaseDoesNotWaitForHungNodes(t *testing.T) {
 	}
 }
 
-// A disconnectedNode keeps all extensions unsent in kept. While away is set, it is not ready and
-// its dials hang.
+// A disconnectedNode stores extensions in n.kept instead of sending them. While n.away is true, the
+// node is not ready and its dials hang.
 type disconnectedNode struct {
 	*redlocktest.Node
 	away *atomic.Bool
@@ -265,7 +265,7 @@ func TestExtensionNeverReplacesTheReleaseThatWaits(t *testing.T) {
 		c.client = redlocktest.NewClient(t, c.nodes, &redlock.Options{Clock: moment})
 		lock := c.held(time.Hour)
 		released := false
-		for reading := 1; !released; reading++ { // releases at each of Extend's clock readings in turn
+		for reading := 1; !released; reading++ { // call Release at each of Extend's clock readings in turn
 			c.nodes[2].Slow(20 * time.Millisecond) // keeps the reply to the SET in flight
 			lock := mustAcquireName(t, c.client, fmt.Sprint("job ", reading))
 			done := false
@@ -295,7 +295,7 @@ func mustAcquireName(t *testing.T, client *redlock.Client, name string) *redlock
 	return lock
 }
 
-// A triggerClock calls a function during the reading of the clock that its at method selects.
+// A triggerClock calls a function during one chosen call of Now. See triggerClock.at.
 type triggerClock struct {
 	clock.Clock
 	mu   sync.Mutex

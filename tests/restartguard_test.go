@@ -140,8 +140,9 @@ func TestAHolderSurvivesARollingRestart(t *testing.T) {
 	}
 }
 
-// A contender has the vote of node 0, and its request to node 2 is delayed. Node 0 restarts,
-// and the holder repairs it and extends with it. Then the holder's key on node 2 expires.
+// A contender has the vote of node 0, and its request to node 2 is delayed. Node 0 restarts. The
+// holder repairs node 0 and extends the lock with its vote. Then the holder's key on node 2
+// expires.
 func TestAVoteThatARestartErasedMakesNoSecondHolder(t *testing.T) {
 	for ttl, holderSurvives := range map[time.Duration]bool{300 * time.Millisecond: false, 3 * time.Second: true} {
 		t.Run(fmt.Sprint("TTL ", ttl), func(t *testing.T) {
@@ -210,7 +211,8 @@ func TestAnAttemptIsRetriedIfAVoterFailsBeforeItConfirms(t *testing.T) {
 	})
 }
 
-// The node's snapshot has the attempt's key, but another client may have had the key meanwhile.
+// The node restarts from a snapshot that has the attempt's key, but another client may have held
+// the key in between.
 func TestANodeThatRestartedSinceItsVoteCannotConfirmIt(t *testing.T) {
 	withFixture(t, 1, nil, func(t *testing.T, c *fixture) {
 		client := c.interceptedClient(guarded(), func(_ int, conn node.Node, r *node.Request) {

@@ -98,8 +98,8 @@ func TestOfTwoSimultaneousResumesExactlyOneWins(t *testing.T) {
 	}
 }
 
-// duringExchange returns a client that calls the function before, just ahead of its first request
-// to exchange a ticket.
+// duringExchange returns a client that calls the given function just before it sends its first
+// request to exchange a ticket.
 func (c *fixture) duringExchange(opts *redlock.Options, before func()) *redlock.Client {
 	var done atomic.Bool
 	return c.interceptedClient(opts, func(_ int, conn node.Node, r *node.Request) {

@@ -20,14 +20,15 @@ func bothGuards() *redlock.Options {
 	return &redlock.Options{RestartGuard: guard, LossGuard: guard, Fencing: true}
 }
 
-// A flaw changes the answers of the deciding node, and optionally of one other node.
+// A flaw corrupts the answers of the node whose vote decides an acquisition, and optionally of one
+// other node.
 type flaw struct {
 	apply    func(*node.Answer)
 	twoNodes bool
 }
 
-// A voteCase has a client of three nodes with both guards and fencing. Its flaw applies once armed
-// is set.
+// A voteCase has a client of three nodes with both guards and fencing. Its flaw takes effect when
+// c.armed becomes true.
 type voteCase struct {
 	*fixture
 	deciding, other *redlocktest.Node
@@ -55,7 +56,7 @@ func (c *voteCase) send(i int, conn node.Node, r *node.Request) {
 	}()
 }
 
-// armAfter starts an acquisition, and arms the case after d.
+// armAfter starts an acquisition, and activates the flaw after d.
 func (c *voteCase) armAfter(d time.Duration) <-chan acquired {
 	c.armed.Store(d == 0)
 	result := startWaiter(c.t, c.client)
@@ -72,7 +73,7 @@ func (c *voteCase) afterHolder(holder *redlock.Client) <-chan acquired {
 	return result
 }
 
-// afterOutage starts an acquisition that is delayed until n returns.
+// afterOutage starts an acquisition that the loss guard delays until node n recovers.
 func (c *voteCase) afterOutage(n *redlocktest.Node) <-chan acquired {
 	n.Down()
 	defer n.Up()

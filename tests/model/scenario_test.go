@@ -29,12 +29,12 @@ const (
 var modelTTLs = []time.Duration{150 * time.Millisecond, 150 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond, modelLongestTTL}
 
 // A modelScenario is the configuration of one run. Node clocks run as fast as the drift factor
-// allows, so that the drift allowance cannot hide an error. Of all faults, only erasures violates
-// the library's safety assumptions.
+// allows, so that the drift allowance cannot hide an error. Erasing keys is the only fault that
+// violates the library's safety assumptions.
 type modelScenario struct {
 	seed             uint64
 	nodes            int
-	clients, callers int // callers is the number per client
+	clients, callers int // number of clients, and of callers per client
 	names            []string
 	drift            redlock.Drift
 	fencing          bool
@@ -46,7 +46,7 @@ type modelScenario struct {
 	restarts bool // clients are shut down or closed, and replaced
 	stale    bool // keys without a holder appear on a minority
 	erasures bool // nodes lose the keys of held locks
-	guards   bool // clients use both guards, while any nodes restart and one node per window is flushed
+	guards   bool // clients use both guards; nodes restart, and one is flushed per guard window
 }
 
 func newModelScenario(seed uint64) modelScenario {

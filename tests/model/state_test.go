@@ -26,14 +26,14 @@ type lockModel struct {
 
 	mu     sync.Mutex
 	holds  map[string]*modelHold // by token; guarded by mu
-	latest map[string]*modelHold // by name; guarded by mu
+	latest map[string]*modelHold // the latest grant of each name; guarded by mu
 	routes map[string]string     // by token: "local handoff" or "queue grant"; guarded by mu
-	closed map[string]bool       // by owner; guarded by mu
+	closed map[string]bool       // the owners whose clients are closed; guarded by mu
 	erased map[string]bool       // by token: a node has lost its key, possibly before the grant; guarded by mu
 
 	storedAt    map[modelCopy]time.Duration // when a node was last seen with a value; guarded by mu
 	extendedAt  map[string]time.Duration    // by token: when an extension was last sent; guarded by mu
-	failedUntil []time.Duration             // by node; guarded by mu
+	failedUntil []time.Duration             // by node: until when it counts as failing; guarded by mu
 }
 
 // A modelHold is the model's state of one granted lock.

@@ -23,7 +23,7 @@ const slotCount = 16384
 // never fails over by itself.
 type clusterConfig struct {
 	masters  int
-	replicas int                // the first masters get one replica each
+	replicas int                // number of masters, from the first on, that get one replica each
 	program  string             // default $REDLOCK_CLUSTER_SERVER, or redis-server
 	args     []string           // override the default server arguments
 	tls      *process.Authority // if set, url returns TLS addresses

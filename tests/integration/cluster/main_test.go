@@ -17,7 +17,7 @@ import (
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
-// longTTL never expires during a test.
+// longTTL is long enough that no lock expires during a test.
 const longTTL = 10 * time.Minute
 
 func TestMain(m *testing.M) {
@@ -109,7 +109,7 @@ func (c *testClient) try(name string, call ...redlock.CallOption) error {
 	return err
 }
 
-// shortTimeout is for a call that is expected to last for its whole node timeout.
+// shortTimeout is a CallOption for a call that is expected to wait for its whole node timeout.
 func shortTimeout(o *redlock.Options) { o.NodeTimeout = 200 * time.Millisecond }
 
 // raiseFence moves a counter a day ahead. Otherwise tokens from the wall clock hide a lost counter.

@@ -18,7 +18,7 @@ type cell struct {
 // An operation is the client behavior that a cell tests, such as an acquisition.
 type operation struct {
 	name     string
-	variants []variant // the first variant runs by default with every fault; see usual
+	variants []variant // the first variant runs by default with every fault; see cell.usual
 	play     func(r *run)
 }
 
@@ -140,7 +140,8 @@ func (c *cell) basic() bool {
 }
 
 // usual reports whether the cell runs by default. The default covers each operation's first variant
-// with most target sets, and the other variants only with a quorum of three nodes as targets.
+// with most target sets, and the other variants only when the fault affects the first two of three
+// nodes.
 func (c *cell) usual() bool {
 	if c.variant.name == c.op.variants[0].name {
 		return c.targets.which == "first" || c.targets.name == "quorum"

@@ -32,7 +32,7 @@ func (r *run) holders(lock *redlock.Lock, left func() time.Duration) int {
 			ttls = append(ttls, e.ttl)
 		}
 	}
-	count, at := 0, left() // call left last, because the TTLs have decreased since they were read
+	count, at := 0, left() // evaluated after the TTLs, so elapsed time cannot fail the check
 	for _, ttl := range ttls {
 		if ttl >= at {
 			count++

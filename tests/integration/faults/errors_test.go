@@ -16,8 +16,8 @@ var classes = []error{
 	context.Canceled, context.DeadlineExceeded,
 }
 
-// checkError checks that err matches exactly one of the sentinel errors in classes, and that this
-// sentinel is allowed. A nil in allowed permits success.
+// checkError checks that err matches exactly one of the sentinel errors in classes, and that the
+// caller allows this sentinel. An allowed value of nil permits success.
 func (r *run) checkError(what string, err error, allowed ...error) {
 	var found []error
 	for _, class := range classes {

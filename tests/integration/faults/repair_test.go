@@ -90,8 +90,8 @@ func (r *run) affectedNodes(keyless []int) []int {
 	return keyless // only these nodes receive a repair SET
 }
 
-// wantExtended returns the allowed results and the time limit of an extension after the keyless
-// nodes have lost the key.
+// wantExtended returns the allowed results and the time limit of an extension after the given nodes
+// have lost the key.
 func (r *run) wantExtended(keyless []int) ([]error, time.Duration) {
 	hit := r.effectOn("EVALSHA")
 	yes, denied := 0, 0

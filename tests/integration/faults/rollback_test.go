@@ -53,7 +53,7 @@ var rollback = &operation{
 // the given nodes.
 func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	const (
-		retryLimit = 3*nodeTimeout + 8*retryMax // retries until a possible holder has been seen for nodeTimeout
+		retryLimit = 3*nodeTimeout + 8*retryMax // time to retry until a possible holder was seen for nodeTimeout
 		tries      = 8*nodeTimeout + 7*retryMax // all eight tries and the pauses between them
 	)
 	set, script := r.effectOn("SET"), r.effectOn("EVALSHA")

@@ -29,7 +29,7 @@ func TestSweep(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				c.play(t, t, newEmbeddedFleet(t, c.n))
-				time.Sleep(nodeTimeout + maxBackoff) // synctest reports the goroutines that outlive this
+				time.Sleep(nodeTimeout + maxBackoff) // synctest reports any goroutine that outlives this sleep
 			})
 		})
 	}

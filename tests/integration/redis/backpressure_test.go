@@ -105,7 +105,7 @@ type burst struct {
 	patience time.Duration // time after which all calls are cancelled
 }
 
-// told counts the callers' results by kind.
+// A told value counts the callers' results by kind.
 type told struct{ locks, held, noQuorum, ended atomic.Int64 }
 
 func (c *burst) run(t *testing.T, l layer) {

@@ -20,7 +20,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// A wiring is one way to connect to a server. start starts the server and returns its options.
+// A wiring is one way to connect to a server. Its start function starts the server and returns the
+// connection options.
 type wiring struct {
 	name  string
 	start func(t *testing.T) (master, *redis.Options)
@@ -76,7 +77,7 @@ func wirings() []wiring {
 }
 
 // minimalUser returns server arguments that create a user with only the permissions that locks
-// need, on the keys that Conform uses. more adds ACL rules.
+// need, on the keys that Conform uses. Its own arguments are additional ACL rules.
 func minimalUser(more ...string) []string {
 	return append([]string{
 		"--user", "locker", "on", ">open-sesame", "resetchannels", "~redlocktest:*",

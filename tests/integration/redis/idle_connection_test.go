@@ -25,7 +25,7 @@ import (
 // These tests cover connections that stay idle for a long time, as between the runs of a periodic
 // job.
 
-// silence is longer than an idle connection is trusted without a PING.
+// silence exceeds the idle time after which the client checks a connection with a PING.
 const silence = 600 * time.Millisecond
 
 // bare hides the socket behind a plain net.Conn, as a custom dialer's wrapper does, so the client
@@ -237,7 +237,8 @@ func TestAutomaticExtensionsSucceedWhenIdleConnectionsAreDropped(t *testing.T) {
 			assert.Less(t, extension.Elapsed, 2*nodeTimeout, "%d dropped", dropped)
 		}
 
-		// An acquisition during such an extension must not be written to the dead connections.
+		// An acquisition that starts while an extension is checking the dead connections must not
+		// be written to them.
 		time.Sleep(10 * time.Second)
 		for _, p := range proxies {
 			p.Silence()

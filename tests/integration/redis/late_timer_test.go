@@ -22,7 +22,7 @@ type lateClock struct {
 
 	mu   sync.Mutex
 	late bool         // guarded by mu
-	held []*heldTimer // timers set while late was true, oldest first; guarded by mu
+	held []*heldTimer // timers set while c.late was true, oldest first; guarded by mu
 }
 
 type heldTimer struct {

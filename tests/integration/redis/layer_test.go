@@ -100,7 +100,7 @@ func (l layer) start(tb testing.TB, n int) []master {
 	return startServers(tb, n, process.Config{})
 }
 
-// timeout returns d on a timed layer, and bound otherwise.
+// timeout returns d on a timed layer. Otherwise it returns the long timeout in the constant bound.
 func (l layer) timeout(d time.Duration) time.Duration {
 	if l.timed {
 		return d

@@ -12,7 +12,8 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 )
 
-// programEnv names an entry of programs, which the test binary then runs instead of the tests.
+// programEnv is the environment variable that makes the test binary run the named helper program
+// instead of the tests.
 const programEnv = "REDLOCK_LIVE_PROGRAM"
 
 // programs holds the helper programs that tests run as subprocesses. Test files register them in

@@ -90,7 +90,7 @@ func serve(t *testing.T, l net.Listener, handle func(c net.Conn)) (stop func()) 
 	return stop
 }
 
-// relay forwards connections from addr to the address to, until stop is called.
+// relay listens on addr and forwards each connection to another address, until stop is called.
 func relay(t *testing.T, addr, to string) (stop func()) {
 	t.Helper()
 	return serve(t, listen(t, addr), func(c net.Conn) { lead(c, &redis.Options{Addr: to}) })

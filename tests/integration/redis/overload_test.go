@@ -38,7 +38,8 @@ func spin(t *testing.T, n int) {
 	})
 }
 
-// pairRate acquires and releases distinct locks for 3 s and returns the successful pairs per second.
+// pairRate acquires and releases distinct locks for 3 s, and returns the number of successful
+// acquire-release pairs per second.
 func pairRate(ctx context.Context, client *redlock.Client, callers int) (float64, error) {
 	var results errorCount
 	start := time.Now()

@@ -90,8 +90,8 @@ type errorCase struct {
 	ends bool                              // the error is permanent, so Acquire returns it
 }
 
-// started returns a function that starts redis-server with args, and then calls do if it is not
-// nil.
+// started returns a function that starts redis-server with args, and then runs the optional setup
+// function on it.
 func started(do func(m master), args ...string) func(t *testing.T) *redis.Options {
 	return func(t *testing.T) *redis.Options {
 		m := startServers(t, 1, process.Config{Args: args})[0]

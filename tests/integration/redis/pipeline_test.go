@@ -34,7 +34,7 @@ type sentRequest struct {
 	answers   atomic.Int32
 	answered  chan struct{}
 
-	answer node.Answer // valid when answered is closed, as is took
+	answer node.Answer // this field and the next are valid once a.answered is closed
 	took   time.Duration
 }
 
@@ -274,7 +274,7 @@ const maxSilence = 500 * time.Millisecond
 type proxiedNode struct {
 	node.Node
 	proxy          *proxy.Proxy
-	dialed, closed atomic.Int32 // numbers of connections
+	dialed, closed atomic.Int32 // how many connections were opened and closed
 }
 
 func newProxiedNode(t *testing.T, m master) *proxiedNode {
@@ -321,7 +321,7 @@ func pipelined(t *testing.T, m master, server node.Node, timeouts ...time.Durati
 	return calls
 }
 
-// assertTimesOut checks that a request was written and timed out after exactly took.
+// assertTimesOut checks that a request was written, and timed out after exactly the given time.
 func assertTimesOut(t *testing.T, a *sentRequest, took time.Duration) {
 	t.Helper()
 	assert.Equal(t, node.VoteUnknown, a.wait(t).Vote)

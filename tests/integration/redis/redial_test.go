@@ -35,7 +35,7 @@ func TestPausesBetweenDialsGrowAndAreSpread(t *testing.T) {
 		}
 		const lasts = 10 * time.Second
 		for time.Since(start) < lasts {
-			if time.Since(start) > time.Second { // the dials whose spread is checked are over
+			if time.Since(start) > time.Second { // the jitter check needs only the dials of the first second
 				nodes = nodes[:3]
 			}
 			for _, n := range nodes {

@@ -18,7 +18,8 @@ import (
 // longRTT is the longest round-trip time tested with the default NodeTimeout.
 const longRTT = defaultNodeTimeout * 9 / 10
 
-// manyCallers is the highest load. The stress tests have 128 callers under the race detector too.
+// manyCallers is the largest number of callers in these tests. The race detector reduces it, but
+// the stress tests still cover 128 callers there.
 const manyCallers = 128 / race.Stride
 
 // onEachLoad runs test in fake time for each number of callers, with and without fencing.

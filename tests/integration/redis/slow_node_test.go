@@ -12,8 +12,8 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
-// throttledClient returns a client of n low-latency nodes. slow is the number of nodes whose links
-// carry only rate bytes per second.
+// throttledClient returns a client of n low-latency nodes. The links to nodes[:slow] carry only
+// rate bytes per second.
 func throttledClient(t *testing.T, n, slow, rate int) (*redlock.Client, []*proxy.Proxy) {
 	nodes := options(startEmbedded(t, n))
 	var links []*proxy.Proxy

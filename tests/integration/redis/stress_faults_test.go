@@ -90,7 +90,8 @@ type stress struct {
 	grants  atomic.Int64
 }
 
-// runPhases runs the callers through every phase. A phase with a quorum lasts until it has grants.
+// runPhases runs the callers through every phase. If a phase leaves a quorum, it lasts until the
+// callers have acquired enough locks.
 func (s *stress) runPhases(cluster *harness.Cluster) {
 	var callers sync.WaitGroup
 	defer callers.Wait()
@@ -144,7 +145,7 @@ func (s *stress) useLock(client *redlock.Client, caller int) {
 		return
 	}
 	s.grants.Add(1)
-	record := func(kind history.Kind) { // reads the clock first, so a stall can only shorten the hold
+	record := func(kind history.Kind) { // reads the clock first, so a stall can only shorten the recorded hold
 		s.log.Add(history.Event{Kind: kind, Client: caller, Name: name, Token: lock.Token(), Until: s.log.Now() + lock.Remaining()})
 		assert.True(s.t, lock.Remaining() > 0 || lock.Err() != nil, "an expired lock has no error")
 	}

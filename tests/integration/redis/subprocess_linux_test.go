@@ -33,7 +33,7 @@ type order struct {
 	RetryMax time.Duration // 0 selects a short default
 	Marker   string        // path of a file that exists while a process holds the lock
 
-	NodeTimeout time.Duration // 0 selects bound
+	NodeTimeout time.Duration // 0 selects a timeout that only a hang exceeds
 }
 
 // A program is this test binary, running as a subprocess.

@@ -47,7 +47,7 @@ func (l layer) goroutines() int {
 	return strings.Count(stacks(""), "synctest bubble")
 }
 
-// goroutinesBack stops the test unless the number of goroutines falls to before within
+// goroutinesBack stops the test unless the number of goroutines falls to the given baseline within
 // the layer's limit for d. Tests that use it must not run in parallel.
 func (l layer) goroutinesBack(before int, d time.Duration) {
 	if !poll(l.limit(d), func() bool { return l.goroutines() <= before }) {

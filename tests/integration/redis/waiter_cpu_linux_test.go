@@ -55,7 +55,7 @@ func TestSoakWaiterUsesLittleCPUAndFewCommands(t *testing.T) {
 }
 
 func testWaiterCost(t *testing.T, l layer) {
-	// The limit on attempts is turns. At full backoff they average 505 ms apart.
+	// The waiter may make at most 50 attempts. At full backoff they average 505 ms apart.
 	const wait, turns = 5 * time.Second, 50
 	for name, block := range map[string]func(m master){
 		"held":      func(m master) { set(m, "job", stranger, time.Hour) },

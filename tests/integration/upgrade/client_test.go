@@ -71,7 +71,7 @@ func (c *client) call(command string) string {
 	return c.receive()
 }
 
-// must runs a command that has to succeed.
+// must runs a command, and fails the test if the command fails.
 func (c *client) must(command string) {
 	c.t.Helper()
 	require.Equal(c.t, "ok", c.call(command), "%s: %s", c.owner, command)

@@ -65,7 +65,7 @@ func (c *cluster) awaitOwner(name, owner string, count int) {
 	}, hangTimeout, pollInterval)
 }
 
-// awaitQueue waits until one node has length waiters for the named lock. It returns
+// awaitQueue waits until one node has the given number of waiters for the named lock. It returns
 // that node and its queue entries.
 func (c *cluster) awaitQueue(name string, length int) (node *redis.Client, entries []string) {
 	c.t.Helper()

@@ -41,7 +41,7 @@ func testPeriodRecords(t *testing.T, c *cluster, a, b version) {
 	assert.NoFileExists(t, ranAgain)
 }
 
-// Package once and the command share the records and the lock of a job.
+// The once package and the "redlock once" command share the records and the lock of a job.
 func testGoRecords(t *testing.T, c *cluster, a, b version) {
 	earlier := time.Now().Add(-2 * time.Hour).Format(time.RFC3339)
 	args := func(flags string, job ...string) []string {

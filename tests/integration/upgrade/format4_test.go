@@ -32,7 +32,8 @@ func today() (flags []string, id string) {
 // with returns flags followed by the words of line.
 func with(flags []string, line string) []string { return slices.Concat(flags, strings.Fields(line)) }
 
-// latestPeriod returns "STATE by OWNER" for the first period that status lists for one job.
+// latestPeriod returns "STATE by OWNER" for the first period that "redlock status" lists for one
+// job.
 func (c *cluster) latestPeriod(v version, wantStatus int, args ...string) string {
 	c.t.Helper()
 	var report struct {
@@ -47,7 +48,7 @@ func (c *cluster) latestPeriod(v version, wantStatus int, args ...string) string
 	return report.Jobs[0].Periods[0].State + " by " + report.Jobs[0].Periods[0].Owner
 }
 
-// deleteRecord runs the unlock command of v.
+// deleteRecord deletes a record with the "redlock unlock" command of version v.
 func (c *cluster) deleteRecord(v version, name string) {
 	c.t.Helper()
 	var value string

@@ -19,7 +19,7 @@ const workingTree = "../../.."
 type release struct {
 	name    string // the commit, or "current" for the working tree
 	format  int    // the stored format that it implements
-	hasOnce bool   // whether it has package once
+	hasOnce bool   // whether it has the once package
 }
 
 var (
@@ -32,7 +32,7 @@ type version struct {
 	name   string
 	client string // path of testdata/client
 	cli    string // path of cmd/redlock; empty for format 1
-	once   string // path of testdata/once; empty without package once
+	once   string // path of testdata/once; empty if the release has no once package
 }
 
 // checkout returns a directory with the sources of a commit.

@@ -36,7 +36,7 @@ func TestSoakGoAndTwoCommandsSucceedOncePerDayForAYear(t *testing.T) {
 	runDays(t, startCluster(t), buildVersion(t, releases[len(releases)-1]), buildVersion(t, unreleased), 365)
 }
 
-// runDays lets the CLI and package once of both versions compete for a daily job. A released
+// runDays lets the CLI and the once package of both versions compete for a daily job. A released
 // program cannot run in fake time, so each host gets a simulated time, from which it derives the
 // period.
 func runDays(t *testing.T, c *cluster, a, b version, days int) {
