@@ -27,15 +27,15 @@ type acquisition struct {
 	client *Client
 	op     string
 	caller context.Context
-	ctx    context.Context    // caller, limited by WaitLimit
-	cancel context.CancelFunc // of ctx, or nil
+	ctx    context.Context    // the caller's context, limited by WaitLimit
+	cancel context.CancelFunc // cancels ctx; may be nil
 	name   string
 	opts   *Options
 	terms  lease.Terms
 
 	id      uint64 // see AcquireStartInfo.Call
 	retry   *retry.Loop
-	earlier *retry.Failure // of the previous loop for this name, or nil
+	earlier *retry.Failure // the failure of the previous retry loop for this name, or nil
 
 	onJobDelay func(token string, info DelayedInfo) // see callMode
 
@@ -54,7 +54,7 @@ type callMode struct {
 	onJobDelay func(token string, info DelayedInfo)
 }
 
-// calls numbers the acquisitions of all clients, because clients may share a Trace.
+// calls issues the IDs of acquisitions. It is global because clients may share a Trace.
 var calls atomic.Uint64
 
 func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, call []CallOption, mode callMode) (*Lock, error) {
@@ -76,7 +76,7 @@ func (a *acquisition) deliver(lock *Lock, err error) (*Lock, error) {
 	if err != nil || a.client.deliver(lock) {
 		return lock, err
 	}
-	_ = lock.abandon(a.caller) // the trace reports a failure
+	_ = lock.abandon(a.caller) // if the release fails, the trace reports it
 	return nil, closedError(a.op, a.name)
 }
 
@@ -228,10 +228,10 @@ func (o *Options) checkLossGuard(nodes int) error {
 	return nil
 }
 
-// delay holds back an attempt that has won with a bare quorum, until it is safe or ctx ends. Its
-// results replace votes and start.
+// delay holds back an attempt that has won with a bare quorum, until the lock is safe or ctx ends.
+// The caller must use the results in place of its votes and start.
 func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey.Result, start time.Duration) (lockkey.Result, time.Duration) {
-	spec, loop, id, hook, jobHook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed, a.onJobDelay // capturing a would move it to the heap
+	spec, loop, id, hook, jobHook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed, a.onJobDelay // copied, because capturing the receiver would move it to the heap
 	delay := lockkey.Delay{Spec: &spec, Key: key, Polling: a.opts.Polling}
 	delay.Stalled = func(left time.Duration, replies nodeset.Partial) {
 		if loop != nil { // Resume has no loop
@@ -256,8 +256,8 @@ func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey
 	return votes, start
 }
 
-// guard applies the loss guard to an attempt of run. It returns the attempt's final votes and
-// start, and the options for its lock.
+// guard applies the loss guard to an attempt. It returns the attempt's final votes and start time,
+// and the options for its lock.
 func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.Duration) (lockkey.Result, time.Duration, *Options) {
 	if !votes.IsBare() {
 		return votes, start, a.opts
@@ -268,8 +268,8 @@ func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.D
 		return votes, start, a.opts
 	}
 
-	// Other callers may be skipping the job, so WaitLimit must not stop this one. Nor may the
-	// delay push the end of MinHold into the job's next period.
+	// Other callers may be skipping the job, so WaitLimit must not stop this caller. The delay also
+	// counts toward MinHold, which could otherwise reach into the job's next period.
 	opts, won := *a.opts, a.client.nodes.Now()
 	votes, start = a.delay(a.caller, key, votes, start)
 	if a.ctx.Err() != nil {

@@ -240,8 +240,8 @@ func (c *Client) Shutdown(ctx context.Context) error {
 		}
 	}
 
-	// A lock enters the activity before it leaves held, if it has keys to delete. The second
-	// wait, in flush, therefore covers every lock that this list misses.
+	// A lock with keys to delete registers with Activity before it disappears from c.held. The
+	// second wait, in flush, therefore covers every lock that this list misses.
 	_ = activity.Wait(ctx)
 	held := c.held()
 	flushErr := c.flush(ctx)

@@ -68,7 +68,7 @@ func do[H handle](
 	ran := false
 	defer func() {
 		if !ran {
-			_ = lock.abandon(ctx) // the trace reports a failure
+			_ = lock.abandon(ctx) // if the release fails, the trace reports it
 			return
 		}
 		err = runError(name, err, mostSerious([]error{lock.Err(), lock.Release(ctx)}))
@@ -152,7 +152,7 @@ func (c *Client) enclosingDo(ctx context.Context) *Lock {
 // errors.Is does not match redlock errors returned by the function, so the [ErrHeld] of a
 // nested lock is never mistaken for a skipped run. Inspect Err for those.
 type RunError struct {
-	Name string // of the lock, or the first of the names given to DoAll
+	Name string // the lock's name, or the first of the names given to DoAll
 	Err  error  // the function's result
 	Lost error  // wraps ErrLost if the lock ended before its release, or is nil
 }

@@ -134,14 +134,14 @@ func (e *endError) Error() string {
 
 func (e *endError) Unwrap() []error { return append([]error{e.class}, e.causes...) }
 
-// classes are this package's own errors, and endings are those that say why a lock ended.
+// classes lists this package's own errors, and endings lists the errors that say why a lock ended.
 var (
 	classes = []error{ErrHeld, ErrSplit, ErrNoQuorum, ErrLost, ErrReleased, ErrInvalid, ErrClosed, ErrKeepAliveLimit}
 	endings = []error{ErrLost, ErrClosed, ErrKeepAliveLimit}
 )
 
-// A maskedError wraps an error from the caller, and hides this package's errors in it except
-// those in shown. They may be about another lock.
+// A maskedError wraps an error from the caller. It hides this package's errors in the chain,
+// because they may be about another lock. Only the errors in the field shown stay visible.
 type maskedError struct {
 	error
 	shown []error

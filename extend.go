@@ -182,7 +182,7 @@ func (k KeepAliveOptions) check() error {
 	return nil
 }
 
-// or returns k with its zero fields taken from other.
+// or returns a copy of k whose zero fields are taken from the argument.
 func (k KeepAliveOptions) or(other KeepAliveOptions) KeepAliveOptions {
 	return KeepAliveOptions{cmp.Or(k.Every, other.Every), cmp.Or(k.MaxHold, other.MaxHold), cmp.Or(k.MaxCount, other.MaxCount)}
 }
@@ -204,7 +204,7 @@ func (k KeepAliveOptions) fits(t lease.Terms) error {
 // an extension. The lock's mutex guards it.
 type keepAlive struct {
 	lease.Schedule
-	due time.Duration // of the next renewal, or 0 if none is scheduled
+	due time.Duration // when the next renewal is due, or 0 if none is scheduled
 }
 
 // KeepAlive extends the lock automatically until it is released or lost. Each extension uses
@@ -300,7 +300,7 @@ func (l *Lock) nextRenewal() (k *keepAlive, renewal lease.Renewal, ok bool) {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if k = l.keepAlive; k != nil { // it may have been stopped since the timer fired
+	if k = l.keepAlive; k != nil { // keep-alive may have been stopped since the timer fired
 		renewal, ok = k.Next(&l.lease, now, l.opts.terms)
 	}
 	return k, renewal, ok

@@ -177,7 +177,7 @@ type NodeHealth struct {
 	Connected bool          // a command can be sent without dialing
 	Err       error         // the latest error, which remains after recovery
 	ErrAt     time.Time     // when Err occurred
-	Latency   time.Duration // of the latest reply, or 0
+	Latency   time.Duration // the round-trip time of the latest reply, or 0
 	VotesAt   time.Time     // when a restarted node votes again, or zero; see Options.RestartGuard
 }
 

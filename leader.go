@@ -31,7 +31,7 @@ func (c *Client) Lead(ctx context.Context, name string, ttl time.Duration, fn fu
 		return errNilFunc
 	}
 	call = append([]CallOption{campaign}, call...)
-	var failure error // of fn, if it failed while it was told to resign
+	var failure error // the error of fn, if fn failed after it was told to resign
 	for {
 		deposed := false
 		err := c.Do(ctx, name, ttl, func(term context.Context, lock *Lock) error {

@@ -35,7 +35,7 @@ type Lock struct {
 	reason error       // why the lock is no longer held, or nil
 
 	done    chan struct{}              // see Done; created on demand
-	cancels []*context.CancelCauseFunc // of the contexts that end with the lock
+	cancels []*context.CancelCauseFunc // cancel the contexts that end with the lock
 
 	extending chan struct{} // a semaphore that serializes extensions, or nil
 	extenders int           // the calls that hold or await that semaphore

@@ -21,7 +21,7 @@ import (
 type LockSet struct {
 	locks   []*Lock       // sorted by name
 	since   time.Duration // when the set was complete
-	minHold time.Duration // Options.MinHold minus any delay by the loss guard; see SkipHeld
+	minHold time.Duration // Options.MinHold; with SkipHeld, minus any delay by the loss guard
 }
 
 // members returns the locks, or a nil Lock if s was never acquired.
@@ -247,7 +247,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 	}
 	set.since = c.nodes.Now()
 	if !mode.do && !c.deliver(set.locks...) {
-		_ = set.abandon(ctx) // the trace reports a failure
+		_ = set.abandon(ctx) // if the release fails, the trace reports it
 		return nil, closedError(opAcquire, names[0])
 	}
 	return set, nil
@@ -319,7 +319,7 @@ func awaitMissing(parts []*part, i int, wait bool) error {
 		if err := missing.cause(); i == 0 || !errors.Is(err, ErrHeld) && !errors.Is(err, ErrSplit) {
 			return err
 		}
-		// A contender that lacks an earlier name is about to release this one.
+		// A contender that lacks an earlier name is about to release this name.
 		policy.SkipHeld, policy.Confirm, policy.Attempts = true, false, 2
 	}
 	inParallel(parts[i:], (*part).drop)
@@ -362,7 +362,7 @@ var (
 type part struct {
 	acquisition
 	lock *Lock // nil if the name is not acquired
-	err  error // of the last call of acquire
+	err  error // the error of the last call of acquire
 
 	// While the loss guard delays the name, a goroutine owns the fields above.
 	delayed <-chan struct{}         // closed when that goroutine has ended, or nil
@@ -445,7 +445,7 @@ func (p *part) acquire(policy retry.Policy) error {
 	}
 	go func() {
 		defer close(done)
-		_ = p.hold(policy) // it sets p.err
+		_ = p.hold(policy) // hold also stores its error in p.err
 	}()
 	select {
 	case p.abort = <-won:

@@ -21,7 +21,7 @@ import (
 // Tests may construct a QuorumError directly.
 type QuorumError struct {
 	Op    string // "acquire", "resume", "extend", "release", "connect", "ping", "look" or "raise"
-	Name  string // of the lock; empty for "connect" and "ping"
+	Name  string // the lock's name; empty for "connect" and "ping"
 	Need  int    // the quorum, or one more if Options.LossGuard was delaying the lock
 	Nodes []NodeResult
 

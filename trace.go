@@ -145,7 +145,7 @@ type LockInfo struct {
 	Name  string    // as given to Acquire
 	Token string    // see Lock.Token
 	Fence int64     // see Lock.Fence
-	Since time.Time // when it was acquired
+	Since time.Time // when the lock was acquired
 }
 
 // AcquireStartInfo is the argument of [Trace.AcquireStart].
@@ -158,8 +158,8 @@ type AcquireStartInfo struct {
 type AttemptInfo struct {
 	Name    string
 	Call    uint64        // see AcquireStartInfo
-	Token   string        // of this attempt, also if it failed
-	Try     int           // from 1; restarts after each wait for a holder or for nodes
+	Token   string        // this attempt's token, even if the attempt failed
+	Try     int           // counts from 1, and restarts after each wait for a holder or for nodes
 	Elapsed time.Duration // from just before the first command to the decision; may omit part of a delay by LossGuard
 
 	// Err is nil if the attempt succeeded. Otherwise it is a *QuorumError, which has no
@@ -170,7 +170,7 @@ type AttemptInfo struct {
 // NumberedInfo is the argument of [Trace.Numbered].
 type NumberedInfo struct {
 	Name   string
-	Token  string // of the attempt, also if it fails
+	Token  string // the attempt's token, even if the attempt fails
 	Fence  int64  // 0 if no quorum agreed on one, which fails the attempt
 	Rounds int    // 1, or 2 if the nodes first issued different tokens
 }
@@ -195,14 +195,14 @@ type DelayedInfo struct {
 type AcquireDoneInfo struct {
 	LockInfo               // only Name is set if the acquisition failed
 	Call     uint64        // see AcquireStartInfo
-	Elapsed  time.Duration // from AcquireStart
+	Elapsed  time.Duration // the time since AcquireStart
 	Err      error         // why there is no lock
 }
 
 // ExtendedInfo is the argument of [Trace.Extended].
 type ExtendedInfo struct {
 	LockInfo
-	Automatic bool          // by keep-alive
+	Automatic bool          // keep-alive made the extension
 	Elapsed   time.Duration // excludes waiting for a concurrent extension
 	Remaining time.Duration // the remaining validity, even if Err is set
 	Err       error
@@ -211,9 +211,9 @@ type ExtendedInfo struct {
 // EndedInfo is the argument of [Trace.Ended].
 type EndedInfo struct {
 	LockInfo
-	Held           time.Duration // from Since to now
+	Held           time.Duration // the time since the lock was acquired
 	LeastRemaining time.Duration // the least remaining validity at any extension or at the end
-	TTL            time.Duration // of the last grant
+	TTL            time.Duration // the TTL of the acquisition, or of the last extension that prolonged the lock
 	Err            error         // what Lock.Err returns from now on: it wraps ErrReleased or ErrLost
 }
 
@@ -229,7 +229,7 @@ type AnsweredInfo struct {
 	Node    string
 	Op      node.Op
 	Vote    node.Vote
-	Elapsed time.Duration // from the start of the round
+	Elapsed time.Duration // the time since the start of the round
 	Err     error         // the cause of a failed vote
 }
 
@@ -332,7 +332,7 @@ func (t *Trace) retryHooks(quorum int) (hooks retry.Hooks) {
 	return hooks
 }
 
-// traced calls run between the AcquireStart and AcquireDone hooks.
+// traced calls the AcquireStart hook, then the given function, and then the AcquireDone hook.
 func (a *acquisition) traced(run func() (*Lock, error)) (*Lock, error) {
 	t := a.opts.Trace
 	if t.AcquireStart != nil {

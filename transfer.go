@@ -129,8 +129,8 @@ func (a *acquisition) verify(old *lockkey.Key) error {
 	}
 }
 
-// exchange replaces old with key. It is one attempt of the algorithm in run, so the validity
-// counts from start and does not depend on the previous holder's.
+// exchange replaces old with key. It is one attempt of the algorithm in acquisition.run, so the
+// validity counts from start and does not depend on the previous holder's validity.
 func (a *acquisition) exchange(old, key *lockkey.Key, start time.Duration) (*Lock, error) {
 	ctx := context.WithoutCancel(a.ctx) // an interruption would use up the ticket
 	votes := key.Replace(ctx, old)

@@ -12,7 +12,7 @@ import (
 // Factor covers clock rates. With 0.01, a node's clock may run 1% faster than the client's.
 // Fixed covers the millisecond resolution of expiry in Redis.
 type Drift struct {
-	Factor float64       // of the TTL; 0 <= Factor < 1
+	Factor float64       // a fraction of the TTL; 0 <= Factor < 1
 	Fixed  time.Duration // at least 0
 }
 

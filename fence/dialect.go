@@ -28,7 +28,7 @@ func (d Dialect) String() string {
 
 // statements holds the SQL of one dialect, written for defaultTable.
 type statements struct {
-	name   string // of the dialect
+	name   string // the dialect's name
 	schema string
 	claim  string
 	fence  string

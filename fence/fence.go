@@ -164,7 +164,7 @@ func Verify(row *sql.Row, name string, token int64) error {
 	return compare("verify", name, token, have)
 }
 
-// compare returns an error unless have, the value read back after a write, equals token.
+// compare returns an error unless the value that was read back after a write equals token.
 func compare(op, name string, token, have int64) error {
 	switch {
 	case have > token:

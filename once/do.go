@@ -119,7 +119,7 @@ func (j *Job) Skip(ctx context.Context, id, reason string, call ...redlock.CallO
 
 // newCall returns a call whose default wait limit depends on the length of p.
 func (j *Job) newCall(p period.Period, call []redlock.CallOption) (*jobrun.Call, error) {
-	const marker = time.Nanosecond // tells the default from an equal WaitAtMost
+	const marker = time.Nanosecond // distinguishes the default limit from an equal WaitAtMost
 	defaults := func(o *redlock.Options) {
 		o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = jobrun.DefaultWait(p, o.LossGuard)+marker, 0, false, 0
 	}

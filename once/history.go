@@ -32,7 +32,7 @@ type Status struct {
 	Attempts       int    // starts on all hosts, since "redlock unlock" last reset the period
 	Owner          string // the client's [redlock.Options].Owner, shortened if it is long
 	Started, Ended time.Time
-	Reason         string // of a skip
+	Reason         string // the reason given for a skip
 }
 
 // History returns the last n periods, starting with the current period, as "redlock status" shows

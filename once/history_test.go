@@ -166,7 +166,7 @@ func TestAttemptsAddThreeCommandsToARunAndNoneToAFinishedPeriod(t *testing.T) {
 			// It also reads, opens and closes the attempt. The second call only reads the record.
 			for _, total := range []int{6 + 3, 6 + 3 + 1} {
 				require.NoError(c, job.Do(c.Context(), c.succeed))
-				time.Sleep(time.Second) // for the nodes beyond the quorum
+				time.Sleep(time.Second) // lets the commands reach the nodes beyond the quorum
 				for _, n := range c.nodes {
 					assert.Len(c, n.Commands(), total)
 				}

@@ -30,7 +30,7 @@ type Elector struct {
 	ttl    time.Duration
 
 	running atomic.Bool
-	lock    atomic.Pointer[redlock.Lock] // of the latest term, which may have ended, or nil
+	lock    atomic.Pointer[redlock.Lock] // the lock of the latest term, which may have ended, or nil
 }
 
 var _ gocron.Elector = (*Elector)(nil)

@@ -27,7 +27,7 @@ type candidate struct {
 	client *redlock.Client
 	cut    atomic.Bool // the client's requests are lost
 	resign context.CancelFunc
-	result chan error // of Run
+	result chan error // receives the result of Run
 }
 
 // A link is a candidate's connection to a node.

@@ -97,7 +97,7 @@ func (m *Metrics) answered(i redlock.AnsweredInfo) {
 	// client that saw the failure may have been closed since.
 	if refuses := i.Vote == node.VoteError; refuses || n.troubled.Load() && i.Vote.Replied() {
 		n.note(func() {
-			if i.Op == node.OpAcquire { // clear errors from when it was full, loading or a replica
+			if i.Op == node.OpAcquire { // clear errors from when the node was full, loading or a replica
 				n.refused = [node.OpCount]bool{}
 			}
 			n.silent, n.refused[i.Op] = false, refuses

@@ -156,8 +156,8 @@ func (s *subject) recovers() {
 	}
 }
 
-// silenceTimesOut allows a request twice its timeout, as the contract does: once to begin, and
-// once more to be answered.
+// silenceTimesOut allows a request twice its timeout, as the contract does: one timeout to begin,
+// and another to be answered.
 func silenceTimesOut(s *subject) {
 	const timeout, slack = 100 * time.Millisecond, 2 * time.Second
 	resume := s.hang()

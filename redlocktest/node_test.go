@@ -153,7 +153,7 @@ func TestExpiredKeysDoNotPileUp(t *testing.T) {
 	})
 }
 
-// A stopped clock is cheap to read.
+// stopped is a clock that never advances. It is cheap to read, which keeps a long test fast.
 type stopped struct{ clock.Clock }
 
 func (stopped) Now() time.Duration { return 0 }

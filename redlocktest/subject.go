@@ -63,7 +63,7 @@ func command(op node.Op, key, value string, ttl time.Duration) *node.Command {
 	return &node.Command{Op: op, Key: key, Value: value, TTL: ttl}
 }
 
-// A sent is a request to the node under test and the channel for its answer.
+// A value of type sent is a request to the node under test and the channel for its answer.
 type sent struct {
 	s       *subject
 	request *node.Request

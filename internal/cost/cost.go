@@ -15,7 +15,7 @@ import (
 
 // A Count is a number of commands.
 type Count struct {
-	Received int `json:"received"` // from clients
+	Received int `json:"received"` // commands that clients send
 	Executed int `json:"executed"` // also includes the calls inside scripts, as total_commands_processed does
 }
 

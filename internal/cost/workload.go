@@ -13,15 +13,15 @@ import (
 // Clients use the default options, except for the fields below, and connect on first use.
 type Workload struct {
 	Jobs     int
-	Interval time.Duration // between the starts of two jobs
-	Duration time.Duration // of each job
+	Interval time.Duration // the time between the starts of two jobs
+	Duration time.Duration // how long each job runs
 	TTL      time.Duration // must be long enough for the client to keep a lock alive
 
 	// Contended is the fraction of jobs that have contenders on other hosts. If Wait is set,
 	// a contender calls Acquire and releases the lock at once. Otherwise, it calls TryAcquire.
 	Contended float64
 	Wait      bool
-	Hosts     int // that try to run a contended job, including its holder; 0 means 2
+	Hosts     int // hosts that try to run a contended job, including its holder; 0 means 2
 
 	// ShortLived gives each holder and each contender a new client, as cron does. Otherwise,
 	// each host has one client, and the first host holds every lock.
@@ -37,12 +37,13 @@ type Workload struct {
 type Job struct {
 	Start, End time.Duration // when the holder acquires and releases the lock
 	Contended  bool
-	Arrival    time.Duration // of the contenders, if the job has any
+	Arrival    time.Duration // when the contenders arrive, if the job has any
 }
 
-// tieBreak separates events that round durations would make simultaneous, so that no count
-// depends on a race. Each job ends this much early, because the client schedules an extension
-// after the previous reply and so normally misses an extension that is due as the job ends.
+// tieBreak separates events that would be simultaneous with durations such as whole seconds, so
+// that no count depends on a race. Each job ends this much early, because the client schedules an
+// extension after the previous reply and so normally misses an extension that is due as the job
+// ends.
 const tieBreak = 25 * time.Millisecond
 
 // Job returns the schedule of job i, counting from 0.

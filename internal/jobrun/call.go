@@ -66,7 +66,7 @@ func DefaultWait(p period.Period, lossGuard time.Duration) time.Duration {
 type Task struct {
 	Period    period.Period
 	Calendar  period.Calendar
-	Retention time.Duration // of the period's record
+	Retention time.Duration // how long the period's record lasts
 	Due       time.Time     // the task does not begin earlier
 	Backfill  bool          // the user named the period, so it runs even if it is too old or not due
 }
@@ -83,7 +83,7 @@ type Func func(ctx context.Context, lock *redlock.Lock) error
 type Delay struct {
 	redlock.DelayedInfo
 	Began time.Time
-	token string // of the attempt
+	token string // the token of the delayed attempt
 }
 
 // An Outcome is the result of a task. Exactly one of NotDue, Record, Refusal and Ran is set.
@@ -134,7 +134,7 @@ type Call struct {
 	ttl    time.Duration
 	call   []redlock.CallOption
 
-	start  time.Time // of the call, moved forward by the time that does not count as waiting
+	start  time.Time // when the call began, moved forward by the time that does not count as waiting
 	gaveUp error     // the error of the task that has reached the wait limit, or nil
 }
 

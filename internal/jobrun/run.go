@@ -23,7 +23,7 @@ type run struct {
 	attempt record.Attempt // the latest attempt that was read or written
 
 	lastSeenAbsent     time.Time // the latest time at which the period is known to have had no record
-	readErr            error     // of the latest read
+	readErr            error     // the error of the latest read
 	expiredDuringWrite bool      // the lock has covered the job, but not the write of its record
 }
 
@@ -76,7 +76,7 @@ func (c *Call) slot(t Task) record.Slot {
 	return slot
 }
 
-// run returns why the job did not run, if there is no record either.
+// run runs the steps of the task. It returns an error if the job neither ran nor has a record.
 func (r *run) run(ctx context.Context, due time.Time) error {
 	// 1. Wait until the task is due, because its timer may have fired early.
 	if r.awaitDue(ctx, due); r.gaveUp != nil {
@@ -102,8 +102,8 @@ func (r *run) run(ctx context.Context, due time.Time) error {
 	return err
 }
 
-// decide is called with the lock and its context, held. limit is the wait limit. decide returns an
-// error if the job neither ran nor has a record.
+// decide runs the steps that need the lock. The argument held is the lock's context, and limit is
+// the wait limit. decide returns an error if the job neither ran nor has a record.
 func (r *run) decide(ctx, held context.Context, lock *redlock.Lock, limit time.Duration) error {
 	// Other hosts may have left the job to this host, so even a call that does not wait retries
 	// during an outage.
@@ -199,8 +199,8 @@ func (r *run) write(ctx context.Context, lock *redlock.Lock, began time.Time) er
 	return err
 }
 
-// retry calls try until its result is not an outage, or until ctx ends or limit has passed. Only
-// the holder of a lock retries, so the backoff needs no jitter.
+// retry calls the given function until its result is not an outage, or until ctx ends or limit has
+// passed. Only the holder of a lock retries, so the backoff needs no jitter.
 func retry(ctx context.Context, limit time.Duration, try func() error) error {
 	began := time.Now()
 	for backoff := 10 * time.Millisecond; ; backoff = min(2*backoff, 500*time.Millisecond) {

@@ -27,7 +27,7 @@ type Schedule struct {
 type Renewal struct {
 	Terms Terms
 
-	limits Limits // in force when the renewal was planned
+	limits Limits // the limits in force when the renewal was planned
 	last   bool   // those limits allow no further renewal
 }
 

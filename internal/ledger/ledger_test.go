@@ -84,7 +84,7 @@ func (w world) execute(c command) (world, command) {
 	if c.op == node.OpQueue && w.key == ours || c.op.Deletes() {
 		w.queued = false
 	}
-	if mute { // a command that is executed out of order gets no answer; see node.Node
+	if mute { // no answer after a broken connection or an out-of-order execution; see node.Node
 		c = command{}
 	}
 	return w, c

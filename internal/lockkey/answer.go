@@ -16,7 +16,8 @@ type ballot struct {
 	elapsed time.Duration
 }
 
-// Answered implements node.Receiver. It is called twice if a node answers after timeOut has.
+// Answered implements node.Receiver. It is called twice if a node replies after round.timeOut has
+// already answered in its place.
 func (r *round) Answered(answered *node.Request, a node.Answer) {
 	t, req := r.tracker, &r.requests[answered.Index]
 	a = nodeset.Sanitize(a)

@@ -49,7 +49,8 @@ func (r *round) onDeadline() {
 	r.after(r.localAllowance(), r.failOverloaded)
 }
 
-// expire ends the wait for the failed nodes, and for custom nodes that do not time their own requests.
+// expire ends the wait for the nodes in failed, and for custom nodes that do not time their own
+// requests.
 func (r *round) expire(failed nodeset.Mask) {
 	overdue := failed | r.nodes().Untimed()
 	r.tracker.step(func(out []roundstate.Action) []roundstate.Action { return r.state.Expire(out, overdue) })

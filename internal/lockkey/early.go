@@ -14,7 +14,7 @@ import (
 // release. The announcement decides only when a round is sent, and is never a vote.
 const (
 	earlyRounds  = 4 // the most rounds in one early attempt
-	maxHoldTrips = 3 // in round trips; with longer holds, the gain is below 20%
+	maxHoldTrips = 3 // limits an announced hold, in round trips; longer holds gain less than 20%
 
 	// Below minRoundTrip, an early attempt saves no time, because it waits for minMargin and its
 	// timer can be a millisecond late.

@@ -16,7 +16,7 @@ import (
 // node would grant the key at the next poll, and each waiter's rollback would wake another.
 type handoff struct {
 	round
-	set        node.Command // for the nodes that cannot swap
+	set        node.Command // the plain SET for the nodes that cannot swap
 	release    *Release     // the previous holder's release
 	stillLocal func() bool
 	swaps      nodeset.Mask // the nodes that get a swap
@@ -30,9 +30,9 @@ const (
 	swapAnswered
 )
 
-// HandOff is like Release, but gives the key directly to next, on which nothing has been
-// called yet. The owner of next continues with Start and Set. stillLocal reports whether
-// the lock is still moving between the callers of this client.
+// HandOff is like Release, but gives the key directly to the Key next, which must be unused. The
+// owner of that Key continues with Start and Set. stillLocal reports whether the lock is still
+// moving between the callers of this client.
 func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 	r := &Release{}
 	h := &handoff{release: r, stillLocal: stillLocal}
@@ -41,7 +41,7 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 	h.command.Op, h.command.Old = node.OpSwap, string(k.tracker.value)
 	next.handoff, r.handoff = &h.round, h
 
-	r.init(&k.tracker, r, roundstate.Release, k.tracker.command(node.OpRelease, 0)) // it wakes no other client
+	r.init(&k.tracker, r, roundstate.Release, k.tracker.command(node.OpRelease, 0)) // without Pass, so it wakes no other client
 	r.avoidSuspects(true)
 	for i, m := range h.nodes().Members {
 		switch {

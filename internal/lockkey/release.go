@@ -27,7 +27,7 @@ type Release struct {
 	handoff *handoff // nil unless the key goes directly to the next waiter
 
 	answers  atomic.Uint64          // a nodeset.Mask of the nodes that have answered or timed out
-	onAnswer atomic.Pointer[func()] // see QueueReply; or nil
+	onAnswer atomic.Pointer[func()] // set by QueueReply, and called after each answer
 }
 
 // Release starts to delete a retired key from all nodes. If markerTTL is positive, it
@@ -57,7 +57,7 @@ func (r *Release) Wait() Finding {
 // release woke a waiter, or when that reply is overdue. It returns nil if there is nothing to
 // wait for, or if the node's round trip is longer than limit. Call it once, after Wait.
 func (r *Release) QueueReply(limit time.Duration) context.Context {
-	const overdueAfter = 3 // round trips, because an idle connection is pinged first
+	const overdueAfter = 3 // in round trips; allows for the PING on an idle connection
 	nodes := r.nodes()
 	if !r.command.Pass || limit <= nodes.Now()-r.start {
 		return nil

@@ -38,7 +38,7 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Unknown Verdict = iota // it depends on nodes that failed or did not answer
+	Unknown Verdict = iota // the result depends on nodes that failed or did not answer
 	Held                   // a quorum had the key
 	Lost                   // so many nodes lack the key that no quorum can have it
 )

@@ -17,7 +17,7 @@ type Report struct {
 
 	Set       nodeset.Partial
 	Rollback  nodeset.Partial // the replies to the deletes, or nil if there was no time to wait
-	RoundTrip time.Duration   // the latency of the slowest reply in Set
+	RoundTrip time.Duration   // the latency of the slowest reply in Set, at most the node timeout
 
 	Late          bool // a quorum set the key, but too slowly
 	FenceConflict bool // a quorum set the key, but with different fencing tokens

@@ -34,7 +34,7 @@ type round struct {
 type request struct {
 	node.Request
 	ballot  ballot        // zero unless an answer was counted; guarded by tracker.mu
-	unknown atomic.Bool   // it was answered with VoteUnknown
+	unknown atomic.Bool   // the request was answered with VoteUnknown
 	events  atomic.Uint32 // flags for a delete that a handoff replaces; see deleteDue
 }
 

@@ -60,7 +60,7 @@ func (t *tracker) deleteCommand() node.Command {
 // extension, which never shortens a key.
 func (t *tracker) checkCommand() node.Command { return t.command(node.OpExtend, time.Millisecond) }
 
-// startCleanup leaves what may remain on a node to that node's background cleanup.
+// startCleanup passes any key that may remain on a node to that node's background cleanup.
 func (t *tracker) startCleanup(a roundstate.Action) {
 	command := t.deleteCommand()
 	t.mu.Lock()

@@ -29,13 +29,13 @@ type OutageError struct {
 type connector struct {
 	mu       sync.Mutex
 	current  *connectAttempt // guarded by mu
-	failedAt time.Time       // of the last attempt, or zero if it succeeded; guarded by mu
+	failedAt time.Time       // when the last attempt failed, or zero if it succeeded; guarded by mu
 }
 
 type connectAttempt struct {
 	began   time.Time
-	retry   bool          // it directly follows an attempt that failed
-	replies []Reply       // the latest of each node; guarded by connector.mu
+	retry   bool          // this attempt directly follows a failed attempt
+	replies []Reply       // each node's latest result; guarded by connector.mu
 	done    chan struct{} // closed after won is set
 	won     bool
 }

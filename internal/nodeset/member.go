@@ -25,7 +25,7 @@ type Member struct {
 
 	set    *shared
 	node   node.Node
-	hash   uint64       // of Name
+	hash   uint64       // the hash of Name; see QueueNode
 	shards *shardHealth // nil unless the node is sharded; its records are guarded by mu
 
 	// These fields let requests to a healthy node avoid the mutex.

@@ -13,7 +13,7 @@ import (
 
 // How long a node is not used for queueing after it failed to queue a request.
 const (
-	noQueueAfterError   = time.Minute // it probably lacks a command or a permission
+	noQueueAfterError   = time.Minute // the node probably lacks a command or a permission
 	noQueueAfterFailure = time.Second
 )
 

@@ -21,7 +21,7 @@ type sharded interface {
 // answers of a failing master and of a working one would make the node's state flap.
 type shardHealth struct {
 	node    sharded
-	records map[string]*health // of the masters that are not Up, by address
+	records map[string]*health // the health of the masters that are not Up, by address
 }
 
 // record is like [health.record]. It updates the record of the master that a comes from, and
@@ -64,8 +64,9 @@ func (s *shardHealth) update(addr string, now time.Time, change func(*health)) (
 	return masters
 }
 
-// summarize gives whole the longest restart window of any master, and the latest error of a
-// failing master or else of a restarted one. It reports whether the state has changed.
+// summarize updates the record of the whole node. That record gets the longest restart window of
+// any master, and the latest error of a failing master or else of a restarted master. summarize
+// reports whether the state has changed.
 func (s *shardHealth) summarize(whole *health, replied bool, now time.Time) bool {
 	state := whole.state()
 	if replied {

@@ -102,8 +102,8 @@ func (t *task) advance(v node.Vote, now time.Duration) CleanupState {
 	}
 }
 
-// backoffLimit returns 1/64 of the key's life, within a second and a minute. A recheck for
-// a SET in flight backs off further if the node has many tasks.
+// backoffLimit returns 1/64 of the key's life, but at least a second and at most a minute. A
+// recheck for a SET in flight backs off further if the node has many tasks.
 func (t *task) backoffLimit(tasks int) time.Duration {
 	limit := max(maxBackoff, min(t.Life/64, time.Minute))
 	if t.recheck && t.SetInFlight {

@@ -26,10 +26,10 @@ const (
 
 // An Attempt describes the latest run in a period. The zero Attempt means that there is none.
 type Attempt struct {
-	Token      string // of the job's lock, and of the record that the run writes
+	Token      string // the token of the job's lock, and of the record that the run writes
 	Version    int    // increases with every write, but is always 0 for Planned
 	Result     Result
-	Starts     int // on all hosts, since the period was last unlocked
+	Starts     int // the number of starts on all hosts since the period was last unlocked
 	Limit      int // the writer's limit on Starts, or 0
 	Start, End time.Time
 	Schedule   period.Schedule

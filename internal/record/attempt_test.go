@@ -46,7 +46,7 @@ func TestWhichAttemptCountsAndIsCopied(t *testing.T) {
 	}
 	planned, replanned := attempt(0, Planned, 0, time.Hour), attempt(0, Planned, 0, 2*time.Hour)
 	open, failed := attempt(1, Open, 1, 0), attempt(2, Failed, 1, 0)
-	rival := attempt(2, Open, 2, -time.Hour) // from a host that has not seen failed, and whose clock is behind
+	rival := attempt(2, Open, 2, -time.Hour) // from a host that missed the failed attempt, and whose clock is behind
 	for name, test := range map[string]struct {
 		values  []token.Value
 		latest  token.Value

@@ -19,11 +19,11 @@ var ErrRanTwice = errors.New("the job ran twice")
 // A Slot is where the nodes store the record of one job and period.
 type Slot struct {
 	Store    Store
-	Name     string          // of the record
+	Name     string          // the name under which the record is stored
 	Job      string          // the name of the job's lock
 	Period   period.Period   // zero for a run with only -keep
-	Calendar period.Calendar // of Period
-	TTL      time.Duration   // of a new record or attempt
+	Calendar period.Calendar // the calendar that Period belongs to
+	TTL      time.Duration   // how long a new record or attempt lasts
 }
 
 // FromPeriodEnd returns the slot with a TTL that counts from the end of the period, unless the
@@ -102,14 +102,16 @@ func (s Slot) value(lockToken string, d Details, failed bool) token.Value {
 func (s Slot) Write(ctx context.Context, value token.Value) error {
 	own := In(value)
 	replaces := func(other token.Value) bool {
-		// The next holder writes the record of a run that has lost its lock, and may presume a failure.
+		// The next holder may already have written this run's record, possibly as a failure, if the
+		// run has lost its lock.
 		old := In(other)
 		sameRun := old != "" && other.Token() == value.Token() && (old.Failed() || !own.Failed())
 		return sameRun || old.Expired(time.Now()) || old.Failed() && own.Details().Skipped
 	}
 	replies, err := s.Store.Put(ctx, s.Name, lockkey.Entry{Value: value, Expiry: own.Details().expiry, Replaces: replaces})
 	other := Judge(s.Name, replies, time.Now())
-	// A failure that a quorum outvotes is left over from an unlock that missed a node.
+	// If a quorum has stored the new record, a failure record is left over from an unlock that
+	// missed a node.
 	if other.Record == "" || other.Record.Failed() && err == nil {
 		return err
 	}

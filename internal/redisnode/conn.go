@@ -24,7 +24,7 @@ type conn struct {
 	alarm     time.Time     // the read deadline; zero if there is none
 	heard     time.Time     // when the last reply arrived
 	idleSince time.Duration // like heard, but on the sender's clock
-	progress  time.Time     // when the last reply arrived that had not timed out
+	progress  time.Time     // like heard, but ignores replies that arrived after their timeout
 	ping      pingState
 	scripts   scripts
 	unloaded  []node.Op // scripts to load again; see loadedLocked

@@ -20,7 +20,7 @@ var (
 
 // ready reports whether a request would be written without a dial or a PING first.
 func (s *sender) ready() bool {
-	now := time.Since(s.created) // cheaper than s.clock, which the writer checks anyway
+	now := time.Since(s.created) // cheaper than s.clock, but misses a suspend, which the writer detects
 	if now < time.Duration(s.warmUntil.Load()) {
 		return s.closeCtx.Err() == nil
 	}

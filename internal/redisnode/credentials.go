@@ -137,7 +137,7 @@ func (p *provider) notify() {
 	}
 }
 
-// WatchLogin calls report for each credentials problem, even if no request has failed yet: a user
+// WatchLogin calls report for the credentials problems that may not fail any request yet: a user
 // has no password, a provider blocks or reports an error, or the server refuses an update. It calls
 // report with nil when the problem is over. WatchLogin may be called only once.
 func (n *Node) WatchLogin(report func(error)) {

@@ -149,7 +149,7 @@ func (t *turns) needsPing(unchecked time.Duration) bool {
 	return false
 }
 
-// retire reports whether c is closed or unused. It detaches an unused c, so no request relies on
+// retire reports whether c is closed or idle. It detaches an idle c, so that no new request uses
 // it.
 func (t *turns) retire(c *socket) bool {
 	t.mu.Lock()

@@ -35,7 +35,7 @@ type observer struct {
 
 	mu      sync.Mutex // guards the fields below; no other mutex is locked while it is held
 	running int
-	idle    chan struct{} // closed when running reaches 0; nil unless wait has been called
+	idle    chan struct{} // closed when running reaches 0; nil unless a caller is waiting for that
 	byCmd   map[*redis.Cmd]*observation
 }
 

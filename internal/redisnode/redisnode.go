@@ -35,8 +35,9 @@ type Settings struct {
 // DefaultKeepAlive is the default of redlock.Options.TCPKeepAlive.
 const DefaultKeepAlive = 30 * time.Second
 
-// pingAfterIdle returns how long a connection may be idle before it must be checked with a PING. NATs and
-// load balancers drop idle connections only after minutes; see redlock.Options.TCPKeepAlive.
+// pingAfterIdle returns how long a connection may be idle before it must be checked with a PING.
+// NATs and load balancers drop idle connections only after minutes; see
+// redlock.Options.TCPKeepAlive.
 func (s Settings) pingAfterIdle() time.Duration {
 	if s.TCPKeepAlive < 0 {
 		return 5 * time.Second

@@ -123,8 +123,8 @@ func (c *conn) checkMaster() {
 	s.deliver(results)
 }
 
-// follow closes the listener unless it is connected to master. A master skips the waiters that
-// have no subscription on it.
+// follow closes the listener unless it is connected to the address master. The new master would
+// skip waiters that have no subscription on it.
 func (t *turns) follow(master string) {
 	t.mu.Lock()
 	listener := t.listener

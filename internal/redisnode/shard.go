@@ -213,9 +213,10 @@ func (c *Cluster) moved(slot uint16, addr string) *shard {
 	return owner
 }
 
-// reroute gives a request that could not be sent a second chance, with a new slot map and a new
-// connection. Otherwise the first call after a failover would fail, however long ago that was. It
-// returns false if the shard has just failed another request, which has reloaded the map.
+// reroute retries a request that could not be sent, once, with a new slot map and a new connection.
+// Otherwise the first call after a failover would fail, even if the failover was long ago. reroute
+// returns false if another request has just failed on the shard, because that failure has already
+// reloaded the map.
 func (s *shard) reroute(next call) bool {
 	if next.rerouted || next.r.Op == node.OpQueue || s.recentFailure() != nil {
 		return false

@@ -20,7 +20,7 @@ import (
 const (
 	reloadPause  = 250 * time.Millisecond // average of the jittered pause between two reloads
 	recheckAfter = 5 * time.Second        // the age at which recheck reloads the map
-	drainTime    = time.Minute            // minimum time for which a former master's shard stays open
+	drainTime    = time.Minute            // minimum time for which a shard that is not a master stays open
 )
 
 var (

@@ -93,7 +93,8 @@ func (s *socket) receive() (resp.Value, []byte, error) {
 }
 
 // ensureDeadlines tests whether the connection honors read deadlines. A connection from a custom
-// Dialer may not, and is then read through a net.Pipe. The test can block until a reply arrives.
+// Dialer may not, and is then read through a net.Pipe. Call it only when a reply is on its way,
+// because the test's read blocks on such a connection.
 func (s *socket) ensureDeadlines() error {
 	_ = s.SetReadDeadline(time.Now().Add(-time.Second)) // the read shows whether it worked
 	err := s.fill()

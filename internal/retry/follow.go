@@ -38,12 +38,12 @@ type Follower struct {
 	expiry time.Duration // when value expires on the first of those nodes, or 0
 
 	began   time.Duration // when the Follower was created
-	held    time.Duration // when the key was last known to be held, or began
+	held    time.Duration // when the key was last known to be held; initially equal to began
 	polled  time.Duration // when any node was last read
 	checked time.Duration // when a quorum was last read
 
 	// These fields describe the polled node since that check; see mayBeStale.
-	connections uint64        // its Member.Connections at the check
+	connections uint64        // the node's Member.Connections at the check
 	longestTTL  time.Duration // the greatest remaining TTL that it has reported
 }
 

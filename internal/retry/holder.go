@@ -47,7 +47,8 @@ func (h *holder) observeTTLs(replies nodeset.Complete, now time.Duration) {
 	}
 }
 
-// doubts reports whether value was observed, but neither on a quorum nor being extended.
+// doubts reports whether value was the last value observed, and there is no evidence of a holder:
+// it was not on a quorum, is not a marker, and has not been extended.
 func (h *holder) doubts(value token.Found) bool {
 	return value.Known && value == h.value && !h.confirmed && !h.extended
 }

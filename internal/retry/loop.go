@@ -20,7 +20,7 @@ type Loop struct {
 	planner   planner
 	watch     queueWatch
 
-	key         *lockkey.Key  // of the current attempt, or nil before the first
+	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
 	step        step          // what precedes the next attempt
 	last        *Failure      // the latest failure with a class, or nil
 	interrupted bool          // ctx ended or the client is draining
@@ -140,7 +140,7 @@ func (l *Loop) record(f *Failure, asked time.Duration) {
 	}
 }
 
-// awaitTurn prepares the first step. A caller that queues first waits behind the other
+// awaitTurn prepares the first step. A caller that will queue must first wait behind the other
 // callers of its client. awaitTurn returns a key if the last of them handed the lock over.
 func (l *Loop) awaitTurn() *lockkey.Key {
 	s, key := l.scheduler, l.waiter.spec.Key

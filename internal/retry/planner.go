@@ -43,7 +43,7 @@ type step struct {
 type attempt struct {
 	now       time.Duration
 	roundTrip time.Duration
-	votesIn   time.Duration // until the next restarted node votes again, or 0
+	votesIn   time.Duration // the time until the next restarted node votes again, or 0
 	granted   bool          // the attempt began with a queue grant
 	queueNode bool          // some node can queue
 	jitter    func(limit time.Duration) time.Duration
@@ -60,7 +60,7 @@ type planner struct {
 
 	tries         int  // failed attempts in the current series
 	retrySuspects bool // an attempt in this series failed only because it skipped suspects
-	probed        bool // a step in this series has probed them
+	probed        bool // a step in this series has probed the suspects
 
 	series   int           // completed series
 	splits   int           // split votes in all series; each doubles the window of the random delay

@@ -75,7 +75,7 @@ func (s *Scheduler) Occupied(key string, i int, value token.Value) {
 // whether a waiter was woken. The next caller therefore waits for its reply. A tight loop does
 // not, because the wait would slow it down, and overtaking for a round trip costs a waiter little.
 func (s *Scheduler) Released(key string, release *lockkey.Release, held time.Duration) {
-	const minRoundTrips = 10 // in a hold after which the next caller waits
+	const minRoundTrips = 10 // the next caller waits only if the hold lasted this many round trips
 	if reply := release.QueueReply(held / minRoundTrips); reply != nil {
 		s.releases.Store(key, reply)
 		context.AfterFunc(reply, func() { s.releases.CompareAndDelete(key, reply) })

@@ -75,7 +75,7 @@ func sameLock(a, b token.Found) bool { return a == b || a.Value == b.Value+node.
 // newcomer may have taken a key that had expired.
 type frontWatch struct {
 	first   bool          // the waiter was first at the last poll
-	since   time.Duration // when it became first
+	since   time.Duration // when the waiter became first
 	polled  time.Duration // when the last poll was sent
 	changes int           // how often the holder has changed since the waiter became first
 }

@@ -19,14 +19,15 @@ type Plan struct {
 	// longer get them. A value up to Need has no effect.
 	Want int
 
-	// Nodes have a request in this round. The following masks have no effect on other nodes.
+	// Nodes have a request in this round. The next three masks have no effect on other nodes.
 	Nodes     nodeset.Mask
 	Required  nodeset.Mask // nodes that get their request even if they are suspect
 	Ignored   nodeset.Mask // nodes whose answers are neither awaited nor counted
 	Essential nodeset.Mask // nodes whose answers a Vote awaits even after it has won
 
-	// Suspects are the nodes that have timed out before. The round is decided without them once the
-	// other nodes have answered. With Fallback, it waits for them if they can complete a quorum.
+	// Suspects are the nodes whose last request timed out. The round is decided without them once
+	// the other nodes have answered. With Fallback, it waits for them if they can complete a
+	// quorum.
 	Suspects nodeset.Mask
 	Fallback bool
 	// Deferred are the suspects whose requests are not submitted until AskSuspects.
@@ -77,8 +78,8 @@ type Answer struct {
 
 // A Receipt says what an answer changed.
 type Receipt struct {
-	Ended    bool // it was the request's first answer
-	Counted  bool // it is part of the decision
+	Ended    bool // the answer was the request's first
+	Counted  bool // the answer is part of the decision
 	Restored bool // the node had lost the key, and has it again
 }
 

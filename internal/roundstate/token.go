@@ -19,8 +19,8 @@ type Token struct {
 // A slot is a token's state on one node.
 type slot struct {
 	ledger.Entry
-	current *Round // the round whose request the node is working on, or nil
-	next    *Round // the round whose request waits for that of current, or nil
+	current *Round // the round whose request was dispatched and has not ended, or nil
+	next    *Round // the round whose request waits until the current request ends, or nil
 }
 
 // NewToken returns a token that no node has received.

@@ -178,7 +178,7 @@ func (s *teller) answersAreLost() {
 func (s *teller) anOutage() {
 	s.nodes[0].Down()
 	s.expect(s.client.Connect(context.Background()), nil)
-	synctest.Wait() // for the dial that the quorum did not need
+	synctest.Wait() // waits for the dial that the quorum did not need
 	s.nodes[1].Down()
 	_, err := s.client.TryAcquire(context.Background(), Name, 30*time.Second)
 	s.expect(err, redlock.ErrNoQuorum)

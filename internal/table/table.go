@@ -13,7 +13,7 @@ const gap = "  "
 
 // A Table is a header and rows of text.
 type Table struct {
-	right []bool     // by column
+	right []bool     // whether each column is right-aligned
 	rows  [][]string // the header comes first
 }
 

@@ -35,7 +35,7 @@ func (f Found) String() string {
 
 // A Tally finds the value that the most nodes reported. The zero Tally is empty.
 type Tally struct {
-	Top   Found // of equally common values, the first to reach Count
+	Top   Found // the most common value; in a tie, the first to reach Count
 	Count int   // how many nodes reported Top
 
 	counts map[Value]int

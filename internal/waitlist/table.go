@@ -31,10 +31,10 @@ type keyList[W, F any] struct {
 	rest  *followers   // created on demand, because most held locks have none
 	route Route
 
-	held       bool // first holds the lock
-	handingOff bool // first received the lock from its predecessor, or is about to
+	held       bool // the first entry holds the lock
+	handingOff bool // the first entry received the lock from its predecessor, or is about to
 	queued     bool // this client's latest hold began in a node's queue
-	failure    *F   // why first does not have the lock, or nil
+	failure    *F   // why the first entry does not have the lock, or nil
 	failedAt   time.Duration
 
 	passedAt  time.Duration // when this client last passed the lock to another, or 0

@@ -1,6 +1,6 @@
--- KEYS[1] key, ARGV[1] value, ARGV[2] TTL in ms. With fencing, KEYS[2] is the hash of counters,
--- and its field ARGV[3] is raised to at least ARGV[4]. If the key has the value, extends it to at
--- least the TTL and returns 1. Otherwise returns the key's value, or nil if the key is absent.
+-- KEYS[1] key, ARGV[1] value, ARGV[2] TTL in ms. If the key has the value, extends it to at least
+-- the TTL, raises the fencing counter (field ARGV[3] of KEYS[2], if given) to at least ARGV[4], and
+-- returns 1. Otherwise changes nothing, and returns the key's value, or nil if the key is absent.
 local found = redis.call('GET', KEYS[1])
 if found == ARGV[1] then
 	if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
