@@ -14,7 +14,7 @@ const (
 	damage           // expected if the plan breaks an assumption, otherwise violations
 	assumed          // violations unless the plan breaks an assumption
 	timed            // violations unless the plan breaks an assumption or the machine stalled
-	unavoidable      // never violations, because no lock can prevent them
+	unavoidable      // never violations, as no lock prevents them; expected if an assumption is broken
 )
 
 // The names under which several results are reported as one check.

@@ -70,7 +70,8 @@ func (b byClient) union() map[int]history.Spans {
 	return all
 }
 
-// claims computes the claims to the lock n. kept holds the lifetimes of the lock's keys.
+// claims computes the claims to the lock n. The parameter kept holds the lifetimes of the lock's
+// keys.
 func (x *index) claims(n *history.Lock, nodeFaults history.Spans, kept byClient) *claims {
 	m := &claims{asked: overlays[int]{}}
 	of, keys, held, own := byClient{}, byClient{}, byClient{}, byClient{}

@@ -37,7 +37,7 @@
 //   - Clean, the time to delete the keys of a failed attempt, is NodeTimeout plus 1 s. It is
 //     doubled in real time, and 2.5 s longer on the wire backend to allow for reconnects.
 //   - MaxWait, the deadlock limit, is the longest TTL and hold time for each worker, plus the
-//     guards and their drift, plus 4 s. A plan that slows its schedule down multiplies this limit.
+//     guards and their drift, plus 4 s times the plan's Slowdown factor.
 //   - MaxCost is 2.2 commands per node and grant in the contention plan "crowd", plus 1/N for the
 //     node that stores the wait queue.
 //   - Quick, the condition for reporting a false outage, means that only faults lose, duplicate or

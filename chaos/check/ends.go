@@ -75,9 +75,9 @@ func (k *ends) known(e *history.Event) *ending {
 	return own
 }
 
-// hasExpired returns the expiry of e's lock, and reports whether the lock certainly had less than
-// left remaining at the time at. It reports false if a successful extension returned later, because
-// that extension may have moved the expiry before the client recorded it.
+// hasExpired returns the expiry of e's lock, and reports whether the lock's remaining validity at
+// the given time was certainly below the duration left. It reports false if a successful extension
+// returned later, because that extension may have moved the expiry before the client recorded it.
 func (k *ends) hasExpired(e *history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	own := k.known(e)
 	if own == nil || own.extended >= at {
@@ -86,7 +86,7 @@ func (k *ends) hasExpired(e *history.Event, at, left time.Duration) (end time.Du
 	return own.latest, at > own.latest-left+timerSlack
 }
 
-// expiresAfter reports whether the expiry of e's lock is known and is later than at.
+// expiresAfter reports whether the expiry of e's lock is known and is after the given time.
 func (k *ends) expiresAfter(e *history.Event, at time.Duration) bool {
 	own := k.known(e)
 	return own != nil && at < own.latest-timerSlack

@@ -21,7 +21,8 @@ func (s *story) fence(n int64) *story {
 	return s
 }
 
-// refused marks the last event as rejected by the fenced store, which had seen the token have.
+// refused marks the last event as rejected by the fenced store, which had already seen the given
+// fencing token.
 func (s *story) refused(have int64) *story {
 	s.Events[len(s.Events)-1].Have = have
 	return s
@@ -119,7 +120,7 @@ func TestFencingTokensMustIncreaseWhileA5Holds(t *testing.T) {
 }
 
 // keySetAfterLoss returns a history in which nodes 1 to 3 issue the token 5. Node 3 then loses its
-// counter and stores the lock's key again, in an event whose Text is how. A later lock gets the
+// counter and stores the lock's key again, in an event with the given Text. A later lock gets the
 // token 4.
 func keySetAfterLoss(how string) *story {
 	s := newStory().with(losesCounters).asks(0, 1)

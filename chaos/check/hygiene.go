@@ -133,7 +133,8 @@ func (x *index) prolonged() (wrong Findings) {
 	return wrong
 }
 
-// lastCrash returns the time of the last client crash. Nobody deletes a crashed client's keys.
+// lastCrash returns the time of the last client crash. A crashed client's keys stay until they
+// expire.
 func (x *index) lastCrash() (last time.Duration) {
 	for i := range x.Events {
 		if x.Events[i].Kind == history.Crash {

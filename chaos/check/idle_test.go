@@ -73,7 +73,7 @@ func passed(times int) *story {
 }
 
 // looped returns a history in which client 1 waits while a single caller of client 2 acquires the
-// lock the given number of times, starting at the time from.
+// lock the given number of times, starting at the given time.
 func looped(from, times int) *story {
 	s := newStory().with(reliable).asks(1000, 1)
 	for i := range times {

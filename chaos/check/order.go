@@ -61,8 +61,8 @@ func (x *index) turns() (wrong Findings) {
 	return wrong
 }
 
-// passedBy returns the first client whose later callers overtook c more often than the limit most
-// allows, and its counts. It returns client 0 if there is none.
+// passedBy returns the first client whose later callers overtook c more often than the given limit,
+// and that client's counts. It returns client 0 if there is none.
 func (x *index) passedBy(l *history.Lock, c *history.Call, most overtaking) (client int, got overtaking) {
 	by, previous := map[int]overtaking{}, &history.Belief{}
 	for _, i := range l.Beliefs {

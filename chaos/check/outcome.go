@@ -70,7 +70,8 @@ func (x *index) outcome(c *checked) Outcome {
 	return Outcome{c.name, Failed, c.List[0].Text}
 }
 
-// activity returns the outcome of the minimum activity check. missing is the result of [Honesty].
+// activity returns the outcome of the minimum activity check. The parameter missing is the result
+// of [Honesty].
 func (x *index) activity(floors history.Floors, missing []string) Outcome {
 	const name = "minimum activity"
 	switch {

@@ -9,8 +9,8 @@ import (
 
 // This file holds the reference implementations of Looks, Lies, Outages and Durations.
 
-// hasExpired returns the expiry of e's lock, and reports whether the lock certainly had less than
-// left remaining at the time at.
+// hasExpired returns the expiry of e's lock, and reports whether the lock's remaining validity at
+// the given time was certainly below the duration left.
 func (h reference) hasExpired(e history.Event, at, left time.Duration) (end time.Duration, ok bool) {
 	first, latest := -1, time.Duration(0)
 	for i, o := range h.Events {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/history"
 )
 
-// renewed returns a history of a lock whose keep-alive is limited to the time until and to count
+// renewed returns a history of a lock whose keep-alive has the given end time and maximum number of
 // extensions. Zero means no limit.
 func renewed(until, count int) *story {
 	s := newStory().with(func(h *history.Header) { h.Reliable = true }).asks(0, 1).holds(10, 1, "a", 900)

@@ -45,8 +45,8 @@ func (x *index) lies(ends *ends) (wrong Findings) {
 
 // mayHave returns the number of nodes that had the lock's key during its release, or that had a
 // fault which may have hidden the loss of the key from the client. Instantaneous faults count only
-// if masked is set. That means that the lock expired during the release, so a lost key looks like
-// an expired key, and that the loss guard rules out another holder.
+// if masked is set. The caller sets masked if the lock expired during the release, which makes a
+// lost key look like an expired key, and the loss guard rules out another holder.
 func (x *index) mayHave(keys []history.Key, b *history.Belief, released history.Span, masked bool) int {
 	since := history.Span{From: b.Asked - x.Timeout, To: released.To}
 	nodes := map[int]bool{}

@@ -87,8 +87,8 @@ func (x *index) nextGrant(after time.Duration) time.Duration {
 	return noExpiry
 }
 
-// isHeldAt reports whether a lock that was granted by the time grantedBy is still held at the
-// time at.
+// isHeldAt reports whether any lock that was granted no later than grantedBy is still held at the
+// given time.
 func (x *index) isHeldAt(at, grantedBy time.Duration) bool {
 	return slices.ContainsFunc(x.Beliefs, func(b history.Belief) bool { return b.From <= grantedBy && b.To > at })
 }

@@ -93,17 +93,19 @@ func (s *story) crashes(at, client int) *story {
 	return s.then(at, history.Event{Kind: history.Crash, Client: client})
 }
 
-// writes adds a write of the given version by a client that had read the version based.
+// writes adds a write of the given version. The parameter based is the version that the client
+// read.
 func (s *story) writes(at, client int, token string, until, version, based int) *story {
 	return s.then(at, history.Event{Kind: history.Write, Client: client, Name: s.name, Token: token, Until: ms(until), Version: version, Based: based})
 }
 
-// looks adds a read of the store by a client that last checked its lock at the time looked.
+// looks adds a read of the store. The parameter looked is when the client last checked its lock.
 func (s *story) looks(at, client int, token string, looked int) *story {
 	return s.then(at, history.Event{Kind: history.Read, Client: client, Name: s.name, Token: token, Looked: ms(looked)})
 }
 
-// released adds the result of a Release that client 1 called for token "a" at the time called.
+// released adds the result of client 1's Release of token "a". The parameter called is when the
+// call began.
 func (s *story) released(at int, class string, called int) *story {
 	return s.then(at, history.Event{Kind: history.Released, Client: 1, Name: s.name, Token: "a", Class: class, Called: ms(called)})
 }
@@ -112,8 +114,8 @@ func (s *story) renews(at, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Renews, Client: client, Name: s.name, Token: token})
 }
 
-// extends adds the result of an automatic extension of client 1's token "a", which began at the
-// time called.
+// extends adds the result of an automatic extension of client 1's token "a". The parameter called
+// is when the extension began.
 func (s *story) extends(at int, class string, called int) *story {
 	return s.then(at, history.Event{Kind: history.Extended, Client: 1, Name: s.name, Token: "a", Class: class, Called: ms(called), Auto: true})
 }

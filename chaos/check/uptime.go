@@ -37,8 +37,8 @@ func (x *index) lastStart(node int, at time.Duration) *history.Event {
 	return nil
 }
 
-// quorumVotesAt returns the earliest time, from now on, at which a quorum of nodes certainly
-// reports the minimum uptime, if no node restarts again.
+// quorumVotesAt returns the earliest time, not before the argument now, at which a quorum of nodes
+// certainly reports the minimum uptime, if no node restarts again.
 func (x *index) quorumVotesAt(now time.Duration) time.Duration {
 	if len(x.starts) == 0 {
 		return now

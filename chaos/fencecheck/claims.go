@@ -34,7 +34,8 @@ func (c claims) String() string {
 	return strings.Join(names, ", ")
 }
 
-// broken returns the properties that are violated if attempt a is granted with the token fence.
+// broken returns the properties that are violated if attempt a is granted with the given fencing
+// token.
 func (r *Run) broken(s *state, a int, fence uint8) (broken claims) {
 	for b := range r.Attempts {
 		if b == a || s.attempts[b].fence == 0 {

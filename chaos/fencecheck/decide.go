@@ -51,8 +51,8 @@ func (x *expansion) endSecondRound(a int) {
 	}
 }
 
-// votes counts the nodes that issued exactly number to an attempt (same), and the nodes that issued
-// number or less (atMost).
+// votes holds the counts for one number: how many nodes issued exactly that number to an attempt
+// (same), and how many issued that number or a lower one (atMost).
 type votes struct {
 	number       uint8
 	same, atMost int

@@ -34,7 +34,8 @@ func judge(r *Run, w walk) (broken claims) {
 	return broken & r.claims()
 }
 
-// find returns the index of the first edge at or after from that satisfies is, or -1.
+// find returns the index of the first edge that satisfies the predicate, or -1. The search starts
+// at the given index.
 func (w walk) find(from int, is func(edge) bool) int {
 	for i := from; i < len(w); i++ {
 		if is(w[i]) {
@@ -44,8 +45,8 @@ func (w walk) find(from int, is func(edge) bool) int {
 	return -1
 }
 
-// isKept reports whether assumption A5 holds for the earlier token fence: the attempt's clock was
-// ahead of that token, or enough nodes have kept it since just before the attempt began.
+// isKept reports whether assumption A5 holds for the given earlier fencing token: the attempt's
+// clock was ahead of that token, or enough nodes have kept it since just before the attempt began.
 func (w walk) isKept(r *Run, fence uint8, began int, attempt uint8) bool {
 	if w[began].state.attempts[attempt].floor > fence {
 		return true

@@ -35,7 +35,7 @@ type Setting struct {
 	Others  int // number of tokens issued to other locks that share the counter
 	Forgets int // number of times that a node loses all its data
 	When    when
-	// Spread makes a token that exceeds the attempt's floor reach all nodes at the grant.
+	// Spread raises all nodes' counters at a grant whose token exceeds the requested lower bound.
 	Spread bool
 }
 
@@ -64,7 +64,7 @@ const (
 // new number above all the numbers that the client has seen.
 type Rules struct {
 	Fence      fenceRule
-	Above      bool // if Fence is raised, ignore nodes that first issued a higher number
+	Above      bool // with Fence == raised, ignore nodes that first issued a higher number
 	AnyKey     bool // the second round does not check that the node has the key
 	Repeats    bool // a node issues max(counter, floor), without incrementing
 	Quorum     int  // nodes needed for a grant; 0 means a majority

@@ -9,7 +9,7 @@ import (
 
 // Attack returns the plan of the default run: a series of faults of a minority of nodes or of the
 // network, with pauses between them. The plan keeps the assumptions. If faults is not empty, only
-// those faults are used. The function can reports whether the cluster supports a fault.
+// those faults are used. The last argument reports whether the cluster supports a fault.
 func Attack(seed uint64, nodes, clients int, length time.Duration, faults []string, can func(string) bool) Plan {
 	p := base("attack", nodes)
 	p.About = "every fault that the assumptions allow, one at a time"

@@ -17,7 +17,8 @@ func bothGuards(seed uint64, nodes int) Plan {
 	p.Name, p.RestartGuard = name, p.LossGuard
 	p.About = "any number of nodes restart while one node at a time loses keys, with Options.RestartGuard and Options.LossGuard"
 	p.Traffic.Try += 0.7 * d.ForText("try").Fraction() // unlike TryAcquire, a queued waiter rarely polls just after a loss
-	// Every schedule needs snapshots, so that other backends reject the plan whatever the seed.
+	// Always include a restart from a snapshot, so that backends without snapshots reject the plan
+	// for every seed.
 	p.Steps = append(p.Steps, Step{Fault: RestartStale, Nodes: some(d, nodes, 1), At: p.Length, For: gap, By: p.MaxTTL()})
 	p.Length += 2 * gap
 	if d.ForText("slow motion").Chance(0.3) {

@@ -31,7 +31,8 @@ const (
 	oddOwner  = "/eu west/50 % \u2713"
 )
 
-// even overrides the number of nodes: it uses one less, which is an even number, or a single node.
+// even returns a plan with a different cluster size: either one node fewer than requested, which is
+// an even number, or a single node.
 func even(seed uint64, nodes int) Plan {
 	nodes--
 	if seed%4 == 0 {

@@ -121,8 +121,8 @@ func (p *Plan) ofHolder(fault string) Step {
 	return Step{Fault: fault, Clients: upTo(p.Clients), IfHeld: true}
 }
 
-// repeat adds consecutive steps until the plan ends. The parameter each is the duration of a step,
-// and pause is the time between steps.
+// repeat adds consecutive steps until the plan ends. The two durations are the length of a step and
+// the time between steps.
 func (p *Plan) repeat(seed uint64, each, pause time.Duration, step func(d chance.Dice) Step) {
 	for i, at := uint64(0), 300*time.Millisecond; at+each < p.Length-300*time.Millisecond; i, at = i+1, at+each+pause {
 		s := step(chance.Dice(seed).ForText(p.Name).For(i))
@@ -268,7 +268,7 @@ func crash(seed uint64, nodes int) Plan {
 	return p
 }
 
-// pauses makes holders check their lock, pause for the duration each, and write. The next pause
+// pauses makes holders check their lock, pause for the given duration, and write. The next pause
 // starts after the previous holder has written and released, so no holder is paused twice under one
 // lock.
 func (p *Plan) pauses(seed uint64, each time.Duration) {

@@ -193,7 +193,7 @@ func Find(name string) (Fault, bool) {
 	return Faults[i], true
 }
 
-// drawn returns the names of the faults whose Drawn field equals by.
+// drawn returns the names of the faults whose Drawn field has the given value.
 func drawn(by Drawing) (names []string) {
 	for _, f := range Faults {
 		if f.Drawn == by {

@@ -27,8 +27,8 @@ func cancel(seed uint64, nodes int) Plan {
 }
 
 // farAway has round trips of nearly half a NodeTimeout. An attempt that starts before the previous
-// rollback finishes finds the old keys, and gets that reply when the keys are gone and no time is
-// left to retry.
+// rollback finishes is refused because of the old keys. By the time the refusal arrives, those keys
+// are gone, but the call has no time left to retry.
 func farAway(_ uint64, nodes int) Plan {
 	p := longLeases("far-away", nodes)
 	p.About = "nodes have high latency, and callers cancel and retry before the rollback finishes"

@@ -76,8 +76,9 @@ func (p *Plan) drawLoss(d chance.Dice) Step {
 	return steps[d.ForText("fault").Int(len(steps))]
 }
 
-// drawOutages divides the nodes other than shared into two halves, each of which forms a quorum
-// with shared. Either each client reaches only one half, or the halves are down in turn.
+// drawOutages divides all nodes except the shared node into two halves, each of which forms a
+// quorum with the shared node. Either each client reaches only one half, or the halves are down in
+// turn.
 func (p *Plan) drawOutages(d chance.Dice, shared int, start, end time.Duration) []Step {
 	ring := slices.Repeat(upTo(p.Nodes), 2)[shared:][:p.Nodes-1]
 	left, right := ring[:len(ring)/2], ring[len(ring)/2:]

@@ -70,7 +70,7 @@ type Plan struct {
 	// KeyPrefix sets the clients' Options.KeyPrefix, for servers that are shared with other users.
 	KeyPrefix string `json:"key_prefix,omitempty"`
 
-	// Owner is a suffix that each client appends to its owner name, such as "client-1".
+	// Owner is a suffix that is appended to the clients' owner names ("client-1" and so on).
 	Owner string `json:"owner,omitempty"`
 
 	Steps []Step `json:"steps,omitempty"`

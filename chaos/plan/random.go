@@ -44,7 +44,7 @@ func Random(seed uint64, nodes int) Plan {
 	if d.ForText("keys").Chance(0.3) {
 		p.KeyPrefix, p.Owner = oddPrefix, oddOwner
 	}
-	// The more workers contend, the sooner there are enough contended calls.
+	// A plan with more workers can be shorter, because it reaches enough contended calls sooner.
 	longest := 950*time.Millisecond - 45*time.Millisecond*time.Duration(p.Clients*p.Traffic.Workers)
 	p.Length = d.ForText("length").In(500*time.Millisecond, longest)
 	p.Network = Network{Delay: Span{100 * time.Microsecond, d.ForText("delay").In(time.Millisecond, 12*time.Millisecond)}}

@@ -62,7 +62,8 @@ func (p *Plan) drawRestarts(d chance.Dice, endWithAll bool) (steps []Step) {
 		}
 		at += s.For + gap + one.ForText("pause").In(pause.Ends())
 	}
-	// Every schedule needs snapshots, so that other backends reject the plan whatever the seed.
+	// Always include a restart from a snapshot, so that backends without snapshots reject the plan
+	// for every seed.
 	steps[d.ForText("stale").Int(len(steps))].Fault = RestartStale
 	if endWithAll {
 		s := p.drawRestart(d.ForText("last"), 0, longest)

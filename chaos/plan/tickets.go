@@ -68,8 +68,8 @@ func (p *Plan) addTicketsAndSets(d chance.Dice) {
 			At: at, For: pause.ForText("for").In(gap, p.Length-gap-at),
 		})
 	}
-	// In the worst case, every other worker acquires the name first and lets its lock expire.
-	// MaxWait adds time for the guards and for backoff.
+	// In the worst case, each of the other workers acquires the name first and lets its lock
+	// expire. MaxWait adds time for the guards and for backoff.
 	turn := t.Hold.Max + p.MaxTTL()
 	p.MaxWait = time.Duration(p.Clients*t.Workers)*turn + p.MinUptime() + p.LossWindow() + time.Duration(max(p.Slowdown, 1))*4*time.Second
 	p.Floors.Mix = history.Mix{Transfers: 2, Doubles: 1, Sets: 2, SetWaits: 1}

@@ -26,7 +26,7 @@ const (
 	StderrFile    = "stderr.txt"   // stderr of the command under test
 )
 
-// part is the suffix of a file that is being written.
+// partSuffix is the suffix of a file that is being written.
 const partSuffix = ".part"
 
 // ErrNotOurs means that a folder has files that are not from a report.

@@ -24,7 +24,7 @@ type Status struct {
 	Unchecked bool
 }
 
-// quietly is the interval between progress lines if the output is not a terminal.
+// plainInterval is the interval between progress lines if the output is not a terminal.
 const plainInterval = 10 * time.Second
 
 // Terminal reports whether f is a terminal, on which a line can be replaced.

@@ -51,7 +51,7 @@ type Step struct {
 	Client  int      `json:"client,omitempty"` // the client that made the call or sent the command
 	Text    string   `json:"text"`
 	Replies []string `json:"replies,omitempty"` // each node's reply to a command; "" if the node was not involved
-	Cited   bool     `json:"cited,omitempty"`   // it is part of the call that the explanation's text describes
+	Cited   bool     `json:"cited,omitempty"`   // the step is part of the call that the explanation's text describes
 }
 
 // A MarkKind says what sort of finding a Mark is.

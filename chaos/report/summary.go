@@ -33,7 +33,7 @@ type Summary struct {
 	Seed    uint64 `json:"seed"`
 	Commit  string `json:"commit,omitempty"`
 	Replay  string `json:"replay,omitempty"`  // the command that runs it again
-	History string `json:"history,omitempty"` // history.Hash: equal hashes are equal runs
+	History string `json:"history,omitempty"` // hash of the history; identical runs have the same hash
 
 	Nodes   int     `json:"nodes"`
 	Quorum  int     `json:"quorum"`

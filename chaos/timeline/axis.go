@@ -14,7 +14,7 @@ type axis struct {
 	left, right float64
 }
 
-// x returns the x coordinate of the time at, clamped to the axis.
+// x returns the x coordinate of the given time, clamped to the axis.
 func (a axis) x(at time.Duration) float64 {
 	at = min(max(at, a.From), a.To)
 	return a.left + (a.right-a.left)*(float64(at-a.From)/float64(a.Length()))

@@ -7,7 +7,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
-// noticeable is the smallest offset of a clock that is drawn.
+// minOffset is the smallest offset of a clock that is drawn.
 const minOffset = time.Millisecond
 
 // A step is a clock's offset between two measurements.

@@ -20,7 +20,7 @@ var fonts = sync.OnceValue(func() *font.Cache { return font.NewCache(liberation.
 // character. The textLength attribute cannot prevent that, because librsvg ignores it.
 const fallbackRoom = 0.125
 
-// wide returns the width to reserve for t. The rendered text is usually narrower, so centered
+// textWidth returns the width to reserve for t. The rendered text is usually narrower, so centered
 // and right-aligned text must use canvas.anchored instead of subtracting this width.
 func textWidth(t string, size float64, bold bool) float64 {
 	f := font.Font{Typeface: "Liberation", Variant: "Sans"}

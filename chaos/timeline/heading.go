@@ -37,7 +37,7 @@ func (p *painter) line(class, text string, size float64, bold bool, colour color
 	}
 }
 
-// seen summarizes the run's result.
+// summary describes the run's result.
 func (p *painter) summary() string {
 	run, t := &p.run, p.t
 	m := run.First(report.Overlap, t.name)
@@ -52,7 +52,7 @@ func (p *painter) summary() string {
 	return s + "."
 }
 
-// calm returns the summary of a run in which the lock had no overlap.
+// summaryWithoutOverlap returns the summary of a run in which the lock had no overlap.
 func (p *painter) summaryWithoutOverlap() string {
 	run, t := &p.run, p.t
 	grants, faults := 0, 0

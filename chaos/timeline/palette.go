@@ -72,7 +72,7 @@ func dark(c color.NRGBA) color.NRGBA {
 	return color.NRGBA{R: uint8(int(c.R) * 6 / 10), G: uint8(int(c.G) * 6 / 10), B: uint8(int(c.B) * 6 / 10), A: c.A}
 }
 
-// translucent returns c with the transparency share, from 0 (opaque) to 1 (invisible).
+// translucent returns c with the given transparency, from 0 (opaque) to 1 (invisible).
 func translucent(c color.NRGBA, share float64) color.NRGBA {
 	c.A = uint8(255 * (1 - share))
 	return c

@@ -47,7 +47,7 @@ type cut struct {
 }
 
 // window chooses the close-up: the time around the first finding of the most severe kind. If no
-// close-up is needed, it returns the whole run with an empty why.
+// close-up is needed, it returns the whole run, without a caption.
 func (t *tracks) window(run *report.Run) cut {
 	whole := history.Span{From: 0, To: max(t.end, 1)}
 	for _, kind := range []report.MarkKind{report.Overlap, report.LostUpdate, report.StaleWrite} {
@@ -95,7 +95,8 @@ func (t *tracks) contextOf(m *report.Mark) history.Span {
 }
 
 // around returns a close-up of s with a margin on both sides. If the close-up is crowded, it zooms
-// in on point. It returns the whole run if the run is at most twice as long and not crowded.
+// in on the given instant. It returns the whole run if the run is at most twice as long and not
+// crowded.
 func (t *tracks) around(whole, s history.Span, point time.Duration, why string) cut {
 	room := s.Length() / 4
 	if room == 0 { // the finding is an instant with no preceding context

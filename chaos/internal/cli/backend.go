@@ -60,7 +60,7 @@ func (b *backend) setup(p *plan.Plan, seed uint64) cluster.Setup {
 	return cluster.Setup{Plan: p, Seed: seed, Apart: b.clientProcesses, Log: log, Trace: b.trace}
 }
 
-// can returns an error if do, which checks one fault, rejects any of the plan's faults.
+// can calls the given function for each of the plan's faults, and returns the first error.
 func can(do func(fault string) error, p *plan.Plan) error {
 	for _, fault := range p.Faults() {
 		if err := do(fault); err != nil {

@@ -15,7 +15,7 @@ import (
 const shrinkTries = 200
 
 // shrink searches for a plan with fewer steps, fewer clients or a shorter length that still has the
-// same verdict as bad. It writes the smallest such plan to a file for -replay.
+// same verdict as the failed run. It writes the smallest such plan to a file for -replay.
 func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.Result) (path string, err error) {
 	smallest, tries := p, 0
 	reproduces := func(q *plan.Plan) bool {
@@ -29,7 +29,7 @@ func shrink(ctx context.Context, backend, folder string, p *plan.Plan, bad *sim.
 		}
 		shows := false
 		for ; runs > 0 && !shows; runs-- {
-			// If the plan cannot run, shows stays false and the plan is rejected.
+			// Ignore the error: a plan that cannot run does not reproduce the verdict.
 			_ = sim.Start(ctx, job, func(r sim.Result) { shows = r.Verdict == bad.Verdict })
 		}
 		return shows

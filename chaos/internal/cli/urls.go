@@ -19,8 +19,8 @@ const urlsEnv = "REDLOCK_CHAOS_URLS"
 // is empty.
 const nodesEnv = "REDLOCK_NODES"
 
-// setURLs parses the value of -urls. For the backend urls, it also applies the defaults and
-// chooses this run's key prefix.
+// setURLs parses the value of -urls. With -backend urls, it also applies the defaults and chooses
+// this run's key prefix.
 func (f *flags) setURLs(value string) error {
 	b := &f.backend
 	if b.name == "urls" {

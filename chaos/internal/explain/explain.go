@@ -58,8 +58,8 @@ func First(run report.Run, t *Transcript) *report.Explanation {
 	return v.explanation(text + v.faultSummary())
 }
 
-// holdOf returns the client's last hold interval that began at or before the given time, skipping
-// the interval except.
+// holdOf returns the client's last hold interval that began at or before the given time. It skips
+// the interval that is passed as the last argument.
 func (v *violation) holdOf(client int, at time.Duration, except *history.Belief) *history.Belief {
 	for i := len(v.Beliefs) - 1; i >= 0; i-- {
 		if b := &v.Beliefs[i]; b.Client == client && b.From <= at && b.Length() > 0 && b != except {
@@ -116,8 +116,8 @@ func (v *violation) overlap(first, second *history.Belief) string {
 }
 
 // lastRenewal returns the time and a description of the last event that can have reset the hold's
-// TTL. extend is its last successful Extend, or nil. Later Redis commands count too, because a
-// wrapper or a background goroutine renews a lock without a recorded call.
+// TTL. The parameter extend is the hold's last successful Extend, or nil. Later Redis commands
+// count too, because a wrapper or a background goroutine renews a lock without a recorded call.
 func (v *violation) lastRenewal(b *history.Belief, extend *history.Event) (at time.Duration, how string) {
 	at, how = b.From, "Acquire had succeeded"
 	if extend != nil {

@@ -17,7 +17,7 @@ import (
 const (
 	maxDuration = 48 * time.Hour
 	maxText     = 150
-	maxRequests = 200_000 // limit on the estimated requests of a run; each can take 6 KB
+	maxRequests = 200_000 // limit on the estimated requests of a run; each can use 6 KB of memory
 )
 
 var classes = []string{string(history.InModel), string(history.Slack), string(history.OutOfModel)}

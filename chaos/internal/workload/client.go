@@ -67,8 +67,8 @@ func (c *client) work() {
 	}
 }
 
-// acquire makes one call, which waits for the lock if wait is set and the locker can. It returns
-// nil if the call fails.
+// acquire makes one call, which waits for the lock if wait is set and the locker supports waiting.
+// It returns nil if the call fails.
 func (c *client) acquire(wait bool, timeout time.Duration) *hold {
 	acquire := c.locker.TryAcquire
 	waiter, canWait := c.locker.(driver.Waiter)

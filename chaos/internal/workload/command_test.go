@@ -74,8 +74,8 @@ func TestNoProcessOfACommandSurvives(t *testing.T) {
 			fifo := filepath.Join(t.TempDir(), "fifo")
 			require.NoError(t, syscall.Mkfifo(fifo, 0o600))
 			wrapper := ""
-			// If the harness dies, only pkill could end another process group, and it may be
-			// absent.
+			// If the harness dies, the watchdog needs pkill to end a second process group, and
+			// pkill may not be installed.
 			if runtime.GOOS == "linux" && name != "the harness dies" {
 				wrapper = "timeout 3600" // starts its own process group
 			}

@@ -13,8 +13,8 @@ import (
 // expire tests lock expiry, which the workload's short holds never reach. The first client extends
 // its lock once and keeps it until the second client acquires it. This detects a lock that
 // overstates its validity. The first client then extends and releases the expired lock, and tries
-// to acquire it again. This detects calls that modify another holder's key. A command is stopped
-// instead, so that it cannot extend its lock.
+// to acquire it again. This detects calls that modify another holder's key. If the first client is
+// an external command, it is stopped with a signal instead, so that it cannot extend its lock.
 //
 // Any resulting overlaps are recorded in the history. The returned status covers only whether the
 // lock expired and whether the test completed.

@@ -148,7 +148,8 @@ func (r *run) run(ctx context.Context) error {
 	return nil
 }
 
-// until polls done until it reports true, the limit passes or ctx ends.
+// until polls the given condition. It stops when the condition is true, the time limit has passed
+// or ctx ends.
 func (r *run) until(ctx context.Context, limit time.Duration, done func() bool) bool {
 	for end := r.Log.Now() + limit; !done(); {
 		if r.Log.Now() >= end || inject.Sleep(ctx, poll) != nil {

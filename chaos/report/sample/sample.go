@@ -32,9 +32,9 @@ func (s *Script) Add(at time.Duration, e history.Event) {
 	s.h.Events = append(s.h.Events, e)
 }
 
-// Session adds an acquire call that starts at from and succeeds at held. The lock is valid
-// until end, and is released at released unless that is 0. The given nodes store its key.
-// Session returns the lock's token.
+// Session adds a successful acquire call. The four times are the start of the call, the grant, the
+// lock's expiry, and its release, which is 0 for a lock that is never released. The given nodes
+// store its key. Session returns the lock's token.
 func (s *Script) Session(client int, name string, from, held, end, released time.Duration, nodes ...int) string {
 	s.calls++
 	token := fmt.Sprintf("%08x/%s", s.calls*0x1234567, history.Owner(client))
@@ -68,7 +68,7 @@ func (s *Script) Work(client int, name, token string, read, write time.Duration,
 	s.Add(write, history.Event{Kind: history.Write, Client: client, Name: name, Token: token, Based: based, Version: version, Until: until})
 }
 
-// Fault adds a verified fault. to is 0 for an instant fault.
+// Fault adds a verified fault. The end time is 0 for an instant fault.
 func (s *Script) Fault(name string, node, client int, from, to time.Duration) {
 	s.Add(from, history.Event{Kind: history.Fault, Fault: name, Node: node, Client: client})
 	s.Add(from+ms, history.Event{Kind: history.Seen, Fault: name, Node: node, Client: client, Text: "looked"})
