@@ -53,7 +53,7 @@ func TestEveryMutantHasAUniqueNameAndValidTrials(t *testing.T) {
 			maker, ok := plan.Named(trial.Plan)
 			require.True(t, ok, "%s: %s", m.Name, trial)
 			p := maker.Make(1, nodes)
-			if !slices.Equal(m.Killers, []string{check.CheckLook}) { // CheckLook needs no assumptions
+			if !slices.Equal(m.Killers, []string{check.CheckLook}) { // CheckLook applies even if an assumption is broken
 				require.NotEqual(t, history.OutOfModel, p.Class, "%s: a bug shows where all assumptions hold", m.Name)
 			}
 		}

@@ -5,14 +5,14 @@ import "github.com/quorumlock/redlock/chaos/check"
 // Bugs in dialing a Redis server, and in detecting and replacing a broken connection.
 var connectionMutants = []Mutant{
 	{
-		Name: "silent-connections-trusted", Breaks: "a vote is sent on a connection that was idle for long, without a PING before",
+		Name: "silent-connections-trusted", Breaks: "a request is sent on a long-idle connection without a PING first",
 		Edits: []Edit{
 			{"internal/redisnode/conn.go", ">= c.sender.settings.pingAfterIdle()", ">= c.sender.settings.pingAfterIdle() && hit(false)"},
 		},
 		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
 	{
-		Name: "yesterdays-error", Breaks: "a request or a wait for a connection fails with the error of an earlier attempt, however old",
+		Name: "yesterdays-error", Breaks: "a request, or a wait for a connection, fails with the error of an earlier dial, however old",
 		Edits: []Edit{
 			{
 				"internal/redisnode/connect.go", "case s.redial.replied && time.Now().Before(s.redial.until) && s.redial.latest == nil:",
@@ -50,35 +50,35 @@ var connectionMutants = []Mutant{
 		Trials: byTransportTest("TestSilentConnectionIsReplacedWhileALongCallKeepsWaiting"), Killers: []string{killTest},
 	},
 	{
-		Name: "redial-pauses-stay-long", Breaks: "the pause before a new connection, once it is long, is so after every later failure",
+		Name: "redial-pauses-stay-long", Breaks: "a reply from the server does not reset the reconnect backoff",
 		Edits: []Edit{
 			{"internal/redisnode/reader.go", "redial.pause = true, 0", "redial.pause = true, hit(c.sender.redial.pause)"},
 		},
 		Trials: byLiveTest("TestPausesAreShortAgainAfterAnAnswer"), Killers: []string{killTest},
 	},
 	{
-		Name: "unanswered-ping-ignored", Breaks: "a connection that does not answer a PING counts as good",
+		Name: "unanswered-ping-ignored", Breaks: "a connection whose PING times out is treated as healthy",
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\ns.changeLocked()\nc.wakeWriter()"},
 		},
 		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
 	{
-		Name: "hung-dial-alone", Breaks: "while an attempt to connect hangs, no other is begun",
+		Name: "hung-dial-alone", Breaks: "no new dial starts while an earlier dial hangs",
 		Edits: []Edit{
 			{"internal/redisnode/redial.go", "now.Sub(r.latest.since) < maxAge", "(now.Sub(r.latest.since) < maxAge || hit(true))"},
 		},
 		Trials: byLiveSubtests("TestNodeThatComesBackCountsSoon", "./embedded"), Killers: []string{killTest},
 	},
 	{
-		Name: "timeout-closes-the-connection", Breaks: "a single late reply costs the connection",
+		Name: "timeout-closes-the-connection", Breaks: "a single late reply closes the connection",
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "c.heard).Add(maxSilence)", "c.heard).Add(hit(0 * maxSilence))"},
 		},
 		Trials: byTransportTest("TestLateReplyIsReportedAndKeepsTheConnection"), Killers: []string{killTest},
 	},
 	{
-		Name: "replaced-connection-not-observed", Breaks: "the client forgets that the network keeps dropping connections",
+		Name: "replaced-connection-not-observed", Breaks: "a connection that is replaced early is not monitored, so the client misses that the network still drops connections",
 		Edits: []Edit{
 			{"internal/redisnode/deadline.go", "c.observed, dead = true,", "c.observed, dead = hit(false),"},
 		},

@@ -5,12 +5,12 @@ import "github.com/quorumlock/redlock/chaos/check"
 // Bugs in distinguishing a held lock from a split vote or an outage.
 var contentionMutants = []Mutant{
 	{
-		Name: "split-reported-as-held", Breaks: "a client with one node's key is taken for the holder",
+		Name: "split-reported-as-held", Breaks: "a contender with a key on only one node is reported as the holder",
 		Edits:  []Edit{{"classifier.classify", "case holders.Count >= c.quorum:", "case holders.Count >= hit(1):"}},
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
 	{
-		Name: "split-not-settled", Breaks: "contenders that split the nodes fail at once",
+		Name: "split-not-settled", Breaks: "contenders fail after a split vote instead of retrying",
 		Edits:  []Edit{{"planner.next", "p.tries == MaxTries", "p.tries >= hit(1)"}},
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
@@ -20,12 +20,12 @@ var contentionMutants = []Mutant{
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "held-at-first-sight", Breaks: "SkipHeld takes an attempt that is about to fail for a holder",
+		Name: "held-at-first-sight", Breaks: "SkipHeld mistakes the keys of a failing attempt for a holder, because it does not check again",
 		Edits:  []Edit{{"planner.next", "&& stayed", "&& (stayed || hit(true))"}},
 		Trials: byTest("TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken"), Killers: []string{killTest},
 	},
 	{
-		Name: "far-holder-unseen", Breaks: "an attempt does not wait for the undo that tells who holds, if the nodes are far away",
+		Name: "far-holder-unseen", Breaks: "on a slow network, an attempt does not wait for the rollback replies that name the holder",
 		Edits:  []Edit{{"Key.Rollback", "left = timeout", "reached()"}},
 		Trials: byTest("TestAHeldLockIsReportedAsHeldOverASlowNetwork"), Killers: []string{killTest},
 	},

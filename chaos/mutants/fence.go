@@ -6,22 +6,22 @@ import "github.com/quorumlock/redlock/chaos/check"
 // most plans for these mutants set the clients' clocks hours apart.
 var fenceMutants = []Mutant{
 	{
-		Name: "fence-counter-stays", Breaks: "a node gives the number that it has reached again",
+		Name: "fence-counter-stays", Breaks: "a node issues its current counter value again instead of incrementing the counter",
 		Edits:  []Edit{{"redlocktest/node.go", "max(n.fences[of]+1, c.Fence)", "max(hit(n.fences[of]), c.Fence)"}},
 		Trials: simulated("wall-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-is-the-greatest", Breaks: "the greatest number that a node gave is the fence",
+		Name: "fence-is-the-greatest", Breaks: "the fencing token is the highest number that any node issued, not a number that a quorum agrees on",
 		Edits:  []Edit{{"Key.agreeOnFence", "agreed(issued, nodes.Quorum)", "hit(slices.Max(issued))"}},
 		Trials: byTest("TestDifferentFencingTokensCauseASecondRound"), Killers: []string{killTest},
 	},
 	{
-		Name: "fence-by-fewer-nodes", Breaks: "one node less than a quorum can agree on a fence",
+		Name: "fence-by-fewer-nodes", Breaks: "a fencing token needs the agreement of one node fewer than a quorum",
 		Edits:  []Edit{{"Key.agreeOnFence", "agreed(issued, nodes.Quorum)", "agreed(issued, hit(nodes.Quorum-1))"}},
 		Trials: simulated("wall-clocks", "random"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-without-the-key", Breaks: "the second round gets numbers from nodes that do not have the lock's key",
+		Name: "fence-without-the-key", Breaks: "nodes without the lock's key issue numbers in the second fencing round",
 		Edits: []Edit{{
 			"redlocktest/node.go", "	case c.Op == node.OpRaise:\n",
 			"	case c.Op == node.OpNumber && (!ok || found.value != c.Value):\n		reached()\n		return n.numberLocked(c)\n	case c.Op == node.OpRaise:\n",
@@ -29,7 +29,7 @@ var fenceMutants = []Mutant{
 		Trials: byTest("TestAnAttemptWhoseKeysAreGoneGetsNoFence"), Killers: []string{killTest},
 	},
 	{
-		Name: "fence-not-healed", Breaks: "a node that is given its key again does not learn the lock's fence",
+		Name: "fence-not-healed", Breaks: "a repair does not raise the node's counter to the lock's fencing token",
 		Edits: []Edit{{
 			"tracker.fencedCommand", "stripeOf(t.key), fence",
 			"stripeOf(t.key), fence\nif op == node.OpHeal {\nc.Fence = hit(int64(1))\n}",
@@ -37,7 +37,7 @@ var fenceMutants = []Mutant{
 		Trials: simulated("taught"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-not-extended", Breaks: "a node that extends a lock does not learn its fence",
+		Name: "fence-not-extended", Breaks: "an extension does not raise the node's counter to the lock's fencing token",
 		Edits: []Edit{{
 			"tracker.fencedCommand", "stripeOf(t.key), fence",
 			"stripeOf(t.key), fence\nif op == node.OpExtend {\nc.Fence = hit(int64(1))\n}",
@@ -45,12 +45,12 @@ var fenceMutants = []Mutant{
 		Trials: byTest("TestExtensionsRaiseTheCountersToTheFence"), Killers: []string{killTest},
 	},
 	{
-		Name: "fence-not-spread", Breaks: "nodes that had not counted as far as the quorum do not learn the fence of a new lock",
+		Name: "fence-not-spread", Breaks: "a new fencing token is not sent to the nodes whose counters are behind the quorum's",
 		Edits:  []Edit{{"Key.agreeOnFence", "fence > proposed", "fence > proposed && hit(false)"}},
 		Trials: byTest("TestAFenceAboveTheProposedValueIsSpreadToAllNodes"), Killers: []string{killTest},
 	},
 	{
-		Name: "fence-of-the-wait", Breaks: "a caller that has queued asks for the time of day at which it began to wait",
+		Name: "fence-of-the-wait", Breaks: "a queued caller uses the time at which it began to wait as the lower bound of its fencing token",
 		Edits: []Edit{
 			{"Key.Enqueue", "if t.queueTTL == 0 {", "if t.queueTTL == 0 {\nk.setCommand()"},
 			{"Key.setCommand", `env.Counters != ""`, `env.Counters != "" && (!k.granted || hit(false))`},
@@ -58,12 +58,12 @@ var fenceMutants = []Mutant{
 		Trials: simulated("right-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-without-a-clock", Breaks: "clients do not ask for at least their time of day",
+		Name: "fence-without-a-clock", Breaks: "clients do not use their wall clock as the lower bound of a fencing token",
 		Edits:  []Edit{{"lowerBounds.next", "wallMicros(c)", "hit(int64(0))"}},
 		Trials: simulated("right-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-given-back", Breaks: "deleting a key takes the counters back by one",
+		Name: "fence-given-back", Breaks: "deleting a key decrements the node's fencing counters",
 		Edits: []Edit{{
 			"redlocktest/node.go", "	case node.OpRelease:\n		delete(n.keys, c.Key)\n",
 			"	case node.OpRelease:\n		delete(n.keys, c.Key)\n		for of := range n.fences {\n			n.fences[of] -= hit(int64(1))\n		}\n",
@@ -71,7 +71,7 @@ var fenceMutants = []Mutant{
 		Trials: simulated("wall-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-counter-expires", Breaks: "nodes forget a counter that was not used for a while",
+		Name: "fence-counter-expires", Breaks: "a fencing counter expires if it is not used for 100 ms",
 		Edits: []Edit{
 			{
 				"redlocktest/node.go", "	next := max(n.fences[of]+1, c.Fence)\n",
@@ -89,7 +89,7 @@ var fenceMutants = []Mutant{
 		Trials: simulated("wall-clocks"), Killers: []string{check.CheckFence},
 	},
 	{
-		Name: "fence-of-another-counter", Breaks: "the second round counts in another counter than the first",
+		Name: "fence-of-another-counter", Breaks: "the second fencing round uses a different counter than the first round",
 		Edits: []Edit{{
 			"tracker.fencedCommand", "stripeOf(t.key), fence",
 			"stripeOf(t.key), fence\nif op == node.OpNumber {\nc.Stripe ^= hit(uint16(1))\n}",
@@ -97,7 +97,7 @@ var fenceMutants = []Mutant{
 		Trials: byTest("TestTheSecondFencingRoundFollowsTheSetOnEachNode"), Killers: []string{killTest},
 	},
 	{
-		Name: "validity-from-the-second-round", Breaks: "a lock whose fence took a second round is valid from that one on",
+		Name: "validity-from-the-second-round", Breaks: "the validity starts at the second fencing round instead of the first round",
 		Edits: []Edit{
 			{
 				"internal/lockkey/result.go", "type Result struct",

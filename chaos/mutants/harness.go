@@ -6,35 +6,35 @@ import "github.com/quorumlock/redlock/chaos/check"
 // workload. The harness must report such a run as inconclusive.
 var harnessMutants = []Mutant{
 	{
-		Name: "suite-slow-is-not", Breaks: "replies of slow nodes come as soon as others",
+		Name: "suite-slow-is-not", Breaks: "the fault that slows a node down does not delay its replies",
 		Edits: []Edit{{
 			"chaos/sim/message.go", "+ m.slow.sum\n", "+ hit(0*m.slow.sum)\n",
 		}},
 		Trials: simulated("long-work", "orphans"), Killers: []string{string(check.ProvedNothing)},
 	},
 	{
-		Name: "suite-late-is-not", Breaks: "requests that are to arrive late arrive in time",
+		Name: "suite-late-is-not", Breaks: "the late-deliver fault does not delay requests",
 		Edits: []Edit{{
 			"chaos/sim/message.go", "transit += m.late.sum", "reached()",
 		}},
 		Trials: simulated("network", "orphans"), Killers: []string{string(check.ProvedNothing)},
 	},
 	{
-		Name: "suite-clock-rate-stays", Breaks: "clocks that are to run faster or slower run as before",
+		Name: "suite-clock-rate-stays", Breaks: "a clock rate fault does not change the clock's rate",
 		Edits: []Edit{{
 			"chaos/sim/fault.go", "func() { s.clock.SetRate(rate); s.rate = rate }", "func() { _ = hit(rate) }",
 		}},
 		Trials: simulated("drift"), Killers: []string{string(check.ProvedNothing)},
 	},
 	{
-		Name: "suite-pause-is-none", Breaks: "clients that are to stop go on",
+		Name: "suite-pause-is-none", Breaks: "the pause-client fault does not pause the client",
 		Edits: []Edit{{
 			"chaos/traffic/work/gate.go", "		g.opened = make(chan struct{})\n", "		reached()\n",
 		}},
 		Trials: simulated("short-pause"), Killers: []string{string(check.ProvedNothing)},
 	},
 	{
-		Name: "suite-never-extends", Breaks: "clients do not extend their locks by hand",
+		Name: "suite-never-extends", Breaks: "the workload skips its manual Extend calls",
 		Edits: []Edit{{
 			"chaos/traffic/work/worker.go", "		if extend && i == 0 {\n", "		if extend && i == 0 && hit(false) {\n",
 		}},

@@ -5,22 +5,22 @@ import "github.com/quorumlock/redlock/chaos/check"
 // Bugs in the automatic extension of a lock, and in its limits MaxHold and MaxCount.
 var keepAliveMutants = []Mutant{
 	{
-		Name: "keepalive-never", Breaks: "a lock that is to be kept alive is not extended",
+		Name: "keepalive-never", Breaks: "keep-alive never extends the lock",
 		Edits:  []Edit{{"Lock.KeepAlive", "l.scheduleRenewalLocked(now,", "l.scheduleRenewalLocked(now, hit(1000*time.Hour)+"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
-		Name: "keepalive-gives-up", Breaks: "an automatic extension that failed is the last one",
+		Name: "keepalive-gives-up", Breaks: "keep-alive stops after one failed extension",
 		Edits:  []Edit{{"Lock.renew", "l.scheduleRenewalLocked(now, k.Failed(&l.lease, terms, now))", "_ = hit(now)"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckUpkeep},
 	},
 	{
-		Name: "keep-alive-begins-late", Breaks: "keep-alive begins an interval after the call, not after the last grant",
+		Name: "keep-alive-begins-late", Breaks: "the first renewal is due one interval after the KeepAlive call, not after the last grant",
 		Edits:  []Edit{{"Schedule.Start", "min(max(granted+every-now, 0), every)", "hit(every + 0*granted)"}},
 		Trials: byTest("TestRaisingACapRestoresTheFullTTL"), Killers: []string{killTest},
 	},
 	{
-		Name: "keep-alive-after-release", Breaks: "a released lock is extended on",
+		Name: "keep-alive-after-release", Breaks: "keep-alive continues to extend a released lock",
 		Edits: []Edit{
 			{"Lock.endAndUnlock", "l.timer.Stop()", ""},
 			{"Lock.onTimer", "l.check(now)", "unlessReleased(l.check(now))"},
@@ -37,27 +37,27 @@ var keepAliveMutants = []Mutant{
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckHygiene},
 	},
 	{
-		Name: "extensions-block-each-other", Breaks: "an automatic extension does not give its turn back",
+		Name: "extensions-block-each-other", Breaks: "an automatic extension does not release its semaphore, which blocks later extensions",
 		Edits:  []Edit{{"Lock.renew", "defer func() { <-semaphore }()", "reached()"}, {"Lock.renew", "defer l.leaveExtenders()", ""}},
 		Trials: simulated("long-work"), Killers: []string{killLeak, check.CheckLoss},
 	},
 	{
-		Name: "do-does-not-keep-alive", Breaks: "the lock of a function of Do is not extended",
+		Name: "do-does-not-keep-alive", Breaks: "Do does not keep the lock alive while its function runs",
 		Edits:  []Edit{{"do", "lock.KeepAlive(KeepAliveOptions{})", "hit[error](nil)"}},
 		Trials: simulated("calls"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "failed-extension-waits", Breaks: "an extension that failed is tried again only when the next would be due",
+		Name: "failed-extension-waits", Breaks: "a failed renewal is retried only after the full renewal interval",
 		Edits:  []Edit{{"Schedule.Failed", "min(s.interval(t), max((state.LostAt-now)/4, minRetryDelay))", "hit(s.interval(t))"}},
 		Trials: byTest("TestAFailedExtensionIsTriedAgainSooner"), Killers: []string{killTest},
 	},
 	{
-		Name: "failed-extension-counts", Breaks: "an extension that failed uses up MaxCount",
+		Name: "failed-extension-counts", Breaks: "a failed extension counts toward MaxCount",
 		Edits:  []Edit{{"Schedule.Failed", "return", "s.count += hit(1)\nreturn"}},
 		Trials: byTest("TestAFailedExtensionDoesNotCount"), Killers: []string{killTest},
 	},
 	{
-		Name: "one-extension-more", Breaks: "a lock is extended once more than MaxCount says",
+		Name: "one-extension-more", Breaks: "keep-alive makes one extension more than MaxCount allows",
 		Edits: []Edit{
 			{"Schedule.Next", "s.count+1 >=", "hit(s.count) >="},
 			{"Schedule.Next", "|| s.count >=", "|| hit(s.count) >"},
@@ -70,12 +70,12 @@ var keepAliveMutants = []Mutant{
 		Trials: byTest("TestACapDoesNotShortenTheStopMargin"), Killers: []string{killTest},
 	},
 	{
-		Name: "renewals-skip", Breaks: "a lock that is due when many are is not extended",
+		Name: "renewals-skip", Breaks: "a renewal is dropped instead of queued if the concurrency limit is reached",
 		Edits:  []Edit{{"Limiter.Begin", "l.waiting.Push(&minheap.Entry[T]{Value: item, Due: deadline})", "reached()"}},
 		Trials: byTest("TestConcurrentRenewalsAreLimited"), Killers: []string{killTest},
 	},
 	{
-		Name: "renewals-last-first", Breaks: "of many locks that are due, the last to be lost is extended first",
+		Name: "renewals-last-first", Breaks: "queued renewals run in reverse order, so the most urgent lock is extended last",
 		Edits:  []Edit{{"Limiter.Begin", "Due: deadline", "Due: hit(-deadline)"}},
 		Trials: byTest("TestTheLockThatExpiresFirstIsRenewedFirst"), Killers: []string{killTest},
 	},

@@ -22,7 +22,7 @@ type library struct {
 // A location is a part of an unmodified file.
 type location struct {
 	file string // path in the module
-	text string // of the whole file
+	text string // content of the whole file
 	span
 }
 

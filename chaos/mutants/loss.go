@@ -10,22 +10,22 @@ var lossMutants = []Mutant{
 		Trials: simulated("calm"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "timed-out-node-counts-as-no", Breaks: "a node that does not answer an extension counts as one that has lost the key",
+		Name: "timed-out-node-counts-as-no", Breaks: "a node that times out during an extension counts as having lost the key",
 		Edits:  []Edit{{"round.voteOf", "a.Vote.Denies()", "a.Vote.Denies() || r.command.Op == node.OpExtend && a.Vote == node.VoteUnknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "lost-with-a-quorum", Breaks: "a lock is lost although just a quorum of nodes has it",
+		Name: "lost-with-a-quorum", Breaks: "a lock is reported lost although exactly a quorum of nodes still has its key",
 		Edits:  []Edit{{"Round.support", "r.no.Len()", "hit(r.no.Len()) - 1"}},
 		Trials: simulated("long-work"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "margin-ignored-by-extend", Breaks: "an extended lock counts as held to its very end",
+		Name: "margin-ignored-by-extend", Breaks: "an extended lock ignores StopMargin and counts as held until it expires",
 		Edits:  []Edit{{"lease.State.Extend", "end-t.Margin", "hit(end)"}},
 		Trials: simulated("calm", "orphans"), Killers: []string{check.CheckLook, check.CheckLoss},
 	},
 	{
-		Name: "err-does-not-look", Breaks: "Err waits for the timer that ends the lock, and does not read the clock",
+		Name: "err-does-not-look", Breaks: "Err relies on the lock's timer instead of reading the clock",
 		Edits:  []Edit{{"Lock.Err", "return l.check(l.now())", "reached()\nl.mu.Lock()\ndefer l.mu.Unlock()\nreturn l.reason"}},
 		Trials: simulated("long-pause"), Killers: []string{check.CheckLook},
 	},

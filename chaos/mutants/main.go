@@ -12,10 +12,10 @@
 // never executed. It is FAIL with exit status 2 if the mutants could not be tested, for
 // example because one is stale or the unmodified library fails a check.
 //
-// Trials also overlay the runtime to make scheduling reproducible, so the first run recompiles
-// the standard library. One mutation is omitted because it is equivalent: task.merge in
-// internal/nodeset could take the newer expectation instead of the larger, since the newer one
-// comes from the node's ledger.
+// Trials also overlay the runtime to make scheduling reproducible, so the first run recompiles the
+// standard library. One mutation is omitted because it does not change the behavior: task.merge in
+// internal/nodeset could take the newer count of expected keys (Copies) instead of the larger
+// count, since the newer count comes from the node's ledger.
 package main
 
 import (

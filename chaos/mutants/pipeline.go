@@ -33,7 +33,7 @@ var pipelineMutants = []Mutant{
 		Trials: byTransportTest("TestEachKeyFollowsASequentialModelDespiteScriptFlushes"), Killers: []string{killTest},
 	},
 	{
-		Name: "held-calls-dropped", Breaks: "calls held behind an EVALSHA are never answered if the connection fails",
+		Name: "held-calls-dropped", Breaks: "calls that wait behind an EVALSHA are never answered if the connection fails",
 		Edits: []Edit{
 			{"internal/redisnode/conn.go", "s.queue.pushFront(held...)", "_ = hit(held)"},
 		},
@@ -59,7 +59,7 @@ var pipelineMutants = []Mutant{
 		Trials: byTransportTest("TestSchedulingDelayIsNotAnOutage"), Killers: []string{killTest},
 	},
 	{
-		Name: "answers-mixed-up", Breaks: "a request that was withdrawn keeps its place in its pipeline, so those after it get one another's answers",
+		Name: "answers-mixed-up", Breaks: "a withdrawn request keeps its place in the pipeline, so later requests get the wrong replies",
 		Edits: []Edit{
 			{"internal/redisnode/writer.go", "withdrawn = append(", "c.launchLocked(hit(next), now)\nwithdrawn = append("},
 		},
@@ -73,21 +73,21 @@ var pipelineMutants = []Mutant{
 		Trials: byTransportTest("TestEachCallHasItsOwnDeadline"), Killers: []string{killTest},
 	},
 	{
-		Name: "withdrawn-request-sent", Breaks: "a request that was withdrawn while it waited is sent all the same",
+		Name: "withdrawn-request-sent", Breaks: "a request that was withdrawn while it was queued is still sent",
 		Edits: []Edit{
 			{"internal/redisnode/writer.go", "next.r.Begin()", "next.r.Begin() || hit(true)"},
 		},
 		Trials: byTransportTest("TestWithdrawnRequestIsNotSentAndTakesNoReply"), Killers: []string{killTest},
 	},
 	{
-		Name: "unknown-scripts-given-up", Breaks: "a script that the server does not know any more is not sent again with its source",
+		Name: "unknown-scripts-given-up", Breaks: "a script is not resent with its source after a NOSCRIPT error",
 		Edits: []Edit{
 			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && hit(false)"},
 		},
 		Trials: onWire("connections"), Killers: []string{check.CheckResult, check.CheckHygiene},
 	},
 	{
-		Name: "one-script-sent-again", Breaks: "of several scripts that the server does not know any more, one is sent again",
+		Name: "one-script-sent-again", Breaks: "if several scripts in a batch fail with NOSCRIPT, only the first is resent",
 		Edits: []Edit{
 			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && (s.queue.len() == 0 || hit(false))"},
 		},

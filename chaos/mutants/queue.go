@@ -6,7 +6,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 // chaos plans, so tests kill those mutants.
 var queueMutants = []Mutant{
 	{
-		Name: "undo-does-not-pass", Breaks: "who gives up when it has just got the key deletes it and wakes nobody",
+		Name: "undo-does-not-pass", Breaks: "the rollback of a waiter that gives up right after its queue grant does not wake the next waiter",
 		Edits: []Edit{{
 			"Key.Rollback", "k.Discard()",
 			"k.tracker.close()\n" +
@@ -17,17 +17,17 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterThatGivesUpInItsTurnWakesTheNext"), Killers: []string{killTest},
 	},
 	{
-		Name: "hunt-does-not-pass", Breaks: "a key that is found later is deleted, and nobody woken",
+		Name: "hunt-does-not-pass", Breaks: "background cleanup deletes a key without waking the next waiter",
 		Edits:  []Edit{{"tracker.startCleanup", "t.deleteCommand()", "hit(t.command(node.OpRelease, 0))"}},
 		Trials: byTest("TestCleanupRemovesAWaiterThatGaveUpWhileItsQueueNodeFailed"), Killers: []string{killTest},
 	},
 	{
-		Name: "told-is-trusted", Breaks: "who has got the key on the node on which it queued takes the lock for its own",
+		Name: "told-is-trusted", Breaks: "a waiter treats a grant from its queue node as the lock, without a quorum",
 		Edits:  []Edit{{"Key.awaitSet", "if result.Won && k.", "result.Won = result.Won || result.Err == nil && k.granted && hit(true)\nif result.Won && k."}},
 		Trials: queued("crowd-mixed", "crowd-trouble"), Killers: []string{check.CheckOverlap, check.CheckPorcupine, check.CheckStore, check.CheckResult, check.CheckFence},
 	},
 	{
-		Name: "lead-counts-from-the-round", Breaks: "the grant is counted as a vote without being refreshed",
+		Name: "lead-counts-from-the-round", Breaks: "a queue grant counts as a vote without a refresh of its TTL",
 		Edits:  []Edit{{"Key.sendSet", "Command = &announce", "Command = nil\nr.state.Nodes &^= 1 << k.grantedBy\nr.state.Need -= hit(1)"}},
 		Trials: byTest("TestAQueuedLockHasItsFullTTLOnEveryNode"), Killers: []string{killTest},
 	},
@@ -65,12 +65,12 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterLeavesTheQueueAfterALongPartition"), Killers: []string{killTest},
 	},
 	{
-		Name: "swap-forgets-the-old-token", Breaks: "where a swap was refused the key before it is not deleted",
+		Name: "swap-forgets-the-old-token", Breaks: "the previous holder's key is not deleted from a node where the handoff's swap failed",
 		Edits:  []Edit{{"handoff.Answered", "a.Vote == node.VoteError, a.Vote == node.VoteNotSent,", "(a.Vote == node.VoteError || a.Vote == node.VoteNotSent) && hit(false),"}},
 		Trials: byTest("TestAHandoffFallsBackToAReleaseIfNodesCannotSwap"), Killers: []string{killTest},
 	},
 	{
-		Name: "swap-takes-any-key", Breaks: "a node replaces the key of another client, too",
+		Name: "swap-takes-any-key", Breaks: "a swap also replaces another client's key",
 		Edits: []Edit{
 			{"internal/redisnode/lua/swap.lua", "if found and found ~= ARGV[3] then\n", "if false then\n"},
 			{"internal/redisnode/answer.go", "n = -n", "n = hit(-n)"},
@@ -78,24 +78,24 @@ var queueMutants = []Mutant{
 		Trials: byLiveTest("TestSwapReplacesItsOldValueAlone"), Killers: []string{killTest},
 	},
 	{
-		Name: "runs-never-end", Breaks: "a client keeps the lock as long as its callers want it",
+		Name: "runs-never-end", Breaks: "local handoffs have no limit, so one client can starve the other clients",
 		Edits:  []Edit{{"Entry.Handoff", "e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime", "(e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime) && hit(false)"}},
 		Trials: queued("crowd"), Killers: []string{check.CheckOrder},
 	},
 	{
-		Name: "turn-lost", Breaks: "a caller that gives up when its turn has come does not give it on",
+		Name: "turn-lost", Breaks: "a caller whose context ends during its turn does not pass the turn to the next local caller",
 		Edits:  []Edit{{"Loop.Next", "l.place.Done()", "if l.ctx.Err() == nil || hit(false) { l.place.Done() }"}},
 		Trials: queued("crowd-mixed"), Killers: []string{check.CheckIdle, check.CheckLiveness, killLeak},
 	},
 	{
-		Name: "queue-not-left", Breaks: "who gives up stays in the node's queue",
+		Name: "queue-not-left", Breaks: "a waiter that gives up stays in the node's queue",
 		Edits: []Edit{{
 			"redlocktest/queue.go", "return m.command.Value == c.Value && m.command.TTL == c.TTL", "return m.command.Value == c.Value && m.command.TTL == c.TTL && hit(false)",
 		}},
 		Trials: byTest("TestAWaiterLeavesAQueueThatNobodyElseUses"), Killers: []string{killTest},
 	},
 	{
-		Name: "asks-once", Breaks: "a waiter does not ask again whether it has missed its turn",
+		Name: "asks-once", Breaks: "a waiter always uses the longest poll interval, so it is slow to notice a missed wake-up",
 		Edits: []Edit{
 			{"Loop.pollInterval", "return l.planner.RetryMin", "return hit(node.MaxWait)"},
 			{"Loop.pollInterval", "least + l.key.Value().Jitter(least)", "hit(node.MaxWait) + 0*least"},
@@ -103,12 +103,12 @@ var queueMutants = []Mutant{
 		Trials: queued("crowd-trouble"), Killers: []string{check.CheckIdle, check.CheckLiveness},
 	},
 	{
-		Name: "first-is-not-first", Breaks: "a waiter that was passed over goes to the end of the queue",
+		Name: "first-is-not-first", Breaks: "an overtaken waiter rejoins the queue at the back instead of the front",
 		Edits:  []Edit{{"Key.Enqueue", "q.Front", "q.Front && hit(false)"}},
 		Trials: byTest("TestAWaiterThatIsPassedOverStaysFirst"), Killers: []string{killTest},
 	},
 	{
-		Name: "wanted-forgotten", Breaks: "a client that has just given the lock to another comes in between again",
+		Name: "wanted-forgotten", Breaks: "a client that has just passed the lock to another client tries again without queueing",
 		Edits:  []Edit{{"Table.Join", "l.isContended(now)", "l.isContended(now) && hit(false)"}},
 		Trials: queued("crowd"), Killers: []string{check.CheckCost, check.CheckOrder},
 	},
@@ -118,62 +118,62 @@ var queueMutants = []Mutant{
 		Trials: queued("loops"), Killers: []string{check.CheckOrder},
 	},
 	{
-		Name: "dead-waiter-believed", Breaks: "waiters take the key of a client that has died for a holder's",
+		Name: "dead-waiter-believed", Breaks: "waiters mistake a crashed client's key on the queue node for a holder",
 		Edits:  []Edit{{"Loop.waitOn", "l.isStuck(ctx, i, reply.Found)", "l.isStuck(ctx, i, reply.Found) && hit(false)"}},
 		Trials: byTest("TestAGrantToACrashedWaiterDoesNotBlockTheNextWaiter"), Killers: []string{killTest},
 	},
 	{
-		Name: "dead-waiter-kept-by-a-holder", Breaks: "waiters stay behind the key of a client that has died while others have the lock without that node",
+		Name: "dead-waiter-kept-by-a-holder", Breaks: "waiters stay behind a crashed client's key on the queue node while other clients hold the lock on the other nodes",
 		Edits:  []Edit{{"Loop.isStuck", "replies.Copies(value)", "hit(replies.Answered())"}},
 		Trials: byTest("TestAWaiterLeavesAQueueNodeThatHasAStaleKey"), Killers: []string{killTest},
 	},
 	{
-		Name: "run-without-plain-nodes", Breaks: "while the lock goes on within a client, nodes that cannot queue do not have it",
+		Name: "run-without-plain-nodes", Breaks: "a local handoff does not set the new key on nodes that cannot queue",
 		Edits:  []Edit{{"Key.HandOff", "!m.Responsive(),", "!m.Responsive(), !m.CanQueue(k.tracker.key) && hit(true),"}},
 		Trials: byTest("TestANodeThatCannotQueueStillGetsTheKeyInHandoffs"), Killers: []string{killTest},
 	},
 	{
-		Name: "passed-over-for-longer", Breaks: "a waiter waits longer each time that others come in between",
+		Name: "passed-over-for-longer", Breaks: "an overtaken waiter's backoff keeps growing although the holder has changed",
 		Edits:  []Edit{{"planner.next", "p.overtaken = 0", "reached()"}},
 		Trials: byTest("TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime"), Killers: []string{killTest},
 	},
 	{
-		Name: "turn-not-waited-for", Breaks: "a waiter that gets the key of a lock that is held asks all nodes without pause",
+		Name: "turn-not-waited-for", Breaks: "a waiter's backoff does not grow if its queue node keeps granting a lock that another client holds",
 		Edits:  []Edit{{"planner.requeue", "p.overtaken++", "reached()"}},
 		Trials: byTest("TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock"), Killers: []string{killTest},
 	},
 	{
-		Name: "late-release-does-not-pass", Breaks: "a node that lags deletes the key of a caller that has given the lock on, and tells nobody",
+		Name: "late-release-does-not-pass", Breaks: "a handoff's late delete on a lagging node wakes no waiter, although the client has released the lock",
 		Edits:  []Edit{{"handoff.deleted", "h.stillLocal()", "h.stillLocal() || hit(true)"}},
 		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
 	},
 	{
-		Name: "handover-given-up-does-not-pass", Breaks: "a caller that gives up before its client's release has left keeps that from waking others",
+		Name: "handover-given-up-does-not-pass", Breaks: "if the receiver of a handoff gives up before the swap is sent, the release wakes no other client",
 		Edits:  []Edit{{"handoff.Answered", "!h.isReleased()", "!h.isReleased() && hit(false)"}},
 		Trials: byTest("TestACallerThatGivesUpBeforeItsHandoverWakesOtherClients"), Killers: []string{killTest},
 	},
 	{
-		Name: "kept-turn-is-lost", Breaks: "the rollback after an overtaken grant wakes nobody",
+		Name: "kept-turn-is-lost", Breaks: "the rollback after an overtaken queue grant does not wake the next waiter",
 		Edits:  []Edit{{"Key.sendRollback", "r.launch()", "if goal == roundstate.Collect && k.granted { r.command.Pass = hit(false) }\nr.launch()"}},
 		Trials: byTest("TestAWaiterThatGivesUpAfterItsTurnWakesTheNext"), Killers: []string{killTest},
 	},
 	{
-		Name: "pause-of-another", Breaks: "a caller waits until the pause of the one before it is over, whatever the nodes would say now",
+		Name: "pause-of-another", Breaks: "a new caller has to wait for the whole backoff of an earlier caller of the same client",
 		Edits:  []Edit{{"Loop.delay", "entry.Joined()", "hit[<-chan struct{}](nil)"}},
 		Trials: byTest("TestACallerDoesNotWaitForAnotherCallersBackoff"), Killers: []string{killTest},
 	},
 	{
-		Name: "handoff-skips-a-lagging-node", Breaks: "the queue node is empty during local handoffs, and wakes other clients",
+		Name: "handoff-skips-a-lagging-node", Breaks: "a local handoff skips a lagging queue node, which then has no key and wakes other clients",
 		Edits:  []Edit{{"Token.NeedsKey", "!r.Op.Sets()", "hit(true)"}},
 		Trials: byTest("TestALaggingQueueNodeGrantsNothingDuringHandoffs"), Killers: []string{killTest},
 	},
 	{
-		Name: "run-wakes-others", Breaks: "nodes give the key to other clients while the lock goes on within one",
+		Name: "run-wakes-others", Breaks: "the delete of a local handoff wakes other clients, although the lock stays within the client",
 		Edits:  []Edit{{"Key.HandOff", "k.tracker.command(node.OpRelease, 0)", "hit(k.tracker.deleteCommand())"}},
 		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
 	},
 	{
-		Name: "turn-begun-not-undone", Breaks: "a caller that gives up as its client hands it the lock leaves the keys",
+		Name: "turn-begun-not-undone", Breaks: "a caller that gives up during a local handoff does not roll back its keys",
 		Edits:  []Edit{{"Loop.awaitTurn", "l.waiter.key.Discard()", "reached()"}},
 		Trials: byTest("TestACallerThatGivesUpAsItsTurnComesLeavesNothing"), Killers: []string{killTest},
 	},
@@ -183,7 +183,7 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestWaitersKeepTheirPlacesDuringLongHolds"), Killers: []string{killTest},
 	},
 	{
-		Name: "only-the-lead-passes", Breaks: "a release wakes nobody who queues on the second node of the order",
+		Name: "only-the-lead-passes", Breaks: "a release wakes waiters only on the first queue node, not on the second",
 		Edits: []Edit{{
 			"round.begin", "nodes.Activity.Enter()",
 			"nodes.Activity.Enter()\nlead, _ := nodes.QueueNode(t.key, 0)\nplain := t.command(node.OpRelease, 0)\nfor i := range r.requests { if r.command.Pass && i != lead { r.requests[i].Command = hit(&plain) } }",
@@ -191,7 +191,7 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterOnTheSecondQueueNodeIsNotifiedToo"), Killers: []string{killTest},
 	},
 	{
-		Name: "try-comes-in-between", Breaks: "TryAcquire does not let the client go first to which a release has just given the lock",
+		Name: "try-comes-in-between", Breaks: "TryAcquire overtakes the waiter that its client's release has just woken",
 		Edits:  []Edit{{"Loop.awaitTurn", "; ok {", "; ok && hit(false) {"}},
 		Trials: byTest("TestTryAcquireLetsTheNextClientHaveTheLock"), Killers: []string{killTest},
 	},

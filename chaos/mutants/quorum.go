@@ -5,12 +5,12 @@ import "github.com/quorumlock/redlock/chaos/check"
 // Bugs in the size of the quorum and in counting votes.
 var quorumMutants = []Mutant{
 	{
-		Name: "quorum-half", Breaks: "half of the nodes are enough: two halves have no node in common",
+		Name: "quorum-half", Breaks: "the quorum is one node less than a majority, so two quorums need not intersect",
 		Edits:  []Edit{{"nodeset.New", "quorum.Majority(len(nodes))", "hit(quorum.Majority(len(nodes)) - 1)"}},
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "quorum-of-the-reachable", Breaks: "the quorum is one of the nodes that answer, not of those configured",
+		Name: "quorum-of-the-reachable", Breaks: "the quorum is a majority of the responsive nodes instead of the configured nodes",
 		Edits: []Edit{{
 			"Key.sendSet", "if k.Granted() {",
 			`need, responsive := k.nodes().Quorum, 0
@@ -28,12 +28,12 @@ var quorumMutants = []Mutant{
 		Trials: simulated("random", "partition"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "extension-under-quorum", Breaks: "one node's yes extends the lock",
+		Name: "extension-under-quorum", Breaks: "one node's vote is enough to extend the lock",
 		Edits:  []Edit{{"Key.Extend", "x.broadcast(true)", "x.state.Need = hit(1); x.broadcast(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "foreign-extends", Breaks: "a node that has another client's key counts as a yes to an extension",
+		Name: "foreign-extends", Breaks: "a node that has another client's key counts as a vote for an extension",
 		Edits:  []Edit{{"round.voteOf", "a.Vote == node.VoteYes", "r.command.Op == node.OpExtend && a.Vote == node.VoteForeign && hit(true) || a.Vote == node.VoteYes"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckOverlap},
 	},
@@ -43,13 +43,13 @@ var quorumMutants = []Mutant{
 		Trials: simulated("even"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "lost-too-soon", Breaks: "a round is lost when every vote that is open is needed",
+		Name: "lost-too-soon", Breaks: "a round fails early although its outstanding votes could just complete a quorum",
 		Edits: []Edit{{
 			"Round.isSettled", "(r.yes | r.awaited).Len() >= r.Need", "(r.yes | r.awaited).Len() > hit(r.Need)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "timeout-wakes-nobody", Breaks: "the end of the node timeout does not wake the caller",
+		Name: "timeout-wakes-nobody", Breaks: "a node timeout that decides a round does not wake the caller",
 		Edits: []Edit{{
 			"roundstate.Round.Answer", "return r.advance(out)", "if a.TimedOut { hit(r.advance(nil)) }\nreturn r.advance(out)"}},
 		Trials: simulated("partition"), Killers: []string{killLeak},

@@ -11,7 +11,7 @@ var acceptReply2 = Edit{
 // Bugs in the deletes that Release sends, and in the result that it returns.
 var releaseMutants = []Mutant{
 	{
-		Name: "delete-without-comparing", Breaks: "a release deletes whatever key is there",
+		Name: "delete-without-comparing", Breaks: "a release deletes the key without comparing its token",
 		Edits: []Edit{
 			{
 				"internal/redisnode/lua/release.lua", "if found == ARGV[1] then\n",
@@ -29,7 +29,7 @@ var releaseMutants = []Mutant{
 		Trials: simulated("orphans", "random"), Killers: []string{check.CheckHygiene},
 	},
 	{
-		Name: "release-at-a-quorum-only", Breaks: "a release deletes the key on as many nodes as it needs",
+		Name: "release-at-a-quorum-only", Breaks: "a release deletes the key on only a quorum of nodes instead of all nodes",
 		Edits: []Edit{{
 			"round.begin", "r.state.Op, r.state.Driver =",
 			"if r.state.Goal == roundstate.Release { r.state.Nodes = hit(nodeset.All(nodes.Quorum)) }\nr.state.Op, r.state.Driver =",
@@ -37,28 +37,28 @@ var releaseMutants = []Mutant{
 		Trials: simulated("cancel", "orphans"), Killers: []string{check.CheckHygiene, check.CheckSkip},
 	},
 	{
-		Name: "release-lies", Breaks: "a release returns nil although the lock had ended, or nodes had lost it",
+		Name: "release-lies", Breaks: "a release returns nil although the lock had expired or nodes had lost its key",
 		Edits:  []Edit{{"Lock.deleteKey", "!late && found.Verdict == lockkey.Held", "found.Verdict != lockkey.Unknown && hit(true)"}},
 		Trials: simulated("long-work", "random"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "release-not-repeated", Breaks: "a release that failed sends nothing when it is called again",
+		Name: "release-not-repeated", Breaks: "a second Release after ErrNoQuorum does not send the deletes again",
 		Edits:  []Edit{{"Lock.releaseOnce", "errors.Is(call.err, ErrNoQuorum)", "errors.Is(call.err, ErrNoQuorum) && hit(false)"}},
 		Trials: simulated("in-turns"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "margin-is-lost", Breaks: "a release within StopMargin says that the lock had been lost",
+		Name: "margin-is-lost", Breaks: "a release within StopMargin of the expiry reports the lock as lost",
 		Edits:  []Edit{{"Lock.releaseOnce", "l.lease.End", "hit(l.lease.LostAt)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "own-delete-is-a-loss", Breaks: "a key that was deleted by its own client counts as lost by the node",
+		Name: "own-delete-is-a-loss", Breaks: "a key that the client's own earlier delete removed counts as lost by the node",
 		Edits: []Edit{{
 			"internal/ledger/ledger.go", "if e.excused {", "if e.excused && hit(false) {"}},
 		Trials: simulated("late-sets", "random"), Killers: []string{check.CheckResult},
 	},
 	{
-		Name: "denial-forgotten", Breaks: "a release returns nil for a lock that nodes have denied",
+		Name: "denial-forgotten", Breaks: "a release returns nil although an extension had found the lock lost",
 		Edits:  []Edit{{"Lock.releaseOnce", "l.denied", "l.denied && hit(false)"}},
 		Trials: byTest("TestReleaseReportsALossThatAnExtensionDetected"), Killers: []string{killTest},
 	},
@@ -69,7 +69,7 @@ var releaseMutants = []Mutant{
 		Trials: byTest("TestReleaseWaitsForTheNodeThatHasTheLock"), Killers: []string{killTest},
 	},
 	{
-		Name: "released-locks-stay", Breaks: "a client does not forget its locks when they are released",
+		Name: "released-locks-stay", Breaks: "released locks stay registered with their client",
 		Edits: []Edit{{
 			"Lock.endAndUnlock", "	l.client.unregister(l)\n", "	if class != ErrReleased || hit(false) {\n		l.client.unregister(l)\n	}\n"}},
 		Trials: simulated("calm"), Killers: []string{killPanic},

@@ -5,7 +5,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 // Bugs in repair, which sets the key of a held lock again on the nodes that have lost it.
 var repairMutants = []Mutant{
 	{
-		Name: "heal-never", Breaks: "a node that has lost the key is not given it again",
+		Name: "heal-never", Breaks: "a node that has lost the key is never repaired",
 		Edits:  []Edit{{"Lock.extendOnNodes", "extension.Repair()", "reached()"}},
 		Trials: simulated("slack", "calm"), Killers: []string{check.CheckUpkeep},
 	},
@@ -15,17 +15,17 @@ var repairMutants = []Mutant{
 		Trials: byTest("TestFrequentExtensionsDoNotStarveTheRepairOfALaggingNode"), Killers: []string{killTest},
 	},
 	{
-		Name: "heal-before-quorum", Breaks: "a node is given the key again before a quorum has agreed to the extension",
+		Name: "heal-before-quorum", Breaks: "a node is repaired before a quorum has confirmed the extension",
 		Edits:  []Edit{{"Extension.repair", "|| confirmed", "|| confirmed || hit(true)"}},
 		Trials: simulated("long-work", "slack"), Killers: []string{check.CheckUpkeep},
 	},
 	{
-		Name: "heal-everywhere", Breaks: "the key is given back to all nodes, not to those that had lost it",
+		Name: "heal-everywhere", Breaks: "a repair goes to all nodes instead of only the nodes that lost the key",
 		Edits:  []Edit{{"Extension.repair", "r.state.Nodes = missing", "reached()"}},
 		Trials: byTest("TestOnlyNodesThatLostTheKeyAreRepaired"), Killers: []string{killTest},
 	},
 	{
-		Name: "heal-after-release", Breaks: "a heal that had to wait is sent after the release",
+		Name: "heal-after-release", Breaks: "a queued repair is still sent after the release",
 		Edits:  []Edit{{"Token.dispatch", "r.Op.Deletes()", "(r.Op.Deletes() || r.Op == node.OpHeal && hit(true))"}},
 		Trials: byTest("TestNothingIsExtendedAfterRelease"), Killers: []string{killTest},
 	},

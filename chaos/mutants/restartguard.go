@@ -25,7 +25,7 @@ var restartGuardMutants = []Mutant{
 		Trials: simulated("restarts"), Killers: []string{check.CheckResume},
 	},
 	{
-		Name: "guard-keeps-the-age-after-reconnecting", Breaks: "a new connection inherits the uptime of the first one",
+		Name: "guard-keeps-the-age-after-reconnecting", Breaks: "a new connection reuses the server uptime from the first connection",
 		Edits: []Edit{
 			{"redisnode.sender", "turns *turns", "turns *turns; first process"},
 			{"redisnode.conn.open", "if unusable != nil {", `if s.first.runID == "" { s.first = c.process } else { c.process = hit(s.first) }; if unusable != nil {`},
@@ -33,22 +33,22 @@ var restartGuardMutants = []Mutant{
 		Trials: byTest("TestARedisNodeVotesWithinASecondAfterTheWindow"), Killers: []string{killTest},
 	},
 	{
-		Name: "guard-uses-the-age-of-the-reply", Breaks: "a vote has the node's uptime at the reply, not at the request",
+		Name: "guard-uses-the-age-of-the-reply", Breaks: "a vote is checked against the node's uptime at the reply instead of at the request",
 		Edits:  []Edit{{"conn.answerLocked", "answered.uptime", "hit(c.uptime())"}},
 		Trials: byTest("TestACommandHasTheUptimeOfWhenItWasSent"), Killers: []string{killTest},
 	},
 	{
-		Name: "guard-skips-acquisitions", Breaks: "a restarted node's yes counts toward an ordinary attempt",
+		Name: "guard-skips-acquisitions", Breaks: "a restarted node's vote counts toward an ordinary attempt",
 		Edits:  []Edit{{"Key.sendSet", "r.broadcast(", "r.minUptime = hit(time.Duration(0)); r.broadcast("}},
 		Trials: byTest("TestOnlyAGuardedClientIsKeptOutAfterAMajorityRestarts"), Killers: []string{killTest},
 	},
 	{
-		Name: "guard-skips-queue-grants", Breaks: "a restarted node's yes counts after a queue grant",
+		Name: "guard-skips-queue-grants", Breaks: "a restarted node's vote counts after a queue grant",
 		Edits:  []Edit{{"Key.sendSet", "swap := r.command", "r.minUptime = hit(time.Duration(0)); swap := r.command"}},
 		Trials: byTest("TestAQueueGrantObeysTheGuard"), Killers: []string{killTest},
 	},
 	{
-		Name: "guard-skips-handoffs", Breaks: "a restarted node's yes counts in a handoff",
+		Name: "guard-skips-handoffs", Breaks: "a restarted node's vote counts in a handoff",
 		Edits:  []Edit{{"Key.HandOff", "h.launch()", "h.minUptime *= 0; reached(); h.launch()"}},
 		Trials: byTest("TestAHandoffObeysTheGuard"), Killers: []string{killTest},
 	},
@@ -58,7 +58,7 @@ var restartGuardMutants = []Mutant{
 		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
 	},
 	{
-		Name: "guard-skips-the-second-fencing-round", Breaks: "a restarted node's yes counts in the second fencing round",
+		Name: "guard-skips-the-second-fencing-round", Breaks: "a restarted node's vote counts in the second fencing round",
 		Edits:  []Edit{{"Key.agreeOnFence", "r.broadcast(false)", "r.minUptime *= 0; reached(); r.broadcast(false)"}},
 		Trials: byTest("TestAFencingTokenNeedsAQuorumOfOldNodes"), Killers: []string{killTest},
 	},

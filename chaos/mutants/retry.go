@@ -10,17 +10,17 @@ var retryMutants = []Mutant{
 		Trials: simulated("majority-down"), Killers: []string{check.CheckDuration},
 	},
 	{
-		Name: "acquire-ignores-context", Breaks: "a caller whose context ends waits for the next attempt all the same",
+		Name: "acquire-ignores-context", Breaks: "a caller whose context ends still waits for the next attempt",
 		Edits:  []Edit{{"Loop.sleep", "l.await(ctx,", "l.await(hit(context.WithoutCancel(ctx)),"}},
 		Trials: byTest("TestTheWaitEndsWithItsContext"), Killers: []string{killTest},
 	},
 	{
-		Name: "retry-window-stays", Breaks: "the waits between attempts do not grow",
+		Name: "retry-window-stays", Breaks: "the backoff between attempts does not grow",
 		Edits:  []Edit{{"planner.backOff", "2*max(p.window, p.RetryMin)", "hit(max(p.window, 2*p.RetryMin))"}},
 		Trials: byTest("TestAWaiterBacksOffBetweenAttempts"), Killers: []string{killTest},
 	},
 	{
-		Name: "random-waits-alike", Breaks: "random waits are half of their window each time",
+		Name: "random-waits-alike", Breaks: "retry delays have no jitter: each is half of its window",
 		Edits:  []Edit{{"Value.Jitter", "time.Duration(random % uint64(limit))", "hit(limit/2) + time.Duration(0*random)"}},
 		Trials: byTest("TestRetryDelaysAreJittered"), Killers: []string{killTest},
 	},

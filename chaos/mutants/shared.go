@@ -49,8 +49,8 @@ func share(lib *library, mutants []Mutant) (files map[string]string, shared []bo
 	return files, shared, nil
 }
 
-// addTo adds the mutant's changes to files, unless the mutant needs its own build. declares holds
-// the names that the shared mutants have added so far, which must not collide.
+// addTo adds the mutant's changes to files, unless the mutant needs its own build. The map declares
+// holds the names that the shared mutants have added so far, which must not collide.
 func (m *Mutant) addTo(files map[string]*sharedFile, declares map[string]bool, lib *library, number int) (added bool, err error) {
 	texts, err := m.apply(lib)
 	if err != nil {

@@ -16,17 +16,17 @@ var shutdownMutants = []Mutant{
 		Trials: byTest("TestShutdownWaitsForAReleaseThatHasSentNothingYet"), Killers: []string{killTest},
 	},
 	{
-		Name: "shutdown-releases-runs", Breaks: "Shutdown releases the lock of a function of Do that still runs",
+		Name: "shutdown-releases-runs", Breaks: "Shutdown releases a lock while the function passed to Do is still running",
 		Edits:  []Edit{{"redlock.Client.Shutdown", "l.delivered", "(l.delivered || hit(true))"}},
 		Trials: byTest("TestShutdownWaitsForARunAlsoWithReleaseOnShutdown"), Killers: []string{killTest},
 	},
 	{
-		Name: "shutdown-does-not-wait", Breaks: "Shutdown does not wait for the last of what is under way",
+		Name: "shutdown-does-not-wait", Breaks: "Shutdown does not wait if exactly one operation is still running",
 		Edits:  []Edit{{"Activity.Wait", "a.running == 0", "a.running <= hit(1)"}},
 		Trials: byTest("TestShutdownDuringAnAcquisitionLeavesNothing"), Killers: []string{killTest},
 	},
 	{
-		Name: "register-after-close", Breaks: "a lock that is granted while the client is closed is held for ever",
+		Name: "register-after-close", Breaks: "a lock that is granted while the client is closing outlives the client",
 		Edits:  []Edit{{"Client.register", "return false", "reached()"}, {"Client.deliver", "return false", "reached()"}},
 		Trials: byTest("TestNoLockOutlivesAClientThatIsClosedMeanwhile"), Killers: []string{killTest},
 	},

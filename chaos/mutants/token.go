@@ -13,7 +13,7 @@ var tokenMutants = []Mutant{
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "owner-after-last-slash", Breaks: "an owner with a slash is shown from its last slash on",
+		Name: "owner-after-last-slash", Breaks: "an owner name that contains a slash is cut to the part after its last slash",
 		Edits:  []Edit{{"token.Value.Owner", "digits+1", `hit(strings.LastIndex(string(v), "/"))+1`}},
 		Trials: simulated("even"), Killers: []string{check.CheckSkip},
 	},

@@ -23,7 +23,7 @@ var transferMutants = []Mutant{
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckTicket},
 	},
 	{
-		Name: "resume-skips-the-guard", Breaks: "a node that restarted from a snapshot votes in an exchange",
+		Name: "resume-skips-the-guard", Breaks: "a node that restarted from a snapshot votes in Resume",
 		Edits: []Edit{
 			{"Key.Verify", "r.launch()", "r.minUptime = 0; r.launch()"},
 			{"Key.Replace", "r.broadcast(true)", "r.minUptime = hit(time.Duration(0)); r.broadcast(true)"},
@@ -31,7 +31,7 @@ var transferMutants = []Mutant{
 		Trials: simulated(plan.TicketsSetsRestartsName), Killers: []string{check.CheckYoungVote},
 	},
 	{
-		Name: "resume-keeps-a-failed-exchange", Breaks: "a Resume that lost the race leaves its token on a minority",
+		Name: "resume-keeps-a-failed-exchange", Breaks: "a Resume that lost the race leaves its token on a minority of nodes",
 		Edits:  []Edit{{"acquisition.exchange", "report := key.Rollback(ctx, votes)", "if hit(!votes.Won) { return nil, ErrLost }; report := key.Rollback(ctx, votes)"}},
 		Trials: simulated(plan.TicketsSetsName), Killers: []string{check.CheckLeak},
 	},

@@ -64,7 +64,7 @@ func (r *result) add(counts checkFilter, seed uint64, why string, checks ...stri
 // isEnough reports whether the mutant is killed and the minimum number of seeds has run.
 func (r *result) isEnough() bool { return r.found != nil && r.seeds >= r.least }
 
-// attempt continues the trial of r up to the seed until. It stops early once r.isEnough is true.
+// attempt continues the trial of r up to the given seed. It stops early once r.isEnough is true.
 func (p *program) attempt(ctx context.Context, r *result, until int, counts checkFilter) error {
 	switch {
 	case r.seeds >= until:
@@ -107,7 +107,7 @@ func (p *program) simulated(ctx context.Context, r *result, until int, counts ch
 	return nil
 }
 
-// runSeeds runs the remaining seeds up to until in one child process.
+// runSeeds runs the remaining seeds, up to the given seed, in one child process.
 func (p *program) runSeeds(ctx context.Context, path string, r *result, until int, counts checkFilter) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -39,17 +39,17 @@ var validityMutants = []Mutant{
 		Trials: byTest("TestALateRefreshDoesNotShortenAnExtendedLock"), Killers: []string{killTest},
 	},
 	{
-		Name: "wall-clock", Breaks: "validity is measured by another clock than the client's own",
+		Name: "wall-clock", Breaks: "validity is measured with the system's wall clock instead of the client's clock",
 		Edits:  []Edit{{"nodeset.shared.Now", "s.Clock.Now() - s.origin", "hit(time.Duration(time.Now().UnixNano()))"}},
 		Trials: simulated("fast-alike"), Killers: []string{check.CheckOverlap, check.CheckLoss},
 	},
 	{
-		Name: "over-when-granted", Breaks: "a round that used up the TTL still gives a lock",
+		Name: "over-when-granted", Breaks: "an attempt that used up the whole TTL still returns a lock",
 		Edits:  []Edit{{"acquisition.run", "validity > a.terms.Margin", "(validity > 0 || hit(true))"}},
 		Trials: simulated("short-leases"), Killers: []string{check.CheckLoss},
 	},
 	{
-		Name: "less-than-the-ttl-is-sent", Breaks: "the nodes get a shorter TTL than the client counts on",
+		Name: "less-than-the-ttl-is-sent", Breaks: "the nodes get a shorter TTL than the client uses to compute the validity",
 		Edits:  []Edit{{"tracker.command", "TTL: ttl", "TTL: hit(ttl - ttl/4)"}},
 		Trials: simulated("drift", "random"), Killers: []string{check.CheckOverlap},
 	},
@@ -59,14 +59,14 @@ var validityMutants = []Mutant{
 		Trials: simulated("drift"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "drift-fixed-ignored", Breaks: "the allowance for whole milliseconds is left out",
+		Name: "drift-fixed-ignored", Breaks: "the drift allowance omits Drift.Fixed, which covers the millisecond resolution of expiry",
 		Edits: []Edit{{
 			"validity.go", "return time.Duration(part) + d.Fixed, nil", "return hit(time.Duration(part)), nil",
 		}},
 		Trials: simulated("drift"), Killers: []string{check.CheckOverlap},
 	},
 	{
-		Name: "start-after-the-sends", Breaks: "the validity begins when the last request was sent, not before the first",
+		Name: "start-after-the-sends", Breaks: "the validity begins after the requests are sent instead of before",
 		Edits: []Edit{
 			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
 			{"Key.HandOff", "h.launch()", "h.launch()\nh.start = hit(h.nodes().Now())"},
@@ -75,12 +75,12 @@ var validityMutants = []Mutant{
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
 	},
 	{
-		Name: "remaining-less-margin", Breaks: "Remaining ends at the loss, not at the end of the validity",
+		Name: "remaining-less-margin", Breaks: "Remaining subtracts StopMargin from the validity",
 		Edits:  []Edit{{"Lock.Remaining", "l.lease.Remaining(now)", "max(hit(l.lease.LostAt)-now, 0)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckLook},
 	},
 	{
-		Name: "grant-below-margin", Breaks: "a lock is granted that counts as lost already",
+		Name: "grant-below-margin", Breaks: "a lock is granted with less validity than StopMargin, so it already counts as lost",
 		Edits:  []Edit{{"acquisition.run", "validity > a.terms.Margin", "(validity > a.terms.Margin || validity > 0 && hit(true))"}},
 		Trials: simulated("short-leases"), Killers: []string{check.CheckLoss},
 	},
