@@ -79,7 +79,7 @@ func TestAShortestTraceIsReadable(t *testing.T) {
 
 // On random walks, the model's incremental bookkeeping must find the same violations as judge,
 // which evaluates the properties directly.
-func TestTheModelAgreesWithTheTheorems(t *testing.T) {
+func TestTheModelAgreesWithADirectCheckOfTheHistory(t *testing.T) {
 	const walks, steps = 150, 60
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[claims]int{}

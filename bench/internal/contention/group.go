@@ -98,7 +98,7 @@ func (c *Group) End() ([]Turn, error) {
 func (c *Group) send(o request) error {
 	for _, p := range c.children {
 		if err := p.requests.Encode(o); err != nil {
-			return fmt.Errorf("crowd: %w: %s", err, p.errs.String())
+			return fmt.Errorf("contention: %w: %s", err, p.errs.String())
 		}
 	}
 	return nil
@@ -109,7 +109,7 @@ func (c *Group) read() ([]Turn, error) {
 	for i, p := range c.children {
 		var turns []Turn
 		if err := p.turns.Decode(&turns); err != nil {
-			return nil, fmt.Errorf("crowd: %w: %s", err, p.errs.String())
+			return nil, fmt.Errorf("contention: %w: %s", err, p.errs.String())
 		}
 		for _, t := range turns {
 			t.Waiter += i * c.waitersPerChild
@@ -127,7 +127,7 @@ func (c *Group) Close() error {
 	}
 	for _, p := range c.children {
 		if err := p.cmd.Wait(); err != nil {
-			errs = append(errs, fmt.Errorf("crowd: %w: %s", err, p.errs.String()))
+			errs = append(errs, fmt.Errorf("contention: %w: %s", err, p.errs.String()))
 		}
 	}
 	return errors.Join(errs...)

@@ -76,7 +76,7 @@ func (r *run) acquireWaiting() {
 		if r.breaksQuorum(hit) {
 			until(patience, func() bool { return r.traced.decided() > 0 })
 		}
-		r.awaitActed(maxBackoff)
+		r.awaitActed(time.Second)
 		r.removeFault()
 	})
 	// Without a quorum, the limit covers a failed attempt, a reconnection and a second attempt.

@@ -56,7 +56,7 @@ func (r *run) stallCanCause(err error, allowed []error) bool {
 
 // mayHaveExpired reports whether the cell has run long enough for its lock to expire.
 func (r *run) mayHaveExpired() bool {
-	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-maxBackoff
+	return r.op.name == "keep-alive" || time.Since(r.began) > leaseTTL-time.Second
 }
 
 // checkQuorumError checks that a QuorumError has the right quorum size and lists the nodes in

@@ -53,8 +53,8 @@ var rollback = &operation{
 // the given nodes.
 func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 	const (
-		retryLimit = 3*nodeTimeout + 8*retryMax // time to retry until a possible holder was seen for nodeTimeout
-		tries      = 8*nodeTimeout + 7*retryMax // all eight tries and the pauses between them
+		retryTime    = 3*nodeTimeout + 8*retryMax // time to retry until a possible holder was seen for nodeTimeout
+		allTriesTime = 8*nodeTimeout + 7*retryMax // all eight tries and the pauses between them
 	)
 	set, script := r.effectOn("SET"), r.effectOn("EVALSHA")
 	if r.variant.first { // the fault affects only the first command, which is the SET
@@ -69,29 +69,29 @@ func (r *run) wantHeld(held []int) ([]error, time.Duration) {
 		// The result depends on when the fault is removed, and on when the client notices that a
 		// connection has ended.
 		if visible > 0 && !many {
-			return []error{redlock.ErrHeld}, retryLimit
+			return []error{redlock.ErrHeld}, retryTime
 		}
-		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, tries
+		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, allTriesTime
 	case many && set == refused && r.fault.Reply == "NOPERM":
 		return []error{redlock.ErrNoQuorum}, 0
 	case many && r.fault.endsConnections():
 		// The client backs off before it reconnects, so it may never identify the holder.
-		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryLimit
+		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryTime
 	case set == silent && many && visible == 0: // no reachable node shows a possible holder
 		return []error{redlock.ErrNoQuorum}, nodeTimeout
 	case script == harmless && set == silent:
-		return []error{redlock.ErrHeld}, retryLimit
+		return []error{redlock.ErrHeld}, retryTime
 	case script == harmless && r.fault.endsConnections():
 		return []error{redlock.ErrHeld}, firstRedial + retryMax
 	case script == harmless:
 		return []error{redlock.ErrHeld}, 2 * r.fault.delay // two round trips: SET and rollback
 	case visible > 0 && r.fault.isConfig() && many:
 		// The result depends on whether a node's error arrives before the attempt is decided.
-		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryLimit
+		return []error{redlock.ErrHeld, redlock.ErrNoQuorum}, retryTime
 	case visible > 0:
-		return []error{redlock.ErrHeld}, retryLimit
+		return []error{redlock.ErrHeld}, retryTime
 	case script == silent:
-		return []error{redlock.ErrNoQuorum}, tries
+		return []error{redlock.ErrNoQuorum}, allTriesTime
 	default:
 		return []error{redlock.ErrNoQuorum}, 0
 	}

@@ -148,7 +148,7 @@ func (r *run) withFault(limit time.Duration, what string, f func()) {
 	var removal sync.WaitGroup
 	if r.variant.mid {
 		removal.Go(func() {
-			r.awaitActed(maxBackoff)
+			r.awaitActed(time.Second)
 			r.removeFault()
 		})
 	}
@@ -160,7 +160,7 @@ func (r *run) withFault(limit time.Duration, what string, f func()) {
 // checkFaultActed fails the cell unless the fault soon acts on the given nodes. Otherwise the cell
 // could pass without testing anything.
 func (r *run) checkFaultActed(nodes []int) {
-	if !r.awaitActed(maxBackoff, nodes...) {
+	if !r.awaitActed(time.Second, nodes...) {
 		var counts []string
 		for i, p := range r.proxies {
 			counts = append(counts, fmt.Sprintf("node %d: %v", r.targets.nodes[i], p.Counts()))

@@ -152,12 +152,12 @@ func listening(tb testing.TB, client *redlock.Client, masters []master) {
 		defer cancel()
 		_, err := client.Acquire(ctx, name, time.Minute)
 		require.ErrorIs(tb, err, context.DeadlineExceeded)
-		noDeadlineConn := false
+		unsubscribed := false
 		for _, m := range masters {
 			m.Do("DEL", name)
-			noDeadlineConn = noDeadlineConn || len(m.Do("PUBSUB", "CHANNELS", wakeChannel+"*").([]any)) == 0
+			unsubscribed = unsubscribed || len(m.Do("PUBSUB", "CHANNELS", wakeChannel+"*").([]any)) == 0
 		}
-		return !noDeadlineConn
+		return !unsubscribed
 	})
 	eventuallyClean(tb, masters, bound)
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/quorumlock/redlock/redlocktest"
 )
 
-// deadLock returns three nodes that store a dead holder's lock "n" with a TTL of an hour.
-func deadLock(t *testing.T) ([]*redlocktest.Node, *group) {
+// abandonedLock returns three nodes that store a dead holder's lock "n" with a TTL of an hour.
+func abandonedLock(t *testing.T) ([]*redlocktest.Node, *group) {
 	nodes, g := redlocktest.Nodes(3), &group{timeout: time.Second}
 	for _, n := range nodes {
 		n.Set("n", gone, time.Hour)
@@ -31,7 +31,7 @@ func deadLock(t *testing.T) ([]*redlocktest.Node, *group) {
 	return nodes, g
 }
 
-// unlockDead runs the unlock on the lock that deadLock has stored, and returns the exit status and
+// unlockDead runs the unlock on the lock that abandonedLock has stored, and returns the exit status and
 // all messages.
 func unlockDead(t *testing.T, u *unlocking, g *group) (exit.Code, string) {
 	var said strings.Builder
@@ -69,7 +69,7 @@ func (l lostReply) Answered(r *node.Request, _ node.Answer) {
 
 func TestUnlockLeavesNoMarkOnALockReleasedJustBeforeTheSwap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, g := deadLock(t)
+		nodes, g := abandonedLock(t)
 		for i, n := range nodes {
 			g.nodes[i] = intercepted{Node: g.nodes[i], before: func() { n.Delete("n") }}
 		}
@@ -85,7 +85,7 @@ func TestUnlockLeavesNoMarkOnALockReleasedJustBeforeTheSwap(t *testing.T) {
 
 func TestLostRepliesLeaveTheMarkOnlyWhereTheValueWas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, g := deadLock(t)
+		nodes, g := abandonedLock(t)
 		nodes[2].Delete("n")
 		for i := range nodes {
 			g.nodes[i] = intercepted{g.nodes[i], func() {}, new(sync.Once)}
@@ -110,7 +110,7 @@ func TestUnlockFailsIfTheLockIsNotFreeAfterTheDelay(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			nodes, g := deadLock(t)
+			nodes, g := abandonedLock(t)
 			nodes[1].Delete("n")
 			nodes[2].Delete("n")
 			time.AfterFunc(time.Second, func() {
@@ -126,7 +126,7 @@ func TestUnlockFailsIfTheLockIsNotFreeAfterTheDelay(t *testing.T) {
 
 func TestTheDefaultUnlockOfAnHourLongLockTakesAsLongAsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, g := deadLock(t)
+		_, g := abandonedLock(t)
 		began := time.Now()
 		code, said := unlockDead(t, &unlocking{}, g)
 		assert.Equal(t, exit.OK, code)
@@ -137,7 +137,7 @@ func TestTheDefaultUnlockOfAnHourLongLockTakesAsLongAsAnnounced(t *testing.T) {
 
 func TestAWatchWithoutAQuorumDoesNotReportAHolderAsDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, g := deadLock(t)
+		nodes, g := abandonedLock(t)
 		time.AfterFunc(time.Second, nodes[0].Down)
 		time.AfterFunc(time.Second, nodes[1].Down)
 		i, l := &inspection{watch: time.Minute}, &lock{Name: "n", State: held, Value: gone}
