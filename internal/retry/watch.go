@@ -18,8 +18,9 @@ type queueWatch struct {
 	front  frontWatch
 }
 
-// join resets the poll count and the waiting time when the waiter enters the queue. It keeps the
-// count of holder changes, so that count survives a grant that another caller has overtaken.
+// join resets the poll count and the waiting time when the waiter enters the queue. It does not
+// reset the count of holder changes, because a waiter also rejoins after it has lost the attempt
+// that followed a grant.
 func (w *queueWatch) join(now time.Duration) { w.polls, w.front.since, w.front.polled = 0, now, now }
 
 // isEager reports whether the next poll should return quickly, to see if the key keeps changing.

@@ -3,6 +3,7 @@ package faults_test
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/quorumlock/redlock"
 )
