@@ -20,7 +20,7 @@
 // Most programs need only these names:
 //
 //   - [Open] creates a client from the addresses of the nodes.
-//   - [Options] configures the client. The defaults suit nodes in one data center.
+//   - [Options] configures the client. The defaults suit nodes in one region.
 //   - [Client.Do] waits for a lock, runs a function and releases the lock.
 //   - [Client.TryDo] does the same, but does not wait for another holder.
 //   - [Client.Acquire] returns the lock itself, for work that does not fit into one function.
