@@ -45,7 +45,9 @@ var quorumMutants = []Mutant{
 	{
 		Name: "lost-too-soon", Breaks: "a round fails early although its outstanding votes could just complete a quorum",
 		Edits: []Edit{{
-			"Round.isSettled", "(r.yes | r.awaited).Len() >= r.Need", "(r.yes | r.awaited).Len() > hit(r.Need)"}},
+			"Round.isSettled", "switch r.Goal {",
+			"if (r.Goal == Vote || r.Goal == Check) && !r.Won() && (r.yes | r.awaited).Len() == r.Need {\nreturn hit(true)\n}\nswitch r.Goal {",
+		}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
