@@ -221,7 +221,7 @@ func TestChecksAgreeWithTheReferenceImplementations(t *testing.T) {
 		report := check.Judge(h, history.Floors{})
 		number("contended attempts", report.Stats.Contended, want.contended())
 		if opinion := report.Stats.Opinion.Result; opinion != check.Unknown {
-			require.Equal(t, check.Overlaps(h).Count > 0, opinion == check.Illegal, "porcupine and the overlap check disagree")
+			require.Equal(t, len(overlaps) > 0, opinion == check.Illegal, "porcupine and the overlap check disagree")
 		}
 	}
 	for name, n := range bad {

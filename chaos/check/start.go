@@ -38,8 +38,8 @@ func (x *index) checkContenders(n *history.Lock, m *claims, nodeFaults history.S
 	}
 }
 
-// comparable reports whether there are at least two calls, and all of them are non-waiting calls
-// that only contention can have caused to fail.
+// comparable reports whether there are at least two calls, none of them waits, and contention is
+// the only possible reason for any of them to fail.
 func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 	if len(calls) < 2 {
 		return false

@@ -6,8 +6,8 @@ import (
 	"github.com/quorumlock/redlock/quorum"
 )
 
-// A Plan says which nodes a round asks, and what it waits for. After Start, only the round itself
-// changes the plan, and only the fields Required and Deferred.
+// A Plan says which nodes a round asks, and what it waits for. The caller must not change it
+// after Start. The round itself updates Required and Deferred.
 type Plan struct {
 	Op   node.Op
 	Goal Goal
@@ -19,7 +19,8 @@ type Plan struct {
 	// longer get them. A value up to Need has no effect.
 	Want int
 
-	// Nodes have a request in this round. The next three masks have no effect on other nodes.
+	// Nodes is the set of nodes for which the round has a request. Required, Ignored and Essential
+	// apply only to the nodes in that set.
 	Nodes     nodeset.Mask
 	Required  nodeset.Mask // nodes that get their request even if they are suspect
 	Ignored   nodeset.Mask // nodes whose answers are neither awaited nor counted
@@ -71,7 +72,7 @@ type Round struct {
 type Answer struct {
 	Node       int
 	Vote       node.Vote   // what the node did
-	Ballot     quorum.Vote // how Vote counts; the yes of a node that may not vote is a Fault
+	Ballot     quorum.Vote // how the answer counts; Fault for a yes from a recently restarted node
 	TimedOut   bool
 	KeyExpired bool // the lock's validity has ended, so a missing key is no loss
 }

@@ -1,5 +1,5 @@
--- KEYS[1] key, ARGV[1] value, ARGV[3] minimum-hold marker, ARGV[2] its TTL in ms. If the key has the
--- value, stores the marker and returns 1. Otherwise returns the key's value, or nil if it is absent.
+-- KEYS[1] key, ARGV[1] value, ARGV[2] the marker's TTL in ms, ARGV[3] the minimum-hold marker.
+-- If the key has the value, stores the marker and returns 1. Otherwise returns its value, or nil.
 local found = redis.call('GET', KEYS[1])
 if found == ARGV[1] then
 	-- At maxmemory Redis refuses SET only as a script's first write, and never refuses PEXPIRE.

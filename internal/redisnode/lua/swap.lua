@@ -1,7 +1,7 @@
 -- KEYS[1] key. ARGV[1] value, ARGV[2] TTL in ms, ARGV[3] the value to replace. With fencing, also
 -- KEYS[2] counters, ARGV[4] the counter's field, ARGV[5] the smallest acceptable fencing token.
--- If the key has a value other than ARGV[3], returns that value. Otherwise sets the key (last, in
--- case of an error), and returns the fencing token (1 without fencing), negated if the key existed.
+-- If the key has a value other than ARGV[3], returns that value. Otherwise returns the fencing token
+-- (1 without fencing), negated if the key existed. The key is set last, so an error leaves it as is.
 local found = redis.call('GET', KEYS[1])
 if found and found ~= ARGV[3] then
 	return string.sub(found, 1, 256)
