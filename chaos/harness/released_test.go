@@ -19,10 +19,17 @@ type releasedScenario struct {
 	Plan     *plan.Plan // for seed 1
 }
 
-// The test data holds the release's scenario files and a file that uses every key. Never regenerate
-// it, because it is the reference for backward compatibility.
+// The test data of 301a50e holds its scenario files and a file that uses every key. The data of a
+// later release covers the scenarios, keys, spellings and defaults that it added. Never regenerate
+// the data, because it is the reference for backward compatibility.
 func TestScenarioFilesOfAReleaseKeepTheirMeaning(t *testing.T) {
-	data, err := os.Open("testdata/301a50e.jsonl")
+	for _, commit := range []string{"301a50e", "ed338729"} {
+		t.Run(commit, func(t *testing.T) { checkReleasedScenarios(t, "testdata/"+commit+".jsonl") })
+	}
+}
+
+func checkReleasedScenarios(t *testing.T, file string) {
+	data, err := os.Open(file)
 	require.NoError(t, err)
 	defer data.Close()
 	decoder := json.NewDecoder(data)

@@ -148,6 +148,8 @@ func TestAHistoryOfAReleaseLoadsWithoutLoss(t *testing.T) {
 		{"testdata/b99e3e6.jsonl", "plan tickets-sets, seed 1", true},
 		{"testdata/301a50e.jsonl", "plan tickets-sets-losses, seed 1", true},
 		{"testdata/301a50e-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
+		{"testdata/ed338729.jsonl", "plan early-attempts, seed 4", true},
+		{"testdata/ed338729-scenario.jsonl", "rerun with the same -scenario and -seed 1", false},
 	} {
 		released, err := os.ReadFile(test.file)
 		require.NoError(t, err)
