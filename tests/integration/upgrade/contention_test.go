@@ -17,12 +17,12 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/soak"
 )
 
-// The test in testdata/contention links two releases and the working tree into one program, so that
+// The test in testdata/contention links several releases and the working tree into one program, so that
 // their clients can share simulated time. It is a soak test only because the build is slow.
 func TestSoakReleasesAndTheCurrentVersionShareAContendedLock(t *testing.T) {
 	soak.Only(t)
 	files := map[string]string{}
-	for _, commit := range []string{"b99e3e6", "301a50e"} {
+	for _, commit := range []string{"b99e3e6", "301a50e", "ed338729"} {
 		overlayRelease(t, files, commit)
 	}
 	overlay := filepath.Join(t.TempDir(), "overlay.json")

@@ -27,9 +27,11 @@ func TestAProgramForTheReleasedHarnessGetsTheSameResults(t *testing.T) {
 		require.NoError(t, err)
 		return string(stdout), files
 	}
-	oldOutput, oldFiles := run(checkout(t, "301a50e"))
 	output, files := run(workingTree)
-	assert.Equal(t, oldOutput, output)
-	assert.Contains(t, oldFiles, "history.jsonl")
-	assert.Subset(t, files, oldFiles)
+	for _, commit := range []string{"301a50e", "ed338729"} {
+		oldOutput, oldFiles := run(checkout(t, commit))
+		assert.Equal(t, oldOutput, output, commit)
+		assert.Contains(t, oldFiles, "history.jsonl", commit)
+		assert.Subset(t, files, oldFiles, commit)
+	}
 }

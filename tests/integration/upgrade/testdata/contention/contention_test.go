@@ -22,6 +22,7 @@ import (
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 	v301a50e "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/301a50e"
 	vb99e3e6 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/b99e3e6"
+	ved338729 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/ed338729"
 )
 
 const (
@@ -62,15 +63,25 @@ func versionOf[Options, CallOption any, Lock interface{ Release(context.Context)
 
 func TestAMixedFleetIsFairAndNoSlowerThanAnOldFleet(t *testing.T) {
 	current := versionOf(redlock.New)
-	for name, old := range map[string]version{"b99e3e6": versionOf(vb99e3e6.New), "301a50e": versionOf(v301a50e.New)} {
-		t.Run(name, func(t *testing.T) {
+	for _, release := range []struct {
+		name     string
+		version  version
+		minRatio float64 // of the mixed fleet's throughput to the old fleet's
+	}{
+		{"b99e3e6", versionOf(vb99e3e6.New), 1},
+		{"301a50e", versionOf(v301a50e.New), 1},
+		// This release is as fast as the current version, so jitter decides which fleet is ahead.
+		{"ed338729", versionOf(ved338729.New), 0.98},
+	} {
+		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
+			old := release.version
 			before := contend(t, old)
 			// In this order, each version follows both itself and the other version in the queue.
 			mixed := contend(t, old, old, current, current)
 			t.Logf("old: %+v\nmixed: %+v", before, mixed)
 			assert.Equal(t, slices.Repeat([]int{turns}, clients), mixed.shares)
-			assert.GreaterOrEqual(t, mixed.locksPerSecond, before.locksPerSecond)
+			assert.GreaterOrEqual(t, mixed.locksPerSecond, release.minRatio*before.locksPerSecond)
 			assert.Positive(t, mixed.announcements)
 		})
 	}
