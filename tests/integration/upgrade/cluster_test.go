@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/testbed/port"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
@@ -20,34 +22,62 @@ const (
 	keyPrefix    = "app:" // as in testdata/client
 )
 
-// A cluster is three Redis servers.
+// A cluster is three standalone Redis servers, or the only master of a Redis Cluster.
 type cluster struct {
 	t     *testing.T
 	urls  []string
 	nodes []*redis.Client
+
+	isRedisCluster bool
 }
 
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
 	for _, server := range process.Nodes(t, 3, process.Config{}) {
-		node := redis.NewClient(&redis.Options{Addr: server.Addr(), Protocol: 2, DialTimeout: hangTimeout, ReadTimeout: hangTimeout})
-		t.Cleanup(func() { assert.NoError(t, node.Close()) })
-		c.urls, c.nodes = append(c.urls, "redis://"+server.Addr()), append(c.nodes, node)
+		c.urls = append(c.urls, "redis://"+server.Addr())
+		c.nodes = append(c.nodes, connect(t, server))
 	}
 	return c
+}
+
+// startRedisCluster starts a Redis Cluster with one master, which is enough for clients to use the
+// Cluster key names. A new master rejects writes for 2 s, so reset waits for it only when needed.
+func startRedisCluster(t *testing.T) *cluster {
+	t.Helper()
+	bus, err := port.Reserve(0)
+	require.NoError(t, err)
+	t.Cleanup(bus.Release)
+	server := process.Nodes(t, 1, process.Config{Args: []string{
+		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus.Number()), "--cluster-announce-ip", "127.0.0.1",
+	}})[0]
+	node := connect(t, server)
+	require.NoError(t, node.Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
+	url := "redis://" + server.Addr() + "?cluster=true"
+	return &cluster{t: t, urls: []string{url}, nodes: []*redis.Client{node}, isRedisCluster: true}
+}
+
+func connect(t *testing.T, server *process.Server) *redis.Client {
+	node := redis.NewClient(&redis.Options{Addr: server.Addr(), Protocol: 2, DialTimeout: hangTimeout, ReadTimeout: hangTimeout})
+	t.Cleanup(func() { assert.NoError(t, node.Close()) })
+	return node
 }
 
 // reset returns the cluster for the subtest t, without the connections and keys of earlier subtests.
 func (c *cluster) reset(t *testing.T) *cluster {
 	t.Helper()
+	if c.isRedisCluster {
+		require.Eventually(t, func() bool {
+			return strings.Contains(c.nodes[0].ClusterInfo(t.Context()).Val(), "cluster_state:ok")
+		}, hangTimeout, pollInterval, "the Redis Cluster is not ready")
+	}
 	for _, node := range c.nodes {
 		for _, kind := range []string{"normal", "pubsub"} {
 			require.NoError(t, node.ClientKillByFilter(t.Context(), "TYPE", kind).Err())
 		}
 		require.NoError(t, node.FlushAll(t.Context()).Err())
 	}
-	return &cluster{t: t, urls: c.urls, nodes: c.nodes}
+	return &cluster{t: t, urls: c.urls, nodes: c.nodes, isRedisCluster: c.isRedisCluster}
 }
 
 // awaitOwner waits until exactly count nodes store the named lock for owner. Client
@@ -71,7 +101,7 @@ func (c *cluster) awaitQueue(name string, length int) (node *redis.Client, entri
 	c.t.Helper()
 	require.Eventually(c.t, func() bool {
 		for _, node = range c.nodes {
-			entries = node.ZRange(c.t.Context(), keyPrefix+name+" (waiting)", 0, -1).Val()
+			entries = node.ZRange(c.t.Context(), c.queueKey(name), 0, -1).Val()
 			if len(entries) == length {
 				return true
 			}
@@ -79,6 +109,18 @@ func (c *cluster) awaitQueue(name string, length int) (node *redis.Client, entri
 		return false
 	}, hangTimeout, pollInterval, "no node has a queue of %d waiters", length)
 	return node, entries
+}
+
+// queueKey returns the key of the named lock's queue. On a Redis Cluster, it looks the key up,
+// so that the test does not share the library's computation of the suffix.
+func (c *cluster) queueKey(name string) string {
+	key := keyPrefix + name + " (waiting)"
+	if c.isRedisCluster {
+		if found := c.nodes[0].Keys(c.t.Context(), key+":??????").Val(); len(found) > 0 {
+			return found[0]
+		}
+	}
+	return key
 }
 
 // runCLI runs a subcommand of v's redlock program, checks its exit status and returns

@@ -37,30 +37,51 @@ var features = []struct {
 	{"package once", 3, testPackageOnce},
 	{"tickets", 3, testTickets},
 	{"unlock markers", 3, testUnlockMarkers},
+	{"attempts", 4, testAttempts},
+	{"attempt limits", 4, testAttemptLimits},
+	{"skips", 4, testSkips},
 }
+
+// clusterTests are the feature tests that also run on a Redis Cluster, which format 4 introduced.
+var clusterTests = map[string]func(t *testing.T, c *cluster, a, b version){
+	"locks":        testLocks,
+	"queues":       testQueues,
+	"fences":       testFences,
+	"once records": testOnceRecords,
+	"attempts":     testAttempts,
+}
+
+// The queue node, the fencing counter and the Cluster key names depend on the lock's name and its
+// hash tag. With one name, the versions could agree by chance.
+var lockNames = []string{"settle", "bill", "report", "export", "{eu}audit"}
 
 func TestReleasesShareDataWithTheCurrentVersion(t *testing.T) {
 	process.Need(t)
 	current := buildVersion(t, unreleased)
-	c := startCluster(t)
+	c, redisCluster := startCluster(t), startRedisCluster(t)
 	for _, release := range releases {
 		t.Run(release.name, func(t *testing.T) {
 			old := buildVersion(t, release)
-			bothWays := func(name string, test func(t *testing.T, c *cluster, a, b version)) {
+			bothWays := func(c *cluster, name string, test func(t *testing.T, c *cluster, a, b version)) {
 				t.Run(name+"/old to new", func(t *testing.T) { test(t, c.reset(t), old, current) })
 				t.Run(name+"/new to old", func(t *testing.T) { test(t, c.reset(t), current, old) })
 			}
 			for _, f := range features {
 				if f.format <= release.format {
-					bothWays(f.name, f.test)
+					bothWays(c, f.name, f.test)
 				}
 			}
 			if release.hasOnce {
-				bothWays("records of package once", testGoRecords)
+				bothWays(c, "records of package once", testGoRecords)
 			}
 			if release.format == 3 {
 				for name, test := range attemptTests {
 					t.Run(name, func(t *testing.T) { test(t, c.reset(t), old, current) })
+				}
+			}
+			if release.format >= 4 {
+				for name, test := range clusterTests {
+					bothWays(redisCluster, "Redis Cluster/"+name, test)
 				}
 			}
 		})
@@ -83,8 +104,7 @@ func testLocks(t *testing.T, c *cluster, a, b version) {
 func testQueues(t *testing.T, c *cluster, a, b version) {
 	holder := c.startClient(a, clientOptions{owner: "holder"})
 	waiters := []*client{c.startClient(b, clientOptions{owner: "first"}), c.startClient(a, clientOptions{owner: "second"})}
-	// The queue node depends on the name. With one name, the versions could agree by chance.
-	for _, name := range []string{"settle", "bill", "report", "export"} {
+	for _, name := range lockNames {
 		holder.must("acquire " + name)
 		c.awaitOwner(name, holder.owner, len(c.nodes))
 		for i, waiter := range waiters {
@@ -144,17 +164,19 @@ func testHoldMarkers(t *testing.T, c *cluster, a, b version) {
 func testFences(t *testing.T, c *cluster, a, b version) {
 	first := c.startClient(a, clientOptions{owner: "first", fencing: true})
 	second := c.startClient(b, clientOptions{owner: "second", fencing: true})
-	// Tokens start at the wall clock in microseconds, so they would increase even without
-	// a shared counter. This value is more than a century ahead.
-	last := int64(8e15)
-	first.must(fmt.Sprint("raise job ", last))
-	for _, holder := range []*client{second, first, second} {
-		holder.must("acquire job")
-		token, err := strconv.ParseInt(holder.call("fence"), 10, 64)
-		require.NoError(t, err)
-		require.Greater(t, token, last)
-		last = token
-		holder.must("release")
+	for _, name := range lockNames {
+		// Tokens start at the wall clock in microseconds, so they would increase even without
+		// a shared counter. This value is more than a century ahead.
+		last := int64(8e15)
+		first.must(fmt.Sprint("raise ", name, " ", last))
+		for _, holder := range []*client{second, first, second} {
+			holder.must("acquire " + name)
+			token, err := strconv.ParseInt(holder.call("fence"), 10, 64)
+			require.NoError(t, err)
+			require.Greater(t, token, last, name)
+			last = token
+			holder.must("release")
+		}
 	}
 }
 

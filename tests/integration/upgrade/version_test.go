@@ -23,8 +23,10 @@ type release struct {
 }
 
 var (
-	releases   = []release{{"e71536b", 1, false}, {"2e577bd", 2, false}, {"b99e3e6", 3, false}, {"301a50e", 3, true}}
-	unreleased = release{"current", 3, true}
+	releases = []release{
+		{"e71536b", 1, false}, {"2e577bd", 2, false}, {"b99e3e6", 3, false}, {"301a50e", 3, true}, {"ed338729", 4, true},
+	}
+	unreleased = release{"current", 4, true}
 )
 
 // A version holds the programs built from one source tree.
@@ -60,7 +62,8 @@ func buildVersion(t *testing.T, r release) version {
 	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)
 	var sources []string
-	for _, file := range []string{"main.go", "format2.go", "format3.go"}[:r.format] {
+	files := []string{"main.go", "format2.go", "format3.go"} // format 4 needs no further commands
+	for _, file := range files[:min(r.format, len(files))] {
 		sources = append(sources, filepath.Join(testdata, "client", file))
 	}
 	v := version{name: r.name, client: build(t, dir, sources...)}
