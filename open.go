@@ -185,8 +185,9 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // single Cluster can admit a second holder.
 //
 // opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
-// every process the same seeds. The node sends its credentials to every master that the Cluster
-// names. It also uses the dialer, TLS and login fields that [New] lists. The result of
+// every process the same seeds. The node sends its credentials to every address that the Cluster
+// names, but lock commands only to servers whose slot map shows that they belong to the Cluster.
+// It also uses the dialer, TLS and login fields that [New] lists. The result of
 // (*redis.ClusterClient).Options is accepted.
 //
 // If two nodes of a client are the same Cluster, the second to connect fails with

@@ -87,9 +87,12 @@ func (m Map) Servers() map[string]string {
 	return ids
 }
 
+// IDs returns the IDs of the masters and their replicas.
+func (m Map) IDs() []string { return slices.Collect(maps.Values(m.Servers())) }
+
 // Overlaps reports whether m and other have a server in common, and so describe one Cluster.
 func (m Map) Overlaps(other Map) bool {
-	ids := slices.Collect(maps.Values(other.Servers()))
+	ids := other.IDs()
 	for _, id := range m.Servers() {
 		if slices.Contains(ids, id) {
 			return true

@@ -19,7 +19,8 @@ import (
 const maxConnectGrace = 250 * time.Millisecond // see connectMasters
 
 // A Cluster is a whole Redis Cluster that acts as one node. It passes each request to the master
-// that owns the key's slot. slotmap.go finds the masters, and shard.go follows their redirections.
+// that owns the key's slot. discover.go finds the masters, identity.go verifies them, slotmap.go
+// keeps the routes, and shard.go follows redirections.
 type Cluster struct {
 	name        string
 	address     nodelist.Address

@@ -3,10 +3,12 @@
 package redisnode_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -35,17 +37,21 @@ const (
 type stubCluster struct {
 	*fixture
 
-	mu     sync.Mutex
-	master string
-	hung   string // a server whose dials never end
-	dead   map[string]bool
-	peers  map[string]*peer // the latest connection for commands, by address
-	reads  int              // how often the slot map was read
+	mu      sync.Mutex
+	master  string
+	replica string // listed in the slot map, unless it is empty or the master
+	hung    string // a server whose dials never end
+	dead    map[string]bool
+	peers   map[string]*peer // the latest connection for commands, by address
+	reads   int              // how often the slot map was read
+
+	impostors  map[string]func() string // by address: replaces the reply to CLUSTER SLOTS
+	subscribed bool                     // a server has received SUBSCRIBE
 }
 
 func withStubCluster(t *testing.T, test func(t *testing.T, c *stubCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &stubCluster{master: shardA, dead: map[string]bool{}, peers: map[string]*peer{}}
+		c := &stubCluster{master: shardA, replica: shardB, dead: map[string]bool{}, peers: map[string]*peer{}}
 		c.fixture = &fixture{Node: c.open(t, shardA, shardB)}
 		require.NoError(t, c.Connect(t.Context()))
 		test(t, c)
@@ -79,14 +85,28 @@ func (c *stubCluster) dial(ctx context.Context, _, addr string) (net.Conn, error
 		switch command {
 		case "script":
 			c.peers[addr] = p
+		case "subscribe":
+			c.subscribed = true
 		case "cluster":
 			c.reads++
-			return proto.Array(proto.Array(proto.Int(0), proto.Int(cluster.Slots-1),
-				proto.Array(proto.String(c.master[:1]), proto.Int(1), proto.String("id of "+c.master))))
+			if reply := c.impostors[addr]; reply != nil {
+				return reply()
+			}
+			return slotMap("id", slices.Compact([]string{c.master, cmp.Or(c.replica, c.master)})...)
 		}
 		return ""
 	}})
 	return conn, nil
+}
+
+// slotMap returns a reply to CLUSTER SLOTS with one shard, whose master is the first server. Each
+// server's ID consists of idPrefix and its address.
+func slotMap(idPrefix string, servers ...string) string {
+	fields := []string{proto.Int(0), proto.Int(cluster.Slots - 1)}
+	for _, addr := range servers {
+		fields = append(fields, proto.Array(proto.String(addr[:1]), proto.Int(1), proto.String(idPrefix+addr)))
+	}
+	return proto.Array(proto.Array(fields...))
 }
 
 func (c *stubCluster) peer(addr string) *peer {
@@ -138,7 +158,7 @@ func TestMovedChangesTheRouteAndAskDoesNot(t *testing.T) {
 
 func TestRedirectionsAreLimited(t *testing.T) {
 	withStubCluster(t, func(t *testing.T, c *stubCluster) {
-		answer := c.acquire("job", "ours")
+		before, answer := c.reads, c.acquire("job", "ours")
 		for range 1 + 8 {
 			c.peer(shardA).expect(t, "set")
 			c.peer(shardA).reply(redirection("MOVED", ":1")) // an empty host means the replying server's host
@@ -146,7 +166,7 @@ func TestRedirectionsAreLimited(t *testing.T) {
 		assert.ErrorIs(t, requireVote(t, node.VoteNotSent, answer).Err, cluster.ErrMigrating)
 		time.Sleep(time.Second)
 		synctest.Wait()
-		assert.Equal(t, 2, c.reads, "the redirections share one reload")
+		assert.Equal(t, before+1, c.reads, "the redirections share one reload")
 	})
 }
 

@@ -34,7 +34,7 @@ func (c *conn) open(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if c.socket, err = s.open(ctx, *s.options, greet); err != nil {
+	if c.socket, err = s.open(ctx, s.lockOptions(), greet); err != nil {
 		return err
 	}
 	if _, _, rest := c.buffered(); !errors.Is(rest, resp.ErrIncomplete) {

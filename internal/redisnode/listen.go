@@ -48,7 +48,7 @@ func (t *turns) listen() {
 // subscribe opens a connection and subscribes it to t.channel. The error wraps node.ErrUnsupported
 // if the server refuses the subscription.
 func (t *turns) subscribe() (*socket, error) {
-	opt := *t.sender.options
+	opt := t.sender.lockOptions()
 	opt.Protocol = 2 // RESP3 would deliver messages as pushes, which socket discards
 	var refused error
 	greet := func(ctx context.Context, client *redis.Client) error {

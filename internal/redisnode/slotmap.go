@@ -4,17 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/quorumlock/redlock/internal/cluster"
-	"github.com/quorumlock/redlock/internal/nodelist"
-	"github.com/quorumlock/redlock/node"
 )
 
 const (
@@ -23,10 +16,7 @@ const (
 	drainTime    = time.Minute            // minimum time for which a shard that is not a master stays open
 )
 
-var (
-	errNoSlots      = errors.New("the Cluster has no master with slots")
-	errFormerMaster = errors.New("the server is no longer a master")
-)
+var errFormerMaster = errors.New("the server is no longer a master")
 
 // A view is the immutable result of reloading the slot map.
 type view struct {
@@ -133,88 +123,5 @@ func (c *Cluster) routeLocked(v *view) {
 			delete(c.shards, addr)
 			_ = s.Close()
 		}
-	}
-}
-
-// ReadMap returns the slot map of the Cluster at a. Each seed has timeout to reply.
-func ReadMap(ctx context.Context, a nodelist.Address, timeout time.Duration) (cluster.Map, error) {
-	c := NewCluster(a, Settings{NodeTimeout: timeout, ConnectTimeout: timeout})
-	defer c.Close()
-	return c.readMap(ctx)
-}
-
-// readMap returns the slot map of the first server that replies. It asks the next server when one
-// fails or is slow.
-func (c *Cluster) readMap(ctx context.Context) (cluster.Map, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type reply struct {
-		slots cluster.Map
-		err   error
-	}
-	addrs := c.candidates()
-	replies := make(chan reply, len(addrs))
-	var err error
-	for asked, failed := 0, 0; failed < len(addrs); {
-		var slow <-chan time.Time
-		if asked < len(addrs) {
-			s := c.shard(addrs[asked])
-			go func() {
-				slots, err := s.readMap(ctx)
-				replies <- reply{slots, err}
-			}()
-			asked, slow = asked+1, time.After(min(4*c.settings.NodeTimeout, maxRedial/2))
-		}
-		select {
-		case r := <-replies:
-			if r.err == nil {
-				return r.slots, nil
-			}
-			if failed++; !errors.Is(err, node.ErrConfig) {
-				err = r.err
-			}
-		case <-slow:
-		}
-	}
-	return nil, err
-}
-
-// candidates returns the servers to ask for the slot map: the connected masters in random order,
-// because one may have an outdated map, then the seeds, and then the remaining servers.
-func (c *Cluster) candidates() (addrs []string) {
-	v := c.view.Load()
-	for _, i := range rand.Perm(len(v.masters)) {
-		if v.masters[i].HasConnection() {
-			addrs = append(addrs, v.addrs[i])
-		}
-	}
-	for _, addr := range slices.AppendSeq(slices.Clone(c.address.Seeds), maps.Keys(v.slots.Servers())) {
-		if !slices.Contains(addrs, addr) {
-			addrs = append(addrs, addr)
-		}
-	}
-	return addrs
-}
-
-// readMap sends CLUSTER SLOTS on a connection of its own.
-func (s *shard) readMap(ctx context.Context) (cluster.Map, error) {
-	var reply *redis.Cmd
-	sock, err := s.sender.open(ctx, *s.sender.options, func(ctx context.Context, client *redis.Client) error {
-		reply = client.Do(ctx, "cluster", "slots")
-		return reply.Err()
-	})
-	if err != nil {
-		return nil, err
-	}
-	sock.cancel()
-	elements, err := reply.Slice()
-	slots, ok := cluster.ParseMap(elements, s.addr)
-	switch {
-	case err != nil || !ok:
-		return nil, s.sender.explain(fmt.Errorf("CLUSTER SLOTS: %w", cmp.Or(WithoutArguments(err), errBadReply)))
-	case len(slots) == 0:
-		return nil, errNoSlots
-	default:
-		return slots, nil
 	}
 }

@@ -39,11 +39,14 @@ func (c *testCluster) takeOver() {
 func (c *testCluster) waitForPromotion() {
 	key := c.nameIn(0, "probe")
 	for _, master := range c.masters[1:] {
-		waitUntil(c.t, "the masters redirect to the replica", func() bool {
-			_, err := master.Try("GET", key)
-			return err != nil && strings.HasSuffix(err.Error(), c.replicas[0].String())
-		})
+		waitUntil(c.t, "the masters redirect to the replica", func() bool { return master.redirects(key, c.replicas[0]) })
 	}
+}
+
+// redirects reports whether s names owner as the master of key.
+func (s *server) redirects(key string, owner *server) bool {
+	_, err := s.Try("GET", key)
+	return err != nil && strings.HasSuffix(err.Error(), owner.String())
 }
 
 func TestFailedMasterAffectsOnlyItsShardUntilTheFailover(t *testing.T) {

@@ -27,6 +27,7 @@ type clusterConfig struct {
 	program  string             // default $REDLOCK_CLUSTER_SERVER, or redis-server
 	args     []string           // override the default server arguments
 	tls      *process.Authority // if set, url returns TLS addresses
+	port     int                // the port of the only master; default a free port
 }
 
 // A server is a member of a Cluster. Down, Up, Hang and Resume inject faults.
@@ -81,6 +82,16 @@ func startClusters(t *testing.T, configs ...clusterConfig) (clusters []*testClus
 
 // join starts a server and introduces it to every member, which is faster than gossip.
 func (c *testCluster) join() *server {
+	s := c.startServer("")
+	s.Do("CLUSTER", "SET-CONFIG-EPOCH", len(c.servers())+1)
+	for _, member := range c.servers() {
+		s.Do("CLUSTER", "MEET", "127.0.0.1", member.port, member.busPort)
+	}
+	return s
+}
+
+// startServer starts a server with the data and nodes.conf in dir, or in a new folder if dir is empty.
+func (c *testCluster) startServer(dir string) *server {
 	bus, err := port.Reserve(0)
 	require.NoError(c.t, err)
 	c.t.Cleanup(bus.Release)
@@ -93,15 +104,11 @@ func (c *testCluster) join() *server {
 	if c.config.tls != nil {
 		args = append(args, "--tls-cluster", "yes")
 	}
-	config := process.Config{Command: []string{c.config.program}, TLS: c.config.tls, Args: append(args, c.config.args...)}
+	config := process.Config{Command: []string{c.config.program}, Port: c.config.port, Dir: dir, TLS: c.config.tls, Args: append(args, c.config.args...)}
 	s := &server{Server: fixture.StartProcesses(c.t, 1, config)[0], busPort: bus.Number()}
 	s.id = s.text("CLUSTER", "MYID")
 	_, s.port, err = net.SplitHostPort(s.String())
 	require.NoError(c.t, err)
-	s.Do("CLUSTER", "SET-CONFIG-EPOCH", len(c.servers())+1)
-	for _, member := range c.servers() {
-		s.Do("CLUSTER", "MEET", "127.0.0.1", member.port, member.busPort)
-	}
 	return s
 }
 

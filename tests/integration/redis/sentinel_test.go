@@ -108,6 +108,22 @@ func TestAFailoverOfASingleGroupAllowsTwoHoldersAndIsNotSeenAsARestart(t *testin
 	require.NoError(t, first.Err(), "the first holder has not noticed")
 }
 
+// Every dial asks a Sentinel, so a client never returns to an address that it has learned earlier.
+func TestAServerAtTheOldAddressOfASentinelMasterGetsNoVote(t *testing.T) {
+	t.Parallel()
+	g := sentinel.Start(t, process.Config{})
+	idle := fromClients(t, patient(), failoverClient(t, g.Options()))
+	lock := acquire(t, idle, "job", failoverTTL)
+	eventually(t, bound, "the replica has the key", func() bool { return holdsLock(asMaster(t, g.Replica), lock) })
+
+	require.NoError(t, g.Master.Kill())
+	g.Failover()
+	require.NoError(t, g.Master.Restart(false)) // an empty master, which the Sentinel has forgotten
+	_, err := idle.TryAcquire(t.Context(), "job", failoverTTL)
+	assert.ErrorIs(t, err, redlock.ErrHeld)
+	assert.Empty(t, get(asMaster(t, g.Master), "job"))
+}
+
 func TestANodeAndItsWaitersFollowAFailover(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +23,8 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 		return readers{r}
 	}
 	name := redisnode.ClusterName(a.Seeds)
+	foreignSeeds := r.foreignSeedsOf(ctx, a)
+	a.Seeds = slices.DeleteFunc(slices.Clone(a.Seeds), func(seed string) bool { return slices.Contains(foreignSeeds, seed) })
 	locks := keyscan.Open(ctx, a, r.client)
 	reads := locks
 	if s.user != "" && locks.Err == nil {
@@ -33,16 +34,11 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 		r.name, r.down = name, r.errorText(reads.Err)
 		return readers{r}
 	}
-	members := slices.Collect(maps.Values(locks.Slots.Servers()))
-	foreignSeeds := slices.DeleteFunc(slices.Clone(a.Seeds), func(seed string) bool {
-		ids := r.membersAt(ctx, a, seed)
-		return ids == nil || intersect(ids, members)
-	})
 	addrs, _ := reads.Masters(ctx) // the methods connect and readCluster report each master's error
 	for _, addr := range addrs {
 		shard := newReader(s, a.Server(addr), r.index)
 		shard.name, shard.cluster = name+" shard "+addr, name
-		shard.members, shard.foreignSeeds = members, foreignSeeds
+		shard.members, shard.foreignSeeds = locks.Slots.IDs(), foreignSeeds
 		shard.nodeLocks, shard.nodeReads = locks, reads
 		if i := slices.IndexFunc(reads.Slots, func(owned redis.ClusterSlot) bool { return owned.Nodes[0].Addr == addr }); i >= 0 {
 			shard.probe = cluster.CounterKey(shard.probe, uint16(reads.Slots[i].End)) // the suffix selects the slot
@@ -52,11 +48,36 @@ func (r *reader) perMaster(ctx context.Context, s *settings, a nodelist.Address)
 	return shards
 }
 
-// membersAt returns the server IDs in the slot map of the server at addr, or nil if it has none.
-func (r *reader) membersAt(ctx context.Context, a nodelist.Address, addr string) []string {
+// foreignSeedsOf returns the seeds that belong to another Cluster than the first seed that replies.
+func (r *reader) foreignSeedsOf(ctx context.Context, a nodelist.Address) (foreign []string) {
+	first := redisnode.Identity{Seeds: a.Seeds}
+	for _, seed := range a.Seeds {
+		switch slots := r.mapAt(ctx, a, seed); {
+		case slots == nil:
+		case first.Slots == nil:
+			first.Slots = slots
+		case !first.Matches(slots):
+			foreign = append(foreign, seed)
+		}
+	}
+	return foreign
+}
+
+// mapAt returns the slot map of the server at addr, or nil if it has none.
+func (r *reader) mapAt(ctx context.Context, a nodelist.Address, addr string) cluster.Map {
 	a.Seeds = []string{addr}
 	slots, _ := redisnode.ReadMap(ctx, a, r.timeout) // a seed may be down
-	return slices.Collect(maps.Values(slots.Servers()))
+	return slots
+}
+
+// checkMember returns an error if the server at a shard's address does not belong to the Cluster.
+func (r *reader) checkMember(ctx context.Context) error {
+	if !isShard(r.master) {
+		return nil
+	}
+	conn := r.locks.Conn()
+	defer conn.Close()
+	return r.nodeLocks.Check(ctx, conn, r.options.Addr)
 }
 
 // readCluster reads the Cluster settings of a shard. If the server is a Cluster member but was
@@ -65,7 +86,7 @@ func (r *reader) readCluster(ctx context.Context) {
 	if !isShard(r.master) {
 		r.facts["migrating"], r.facts["config "+fullCoverage] = collected, collected
 		if r.facts["redis_mode"] == "cluster" {
-			r.members = r.membersAt(ctx, nodelist.Address{Options: r.options}, r.options.Addr)
+			r.members = r.mapAt(ctx, nodelist.Address{Options: r.options}, r.options.Addr).IDs()
 		}
 		return
 	}

@@ -167,6 +167,10 @@ func (r *reader) client(opt *redis.Options) *redis.Client {
 // connect checks that the node is reachable and, unless readOnly is set, writes the probe key.
 func (r *reader) connect(ctx context.Context) {
 	r.ips = addresses(ctx, r.options)
+	if err := r.checkMember(ctx); err != nil {
+		r.down = r.errorText(err)
+		return
+	}
 	err := r.locks.Ping(ctx).Err()
 	// After a disk error, Redis rejects PING as well as writes. The node is reachable, and the
 	// SET below reports the error. With readOnly there is no SET, so it is reported here.

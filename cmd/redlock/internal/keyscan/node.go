@@ -3,7 +3,6 @@ package keyscan
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,20 +18,22 @@ import (
 // that have a key, because a Cluster's client sends other commands to an arbitrary master.
 type Node struct {
 	redis.UniversalClient
-	Slots cluster.Map // nil unless the node is a Cluster
-	Err   error       // why a Cluster's slot map could not be read; every command then fails
+	redisnode.Identity       // zero unless the node is a Cluster
+	Err                error // why a Cluster's slot map could not be read; every command then fails
 
 	dial func(addr string) *redis.Client // nil unless the node is a Cluster
 }
 
-// Open returns a Node whose connections come from newClient. For a Cluster, it reads the slot map.
+// Open returns a Node whose connections come from newClient. For a Cluster, it reads the slot map,
+// and the connections fail unless they reach a server of that Cluster.
 func Open(ctx context.Context, a nodelist.Address, newClient func(*redis.Options) *redis.Client) *Node {
 	if !a.IsCluster() {
 		return &Node{UniversalClient: newClient(a.Options)}
 	}
 	a.DialerRetries, a.DialerRetryTimeout = 1, 1 // the ClusterClient has its own retries
-	n := &Node{dial: func(addr string) *redis.Client { return newClient(a.Server(addr)) }}
-	n.Slots, n.Err = redisnode.ReadMap(ctx, a, a.DialTimeout)
+	slots, err := redisnode.ReadMap(ctx, a, a.DialTimeout)
+	n := &Node{Identity: redisnode.Identity{Seeds: a.Seeds, Slots: slots}, Err: err}
+	n.dial = func(addr string) *redis.Client { return newClient(n.Restrict(a.Server(addr))) }
 	n.UniversalClient = redis.NewClusterClient(&redis.ClusterOptions{
 		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return n.Slots, n.Err },
 		NewClient: func(o *redis.Options) *redis.Client {
@@ -50,10 +51,10 @@ func Open(ctx context.Context, a nodelist.Address, newClient func(*redis.Options
 // IsCluster reports whether n is a Cluster.
 func (n *Node) IsCluster() bool { return n.dial != nil }
 
-// Masters returns the addresses of a Cluster's masters, which may be incomplete after an error.
-// Unlike the slot map, it includes a master without slots, which has keys while it imports a slot.
+// Masters returns the addresses of the masters that own or import a slot, which may be incomplete
+// after an error. The slot map lacks a master that imports its first slot, although it has keys.
 func (n *Node) Masters(ctx context.Context) ([]string, error) {
-	addrs, ids := n.Slots.Masters(), slices.Collect(maps.Values(n.Slots.Servers()))
+	addrs, ids := n.Slots.Masters(), n.Slots.IDs()
 	lines, err := n.collect(addrs, func(c *redis.Client) ([]string, error) {
 		text, err := c.ClusterNodes(ctx).Result()
 		return strings.Split(text, "\n"), err
@@ -63,10 +64,10 @@ func (n *Node) Masters(ctx context.Context) ([]string, error) {
 		if len(fields) < 8 || !strings.HasPrefix(fields[2], "master") || slices.Contains(ids, fields[0]) {
 			continue
 		}
-		// A master that a failover has replaced stays listed as failed, and nothing migrates to it.
-		id, failed, hasSlots := fields[0], strings.Contains(fields[2], ",fail"), len(fields) > 8
+		// A master that a failover has replaced stays listed without slots, and may have no address.
+		id, hasSlots := fields[0], len(fields) > 8
 		imports := slices.ContainsFunc(lines, func(other string) bool { return strings.Contains(other, "->-"+id) })
-		if !failed || hasSlots || imports {
+		if hasSlots || imports {
 			addr, _, _ := strings.Cut(fields[1], "@")
 			ids, addrs = append(ids, id), append(addrs, cluster.Resolve(addr, addrs[0]))
 		}

@@ -1,0 +1,94 @@
+package redisnode
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/cluster"
+)
+
+// A Cluster names its servers by address, in slot maps and in redirections. Any other server can
+// take such an address over, as when Kubernetes reuses an IP address, and would grant locks that are
+// held on the real master. Every new connection therefore starts by reading the server's slot map,
+// which must have a server ID in common with the known map.
+
+// These errors are replies, so that they are not mistaken for a network failure or a TLS mismatch.
+const (
+	errOtherCluster replyError = "the server belongs to another Cluster"
+	errNoProof      replyError = "the server did not prove that it belongs to the Cluster"
+)
+
+// An Identity recognizes the servers of one Cluster.
+type Identity struct {
+	Seeds []string
+	Slots cluster.Map // if nil, no server is recognized
+}
+
+func (c *Cluster) identity() Identity {
+	return Identity{Seeds: c.address.Seeds, Slots: c.view.Load().slots}
+}
+
+// Restrict returns a copy of opt whose connections fail unless the server belongs to the Cluster.
+func (id Identity) Restrict(opt *redis.Options) *redis.Options {
+	restricted := *opt
+	restricted.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+		if opt.OnConnect != nil { // it runs first, because it may log in
+			if err := opt.OnConnect(ctx, conn); err != nil {
+				return err
+			}
+		}
+		return id.Check(ctx, conn, opt.Addr)
+	}
+	return &restricted
+}
+
+// Check returns an error unless conn, which leads to addr, reaches a server of the Cluster.
+func (id Identity) Check(ctx context.Context, conn *redis.Conn, addr string) error {
+	return id.verify(parseSlots(conn.Do(ctx, "cluster", "slots"), addr))
+}
+
+// verify returns an error unless a server's reply to CLUSTER SLOTS describes the Cluster.
+func (id Identity) verify(slots cluster.Map, err error) error {
+	switch {
+	case err == nil && id.Matches(slots):
+		return nil
+	case err == nil:
+		return errOtherCluster
+	case !isReply(err), IsDenied(err), IsRefusedLogin(err):
+		return err
+	default:
+		// Do not wrap err. A reply such as "cluster support disabled" would then count as a
+		// configuration error, although the next slot map can name the real server.
+		return replyError(fmt.Sprint(errNoProof, ": ", err))
+	}
+}
+
+// Matches reports whether slots describes the Cluster.
+func (id Identity) Matches(slots cluster.Map) bool {
+	return slots.Overlaps(id.Slots) || id.isSameEndpoint(slots)
+}
+
+// isSameEndpoint reports whether slots has the same addresses as the known map, and a seed as its
+// only master. A managed service has such a map, and its server IDs can differ between connections.
+func (id Identity) isSameEndpoint(slots cluster.Map) bool {
+	masters := id.Slots.Masters()
+	if len(masters) != 1 || !slices.Equal(masters, slots.Masters()) {
+		return false
+	}
+	isSeed := slices.ContainsFunc(id.Seeds, func(seed string) bool { return strings.EqualFold(seed, masters[0]) })
+	addrs := func(m cluster.Map) []string { return slices.Sorted(maps.Keys(m.Servers())) }
+	return isSeed && slices.Equal(addrs(slots), addrs(id.Slots))
+}
+
+// lockOptions returns the options for a connection that carries lock commands or queue grants.
+func (s *sender) lockOptions() redis.Options {
+	if s.shard == nil {
+		return *s.options
+	}
+	return *s.shard.cluster.identity().Restrict(s.options)
+}
