@@ -51,7 +51,10 @@ func (r *reader) readRights(ctx context.Context) {
 		r.note(try.right, try.use, r.locks.Do(ctx, args...).Err())
 	}
 	if isShard(r.master) {
-		r.note("+asking", toLock, r.locks.Do(ctx, "ASKING").Err())
+		// A server that lacks ASKING never sends the redirection that needs it.
+		if err := r.locks.Do(ctx, "ASKING").Err(); isDenial(err) {
+			r.note("+asking", toLock, err)
+		}
 	}
 	listener := r.locks.Subscribe(ctx, channel)
 	defer listener.Close()
