@@ -91,6 +91,8 @@ func TestTheCommandWorksOnClusters(t *testing.T) {
 		{"a master that imports its first slot is scanned", importingMasterIsScanned},
 		{"a dead shard is named and the other shards are repaired", deadShardIsNamed},
 		{"repair keeps tokens ordered", repairKeepsTokensOrdered},
+		{"a server that has taken a master's address is not read", strangerIsNotRead},
+		{"a replaced master without an address is not scanned", masterWithoutAddressIsNotScanned},
 		{"doctor counts a Cluster once and checks every master", doctorChecksEveryMaster},
 	}
 	var configs []clusterConfig
@@ -99,7 +101,10 @@ func TestTheCommandWorksOnClusters(t *testing.T) {
 	}
 	authority, err := process.NewAuthority(t.TempDir())
 	require.NoError(t, err)
-	configs[0].tls, configs[len(configs)-2].replicas = authority, 1
+	configs[0].tls = authority
+	configs[len(configs)-4].replicas = 1
+	configs[len(configs)-2].replicas = 1
+	configs[len(configs)-1].args = []string{"--rename-command", "ASKING", ""}
 	clusters := startClusters(t, configs...)
 	require.NoError(t, build.Wait())
 	for i, test := range tests {
@@ -182,6 +187,36 @@ func deadShardIsNamed(cli commandLine, a, b *testCluster) {
 	assert.Regexp(cli, "less redundancy.*"+dead, cli.exits(0, "run", a.lockIn(0), "true"))
 }
 
+func strangerIsNotRead(cli commandLine, a, _ *testCluster) {
+	job, shard := a.jobIn(0), "shard "+a.masters[0].String()
+	cli.exits(0, "once", "-period=month", job, "true")
+	stranger := a.masters[0].yieldAddress(cli.T, strangers["a standalone server"])
+	for _, args := range [][]string{
+		{"once", "-period=month", job, "echo", "repeated"}, {"inspect", "-all"}, {"inspect", job}, {"status"}, {"status", job}, {"repair"},
+	} {
+		assert.Contains(cli, cli.exits(69, args...), "did not prove that it belongs to the Cluster", args)
+	}
+	assert.Regexp(cli, shard+".*did not prove", cli.doctor()["fail reach"])
+	assertUnused(cli.T, stranger)
+}
+
+func masterWithoutAddressIsNotScanned(cli commandLine, a, _ *testCluster) {
+	job := a.jobIn(1)
+	cli.exits(0, "once", "-period=month", job, "true")
+	a.masters[0].Down()
+	require.NoError(cli, os.Remove(filepath.Join(a.masters[0].Process.Dir(), "nodes.conf")))
+	a.masters[0].Up() // with a new ID
+	a.replicas[0].Do("CLUSTER", "FAILOVER", "TAKEOVER")
+	leftover := regexp.MustCompile(`(?m)^` + a.masters[0].id + ` :0@0\S* master,noaddr .*connected$`)
+	for _, s := range []*server{a.masters[1], a.replicas[0]} {
+		waitUntil(cli.T, "the old master has neither an address nor slots", func() bool { return leftover.MatchString(s.text("CLUSTER", "NODES")) })
+	}
+	assert.Contains(cli, cli.exits(0, "status"), job)
+	assert.Contains(cli, cli.exits(0, "inspect", "-all"), job)
+	cli.exits(0, "repair")
+	assert.NotContains(cli, cli.doctor(), "fail reach")
+}
+
 func repairKeepsTokensOrdered(cli commandLine, a, b *testCluster) {
 	plain := fixture.StartProcesses(cli, 1, process.Config{})[0]
 	name, ahead := a.lockIn(1), time.Now().Add(24*time.Hour).UnixMicro()
@@ -231,13 +266,18 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 	assert.Contains(cli, cli.exits(78, "doctor", "-watch=50ms"), "1 of 1 nodes reachable; further node failures tolerated: 0; fingerprint "+cli.client().Fingerprint())
 	cli.exits(0, "plan")
 
+	// Like some managed services, the second Cluster lacks the command ASKING.
+	assert.NotContains(cli, fmt.Sprint(cli.on(b.url()).doctor()), "ASKING")
+
 	twice := cli.on(clusterURL(a.masters[0]), clusterURL(a.masters[1]), b.url())
 	assert.Contains(cli, twice.doctor()["fail membership"], "same Cluster")
 	assert.Regexp(cli, "less redundancy.*same Cluster", twice.exits(0, "run", "job", "true"))
 	found = cli.on(a.url(), a.replicas[0].String()).doctor()
 	assert.Contains(cli, found["fail membership"], a.replicas[0].String())
 	assert.Contains(cli, found["fail mode"], "?cluster=true")
-	assert.Contains(cli, cli.on(clusterURL(a.masters[0], b.masters[0])).doctor()["fail membership"], "seeds of another Cluster")
+	mixed := cli.on(clusterURL(a.masters[0], b.masters[0]))
+	assert.Contains(cli, mixed.doctor()["fail membership"], "seeds of another Cluster")
+	assert.Contains(cli, mixed.exits(69, "run", "job", "true"), "belong to different Clusters")
 
 	// After a failover, the dead former master must not make scans fail.
 	a.masters[0].Down()
