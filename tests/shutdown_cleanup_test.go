@@ -101,6 +101,51 @@ func TestShutdownReportsKeysThatStillBlockALock(t *testing.T) {
 	})
 }
 
+func TestShutdownRetriesUntilTheLockIsFreeOrTimeIsUp(t *testing.T) {
+	const connectTimeout = 5 * time.Second
+	for name, tc := range map[string]struct {
+		returning      int // how many of the three nodes come back after 3 s
+		deadline, took time.Duration
+		want           error
+	}{
+		"all nodes return":    {3, time.Hour, 3 * time.Second, nil},
+		"a quorum returns":    {2, time.Hour, 3 * time.Second, nil},
+		"a minority returns":  {1, time.Hour, connectTimeout, redlock.ErrNoQuorum},
+		"the context is over": {3, time.Second, time.Second, context.DeadlineExceeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+				lock := c.held(time.Hour)
+				synctest.Wait()
+				c.each((*redlocktest.Node).Down)
+				requireClass(t, redlock.ErrNoQuorum, lock.Release(t.Context()))
+				for _, n := range c.nodes[:tc.returning] {
+					defer time.AfterFunc(3*time.Second, n.Up).Stop()
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), tc.deadline)
+				defer cancel()
+				took := durationOf(func() { assert.ErrorIs(t, c.client.Shutdown(ctx), tc.want) })
+				assert.GreaterOrEqual(t, took, tc.took)
+				assert.LessOrEqual(t, took, tc.took+100*time.Millisecond)
+				if tc.want == nil {
+					assert.Zero(t, keys(c.nodes[:tc.returning]))
+				}
+			})
+		})
+	}
+}
+
+func TestShutdownDoesNotRetryForADeadMinority(t *testing.T) {
+	withFixture(t, 5, nil, func(t *testing.T, c *fixture) {
+		lock := c.held(time.Hour)
+		synctest.Wait()
+		c.nodes[0].Down()
+		c.nodes[1].Down()
+		require.NoError(t, lock.Release(t.Context()))
+		assert.Zero(t, durationOf(func() { assert.NoError(t, c.client.Shutdown(t.Context())) }))
+	})
+}
+
 func TestShutdownGivesAnUnreachableMinorityOneSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, lock, _ := disconnectedLock(t, 0, 0, time.Hour)

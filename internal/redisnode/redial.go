@@ -111,7 +111,7 @@ func (r *redial) dialSucceeded(took time.Duration) {
 
 // dialFailed records a failed dial.
 func (r *redial) dialFailed(err error, now time.Time) {
-	r.backOff(err, now)
+	r.backOff(err, now, maxRedial)
 	r.silentAt = time.Time{}
 	if isTimeout(err) || errors.Is(err, errNotConnected) {
 		r.silentAt = now
@@ -130,7 +130,8 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	useless := unproven && !errors.Is(err, errHungUp)
 	switch {
 	case isReply(err):
-		r.backOff(err, now)
+		// Even Connect waits for this backoff, so it must stay below a second with its jitter.
+		r.backOff(err, now, maxRedial/2)
 		r.replied, r.soonest = true, r.until
 	case useless && r.pause > 0: // a repeated failure, but the server is reachable: pause briefly
 		r.failed, r.replied = err, false
@@ -144,9 +145,9 @@ func (r *redial) lost(err error, unproven bool, now time.Time) {
 	}
 }
 
-func (r *redial) backOff(err error, now time.Time) {
+func (r *redial) backOff(err error, now time.Time, limit time.Duration) {
 	r.failed = err
-	r.pause = min(max(2*r.pause, minRedial), maxRedial)
+	r.pause = min(max(2*r.pause, minRedial), limit)
 	r.until = now.Add(jitter(r.pause))
 }
 
