@@ -116,21 +116,32 @@ func hasFailedShard(h redlock.NodeHealth) bool {
 	return h.State == redlock.NodeFaulty && errors.As(h.Err, new(*cluster.ShardError))
 }
 
-// Close gives the client up to a second to finish deleting its keys, and closes it. It first
-// waits briefly for pending handshakes, so that a short job also reports a wrong password.
+// Close gives the client up to a second to finish deleting its keys, and closes it.
 func (c *Client) Close() {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = c.CloseAfter(now) // any keys that remain will expire
+}
+
+// CloseAfter is like Close, but the second starts only when patience ends. It returns the error of
+// [redlock.Client.Shutdown].
+//
+// It first waits briefly for pending handshakes, so that a short job also reports a wrong password.
+func (c *Client) CloseAfter(patience context.Context) error {
 	select {
 	case <-c.checked:
 	case <-time.After(c.checkTime):
 	}
 	c.warnAboutMisconfigured()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(patience))
 	defer cancel()
-	_ = c.Shutdown(ctx) // any keys that remain will expire
+	defer context.AfterFunc(patience, func() { time.AfterFunc(time.Second, cancel) })()
+	err := c.Shutdown(ctx)
 	// Check the shards after Shutdown, because a shard can fail after the quorum has replied.
 	for _, h := range c.Health() {
 		if hasFailedShard(h) && c.Quorum() > 1 { // otherwise the command has reported the failure
 			c.log.Warn(unusable, "node", h.Node, "err", h.Err)
 		}
 	}
+	return err
 }

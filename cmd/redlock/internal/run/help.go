@@ -27,6 +27,10 @@ delays the job by the guard's duration, or until another node votes. Neither
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
 
+If an outage prevents the release, redlock retries for -connect-timeout, or
+for a second after a termination signal. If the retries fail, it logs a
+warning, and the lock expires. The exit status is the same either way.
+
 Locks are not reentrant: a nested redlock for the same lock exits at once
 with 75, or with 64 if it has -wait. This check needs the token variables
 below, which sudo and env -i remove.

@@ -26,6 +26,7 @@ type invocation struct {
 	log     *slog.Logger
 	client  *redlock.Client
 	lock    *redlock.Lock // nil until the job starts
+	started bool          // the job's process was started
 	outcome outcome
 
 	// overdue means that this process was paused until after the job's deadline. An expired lock is
@@ -51,16 +52,15 @@ func (v *invocation) run(ctx context.Context, job func() (started bool, err erro
 	if early := time.Until(v.task.Due); early > 0 {
 		v.notice("waiting until the period is due", "period", v.periodID(), "in", early.Round(time.Millisecond))
 	}
-	started := false
 	call.Policy = v.policy()
 	// Do not record a failure after a lost lock, because another host may be running the job.
-	call.KeepFailure = func(err error) bool { return v.keepFailed && started && exit.CodeOf(err) != exit.Lost }
+	call.KeepFailure = func(err error) bool { return v.keepFailed && v.started && exit.CodeOf(err) != exit.Lost }
 	o := call.Run(ctx, v.task, func(_ context.Context, lock *redlock.Lock) (err error) {
 		v.lock, v.outcome.Token, v.outcome.Fence = lock, lock.Token(), lock.Fence()
 		if v.task.Backfill && time.Since(v.task.Period.Start) > v.task.Retention {
 			v.log.Warn("the period is older than records are kept, so the job may already have run for it", "lock", v.name, "period", v.periodID())
 		}
-		started, err = job()
+		v.started, err = job()
 		return err
 	})
 	v.outcome.delayed(o.Delay)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/job"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 )
 
 // A keeper runs the job of an invocation as a process, and stops it before the lock expires.
@@ -56,16 +57,29 @@ func (k *keeper) hold(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer client.Close()
 	k.client = client.Client
 	err = k.run(ctx, func() (bool, error) { return k.execute(path) })
-	if k.releaseErr != nil && exit.CodeOf(err) != exit.Lost {
+	if keysRemain := k.close(client) != nil; keysRemain && k.releaseErr != nil && exit.CodeOf(err) != exit.Lost {
 		k.log.Warn("cannot release the lock; it will expire", "lock", k.name, "err", k.releaseErr)
 	}
 	if sig := k.signals.last(); sig != 0 && errors.Is(err, context.Canceled) {
 		return signalled(sig)
 	}
 	return err
+}
+
+// close closes the client, and returns an error if its keys may remain.
+//
+// If an outage has kept the job's lock from being released, close waits for the client's retries. It
+// hurries after a termination signal, because a SIGKILL may follow and replace the exit status. A
+// lost lock is about to expire anyway.
+func (k *keeper) close(client *masters.Client) error {
+	patience, hurry := context.WithCancel(k.signals.terminated)
+	defer hurry()
+	if !k.started || !errors.Is(k.releaseErr, redlock.ErrNoQuorum) || errors.Is(k.lock.Err(), redlock.ErrLost) {
+		hurry()
+	}
+	return client.CloseAfter(patience)
 }
 
 // execute runs the job, and returns when no process that needs the lock is left.

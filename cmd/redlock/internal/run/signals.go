@@ -3,6 +3,7 @@
 package run
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/signal"
@@ -22,6 +23,9 @@ type signals struct {
 	cancel   func()
 	terminal *os.File // the controlling terminal, which the job shares; nil if there is none
 	group    int      // our process group, which the job joins if there is a terminal; otherwise 0
+
+	terminated context.Context // ends at the first termination signal
+	terminate  context.CancelFunc
 
 	// interrupts receives the first termination signal directly. Unlike s.got, it is up to date
 	// even if the forwarding goroutine has not run yet.
@@ -43,6 +47,7 @@ var (
 // listen starts to handle signals. cancel ends the wait for the lock.
 func listen(cancel func()) *signals {
 	s := &signals{cancel: cancel, interrupts: make(chan os.Signal, 1)}
+	s.terminated, s.terminate = context.WithCancel(context.Background())
 	if terminal, err := os.OpenFile("/dev/tty", os.O_RDWR|syscall.O_NOCTTY, 0); err == nil {
 		s.terminal, s.group = terminal, syscall.Getpgrp()
 	}
@@ -82,6 +87,7 @@ func (s *signals) pass(sig syscall.Signal) {
 	isEnding := slices.Contains(ending, sig)
 	if isEnding {
 		s.got = append(s.got, sig)
+		s.terminate()
 	}
 	switch {
 	case s.guard == nil && isEnding:

@@ -3,6 +3,7 @@
 package run
 
 import (
+	"context"
 	"syscall"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 func TestNoJobIsStartedAfterASignal(t *testing.T) {
 	cancelled := 0
 	s := &signals{cancel: func() { cancelled++ }}
+	s.terminated, s.terminate = context.WithCancel(context.Background())
 	s.pass(syscall.SIGUSR1) // not a termination signal
 	assert.Zero(t, cancelled)
 	s.pass(syscall.SIGTERM)
