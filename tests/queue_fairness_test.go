@@ -258,10 +258,10 @@ func TestAWaiterThatIsPassedOverStaysFirst(t *testing.T) {
 }
 
 // TryAcquire does not queue. If its client has just released the lock to another client's waiter,
-// it must wait briefly so that it does not overtake that waiter.
+// it must wait so that it does not overtake that waiter, but only briefly, whatever RetryMin is.
 func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-		greedy := c.client(t, &redlock.Options{RetryMin: 100 * time.Millisecond})
+		greedy := c.client(t, &redlock.Options{RetryMin: 2 * time.Second})
 		lock, err := greedy.Acquire(t.Context(), lockName, time.Minute)
 		require.NoError(t, err)
 		other := c.client(t, nil)
@@ -272,7 +272,8 @@ func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 		began := time.Now()
 		_, err = greedy.TryAcquire(t.Context(), lockName, time.Minute)
 		requireClass(t, redlock.ErrHeld, err)
-		assert.GreaterOrEqual(t, time.Since(began), 90*time.Millisecond)
+		assert.GreaterOrEqual(t, time.Since(began), 10*time.Millisecond)
+		assert.Less(t, time.Since(began), 20*time.Millisecond)
 		all.Wait()
 	})
 }

@@ -9,6 +9,10 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 )
 
+// headStart limits how long a call that does not wait lets a waiter go first that this client has
+// just woken. It is the default of RetryMin, which a user may have raised to seconds.
+const headStart = 10 * time.Millisecond
+
 // A Loop paces the attempts of one acquisition. Follow each successful call of Next with
 // Acquired or Failed. A Loop is not safe for concurrent use.
 type Loop struct {
@@ -149,7 +153,7 @@ func (l *Loop) awaitTurn() *lockkey.Key {
 	}
 	if !l.planner.Wait {
 		if at, ok := s.waiters.PassedAt(key); ok { // do not overtake the client that was just woken
-			l.step.delay = at + l.planner.RetryMin - s.nodes.Now()
+			l.step.delay = at + min(headStart, l.planner.RetryMin) - s.nodes.Now()
 		}
 	}
 	if !l.planner.queues() {
