@@ -54,10 +54,17 @@ type callMode struct {
 	onJobDelay func(token string, info DelayedInfo)
 }
 
+// isTry reports whether the call is TryAcquire or one of its variants. A scheduled job is not, even
+// if it does not wait, because ErrHeld would make it leave its period to a holder that is itself.
+func (m callMode) isTry() bool { return !m.wait && m.onJobDelay == nil }
+
 // calls issues the IDs of acquisitions. It is global because clients may share a Trace.
 var calls atomic.Uint64
 
 func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, call []CallOption, mode callMode) (*Lock, error) {
+	if err := c.checkNotHeld(ctx, name, mode.isTry()); err != nil {
+		return nil, err
+	}
 	a, err := c.beginAcquisition(ctx, opAcquire, name, ttl, call)
 	if err != nil {
 		return nil, err
@@ -128,8 +135,7 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	if err != nil {
 		return acquisition{}, err
 	}
-	a := acquisition{client: c, op: op, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms}
-	return a, c.checkNotHeld(ctx, name)
+	return acquisition{client: c, op: op, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms}, nil
 }
 
 func (a *acquisition) end() {

@@ -126,15 +126,28 @@ func withLocks(ctx context.Context, locks []*Lock) context.Context {
 	return context.WithValue(ctx, scopeKey{}, &scope{locks: locks, outer: scopeOf(ctx)})
 }
 
-// checkNotHeld returns an error if ctx descends from the context of the named lock.
-func (c *Client) checkNotHeld(ctx context.Context, name string) error {
+// checkNotHeld returns an error if ctx descends from the context of the named lock. For a Try call,
+// which cannot deadlock, the error also wraps ErrHeld, as it would under any other context.
+func (c *Client) checkNotHeld(ctx context.Context, name string, isTry bool) error {
 	for s := scopeOf(ctx); s != nil; s = s.outer {
 		if l := findLock(s.locks, name); l != nil && l.client == c && l.Err() == nil {
-			return fmt.Errorf("redlock: %w: acquire %s under that lock's own context: locks are not reentrant", ErrInvalid, quote.Name(name))
+			err := fmt.Errorf("redlock: %w: acquire %s under that lock's own context: locks are not reentrant", ErrInvalid, quote.Name(name))
+			if isTry {
+				return &ownLockError{err, &QuorumError{Op: opAcquire, Name: name, Need: c.nodes.Quorum, Class: ErrHeld}}
+			}
+			return err
 		}
 	}
 	return nil
 }
+
+// An ownLockError wraps held without showing its message, which would blame another owner.
+type ownLockError struct {
+	error
+	held *QuorumError
+}
+
+func (e *ownLockError) Unwrap() []error { return []error{e.error, e.held} }
 
 // enclosingDo returns the lock of this client's Do from whose function ctx descends, or nil.
 func (c *Client) enclosingDo(ctx context.Context) *Lock {

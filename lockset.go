@@ -219,7 +219,7 @@ func firstName(names []string) string {
 
 func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Duration, call []CallOption, mode callMode) (*LockSet, error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if err := c.checkNames(ctx, names); err != nil {
+	if err := c.checkNames(ctx, names, mode); err != nil {
 		return nil, err
 	}
 	if err := c.checkKeepAlive(ttl, call); err != nil {
@@ -254,7 +254,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 }
 
 // checkNames checks the client and a list of distinct names.
-func (c *Client) checkNames(ctx context.Context, names []string) error {
+func (c *Client) checkNames(ctx context.Context, names []string, mode callMode) error {
 	if len(names) == 0 || len(names) > maxSetSize {
 		return fmt.Errorf("redlock: %w: %d distinct names, want 1 to %d", ErrInvalid, len(names), maxSetSize)
 	}
@@ -262,7 +262,7 @@ func (c *Client) checkNames(ctx context.Context, names []string) error {
 		if err := c.checkName(name); err != nil {
 			return err
 		}
-		if err := c.checkNotHeld(ctx, name); err != nil {
+		if err := c.checkNotHeld(ctx, name, mode.isTry()); err != nil {
 			return err
 		}
 	}

@@ -36,7 +36,7 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 // on a majority of nodes, are returned at once. See [Client.TryAcquire] for ttl.
 //
 // Locks are not reentrant. If ctx descends from the context of a lock of the same name that
-// this client holds, Acquire returns [ErrInvalid].
+// this client holds, Acquire returns [ErrInvalid]. The error of a Try call then also wraps ErrHeld.
 func (c *Client) Acquire(ctx context.Context, name string, ttl time.Duration, call ...CallOption) (*Lock, error) {
 	return c.acquire(ctx, name, ttl, call, callMode{wait: true})
 }

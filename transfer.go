@@ -79,6 +79,9 @@ func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, c
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkNotHeld(ctx, t.Name, false); err != nil {
+		return nil, err
+	}
 	a, err := c.beginAcquisition(ctx, opResume, t.Name, ttl, call)
 	if err != nil {
 		return nil, err

@@ -252,3 +252,18 @@ func TestInvalidArgumentsAreNamed(t *testing.T) {
 		assert.ErrorContains(t, err, want)
 	}
 }
+
+// ErrHeld would say that another host has the period.
+func TestAJobUnderItsOwnLockIsInvalidAndNotHeld(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, client := c.host(nil, nil)
+		require.NoError(c, client.Do(c.Context(), "settle", time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
+			for _, limit := range []time.Duration{0, time.Nanosecond} {
+				err := job.Do(ctx, c.succeed, redlock.WaitAtMost(limit))
+				assert.ErrorIs(c, err, redlock.ErrInvalid)
+				assert.NotErrorIs(c, err, redlock.ErrHeld)
+			}
+			return nil
+		}))
+	})
+}

@@ -174,30 +174,42 @@ func TestAWaiterDoesNotInheritTheOutcomeOfTheJobThatCancelledIt(t *testing.T) {
 	})
 }
 
+// errOwnLock has the classes of a Try call's error under the context of the same lock.
+var errOwnLock = errors.Join(redlock.ErrInvalid, redlock.ErrHeld)
+
 // Locks are not reentrant, so acquiring a lock under its own context would deadlock.
 func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
-		again := func(ctx context.Context) (errs []error) {
+		names := []string{"other", lockName}
+		waiting := func(ctx context.Context) (errs []error) {
 			ctx, cancel := context.WithTimeout(ctx, time.Second)
 			defer cancel()
-			_, tried := c.client.TryAcquire(ctx, lockName, time.Minute)
-			_, acquired := c.client.Acquire(ctx, lockName, time.Minute)
-			return []error{
-				tried, acquired, c.client.Do(ctx, lockName, time.Minute, nothing), c.client.TryDo(ctx, lockName, time.Minute, nothing),
-			}
+			_, one := c.client.Acquire(ctx, lockName, time.Minute)
+			_, all := c.client.AcquireAll(ctx, names, time.Minute)
+			return []error{one, all, c.client.Do(ctx, lockName, time.Minute, nothing)}
+		}
+		trying := func(ctx context.Context) (errs []error) {
+			_, one := c.client.TryAcquire(ctx, lockName, time.Minute)
+			_, all := c.client.TryAcquireAll(ctx, names, time.Minute)
+			return []error{one, all, c.client.TryDo(ctx, lockName, time.Minute, nothing)}
 		}
 		require.NoError(t, c.client.Do(context.Background(), lockName, time.Minute, func(ctx context.Context, lock *redlock.Lock) error {
 			sent := c.commands()
 			child, cancel := context.WithCancel(ctx)
 			defer cancel()
-			for _, err := range again(child) {
+			for _, err := range waiting(child) {
 				requireClass(t, redlock.ErrInvalid, err)
 				assert.ErrorContains(t, err, lockName)
 			}
+			for _, err := range trying(child) {
+				requireClass(t, errOwnLock, err)
+				assert.ErrorContains(t, err, lockName)
+				assert.Equal(t, "held", redlock.Outcome(err))
+			}
 			assert.Equal(t, sent, c.commands(), "nothing is sent")
-			// Also refused inside another lock. Other clients and unrelated contexts get ErrHeld.
+			// Also refused inside another lock. Other clients and unrelated contexts get only ErrHeld.
 			require.NoError(t, c.client.Do(ctx, "another", time.Minute, func(ctx context.Context, _ *redlock.Lock) error {
-				requireClass(t, redlock.ErrInvalid, again(ctx)[0])
+				requireClass(t, errOwnLock, trying(ctx)[0])
 				return nil
 			}))
 			_, err := c.contender("other").TryAcquire(ctx, lockName, time.Minute)
@@ -214,7 +226,7 @@ func TestALockIsRefusedUnderItsOwnContext(t *testing.T) {
 		lock := c.held(time.Minute)
 		ctx, cancel := lock.Context(context.Background())
 		defer cancel()
-		for _, err := range again(ctx) {
+		for _, err := range waiting(ctx) {
 			requireClass(t, redlock.ErrInvalid, err)
 		}
 	})

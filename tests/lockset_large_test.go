@@ -106,7 +106,7 @@ func TestNoNameOfASetIsReentrant(t *testing.T) {
 		require.NoError(t, c.client.DoAll(ctx, fiveBatches, time.Minute, func(ctx context.Context, _ *redlock.LockSet) error {
 			for _, name := range fiveBatches {
 				_, err := c.client.TryAcquire(ctx, name, time.Minute)
-				requireClass(t, redlock.ErrInvalid, err)
+				requireClass(t, errOwnLock, err)
 			}
 			requireClass(t, redlock.ErrInvalid, c.client.Shutdown(ctx))
 			return c.client.TryDo(ctx, "other", time.Minute, nothing)
