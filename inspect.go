@@ -41,6 +41,9 @@ type Holding struct {
 
 // Holder returns the value that a quorum of nodes stores, if there is one. It may also be a
 // marker, or belong to a holder that has crashed.
+//
+// A result of false does not mean that the lock is free, because the rest of a holder's quorum may
+// be among the nodes that failed. [Client.Leader] tells these cases apart.
 func (r *LookResult) Holder() (Holding, bool) {
 	if len(r.Holdings) > 0 && len(r.Holdings[0].Nodes) >= r.Need {
 		return r.Holdings[0], true

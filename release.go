@@ -27,7 +27,8 @@ var errEnded = errors.New("it had ended before the release")
 //   - [ErrLost] if the validity had ended, or the nodes had lost the key. Another holder may
 //     have run. A release within StopMargin is in time.
 //   - [ErrNoQuorum] if too few nodes confirmed. The client keeps trying in the background,
-//     and Release can be called again.
+//     and [Client.Shutdown] waits for that. Release can be called again, but do not loop
+//     until it succeeds: if writes of the key were lost, it may never be confirmed.
 //   - [ErrReleased] if another call has released or detached the lock.
 //   - [ErrClosed] if the client is closed. The keys remain until they expire.
 func (l *Lock) Release(ctx context.Context) error {

@@ -54,6 +54,25 @@ func (c *fixture) leader() string {
 	return owner
 }
 
+// The manual recommends Leader for asking whether a lock is held.
+func TestLeaderDoesNotCallALockFreeWhoseQuorumIsPartlyDown(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		c.nodes[2].Down()
+		lock := c.held(time.Minute)
+		synctest.Wait()
+		c.nodes[2].Up()
+		c.nodes[0].Down()
+
+		result, err := c.client.Look(ctx, lockName)
+		require.NoError(t, err)
+		_, found := result.Holder()
+		assert.False(t, found)
+		_, err = c.client.Leader(ctx, lockName)
+		requireClass(t, redlock.ErrNoQuorum, err)
+		assert.NoError(t, lock.Err())
+	})
+}
+
 func TestALeaderStaysUntilItResigns(t *testing.T) {
 	// These options of the client must neither end a campaign nor delay the successor.
 	options := func(owner string) *redlock.Options {
