@@ -55,7 +55,7 @@ type callMode struct {
 }
 
 // isTry reports whether the call is TryAcquire or one of its variants. A scheduled job is not, even
-// if it does not wait, because ErrHeld would make it leave its period to a holder that is itself.
+// if it does not wait: for a job, ErrHeld means that another host runs it.
 func (m callMode) isTry() bool { return !m.wait && m.onJobDelay == nil }
 
 // calls issues the IDs of acquisitions. It is global because clients may share a Trace.

@@ -209,8 +209,8 @@ func listNames(names []string) string {
 // Shutdown closes the client gracefully. It interrupts acquisitions, cancels the functions
 // of [Client.Do], and releases locks that have [Options].ReleaseOnShutdown. It then waits for
 // those functions and for all pending deletes, until ctx ends. During an outage, it repeats the
-// deletes for up to ConnectTimeout.
-// With [NewFromClients], it also waits up to a second for running go-redis hooks.
+// deletes for up to ConnectTimeout. With [NewFromClients], it also waits up to a second for
+// running go-redis hooks.
 //
 // A nil result means that no key of this client blocks a lock, unless the lock was detached.
 // Only a minority of failed nodes, which get one more second, may still have keys. Otherwise

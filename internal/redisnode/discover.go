@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
+// errNoSlots is a reply, so that Identity.verify does not take it for a network failure.
 var errNoSlots error = replyError("the Cluster has no master with slots")
 
 // ReadMap returns the slot map of the Cluster at a. Each seed has timeout to reply.

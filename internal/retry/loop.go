@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 )
 
-// headStart limits how long a call that does not wait lets a waiter go first that this client has
-// just woken. It is the default of RetryMin, which a user may have raised to seconds.
+// headStart limits how long a Try call yields to a waiter that this client has just woken. It equals
+// the default of RetryMin, and applies if a user has raised RetryMin.
 const headStart = 10 * time.Millisecond
 
 // A Loop paces the attempts of one acquisition. Follow each successful call of Next with

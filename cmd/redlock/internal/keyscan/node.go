@@ -18,10 +18,12 @@ import (
 // that have a key, because a Cluster's client sends other commands to an arbitrary master.
 type Node struct {
 	redis.UniversalClient
-	redisnode.Identity       // zero unless the node is a Cluster
-	Err                error // why a Cluster's slot map could not be read; every command then fails
 
-	dial func(addr string) *redis.Client // nil unless the node is a Cluster
+	// The fields below are zero unless the node is a Cluster.
+	redisnode.Identity
+	Err error // why the slot map could not be read; every command then fails
+
+	dial func(addr string) *redis.Client
 }
 
 // Open returns a Node whose connections come from newClient. For a Cluster, it reads the slot map,

@@ -123,8 +123,8 @@ func (c *Client) Close() {
 	_ = c.CloseAfter(now) // any keys that remain will expire
 }
 
-// CloseAfter is like Close, but the second starts only when patience ends. It returns the error of
-// [redlock.Client.Shutdown].
+// CloseAfter is like Close, but its time limit starts only when patience ends. It returns the error
+// of [redlock.Client.Shutdown].
 //
 // It first waits briefly for pending handshakes, so that a short job also reports a wrong password.
 func (c *Client) CloseAfter(patience context.Context) error {
