@@ -29,14 +29,30 @@ type commandLine struct {
 
 func (c commandLine) on(nodes ...string) commandLine { c.nodes = nodes; return c }
 
-// exits checks the exit status of a command, and returns both output streams.
-func (c commandLine) exits(want int, args ...string) string {
-	c.Helper()
+// buildCommand starts to build the redlock binary. It returns its path, and a function that waits
+// for the build.
+func buildCommand(t *testing.T) (program string, await func()) {
+	program = filepath.Join(t.TempDir(), "redlock")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../..", "-buildvcs=false", "-ldflags=-s", "-o", program, "./cmd/redlock")
+	build.Stderr = os.Stderr
+	require.NoError(t, build.Start())
+	return program, func() { require.NoError(t, build.Wait()) }
+}
+
+// run returns the exit status of a command, and both output streams.
+func (c commandLine) run(args ...string) (status int, output string) {
 	cmd := exec.Command(c.program, args...)
 	cmd.Env = append(os.Environ(), "REDLOCK_NODES="+strings.Join(c.nodes, ","), "REDLOCK_PREFIX=app:", "REDLOCK_TTL=10m", "REDLOCK_NODE_TIMEOUT=20s")
 	out, _ := cmd.CombinedOutput()
-	require.Equal(c, want, cmd.ProcessState.ExitCode(), "%q: %s", args, out)
-	return string(out)
+	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+// exits checks the exit status of a command, and returns both output streams.
+func (c commandLine) exits(want int, args ...string) string {
+	c.Helper()
+	status, output := c.run(args...)
+	require.Equal(c, want, status, "%q: %s", args, output)
+	return output
 }
 
 // doctor returns the findings as "LEVEL ID", each with its nodes, text and fix. New servers
@@ -79,10 +95,7 @@ func (c *testCluster) onAll(args ...any) {
 
 func TestTheCommandWorksOnClusters(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "redlock")
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../..", "-buildvcs=false", "-ldflags=-s", "-o", program, "./cmd/redlock")
-	build.Stderr = os.Stderr
-	require.NoError(t, build.Start())
+	program, awaitBuild := buildCommand(t)
 	tests := []struct {
 		name string
 		run  func(cli commandLine, a, b *testCluster)
@@ -106,7 +119,7 @@ func TestTheCommandWorksOnClusters(t *testing.T) {
 	configs[len(configs)-2].replicas = 1
 	configs[len(configs)-1].args = []string{"--rename-command", "ASKING", ""}
 	clusters := startClusters(t, configs...)
-	require.NoError(t, build.Wait())
+	awaitBuild()
 	for i, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -275,9 +288,7 @@ func doctorChecksEveryMaster(cli commandLine, a, b *testCluster) {
 	found = cli.on(a.url(), a.replicas[0].String()).doctor()
 	assert.Contains(cli, found["fail membership"], a.replicas[0].String())
 	assert.Contains(cli, found["fail mode"], "?cluster=true")
-	mixed := cli.on(clusterURL(a.masters[0], b.masters[0]))
-	assert.Contains(cli, mixed.doctor()["fail membership"], "seeds of another Cluster")
-	assert.Contains(cli, mixed.exits(69, "run", "job", "true"), "belong to different Clusters")
+	assert.Contains(cli, cli.on(clusterURL(a.masters[0], b.masters[0])).doctor()["fail membership"], "seeds of another Cluster")
 
 	// After a failover, the dead former master must not make scans fail.
 	a.masters[0].Down()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/chaos/testbed/soak"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
@@ -78,11 +79,9 @@ func TestAServerThatTakesAMastersAddressGetsNoVote(t *testing.T) {
 			for _, r := range busy {
 				r.await(redlock.ErrHeld)
 			}
-			err := openClient(t, redlock.Options{}, clusterURL(stranger, c.masters[1])).try(name)
-			if kind == "another Cluster" {
-				assert.ErrorContains(t, err, "belong to different Clusters")
-			} else {
-				assert.ErrorIs(t, err, redlock.ErrHeld)
+			if kind == "a standalone server" { // for another Cluster, see TestSoakSeedsOfDifferentClustersGiveNoVote
+				fresh := openClient(t, redlock.Options{}, clusterURL(stranger, c.masters[1]))
+				assert.ErrorIs(t, fresh.try(name), redlock.ErrHeld)
 			}
 			assert.NoError(t, lock.Extend(t.Context(), longTTL))
 			assertUnused(t, stranger)
@@ -139,4 +138,21 @@ func TestAClusterThatIsRebuiltBehindItsSeedWorks(t *testing.T) {
 	rebuilt := old.masters[0].yieldAddress(t, strangers["another Cluster"])
 	client.hold(name)
 	assert.EqualValues(t, 1, rebuilt.Do("EXISTS", name))
+}
+
+// This is a soak test because a new client compares only the seeds that reply within 500 ms of the first.
+func TestSoakSeedsOfDifferentClustersGiveNoVote(t *testing.T) {
+	soak.Only(t)
+	program, awaitBuild := buildCommand(t)
+	c := startCluster(t, clusterConfig{})
+	stranger := c.masters[0].yieldAddress(t, strangers["another Cluster"])
+	url := clusterURL(stranger, c.masters[1])
+	awaitBuild()
+
+	timing := soak.Begin(t)
+	require.ErrorContains(timing, openClient(t, redlock.Options{}, url).try("job"), "belong to different Clusters")
+	status, output := commandLine{t, program, []string{url}}.run("run", "job", "true")
+	require.Equal(timing, 69, status, output)
+	assert.Contains(t, output, "belong to different Clusters")
+	assertUnused(t, stranger)
 }
