@@ -141,7 +141,8 @@ func (c *Client) checkNotHeld(ctx context.Context, name string, isTry bool) erro
 	return nil
 }
 
-// An ownLockError wraps held without showing its message, which would blame another owner.
+// An ownLockError is the error of a Try call under the context of the same lock. It also wraps a
+// QuorumError, as every ErrHeld does, but omits that error's message, which blames another owner.
 type ownLockError struct {
 	error
 	held *QuorumError

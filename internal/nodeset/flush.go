@@ -16,8 +16,8 @@ const minorityGrace = time.Second
 // blocked. It takes at most ConnectTimeout. It returns the keys, sorted, that may remain on so many
 // nodes that nobody can acquire them.
 //
-// Once no lock is blocked, each node gets one last try, because all of them may just have come back.
-// A dead minority therefore delays Flush only as long as that try takes.
+// Once no lock is blocked, each remaining node gets one last try, because the outage may have ended
+// for that node too. A dead minority therefore delays Flush only as long as that try takes.
 func (s *Set) Flush(ctx context.Context) (blocked []string) {
 	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout)
 	defer cancel()
@@ -68,8 +68,8 @@ func (s *Set) blockedKeys(unconfirmed [][]*node.Command) (keys []string) {
 	return slices.Compact(keys)
 }
 
-// flush sends the pending deletes until the node has confirmed them all, ctx ends, or a try has begun
-// after the end of retrying. After each try, it reports the deletes that are still unconfirmed.
+// flush repeats the pending deletes until the node has confirmed them all or ctx ends. When retrying
+// ends, it makes one last try. After each try, it reports the deletes that are still unconfirmed.
 func (m *Member) flush(ctx, retrying context.Context, report func(unconfirmed []*node.Command)) {
 	confirmed := map[string]bool{} // by value
 	for backoff := time.Duration(0); ; {

@@ -59,7 +59,8 @@ func (k *keeper) hold(ctx context.Context) error {
 	}
 	k.client = client.Client
 	err = k.run(ctx, func() (bool, error) { return k.execute(path) })
-	if keysRemain := k.close(client) != nil; keysRemain && k.releaseErr != nil && exit.CodeOf(err) != exit.Lost {
+	keysRemain := k.close(client) != nil
+	if keysRemain && k.releaseErr != nil && exit.CodeOf(err) != exit.Lost {
 		k.log.Warn("cannot release the lock; it will expire", "lock", k.name, "err", k.releaseErr)
 	}
 	if sig := k.signals.last(); sig != 0 && errors.Is(err, context.Canceled) {
@@ -70,13 +71,13 @@ func (k *keeper) hold(ctx context.Context) error {
 
 // close closes the client, and returns an error if its keys may remain.
 //
-// If an outage has kept the job's lock from being released, close waits for the client's retries. It
-// hurries after a termination signal, because a SIGKILL may follow and replace the exit status. A
-// lost lock is about to expire anyway.
+// If an outage has prevented the release, close waits for the client's retries. A termination signal
+// limits that wait to a second, because a SIGKILL may follow and replace the exit status.
 func (k *keeper) close(client *masters.Client) error {
 	patience, hurry := context.WithCancel(k.signals.terminated)
 	defer hurry()
-	if !k.started || !errors.Is(k.releaseErr, redlock.ErrNoQuorum) || errors.Is(k.lock.Err(), redlock.ErrLost) {
+	unreleased := k.started && errors.Is(k.releaseErr, redlock.ErrNoQuorum)
+	if !unreleased || errors.Is(k.lock.Err(), redlock.ErrLost) { // a lost lock is about to expire
 		hurry()
 	}
 	return client.CloseAfter(patience)
