@@ -1,6 +1,7 @@
 package check_test
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -157,13 +158,9 @@ func (h reference) outages() (all []string) {
 		if e.Class != history.NoQuorum || !h.Quick {
 			continue
 		}
-		asked := time.Duration(-1)
-		for _, b := range beliefs {
-			if b.client == e.Client && b.token == e.Token && b.from <= e.At {
-				asked = b.asked
-			}
-		}
+		held, wasHeld := lastHold(beliefs, e)
 		from, before := h.called(e), max(2*h.Timeout, h.Clean-h.Timeout-time.Second)+time.Millisecond
+		lateVoters := h.lateVoters(e, beliefs)
 		spared, able := 0, 0
 		for node := 1; node <= h.Nodes; node++ {
 			if !h.isHealthy(node, e.Client, from-before, e.At) {
@@ -171,18 +168,81 @@ func (h reference) outages() (all []string) {
 			}
 			spared++
 			had := func(at time.Duration) bool { return h.had(node, e.Name, e.Token, at, at) }
+			healthyUntil := func(to time.Duration) bool { return h.isHealthy(node, e.Client, held.asked-before, to) }
+			answered := healthyUntil(e.At) || healthyUntil(held.from+h.Timeout) && h.hadThroughout(node, held)
 			switch {
-			case e.Kind == history.Failed,
+			case e.Kind == history.Failed && (lateVoters == nil || lateVoters[node]),
 				e.Kind == history.Extended && had(e.Called) && had(e.At),
-				e.Kind == history.Released && (had(e.Called) || asked >= 0 && h.isHealthy(node, e.Client, asked-before, e.At)):
+				e.Kind == history.Released && wasHeld && (had(e.Called) || answered):
 				able++
 			}
 		}
-		if spared == h.Nodes || able >= h.Quorum && e.Holder == "" {
+		isRelease := e.Kind == history.Released && wasHeld
+		if spared == h.Nodes && !isRelease || able >= h.Quorum && e.Holder == "" {
 			all = append(all, found(e.Name, from, e.At))
 		}
 	}
 	return all
+}
+
+// lastHold returns the latest hold interval of e's client and token that had begun by then.
+func lastHold(beliefs []holdInterval, e history.Event) (last holdInterval, ok bool) {
+	for _, b := range beliefs {
+		if b.client == e.Client && b.token == e.Token && b.from <= e.At {
+			last, ok = b, true
+		}
+	}
+	return last, ok
+}
+
+// hadThroughout reports whether the node had the key of b during all of b, without interruption.
+func (h reference) hadThroughout(node int, b holdInterval) bool {
+	var since time.Duration
+	until := time.Duration(-1) // the current key's expiry; negative without a key
+	covers := func(end time.Duration) bool { return since <= b.from && min(until, end) >= b.to }
+	for _, e := range h.Events {
+		isDeleted := e.Kind == history.Deleted && e.Token == b.token
+		if e.Node != node || e.Name != b.name || e.Kind != history.Kept && !isDeleted {
+			continue
+		}
+		if covers(e.At) {
+			return true
+		}
+		if until < e.At {
+			since = e.At
+		}
+		until = max(cmp.Or(e.Until, h.end()), e.At)
+		if isDeleted || e.Token != b.token {
+			until = -1
+		}
+	}
+	return covers(until)
+}
+
+// lateVoters returns the nodes that set the key of the last attempt before the failure e, if they
+// were a quorum and the attempt's validity had run out. Otherwise it returns nil.
+func (h reference) lateVoters(e history.Event, beliefs []holdInterval) map[int]bool {
+	var writes []history.Event
+	for _, w := range h.Events {
+		_, isHeld := lastHold(beliefs, w)
+		if w.Kind == history.Kept && w.Client == e.Client && w.Name == e.Name && !isHeld && w.At >= h.called(e) && w.At <= e.At {
+			writes = append(writes, w)
+		}
+	}
+	if e.Kind != history.Failed || len(writes) == 0 {
+		return nil
+	}
+	last := writes[len(writes)-1]
+	writes = slices.DeleteFunc(writes, func(w history.Event) bool { return w.Token != last.Token })
+	voters := map[int]bool{}
+	for _, w := range writes {
+		voters[w.Node] = true
+	}
+	ttl := h.calls()[e.Call-1].ttl
+	if len(voters) < h.Quorum || e.At-last.At > 2*h.Timeout || e.At-writes[0].At <= ttl*3/4 {
+		return nil
+	}
+	return voters
 }
 
 func (h reference) durations() (all []string) {

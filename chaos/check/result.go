@@ -2,9 +2,7 @@ package check
 
 import (
 	"fmt"
-	"slices"
 	"sync"
-	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
 )
@@ -95,73 +93,6 @@ func (x *index) falseLosses(ends *ends) (wrong Findings) {
 		}
 	}
 	return wrong
-}
-
-// Outages finds calls that failed with "no quorum" although a quorum of nodes was healthy. It
-// applies only to simulated time, since a busy machine may exceed any timeout, and only if
-// Header.Quick is set and the client had no fault. A node is healthy if it had no fault during the
-// call, nor for as long before it as a request can stay in flight. With the restart guard, the node
-// must also be old enough to count for an acquisition or an extension. For an extension or a
-// release, it must also be able to confirm the call (see index.confirming). Resume, and a call that
-// could not confirm a holder, are checked only if all nodes are healthy, because the ticket or the
-// holder may depend on any of them.
-func Outages(h *history.History) Findings { return newIndex(h).outages() }
-
-func (x *index) outages() (wrong Findings) {
-	if x.lacks(x.exact(), x.quick()) {
-		return Findings{}
-	}
-	connecting := x.Clean - x.Timeout - time.Second // the time to reconnect, if any
-	healthyNodes := x.healthyNodes(max(2*x.Timeout, connecting) + time.Millisecond)
-	keys := sync.OnceValue(x.keysByToken)
-	for i := range x.Events {
-		e := &x.Events[i]
-		if e.Class != history.NoQuorum {
-			continue
-		}
-		called, what := history.Span{From: e.Called, To: e.At}, string(e.Kind)
-		c := x.CallOf(e)
-		if c != nil {
-			called.From, what = c.From, "requested"
-		}
-		nodes := healthyNodes(e.Client, called)
-		switch {
-		case c != nil:
-			nodes = x.oldEnough(nodes, called, x.MinUptime)
-		case e.Kind == history.Extended:
-			nodes = x.oldEnough(nodes, called, x.minUptimeToExtend())
-		}
-		if c == nil && len(nodes) >= x.Quorum && len(nodes) < x.Nodes {
-			nodes = x.confirming(e, nodes, keys()[e.Token], healthyNodes)
-		}
-		if len(nodes) < x.Quorum || (c != nil && c.Ticket != "" || e.Holder != "") && len(nodes) < x.Nodes {
-			continue
-		}
-		f := result(e, fmt.Sprintf("%s %q and got ErrNoQuorum, from %v to %v, although %d of %d nodes were healthy", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
-		f.From = called.From
-		wrong.add(f)
-	}
-	return wrong
-}
-
-// confirming returns the nodes that can confirm an extension or a release: they had the lock's key
-// at the start of the call and, for an extension, at its end. A node without the key also confirms
-// a release, unless it had a fault since the lock was requested, in which case the key may still be
-// in flight.
-func (x *index) confirming(e *history.Event, nodes []int, keys []history.Key, healthyNodes func(client int, s history.Span) []int) (able []int) {
-	var always []int
-	if b := x.BeliefOf(e); e.Kind == history.Released && b != nil {
-		always = healthyNodes(e.Client, history.Span{From: b.Asked, To: e.At})
-	}
-	for _, node := range nodes {
-		had := func(at time.Duration) bool {
-			return slices.ContainsFunc(keys, func(k history.Key) bool { return k.Node == node && k.Meets(history.Span{From: at, To: at}) })
-		}
-		if slices.Contains(always, node) || had(e.Called) && (e.Kind == history.Released || had(e.At)) {
-			able = append(able, node)
-		}
-	}
-	return able
 }
 
 // result returns a finding about the result of a call.
