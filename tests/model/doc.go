@@ -10,8 +10,11 @@
 // TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,
 // while nodes restart and are flushed.
 //
-// A failure prints its seed. The seed does not fix lock tokens or goroutine scheduling, so run
-// it several times to reproduce the failure:
+// A failure prints its seed, which fixes the configuration, the faults and each caller's
+// operations. The lock tokens and the order of goroutines within one instant remain random, so a
+// failure may not recur. The following command fixes those too. It runs a seed with a fixed
+// sequence of goroutine schedules and stops at the first failure, so it fails in the same way
+// every time:
 //
-//	go test ./tests/model -model.seed 17 -model.seeds 1 -count 20
+//	go test ./chaos/mutants -run Replay -model.seed 17 -model.schedules 1000
 package model

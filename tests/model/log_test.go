@@ -4,6 +4,7 @@ package model
 
 import (
 	"fmt"
+	"hash/crc32"
 	"strings"
 	"sync"
 	"testing"
@@ -58,8 +59,10 @@ func (l *modelLog) report(t *testing.T, s modelScenario, total map[string]int) {
 	for feature, n := range l.features {
 		total[feature] += n
 	}
+	operations := strings.Join(l.lines, "\n")
+	t.Logf("checksum of the operations: %08x", crc32.ChecksumIEEE([]byte(operations)))
 	if l.violation != "" {
-		t.Errorf("operations:\n%s\nscenario: %+v\nseed %d: %s\nrerun with -model.seed %d -model.seeds 1 -count 20",
-			strings.Join(l.lines, "\n"), s, s.seed, l.violation, s.seed)
+		t.Errorf("operations:\n%s\nscenario: %+v\nseed %d: %s\nto replay the seed, see go doc ./tests/model",
+			operations, s, s.seed, l.violation)
 	}
 }

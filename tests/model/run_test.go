@@ -34,12 +34,6 @@ const modelFeatureFloor = 5
 
 // TestModel runs random combinations of the public API's features in simulated time, and
 // checks every result against a model of the documented guarantees.
-//
-// The seed fixes the configuration, the faults and each caller's sequence of operations.
-// Lock tokens and the order of goroutines within one instant remain random, so a failure
-// may need several runs to recur:
-//
-//	go test ./tests/model -model.seed 17 -model.seeds 1 -count 20
 func TestModel(t *testing.T) { runModel(t, newModelScenario, modelFeatures) }
 
 // TestModelWithBothGuards is like TestModel, but any number of nodes may restart, and one node is

@@ -47,6 +47,21 @@ func (m *lockModel) sampleLocked() {
 	}
 }
 
+// sampleBacklog is like sample, for a node i that may just have ended a hang. Such a node executes
+// its whole backlog in one step, so a value that the backlog both sets and deletes shows only in
+// the node's answers.
+func (m *lockModel) sampleBacklog(i int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sampleLocked()
+	now := time.Now()
+	for _, r := range m.nodes[i].Commands() {
+		if r.Done.Equal(now) && r.Answer.Value != "" {
+			m.storedAt[modelCopy{i, r.Key, r.Answer.Value}] = m.log.now()
+		}
+	}
+}
+
 // setFailing records that node i fails from now on, or has recovered.
 func (m *lockModel) setFailing(i int, failing bool) {
 	m.mu.Lock()

@@ -114,17 +114,22 @@ func (w *modelWorld) injectFaults() {
 		}
 		time.Sleep(r.between(20*time.Millisecond, 400*time.Millisecond))
 		for _, i := range failing {
-			n := w.nodes[i]
-			n.Answer(nil)
-			n.DropReplies(0)
-			n.DeliverLate(0, 0)
-			n.Slow(w.latencies[i])
-			n.Up()
-			w.model.sample() // a hung node has just executed its backlog
-			w.model.setFailing(i, false)
-			w.log.printf("%v: recovered", n)
+			w.recoverNode(i)
 		}
 	}
+}
+
+// recoverNode ends the fault of node i.
+func (w *modelWorld) recoverNode(i int) {
+	n := w.nodes[i]
+	n.Answer(nil)
+	n.DropReplies(0)
+	n.DeliverLate(0, 0)
+	n.Slow(w.latencies[i]) // also keeps the replies to a backlog from overtaking the sample
+	n.Up()
+	w.model.sampleBacklog(i)
+	w.model.setFailing(i, false)
+	w.log.printf("%v: recovered", n)
 }
 
 // modelFailNode starts a random fault that loses no data, and describes it.
