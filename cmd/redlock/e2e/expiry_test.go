@@ -1,13 +1,14 @@
 package e2e_test
 
 import (
-	"os/exec"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // expiring returns flags for a lock that is first extended after 10 s, counts as lost after 20 s
@@ -67,12 +68,18 @@ func TestALostLockIsNotRecordedAsAFailure(t *testing.T) {
 func TestProcessThatCannotBeKilled(t *testing.T) {
 	other := []string{"setpriv", "--reuid=65534", "--clear-groups"}
 	masters := start(t)
-	c := masters.command(t, slices.Concat([]string{"run"}, expiring(time.Second), []string{"lock"}, other, []string{"sh", "-c", "echo $$; exec sleep 600"})...)
+	c := masters.command(t, slices.Concat([]string{"run"}, expiring(time.Second), []string{"lock"}, other, []string{"sh", "-c", "echo $$; exec cat"})...)
 	c.under("setpriv", "--bounding-set=-kill")
+	// The job waits for the end of its input, so it lives for as long as this test, however long
+	// the serial tests delay it.
+	input, keptOpen, err := os.Pipe()
+	require.NoError(t, err)
+	defer input.Close()
+	defer keptOpen.Close()
+	c.cmd.Stdin = input
 	c.start()
 	c.awaitJob(t)
 	pid := strings.TrimSpace(c.output())
-	t.Cleanup(func() { _ = exec.Command("kill", "-KILL", pid).Run() })
 
 	allow(t, "-", masters)
 
