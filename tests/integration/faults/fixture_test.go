@@ -1,6 +1,7 @@
 package faults_test
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"testing"
@@ -93,9 +94,30 @@ func (s *server) startProxy(t *testing.T, seed uint64) (*proxy.Proxy, *redis.Opt
 		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) { return p.Dial(ctx) }
 		return p, inLockstep(o)
 	}
-	p, err := proxy.Start(s.Process.Addr(), seed)
+	p, err := proxy.StartDialer(func(ctx context.Context) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.Process.Addr())
+		if err != nil {
+			return nil, err
+		}
+		return plaintextConn{conn.(*net.TCPConn)}, nil
+	}, seed)
 	require.NoError(t, err)
 	return p, &redis.Options{Addr: p.Addr()}
+}
+
+// A plaintextConn is a connection to a server that ends at a TLS greeting.
+//
+// If a server closes a client's first connection, the client probes it with a TLS greeting. A server
+// that closes every connection ends that probe at once. The proxy's faults act only on commands,
+// however, and Redis does not answer the greeting, so the probe would have to time out.
+type plaintextConn struct{ *net.TCPConn }
+
+func (c plaintextConn) Write(b []byte) (int, error) {
+	const tlsHandshakeRecord = "\x16\x03"
+	if bytes.HasPrefix(b, []byte(tlsHandshakeRecord)) {
+		return len(b), c.Close()
+	}
+	return c.TCPConn.Write(b)
 }
 
 // look reads a key. On an embedded server, it takes no fake time and does not round the TTL.
