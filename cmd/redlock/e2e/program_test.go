@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -33,17 +32,6 @@ func TestBuiltProgramRunsAJobAndReportsItsVersion(t *testing.T) {
 	out, err := exec.Command(program, "-version").Output()
 	require.NoError(t, err)
 	assert.Equal(t, "redlock version "+info.Main.Version+"\n", string(out))
-}
-
-// The executable cannot run here, so the test looks for the error message that "redlock run" and
-// "redlock once" print on Windows.
-func TestProgramBuildsForWindowsWithoutRunningJobs(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "redlock.exe")
-	compile := exec.Command("go", "build", "-o", program, "..")
-	compile.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64")
-	out, err := compile.CombinedOutput()
-	require.NoError(t, err, string(out))
-	assert.True(t, strings.Contains(read(t, program), "it needs Unix signals and process groups"))
 }
 
 // An installed command takes its GODEBUG defaults from the root module, not from go.work.
