@@ -192,6 +192,23 @@ func TestAJobThatFinishesDuringShutdownIsRecorded(t *testing.T) {
 	})
 }
 
+func TestTheRecordIsRetriedDuringAnOutageAfterTheContextIsCanceled(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		job, _ := c.host(nil, nil)
+		ctx, cancel := context.WithCancel(c.Context())
+		defer cancel()
+		assert.NoError(c, job.Do(ctx, c.after(func() {
+			cancel()
+			c.outage((*redlocktest.Node).Down, 5*time.Second)
+		})))
+
+		time.Sleep(time.Minute)
+		next, _ := c.host(nil, nil)
+		assert.NoError(c, next.Do(c.Context(), c.succeed))
+		assert.Equal(c, []string{"2000-01-01"}, c.runs)
+	})
+}
+
 func TestTheRecordIsWrittenDespiteFaultsOrReported(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault  func(*redlocktest.Node)
