@@ -46,6 +46,7 @@ type stubCluster struct {
 	reads   int              // how often the slot map was read
 
 	impostors  map[string]func() string // by address: replaces the reply to CLUSTER SLOTS
+	uptimes    map[string]time.Duration // by address: the uptime in the reply to INFO
 	subscribed bool                     // a server has received SUBSCRIBE
 }
 
@@ -87,6 +88,8 @@ func (c *stubCluster) dial(ctx context.Context, _, addr string) (net.Conn, error
 			c.peers[addr] = p
 		case "subscribe":
 			c.subscribed = true
+		case "info":
+			return serverInfo(addr, c.uptimes[addr])
 		case "cluster":
 			c.reads++
 			if reply := c.impostors[addr]; reply != nil {
@@ -109,6 +112,11 @@ func slotMap(idPrefix string, servers ...string) string {
 	return proto.Array(proto.Array(fields...))
 }
 
+// serverInfo returns a reply to INFO server.
+func serverInfo(runID string, uptime time.Duration) string {
+	return proto.String(fmt.Sprintf("run_id:%s\r\nuptime_in_seconds:%d\r\n", runID, uptime/time.Second))
+}
+
 func (c *stubCluster) peer(addr string) *peer {
 	synctest.Wait()
 	c.mu.Lock()
@@ -124,6 +132,14 @@ func (c *stubCluster) kill(addr, master string) {
 	if p := c.peer(addr); p != nil {
 		_ = p.Close()
 	}
+	synctest.Wait()
+}
+
+// reloadAfter waits for d, and then makes the node read the slot map again. The node does that only
+// if its map is older than 5 s.
+func (c *stubCluster) reloadAfter(d time.Duration) {
+	time.Sleep(d)
+	c.Node.(*redisnode.Cluster).Masters()
 	synctest.Wait()
 }
 
@@ -154,6 +170,25 @@ func TestMovedChangesTheRouteAndAskDoesNot(t *testing.T) {
 		b.expect(t, "set", "set")
 		assert.False(t, a.isClosed())
 	})
+}
+
+// With the first server's uptime, a master that has just restarted would pass the restart guard.
+func TestARedirectedRequestHasTheUptimeOfTheServerThatExecutedIt(t *testing.T) {
+	for kind, replies := range map[string]string{"MOVED": replyOK, "ASK": replyOK + replyOK} {
+		withStubCluster(t, func(t *testing.T, c *stubCluster) {
+			c.change(func() { c.uptimes = map[string]time.Duration{shardA: time.Hour, shardB: 5 * time.Second} })
+			guarded := c.open(t, shardA)
+			guarded.(node.UptimeReporter).ReportUptime()
+			require.NoError(t, guarded.Connect(t.Context()))
+
+			answer := (&fixture{Node: guarded}).acquire("job", "ours")
+			c.peer(shardA).reply(redirection(kind, shardB))
+			c.peer(shardB).reply(replies)
+			vote := requireVote(t, node.VoteYes, answer)
+			assert.Equal(t, shardB, vote.RunID, kind)
+			assert.Equal(t, 4*time.Second, vote.Uptime, "%s: the server's first second does not count", kind)
+		})
+	}
 }
 
 func TestRedirectionsAreLimited(t *testing.T) {
@@ -247,6 +282,26 @@ func TestTheFirstRequestAfterAFailoverReachesTheNewMaster(t *testing.T) {
 		answer := c.acquire("job", "ours")
 		c.peer(shardB).reply(replyOK)
 		requireVote(t, node.VoteYes, answer)
+	})
+}
+
+func TestAFormerMasterIsClosedAfterItsRequestsHaveDrained(t *testing.T) {
+	const drainTime = time.Minute
+	withStubCluster(t, func(t *testing.T, c *stubCluster) {
+		former := c.peer(shardA)
+		pending := c.sendWithin(2*drainTime, *acquisition("job"))
+		c.change(func() { c.master, c.replica = shardB, "" })
+		c.reloadAfter(10 * time.Second)
+		require.Equal(t, []string{shardB}, c.Node.(*redisnode.Cluster).Masters())
+
+		c.reloadAfter(drainTime / 2)
+		require.False(t, former.isClosed(), "a request is pending")
+		former.reply(replyOK)
+		requireVote(t, node.VoteYes, pending)
+
+		c.reloadAfter(drainTime)
+		assert.True(t, former.isClosed())
+		assert.False(t, c.peer(shardB).isClosed())
 	})
 }
 
