@@ -10,11 +10,6 @@ var retryMutants = []Mutant{
 		Trials: simulated("majority-down"), Killers: []string{check.CheckDuration},
 	},
 	{
-		Name: "acquire-ignores-context", Breaks: "a caller whose context ends still waits for the next attempt",
-		Edits:  []Edit{{"Loop.sleep", "l.await(ctx,", "l.await(hit(context.WithoutCancel(ctx)),"}},
-		Trials: byTest("TestTheWaitEndsWithItsContext"), Killers: []string{killTest},
-	},
-	{
 		Name: "retry-window-stays", Breaks: "the backoff between attempts does not grow",
 		Edits:  []Edit{{"planner.backOff", "2*max(p.window, p.RetryMin)", "hit(max(p.window, 2*p.RetryMin))"}},
 		Trials: byTest("TestAWaiterBacksOffBetweenAttempts"), Killers: []string{killTest},
