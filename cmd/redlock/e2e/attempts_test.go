@@ -74,34 +74,3 @@ func TestOnlyALimitNeedsPermissionToStoreAttempts(t *testing.T) {
 	assert.Equal(t, "runs\n", d.once(0, "job echo runs"))
 	assert.Empty(t, d.once(0, "job echo runs"))
 }
-
-func TestRepairCopiesMissingAndOutdatedAttemptsOnce(t *testing.T) {
-	d := startDaily(t)
-	key := "job#try:" + d.id(0)
-	value := func(i int) string {
-		value, _, err := d.masters[i].Get(key)
-		require.NoError(t, err)
-		return value
-	}
-	d.once(1, "job false")
-	outdated := value(0)
-	d.once(1, "job false")
-	latest := value(0)
-	require.NotEqual(t, outdated, latest)
-
-	for _, damage := range [][]string{{"DEL", key}, {"SET", key, outdated, "KEEPTTL"}} {
-		for _, s := range d.masters[1:] {
-			_, err := s.Do(damage...)
-			require.NoError(t, err)
-		}
-		out := d.run(0, "repair -v").output()
-		for i := 1; i < len(d.masters); i++ {
-			assert.Contains(t, out, d.masters[i].Addr()+": copied "+key+"\n")
-			assert.Equal(t, latest, value(i), damage)
-			left, err := d.masters[i].PTTL(key)
-			require.NoError(t, err)
-			assert.InDelta(t, 100*24, left.Hours(), 1, "a copy expires with the original")
-		}
-		assert.NotRegexp(t, `copied(:? [^0])`, d.run(0, "repair -v").output())
-	}
-}

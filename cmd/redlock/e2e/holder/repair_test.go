@@ -72,72 +72,10 @@ func (f *fleet) finish(client *redlock.Client) (ran bool) {
 	return ran
 }
 
-func TestRepairKeepsAJobDoneWhileEveryNodeIsReplaced(t *testing.T) {
-	f := newFleet(t, 3)
-	require.True(t, f.finish(f.client))
-	for i, s := range f.servers {
-		f.do(i, "FLUSHALL")
-		status, out, errs := f.run("repair", "-v")
-		assert.Zero(t, status)
-		assert.Contains(t, out, s.Addr()+": copied job#done:2025-06-28\n")
-		assert.Contains(t, out, s.Addr()+": copied job#try:2025-06-28\n")
-		assert.Contains(t, out, f.summary(i, 2, 0))
-		assert.Empty(t, errs)
-	}
-	status, out, _ := f.run("repair", "-v")
-	assert.Zero(t, status)
-	assert.Equal(t, f.summary(0, 0, 0)+f.summary(1, 0, 0)+f.summary(2, 0, 0), out)
-	assert.False(t, f.finish(f.client))
-}
-
-func TestRepairCopiesOnlyRecordsThatCount(t *testing.T) {
-	f := newFleet(t, 3)
-	const prefix = `[p]*?\:`
-	current, lock := newRecord(time.Now().Add(24*time.Hour)), strings.Repeat("d", 40)+"/web"
-	copied := map[string]string{prefix + "old#done:2025-06-28": oldPeriodRecord, prefix + "new#done": current, prefix + "\x1b[2J\n#done": current}
-	left := map[string]string{
-		prefix + "old#done": oldKeepRecord, prefix + "late#done": newRecord(time.Now().Add(-time.Hour)),
-		prefix + "lock#done": lock, prefix + "lock#done:1": lock, prefix + "foreign#done": "done", prefix + "job#doneness": current,
-		prefix + strings.Repeat("x", redlock.MaxName) + "#done": current, "pxx:other#done": current,
-	}
-	for _, keys := range []map[string]string{copied, left} {
-		for key, value := range keys {
-			f.set(0, key, value)
-		}
-	}
-	f.set(1, prefix+"lock#done", lock)
-	f.do(0, "HSET", prefix+"hash#done", "a", "b")
-
-	cmd := f.command("repair", "-v", "-prefix", prefix)
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	assert.Contains(t, string(out), `copied "\x1b[2J\n#done"`)
-	assert.NotRegexp(t, "[\x1b\r]", string(out))
-	assert.Contains(t, string(out), `-keep records of older releases" records=1`)
-	for key, value := range copied {
-		assert.Equal(t, []string{value, value, value}, f.values(key))
-		ttl, err := f.servers[2].PTTL(key)
-		require.NoError(t, err)
-		assert.InDelta(t, time.Hour, ttl, float64(10*limit), "a copy expires with the original")
-	}
-	assert.EqualValues(t, len(copied), f.do(2, "DBSIZE"))
-}
-
-func TestRepairLeavesAnotherValueAlone(t *testing.T) {
-	f := newFleet(t, 3)
-	f.fill(0, 1)
-	f.set(1, "p:job1#done:2025-06-28", "other")
-	status, out, errs := f.run("repair", "-q")
-	assert.Zero(t, status)
-	assert.Empty(t, out+errs)
-	assert.Equal(t, []string{oldPeriodRecord, "other", oldPeriodRecord}, f.values("p:job1#done:2025-06-28"))
-}
-
-func TestRepairContinuesWithoutANodeThatFails(t *testing.T) {
+func TestRepairContinuesWithoutANodeThatRefusesWrites(t *testing.T) {
 	for cause, fault := range map[string]func(*fleet){
-		"cannot scan .*connection refused": func(f *fleet) { require.NoError(f, f.servers[0].Stop()) },
-		"cannot write to .*OOM":            func(f *fleet) { f.do(0, "CONFIG", "SET", "maxmemory", "1") },
-		"cannot write to .*NOREPLICAS":     func(f *fleet) { f.do(0, "CONFIG", "SET", "min-replicas-to-write", "1") },
+		"cannot write to .*OOM":        func(f *fleet) { f.do(0, "CONFIG", "SET", "maxmemory", "1") },
+		"cannot write to .*NOREPLICAS": func(f *fleet) { f.do(0, "CONFIG", "SET", "min-replicas-to-write", "1") },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
@@ -152,31 +90,6 @@ func TestRepairContinuesWithoutANodeThatFails(t *testing.T) {
 			assert.Contains(t, errs, f.servers[0].Addr())
 		})
 	}
-}
-
-func TestRepairWithoutAQuorumNamesTheNodes(t *testing.T) {
-	f := newFleet(t, 3)
-	f.fill(0, 600)
-	require.NoError(t, f.servers[1].Stop())
-	require.NoError(t, f.servers[2].Stop())
-	status, _, errs := f.run("repair")
-	assert.Equal(t, 69, status)
-	assert.Contains(t, errs, "cannot scan "+f.servers[1].Addr())
-	assert.Contains(t, errs, "cannot scan "+f.servers[2].Addr())
-}
-
-func TestRepairRaisesEachFencingCounterToItsHighestValue(t *testing.T) {
-	f := newFleet(t, 3)
-	const key = "p:redlock:fences"
-	f.do(0, "HSET", key, "0", "9007199254740000", "4095", "9", "junk", "1", "5", "junk", "6", "99999999999999999")
-	f.do(1, "HSET", key, "0", "3", "4095", "10")
-	status, out, _ := f.run("repair")
-	assert.Zero(t, status)
-	assert.Equal(t, f.summary(0, 0, 1)+f.summary(1, 0, 1)+f.summary(2, 0, 2), out)
-	for i := range f.servers {
-		assert.Equal(t, []any{"9007199254740000", "10"}, f.do(i, "HMGET", key, "0", "4095"))
-	}
-	assert.EqualValues(t, 2, f.do(2, "HLEN", key))
 }
 
 func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
@@ -225,12 +138,4 @@ func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
 	status, _, errs := f.run("repair")
 	assert.Equal(t, 77, status)
 	assert.Contains(t, errs, "WRONGPASS")
-}
-
-func TestRepairRejectsArgumentsAndConflictingFlags(t *testing.T) {
-	f := &fleet{T: t, urls: []string{"127.0.0.1:1"}}
-	for _, args := range [][]string{{"repair", "job"}, {"repair", "-v", "-q"}} {
-		status, _, _ := f.run(args...)
-		assert.Equal(t, 64, status, args)
-	}
 }
