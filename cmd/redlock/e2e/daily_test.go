@@ -102,10 +102,9 @@ type jobStatus struct {
 }
 
 type periodStatus struct {
-	ID, State, Owner, Reason string
-	Attempts                 int
-	Started, Ended           time.Time
-	RecordedFailure          bool `json:"recorded_failure"`
+	State, Owner    string
+	Attempts        int
+	RecordedFailure bool `json:"recorded_failure"`
 }
 
 // states returns the states of the periods, newest first.

@@ -79,59 +79,63 @@ func TestStatusSendsAFewCommandsPerJob(t *testing.T) {
 	}
 }
 
-func TestStatusShowsNamesOwnersAndReasonsAsText(t *testing.T) {
+// An embedded node cannot scan for such a name, so this test needs a real server.
+func TestStatusTellsNamesApartThatAreNotUTF8(t *testing.T) {
 	f := newFleet(t, 1)
-	const quotes = `"a\" it's} 1 \n`
-	now := time.Now().UTC()
-	id, offset := now.Format(time.DateOnly), fmt.Sprint(now.Hour()-12, "h")
-	texts := []string{hostile, quotes, "a\xfe", "a\xff", `x",y="\`}
-	for _, text := range texts {
-		status, out, errs := f.run("skip", "-period", "day", "-offset", offset, "-for", id, "-owner", quotes, "-reason", text, text)
-		require.Zero(t, status)
-		assertPlainText(t, out+errs)
-	}
-	// Clients reject such an owner, but any program can write a key.
-	f.set(0, "p:forged#try:"+id, strings.Replace(f.values("p:" + quotes + "#try:" + id)[0], "planned", "failed", 1)+hostile+"\xff")
+	names := []string{"a\xfe", "a\xff"}
+	f.skipToday(names)
 
 	_, out, errs := f.run("status")
 	assertPlainText(t, out+errs)
-	assert.Equal(t, 2+len(texts), strings.Count(out, "\n"))
-	for _, text := range texts[:4] {
-		quoted := regexp.QuoteMeta(strconv.Quote(text))
-		assert.Regexp(t, "\n"+quoted+" +ok .* "+regexp.QuoteMeta(strconv.Quote(quotes))+" .* "+quoted+"\n", out)
+	assert.Equal(t, 1+len(names), strings.Count(out, "\n"))
+	for _, name := range names {
+		quoted := regexp.QuoteMeta(strconv.Quote(name))
+		assert.Regexp(t, "\n"+quoted+" +ok .* web .* "+quoted+"\n", out)
 	}
 
-	file, missing := filepath.Join(t.TempDir(), "jobs.prom"), hostile+"2"
-	status, out, errs := f.run(append([]string{"status", "-json", "-metrics-file", file, "forged", missing}, texts...)...)
-	assert.Equal(t, 1, status)
+	file := filepath.Join(t.TempDir(), "jobs.prom")
+	status, out, errs := f.run(append([]string{"status", "-json", "-metrics-file", file}, names...)...)
+	assert.Zero(t, status)
 	assertPlainText(t, out+errs)
-	assert.Contains(t, errs, strconv.Quote(missing))
-	type period struct{ Owner, Reason string }
-	type job struct {
-		Name    string
-		Periods []period
-	}
-	var seen struct{ Jobs []job }
+	var seen struct{ Jobs []json.RawMessage }
 	require.NoError(t, json.Unmarshal([]byte(out), &seen))
-	require.Len(t, seen.Jobs, 2+len(texts))
-	for _, text := range []string{hostile, quotes, texts[4]} {
-		assert.Contains(t, seen.Jobs, job{text, []period{{quotes, text}}})
-	}
+	assert.Len(t, seen.Jobs, len(names))
 
 	metrics, err := os.ReadFile(file)
 	require.NoError(t, err)
 	assertPlainText(t, string(metrics))
-	series := map[string]bool{}
-	for _, s := range regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\}`).FindAllString(string(metrics), -1) {
-		series[s] = true
+	series := regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\}`).FindAllString(string(metrics), -1)
+	require.Len(t, series, 2)
+	assert.NotEqual(t, series[0], series[1], "every job has its own series")
+}
+
+func TestPromtoolParsesTheMetricsOfJobsWithAnyName(t *testing.T) {
+	promtool, err := exec.LookPath("promtool")
+	testbed.Need(t, "promtool", err)
+	f := newFleet(t, 1)
+	names := []string{hostile, `"a\" it's} 1 \n`, "a\xfe", "a\xff", `x",y="\`}
+	f.skipToday(names)
+	file := filepath.Join(t.TempDir(), "jobs.prom")
+	status, _, _ := f.run(append([]string{"status", "-metrics-file", file, "missing" + hostile}, names...)...)
+	require.Equal(t, 1, status)
+	metrics, err := os.ReadFile(file)
+	require.NoError(t, err)
+
+	cmd := exec.Command(promtool, "check", "metrics")
+	cmd.Stdin = strings.NewReader(string(metrics))
+	said, err := cmd.CombinedOutput()
+	assert.NoError(t, err, "%s", said)
+}
+
+// skipToday skips the current period of daily jobs, each with its name as the reason.
+func (f *fleet) skipToday(names []string) {
+	f.Helper()
+	now := time.Now().UTC()
+	id := now.Format(time.DateOnly)
+	offset := fmt.Sprint(now.Hour()-12, "h") // the period began 12 to 13 hours ago
+	for _, name := range names {
+		status, out, errs := f.run("skip", "-period", "day", "-offset", offset, "-for", id, "-owner", "web", "-reason", name, name)
+		require.Zero(f, status)
+		assertPlainText(f.T, out+errs)
 	}
-	assert.Len(t, series, len(seen.Jobs), "every job has its own series")
-	t.Run("promtool parses the metrics", func(t *testing.T) {
-		promtool, err := exec.LookPath("promtool")
-		testbed.Need(t, "promtool", err)
-		cmd := exec.Command(promtool, "check", "metrics")
-		cmd.Stdin = strings.NewReader(string(metrics))
-		said, err := cmd.CombinedOutput()
-		assert.NoError(t, err, "%s", said)
-	})
 }

@@ -1,0 +1,149 @@
+//go:build go1.25 && unix
+
+package holder_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+)
+
+// shellWord matches a plain or single-quoted word of a shell command.
+var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+
+// unlockArguments returns the arguments of the unlock command with which text ends.
+func unlockArguments(t *testing.T, text string) []string {
+	t.Helper()
+	const command = "redlock unlock "
+	i := strings.LastIndex(text, command)
+	require.GreaterOrEqual(t, i, 0, text)
+	var args []string
+	for _, word := range shellWord.FindAllString(text[i+len(command):], -1) {
+		args = append(args, strings.Trim(word, "'"))
+	}
+	return args
+}
+
+// undoSkip follows the instructions that "redlock skip" has printed.
+func undoSkip(t *testing.T, d *fleettest.Daily, skip fleettest.Output) {
+	t.Helper()
+	suggestion := d.Run(64, "unlock", unlockArguments(t, skip.Stdout)...) // unlock asks for the token
+	d.Run(0, "unlock -yes -reason mistake -log none", unlockArguments(t, suggestion.Stderr)...)
+}
+
+func TestASkippedPeriodRunsOnlyAfterUnlock(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job", For: "previous"})
+	skip := d.Run(0, "skip -reason migration -for", d.ID(0), "job")
+	assert.False(t, d.Try(fleettest.Call{Job: "job"}))
+	assert.Equal(t, "migration", d.RequireStates(0, "job", "skipped done")[0].Reason)
+
+	undoSkip(t, d, skip)
+	d.RequireStates(0, "job", "due done")
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+}
+
+func TestAFutureSkipLeavesTheCurrentPeriodAloneAndCanBeUndone(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	skip := d.Run(0, "skip -reason migration -for next "+d.Schedule(), "job")
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+	assert.Equal(t, d.ID(1), d.RequireStates(0, "job", "skipped done")[0].ID)
+	assert.Contains(t, d.Run(0, "status").Stdout, "skips "+d.ID(1))
+
+	assert.Contains(t, d.Run(0, "unlock job#done:next").Stderr, "exact ID")
+	undoSkip(t, d, skip)
+	d.RequireStates(0, "job", "done")
+}
+
+func TestUndoingASkipShowsTheFailureAgain(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Fail(fleettest.Call{Job: "job", MaxAttempts: 1})
+	skip := d.Run(0, "skip -reason broken -for", d.ID(0), "job")
+	d.RequireStates(0, "job", "skipped")
+	undoSkip(t, d, skip)
+	d.RequireStates(1, "job", "failed")
+}
+
+func TestSkippingAMissedPeriodMakesTheJobHealthy(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job", For: d.ID(-2)})
+	d.Run(0, "skip -reason holiday -for previous job")
+	d.RequireStates(0, "job", "due skipped done")
+}
+
+func TestSkipRefusesWithoutChangingAnything(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "finished"})
+	d.StartJob(fleettest.Call{Job: "long"})
+	for _, c := range []struct {
+		line    string
+		status  int
+		message string
+	}{
+		{"-for " + d.ID(0) + " finished", 65, "already done"},
+		{"-for " + d.ID(0) + " -wait 0 long", 75, "held"},
+		{"-for next -period hour finished", 64, "runs with -period"},
+		{"-for next -period day -offset 1m finished", 64, "runs with -period"},
+		{"-for next -tz Asia/Tokyo " + d.Schedule() + " finished", 64, "runs with -period"},
+		{"-for next misspelled", 64, "no schedule is stored"},
+		{"finished", 64, "skip needs -for"},
+		{"-for someday finished", 64, "does not name a period"},
+		{"-for next finished#done:" + d.ID(1), 64, "is not the name of a job"},
+	} {
+		assert.Contains(t, d.Run(c.status, "skip -reason migration "+c.line).Stderr, c.message)
+	}
+	jobs := d.Status(0, "").Jobs
+	assert.Len(t, jobs, 2)
+	assert.Equal(t, "done", jobs["finished"].States())
+	assert.Equal(t, "running", jobs["long"].States())
+}
+
+func TestSkipChangesNothingWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Nodes[0].Stop()
+	d.Nodes[1].Stop()
+	assert.Empty(t, d.Run(69, "skip -reason migration -for next "+d.Schedule(), "job").Stdout)
+	assert.Empty(t, d.Nodes[2].Keys())
+}
+
+func TestSkipCanCorrectAScheduleThatOnlyASkipHasStored(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Run(0, "skip -reason mistake -for next -period hour job")
+	d.AwaitNextMillisecond()
+	d.Run(0, "skip -reason migration "+d.Schedule(), "-for", d.ID(0), "job")
+	assert.False(t, d.Try(fleettest.Call{Job: "job"}))
+	d.RequireStates(0, "job", "skipped")
+}
+
+func TestAnEarlierSkipDoesNotLetFlagsContradictTheSchedule(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	d.Run(0, "skip -reason migration -for next job")
+	d.Run(64, "skip -reason mistake -for next -period hour job")
+	d.RequireStates(0, "job", "skipped done")
+}
+
+func TestAFutureSkipDoesNotHideTheCurrentRecordInInspect(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Fail(fleettest.Call{Job: "job", MaxAttempts: 1})
+	d.Run(0, "skip -reason migration -for", d.ID(2), "job")
+	for _, line := range []string{"inspect job", "inspect -all"} {
+		table := d.Run(0, line).Stdout
+		assert.Regexp(t, "job#done:"+d.ID(0)+" +failed", table)
+		assert.Contains(t, table, "job#done:"+d.ID(2))
+	}
+}
