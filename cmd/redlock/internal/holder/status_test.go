@@ -226,6 +226,21 @@ func TestFlagsOverrideTheStoredScheduleOfANamedJob(t *testing.T) {
 	assert.Equal(t, "done", d.Status(0, d.Schedule(), "job").Jobs["job"].States())
 }
 
+func TestStatusUsesTheStoredTimeZoneOfAJob(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	zone, err := time.LoadLocation("America/New_York")
+	require.NoError(t, err)
+	d.Succeed(fleettest.Call{Job: "job", Calendar: d.CalendarIn(zone)})
+
+	job := d.Status(0, "").Jobs["job"]
+	assert.Contains(t, job.Schedule, "-tz America/New_York ")
+	require.Equal(t, "done", job.States())
+	assert.Equal(t, d.Began.In(zone).Format(time.DateOnly), job.Periods[0].ID)
+	started := job.Periods[0].Started
+	assert.Equal(t, started.In(zone).Format(time.RFC3339), started.Format(time.RFC3339), "times are shown in the job's zone")
+}
+
 func TestStatusListsTheRecordsOfAJobThatHasStoredNoSchedule(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
