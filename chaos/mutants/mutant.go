@@ -100,7 +100,7 @@ func Catalog() []Mutant {
 		retryMutants, queueMutants, extensionMutants, keepAliveMutants, repairMutants,
 		lossMutants, releaseMutants, cleanupMutants, healthMutants, connectionMutants,
 		pipelineMutants, fenceMutants, shutdownMutants, restartGuardMutants, lossGuardMutants,
-		transferMutants, lockSetMutants, harnessMutants,
+		transferMutants, lockSetMutants, jobMutants, clusterMutants, harnessMutants,
 	)
 }
 
