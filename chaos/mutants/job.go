@@ -35,6 +35,11 @@ var jobMutants = []Mutant{
 		Trials: byTestIn(periodTests, "TestPeriodsPartitionTimeAndHaveUniqueIDs"), Killers: []string{killTest},
 	},
 	{
+		Name: "job-zone-name-is-not-stored", Breaks: "a zone name with an underscore is not stored, so status cannot judge a job in America/New_York",
+		Edits:  []Edit{{"period.Calendar.Schedule", "zoneCharacters", `hit(strings.ReplaceAll(zoneCharacters, "_", ""))`}},
+		Trials: byTestIn(periodTests, "TestAStoredScheduleKeepsTheTimeZone"), Killers: []string{killTest},
+	},
+	{
 		Name: "job-history-trusts-any-holder", Breaks: "a period whose host crashed is shown as running while another period holds the job's lock",
 		Edits:  []Edit{{"history.Job.isHeld", "v.Token() == lockToken", "(v.Token() == lockToken || hit(true))"}},
 		Trials: byTestIn(onceTests, "TestHistoryShowsWhatBecameOfEachPeriodSinceTheFirst"), Killers: []string{killTest},
