@@ -12,7 +12,7 @@ released=(redlockprom redlockotel redlockgocron chaos bench examples)
 use_private_cache() {
 	local cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-ci/mod
 	GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
-	export GOPROXY GOMODCACHE=$cache GOFLAGS=-modcacherw GOWORK=off GONOSUMDB=$module
+	export GOPROXY GOMODCACHE=$cache GOFLAGS='-modcacherw -trimpath' GOWORK=off GONOSUMDB=$module
 	# The go command caches each version's list of files, but every run reuses the same version.
 	export GODEBUG=goindex=0
 }

@@ -3,8 +3,8 @@ package calendar
 import (
 	"archive/zip"
 	"errors"
-	"go/build"
 	"io/fs"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,7 +33,9 @@ func TestLengthsAndOffsetsHaveSeveralForms(t *testing.T) {
 }
 
 func TestEveryZoneCanBeWrittenInLowerCase(t *testing.T) {
-	zones, err := zip.OpenReader(filepath.Join(build.Default.GOROOT, "lib", "time", "zoneinfo.zip"))
+	goroot, err := exec.Command("go", "env", "GOROOT").Output() // a binary built with -trimpath does not know it
+	require.NoError(t, err)
+	zones, err := zip.OpenReader(filepath.Join(strings.TrimSpace(string(goroot)), "lib", "time", "zoneinfo.zip"))
 	if errors.Is(err, fs.ErrNotExist) {
 		t.Skip("this Go installation has no list of zones")
 	}
