@@ -10,6 +10,9 @@ export GORACE=atexit_sleep_ms=0
 export REDLOCK_CI_RUN=$$
 # Never reuse a cached test result.
 GOFLAGS="$(go env GOFLAGS) -count=1"
+# Without -trimpath, the build cache is keyed by directory, and a new clone compiles everything
+# again. Builds inside tests inherit the flag.
+GOFLAGS+=' -trimpath'
 export GOFLAGS
 
 source .ci/lib/docker.sh
@@ -17,13 +20,21 @@ source .ci/lib/docker.sh
 temporary=$(mktemp -d)
 current_step=
 selected_steps=()
-cleanup() {
+lane=
+
+# end_steps cleans up after the steps of this shell, and names the step that has failed, if any.
+end_steps() {
 	remove_docker_resources
-	rm -rf "$temporary"
 	if [[ -n $current_step ]]; then
 		printf '\nFAIL after %d s: %s\n' "$SECONDS" "$current_step"
 		exit 1
 	fi
+}
+
+cleanup() {
+	stop_lane
+	rm -rf "$temporary"
+	end_steps
 }
 trap cleanup EXIT
 
@@ -50,6 +61,34 @@ step() {
 	"${@:2}"
 	printf -- '-- %s: %d s\n' "$1" $((SECONDS - started))
 	current_step=
+}
+
+# start_lane FUNCTION runs the function's steps in the background, one after the other.
+start_lane() {
+	set -m # gives the lane a process group, for stop_lane
+	(
+		built_images=() # the main shell removes its own images
+		trap end_steps EXIT
+		"$1"
+	) </dev/null &>"$temporary/lane.log" &
+	lane=$!
+	set +m
+}
+
+# finish_lane waits for the lane, prints its output, and fails if one of its steps has failed.
+finish_lane() {
+	local status=0
+	wait "$lane" || status=$?
+	lane=
+	cat "$temporary/lane.log"
+	return "$status"
+}
+
+# stop_lane ends a lane that is still running.
+stop_lane() {
+	[[ -n $lane ]] || return 0
+	kill -- "-$lane" 2>/dev/null || true
+	wait "$lane" || true
 }
 
 # in_all_modules GO-ARGUMENT... runs a go command on every package. bench/peers is outside
