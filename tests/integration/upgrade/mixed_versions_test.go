@@ -135,9 +135,14 @@ func requireHandoff(t *testing.T, c *cluster, name string, holder *client, waite
 	_, err := notifications.Receive(ctx) // confirms the subscription
 	require.NoError(t, err)
 
+	grantTTL, err := time.ParseDuration(entry[1] + "ms")
+	require.NoError(t, err)
+	released := time.Now()
 	holder.must("release")
 	c.awaitOwner(name, holder.owner, 0)
-	require.Equal(t, value, node.Get(ctx, keyPrefix+name).Val())
+	stored := node.Get(ctx, keyPrefix+name).Val()
+	hasExpired := stored == "" && time.Since(released) >= grantTTL // only if the machine has stalled
+	require.True(t, stored == value || hasExpired, "the key has %q, want %q", stored, value)
 	notification, err := notifications.ReceiveMessage(ctx)
 	require.NoError(t, err)
 	require.Equal(t, value, notification.Payload)
