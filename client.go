@@ -20,8 +20,8 @@ import (
 )
 
 // A Client acquires locks on a fixed set of nodes. It is safe for concurrent use, and one
-// per process is enough. Create it with [New], [Open], [NewFromClients] or [NewFrom], and end
-// it with [Client.Shutdown] or [Client.Close].
+// per process is enough. Create it with [Open], [New], [NewFromClients], [NewFromUniversal] or
+// [NewFrom], and end it with [Client.Shutdown] or [Client.Close].
 type Client struct {
 	opts       Options
 	nodes      *nodeset.Set
@@ -38,7 +38,7 @@ type Client struct {
 // valid reports whether c came from a constructor.
 func (c *Client) valid() bool { return c != nil && c.nodes != nil }
 
-var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one made by New, Open, NewFromClients or NewFrom", ErrInvalid)
+var errInvalidClient = fmt.Errorf("redlock: %w: nil or zero Client, want one made by New, Open, NewFromClients, NewFromUniversal or NewFrom", ErrInvalid)
 
 // checkName checks both the client and a lock name.
 func (c *Client) checkName(name string) error {
@@ -209,8 +209,8 @@ func listNames(names []string) string {
 // Shutdown closes the client gracefully. It interrupts acquisitions, cancels the functions
 // of [Client.Do], and releases locks that have [Options].ReleaseOnShutdown. It then waits for
 // those functions and for all pending deletes, until ctx ends. During an outage, it repeats the
-// deletes for up to ConnectTimeout. With [NewFromClients], it also waits up to a second for
-// running go-redis hooks.
+// deletes for up to ConnectTimeout. It also waits up to a second for running go-redis hooks; see
+// [NewFromClients].
 //
 // A nil result means that no key of this client blocks a lock, unless the lock was detached.
 // Only a minority of failed nodes, which get one more second, may still have keys. Otherwise

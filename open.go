@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -19,8 +18,8 @@ import (
 // succeeds even if every node is down.
 //
 // The nodes must be independent servers. Proxies and the servers of one Redis Cluster do not
-// qualify, but a whole Cluster can be one node: see [ClusterNode]. Two names for one server are
-// detected only with Options.RestartGuard.
+// qualify, but a whole Cluster can be one node: see [NewFromUniversal] and [ClusterNode]. Two names
+// for one server are detected only with Options.RestartGuard.
 //
 // A node may be a Sentinel group, given as the options of a client from redis.NewFailoverClient.
 // Keep that client open until this one is closed. A failover counts as the node losing its data,
@@ -47,7 +46,14 @@ import (
 // The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
 // number of nodes is not between 1 and [MaxNodes].
 func New(nodes []*redis.Options, opts *Options) (*Client, error) {
-	return newRedisClient(nodes, make([]*redis.Client, len(nodes)), opts)
+	sources := make([]source, len(nodes))
+	for i, opt := range nodes {
+		if opt == nil {
+			return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
+		}
+		sources[i].address.Options = opt
+	}
+	return newRedisClient(sources, opts)
 }
 
 // NewFromClients is like [New], but takes the options of existing go-redis clients, and shows
@@ -67,68 +73,42 @@ func New(nodes []*redis.Options, opts *Options) (*Client, error) {
 //
 // [Client.Shutdown] waits up to a second for running hooks. [Client.Close] cancels their contexts.
 func NewFromClients(clients []*redis.Client, opts *Options) (*Client, error) {
-	nodes := make([]*redis.Options, len(clients))
+	universal := make([]redis.UniversalClient, len(clients))
 	for i, client := range clients {
-		switch {
-		case client == nil:
-			return nil, fmt.Errorf("redlock: %w: client %d of %d is nil", ErrInvalid, i+1, len(clients))
-		case reflect.ValueOf(client).Elem().IsZero():
-			return nil, fmt.Errorf("redlock: %w: client %d of %d is a zero redis.Client", ErrInvalid, i+1, len(clients))
-		}
-		nodes[i] = client.Options()
+		universal[i] = client
 	}
-	return newRedisClient(nodes, clients, opts)
+	return NewFromUniversal(universal, opts)
 }
 
-// newRedisClient returns a client whose node i runs the hooks of hooks[i], unless that is nil.
-func newRedisClient(nodes []*redis.Options, hooks []*redis.Client, opts *Options) (*Client, error) {
-	o, err := opts.complete()
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.Index(nodes, nil); i >= 0 {
-		return nil, fmt.Errorf("redlock: %w: node %d of %d is nil", ErrInvalid, i+1, len(nodes))
-	}
-	names, err := sentinelNames(nodes)
-	if err != nil {
-		return nil, err
-	}
-	made := make([]node.Node, len(nodes))
-	var hooked []*redisnode.Node
-	for i, opt := range nodes {
-		settings := o.redisSettings()
-		settings.Name, settings.Hooks = names[i], hooks[i]
-		n := redisnode.New(opt, settings)
-		made[i] = n
-		if hooks[i] != nil {
-			hooked = append(hooked, n)
+// NewFromUniversal is like [NewFromClients], but accepts every kind of client that
+// redis.NewUniversalClient returns, in any mix. Each client is one node:
+//
+//   - A client from redis.NewClient is one server.
+//   - A client from redis.NewFailoverClient or redis.NewFailoverClusterClient is a Sentinel group,
+//     as described for [New]. Both kinds use the same keys.
+//   - A client from redis.NewClusterClient is a whole Cluster, as described for [ClusterNode].
+//
+// Only a *redis.Client shows lock commands to its hooks. A *redis.ClusterClient does not, so use
+// [Trace] for a Cluster and for redis.NewFailoverClusterClient.
+//
+// Any *redis.ClusterClient with a ClusterSlots function counts as a Sentinel group. Its node fails
+// with [node.ErrConfig] unless that function gives one master for all slots.
+//
+// A NewClient function in the client's options applies to the node too. The node calls it for each
+// server, copies the options of the result, and closes that result. A Sentinel group also calls it
+// once with the address "FailoverClient", for the login and the database of all its masters.
+//
+// The error wraps [ErrInvalid] for a redis.Ring, a wrapper or any other type, because the lock could
+// then be on another server than the application expects.
+func NewFromUniversal(clients []redis.UniversalClient, opts *Options) (*Client, error) {
+	sources := make([]source, len(clients))
+	for i, client := range clients {
+		var err error
+		if sources[i], err = sourceOf(client); err != nil {
+			return nil, fmt.Errorf("redlock: %w: client %d of %d %w", ErrInvalid, i+1, len(clients), err)
 		}
 	}
-	c, err := newClient(made, o)
-	if err != nil {
-		return nil, err
-	}
-	c.hooked = hooked
-	return c, nil
-}
-
-// sentinelNames names the Sentinel groups among nodes if there are several, because go-redis
-// gives them all the same address. The map is keyed by index.
-func sentinelNames(nodes []*redis.Options) (map[int]string, error) {
-	names := map[int]string{}
-	for i, opt := range nodes {
-		if !redisnode.IsSentinel(opt) {
-			continue
-		}
-		if before := slices.IndexFunc(nodes[:i], func(other *redis.Options) bool { return redisnode.SameSentinel(other, opt) }); before >= 0 {
-			return nil, fmt.Errorf("redlock: %w: nodes %d and %d are the same failover client, want different Sentinel groups", ErrInvalid, before+1, i+1)
-		}
-		names[i] = fmt.Sprintf("failoverclient-%d", i+1)
-	}
-	if len(names) == 1 {
-		clear(names)
-	}
-	return names, nil
+	return newRedisClient(sources, opts)
 }
 
 // Open is like [New], but takes addresses: host:port, or URLs such as
@@ -152,15 +132,11 @@ func Open(urls []string, opts *Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redlock: %w: %w", ErrInvalid, err)
 	}
-	o, err := opts.complete()
-	if err != nil {
-		return nil, err
-	}
-	nodes := make([]node.Node, len(addresses))
+	sources := make([]source, len(addresses))
 	for i, a := range addresses {
-		nodes[i] = redisnode.Open(a, o.redisSettings())
+		sources[i].address = a
 	}
-	return newClient(nodes, o)
+	return newRedisClient(sources, opts)
 }
 
 // RedisNode returns the node that [New] would create for opt, so that a program can wrap it
@@ -187,8 +163,9 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // opt.Addrs are seeds, of which one must be reachable. The smallest is the node's name, so give
 // every process the same seeds. The node sends its credentials to every address that the Cluster
 // names, but lock commands only to servers whose slot map shows that they belong to the Cluster.
-// It also uses the dialer, TLS and login fields that [New] lists. The result of
-// (*redis.ClusterClient).Options is accepted.
+// It also uses the dialer, TLS and login fields that [New] lists, and ignores all others, including
+// ClusterSlots and NewClient. For an existing *redis.ClusterClient, which may depend on those two or
+// be a Sentinel group, use [NewFromUniversal].
 //
 // If two nodes of a client are the same Cluster, the second to connect fails with
 // [node.ErrConfig]. The client can detect this only if the nodes are not wrapped. Wrapping also makes

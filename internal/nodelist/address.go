@@ -22,6 +22,9 @@ type Address struct {
 
 	Seeds  []string                            // the servers that it names, if it has cluster=true
 	TLSFor func(serverName string) *tls.Config // if set, it replaces TLSConfig for the servers of a Cluster
+
+	// Customize, if set, returns the final options for each server of a Cluster.
+	Customize func(*redis.Options) *redis.Options
 }
 
 var (

@@ -16,15 +16,20 @@ func ClusterAddress(opt *redis.ClusterOptions) (Address, error) {
 	if opt == nil || len(opt.Addrs) == 0 || slices.ContainsFunc(opt.Addrs, isInvalidSeed) {
 		return Address{}, errors.New("the options need Addrs, each of the form HOST:PORT")
 	}
+	return Address{Options: ServerOptions(opt, opt.Addrs[0]), Seeds: slices.Clone(opt.Addrs)}, nil
+}
+
+// ServerOptions returns the options that opt implies for the server at addr.
+func ServerOptions(opt *redis.ClusterOptions, addr string) *redis.Options {
 	// Copying by name includes the fields that only newer versions of go-redis have.
-	server := &redis.Options{Addr: opt.Addrs[0]}
+	server := &redis.Options{Addr: addr}
 	from, to := reflect.ValueOf(opt).Elem(), reflect.ValueOf(server).Elem()
 	for _, field := range reflect.VisibleFields(from.Type()) {
 		if same := to.FieldByName(field.Name); same.CanSet() && same.Type() == field.Type {
 			same.Set(from.FieldByIndex(field.Index))
 		}
 	}
-	return Address{Options: server, Seeds: slices.Clone(opt.Addrs)}, nil
+	return server
 }
 
 // IsCluster reports whether a stands for a whole Redis Cluster.
@@ -41,6 +46,9 @@ func (a Address) Server(addr string) *redis.Options {
 	default:
 		opt.TLSConfig = opt.TLSConfig.Clone()
 		opt.TLSConfig.ServerName = a.serverName(addr)
+	}
+	if a.Customize != nil {
+		return a.Customize(&opt)
 	}
 	return &opt
 }

@@ -6,7 +6,8 @@
 //
 // A request passes through sender.go (the queue), writer.go and reader.go. deadline.go
 // decides timeouts, and connect.go and redial.go replace connections. sentinel.go follows
-// failovers, and observe.go shows commands to go-redis hooks.
+// failovers, clusterclient.go finds the servers of a redis.ClusterClient, and observe.go shows
+// commands to go-redis hooks.
 //
 // # Replacing connections
 //

@@ -14,17 +14,17 @@ import (
 // authEmptyPassword is a field of redis.Options that the oldest supported go-redis lacks.
 const authEmptyPassword = "AuthEmptyPassword"
 
-// ownOptions returns the options for the handshake. It copies only the fields that
-// redlock.New documents, so fields added by later go-redis versions have no effect. A test
-// fails until such a field is classified.
-func ownOptions(opt *redis.Options, s Settings) *redis.Options {
-	const noDeadline = -2 // open enforces ConnectTimeout by closing the socket
+// connectionOptions copies only the fields that redlock.New documents, and DialTimeout for go-redis's
+// default Dialer. Fields added by later go-redis versions therefore have no effect. A test fails
+// until such a field is classified.
+func connectionOptions(opt *redis.Options) *redis.Options {
 	o := &redis.Options{
 		Network:                      opt.Network,
-		Addr:                         cmp.Or(opt.Addr, "localhost:6379"),
-		Dialer:                       dialer(opt, s),
+		Addr:                         opt.Addr,
+		Dialer:                       opt.Dialer,
+		DialTimeout:                  opt.DialTimeout,
 		TLSConfig:                    opt.TLSConfig,
-		Protocol:                     cmp.Or(opt.Protocol, 2),
+		Protocol:                     opt.Protocol,
 		Username:                     opt.Username,
 		Password:                     opt.Password,
 		CredentialsProvider:          opt.CredentialsProvider,
@@ -34,26 +34,36 @@ func ownOptions(opt *redis.Options, s Settings) *redis.Options {
 		ClientName:                   opt.ClientName,
 		OnConnect:                    opt.OnConnect,
 
-		MaxRetries:               -1,
-		DialerRetries:            1,
-		DialerRetryTimeout:       1, // go-redis v9.16 also waits after the last try
-		DialTimeout:              s.ConnectTimeout,
-		ReadTimeout:              noDeadline,
-		WriteTimeout:             noDeadline,
-		ReadBufferSize:           minRead,
-		WriteBufferSize:          maxWrite,
-		PoolSize:                 1,
-		DisableIdentity:          true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
+	if field := reflect.ValueOf(o).Elem().FieldByName(authEmptyPassword); field.IsValid() {
+		field.Set(reflect.ValueOf(opt).Elem().FieldByName(authEmptyPassword))
+	}
+	return o
+}
+
+// ownOptions returns the options for the handshake.
+func ownOptions(opt *redis.Options, s Settings) *redis.Options {
+	const noDeadline = -2 // open enforces ConnectTimeout by closing the socket
+	o := connectionOptions(opt)
+	o.Addr = cmp.Or(opt.Addr, "localhost:6379")
+	o.Dialer = dialer(opt, s)
+	o.Protocol = cmp.Or(opt.Protocol, 2)
+	o.MaxRetries = -1
+	o.DialerRetries = 1
+	o.DialerRetryTimeout = 1 // go-redis v9.16 also waits after the last try
+	o.DialTimeout = s.ConnectTimeout
+	o.ReadTimeout = noDeadline
+	o.WriteTimeout = noDeadline
+	o.ReadBufferSize = minRead
+	o.WriteBufferSize = maxWrite
+	o.PoolSize = 1
+	o.DisableIdentity = true
 	if o.Network == "" {
 		o.Network = "tcp"
 		if strings.HasPrefix(o.Addr, "/") {
 			o.Network = "unix"
 		}
-	}
-	if field := reflect.ValueOf(o).Elem().FieldByName(authEmptyPassword); field.IsValid() {
-		field.Set(reflect.ValueOf(opt).Elem().FieldByName(authEmptyPassword))
 	}
 	return o
 }

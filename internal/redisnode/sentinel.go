@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/node"
 )
 
 // The Dialer of a go-redis failover client asks a Sentinel for the master and connects to it.
@@ -29,8 +31,12 @@ var errMasterMoved = errors.New("the Sentinels name another master")
 // A dialFunc is the type of redis.Options.Dialer.
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// IsSentinel reports whether opt comes from redis.NewFailoverClient.
-func IsSentinel(opt *redis.Options) bool { return opt.Addr == "FailoverClient" && opt.Dialer != nil }
+// sentinelAddr is the address that go-redis gives every failover client.
+const sentinelAddr = "FailoverClient"
+
+// IsSentinel reports whether opt comes from redis.NewFailoverClient, or from [ClusterClientAddress]
+// for a Sentinel group.
+func IsSentinel(opt *redis.Options) bool { return opt.Addr == sentinelAddr && opt.Dialer != nil }
 
 // SameSentinel reports whether a and b come from one failover client. It also recognizes copies
 // of the client's options, because they share the closure in Dialer.
@@ -108,10 +114,13 @@ func (c *conn) checkMaster() {
 	ctx, cancel := context.WithTimeout(c.ctx, s.settings.ConnectTimeout)
 	defer cancel()
 	master := c.master
-	if dialed, err := s.options.Dialer(ctx, s.options.Network, s.options.Addr); err == nil {
+	switch dialed, err := s.options.Dialer(ctx, s.options.Network, s.options.Addr); {
+	case err == nil:
 		master = s.masterOf(dialed)
 		_ = dialed.Close()
 		s.turns.follow(master)
+	case errors.Is(err, node.ErrConfig): // there is no single master any more; see masterDialer
+		master = ""
 	}
 	var results []result
 	s.mu.Lock()

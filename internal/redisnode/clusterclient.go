@@ -1,0 +1,114 @@
+package redisnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/node"
+)
+
+// ClusterClientAddress returns the address of the servers that a redis.ClusterClient with the options
+// opt uses. It does no I/O.
+//
+// Without opt.ClusterSlots, that is a Cluster. With it, as from redis.NewFailoverClusterClient, it is
+// a Sentinel group, whose options look like those of redis.NewFailoverClient.
+func ClusterClientAddress(opt *redis.ClusterOptions) (nodelist.Address, error) {
+	customize := customizer(opt.NewClient)
+	if opt.ClusterSlots == nil {
+		a, err := nodelist.ClusterAddress(opt)
+		a.Customize = customize
+		return a, err
+	}
+	shared := nodelist.ServerOptions(opt, sentinelAddr)
+	group := customize(shared)
+	dialer := &masterDialer{slots: opt.ClusterSlots, customize: customize, shared: shared, db: group.DB}
+	group.Addr = sentinelAddr
+	group.Dialer = dialer.dial
+	return nodelist.Address{Options: group}, nil
+}
+
+// customizer returns a function that applies ClusterOptions.NewClient to a copy of a server's
+// options. NewClient may change the address, the login or the database, and only the client that it
+// returns shows the result.
+func customizer(newClient func(*redis.Options) *redis.Client) func(*redis.Options) *redis.Options {
+	return func(server *redis.Options) *redis.Options {
+		client := newClient(connectionOptions(server))
+		defer client.Close()
+		customized := *client.Options()
+		return &customized
+	}
+}
+
+// A masterDialer dials the master that a ClusterOptions.ClusterSlots function names.
+type masterDialer struct {
+	slots     func(context.Context) ([]redis.ClusterSlot, error)
+	customize func(*redis.Options) *redis.Options
+	shared    *redis.Options // the options of every master, before customize
+	db        int            // the database that the node selects
+
+	latest atomic.Pointer[master] // saves a call of NewClient for each check of the address
+}
+
+// A master is an address from ClusterSlots, and the options that NewClient has made for it.
+type master struct {
+	addr    string
+	options *redis.Options
+}
+
+func (d *masterDialer) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	slots, err := d.slots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	addr, err := onlyMaster(slots)
+	if err != nil {
+		return nil, node.ConfigError(err)
+	}
+	server := d.optionsFor(addr)
+	if server.DB != d.db {
+		err := fmt.Errorf("ClusterOptions.NewClient selects database %d for %s and %d for other addresses, want the same for all", server.DB, addr, d.db)
+		return nil, node.ConfigError(err)
+	}
+	return server.Dialer(ctx, server.Network, server.Addr)
+}
+
+func (d *masterDialer) optionsFor(addr string) *redis.Options {
+	if latest := d.latest.Load(); latest != nil && latest.addr == addr {
+		return latest.options
+	}
+	server := *d.shared
+	server.Addr = addr
+	options := d.customize(&server)
+	d.latest.Store(&master{addr, options})
+	return options
+}
+
+// onlyMaster returns the address of the master that has every slot, or an error if there is none.
+func onlyMaster(slots []redis.ClusterSlot) (string, error) {
+	const want = "want one master for all slots; for a Redis Cluster, set Addrs instead"
+	byStart := func(a, b redis.ClusterSlot) int { return cmp.Compare(a.Start, b.Start) }
+	addr := ""
+	next := 0 // the first slot that has no master yet
+	for _, r := range slices.SortedFunc(slices.Values(slots), byStart) {
+		if r.Start > next || len(r.Nodes) == 0 {
+			break
+		}
+		if addr != "" && r.Nodes[0].Addr != addr {
+			return "", fmt.Errorf("ClusterOptions.ClusterSlots names the masters %s and %s, %s", addr, r.Nodes[0].Addr, want)
+		}
+		addr = r.Nodes[0].Addr
+		next = max(next, r.End+1)
+	}
+	if next < cluster.Slots {
+		return "", fmt.Errorf("ClusterOptions.ClusterSlots names no master for slot %d, %s", next, want)
+	}
+	return addr, nil
+}
