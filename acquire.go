@@ -24,14 +24,15 @@ const (
 
 // An acquisition is the state of one call for one lock name. Its run method is in redlock.go.
 type acquisition struct {
-	client *Client
-	op     string
-	caller context.Context
-	ctx    context.Context    // the caller's context, limited by WaitLimit
-	cancel context.CancelFunc // cancels ctx; may be nil
-	name   string
-	opts   *Options
-	terms  lease.Terms
+	client  *Client
+	op      string
+	caller  context.Context
+	ctx     context.Context    // the caller's context, limited by WaitLimit
+	cancel  context.CancelFunc // cancels ctx; may be nil
+	name    string
+	opts    *Options
+	terms   lease.Terms
+	timeout time.Duration // for each of the lock's commands
 
 	id      uint64 // see AcquireStartInfo.Call
 	retry   *retry.Loop
@@ -124,7 +125,7 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	if err := c.checkName(name); err != nil {
 		return acquisition{}, err
 	}
-	opts, err := c.opts.with(call)
+	opts, timeout, err := c.callOptions(call)
 	if err != nil {
 		return acquisition{}, err
 	}
@@ -135,7 +136,7 @@ func (c *Client) newAcquisition(ctx context.Context, op, name string, ttl time.D
 	if err != nil {
 		return acquisition{}, err
 	}
-	return acquisition{client: c, op: op, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms}, nil
+	return acquisition{client: c, op: op, caller: ctx, ctx: ctx, name: name, opts: opts, terms: terms, timeout: timeout.ForLock(terms)}, nil
 }
 
 func (a *acquisition) end() {
@@ -158,7 +159,7 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 func (a *acquisition) keySpec() lockkey.Spec {
 	return lockkey.Spec{
 		Env: &a.client.keys, Context: a.caller, Name: a.name, Key: a.opts.key(a.name),
-		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.opts.NodeTimeout, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
+		Owner: a.opts.Owner, Terms: a.terms, NodeTimeout: a.timeout, LossWindow: a.opts.guardWindow(a.opts.LossGuard),
 	}
 }
 

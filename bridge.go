@@ -47,11 +47,13 @@ func (c bridged) DoJob(
 	return do(ctx, c.Client, name, ttl, call, fn, func() (*Lock, error) { return c.acquire(ctx, name, ttl, call, mode) })
 }
 
+func (c bridged) ReplyTimeout() time.Duration { return c.timeout.Reply }
+
 func (c bridged) Read(ctx context.Context, name string) (nodeset.Complete, error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
-	return c.readAll(ctx, name, c.opts.NodeTimeout)
+	return c.readAll(ctx, name, c.timeout.Reply)
 }
 
 func (c bridged) Put(ctx context.Context, name string, e lockkey.Entry) (nodeset.Complete, error) {
@@ -63,7 +65,7 @@ func (c bridged) Put(ctx context.Context, name string, e lockkey.Entry) (nodeset
 	if !time.Now().Before(e.Expiry) {
 		return nil, nil
 	}
-	replies, err := lockkey.Put(ctx, &c.keys, c.opts.key(name), e, c.opts.NodeTimeout)
+	replies, err := lockkey.Put(ctx, &c.keys, c.opts.key(name), e, c.timeout.Reply)
 	if err != nil {
 		return nil, closedError(opWrite, name)
 	}

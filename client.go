@@ -24,6 +24,7 @@ import (
 // [NewFrom], and end it with [Client.Shutdown] or [Client.Close].
 type Client struct {
 	opts       Options
+	timeout    lease.Timeout
 	nodes      *nodeset.Set
 	keys       lockkey.Env
 	scheduler  *retry.Scheduler
@@ -284,8 +285,8 @@ func leftError(held []*Lock) error {
 
 // Close closes the client immediately. Waiting calls return [ErrClosed], and held locks are
 // lost. Keys that have not been deleted remain until they expire; see [Client.Shutdown].
-// All goroutines of the client exit within NodeTimeout plus a second, unless a Dialer or a
-// credentials provider ignores its context.
+// All goroutines of the client exit within one command's timeout plus a second, unless a Dialer or
+// a credentials provider ignores its context.
 //
 // Close returns the first error from closing a node, or ErrClosed if it was called before.
 func (c *Client) Close() error {

@@ -13,8 +13,8 @@ import (
 )
 
 // Extend makes the lock last for ttl from now. It never shortens the lock. A quorum of nodes
-// must confirm the extension before the lock is lost. Nodes that are missing the key then
-// get it again.
+// must confirm the extension before the lock is lost, which is [Options].StopMargin before it
+// expires. Nodes that are missing the key then get it again.
 //
 // If the error wraps [ErrNoQuorum] or the error of ctx, the lock is unchanged and Extend can
 // be retried. If it wraps [ErrLost] or [ErrReleased], the lock is no longer held. An invalid
@@ -97,7 +97,8 @@ func (l *Lock) extendOnNodes(ctx context.Context, terms lease.Terms, connectWait
 	if err := l.recordRequest(terms, start); err != nil {
 		return err
 	}
-	extension := l.key.Extend(terms)
+	timeout := lease.Timeout{Node: l.opts.NodeTimeout, Reply: l.key.Timeout()}.ForExtension(l.state().LostAt - start)
+	extension := l.key.Extend(terms, timeout)
 	found := extension.Wait(ctx)
 	if found.Err != nil {
 		return l.extendInterrupted(ctx, found.Err)

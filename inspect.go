@@ -60,7 +60,7 @@ func (c *Client) Look(ctx context.Context, name string) (*LookResult, error) {
 	if err := c.checkName(name); err != nil {
 		return nil, err
 	}
-	replies, err := c.readAll(ctx, name, c.opts.NodeTimeout)
+	replies, err := c.readAll(ctx, name, c.timeout.Reply)
 	if err != nil {
 		return nil, err
 	}
@@ -252,7 +252,7 @@ func (c *Client) ping(ctx context.Context) error {
 	votes := lockkey.New(&lockkey.Spec{
 		Env:     &lockkey.Env{Nodes: c.nodes, Counters: c.keys.Counters, Hooks: untraced},
 		Context: ctx, Key: c.opts.key(pingPrefix + token.New("").Token()), Owner: c.opts.Owner,
-		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.opts.NodeTimeout,
+		Terms: lease.Terms{TTL: ttl}, NodeTimeout: c.timeout.Reply,
 	}).Set(ctx)
 	switch {
 	case votes.Err != nil:
@@ -270,8 +270,9 @@ func (c *Client) ping(ctx context.Context) error {
 //
 // Fingerprint does no I/O and ignores credentials. It compares addresses as they are written, so
 // two names for one server differ. A Sentinel group contributes its name (see [New]) instead of
-// an address, and a custom or wrapped node contributes only its name. The result is "" for a nil
-// or zero Client.
+// an address, and a custom or wrapped node contributes only its name. A database that OnConnect
+// selects, as redis.NewFailoverClusterClient does, counts as 0. The result is "" for a nil or zero
+// Client.
 func (c *Client) Fingerprint() string {
 	if !c.valid() {
 		return ""

@@ -126,17 +126,17 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 	if err := c.checkName(name); err != nil {
 		return err
 	}
-	opts, err := c.opts.with(call)
+	opts, timeout, err := c.callOptions(call)
 	if err != nil {
 		return err
 	}
-	follower := retry.NewFollower(&c.keys, opts.key(name), opts.retryPolicy(true))
+	follower := retry.NewFollower(&c.keys, opts.key(name), opts.retryPolicy(true), timeout.Reply)
 	var last *leaderState
 	for replies := nodeset.Complete(nil); ; replies = follower.Wait(ctx) {
-		state := c.readLeader(ctx, name, opts, replies)
+		state := c.readLeader(ctx, name, timeout.Reply, replies)
 		if state.owner == "" && state.differsFrom(last) {
 			follower.AwaitHandover(ctx)
-			state = c.readLeader(ctx, name, opts, nil)
+			state = c.readLeader(ctx, name, timeout.Reply, nil)
 		}
 		follower.Observe(state.replies)
 		if ctx.Err() != nil || c.nodes.Activity.IsDraining() {
@@ -150,10 +150,10 @@ func (c *Client) followLeader(ctx context.Context, name string, call []CallOptio
 }
 
 // readLeader returns the state that replies show. If replies is nil, it first reads all nodes.
-func (c *Client) readLeader(ctx context.Context, name string, opts *Options, replies nodeset.Complete) leaderState {
+func (c *Client) readLeader(ctx context.Context, name string, timeout time.Duration, replies nodeset.Complete) leaderState {
 	s := leaderState{replies: replies}
 	if replies == nil {
-		s.replies, s.err = c.readAll(ctx, name, opts.NodeTimeout)
+		s.replies, s.err = c.readAll(ctx, name, timeout)
 	}
 	if s.err == nil {
 		s.owner, s.err = leaderOf(c.lookResult(name, s.replies))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -193,10 +194,18 @@ func NewFrom(nodes []node.Node, opts *Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newClient(slices.Clone(nodes), o)
+	return newClient(slices.Clone(nodes), o, opts.timeout(len(nodes)))
 }
 
-func newClient(nodes []node.Node, o Options) (*Client, error) {
+// timeout returns the timeout for a client. o has the user's options, without defaults, or is nil.
+func (o *Options) timeout(nodes int) lease.Timeout {
+	if o == nil {
+		return lease.NewTimeout(0, nodes)
+	}
+	return lease.NewTimeout(o.NodeTimeout, nodes)
+}
+
+func newClient(nodes []node.Node, o Options, timeout lease.Timeout) (*Client, error) {
 	if err := checkNodes(nodes); err != nil {
 		return nil, err
 	}
@@ -210,9 +219,10 @@ func newClient(nodes []node.Node, o Options) (*Client, error) {
 	trace := *o.Trace // copied, because the caller may change it later
 	o.Trace = &trace
 
-	c := &Client{opts: o, hasCluster: redisnode.Distinguish(nodes), locks: make(map[string]*Lock)}
+	c := &Client{opts: o, timeout: timeout, hasCluster: redisnode.Distinguish(nodes), locks: make(map[string]*Lock)}
 	c.nodes = nodeset.New(nodes, nodeset.Config{
-		Clock: o.Clock, NodeTimeout: o.NodeTimeout, ConnectTimeout: o.ConnectTimeout, MaxLocalDelay: MaxLocalDelay, RestartWindow: window,
+		NodeTimeout: timeout.Node, ReplyTimeout: timeout.Reply, ConnectTimeout: o.ConnectTimeout,
+		Clock: o.Clock, MaxLocalDelay: MaxLocalDelay, RestartWindow: window,
 		Errors: nodeset.Errors{Suspect: ErrSuspect, NotAsked: ErrNotAsked, Overloaded: ErrOverloaded, Restarted: ErrRestarted},
 		Hooks:  trace.nodeHooks(),
 	})

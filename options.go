@@ -42,6 +42,12 @@ type Options struct {
 	// suggests 5-50 ms. For Redis nodes it excludes the time that the command or its
 	// reply waits inside this process, which [MaxLocalDelay] limits instead.
 	// At least 1 ms. Default 50 ms.
+	//
+	// If it is zero and the client has only one node, that node may take longer: an eighth of
+	// the TTL with which a lock was acquired, between 50 ms and 1 s, and 1 s for commands that
+	// belong to no lock. A longer wait never reaches into the last second before a lock is lost,
+	// which is needed to replace a dead connection, so TTLs below 1.9 s keep 50 ms. Other times
+	// that are stated in terms of NodeTimeout, such as that of [SkipHeld], use 50 ms.
 	NodeTimeout time.Duration
 
 	// ConnectTimeout limits making a connection, including TLS and authentication. It also
@@ -163,7 +169,7 @@ func (o *Options) complete() (Options, error) {
 	if o != nil {
 		c = *o
 	}
-	setDefault(&c.NodeTimeout, 50*time.Millisecond)
+	setDefault(&c.NodeTimeout, lease.DefaultNodeTimeout)
 	setDefault(&c.ConnectTimeout, max(5*time.Second, c.NodeTimeout))
 	setDefault(&c.TCPKeepAlive, redisnode.DefaultKeepAlive)
 	setDefault(&c.RetryMin, 10*time.Millisecond)
@@ -243,6 +249,7 @@ func (o *Options) key(name string) string { return o.KeyPrefix + name }
 
 // A CallOption changes the options for one call. A call that changes ConnectTimeout,
 // TCPKeepAlive, RestartGuard, KeyPrefix, Fencing, Clock or Trace fails with [ErrInvalid].
+// A call may apply an option more than once, to separate copies of the options.
 type CallOption func(*Options)
 
 // with returns the options of a call. Without call options, that is o itself.
@@ -250,6 +257,18 @@ func (o *Options) with(call []CallOption) (*Options, error) {
 	if len(call) == 0 {
 		return o, nil
 	}
+	c := o.changedBy(call)
+	if err := o.checkShared(&c); err != nil {
+		return nil, err
+	}
+	c.Clock, c.Trace = o.Clock, o.Trace
+	c, err := c.complete()
+	return &c, err
+}
+
+// changedBy returns a copy of o to which call has been applied. Its Clock and Trace are nil, unless
+// call has set them.
+func (o *Options) changedBy(call []CallOption) Options {
 	c := *o
 	c.Clock, c.Trace = nil, nil
 	drift := *o.Drift
@@ -259,12 +278,31 @@ func (o *Options) with(call []CallOption) (*Options, error) {
 			change(&c)
 		}
 	}
-	if err := o.checkShared(&c); err != nil {
-		return nil, err
+	return c
+}
+
+// callOptions returns the options of a call, and how long it waits for a node.
+func (c *Client) callOptions(call []CallOption) (*Options, lease.Timeout, error) {
+	keepsLonger := c.timeout.Reply > c.timeout.Node && !c.setsNodeTimeout(call)
+	opts, err := c.opts.with(call)
+	if err != nil {
+		return nil, lease.Timeout{}, err
 	}
-	c.Clock, c.Trace = o.Clock, o.Trace
-	c, err := c.complete()
-	return &c, err
+	if keepsLonger && opts.NodeTimeout == c.opts.NodeTimeout {
+		return opts, c.timeout, nil
+	}
+	return opts, lease.NewTimeout(opts.NodeTimeout, len(c.nodes.Members)), nil
+}
+
+// setsNodeTimeout reports whether call assigns NodeTimeout. Call options see the default in that
+// field, so comparing their result would miss an explicit 50 ms.
+func (c *Client) setsNodeTimeout(call []CallOption) bool {
+	if len(call) == 0 {
+		return false
+	}
+	unset := c.opts
+	unset.NodeTimeout = 0
+	return unset.changedBy(call).NodeTimeout != 0
 }
 
 // checkShared returns an error if the options c of a call change what all calls of the

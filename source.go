@@ -68,7 +68,7 @@ func newRedisClient(sources []source, opts *Options) (*Client, error) {
 			hooked = append(hooked, nodes[i].(*redisnode.Node))
 		}
 	}
-	c, err := newClient(nodes, o)
+	c, err := newClient(nodes, o, opts.timeout(len(nodes)))
 	if err != nil {
 		return nil, err
 	}

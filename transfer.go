@@ -205,7 +205,7 @@ func (c *Client) ReleaseTicket(ctx context.Context, ticket string) error {
 	if err != nil {
 		return err
 	}
-	spec := lockkey.Spec{Env: &c.keys, Context: ctx, Name: t.Name, Key: c.opts.key(t.Name), NodeTimeout: c.opts.NodeTimeout}
+	spec := lockkey.Spec{Env: &c.keys, Context: ctx, Name: t.Name, Key: c.opts.key(t.Name), NodeTimeout: c.timeout.Reply}
 	key := lockkey.Adopt(&spec, t.Value, t.Life)
 	key.Retire(0)
 	found := key.Release(0).Wait()

@@ -1,6 +1,7 @@
 package redlocktest
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -23,6 +25,9 @@ func New(tb testing.TB, count int) *redlock.Client {
 // NewClient returns a client with its own connections to the given nodes, so several clients can
 // contend for locks on the same nodes. The client is closed when the test ends, and may be
 // closed earlier. Closing it does not close the nodes.
+//
+// NodeTimeout defaults to 50 ms even with one node, so that a fault takes equally long with any
+// number of nodes.
 func NewClient(tb testing.TB, nodes []*Node, opts *redlock.Options) *redlock.Client {
 	tb.Helper()
 	conns := make([]node.Node, len(nodes))
@@ -46,7 +51,12 @@ func NewHeld(tb testing.TB, count int, owner string) *redlock.Client {
 
 func newClient(tb testing.TB, nodes []node.Node, opts *redlock.Options) *redlock.Client {
 	tb.Helper()
-	client, err := redlock.NewFrom(nodes, opts)
+	var own redlock.Options
+	if opts != nil {
+		own = *opts
+	}
+	own.NodeTimeout = cmp.Or(own.NodeTimeout, lease.DefaultNodeTimeout)
+	client, err := redlock.NewFrom(nodes, &own)
 	if err != nil {
 		tb.Fatal(err)
 	}

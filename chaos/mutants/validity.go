@@ -70,7 +70,7 @@ var validityMutants = []Mutant{
 		Edits: []Edit{
 			{"Key.Start", "return k.nodes().Now()", "k.handoff = k.sendSet()\nreturn hit(k.nodes().Now())"},
 			{"Key.HandOff", "h.launch()", "h.launch()\nh.start = hit(h.nodes().Now())"},
-			{"Lock.extendOnNodes", "l.key.Extend(terms)", "l.key.Extend(terms)\nstart = hit(l.now())"},
+			{"Lock.extendOnNodes", "l.key.Extend(terms, timeout)", "l.key.Extend(terms, timeout)\nstart = hit(l.now())"},
 		},
 		Trials: byTest("TestALockCountsFromBeforeItsFirstRequest"), Killers: []string{killTest},
 	},

@@ -1,6 +1,6 @@
-// Package lease is the deadline arithmetic of a held lock: when it ends, and when to renew it.
-// It does no I/O and reads no clock. All times are positive readings of the client's
-// monotonic clock.
+// Package lease is the deadline arithmetic of a held lock: when it ends, when to renew it, and
+// how long to wait for a node. It does no I/O and reads no clock. All times are positive readings
+// of the client's monotonic clock.
 package lease
 
 import "time"

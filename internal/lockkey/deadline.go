@@ -15,9 +15,9 @@ const hedgeDivisor = 4
 // limit returns how long a node may take.
 func (r *round) limit() time.Duration {
 	if r.command.Op == node.OpQueue {
-		return r.tracker.timeout + node.MaxWait
+		return r.timeout + node.MaxWait
 	}
-	return r.tracker.timeout
+	return r.timeout
 }
 
 // after calls f after d, unless the round finishes first.
@@ -39,7 +39,7 @@ func (r *round) startTimers() {
 	defer t.mu.Unlock()
 	r.afterLocked(r.limit(), r.onDeadline)
 	if r.state.Deferred != 0 {
-		r.afterLocked(t.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
+		r.afterLocked(r.timeout/hedgeDivisor, func() { t.step(r.state.AskSuspects) })
 	}
 }
 
@@ -65,7 +65,7 @@ func (r *round) localAllowance() time.Duration {
 	}
 	// A node may need two more round trips, for a PING or an earlier command and for
 	// a NOSCRIPT retry. That is not overload, however short the TTL.
-	return max(allowance, 2*r.tracker.timeout)
+	return max(allowance, 2*r.timeout)
 }
 
 // failOverloaded ends the round without blaming the nodes. Deletes stay queued.

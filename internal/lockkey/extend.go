@@ -2,6 +2,7 @@ package lockkey
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -18,12 +19,13 @@ type Extension struct {
 	repairing bool         // Repair was called; guarded by tracker.mu
 }
 
-// Extend starts to extend the key on all nodes that hold it.
-func (k *Key) Extend(terms lease.Terms) *Extension {
+// Extend starts to extend the key on all nodes that hold it. Each node has timeout to reply.
+func (k *Key) Extend(terms lease.Terms, timeout time.Duration) *Extension {
 	t := &k.tracker
 	t.raiseKeyLife(terms.KeyLife())
 	x := &Extension{key: k}
 	x.init(t, x, roundstate.Check, t.fencedCommand(node.OpExtend, terms.TTL, k.fence))
+	x.setTimeout(timeout)
 	x.minUptime = min(x.minUptime, extendAfter)
 	x.broadcast(true)
 	return x

@@ -102,7 +102,7 @@ func (r *round) fences() []int64 {
 
 // RaiseFence makes the nodes issue only tokens above fence for key.
 func RaiseFence(ctx context.Context, env *Env, key string, fence int64) Result {
-	return awaitVotes(ctx, env.Nodes.Activity.Draining, sendRaise(ctx, env, key, fence, env.Nodes.NodeTimeout, true))
+	return awaitVotes(ctx, env.Nodes.Activity.Draining, sendRaise(ctx, env, key, fence, env.Nodes.ReplyTimeout, true))
 }
 
 // sendRaise uses a tracker of its own, so that it does not delay the lock's requests.

@@ -51,7 +51,7 @@ type Spec struct {
 	Name, Key   string          // Key ends with Name
 	Owner       string
 	Terms       lease.Terms
-	NodeTimeout time.Duration
+	NodeTimeout time.Duration // for each request; see lease.Timeout.ForLock
 	LossWindow  time.Duration // how long a [Delay] lasts, or 0 without the loss guard
 }
 
@@ -92,6 +92,9 @@ func (k *Key) Value() token.Value { return k.tracker.value }
 
 // Fence returns the fencing token after a successful Set, or 0 without fencing.
 func (k *Key) Fence() int64 { return k.fence }
+
+// Timeout returns the Spec.NodeTimeout of the key.
+func (k *Key) Timeout() time.Duration { return k.tracker.timeout }
 
 // Context returns a context with the values of the acquisition's. It is never cancelled.
 func (k *Key) Context() context.Context { return context.WithoutCancel(k.tracker.ctx) }

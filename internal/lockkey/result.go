@@ -77,7 +77,7 @@ func (r *round) replies() nodeset.Partial {
 	for i := range r.requests {
 		b := r.requests[i].ballot
 		if b.Vote == 0 && overdue.Has(i) {
-			b = ballot{timedOut, r.tracker.timeout}
+			b = ballot{timedOut, r.timeout}
 		}
 		replies[i] = r.reply(i, b)
 	}
@@ -91,13 +91,13 @@ func (r *round) overdueLocked() nodeset.Mask {
 	for i := range r.requests {
 		if b := &r.requests[i].ballot; b.Vote.Failed() {
 			failed++
-			anyTimeout = anyTimeout || errors.Is(b.Err, node.ErrTimeout) && b.elapsed >= r.tracker.timeout
+			anyTimeout = anyTimeout || errors.Is(b.Err, node.ErrTimeout) && b.elapsed >= r.timeout
 		}
 	}
 	switch nodes := r.nodes(); {
 	case anyTimeout && failed > nodes.Spare(): // an outage, even if the others are only delayed locally
 		return nodeset.All(len(r.requests))
-	case nodes.Now()-r.start >= r.tracker.timeout:
+	case nodes.Now()-r.start >= r.timeout:
 		return r.state.Overdue() | nodes.Untimed()
 	default:
 		return 0

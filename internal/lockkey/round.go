@@ -18,6 +18,7 @@ type round struct {
 	op        operation
 	command   node.Command
 	requests  []request     // by node
+	timeout   time.Duration // for each request
 	minUptime time.Duration // the uptime that a node needs for its yes to count; see guard.go
 
 	start      time.Duration // just before the first request was sent
@@ -62,7 +63,16 @@ func (r *round) init(t *tracker, op operation, goal roundstate.Goal, command nod
 	r.requests = make([]request, len(nodes.Members))
 	for i := range r.requests {
 		req := &r.requests[i]
-		req.Command, req.Timeout, req.To, req.Index = &r.command, t.timeout, op, i
+		req.Command, req.To, req.Index = &r.command, op, i
+	}
+	r.setTimeout(t.timeout)
+}
+
+// setTimeout sets how long each node may take. The round must not have started.
+func (r *round) setTimeout(timeout time.Duration) {
+	r.timeout = timeout
+	for i := range r.requests {
+		r.requests[i].Timeout = timeout
 	}
 }
 

@@ -17,7 +17,7 @@ type tracker struct {
 	env      *Env
 	key      string
 	value    token.Value
-	timeout  time.Duration // for each request
+	timeout  time.Duration // for each request, unless its round has a shorter one
 	queueTTL time.Duration // identifies the token's queue entry, or 0 if it never queued
 	queuedAt nodeset.Mask  // the node that may still have the queue entry, or 0
 

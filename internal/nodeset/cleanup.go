@@ -91,7 +91,7 @@ func (m *Member) sendDeletes() {
 
 func (m *Member) newDeleteLocked(t *task, now time.Duration) *node.Request {
 	raced := t.SetInFlight
-	r := &node.Request{Command: t.command(now), Timeout: m.set.NodeTimeout, Sent: time.Now()}
+	r := &node.Request{Command: t.command(now), Timeout: m.set.ReplyTimeout, Sent: time.Now()}
 	r.To = node.ReceiverFunc(func(a node.Answer) {
 		a, now := Sanitize(a), m.set.Now()
 		m.Observe(r, Observation{Answer: a, Elapsed: time.Since(r.Sent)})

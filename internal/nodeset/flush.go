@@ -104,7 +104,7 @@ func (m *Member) sendAndConfirm(ctx context.Context, confirmed map[string]bool) 
 	votes := make([]chan node.Vote, len(deletes))
 	for i, c := range deletes {
 		votes[i] = make(chan node.Vote, 1)
-		m.Send(node.NewRequest(c, m.set.NodeTimeout, func(a node.Answer) { votes[i] <- a.Vote }))
+		m.Send(node.NewRequest(c, m.set.ReplyTimeout, func(a node.Answer) { votes[i] <- a.Vote }))
 	}
 	for i, c := range deletes {
 		select {

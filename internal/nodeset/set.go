@@ -15,6 +15,7 @@ import (
 type Config struct {
 	Clock          clock.Clock
 	NodeTimeout    time.Duration
+	ReplyTimeout   time.Duration // for requests that belong to no call; see lease.Timeout
 	ConnectTimeout time.Duration
 	MaxLocalDelay  time.Duration // see redlock.MaxLocalDelay
 	RestartWindow  time.Duration // how long a node must be up to vote, or 0; see guard.go
@@ -66,7 +67,7 @@ func New(nodes []node.Node, config Config) *Set {
 	s := &Set{Quorum: quorum.Majority(len(nodes))}
 	s.Config, s.origin = config, config.Clock.Now()-1
 	s.Activity.init()
-	s.Orphans.linger = 2 * config.NodeTimeout // an attempt gets its answers within one NodeTimeout
+	s.Orphans.linger = 2 * config.ReplyTimeout // an attempt gets its answers within one ReplyTimeout
 	for _, n := range nodes {
 		s.Members = append(s.Members, newMember(&s.shared, n))
 	}

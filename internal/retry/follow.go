@@ -29,9 +29,10 @@ const (
 //
 // A Follower is not safe for concurrent use.
 type Follower struct {
-	env    *lockkey.Env
-	key    string
-	policy Policy
+	env     *lockkey.Env
+	key     string
+	policy  Policy
+	timeout time.Duration // for each read
 
 	quorum []int         // nodes that agreed on value, fastest first; nil if no quorum agreed
 	value  token.Found   // zero if those nodes have no key
@@ -48,9 +49,9 @@ type Follower struct {
 }
 
 // NewFollower returns a Follower of key. Call Observe before each Wait.
-func NewFollower(env *lockkey.Env, key string, policy Policy) *Follower {
+func NewFollower(env *lockkey.Env, key string, policy Policy, timeout time.Duration) *Follower {
 	now := env.Nodes.Now()
-	return &Follower{env: env, key: key, policy: policy, began: now, held: now}
+	return &Follower{env: env, key: key, policy: policy, timeout: timeout, began: now, held: now}
 }
 
 // Observe records the replies to a read that has just ended, or nil if the read failed.
@@ -137,7 +138,7 @@ func (f *Follower) read(ctx context.Context, nodes []int, replies nodeset.Comple
 	for _, i := range nodes {
 		asked |= nodeset.Bit(i)
 	}
-	results, err := lockkey.Inspect(ctx, f.env, f.key, ^asked, f.policy.NodeTimeout)
+	results, err := lockkey.Inspect(ctx, f.env, f.key, ^asked, f.timeout)
 	if err != nil {
 		return false
 	}

@@ -87,7 +87,7 @@ func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 		return
 	}
 	f := l.scheduler.classifier.classify(report)
-	f.Overloaded = report.Late && elapsed > 2*l.planner.NodeTimeout // longer than the nodes may take for two rounds
+	f.Overloaded = report.Late && elapsed > 2*l.waiter.spec.NodeTimeout // longer than the nodes may take for two rounds
 	f.ConnectWait = l.connectWait
 	l.plan(f, report.RoundTrip, start, elapsed)
 	if l.step.probe {

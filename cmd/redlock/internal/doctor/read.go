@@ -19,6 +19,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 )
@@ -56,9 +57,10 @@ type reader struct {
 
 // read collects the facts of every node. All probe keys are written before any is looked up.
 func read(ctx context.Context, s *settings, nodes []nodelist.Address) *fleet {
+	terms := cost.Workload{TTL: s.ttl}.Terms()
 	f := &fleet{
 		prefix: s.masters.Prefix, ttl: s.ttl, guard: s.masters.RestartGuard, lossGuard: s.masters.LossGuard,
-		nodeTimeout: s.masters.NodeTimeout, exposed: s.masters.Exposed(), readOnly: s.readOnly,
+		nodeTimeout: s.masters.Timeout().ForLock(terms), exposed: s.masters.Exposed(), readOnly: s.readOnly,
 	}
 	readers := newReaders(ctx, s, nodes)
 	for _, r := range readers {

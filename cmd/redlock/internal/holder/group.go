@@ -25,7 +25,7 @@ func newGroup(ctx context.Context, s *masters.Settings) (*group, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &group{nodes: nodes, timeout: s.NodeTimeout}
+	g := &group{nodes: nodes, timeout: s.Timeout().Reply}
 	opts := &redlock.Options{KeyPrefix: s.Prefix, NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout()}
 	if g.client, err = redlock.NewFrom(nodes, opts); err != nil {
 		return nil, err

@@ -20,11 +20,12 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.NodeTimeout < time.Millisecond || s.NodeTimeout > s.ConnectTimeout() {
-		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", s.NodeTimeout, s.ConnectTimeout())
+	timeout := s.Timeout().Node
+	if timeout < time.Millisecond || timeout > s.ConnectTimeout() {
+		return nil, exit.Errorf(exit.Usage, "-node-timeout %v must be at least 1ms and at most -connect-timeout, which is %v", timeout, s.ConnectTimeout())
 	}
 	settings := redisnode.Settings{
-		NodeTimeout: s.NodeTimeout, ConnectTimeout: s.ConnectTimeout(), TCPKeepAlive: redisnode.DefaultKeepAlive,
+		NodeTimeout: timeout, ConnectTimeout: s.ConnectTimeout(), TCPKeepAlive: redisnode.DefaultKeepAlive,
 		Fencing: fencing, StrictLogin: true,
 	}
 	nodes, positions := make([]node.Node, len(all)), map[string]string{}
@@ -67,7 +68,7 @@ func (s *Settings) Client(opts redlock.Options) (*Client, error) {
 	const handshakeRoundTrips = 4 // DNS, TCP, TLS and HELLO
 	c := &Client{
 		Client: client, log: s.logger(), guarded: s.RestartGuard > 0,
-		checked: make(chan struct{}), checkTime: min(handshakeRoundTrips*s.NodeTimeout, time.Second),
+		checked: make(chan struct{}), checkTime: min(handshakeRoundTrips*s.Timeout().Node, time.Second),
 	}
 	go func() {
 		defer close(c.checked)

@@ -3,7 +3,6 @@
 package masters
 
 import (
-	"cmp"
 	"io"
 	"log/slog"
 	"os"
@@ -14,7 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
-	"github.com/quorumlock/redlock/internal/duration"
+	"github.com/quorumlock/redlock/internal/lease"
 	"github.com/quorumlock/redlock/internal/nodelist"
 )
 
@@ -22,7 +21,7 @@ import (
 type Settings struct {
 	Prefix         string
 	Owner          string
-	NodeTimeout    time.Duration
+	NodeTimeout    time.Duration // 0 selects the default; see Timeout
 	RestartGuard   time.Duration // 0 means off
 	LossGuard      time.Duration // 0 means off
 	Log            string
@@ -70,14 +69,10 @@ func (s *setting) last() string { return s.values[len(s.values)-1] }
 // Category is the heading of the connection flags in help.
 const Category = "connection"
 
-const (
-	defaultNodeTimeout    = 50 * time.Millisecond
-	defaultConnectTimeout = 5 * time.Second
-)
+const defaultConnectTimeout = 5 * time.Second
 
 // Flags returns the flags that fill s.
 func (s *Settings) Flags() []cli.Flag {
-	s.NodeTimeout = defaultNodeTimeout
 	return []cli.Flag{
 		s.inline.flag(input.Spec{Name: "nodes", Env: "REDLOCK_NODES", Usage: "comma-separated `addresses`: redis://user:password@host:6379/0 or host:port"}),
 		s.file.flag(input.Spec{Name: "nodes-file", Env: "REDLOCK_NODES_FILE", Usage: "read the addresses from this `file` (at most 1 MiB); # starts a comment"}),
@@ -87,7 +82,7 @@ func (s *Settings) Flags() []cli.Flag {
 		s.key.flag(input.Spec{Name: "key", Env: "REDLOCK_KEY", Usage: "PEM `file` with the private key for -cert (at most 1 MiB)"}),
 		input.Verbatim(&s.Prefix, input.CheckPrefix, input.Spec{Name: "prefix", Env: "REDLOCK_PREFIX", Usage: "key `prefix`; must match on every client", Category: Category}),
 		input.String(&s.Owner, input.Spec{Name: "owner", Env: "REDLOCK_OWNER", Usage: "`name` that others see as the holder", Default: "host:pid", Category: Category}),
-		input.Var(&s.NodeTimeout, parseNodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node", Default: defaultNodeTimeout.String(), Category: Category}),
+		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node", Default: "50ms, or up to 1s with one node", Category: Category}),
 		input.Duration(&s.connectTimeout, input.Spec{Name: "connect-timeout", Env: "REDLOCK_CONNECT_TIMEOUT", Usage: "maximum `duration` of connecting to a node", Default: "5s, or -node-timeout if longer", Category: Category}),
 		input.Choice(&s.Log, []string{"text", "json", "none"}, input.Spec{Name: "log", Env: "REDLOCK_LOG", Usage: "log `format` on standard error: text, json or none"}),
 		input.Bool(&s.Verbose, input.Spec{Name: "v", Alias: "verbose", Usage: "also log informational messages"}),
@@ -95,10 +90,10 @@ func (s *Settings) Flags() []cli.Flag {
 	}
 }
 
-// parseNodeTimeout maps 0 to the default, as the library does.
-func parseNodeTimeout(text string) (time.Duration, error) {
-	d, err := duration.Parse(text)
-	return cmp.Or(d, defaultNodeTimeout), err
+// Timeout returns the value of -node-timeout, or its default for the number of nodes.
+func (s *Settings) Timeout() lease.Timeout {
+	nodes, _ := s.Nodes() // a command that needs nodes reports the error when it opens them
+	return lease.NewTimeout(s.NodeTimeout, len(nodes))
 }
 
 // ConnectTimeout returns the value of -connect-timeout, or its default.

@@ -67,8 +67,10 @@ func (u User) LeastTTL(outage, most, step time.Duration) time.Duration {
 
 // NodeTimeout returns the recommended node timeout, given the tail latency of a quorum.
 func NodeTimeout(slowest time.Duration) time.Duration {
-	return min(max(3*slowest, 5*time.Millisecond), time.Second).Round(time.Millisecond)
+	return min(max(3*slowest, 5*time.Millisecond), longestNodeTimeout).Round(time.Millisecond)
 }
+
+const longestNodeTimeout = time.Second
 
 // Fixed returns a TTL for a job that does not extend its lock. It returns 0 if the job's duration
 // varies too much, because a TTL for the longest run would block the lock too long after a crash.

@@ -13,24 +13,26 @@ import (
 
 func (p *plan) print(w io.Writer) error {
 	s, t := p.settings, tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, rounded(s.rtt.most))
-	if p.NodeTimeout > millis(50*time.Millisecond) {
-		fmt.Fprint(t, "; typical values are 5ms to 50ms")
-	}
+	p.printNodeTimeout(t)
 	fmt.Fprintf(t, "\nrestart guard %v: after a majority of nodes restarts, no lock is granted for up to %v", p.Guard, p.GuardWait)
 	p.printTimings(t)
 	p.printFleets(t)
+	var timeoutOption, timeoutFlag string
+	if p.advice != oneNodeDefault {
+		timeoutOption = "NodeTimeout: " + inGo(p.NodeTimeout) + ", "
+		timeoutFlag = " -node-timeout " + p.NodeTimeout.String()
+	}
 	var lossOption, lossFlag string
 	if p.LossGuard > 0 {
 		p.printLossGuard(t)
 		lossOption, lossFlag = ", LossGuard: "+inGo(p.LossGuard), " -loss-guard "+p.LossGuard.String()
 	}
 	fmt.Fprintf(t, `
-options := &redlock.Options{NodeTimeout: %s, RestartGuard: %s%s}
+options := &redlock.Options{%sRestartGuard: %s%s}
 err = client.Do(ctx, "NAME", %s, work)
-`, inGo(p.NodeTimeout), inGo(p.Guard), lossOption, inGo(p.Library.TTL))
+`, timeoutOption, inGo(p.Guard), lossOption, inGo(p.Library.TTL))
 	if p.Run != nil {
-		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s -node-timeout %v -restart-guard %v%s NAME COMMAND\n", p.Run.TTL, short(s.grace), p.NodeTimeout, p.Guard, lossFlag)
+		fmt.Fprintf(t, "\nredlock run -ttl %v -grace %s%s -restart-guard %v%s NAME COMMAND\n", p.Run.TTL, short(s.grace), timeoutFlag, p.Guard, lossFlag)
 	}
 	if len(p.Warnings) > 0 {
 		fmt.Fprintf(t, "\nwarning: %s\n", strings.Join(p.Warnings, "\nwarning: "))
@@ -38,6 +40,21 @@ err = client.Do(ctx, "NAME", %s, work)
 		fmt.Fprintf(t, "\n-ttl %s meets -outage %s and -crash-wait %s\n", short(s.ttl), short(s.outage), short(s.crashWait))
 	}
 	return t.Flush()
+}
+
+func (p *plan) printNodeTimeout(t io.Writer) {
+	tail := rounded(p.settings.rtt.most)
+	switch p.advice {
+	case oneNodeDefault:
+		fmt.Fprintf(t, "node timeout %v: the default for one node, which suits a tail write latency of %v; leave it unset", p.NodeTimeout, tail)
+	case oneSlowNode:
+		fmt.Fprintf(t, "node timeout %v: for one node with a tail write latency of %v", p.NodeTimeout, tail)
+	case fromLatency:
+		fmt.Fprintf(t, "node timeout %v: 3 times the tail write latency of %v (limits: 5ms to 1s)", p.NodeTimeout, tail)
+		if p.NodeTimeout > millis(50*time.Millisecond) {
+			fmt.Fprint(t, "; typical values are 5ms to 50ms")
+		}
+	}
 }
 
 func (p *plan) printTimings(t io.Writer) {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/cost"
+	"github.com/quorumlock/redlock/internal/lease"
 )
 
 const minutesAYear = 365 * 24 * 60
@@ -28,6 +29,33 @@ type plan struct {
 	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard does not meet
 
 	settings *settings
+	advice   advice
+}
+
+// An advice says how a plan has chosen its node timeout.
+type advice uint8
+
+const (
+	fromLatency    advice = iota // a multiple of the tail latency
+	oneNodeDefault               // the flag and the option stay unset
+	oneSlowNode                  // the longest timeout
+)
+
+// nodeTimeout returns the node timeout with which to calculate the plan.
+//
+// A client with one node has no other node to turn to, so a short timeout would only turn stalls into
+// errors. Its default is long, but shrinks to 50 ms before a lock is lost, and that must still be
+// enough to extend the lock after an outage.
+func (s *settings) nodeTimeout() (time.Duration, advice) {
+	nodes, _ := s.masters.Nodes() // with -rtt, they are optional
+	switch {
+	case len(nodes) != 1:
+		return NodeTimeout(s.rtt.most), fromLatency
+	case s.rtt.most < lease.DefaultNodeTimeout:
+		return max(NodeTimeout(s.rtt.most), lease.DefaultNodeTimeout), oneNodeDefault
+	default:
+		return longestNodeTimeout, oneSlowNode
+	}
 }
 
 // A timing describes a lock with a given TTL.
@@ -62,11 +90,14 @@ type commands struct {
 }
 
 func (s *settings) plan() (p *plan, err error) {
-	timeout := NodeTimeout(s.rtt.most)
+	timeout, advice := s.nodeTimeout()
 	library, run := User{NodeTimeout: timeout}, User{NodeTimeout: timeout, Grace: s.grace}
-	p = &plan{Version: 1, NodeTimeout: millis(timeout), Fixed: millis(Fixed(s.job.usual, s.job.most)), settings: s}
+	p = &plan{Version: 1, NodeTimeout: millis(timeout), Fixed: millis(Fixed(s.job.usual, s.job.most)), settings: s, advice: advice}
 	if p.Library, err = s.timing(library); err != nil {
 		return nil, err
+	}
+	if advice == oneNodeDefault {
+		p.NodeTimeout = millis(lease.NewTimeout(0, 1).ForLock(p.Library.job.Terms()))
 	}
 	longest := time.Duration(p.Library.TTL)
 	if s.ttl == 0 || s.ttl >= run.ShortestTTL() {

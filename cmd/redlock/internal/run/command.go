@@ -142,5 +142,5 @@ func (s *settings) readArguments(c *cli.Command) error {
 
 // user returns the parameters from which the lock's timing is derived.
 func (s *settings) user() plan.User {
-	return plan.User{NodeTimeout: s.masters.NodeTimeout, Grace: s.grace}
+	return plan.User{NodeTimeout: s.masters.Timeout().Node, Grace: s.grace}
 }
