@@ -20,11 +20,15 @@
 // Most programs need only these names:
 //
 //   - [Open] creates a client from the addresses of the nodes.
+//   - [NewFromUniversal] creates it from the go-redis clients that a program already has. One
+//     node is enough to start with, but we recommend three independent masters.
 //   - [Options] configures the client. The defaults suit nodes in one region.
 //   - [Client.Do] waits for a lock, runs a function and releases the lock.
 //   - [Client.TryDo] does the same, but does not wait for another holder.
 //   - [Client.Acquire] returns the lock itself, for work that does not fit into one function.
-//   - [Lock.Release] releases a lock from Acquire.
+//   - [Client.TryAcquire] does the same, but does not wait for another holder.
+//   - [Lock.KeepAlive] extends a lock from Acquire or TryAcquire until it is released.
+//   - [Lock.Release] releases such a lock.
 //   - [Lock.Fence] returns the fencing token, with which a store can reject a stale holder.
 //   - [ErrHeld] means that another owner has the lock.
 //   - [ErrLost] means that the lock ended before the work did.
