@@ -20,16 +20,18 @@ type source struct {
 
 // sourceOf returns the source for a go-redis client. Its error continues a sentence about the client.
 func sourceOf(client redis.UniversalClient) (source, error) {
-	switch value := reflect.ValueOf(client); {
-	case client == nil, value.Kind() == reflect.Pointer && value.IsNil():
-		return source{}, errors.New("is nil")
-	case value.Kind() == reflect.Pointer && value.Elem().IsZero():
-		return source{}, fmt.Errorf("is a zero %v", value.Elem().Type())
-	}
 	switch client := client.(type) {
+	case nil:
+		return source{}, errNilClient
 	case *redis.Client:
+		if err := checkConstructed(client); err != nil {
+			return source{}, err
+		}
 		return source{nodelist.Address{Options: client.Options()}, client}, nil
 	case *redis.ClusterClient:
+		if err := checkConstructed(client); err != nil {
+			return source{}, err
+		}
 		address, err := redisnode.ClusterClientAddress(client.Options())
 		if err != nil {
 			return source{}, fmt.Errorf("is a Cluster client, and %w", err)
@@ -39,6 +41,20 @@ func sourceOf(client redis.UniversalClient) (source, error) {
 		return source{}, errors.New("is a *redis.Ring, which moves keys to another server when a shard fails; pass a *redis.Client for each server that should vote")
 	default:
 		return source{}, fmt.Errorf("is a %T, which may send commands anywhere; pass the *redis.Client or *redis.ClusterClient that it wraps", client)
+	}
+}
+
+var errNilClient = errors.New("is nil")
+
+// checkConstructed returns an error for sourceOf unless client comes from a constructor of go-redis.
+func checkConstructed[T redis.Client | redis.ClusterClient](client *T) error {
+	switch {
+	case client == nil:
+		return errNilClient
+	case reflect.ValueOf(client).Elem().IsZero():
+		return fmt.Errorf("is a zero %v", reflect.TypeFor[T]())
+	default:
+		return nil
 	}
 }
 

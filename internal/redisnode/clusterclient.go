@@ -74,7 +74,7 @@ func (d *masterDialer) dial(ctx context.Context, _, _ string) (net.Conn, error) 
 	}
 	server := d.optionsFor(addr)
 	if server.DB != d.db {
-		err := fmt.Errorf("ClusterOptions.NewClient selects database %d for %s and %d for other addresses, want the same for all", server.DB, addr, d.db)
+		err := fmt.Errorf("NewClient selects database %d for %s, want %d as for other addresses", server.DB, addr, d.db)
 		return nil, node.ConfigError(err)
 	}
 	return server.Dialer(ctx, server.Network, server.Addr)
@@ -93,7 +93,7 @@ func (d *masterDialer) optionsFor(addr string) *redis.Options {
 
 // onlyMaster returns the address of the master that has every slot, or an error if there is none.
 func onlyMaster(slots []redis.ClusterSlot) (string, error) {
-	const want = "want one master for all slots; for a Redis Cluster, set Addrs instead"
+	const want = "want one master for all slots"
 	byStart := func(a, b redis.ClusterSlot) int { return cmp.Compare(a.Start, b.Start) }
 	addr := ""
 	next := 0 // the first slot that has no master yet
@@ -102,13 +102,13 @@ func onlyMaster(slots []redis.ClusterSlot) (string, error) {
 			break
 		}
 		if addr != "" && r.Nodes[0].Addr != addr {
-			return "", fmt.Errorf("ClusterOptions.ClusterSlots names the masters %s and %s, %s", addr, r.Nodes[0].Addr, want)
+			return "", fmt.Errorf("ClusterSlots names the masters %s and %s, %s", addr, r.Nodes[0].Addr, want)
 		}
 		addr = r.Nodes[0].Addr
 		next = max(next, r.End+1)
 	}
 	if next < cluster.Slots {
-		return "", fmt.Errorf("ClusterOptions.ClusterSlots names no master for slot %d, %s", next, want)
+		return "", fmt.Errorf("ClusterSlots names no master for slot %d, %s", next, want)
 	}
 	return addr, nil
 }
