@@ -28,7 +28,7 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 		return err
 	}
 	if err := l.Err(); err != nil {
-		return err
+		return l.explainMargin(err)
 	}
 	if ctx.Err() != nil {
 		return l.extendInterrupted(ctx, nil)
@@ -41,7 +41,22 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 		return l.extendInterrupted(ctx, nil)
 	}
 	defer func() { <-semaphore }()
-	return l.tracedExtend(ctx, terms, false)
+	return l.explainMargin(l.tracedExtend(ctx, terms, false))
+}
+
+// explainMargin adds the reason to the error of an extension that has come within StopMargin. The key
+// still exists then, so the loss would otherwise look like a mistake.
+func (l *Lock) explainMargin(err error) error {
+	if !errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) {
+		return err
+	}
+	now := l.now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if withinMargin := l.lease.Lost(now) && now < l.lease.End; !withinMargin || l.denied {
+		return err
+	}
+	return fmt.Errorf("%w: an extension is refused in the last %v of the validity (Options.StopMargin)", err, l.lease.End-l.lease.LostAt)
 }
 
 // joinExtenders returns the semaphore for extensions, which is valid until leaveExtenders.

@@ -268,19 +268,10 @@ func (l *Lock) check(now time.Duration) error {
 	if l.keepAlive != nil && l.keepAlive.Capped() {
 		causes = append(causes, ErrKeepAliveLimit)
 	}
-	if l.keepAlive == nil {
-		causes = append(causes, marginError(l.lease.End-l.lease.LostAt))
-	}
 	if l.extendErr != nil {
 		causes = append(causes, l.extendErr)
 	}
 	return l.endAndUnlock(ErrLost, causes...)
-}
-
-// marginError explains the loss of a lock that its holder had to extend. The key still exists
-// at that time, so other libraries would accept an extension.
-func marginError(margin time.Duration) error {
-	return fmt.Errorf("it was not extended at least %v (Options.StopMargin) before its expiry", margin)
 }
 
 // loseToClose ends the lock because the client is closed.

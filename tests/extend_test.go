@@ -300,3 +300,16 @@ func TestASuccessfulExtensionClearsThePreviousExtensionError(t *testing.T) {
 		assert.Equal(t, before, c.sent(node.OpRelease), "its keys have run out by themselves")
 	})
 }
+
+func TestAnExtensionWithinStopMarginSaysWhyItIsRefused(t *testing.T) {
+	withFixture(t, 3, nil, func(t *testing.T, c *fixture) {
+		lock := c.held(5 * time.Second)
+		time.Sleep(4600 * time.Millisecond)
+		err := lock.Extend(t.Context(), 5*time.Second)
+		assert.ErrorIs(t, err, redlock.ErrLost)
+		assert.ErrorContains(t, err, "refused in the last 500ms of the validity (Options.StopMargin)")
+
+		time.Sleep(time.Second)
+		assert.NotContains(t, lock.Extend(t.Context(), 5*time.Second).Error(), "StopMargin", "after the expiry")
+	})
+}
