@@ -364,3 +364,23 @@ func TestWaitingServersTakeOverFromOneThatCrashed(t *testing.T) {
 		assert.Less(t, time.Since(start), 12*time.Second)
 	})
 }
+
+// docs/migrating.md compares these times with the 600 ms of redsync's five tries.
+func TestTheMeanWaitOfFiveAttempts(t *testing.T) {
+	for want, opts := range map[time.Duration]*redlock.Options{
+		170 * time.Millisecond: {Attempts: 5},
+		500 * time.Millisecond: {Attempts: 5, RetryMin: 50 * time.Millisecond, RetryMax: 250 * time.Millisecond},
+	} {
+		withFixture(t, 1, opts, func(t *testing.T, c *fixture) {
+			const calls = 400
+			occupy("other", 24*time.Hour, c.nodes...)
+			total := durationOf(func() {
+				for range calls {
+					_, err := c.client.Acquire(t.Context(), lockName, time.Minute)
+					require.ErrorIs(t, err, redlock.ErrHeld)
+				}
+			})
+			assert.InEpsilon(t, want, total/calls, 0.1)
+		})
+	}
+}

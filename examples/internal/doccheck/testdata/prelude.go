@@ -22,7 +22,7 @@ import (
 	_ "github.com/go-co-op/gocron/v2"
 	_ "github.com/prometheus/client_golang/prometheus"
 	_ "github.com/redis/go-redis/extra/redisotel/v9"
-	_ "github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9"
 	_ "github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
@@ -41,6 +41,7 @@ var (
 	db  *sql.DB
 
 	urls   []string
+	rdb    redis.UniversalClient
 	client *redlock.Client
 	lock   *redlock.Lock
 	name   string
