@@ -197,14 +197,6 @@ func NewFrom(nodes []node.Node, opts *Options) (*Client, error) {
 	return newClient(slices.Clone(nodes), o, opts.timeout(len(nodes)))
 }
 
-// timeout returns the timeout for a client. o has the user's options, without defaults, or is nil.
-func (o *Options) timeout(nodes int) lease.Timeout {
-	if o == nil {
-		return lease.NewTimeout(0, nodes)
-	}
-	return lease.NewTimeout(o.NodeTimeout, nodes)
-}
-
 func newClient(nodes []node.Node, o Options, timeout lease.Timeout) (*Client, error) {
 	if err := checkNodes(nodes); err != nil {
 		return nil, err

@@ -281,30 +281,6 @@ func (o *Options) changedBy(call []CallOption) Options {
 	return c
 }
 
-// callOptions returns the options of a call, and how long it waits for a node.
-func (c *Client) callOptions(call []CallOption) (*Options, lease.Timeout, error) {
-	keepsLonger := c.timeout.Reply > c.timeout.Node && !c.setsNodeTimeout(call)
-	opts, err := c.opts.with(call)
-	if err != nil {
-		return nil, lease.Timeout{}, err
-	}
-	if keepsLonger && opts.NodeTimeout == c.opts.NodeTimeout {
-		return opts, c.timeout, nil
-	}
-	return opts, lease.NewTimeout(opts.NodeTimeout, len(c.nodes.Members)), nil
-}
-
-// setsNodeTimeout reports whether call assigns NodeTimeout. Call options see the default in that
-// field, so comparing their result would miss an explicit 50 ms.
-func (c *Client) setsNodeTimeout(call []CallOption) bool {
-	if len(call) == 0 {
-		return false
-	}
-	unset := c.opts
-	unset.NodeTimeout = 0
-	return unset.changedBy(call).NodeTimeout != 0
-}
-
 // checkShared returns an error if the options c of a call change what all calls of the
 // client share.
 func (o *Options) checkShared(c *Options) error {

@@ -275,7 +275,7 @@ func TestLateReplyEndsCleanupRechecks(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server, sets := redlocktest.Nodes(1)[0], make(chan *node.Request, 1)
 				var log orphanLog
-				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{Trace: log.trace()})
+				client, err := redlock.NewFrom([]node.Node{lateReplyNode{server, sets}}, &redlock.Options{NodeTimeout: nodeTimeout, Trace: log.trace()})
 				require.NoError(t, err)
 				defer client.Close()
 				assert.Equal(t, nodeTimeout, durationOf(func() { _, err = client.TryAcquire(ctx, lockName, time.Hour) }))

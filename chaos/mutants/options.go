@@ -1,6 +1,6 @@
 package main
 
-// Bugs in the options of a single call.
+// Bugs in the options of a single call, and in the timeout that follows from the options.
 var optionsMutants = []Mutant{
 	{
 		Name: "timeout-of-the-client", Breaks: "a round uses the client's NodeTimeout instead of the per-call value",
@@ -10,7 +10,12 @@ var optionsMutants = []Mutant{
 	{
 		Name: "drift-of-a-call-stays", Breaks: "a per-call Drift option also changes the drift of all later calls",
 		Edits: []Edit{{
-			"Options.with", "	c.Drift = &drift\n	for ", "	c.Drift = hit(o.Drift)\n	_ = drift\n	for "}},
+			"Options.changedBy", "	c.Drift = &drift\n	for ", "	c.Drift = hit(o.Drift)\n	_ = drift\n	for "}},
 		Trials: byTest("TestTheDriftOfACallDoesNotAffectLaterCalls"), Killers: []string{killTest},
+	},
+	{
+		Name: "long-wait-before-the-loss", Breaks: "an extension on one node waits so long that a dead connection is replaced too late",
+		Edits:  []Edit{{"Timeout.ForExtension", "left-recoveryTime", "hit(left)"}},
+		Trials: byTest("TestOneNodeSurvivesADeadConnectionWhereverTheShortTimeoutDoes"), Killers: []string{killTest},
 	},
 }

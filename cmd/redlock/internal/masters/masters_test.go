@@ -220,3 +220,17 @@ func TestPasswordsThatOtherUsersCanRead(t *testing.T) {
 	t.Setenv("REDLOCK_NODES", secret)
 	assert.Empty(t, exposed(), "other users cannot read the environment")
 }
+
+func TestOnlyASingleNodeWithoutTheFlagGetsMoreTime(t *testing.T) {
+	const short = 50 * time.Millisecond
+	for args, want := range map[string]time.Duration{
+		"-nodes a:1":                    time.Second,
+		"-nodes a:1 -node-timeout 0":    time.Second,
+		"-nodes a:1 -node-timeout 50ms": short,
+		"-nodes a:1,b:1":                short,
+	} {
+		s, _ := parse(t, strings.Fields(args)...)
+		assert.Equal(t, want, s.Timeout().Reply, args)
+		assert.Equal(t, short, s.Timeout().Node, args)
+	}
+}

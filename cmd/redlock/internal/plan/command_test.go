@@ -110,3 +110,19 @@ func TestOverlappingJobsNeedFewerPings(t *testing.T) {
 		assert.Regexp(t, "Go library +3 +"+want, out, period)
 	}
 }
+
+func TestOneNodeIsNotAdvisedAShortTimeout(t *testing.T) {
+	plan := func(args string) string {
+		status, out, errs := apptest.Run(strings.Fields("plan " + args)...)
+		require.Zero(t, status, errs)
+		return out
+	}
+	fast := plan("-nodes a:1 -rtt 1ms")
+	assert.Contains(t, fast, "node timeout 1s: the default for one node")
+	assert.Contains(t, fast, "&redlock.Options{RestartGuard: ")
+	assert.NotContains(t, fast, "-node-timeout")
+	assert.Contains(t, plan("-nodes a:1 -rtt 1ms -ttl 4s -json"), `"node_timeout_ms":500,`)
+
+	assert.Contains(t, plan("-nodes a:1 -rtt 70ms"), " -node-timeout 1s ")
+	assert.Contains(t, plan("-nodes a:1,b:1,c:1 -rtt 1ms"), " -node-timeout 5ms ")
+}
