@@ -29,24 +29,24 @@ type plan struct {
 	Warnings    []string `json:"warnings,omitempty"` // the requirements that -ttl or -loss-guard does not meet
 
 	settings *settings
-	advice   advice
+	advice   timeoutAdvice
 }
 
-// An advice says how a plan has chosen its node timeout.
-type advice uint8
+// A timeoutAdvice says how a plan has chosen its node timeout.
+type timeoutAdvice uint8
 
 const (
-	fromLatency    advice = iota // a multiple of the tail latency
-	oneNodeDefault               // the flag and the option stay unset
-	oneSlowNode                  // the longest timeout
+	fromLatency    timeoutAdvice = iota // a multiple of the tail latency
+	oneNodeDefault                      // the flag and the option stay unset
+	oneSlowNode                         // the longest timeout
 )
 
 // nodeTimeout returns the node timeout with which to calculate the plan.
 //
 // A client with one node has no other node to turn to, so a short timeout would only turn stalls into
-// errors. Its default is long, but shrinks to 50 ms before a lock is lost, and that must still be
-// enough to extend the lock after an outage.
-func (s *settings) nodeTimeout() (time.Duration, advice) {
+// errors. Its default is long, but shrinks to 50 ms in the last second before a lock is lost. A slower
+// node needs an explicit timeout, or it could not extend the lock at the end of an outage.
+func (s *settings) nodeTimeout() (time.Duration, timeoutAdvice) {
 	nodes, _ := s.masters.Nodes() // with -rtt, they are optional
 	switch {
 	case len(nodes) != 1:
