@@ -89,7 +89,7 @@ func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	last := o.lastAttempt(c.Client, c.Name, called)
 	voters := filter(nodes, func(node int) bool { return last.writes[node] > 0 })
 	extended := filter(nodes, func(node int) bool { return last.writes[node] > 1 })
-	const leastValidity = 0.75 // the share of the TTL that remains after the drift and StopMargin
+	const leastValidity = 0.75 // at least this share of the TTL remains after the drift and StopMargin
 	wasDelayed := o.LossWindow > 0 && len(extended) > 0
 	wasLate := len(last.writes) >= o.Quorum && float64(e.At-last.began) > leastValidity*float64(c.TTL)
 	switch {

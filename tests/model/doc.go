@@ -10,9 +10,9 @@
 // TestModelWithBothGuards runs the same seeds with Options.RestartGuard and Options.LossGuard,
 // while nodes restart and are flushed.
 //
-// A failure prints its seed, which fixes the configuration, the faults and each caller's
+// A failure prints its seed, which determines the configuration, the faults and each caller's
 // operations. The lock tokens and the order of goroutines within one instant remain random, so a
-// failure may not recur. The following command fixes those too. It runs a seed with a fixed
+// failure may not recur. The following command determines those too. It runs a seed with a fixed
 // sequence of goroutine schedules and stops at the first failure, so it fails in the same way
 // every time:
 //
