@@ -17,17 +17,19 @@ import (
 	"github.com/quorumlock/redlock/internal/embedded"
 )
 
-// unusedFailoverClient returns a failover client without sentinels, so it cannot connect.
-func unusedFailoverClient(t *testing.T, master string) *redis.Client {
-	client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: master})
+// closedAtEnd closes client when the test ends, and returns it.
+func closedAtEnd[C redis.UniversalClient](t *testing.T, client C) C {
 	t.Cleanup(func() { assert.NoError(t, client.Close()) })
 	return client
 }
 
+// unusedFailoverClient returns a failover client without sentinels, so it cannot connect.
+func unusedFailoverClient(t *testing.T, master string) *redis.Client {
+	return closedAtEnd(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: master}))
+}
+
 func unusedRedisClient(t *testing.T, addr string) *redis.Client {
-	client := redis.NewClient(&redis.Options{Addr: addr})
-	t.Cleanup(func() { assert.NoError(t, client.Close()) })
-	return client
+	return closedAtEnd(t, redis.NewClient(&redis.Options{Addr: addr}))
 }
 
 func TestNewFromClientsRefusesInvalidClients(t *testing.T) {

@@ -19,12 +19,6 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// closedAtEnd closes client when the test ends, and returns it.
-func closedAtEnd(t *testing.T, client redis.UniversalClient) redis.UniversalClient {
-	t.Cleanup(func() { assert.NoError(t, client.Close()) })
-	return client
-}
-
 func fromUniversal(t *testing.T, clients ...redis.UniversalClient) *redlock.Client {
 	t.Helper()
 	client, err := redlock.NewFromUniversal(clients, nil)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 )
 
 // A daily is a fixture that runs daily jobs on three masters. The current period began 12 to 13
@@ -95,35 +97,14 @@ func (d *daily) printedCommand(text string, more ...string) *call {
 	return d.command("", slices.Concat(strings.Split(strings.TrimSpace(string(words)), "\n"), more)...)
 }
 
-// A jobStatus is a job in the output of "redlock status -json".
-type jobStatus struct {
-	Name, Health, Problem string
-	Periods               []periodStatus
-}
-
-type periodStatus struct {
-	State, Owner    string
-	Attempts        int
-	RecordedFailure bool `json:"recorded_failure"`
-}
-
-// states returns the states of the periods, newest first.
-func (j jobStatus) states() string {
-	var states []string
-	for _, p := range j.Periods {
-		states = append(states, p.State)
-	}
-	return strings.Join(states, " ")
-}
-
 // status runs "redlock status -json", and returns the jobs by name and the content of
 // -metrics-file.
-func (d *daily) status(want int, line string) (jobs map[string]jobStatus, metrics string) {
+func (d *daily) status(want int, line string) (jobs map[string]fleettest.JobStatus, metrics string) {
 	d.Helper()
 	file := filepath.Join(d.TempDir(), "jobs.prom")
-	var report struct{ Jobs []jobStatus }
+	var report struct{ Jobs []fleettest.JobStatus }
 	require.NoError(d, json.Unmarshal([]byte(d.run(want, "status -json -metrics-file", slices.Concat([]string{file}, strings.Fields(line))...).output()), &report))
-	jobs = map[string]jobStatus{}
+	jobs = map[string]fleettest.JobStatus{}
 	for _, j := range report.Jobs {
 		jobs[j.Name] = j
 	}
@@ -131,10 +112,10 @@ func (d *daily) status(want int, line string) (jobs map[string]jobStatus, metric
 }
 
 // assertStates checks the exit status and the states for one job, and returns the job's periods.
-func (d *daily) assertStates(want int, job, states string) []periodStatus {
+func (d *daily) assertStates(want int, job, states string) []fleettest.PeriodStatus {
 	d.Helper()
 	jobs, _ := d.status(want, job)
-	require.Equal(d, states, jobs[job].states())
+	require.Equal(d, states, jobs[job].States())
 	assert.Equal(d, want == 0, jobs[job].Problem == "", jobs[job].Problem)
 	return jobs[job].Periods
 }

@@ -41,7 +41,7 @@ func TestStatusMonitorsRealJobsAndServers(t *testing.T) {
 	}
 	jobs, metrics := d.status(1, names)
 	for job, states := range outcomes {
-		assert.Equal(t, states, jobs[job].states(), job)
+		assert.Equal(t, states, jobs[job].States(), job)
 	}
 
 	t.Run("the alert fires for the jobs that need a person", func(t *testing.T) {

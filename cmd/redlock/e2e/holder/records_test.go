@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -110,7 +111,7 @@ func TestTheLongestRecordIsShownWithoutItsExpiryAndCanBeDeleted(t *testing.T) {
 func TestAnExpiredRecordIsDoneOnlyOnAQuorum(t *testing.T) {
 	f := newFleet(t, 3)
 	for i, want := range []string{"leftover", "done"} {
-		f.set(i, "p:job#done", newRecord(time.Now().Add(-time.Hour).Truncate(24*time.Hour)))
+		f.set(i, "p:job#done", fleettest.KeepRecord(time.Now().Add(-time.Hour).Truncate(24*time.Hour)))
 		_, out, _ := f.run("inspect", "job#done")
 		assert.Regexp(t, "job#done +"+want, out)
 	}
@@ -118,12 +119,12 @@ func TestAnExpiredRecordIsDoneOnlyOnAQuorum(t *testing.T) {
 
 func TestUnlockOfARecordNamesEveryNodeThatMayStillHaveARecord(t *testing.T) {
 	f := newFleet(t, 5)
-	other := newRecord(time.Now().Add(time.Hour))
-	f.putKey("p:job#done", oldKeepRecord, time.Hour)
+	other := fleettest.KeepRecord(time.Now().Add(time.Hour))
+	f.putKey("p:job#done", fleettest.OldKeepRecord, time.Hour)
 	f.set(2, "p:job#done", other)
 	require.NoError(t, f.servers[0].Stop())
 	require.NoError(t, f.servers[1].Stop())
-	status, errs := f.unlockRecord("job#done", oldKeepRecord)
+	status, errs := f.unlockRecord("job#done", fleettest.OldKeepRecord)
 	assert.Zero(t, status)
 	assert.Contains(t, errs, "Node "+f.servers[0].Addr()+" failed")
 	assert.Contains(t, errs, "Node "+f.servers[1].Addr()+" failed")
@@ -134,10 +135,10 @@ func TestUnlockOfARecordNamesEveryNodeThatMayStillHaveARecord(t *testing.T) {
 
 func TestUnlockFailsIfANodeRefusesToDeleteTheRecord(t *testing.T) {
 	f := newFleet(t, 3)
-	f.putKey("p:job#done", oldKeepRecord, time.Hour)
+	f.putKey("p:job#done", fleettest.OldKeepRecord, time.Hour)
 	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "1")
 	for range 2 { // the second time, only that node has the record
-		status, errs := f.unlockRecord("job#done", oldKeepRecord)
+		status, errs := f.unlockRecord("job#done", fleettest.OldKeepRecord)
 		assert.Equal(t, 75, status)
 		assert.Contains(t, errs, "node "+f.servers[1].Addr()+" still has the record")
 	}

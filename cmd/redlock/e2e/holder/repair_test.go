@@ -14,19 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 	"github.com/quorumlock/redlock/once"
 )
-
-// Records in the older format, which has no expiry.
-var (
-	oldPeriodRecord = strings.Repeat("a", 40) + "/done web [period 2025-06-28] 2025-06-28T01:00:00Z"
-	oldKeepRecord   = strings.Repeat("b", 40) + "/done web 2025-06-28T01:00:00Z"
-)
-
-// newRecord returns a -keep record with the given expiry.
-func newRecord(expiry time.Time) string {
-	return strings.Repeat("c", 40) + "/done web [expires " + expiry.UTC().Format(time.RFC3339) + "] 2025-06-28T01:00:00Z"
-}
 
 // do runs a command on server i.
 func (f *fleet) do(i int, command ...string) any {
@@ -55,7 +45,7 @@ func (f *fleet) values(key string) (values []string) {
 // fill stores n records on server i.
 func (f *fleet) fill(i, n int) {
 	f.Helper()
-	f.do(i, "EVAL", "for n = 1, ARGV[1] do redis.call('SET', 'p:job'..n..'#done:2025-06-28', ARGV[2], 'EX', 3600) end return 1", "0", strconv.Itoa(n), oldPeriodRecord)
+	f.do(i, "EVAL", "for n = 1, ARGV[1] do redis.call('SET', 'p:job'..n..'#done:2025-06-28', ARGV[2], 'EX', 3600) end return 1", "0", strconv.Itoa(n), fleettest.OldPeriodRecord)
 }
 
 // summary returns the line that "redlock repair" prints for server i.

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 )
 
 // fillDays stores 100 successful periods for each of the daily jobs job1 to jobN. The last period
@@ -86,7 +87,7 @@ func TestStatusTellsNamesApartThatAreNotUTF8(t *testing.T) {
 	f.skipToday(names)
 
 	_, out, errs := f.run("status")
-	assertPlainText(t, out+errs)
+	fleettest.AssertPlainText(t, out+errs)
 	assert.Equal(t, 1+len(names), strings.Count(out, "\n"))
 	for _, name := range names {
 		quoted := regexp.QuoteMeta(strconv.Quote(name))
@@ -96,14 +97,14 @@ func TestStatusTellsNamesApartThatAreNotUTF8(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jobs.prom")
 	status, out, errs := f.run(append([]string{"status", "-json", "-metrics-file", file}, names...)...)
 	assert.Zero(t, status)
-	assertPlainText(t, out+errs)
+	fleettest.AssertPlainText(t, out+errs)
 	var seen struct{ Jobs []json.RawMessage }
 	require.NoError(t, json.Unmarshal([]byte(out), &seen))
 	assert.Len(t, seen.Jobs, len(names))
 
 	metrics, err := os.ReadFile(file)
 	require.NoError(t, err)
-	assertPlainText(t, string(metrics))
+	fleettest.AssertPlainText(t, string(metrics))
 	series := regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\}`).FindAllString(string(metrics), -1)
 	require.Len(t, series, 2)
 	assert.NotEqual(t, series[0], series[1], "every job has its own series")
@@ -113,10 +114,10 @@ func TestPromtoolParsesTheMetricsOfJobsWithAnyName(t *testing.T) {
 	promtool, err := exec.LookPath("promtool")
 	testbed.Need(t, "promtool", err)
 	f := newFleet(t, 1)
-	names := []string{hostile, `"a\" it's} 1 \n`, "a\xfe", "a\xff", `x",y="\`}
+	names := []string{fleettest.Hostile, `"a\" it's} 1 \n`, "a\xfe", "a\xff", `x",y="\`}
 	f.skipToday(names)
 	file := filepath.Join(t.TempDir(), "jobs.prom")
-	status, _, _ := f.run(append([]string{"status", "-metrics-file", file, "missing" + hostile}, names...)...)
+	status, _, _ := f.run(append([]string{"status", "-metrics-file", file, "missing" + fleettest.Hostile}, names...)...)
 	require.Equal(t, 1, status)
 	metrics, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -136,6 +137,6 @@ func (f *fleet) skipToday(names []string) {
 	for _, name := range names {
 		status, out, errs := f.run("skip", "-period", "day", "-offset", offset, "-for", id, "-owner", "web", "-reason", name, name)
 		require.Zero(f, status)
-		assertPlainText(f.T, out+errs)
+		fleettest.AssertPlainText(f.T, out+errs)
 	}
 }

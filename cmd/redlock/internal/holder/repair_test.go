@@ -17,17 +17,6 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
 )
 
-// Records in the older format, which has no expiry.
-var (
-	oldPeriodRecord = strings.Repeat("a", 40) + "/done web [period 2025-06-28] 2025-06-28T01:00:00Z"
-	oldKeepRecord   = strings.Repeat("b", 40) + "/done web 2025-06-28T01:00:00Z"
-)
-
-// keepRecord returns a -keep record with the given expiry.
-func keepRecord(expiry time.Time) string {
-	return strings.Repeat("c", 40) + "/done web [expires " + expiry.UTC().Format(time.RFC3339) + "] 2025-06-28T01:00:00Z"
-}
-
 // manyRecords is more records than repair copies in one batch.
 const manyRecords = 300
 
@@ -42,7 +31,7 @@ func startWithPrefix(t *testing.T) *fleettest.Fleet {
 // storeRecords stores a record for each of the jobs job1 to jobN.
 func storeRecords(n *fleettest.Node, count int) {
 	for i := range count {
-		n.Set(fmt.Sprintf("p:job%d#done:2025-06-28", i+1), oldPeriodRecord)
+		n.Set(fmt.Sprintf("p:job%d#done:2025-06-28", i+1), fleettest.OldPeriodRecord)
 	}
 }
 
@@ -116,17 +105,17 @@ func TestRepairCopiesOnlyRecordsThatCount(t *testing.T) {
 	f := fleettest.Start(t, 3)
 	const prefix = `[p]*?\:`
 	f.Prefix = prefix
-	current := keepRecord(time.Now().Add(24 * time.Hour))
+	current := fleettest.KeepRecord(time.Now().Add(24 * time.Hour))
 	lock := strings.Repeat("d", 40) + "/web"
 	tooLong := strings.Repeat("x", redlock.MaxName)
 	copied := map[string]string{
-		prefix + "old#done:2025-06-28": oldPeriodRecord,
+		prefix + "old#done:2025-06-28": fleettest.OldPeriodRecord,
 		prefix + "new#done":            current,
 		prefix + "\x1b[2J\n#done":      current,
 	}
 	ignored := map[string]string{
-		prefix + "old#done":        oldKeepRecord,
-		prefix + "late#done":       keepRecord(time.Now().Add(-time.Hour)),
+		prefix + "old#done":        fleettest.OldKeepRecord,
+		prefix + "late#done":       fleettest.KeepRecord(time.Now().Add(-time.Hour)),
 		prefix + "lock#done":       lock,
 		prefix + "lock#done:1":     lock,
 		prefix + "foreign#done":    "done",
@@ -159,10 +148,10 @@ func TestRepairLeavesAnotherValueAlone(t *testing.T) {
 	t.Parallel()
 	f := startWithPrefix(t)
 	const key = "p:job#done:2025-06-28"
-	f.Nodes[0].Set(key, oldPeriodRecord)
+	f.Nodes[0].Set(key, fleettest.OldPeriodRecord)
 	f.Nodes[1].Set(key, "other")
 	assert.Zero(t, f.Run(0, "repair -q"))
-	assert.Equal(t, []string{oldPeriodRecord, "other", oldPeriodRecord}, f.Values(key))
+	assert.Equal(t, []string{fleettest.OldPeriodRecord, "other", fleettest.OldPeriodRecord}, f.Values(key))
 }
 
 func TestRepairContinuesWithoutANodeThatIsDown(t *testing.T) {

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -255,49 +253,36 @@ func TestStatusListsTheRecordsOfAJobThatHasStoredNoSchedule(t *testing.T) {
 	assert.Equal(t, "due missed missed done done", d.Status(1, d.Schedule(), "job").Jobs["job"].States())
 }
 
-// hostile is a text that could corrupt terminal output. It has a forged line, a tab, C0 and C1
-// escapes, DEL, a bidirectional override and an unprintable character that JSON encodes as a
-// surrogate pair.
-const hostile = "a\nFORGED\tb\x1b[2J\u009b\x7f\u202e\U000e0001z"
-
-func assertPlainText(t *testing.T, output string) {
-	t.Helper()
-	isHidden := func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }
-	assert.True(t, utf8.ValidString(output), "%q", output)
-	assert.False(t, strings.ContainsFunc(output, isHidden), "%q", output)
-	assert.NotContains(t, output, "\nFORGED")
-}
-
 func TestStatusShowsNamesOwnersAndReasonsAsText(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
 	d.Prefix = "p:"
 	const quotes, label = `"a\" it's} 1 \n`, `x",y="\`
-	texts := []string{hostile, quotes, label} // an embedded node cannot scan for a name that is not UTF-8
+	texts := []string{fleettest.Hostile, quotes, label} // an embedded node cannot scan for a name that is not UTF-8
 	for _, text := range texts {
 		output := d.Run(0, "skip "+d.Schedule(), "-for", d.ID(0), "-owner", quotes, "-reason", text, text)
-		assertPlainText(t, output.Stdout+output.Stderr)
+		fleettest.AssertPlainText(t, output.Stdout+output.Stderr)
 	}
 	// Clients reject such an owner, but any program can write a key.
 	attempt := d.Values("p:" + quotes + "#try:" + d.ID(0))[0]
-	forged := strings.Replace(attempt, "planned", "failed", 1) + hostile + "\xff"
+	forged := strings.Replace(attempt, "planned", "failed", 1) + fleettest.Hostile + "\xff"
 	for _, n := range d.Nodes {
 		n.Set("p:forged#try:"+d.ID(0), forged)
 	}
 
 	table := d.Run(1, "status")
-	assertPlainText(t, table.Stdout+table.Stderr)
+	fleettest.AssertPlainText(t, table.Stdout+table.Stderr)
 	assert.Equal(t, 2+len(texts), strings.Count(table.Stdout, "\n"))
 	owner := regexp.QuoteMeta(strconv.Quote(quotes))
-	for _, text := range []string{hostile, quotes} {
+	for _, text := range []string{fleettest.Hostile, quotes} {
 		quoted := regexp.QuoteMeta(strconv.Quote(text))
 		assert.Regexp(t, "\n"+quoted+" +ok .* "+owner+" .* "+quoted+"\n", table.Stdout)
 	}
 
-	const missing = hostile + "2"
+	const missing = fleettest.Hostile + "2"
 	names := append([]string{"forged", missing}, texts...)
 	report := d.Status(1, "", names...)
-	assertPlainText(t, report.Stdout+report.Stderr)
+	fleettest.AssertPlainText(t, report.Stdout+report.Stderr)
 	assert.Contains(t, report.Stderr, strconv.Quote(missing))
 	assert.Len(t, report.Jobs, len(names))
 	for _, text := range texts {
@@ -307,7 +292,7 @@ func TestStatusShowsNamesOwnersAndReasonsAsText(t *testing.T) {
 		assert.Equal(t, text, periods[0].Reason)
 	}
 
-	assertPlainText(t, report.Metrics)
+	fleettest.AssertPlainText(t, report.Metrics)
 	series := map[string]bool{}
 	for _, s := range regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\}`).FindAllString(report.Metrics, -1) {
 		series[s] = true
