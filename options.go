@@ -45,9 +45,9 @@ type Options struct {
 	//
 	// If it is zero and the client has only one node, that node may take longer: an eighth of
 	// the TTL with which a lock was acquired, between 50 ms and 1 s, and 1 s for commands that
-	// belong to no lock. A longer wait never reaches into the last second before a lock is lost,
-	// which is needed to replace a dead connection, so TTLs below 1.9 s keep 50 ms. Other times
-	// that are stated in terms of NodeTimeout, such as that of [SkipHeld], use 50 ms.
+	// belong to no lock. In the last second before a lock is lost, the timeout is 50 ms again,
+	// to leave time for replacing a dead connection. TTLs below 1.9 s always use 50 ms. So do the
+	// delays that depend on NodeTimeout, such as the delay of [SkipHeld].
 	NodeTimeout time.Duration
 
 	// ConnectTimeout limits making a connection, including TLS and authentication. It also

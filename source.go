@@ -12,13 +12,14 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// A source describes one Redis node, whichever constructor it was passed to.
+// A source describes one Redis node. All constructors except NewFrom convert their arguments to
+// sources.
 type source struct {
 	address nodelist.Address
 	client  redis.UniversalClient // the client from which the address comes, or nil
 }
 
-// sourceOf returns the source for a go-redis client. Its error continues a sentence about the client.
+// sourceOf returns the source for a go-redis client. Its error is a predicate, such as "is nil".
 func sourceOf(client redis.UniversalClient) (source, error) {
 	switch client := client.(type) {
 	case nil:

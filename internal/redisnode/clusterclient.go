@@ -36,8 +36,8 @@ func ClusterClientAddress(opt *redis.ClusterOptions) (nodelist.Address, error) {
 }
 
 // customizer returns a function that applies ClusterOptions.NewClient to a copy of a server's
-// options. NewClient may change the address, the login or the database, and only the client that it
-// returns shows the result.
+// options. NewClient may change the address, the login or the database, so the function reads the
+// options back from the new client.
 func customizer(newClient func(*redis.Options) *redis.Client) func(*redis.Options) *redis.Options {
 	return func(server *redis.Options) *redis.Options {
 		client := newClient(connectionOptions(server))

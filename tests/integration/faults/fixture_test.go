@@ -105,7 +105,7 @@ func (s *server) startProxy(t *testing.T, seed uint64) (*proxy.Proxy, *redis.Opt
 	return p, &redis.Options{Addr: p.Addr()}
 }
 
-// A plaintextConn is a connection to a server that ends at a TLS greeting.
+// A plaintextConn is a connection to a server. It closes when the client sends a TLS greeting.
 //
 // If a server closes a client's first connection, the client probes it with a TLS greeting. A server
 // that closes every connection ends that probe at once. The proxy's faults act only on commands,
