@@ -5,13 +5,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
-)
-
-// The names of faults in package plan.
-const (
-	evict       = "evict"
-	clockJump   = "clock-jump"
-	clockStrobe = "clock-strobe"
+	"github.com/quorumlock/redlock/chaos/plan"
 )
 
 // bareGrants finds grants that the loss guard should have delayed because they had too few extra
@@ -70,7 +64,9 @@ func (x *index) isStepping(node int, at time.Duration) bool {
 	return x.maskedSteps[node].Meet(history.Span{From: at, To: at})
 }
 
-func isClockStep(e *history.Episode) bool { return e.Fault == clockJump || e.Fault == clockStrobe }
+func isClockStep(e *history.Episode) bool {
+	return e.Fault == plan.ClockJump || e.Fault == plan.ClockStrobe
+}
 
 // maskedSteps returns when each node's clock was stepped, if the clients use the loss guard.
 func maskedSteps(v *history.Intervals) map[int]history.Spans {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/driver"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/internal/launch"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
@@ -212,9 +212,11 @@ func userInfo(username, password string) string {
 // needsRedlock returns a fault of the scenario that depends on the clock or the keys of package
 // redlock, or "".
 func (c *Cluster) needsRedlock() string {
-	for _, fault := range c.setup.Plan.Faults() {
-		if slices.Contains([]string{plan.ClientClockJump, plan.ClientClockRate, plan.LoseFences, plan.Evict}, fault) {
-			return fault
+	for _, name := range c.setup.Plan.Faults() {
+		fault, _ := plan.Find(name)
+		loss := keyloss.Of(fault)
+		if fault.On == plan.ClientClocks || loss == keyloss.Locks || loss == keyloss.Counters {
+			return name
 		}
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
@@ -138,8 +139,8 @@ func faultNames() (names []string) {
 func (f Fault) checkFits(p *plan.Plan, kind plan.Fault, path string) error {
 	_, targetsErr := f.step(p, kind, path, targets{})
 	var fencing error
-	if f.Name == plan.LoseFences && !p.Fencing {
-		fencing = strict.At(path+"fault", errors.New(`lose-fences needs "redlock: {fencing: true}"`))
+	if keyloss.Of(kind) == keyloss.Counters && !p.Fencing {
+		fencing = strict.At(path+"fault", fmt.Errorf(`%s needs "redlock: {fencing: true}"`, f.Name))
 	}
 	return errors.Join(
 		fits(path+"at", f.At, 0, p.Length-time.Millisecond, p),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
@@ -20,6 +21,8 @@ func TestEveryFaultIsFullyDescribed(t *testing.T) {
 		require.NotZero(t, f.Late, "%s: how late requests may arrive", f.Name)
 		require.NotZero(t, f.Drawn, "%s: which plans draw it", f.Name)
 		require.Equal(t, f.On == plan.Messages, f.Proxy != nil, "%s: what a proxy does", f.Name)
+		keepsCounters := keyloss.Of(f) == keyloss.None || keyloss.Of(f) == keyloss.Locks
+		require.Equal(t, !keepsCounters, f.Forgets, "%s: whether it erases the fencing counters", f.Name)
 	}
 }
 

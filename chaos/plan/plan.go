@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 )
 
 // A Plan describes a workload and a fault schedule.
@@ -342,7 +343,7 @@ func (p *Plan) Forgetful() (names []string) {
 // LostKeys returns the Redis keys that the fault deletes: the fencing counters for LoseFences, and
 // the lock keys otherwise.
 func (p *Plan) LostKeys(fault string) (keys []string) {
-	if fault == LoseFences {
+	if f, _ := Find(fault); f.loses == keyloss.Counters {
 		return []string{p.KeyPrefix + "redlock:fences"}
 	}
 	for _, name := range p.LockNames() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/cluster"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/sim"
 	"github.com/quorumlock/redlock/node"
@@ -151,6 +152,30 @@ func TestDataLossAndClockFaultsRemoveKeysAndAreRecorded(t *testing.T) {
 				require.Positive(t, log.Counts()[history.Seen])
 				c.Inspect(context.Background(), []string{"job-1"})
 				require.Zero(t, log.Counts()[history.Found])
+			})
+		})
+	}
+}
+
+// The checks rely on the fault table to know which faults lose keys.
+func TestTheFaultTableSaysWhichServerFaultsLoseALock(t *testing.T) {
+	for _, f := range plan.Faults {
+		if f.On != plan.Servers || sim.Can(f.Name) != nil {
+			continue
+		}
+		t.Run(f.Name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				step := f.Step(time.Second)
+				c, log := newCluster(t, &plan.Plan{Nodes: 1, Clients: 1, Names: 1, Steps: []plan.Step{step}})
+				nodes, _ := c.Client(1)
+				require.Equal(t, node.VoteYes, ask(nodes[0], node.OpAcquire, value(1), time.Minute).Vote)
+				end, err := c.Begin(&step, 1)
+				require.NoError(t, err)
+				end()
+
+				c.Inspect(t.Context(), []string{"job-1"})
+				keepsLocks := keyloss.Of(f) == keyloss.None || keyloss.Of(f) == keyloss.Counters
+				require.Equal(t, keepsLocks, log.Counts()[history.Found] == 1)
 			})
 		})
 	}

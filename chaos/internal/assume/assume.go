@@ -4,6 +4,7 @@ package assume
 import (
 	"slices"
 
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/plan"
 	"github.com/quorumlock/redlock/chaos/words"
 )
@@ -54,14 +55,14 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 	switch f := s.Fault; {
 	case f == plan.ClockJump, f == plan.ClockStrobe, f == plan.ClientClockJump && s.By < 0:
 		return "A1"
-	case (f == plan.Flush || f == plan.Evict) && (!s.IfHeld || len(s.Nodes) >= p.Quorum()),
+	case deletesLocks(f) && (!s.IfHeld || len(s.Nodes) >= p.Quorum()),
 		isRestart(s) && s.For <= p.MaxTTL() && p.RestartGuard == 0:
 		return "A2"
 	case f == plan.PauseClient && !t.PauseBeforeLook && !t.PauseInHandoff &&
 		s.For+min(t.Hold.Max, ttl*3/4) >= ttl: // holders extend before 3/4 of the TTL has passed
 		return "A4"
 	// Lost counters break A5 only if the clients' wall clocks are wrong too.
-	case f == plan.LoseFences && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)):
+	case lossOf(f) == keyloss.Counters && (len(p.ClientWalls) > 0 || slices.Contains(p.Faults(), plan.ClientClockJump)):
 		return "A5"
 	}
 	return ""
@@ -70,7 +71,7 @@ func brokenBy(p *plan.Plan, s *plan.Step) string {
 // CanLoseKeys reports whether a fault can make a node lose a key before its TTL has passed.
 func CanLoseKeys(fault string) bool {
 	f, _ := plan.Find(fault)
-	return f.Forgets || f.On == plan.ServerClocks || fault == plan.Evict
+	return keyloss.Of(f) != keyloss.None || f.On == plan.ServerClocks
 }
 
 // Describe formats assumptions for display, as in "assumption A1 (clocks)".

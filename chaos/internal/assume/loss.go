@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/keyloss"
 	"github.com/quorumlock/redlock/chaos/plan"
 )
 
@@ -44,18 +45,27 @@ func lossGuardHolds(p *plan.Plan) bool {
 // lossSpan reports whether the step can make its nodes lose keys early, and when.
 func lossSpan(p *plan.Plan, s *plan.Step) (_ history.Span, loses bool) {
 	span := history.Span{From: s.At, To: s.At + s.For}
-	switch s.Fault {
-	case plan.ClockJump, plan.ClockStrobe:
+	switch {
+	case s.Fault == plan.ClockJump, s.Fault == plan.ClockStrobe:
 		span.To += max(p.MaxTTL()-s.By.Abs(), 0) // a key that survives the step still expires early
 		return span, s.By > 0 || s.Fault == plan.ClockStrobe
-	case plan.RestartForget, plan.RestartLate:
+	case isRestart(s):
 		return span, s.For <= p.MaxTTL()
 	default:
-		return span, s.Fault == plan.Flush || s.Fault == plan.Evict
+		return span, deletesLocks(s.Fault)
 	}
 }
 
 // isRestart reports whether the step restarts its nodes without their latest keys.
-func isRestart(s *plan.Step) bool {
-	return s.Fault == plan.RestartForget || s.Fault == plan.RestartLate || s.Fault == plan.RestartStale
+func isRestart(s *plan.Step) bool { return lossOf(s.Fault) == keyloss.AtRestart }
+
+// deletesLocks reports whether the fault deletes the lock keys of a running node.
+func deletesLocks(fault string) bool {
+	loss := lossOf(fault)
+	return loss == keyloss.All || loss == keyloss.Locks
+}
+
+func lossOf(fault string) keyloss.Kind {
+	f, _ := plan.Find(fault)
+	return keyloss.Of(f)
 }
