@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/liveness"
 )
 
 // redial is how often go-redis retries a node that was down.
@@ -47,7 +48,7 @@ func (x *index) liveness() Progress {
 	}
 	for _, n := range x.Locks {
 		healed := false
-		for _, s := range x.stretches(n) {
+		for _, s := range liveness.Stretches(x.Intervals, n, x.Bound) {
 			if x.setWaitsDuring(n, s.Span) {
 				continue
 			}
@@ -55,7 +56,7 @@ func (x *index) liveness() Progress {
 				healed = true
 				x.afterHealing(n, s, &p)
 			}
-			if s.after != nil && s.after.Ended == history.Crash {
+			if s.After != nil && s.After.Ended == history.Crash {
 				x.afterCrash(n, s, quiet, &p)
 			}
 		}
@@ -68,9 +69,9 @@ func (x *index) liveness() Progress {
 }
 
 // afterHealing checks how long a requested lock stayed free after the faults had ended.
-func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
+func (x *index) afterHealing(n *history.Lock, s liveness.Stretch, p *Progress) {
 	s.From = max(s.From, x.Healed)
-	if s.first {
+	if s.FirstAfterFaults {
 		p.Recovery = max(p.Recovery, s.Length())
 	}
 	if limit := max(x.lease()+redial, x.quorumVotesAt(s.From)-s.From) + x.Bound; s.Length() > limit {
@@ -79,9 +80,9 @@ func (x *index) afterHealing(n *history.Lock, s stretch, p *Progress) {
 }
 
 // afterCrash checks how long a requested lock stayed free after its holder had crashed.
-func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s history.Span) bool, p *Progress) {
-	b := s.after
-	if s.afterwards {
+func (x *index) afterCrash(n *history.Lock, s liveness.Stretch, quiet func(client int, s history.Span) bool, p *Progress) {
+	b := s.After
+	if s.FirstAfterHold {
 		p.Crashes++
 	}
 	ttl := b.TTL
@@ -92,68 +93,12 @@ func (x *index) afterCrash(n *history.Lock, s stretch, quiet func(client int, s 
 	if !quiet(b.Client, history.Span{From: b.To, To: min(limit, s.To)}) {
 		return
 	}
-	if s.afterwards {
+	if s.FirstAfterHold {
 		p.Judged++
 	}
 	if s.To > limit {
 		p.Stuck.add(stuck(n.Name, s.Span, b, fmt.Sprintf("after %s crashed, want it free by %v", history.Owner(b.Client), limit)))
 	}
-}
-
-// A stretch is a span during which a lock is requested and has no holder.
-type stretch struct {
-	history.Span
-	after      *history.Belief // the last hold interval that ended before the stretch, or nil
-	afterwards bool            // this is the first stretch after that hold interval
-	first      bool            // this is the first stretch after the faults ended
-}
-
-func (x *index) stretches(n *history.Lock) []stretch {
-	calls := make([]history.Span, len(n.Calls))
-	for i, c := range n.Calls {
-		calls[i] = x.Calls[c].Span
-	}
-	var all []stretch
-	var after *history.Belief // the last hold so far to end; on a tie, one ended by a crash
-	next := 0                 // index into n.Beliefs
-	take := func() {
-		b := &x.Beliefs[n.Beliefs[next]]
-		if after == nil || b.To > after.To || b.To == after.To && (b.Ended == history.Crash || after.Ended != history.Crash) {
-			after = b
-		}
-		next++
-	}
-	for _, asked := range history.Union(calls, x.Bound) {
-		from := asked.From
-		for from <= asked.To {
-			for next < len(n.Beliefs) && x.Beliefs[n.Beliefs[next]].From <= from {
-				take()
-			}
-			if after != nil && after.To > from {
-				from = after.To // the lock is held until then
-				continue
-			}
-			to := asked.To
-			if next < len(n.Beliefs) {
-				to = min(to, x.Beliefs[n.Beliefs[next]].From)
-			}
-			if to > from {
-				s := stretch{Span: history.Span{From: from, To: to}, after: after}
-				if last := len(all) - 1; last < 0 || all[last].after != after {
-					s.afterwards = after != nil
-				}
-				if last := len(all) - 1; to > x.Healed && (last < 0 || all[last].To <= x.Healed) {
-					s.first = true
-				}
-				all = append(all, s)
-			}
-			if to == asked.To {
-				break
-			}
-			from = to // the next hold interval begins
-		}
-	}
-	return all
 }
 
 func stuck(name string, s history.Span, b *history.Belief, text string) Finding {
