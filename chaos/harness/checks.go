@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,8 +9,11 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
+	"github.com/quorumlock/redlock/chaos/internal/liveness"
 	"github.com/quorumlock/redlock/chaos/internal/workload"
 	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
 	"github.com/quorumlock/redlock/chaos/words"
 )
 
@@ -21,6 +25,8 @@ const (
 	recovery        checkName = "recovery"
 	activity        checkName = "activity"
 	expiry          checkName = "expiry"
+	availability    checkName = "availability"
+	retention       checkName = "retention"
 )
 
 // violations maps each safety check to the description of its failure.
@@ -45,19 +51,28 @@ const (
 // and the timing of package redlock.
 type checker struct {
 	*history.Intervals
-	grants []time.Duration
+	scenario   *Scenario
+	speed      speed
+	transcript *explain.Transcript
+	grants     []time.Duration
+	outages    []liveness.Outage
 
-	findings []check.Finding
-	overlaps int
+	findings    []check.Finding
+	overlaps    int
+	excused     []check.Outcome     // the failures that unlessExcused has made inconclusive
+	explanation *report.Explanation // of the first check of liveness that failed, or nil
 }
 
-// newChecker returns a checker for h. It removes the Seen events of faults on unused nodes from h,
-// because those faults did not exercise the lock.
-func newChecker(h *history.History) *checker {
+// newChecker returns a checker for a run of s. It removes the Seen events of faults on unused nodes
+// from the recording, because those faults did not exercise the lock.
+func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
+	h := &rec.History
 	h.Events = slices.DeleteFunc(h.Events, func(e history.Event) bool {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
-	c := &checker{Intervals: h.Intervals()}
+	c := &checker{Intervals: h.Intervals(), scenario: s, speed: rec.speed, transcript: rec.transcript}
+	// A client that pauses between two calls still wants the lock.
+	c.outages = liveness.Outages(c.Intervals, p.Traffic.Think.Max+maxStall)
 	h.Attempts = len(c.Calls)
 	for _, b := range c.Beliefs {
 		if b.Grant {
@@ -71,6 +86,12 @@ func newChecker(h *history.History) *checker {
 func (c *checker) fail(name checkName, findings []check.Finding) check.Outcome {
 	c.findings = append(c.findings, findings...)
 	return name.is(check.Failed, findings[0].Text)
+}
+
+// mark keeps the failure of a check of liveness for the report.
+func (c *checker) mark(s history.Span, text string, e *report.Explanation) {
+	c.findings = append(c.findings, check.Finding{Check: check.CheckLiveness, Name: plan.NameOf(1), From: s.From, To: s.To, Text: text})
+	c.explanation = cmp.Or(c.explanation, e)
 }
 
 func (c *checker) mutualExclusion() check.Outcome {
@@ -119,7 +140,8 @@ func (c *checker) fencing() check.Outcome {
 	}
 }
 
-func (c *checker) recovery(limit time.Duration) check.Outcome {
+func (c *checker) recovery() check.Outcome {
+	limit := c.scenario.Recovery
 	next, _ := slices.BinarySearch(c.grants, c.Healed)
 	switch {
 	case len(c.grants) == 0:
@@ -127,7 +149,7 @@ func (c *checker) recovery(limit time.Duration) check.Outcome {
 	case next < len(c.grants) && c.grants[next]-c.Healed <= limit:
 		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
 	}
-	return c.unlessStalled(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
+	return c.unlessExcused(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"), c.isTooSlowForRecovery())
 }
 
 func (c *checker) expiry(work workload.Result) check.Outcome {
@@ -135,26 +157,42 @@ func (c *checker) expiry(work workload.Result) check.Outcome {
 	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
 		return expiry.is(check.Failed, "holds overlapped without a fault: the lock is not exclusive, ends too early, or lets a late extension or release affect the next holder")
 	}
-	return c.unlessStalled(expiry.is(work.Expiry.Status, work.Expiry.Detail))
+	return c.unlessExcused(expiry.is(work.Expiry.Status, work.Expiry.Detail), c.isTooSlowForRecovery())
 }
 
-// unlessStalled makes a missed time limit inconclusive if the machine stalled.
-func (c *checker) unlessStalled(o check.Outcome) check.Outcome {
-	if o.Status == check.Failed && check.Stalled(&c.Header) {
-		o.Status, o.Detail = check.Inconclusive, "the machine stalled for "+words.Length(c.Noise)+"; "+o.Detail
+// unlessExcused makes a missed time limit inconclusive if the machine stalled, or if the lock is too
+// slow to meet the limit even without a fault.
+func (c *checker) unlessExcused(o check.Outcome, isTooSlow bool) check.Outcome {
+	if o.Status != check.Failed {
+		return o
 	}
+	var excuse string
+	switch {
+	case check.Stalled(&c.Header):
+		excuse = "the machine stalled for " + words.Length(c.Noise)
+	case isTooSlow:
+		excuse = "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
+	default:
+		return o
+	}
+	o.Status, o.Detail = check.Inconclusive, excuse+"; "+o.Detail
+	c.excused = append(c.excused, o)
 	return o
 }
 
+func (c *checker) isTooSlowForTTL() bool { return c.speed.neededTTL() > c.scenario.TTL }
+
+func (c *checker) isTooSlowForRecovery() bool { return !c.speed.fitsTwice(c.scenario.Recovery) }
+
 // activity checks that the run tested something between its first fault and the scenario's end.
 // If the lock was never granted, the result includes advice, which may be empty.
-func (c *checker) activity(s *Scenario, floors history.Floors, advice string) check.Outcome {
+func (c *checker) activity(floors history.Floors, advice string) check.Outcome {
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
 	var notes []string // the most likely cause first
 	stallLimit := maxStall
-	if s.Scale { // the limit grows with the scenario's other times
-		stallLimit = max(maxStall, s.TTL/4)
+	if c.scenario.Scale { // the limit grows with the scenario's other times
+		stallLimit = max(maxStall, c.scenario.TTL/4)
 	}
 	if c.Noise >= stallLimit {
 		notes = append(notes, "the machine stalled for "+words.Length(c.Noise))

@@ -83,6 +83,9 @@ func Resolve(config Config) (Scenario, *plan.Plan, error) {
 		config.Scenario.Nodes = cmp.Or(config.Scenario.Nodes, len(masters))
 	}
 	s := config.Scenario.withDefaults()
+	if config.Backend == "urls" && s.requires(requireGrants) {
+		s.useNetworkFaults()
+	}
 	p, err := s.compile(config.Seed)
 	if err == nil {
 		err = config.checkBackend(p)

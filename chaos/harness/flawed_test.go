@@ -21,6 +21,7 @@ type flaws struct {
 	noExpiry               bool
 	deletesAnyKey          bool
 	nodes                  int           // use only this many nodes; 0 means all
+	skipsNodes             int           // the number of nodes before the first one that the lock uses
 	quorum                 int           // 0 means a majority
 	claimsTooMuch          time.Duration // added to the validity that the lock reports
 	constantFences         bool
@@ -28,6 +29,7 @@ type flaws struct {
 	extendsAnyKey          bool
 	failedExtendDeletes    bool          // Extend fails and deletes the keys, but Remaining does not change
 	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
+	givesUpAtError         bool          // not a safety bug: one failed Extend gives the lock up
 	slowStart, slowRelease time.Duration // not bugs: delays before an attempt and after a release
 	slowExtend             time.Duration // delays the result of failedExtendDeletes
 	latency                time.Duration // not a bug: a delay before and after each command
@@ -78,7 +80,7 @@ func (l *flawedLocker) sendToAll(ctx context.Context, command ...string) (ok int
 	time.Sleep(l.latency)
 	defer time.Sleep(l.latency)
 	for node := 1; node <= l.nodes; node++ {
-		conn, err := l.dial(ctx, node)
+		conn, err := l.dial(ctx, l.skipsNodes+node)
 		if err != nil {
 			continue
 		}
@@ -126,6 +128,9 @@ func (l *flawedLock) Extend(ctx context.Context, ttl time.Duration) error {
 		time.Sleep(ttl / 4)
 		return errors.New("gave up")
 	case l.noExpiry, !l.extendsLocally && l.sendToAll(ctx, "EVAL", script, "1", l.name, l.token, px) < l.quorum:
+		if l.givesUpAtError {
+			l.until = time.Time{}
+		}
 		return errors.New("not extended")
 	}
 	l.until = until

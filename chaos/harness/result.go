@@ -12,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/internal/publish"
 	"github.com/quorumlock/redlock/chaos/internal/verdict"
 	"github.com/quorumlock/redlock/chaos/report"
+	"github.com/quorumlock/redlock/chaos/words"
 )
 
 // A Verdict is the overall result of a run.
@@ -30,7 +31,8 @@ type Result struct {
 	Reason  string // says what happened, and names any assumption of Redlock that the scenario breaks
 
 	// Checks has the results of "mutual exclusion", "lost updates", "fencing", "recovery",
-	// "activity" and "expiry", followed by those of [Config.Checks].
+	// "activity" and "expiry". Then come "availability" if [Scenario.Require] has "grants",
+	// "retention" if it has "holds", and the results of [Config.Checks].
 	Checks []check.Outcome
 
 	// NeededTTL is a TTL with which the lock should get a verdict, if the run was inconclusive and
@@ -66,13 +68,15 @@ func (c Check) outcome(h *history.History) check.Outcome {
 // judge checks a run. It returns the result without its summary, and the input of the report.
 func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	s, p, h := c.scenario, c.setup.Plan, &rec.History
-	checks := newChecker(h)
+	checks := newChecker(rec, s, p)
 	safety := []check.Outcome{checks.mutualExclusion(), checks.lostUpdates(), checks.fencing()}
-	others := []check.Outcome{checks.recovery(s.Recovery), checks.activity(s, p.Floors, c.gaps.optionalAdvice()), checks.expiry(rec.work)}
+	others := []check.Outcome{checks.recovery(), checks.activity(p.Floors, c.gaps.optionalAdvice()), checks.expiry(rec.work)}
+	others = append(others, checks.required()...)
 	for _, extra := range config.Checks {
 		others = append(others, extra.outcome(h))
 	}
-	decision, reason := decide(safety, others, s.Expect == expectViolation)
+	// An excused failure comes first, because it says more than any other inconclusive check.
+	decision, reason := decide(safety, slices.Concat(checks.excused, others), s.Expect == expectViolation)
 	status := verdict.Status(decision)
 	r := &Result{Verdict: Verdict(verdict.Word(status)), Reason: reason, Checks: slices.Concat(safety, others), History: h}
 	note := func(applies bool, text string) {
@@ -80,20 +84,25 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 			r.Reason += "; " + text
 		}
 	}
+	hint := checks.availabilityHint()
 	switch r.Verdict {
 	case Pass:
 		outlasted := slices.ContainsFunc(checks.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL })
+		untested := checks.untestedNodes()
+		note(hint != "", hint)
+		note(len(untested) > 0, "nodes without a long fault: "+words.Numbers(untested))
 		note(len(p.Steps) == 0, "the scenario has no faults")
 		note(s.Hold.Min > s.TTL && !outlasted, "no hold outlasted the TTL")
 		note(len(h.UnusedNodes) > 0, fmt.Sprintf("the lock used only %d of %d nodes", p.Nodes-len(h.UnusedNodes), p.Nodes))
 		note(config.SkipExpiry, "expiry was not tested")
 	case Inconclusive:
-		if needed := rec.speed.neededTTL(); needed > s.TTL {
-			r.NeededTTL = needed
+		if checks.isTooSlowForTTL() {
+			r.NeededTTL = rec.speed.neededTTL()
 		} else if rec.work.TooSlow {
 			r.NeededTTL = 2 * s.TTL
 		}
 		note(r.NeededTTL > 0, fmt.Sprintf("raise the TTL to %v", r.NeededTTL))
+		note(hint != "", hint)
 	case Fail:
 	}
 	note(r.Verdict != Inconclusive && p.Breaks != "", "the scenario breaks "+p.Breaks)
@@ -101,7 +110,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	input := report.Run{
 		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),
 		Marks: publish.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
-		Stderr: rec.work.Stderr, Commit: publish.Commit(),
+		Stderr: rec.work.Stderr, Commit: publish.Commit(), Pace: hint, Explanation: checks.explanation,
 	}
 	if first(safety, check.Failed) != nil {
 		input.Explanation = explain.First(input, rec.transcript)

@@ -50,6 +50,17 @@ type Scenario struct {
 	// time is short compared with the holds and the loss guard.
 	MinGrants int `json:"min_grants"`
 
+	// Require adds checks of liveness: "grants", "holds", or both as a list.
+	//
+	// With "grants", the run fails if the lock is requested but has no holder for longer than TTL plus
+	// Recovery, while only a minority of the nodes has a fault. A pass needs such a fault that outlasts
+	// this limit by a TTL and the longest hold. The backend "urls" cannot stop a server, so it turns
+	// the scenario's "pause" into "partition", and "kill" into "reset".
+	//
+	// With "holds", the run fails if a holder loses its lock before the end of Duration, unless a fault
+	// has crashed or closed that holder.
+	Require string `json:"require" list:"true"`
+
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
 	// break the lock.
 	Expect string `json:"expect"`
@@ -108,6 +119,7 @@ func Load(name string) (Scenario, error) {
 // normalize replaces words and lists with their canonical spellings.
 func (s *Scenario) normalize() {
 	s.Expect = strict.Canonical(s.Expect, expectations)
+	s.Require = canonicalRequire(s.Require)
 	s.Faults = slices.Clone(s.Faults) // the caller of Run owns the original
 	for i := range s.Faults {
 		s.Faults[i].normalize()
@@ -122,7 +134,7 @@ func (s *Scenario) checkGiven(file *strict.File) error {
 	}
 	isZero := map[string]bool{
 		"nodes": s.Nodes == 0, "clients": s.Clients == 0, "ttl": s.TTL == 0, "hold.max": s.Hold.Max == 0,
-		"duration": s.Duration == 0, "recovery": s.Recovery == 0, "min_grants": s.MinGrants == 0,
+		"duration": s.Duration == 0, "recovery": s.Recovery == 0, "min_grants": s.MinGrants == 0, "require": s.Require == "",
 	}
 	for i, f := range s.Faults {
 		path := faultPath(i)
@@ -191,6 +203,7 @@ func (s *Scenario) check() error {
 		lossGuard,
 		within("recovery", s.Recovery, s.Hold.Max+50*time.Millisecond, 24*time.Hour, "hold", "redlock.restart_guard", "redlock.loss_guard"),
 		within("min_grants", s.MinGrants, 2, 1_000_000),
+		s.checkRequire(),
 		strict.OneOf("expect", s.Expect, expectations),
 	)
 }

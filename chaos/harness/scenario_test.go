@@ -28,6 +28,7 @@ duration: 8s
 hold: {min: 20ms, max: 200ms}
 recovery: 6s
 min_grants: 5
+require: [grants, holds]
 expect: violation
 redlock:
   node_timeout: 20ms
@@ -128,18 +129,22 @@ func TestAFileSavedOnWindowsGivesTheSameScenario(t *testing.T) {
 
 func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                   "s.yaml: the file is empty",
-		"nodes: 3":                           "s.yaml:1: faults: the list is missing",
-		"nodes: 3\nfault: []":                "s.yaml:2: fault: unknown key; did you mean faults?",
-		"faults: []\nttl: 2":                 `s.yaml:2: ttl: got "2", want a duration with a unit`,
-		"faults: []\nttl: 1s\nttl: 2s":       "s.yaml:3: ttl: already set on line 2",
-		"faults:\n\t- fault: flush":          "line 2: found character that cannot start any token; indent with spaces",
-		"faults: []\nnodes: 0":               "s.yaml:2: nodes: must not be zero or empty",
-		"faults: []\nnodes: 2.5":             `s.yaml:2: nodes: got "2.5", want a whole number`,
-		"faults: []\nhold: 1-2":              "s.yaml:2: hold: got \"1-2\", want a duration or a range",
-		"faults: []\nexpect: fail":           `s.yaml:2: expect: got "fail"; did you mean violation?`,
-		"faults: []\n---\nnodes: 3":          "the file continues after its first document",
-		"nodes: 3\nfaults:\n#- fault: flush": "s.yaml:2: faults: the value is missing",
+		"":                                      "s.yaml: the file is empty",
+		"nodes: 3":                              "s.yaml:1: faults: the list is missing",
+		"nodes: 3\nfault: []":                   "s.yaml:2: fault: unknown key; did you mean faults?",
+		"faults: []\nttl: 2":                    `s.yaml:2: ttl: got "2", want a duration with a unit`,
+		"faults: []\nttl: 1s\nttl: 2s":          "s.yaml:3: ttl: already set on line 2",
+		"faults:\n\t- fault: flush":             "line 2: found character that cannot start any token; indent with spaces",
+		"faults: []\nnodes: 0":                  "s.yaml:2: nodes: must not be zero or empty",
+		"faults: []\nnodes: 2.5":                `s.yaml:2: nodes: got "2.5", want a whole number`,
+		"faults: []\nhold: 1-2":                 "s.yaml:2: hold: got \"1-2\", want a duration or a range",
+		"faults: []\nrequire: grant":            `s.yaml:2: require: got "grant"; did you mean grants?`,
+		"faults: []\nrequire: [holds, up]":      `s.yaml:2: require: got "up"; want one of grants, holds`,
+		"faults: []\nrequire: []":               "s.yaml:2: require: must not be zero or empty",
+		"faults: []\nnodes: 2\nrequire: grants": "s.yaml:3: require: grants needs at least three nodes",
+		"faults: []\nexpect: fail":              `s.yaml:2: expect: got "fail"; did you mean violation?`,
+		"faults: []\n---\nnodes: 3":             "the file continues after its first document",
+		"nodes: 3\nfaults:\n#- fault: flush":    "s.yaml:2: faults: the value is missing",
 
 		"faults: []\nhold: {min: 2s, max: 1s}":               "s.yaml:2: hold.min: got 2s, want 0s to 1s",
 		"faults: []\nredlock: {loss_guard: 1s}":              "s.yaml:2: redlock.loss_guard: got 1s, want 2s to",
@@ -308,7 +313,7 @@ func TestAllMistakesAreReportedInLineOrder(t *testing.T) {
 			`3: faults[0].nodes: got "7", want distinct numbers from 1 to 5, or one, minority, majority, all or rolling`,
 			`4: faults[0].clients: got "holdr"; did you mean holder?`,
 			"5: clients: got 1, want 2 to 20",
-			"6: colour: unknown key; want one of name, description, nodes, clients, ttl, hold, duration, recovery, min_grants, expect, scale, redlock, faults",
+			"6: colour: unknown key; want one of name, description, nodes, clients, ttl, hold, duration, recovery, min_grants, require, expect, scale, redlock, faults",
 		},
 		"faults:\n- {fault: kill, nodes: 1}\n- {fault: pause, nodes: 1}\n- {fault: slow}": {
 			"3: faults[1].nodes: node 1 has another server fault at that time",

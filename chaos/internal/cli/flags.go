@@ -82,7 +82,7 @@ func parse(args []string, c console) (*flags, error) {
 	set.Var(duration.Flag(&f.round), "round", "`length` of a soak round; a -duration of two rounds or more runs a soak test, which\nchecks each round separately, may run for days and has no phase 2")
 	set.Uint64Var(&f.seed, "seed", 1, "random seed")
 	set.StringVar(&faults, "faults", "", "comma-separated faults to limit the default run to; see -list")
-	set.StringVar(&f.scenario, "scenario", "", "run this comma-separated `list` of YAML files and shipped scenarios; see -list;\n\"all\" stands for the shipped scenarios that keep the assumptions")
+	set.StringVar(&f.scenario, "scenario", "", "run this comma-separated `list` of YAML files and shipped scenarios; see -list;\n\"all\" stands for the shipped scenarios that keep the assumptions and have no \"require\"")
 	set.Var(duration.Flag(&f.ttl), "ttl", "with -scenario: the lock's `TTL`; a shipped scenario's times change in proportion\n(default: the scenario's; a shipped scenario is scaled to fit a slow lock)")
 	set.BoolVar(&f.check, "check", false, "with -scenario: check the scenario and print it with its defaults, without running it")
 	set.BoolVar(&f.skipExpiry, "skip-expiry", false, "with -scenario: skip the expiry check, for a lock that has no TTL")

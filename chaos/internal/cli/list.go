@@ -67,14 +67,14 @@ func (m listMode) printPlans() error {
 }
 
 func (m listMode) printScenarios() error {
-	m.say("\nScenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption:")
-	list := table.New("NAME", "BREAKS", "DESCRIPTION")
+	m.say("\nScenarios for -scenario, which can test any lock; \"-scenario all\" runs those that break no assumption and have no requirement:")
+	list := table.New("NAME", "BREAKS", "REQUIRES", "DESCRIPTION")
 	for _, name := range scenarios.Names() {
 		scenario, p, err := loadShipped(name)
 		if err != nil {
 			return err
 		}
-		list.Add(name, cmp.Or(strings.TrimPrefix(p.Breaks, "assumption "), "-"), scenario.Description)
+		list.Add(name, cmp.Or(strings.TrimPrefix(p.Breaks, "assumption "), "-"), cmp.Or(scenario.Require, "-"), scenario.Description)
 	}
 	return list.WriteText(m.out)
 }

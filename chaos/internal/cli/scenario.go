@@ -90,11 +90,12 @@ func isFile(path string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// addShipped adds the shipped scenarios that keep the assumptions.
+// addShipped adds the shipped scenarios that keep the assumptions, except those that test
+// liveness: a lock on one node can be safe, and is not meant to be highly available.
 func (m *scenarioMode) addShipped() error {
 	for _, name := range scenarios.Names() {
-		_, p, err := loadShipped(name)
-		if err == nil && p.Breaks == "" {
+		s, p, err := loadShipped(name)
+		if err == nil && p.Breaks == "" && s.Require == "" {
 			err = m.add(name)
 		}
 		if errors.Is(err, cluster.ErrCannot) {

@@ -26,7 +26,7 @@ type violation struct {
 	cited history.Event // the Extend or Release whose commands the explanation names, if any
 }
 
-// First explains the run's first violation, or returns nil if there is none. The run must be over.
+// First explains the run's first safety violation, or returns nil if there is none. The run must be over.
 func First(run report.Run, t *Transcript) *report.Explanation {
 	run = run.Complete()
 	run.Marks = slices.DeleteFunc(run.Marks, func(m report.Mark) bool { return m.Kind == report.StaleWrite || len(m.Clients) == 0 })
@@ -79,17 +79,17 @@ func (v *violation) lastCall(matches func(*history.Event) bool) *history.Event {
 	return nil
 }
 
-func (v *violation) lastExtend(b *history.Belief) *history.Event {
-	return v.lastCall(func(e *history.Event) bool { return e.Kind == history.Extended && e.Token == b.Token })
+func (v *violation) lastExtend(token string) *history.Event {
+	return v.lastCall(func(e *history.Event) bool { return e.Kind == history.Extended && e.Token == token })
 }
 
 // overlap describes what happened between the start of the first hold and the start of the second.
 func (v *violation) overlap(first, second *history.Belief) string {
 	holder, other, ttl := history.Owner(first.Client), history.Owner(second.Client), words.Length(v.MaxTTL)
-	if e := v.lastExtend(second); e != nil && e.Class == history.OK { // the second hold began with this call
+	if e := v.lastExtend(second.Token); e != nil && e.Class == history.OK { // the second hold began with this call
 		return fmt.Sprintf("%s's Extend succeeded after its lock had expired, while %s held the lock.%s", other, holder, v.sentIn(e))
 	}
-	extend := v.lastExtend(first)
+	extend := v.lastExtend(first.Token)
 	switch {
 	case extend != nil && extend.At > v.To:
 		return fmt.Sprintf("%s acquired the lock during %s's Extend.%s", other, holder, v.sentIn(extend))

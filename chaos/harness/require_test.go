@@ -1,0 +1,177 @@
+package harness_test
+
+import (
+	"fmt"
+	"html"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/harness"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/report"
+)
+
+// eachNodeDown is a small version of minority-down. The limit for a wait is 400 ms, and a fault
+// must last 560 ms.
+func eachNodeDown() harness.Scenario {
+	s := short(
+		harness.Fault{Name: "pause", At: 100 * ms, For: 600 * ms, Nodes: "1"},
+		harness.Fault{Name: "kill", At: 800 * ms, For: 600 * ms, Nodes: "2"},
+		harness.Fault{Name: "pause", At: 1500 * ms, For: 600 * ms, Nodes: "3"},
+	)
+	s.Require, s.Duration = "grants", 2200*ms
+	return s
+}
+
+// required returns the result of the scenario's only required check.
+func required(t *testing.T, r *harness.Result) check.Outcome {
+	t.Helper()
+	require.Len(t, r.Checks, 7)
+	return r.Checks[6]
+}
+
+func TestALockOnAMajorityIsAvailable(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{}.driver})
+	assert.Equal(t, "no violation", r.Reason)
+	assert.Equal(t, "availability", required(t, r).Name)
+	assert.Equal(t, check.Passed, required(t, r).Status)
+}
+
+func TestALockOnOneNodeIsUnavailableAndTheReportSaysWhy(t *testing.T) {
+	for skipped, fault := range []string{"pause", "kill", "pause"} {
+		node := skipped + 1
+		t.Run(strconv.Itoa(node), func(t *testing.T) {
+			folder := t.TempDir()
+			r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{nodes: 1, skipsNodes: skipped}.driver, Report: folder})
+			assert.Equal(t, harness.Fail, r.Verdict)
+			assert.Regexp(t, fmt.Sprintf(`^availability: nobody got the lock for \d+ ms during the %s of node %d; the limit is 400 ms$`, fault, node), r.Reason)
+
+			page, err := os.ReadFile(filepath.Join(folder, report.IndexFile))
+			require.NoError(t, err)
+			text := html.UnescapeString(string(page))
+			assert.Contains(t, text, r.Reason)
+			assert.Regexp(t, `The clients made \d+ acquire calls, .* reported the lock as held`, text)
+			assert.Contains(t, text, "The lock used only 1 of 3 nodes")
+		})
+	}
+}
+
+func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{quorum: 3}.driver})
+	assert.Equal(t, harness.Fail, r.Verdict)
+	assert.Equal(t, check.Failed, required(t, r).Status)
+	assert.Contains(t, r.Summary.Explanation.Text, "shorten them, or rerun with the -ttl")
+}
+
+func TestAvailabilityIsInconclusiveWithoutALongFaultOfAMinority(t *testing.T) {
+	long := harness.Fault{Name: "kill", At: 100 * ms, For: 600 * ms, Nodes: "1"}
+	for name, faults := range map[string][]harness.Fault{
+		"a short fault":       {{Name: "kill", At: 100 * ms, For: 300 * ms, Nodes: "1"}},
+		"a majority":          {{Name: "kill", At: 100 * ms, For: 600 * ms, Nodes: "1,2"}},
+		"a brief majority":    {long, {Name: "kill", At: 400 * ms, For: 10 * ms, Nodes: "2"}},
+		"a fault of a client": {long, {Name: "crash-client", At: 400 * ms, Clients: "1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := short(faults...)
+			s.Require, s.Duration = "grants", time.Second
+			r := simulate(t, harness.Config{Scenario: s, Driver: flaws{quorum: 3}.driver})
+			assert.Equal(t, harness.Inconclusive, r.Verdict)
+			assert.Contains(t, r.Reason, "no verified fault of a minority lasted 560 ms")
+		})
+	}
+}
+
+func TestAPassNamesTheNodesThatHadNoLongFault(t *testing.T) {
+	s := eachNodeDown()
+	s.Faults, s.Duration = s.Faults[:1], 800*ms
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	assert.Equal(t, "no violation; nodes without a long fault: 2 and 3", r.Reason)
+}
+
+func TestARunWithoutRequirePointsToMinorityDownIfAFaultBlockedTheLock(t *testing.T) {
+	s := short(harness.Fault{Name: "kill", At: 100 * ms, For: 200 * ms, Nodes: "1"})
+	s.Duration = 600 * ms
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{nodes: 1}.driver})
+	const hint = "no grant during the kill of node 1; try scenario minority-down"
+	assert.Equal(t, harness.Pass, r.Verdict)
+	assert.Contains(t, r.Reason, hint)
+	assert.Equal(t, hint, r.Summary.Pace)
+	assert.Len(t, r.Checks, 6)
+
+	r = simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	assert.Equal(t, "no violation", r.Reason)
+}
+
+func TestALockThatTakesSixSecondsToStartNeverFails(t *testing.T) {
+	for _, name := range []string{"minority-down", "short-resets", "crashed-holder"} {
+		for seed := range uint64(4) {
+			s := shipped(t, name).WithTTL(2 * time.Second)
+			r := simulate(t, harness.Config{Scenario: s, Driver: flaws{slowStart: 6 * time.Second}.driver, Seed: seed})
+			assert.Equal(t, harness.Inconclusive, r.Verdict, "%s: %s", name, r.Reason)
+			assert.Contains(t, r.Reason, "raise the TTL to 36s", name)
+		}
+	}
+}
+
+func TestAHolderMustSurviveAFailedExtension(t *testing.T) {
+	r := simulate(t, harness.Config{Scenario: shipped(t, "short-resets"), Driver: flaws{}.driver})
+	assert.Equal(t, "no violation", r.Reason)
+	assert.Equal(t, "retention", required(t, r).Name)
+	assert.Equal(t, check.Passed, required(t, r).Status)
+
+	r = simulate(t, harness.Config{Scenario: shipped(t, "short-resets"), Driver: flaws{givesUpAtError: true}.driver})
+	assert.Equal(t, harness.Fail, r.Verdict)
+	assert.Regexp(t, `^retention: client-\d lost the lock at `, r.Reason)
+	assert.Regexp(t, `Its last Extend failed with "not extended".* reset on node 1\. .* retry a failed extension`, r.Summary.Explanation.Text)
+}
+
+func TestRetentionIsInconclusiveIfNoFaultMetAHolder(t *testing.T) {
+	s := short(harness.Fault{Name: "kill", For: 100 * ms, Nodes: "all"})
+	s.Require = "holds"
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{latency: ms}.driver})
+	assert.Equal(t, harness.Inconclusive, r.Verdict)
+	assert.Contains(t, r.Reason, "nobody held the lock during a fault")
+}
+
+func TestAScenarioCanRequireBoth(t *testing.T) {
+	s := eachNodeDown()
+	s.Require = "Holds, grants"
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	assert.Equal(t, "no violation", r.Reason)
+	require.Len(t, r.Checks, 8)
+	assert.Equal(t, []string{"availability", "retention"}, []string{r.Checks[6].Name, r.Checks[7].Name})
+}
+
+// This test and the next look only at the required check, so that only this check can kill their
+// mutants.
+func TestOurClientIsAvailable(t *testing.T) {
+	s := shipped(t, "minority-down")
+	s.Hold = plan.Span{Min: time.Second, Max: time.Second} // fewer commands, to save CPU
+	o := required(t, simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil)}))
+	assert.Equal(t, check.Passed, o.Status, o.Detail)
+}
+
+func TestOurClientRetainsItsLock(t *testing.T) {
+	o := required(t, simulate(t, harness.Config{Scenario: shipped(t, "short-resets"), Driver: harness.Redlock(nil)}))
+	assert.Equal(t, check.Passed, o.Status, o.Detail)
+}
+
+func TestOnTheUsersServersMinorityDownHasNetworkFaults(t *testing.T) {
+	s := shipped(t, "minority-down")
+	config := harness.Config{Scenario: s, Backend: "urls", Servers: []string{"redis://127.0.0.1:1", "redis://127.0.0.1:2", "redis://127.0.0.1:3"}}
+	_, p, err := harness.Resolve(config) // contacts no server
+	require.NoError(t, err)
+	assert.Equal(t, []string{plan.Partition, plan.Reset}, p.Faults())
+	assert.Equal(t, plan.Pause, s.Faults[0].Name, "the caller's scenario is unchanged")
+
+	config.Scenario.Require = ""
+	_, _, err = harness.Resolve(config)
+	assert.ErrorContains(t, err, "not possible on this backend")
+}

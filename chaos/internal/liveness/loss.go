@@ -1,0 +1,48 @@
+package liveness
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/plan"
+)
+
+// A Loss is a hold that ended before its holder released it.
+type Loss struct {
+	history.Span // from the grant until the holder noticed the loss
+	history.Holding
+}
+
+// Losses returns the locks that their holders lost before the faults were over, in time order. A
+// holder that a fault crashes or closes has not lost its lock.
+func Losses(v *history.Intervals) (losses []Loss) {
+	grants := map[history.Holding]*history.Belief{}
+	for i := range v.Beliefs {
+		if b := &v.Beliefs[i]; b.Grant {
+			grants[b.Holding] = b
+		}
+	}
+	for i := range v.Events {
+		e := &v.Events[i]
+		if e.Kind != history.Lost || e.At >= v.Healed {
+			continue
+		}
+		holding := history.Holding{Client: e.Client, Token: e.Token}
+		granted := grants[holding].From
+		// A command's hold ends with its last sign of life, shortly before the fault that kills it.
+		released := cmp.Or(v.BeliefOf(e).Released, v.End)
+		if !isStopped(v, e.Client, history.Span{From: granted, To: released}) {
+			losses = append(losses, Loss{Span: history.Span{From: granted, To: e.At}, Holding: holding})
+		}
+	}
+	return losses
+}
+
+// isStopped reports whether a fault crashed or closed the client during s.
+func isStopped(v *history.Intervals, client int, s history.Span) bool {
+	return slices.ContainsFunc(v.Faults, func(e history.Episode) bool {
+		stops := e.Fault == plan.CrashClient || e.Fault == plan.CloseClient
+		return stops && e.Client == client && e.Meets(s)
+	})
+}
