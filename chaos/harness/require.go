@@ -81,22 +81,13 @@ func (c *checker) availability() check.Outcome {
 	if len(c.grants) == 0 {
 		return availability.is(check.Skipped, "the lock was never granted")
 	}
-	worst := liveness.Outage{}
+	var longestWait time.Duration
 	for _, o := range c.outages {
-		if o.Wait.Length() > worst.Wait.Length() {
-			worst = o
+		if o.Wait.Length() > c.waitLimit() {
+			return c.unavailable(o)
 		}
+		longestWait = max(longestWait, o.Wait.Length())
 	}
-	limit := words.Length(c.waitLimit())
-	if worst.Wait.Length() > c.waitLimit() {
-		text := fmt.Sprintf("nobody got the lock for %s during %s; the limit is %s", words.Length(worst.Wait.Length()), describe(worst), limit)
-		o := c.unlessExcused(availability.is(check.Failed, text), c.isTooSlowForTTL())
-		if o.Status == check.Failed {
-			c.mark(worst.Wait, text, explain.Wait(c.Intervals, c.transcript, worst.Wait, c.waitLimit()))
-		}
-		return o
-	}
-
 	long := c.longOutages()
 	if len(long) == 0 {
 		return availability.is(check.Inconclusive, "no verified fault of a minority lasted "+words.Length(c.longOutage())+
@@ -105,7 +96,19 @@ func (c *checker) availability() check.Outcome {
 	if i := slices.IndexFunc(long, func(o liveness.Outage) bool { return !o.Granted }); i >= 0 {
 		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but the lock was not always requested and free")
 	}
-	return availability.is(check.Passed, fmt.Sprintf("the longest wait during a fault of a minority was %s; the limit is %s", words.Length(worst.Wait.Length()), limit))
+	return availability.is(check.Passed, fmt.Sprintf("the longest wait during a fault of a minority was %s; the limit is %s",
+		words.Length(longestWait), words.Length(c.waitLimit())))
+}
+
+// unavailable returns the outcome for an outage whose wait exceeds the limit.
+func (c *checker) unavailable(o liveness.Outage) check.Outcome {
+	text := fmt.Sprintf("nobody got the lock for %s during %s; the limit is %s",
+		words.Length(o.Wait.Length()), describe(o), words.Length(c.waitLimit()))
+	outcome := c.unlessExcused(availability.is(check.Failed, text), c.isTooSlowForTTL())
+	if outcome.Status == check.Failed {
+		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.waitLimit()))
+	}
+	return outcome
 }
 
 // waitLimit returns how long the lock may be requested and have no holder during an outage.

@@ -63,10 +63,18 @@ func TestALockOnOneNodeIsUnavailableAndTheReportSaysWhy(t *testing.T) {
 	}
 }
 
+func TestAFailureBlamesTheNodeThatTheLockUses(t *testing.T) {
+	s := short(harness.Fault{Name: "kill", At: 100 * ms, For: 600 * ms, Nodes: "1,2"})
+	s.Require, s.Nodes, s.Duration = "grants", 5, 800*ms
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{nodes: 1, skipsNodes: 1}.driver})
+	assert.Equal(t, harness.Fail, r.Verdict)
+	assert.Contains(t, r.Reason, "during the kill of node 2;")
+}
+
 func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
 	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{quorum: 3}.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
-	assert.Equal(t, check.Failed, required(t, r).Status)
+	assert.Contains(t, required(t, r).Detail, "the pause of node 1", "the first of three failures")
 	assert.Contains(t, r.Summary.Explanation.Text, "shorten them, or rerun with the -ttl")
 }
 

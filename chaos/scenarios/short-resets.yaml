@@ -6,4 +6,4 @@ clients: 2
 hold: {min: 4s, max: 4500ms}
 duration: 20s
 faults:
-  - {fault: reset, at: 1s, for: 200ms, every: 900ms, nodes: 1}
+  - {fault: reset, at: 1s, for: 200ms, every: 800ms, nodes: 1}

@@ -23,7 +23,8 @@ type Outage struct {
 	Granted bool
 }
 
-// Outages returns the outages in a history of one lock. The parameter gap is that of [Stretches].
+// Outages returns the outages of the nodes that the lock used, in the order in which their faults
+// began. The history must have only one lock name. The parameter gap is that of [Stretches].
 func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 	if len(v.Locks) == 0 {
 		return nil
@@ -34,7 +35,7 @@ func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 	}
 	excused := history.Union(append(withoutQuorum(v), clientFaults(v)...), 0)
 	for _, e := range v.Faults {
-		if fault, _ := plan.Find(e.Fault); fault.Instant || e.OfClient() {
+		if fault, _ := plan.Find(e.Fault); fault.Instant || e.OfClient() || slices.Contains(v.UnusedNodes, e.Node) {
 			continue
 		}
 		for _, part := range subtract(e.Span, excused) {
