@@ -28,6 +28,11 @@ var extensionMutants = []Mutant{
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{
+		Name: "failed-extension-gives-up", Breaks: "an extension that reaches no quorum ends a lock that is still valid",
+		Edits:  []Edit{{"Lock.extendFailed", "found.Verdict == lockkey.Lost", "found.Verdict == lockkey.Lost || hit(true)"}},
+		Trials: byTestIn(harnessTests, "TestOurClientRetainsItsLock"), Killers: []string{killTest},
+	},
+	{
 		Name: "extension-creates", Breaks: "an extension creates a missing key, even after the release",
 		Edits: []Edit{{
 			"redlocktest/node.go", "case maySet(c, found.value, ok):", "case maySet(c, found.value, ok) || c.Op == node.OpExtend && !ok && hit(true):",

@@ -60,11 +60,12 @@ func simulated(plans ...string) (trials []Trial) {
 	return trials
 }
 
-// Directories of the tests that kill most mutants.
+// Directories of the tests that kill several mutants.
 const (
 	lockTests      = "tests"
 	liveTests      = "tests/integration/redis"
 	transportTests = "internal/redisnode"
+	harnessTests   = "chaos/harness"
 )
 
 // byTestIn returns a trial that runs a test of the package in dir, such as "internal/ledger".

@@ -10,6 +10,11 @@ var quorumMutants = []Mutant{
 		Trials: simulated("calm", "random"), Killers: []string{check.CheckOverlap},
 	},
 	{
+		Name: "quorum-of-all", Breaks: "the quorum is every node, so the lock is safe but does not survive a failed node",
+		Edits:  []Edit{{"nodeset.New", "quorum.Majority(len(nodes))", "hit(max(quorum.Majority(len(nodes)), len(nodes)))"}},
+		Trials: byTestIn(harnessTests, "TestOurClientIsAvailable"), Killers: []string{killTest},
+	},
+	{
 		Name: "quorum-of-the-reachable", Breaks: "the quorum is a majority of the responsive nodes instead of the configured nodes",
 		Edits: []Edit{{
 			"Key.sendSet", "if k.Granted() {",

@@ -119,6 +119,14 @@ func TestSoakRedlockRunPassesTheSafeScenariosOnRealServers(t *testing.T) {
 	require.Contains(t, out, "PASS: 5 of 5 scenarios passed")
 }
 
+func TestSoakRedlockRunIsAvailableAndKeepsItsLockOnRealServers(t *testing.T) {
+	soak.Only(t)
+	process.Need(t)
+	status, out := command(t, "-backend", "process", "-scenario", "minority-down,short-resets", "-command", buildCLI(t)+" run job-1", "-out", t.TempDir())
+	requirePass(t, status, out)
+	require.Contains(t, out, "PASS: 2 of 2 scenarios passed")
+}
+
 func TestSoakAWrapperThatTakesNoLockFails(t *testing.T) {
 	soak.Only(t)
 	status, out := command(t, "-scenario", "minority-killed", "-duration", "5s", "-command", "env", "-out", t.TempDir())
