@@ -52,6 +52,7 @@ const (
 type checker struct {
 	*history.Intervals
 	scenario   *Scenario
+	plan       *plan.Plan
 	speed      speed
 	transcript *explain.Transcript
 	grants     []time.Duration
@@ -70,7 +71,7 @@ func newChecker(rec *recording, s *Scenario, p *plan.Plan) *checker {
 	h.Events = slices.DeleteFunc(h.Events, func(e history.Event) bool {
 		return e.Kind == history.Seen && slices.Contains(h.UnusedNodes, e.Node)
 	})
-	c := &checker{Intervals: h.Intervals(), scenario: s, speed: rec.speed, transcript: rec.transcript}
+	c := &checker{Intervals: h.Intervals(), scenario: s, plan: p, speed: rec.speed, transcript: rec.transcript}
 	// A client that pauses between two calls still wants the lock.
 	c.outages = liveness.Outages(c.Intervals, p.Traffic.Think.Max+maxStall)
 	h.Attempts = len(c.Calls)
@@ -186,7 +187,8 @@ func (c *checker) isTooSlowForRecovery() bool { return !c.speed.fitsTwice(c.scen
 
 // activity checks that the run tested something between its first fault and the scenario's end.
 // If the lock was never granted, the result includes advice, which may be empty.
-func (c *checker) activity(floors history.Floors, advice string) check.Outcome {
+func (c *checker) activity(advice string) check.Outcome {
+	floors := c.plan.Floors
 	start := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Fault })
 	end := slices.IndexFunc(c.Events, func(e history.Event) bool { return e.Kind == history.Healed })
 	var notes []string // the most likely cause first

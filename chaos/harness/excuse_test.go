@@ -17,7 +17,8 @@ import (
 // gets the lock before that. The events happen during the pause.
 func judgePause(t *testing.T, requirement string, stall time.Duration, lockSpeed speed, events ...history.Event) *Result {
 	t.Helper()
-	s, p, err := Resolve(Config{Scenario: Scenario{Nodes: 3, Require: requirement}})
+	pause := Fault{Name: "pause", At: time.Second, For: 15 * time.Second, Nodes: "1"}
+	s, p, err := Resolve(Config{Scenario: Scenario{Nodes: 3, Require: requirement, Faults: []Fault{pause}}})
 	require.NoError(t, err)
 	rec := &recording{speed: lockSpeed, transcript: &explain.Transcript{}}
 	rec.Header = history.Header{Nodes: 3, Quorum: 2, MaxTTL: s.TTL, Timeout: minStall, Noise: stall}

@@ -128,6 +128,7 @@ type recording struct {
 func (c *Cluster) record(ctx context.Context, config *Config) (_ *recording, err error) {
 	work := c.workload(config.Driver)
 	work.SkipExpiry = config.SkipExpiry
+	work.RetryExtend = c.scenario.requires(requireHolds)
 	rec := &recording{transcript: &explain.Transcript{Now: c.setup.Log.Now, Redact: work.Redact}}
 	for client := 1; client <= c.scenario.Clients; client++ {
 		for node := 1; node <= c.scenario.Nodes; node++ {

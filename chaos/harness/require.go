@@ -49,8 +49,15 @@ func (s *Scenario) checkRequire() error {
 			return err
 		}
 	}
-	if s.requires(requireGrants) && s.Nodes < 3 {
-		return strict.DependsOn(strict.At("require", errors.New("grants needs at least three nodes, so that a minority can fail")), "nodes")
+	switch guards := s.Redlock.RestartGuard + s.Redlock.LossGuard; {
+	case !s.requires(requireGrants):
+		return nil
+	case s.Nodes < 3:
+		err := errors.New("grants needs at least three nodes, so that a minority can fail")
+		return strict.DependsOn(strict.At("require", err), "nodes")
+	case s.Recovery < guards:
+		err := fmt.Errorf("grants needs a recovery of at least %v, because the guards may delay a grant for that long", guards)
+		return strict.DependsOn(strict.At("require", err), "recovery", "redlock.restart_guard", "redlock.loss_guard")
 	}
 	return nil
 }
@@ -90,11 +97,11 @@ func (c *checker) availability() check.Outcome {
 	}
 	long := c.longOutages()
 	if len(long) == 0 {
-		return availability.is(check.Inconclusive, "no verified fault of a minority lasted "+words.Length(c.longOutage())+
-			"; lengthen a fault, or raise the TTL of a scenario that scales")
+		return availability.is(check.Inconclusive, "no fault of a minority lasted "+words.Length(c.longOutage())+
+			"; such a fault must be verified and affect all clients; lengthen a fault, or raise the TTL of a scenario that scales")
 	}
 	if i := slices.IndexFunc(long, func(o liveness.Outage) bool { return !o.Granted }); i >= 0 {
-		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but the lock was not always requested and free")
+		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but no wait reached the limit")
 	}
 	return availability.is(check.Passed, fmt.Sprintf("the longest wait during a fault of a minority was %s; the limit is %s",
 		words.Length(longestWait), words.Length(c.waitLimit())))
@@ -102,11 +109,10 @@ func (c *checker) availability() check.Outcome {
 
 // unavailable returns the outcome for an outage whose wait exceeds the limit.
 func (c *checker) unavailable(o liveness.Outage) check.Outcome {
-	text := fmt.Sprintf("nobody got the lock for %s during %s; the limit is %s",
-		words.Length(o.Wait.Length()), describe(o), words.Length(c.waitLimit()))
+	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
 	outcome := c.unlessExcused(availability.is(check.Failed, text), c.isTooSlowForTTL())
 	if outcome.Status == check.Failed {
-		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.waitLimit()))
+		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.scenario.Recovery))
 	}
 	return outcome
 }
@@ -123,11 +129,21 @@ func (c *checker) longOutage() time.Duration {
 // longOutages returns the verified outages that would have exposed an unavailable lock.
 func (c *checker) longOutages() (long []liveness.Outage) {
 	for _, o := range c.outages {
-		if o.Seen && o.Length() >= c.longOutage() {
+		if o.Seen && o.Length() >= c.longOutage() && c.affectsAllClients(o) {
 			long = append(long, o)
 		}
 	}
 	return long
+}
+
+// affectsAllClients reports whether the fault of a long outage separates the node from every client.
+// The history does not have the clients of every network fault, so it asks the plan.
+func (c *checker) affectsAllClients(o liveness.Outage) bool {
+	return slices.ContainsFunc(c.plan.Steps, func(s plan.Step) bool {
+		isCause := s.Fault == o.Fault && slices.Contains(s.Nodes, o.Node) && s.For >= c.longOutage()
+		allClients := len(s.Clients) == 0 || len(s.Clients) == c.plan.Clients
+		return isCause && allClients && !s.IfHeld
+	})
 }
 
 func describe(o liveness.Outage) string { return fmt.Sprintf("the %s of node %d", o.Fault, o.Node) }
@@ -138,10 +154,13 @@ func (c *checker) availabilityHint() string {
 	if c.scenario.Require != "" || len(c.grants) == 0 {
 		return ""
 	}
+	const longBackoff = 500 * time.Millisecond
+	// A healthy lock can also miss a short outage: it may be held, back off, wait for its guard, or be slow.
+	ordinaryWait := longBackoff + c.scenario.Redlock.LossGuard
 	for _, o := range c.outages {
-		// A long hold, a slow lock or the recovery of a majority can also explain a missing grant.
-		wasBlocked := o.Whole && o.Wait.Length() > o.Length()/2 && c.speed.fitsTwice(o.Wait.Length())
-		if wasBlocked && !o.Granted {
+		wait := o.Wait.Length()
+		wasBlocked := wait > max(o.Length()/2, ordinaryWait) && c.speed.fitsTwice(wait)
+		if o.Whole && wasBlocked && !o.Granted {
 			return "no grant during " + describe(o) + "; try scenario minority-down"
 		}
 	}
@@ -171,8 +190,10 @@ func (c *checker) retention() check.Outcome {
 	}
 	if losses := liveness.Losses(c.Intervals); len(losses) > 0 {
 		first := losses[0]
-		text := fmt.Sprintf("%s lost the lock at %s (%d of %d holders lost it)",
-			history.Owner(first.Client), words.About(first.To, c.End), len(losses), len(c.grants))
+		text := history.Owner(first.Client) + " lost the lock at " + words.About(first.To, c.End)
+		if len(losses) > 1 {
+			text += fmt.Sprintf(", the first of %d losses", len(losses))
+		}
 		o := c.unlessExcused(retention.is(check.Failed, text), c.isTooSlowForTTL())
 		if o.Status == check.Failed {
 			c.mark(history.Span{From: first.To, To: first.To}, text, explain.Loss(c.Intervals, c.transcript, first))
@@ -180,14 +201,9 @@ func (c *checker) retention() check.Outcome {
 		return o
 	}
 
-	exposed := 0 // holds that overlapped a fault
-	for _, b := range c.Beliefs {
-		if b.Grant && slices.ContainsFunc(c.Faults, func(e history.Episode) bool { return e.Meets(b.Span) }) {
-			exposed++
-		}
-	}
+	exposed := liveness.Exposed(c.Intervals)
 	if exposed == 0 && len(c.Faults) > 0 {
-		return retention.is(check.Inconclusive, "nobody held the lock during a fault; raise hold, or repeat the fault")
+		return retention.is(check.Inconclusive, "no hold overlapped a fault that its holder could survive; raise hold, or repeat the fault")
 	}
 	return retention.is(check.Passed, "no holder lost the lock; "+words.Plural(exposed, "hold")+" overlapped a fault")
 }

@@ -51,14 +51,15 @@ func TestALockOnOneNodeIsUnavailableAndTheReportSaysWhy(t *testing.T) {
 			folder := t.TempDir()
 			r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{nodes: 1, skipsNodes: skipped}.driver, Report: folder})
 			assert.Equal(t, harness.Fail, r.Verdict)
-			assert.Regexp(t, fmt.Sprintf(`^availability: nobody got the lock for \d+ ms during the %s of node %d; the limit is 400 ms$`, fault, node), r.Reason)
+			assert.Regexp(t, fmt.Sprintf(`^availability: nobody got the lock for \d+ ms during the %s of node %d$`, fault, node), r.Reason)
 
 			page, err := os.ReadFile(filepath.Join(folder, report.IndexFile))
 			require.NoError(t, err)
 			text := html.UnescapeString(string(page))
 			assert.Contains(t, text, r.Reason)
-			assert.Regexp(t, `The clients made \d+ acquire calls, .* reported the lock as held`, text)
-			assert.Contains(t, text, "The lock used only 1 of 3 nodes")
+			assert.Regexp(t, `the clients made \d+ acquire calls: \d+ reported the lock as held`, text)
+			assert.Contains(t, text, "The limit is 400 ms")
+			assert.Contains(t, text, fmt.Sprintf("The lock used only node %d. To be highly available, it must ask all 3 nodes", node))
 		})
 	}
 }
@@ -68,7 +69,7 @@ func TestAFailureBlamesTheNodeThatTheLockUses(t *testing.T) {
 	s.Require, s.Nodes, s.Duration = "grants", 5, 800*ms
 	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{nodes: 1, skipsNodes: 1}.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
-	assert.Contains(t, r.Reason, "during the kill of node 2;")
+	assert.Contains(t, r.Reason, "during the kill of node 2")
 }
 
 func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
@@ -84,6 +85,7 @@ func TestAvailabilityIsInconclusiveWithoutALongFaultOfAMinority(t *testing.T) {
 		"a short fault":       {{Name: "kill", At: 100 * ms, For: 300 * ms, Nodes: "1"}},
 		"a majority":          {{Name: "kill", At: 100 * ms, For: 600 * ms, Nodes: "1,2"}},
 		"a brief majority":    {long, {Name: "kill", At: 400 * ms, For: 10 * ms, Nodes: "2"}},
+		"one client's link":   {{Name: "reset", At: 100 * ms, For: 600 * ms, Nodes: "1", Clients: "1"}},
 		"a fault of a client": {long, {Name: "crash-client", At: 400 * ms, Clients: "1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +93,7 @@ func TestAvailabilityIsInconclusiveWithoutALongFaultOfAMinority(t *testing.T) {
 			s.Require, s.Duration = "grants", time.Second
 			r := simulate(t, harness.Config{Scenario: s, Driver: flaws{quorum: 3}.driver})
 			assert.Equal(t, harness.Inconclusive, r.Verdict)
-			assert.Contains(t, r.Reason, "no verified fault of a minority lasted 560 ms")
+			assert.Contains(t, r.Reason, "no fault of a minority lasted 560 ms")
 		})
 	}
 }
@@ -100,12 +102,12 @@ func TestAPassNamesTheNodesThatHadNoLongFault(t *testing.T) {
 	s := eachNodeDown()
 	s.Faults, s.Duration = s.Faults[:1], 800*ms
 	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
-	assert.Equal(t, "no violation; nodes without a long fault: 2 and 3", r.Reason)
+	assert.Equal(t, "no violation; nodes whose failure was not tested: 2 and 3", r.Reason)
 }
 
 func TestARunWithoutRequirePointsToMinorityDownIfAFaultBlockedTheLock(t *testing.T) {
-	s := short(harness.Fault{Name: "kill", At: 100 * ms, For: 200 * ms, Nodes: "1"})
-	s.Duration = 600 * ms
+	s := short(harness.Fault{Name: "kill", At: 100 * ms, For: 600 * ms, Nodes: "1"})
+	s.Duration = time.Second
 	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{nodes: 1}.driver})
 	const hint = "no grant during the kill of node 1; try scenario minority-down"
 	assert.Equal(t, harness.Pass, r.Verdict)
@@ -115,6 +117,18 @@ func TestARunWithoutRequirePointsToMinorityDownIfAFaultBlockedTheLock(t *testing
 
 	r = simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
 	assert.Equal(t, "no violation", r.Reason)
+}
+
+func TestABackoffOrALossGuardDoesNotPointToMinorityDown(t *testing.T) {
+	resets := harness.Fault{Name: "reset", At: time.Second, For: 50 * ms, Every: 200 * ms, Nodes: "2"}
+	kill := harness.Fault{Name: "kill", At: time.Second, For: 2 * time.Second, Nodes: "2"}
+	for _, s := range []harness.Scenario{
+		{Nodes: 3, Duration: 4 * time.Second, Faults: []harness.Fault{resets}},
+		{Nodes: 3, Duration: 4 * time.Second, Faults: []harness.Fault{kill}, Redlock: harness.RedlockOptions{LossGuard: 2 * time.Second}},
+	} {
+		r := simulate(t, harness.Config{Scenario: s, Driver: harness.Redlock(nil), Seed: 1})
+		assert.Equal(t, "no violation", r.Reason)
+	}
 }
 
 func TestALockThatTakesSixSecondsToStartNeverFails(t *testing.T) {
@@ -137,15 +151,34 @@ func TestAHolderMustSurviveAFailedExtension(t *testing.T) {
 	r = simulate(t, harness.Config{Scenario: shipped(t, "short-resets"), Driver: flaws{givesUpAtError: true}.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
 	assert.Regexp(t, `^retention: client-\d lost the lock at `, r.Reason)
-	assert.Regexp(t, `Its last Extend failed with "not extended".* reset on node 1\. .* retry a failed extension`, r.Summary.Explanation.Text)
+	assert.Regexp(t, `Its last Extend failed with "not extended".* reset on node 1\. .* so that it can be retried`, r.Summary.Explanation.Text)
 }
 
-func TestRetentionIsInconclusiveIfNoFaultMetAHolder(t *testing.T) {
-	s := short(harness.Fault{Name: "kill", For: 100 * ms, Nodes: "all"})
-	s.Require = "holds"
-	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{latency: ms}.driver})
-	assert.Equal(t, harness.Inconclusive, r.Verdict)
-	assert.Contains(t, r.Reason, "nobody held the lock during a fault")
+// The resets repeat every quarter of the TTL, so they would hit every attempt of a holder that
+// retried only at its next write.
+func TestTheHarnessRetriesAFailedExtensionOften(t *testing.T) {
+	s := shipped(t, "short-resets")
+	s.Faults[0].At, s.Faults[0].Every = 1400*ms, 500*ms
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Seed: 1})
+	assert.Equal(t, "no violation", r.Reason)
+}
+
+func TestRetentionIsInconclusiveIfNoFaultThreatenedAHolder(t *testing.T) {
+	for _, fault := range []harness.Fault{{Name: "kill", For: 100 * ms, Nodes: "all"}, {Name: "crash-client"}} {
+		s := short(fault)
+		s.Require = "holds"
+		r := simulate(t, harness.Config{Scenario: s, Driver: flaws{latency: ms}.driver})
+		assert.Equal(t, harness.Inconclusive, r.Verdict, fault.Name)
+		assert.Contains(t, r.Reason, "no hold overlapped a fault", fault.Name)
+	}
+}
+
+func TestTheReportExplainsALossRatherThanAnExpectedViolation(t *testing.T) {
+	s := short(harness.Fault{Name: "pause-client", At: 50 * ms, For: 300 * ms})
+	s.Require, s.Expect = "holds", "violation"
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver})
+	assert.Equal(t, harness.Fail, r.Verdict)
+	assert.Contains(t, r.Summary.Explanation.Text, "lost the lock")
 }
 
 func TestAScenarioCanRequireBoth(t *testing.T) {

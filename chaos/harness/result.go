@@ -70,13 +70,14 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	s, p, h := c.scenario, c.setup.Plan, &rec.History
 	checks := newChecker(rec, s, p)
 	safety := []check.Outcome{checks.mutualExclusion(), checks.lostUpdates(), checks.fencing()}
-	others := []check.Outcome{checks.recovery(), checks.activity(p.Floors, c.gaps.optionalAdvice()), checks.expiry(rec.work)}
+	others := []check.Outcome{checks.recovery(), checks.activity(c.gaps.optionalAdvice()), checks.expiry(rec.work)}
 	others = append(others, checks.required()...)
 	for _, extra := range config.Checks {
 		others = append(others, extra.outcome(h))
 	}
+	expectsViolation := s.Expect == expectViolation
 	// An excused failure comes first, because it says more than any other inconclusive check.
-	decision, reason := decide(safety, slices.Concat(checks.excused, others), s.Expect == expectViolation)
+	decision, reason := decide(safety, slices.Concat(checks.excused, others), expectsViolation)
 	status := verdict.Status(decision)
 	r := &Result{Verdict: Verdict(verdict.Word(status)), Reason: reason, Checks: slices.Concat(safety, others), History: h}
 	note := func(applies bool, text string) {
@@ -90,7 +91,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		outlasted := slices.ContainsFunc(checks.Beliefs, func(b history.Belief) bool { return b.Length() > s.TTL })
 		untested := checks.untestedNodes()
 		note(hint != "", hint)
-		note(len(untested) > 0, "nodes without a long fault: "+words.Numbers(untested))
+		note(len(untested) > 0, "nodes whose failure was not tested: "+words.Numbers(untested))
 		note(len(p.Steps) == 0, "the scenario has no faults")
 		note(s.Hold.Min > s.TTL && !outlasted, "no hold outlasted the TTL")
 		note(len(h.UnusedNodes) > 0, fmt.Sprintf("the lock used only %d of %d nodes", p.Nodes-len(h.UnusedNodes), p.Nodes))
@@ -110,9 +111,11 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 	input := report.Run{
 		History: h, Verdict: string(decision), Exit: status, Reason: r.Reason, Checks: r.Checks, Contended: checks.Contended(),
 		Marks: publish.Marks(checks.findings), Found: map[report.MarkKind]int{report.Overlap: checks.overlaps},
-		Stderr: rec.work.Stderr, Commit: publish.Commit(), Pace: hint, Explanation: checks.explanation,
+		Stderr: rec.work.Stderr, Commit: publish.Commit(), Explanation: checks.explanation,
+		Pace: hint, // the terminal shows only the start of the reason
 	}
-	if first(safety, check.Failed) != nil {
+	failsForLiveness := expectsViolation && checks.explanation != nil
+	if first(safety, check.Failed) != nil && !failsForLiveness {
 		input.Explanation = explain.First(input, rec.transcript)
 	}
 	return r, input

@@ -58,7 +58,8 @@ type Scenario struct {
 	// the scenario's "pause" into "partition", and "kill" into "reset".
 	//
 	// With "holds", the run fails if a holder loses its lock before the end of Duration, unless a fault
-	// has crashed or closed that holder.
+	// has crashed or closed that holder. The harness retries a driver's failed Extend every twentieth
+	// of the TTL.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults

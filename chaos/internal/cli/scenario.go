@@ -125,6 +125,9 @@ func (m *scenarioMode) add(file string) error {
 		s = s.WithTTL(m.ttl)
 	}
 	if m.given["nodes"] {
+		if s.Require != "" && m.nodes != s.Nodes && !isFile(file) {
+			return fmt.Errorf("-nodes does not apply to %s, whose faults must cover each of its nodes; save the output of -check as a file, and add nodes and faults there", file)
+		}
 		s.Nodes = m.nodes
 	}
 	if m.given["clients"] {

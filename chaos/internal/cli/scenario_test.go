@@ -36,6 +36,7 @@ func TestAScenarioThatCannotRunExitsWithTheCause(t *testing.T) {
 		"-scenario flush -plan calm":       "-plan does not apply to -scenario",
 		"-scenario flush -nodes 10":        "nodes: got 10, want 1 to 9",
 		"-scenario flush -clients 0":       "must not be zero",
+		"-scenario minority-down -nodes 5": "-nodes does not apply to minority-down",
 		"-scenario absent.yaml":            "neither a file nor a shipped scenario",
 		"-scenario partition -duration 5s": "faults[1].for: got 2s, want 1ms to 1s",
 

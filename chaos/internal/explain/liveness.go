@@ -15,12 +15,13 @@ import (
 // maxWaiters is the number of waiting clients whose steps an explanation lists in full.
 const maxWaiters = 2
 
-// Wait explains why nobody got the lock during wait, which is longer than limit. The run must be
-// over.
-func Wait(run *history.Intervals, t *Transcript, wait history.Span, limit time.Duration) *report.Explanation {
+// Wait explains why nobody got the lock during wait, which is longer than the TTL plus the scenario's
+// recovery time. The run must be over.
+func Wait(run *history.Intervals, t *Transcript, wait history.Span, recovery time.Duration) *report.Explanation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	v := &violation{Intervals: run, transcript: t, title: "nobody has got the lock for " + words.Length(limit)}
+	limit := run.MaxTTL + recovery
+	v := &violation{Intervals: run, transcript: t, title: "the wait reaches its limit of " + words.Length(limit)}
 	v.Span = history.Span{From: wait.From, To: wait.From + limit}
 	var calls []history.Call
 	for _, c := range run.Calls {
@@ -32,12 +33,14 @@ func Wait(run *history.Intervals, t *Transcript, wait history.Span, limit time.D
 			v.clients = append(v.clients, c.Client)
 		}
 	}
-	text := fmt.Sprintf("Nobody got the lock for %s, although a majority of the nodes was healthy.", words.Length(wait.Length()))
-	return v.explanation(text + v.faultSummary() + v.waitingCalls(calls, wait) + v.blockedHolder(wait) + v.waitAdvice())
+	text := fmt.Sprintf("Nobody got the lock for %s, although a majority of the nodes had no fault. The limit is %s: the TTL plus the scenario's recovery time.",
+		words.Length(wait.Length()), words.Length(limit))
+	return v.explanation(text + v.faultSummary() + v.waitAdvice() + v.waitingCalls(calls, wait, recovery) + v.blockedHolder(wait))
 }
 
-// waitingCalls returns sentences that say how the acquire calls during wait ended.
-func (v *violation) waitingCalls(calls []history.Call, wait history.Span) string {
+// waitingCalls returns sentences that say how the acquire calls during wait ended. The harness
+// cancels a call after timeout.
+func (v *violation) waitingCalls(calls []history.Call, wait history.Span, timeout time.Duration) string {
 	var held, failed, pending int
 	var longest time.Duration
 	for _, c := range calls {
@@ -59,12 +62,16 @@ func (v *violation) waitingCalls(calls []history.Call, wait history.Span) string
 	}
 	add(failed, "failed with an error")
 	add(held, "reported the lock as held")
-	add(pending, "had not returned at the end")
-	text := fmt.Sprintf(" The clients made %s, the longest for %s: %s.",
-		words.Plural(len(calls), "acquire call"), words.Length(longest), words.Listed(results))
+	add(pending, "outlasted the wait")
+	text := fmt.Sprintf(" During the wait, the clients made %s: %s.", words.Plural(len(calls), "acquire call"), words.Listed(results))
+	if longest >= timeout {
+		text += " The harness cancelled the longest call after " + words.Length(timeout) + "."
+	} else {
+		text += " The longest call took " + words.Length(longest) + "."
+	}
 	for _, e := range v.Events {
 		if e.Kind == history.Failed && e.Text != "" && wait.From < e.At && e.At <= wait.To {
-			return text + ` The first error was "` + words.Clean(e.Text) + `".`
+			return text + fmt.Sprintf(" The first error was %q.", words.Clean(e.Text))
 		}
 	}
 	return text
@@ -83,9 +90,15 @@ func (v *violation) blockedHolder(wait history.Span) string {
 
 // waitAdvice returns sentences that say how to make the lock available.
 func (v *violation) waitAdvice() string {
-	const fewestForFailover = 3
-	if used := v.Nodes - len(v.UnusedNodes); used < fewestForFailover {
-		return fmt.Sprintf(" The lock used only %d of %d nodes, so it cannot survive the failure of a node that it uses.", used, v.Nodes)
+	if len(v.UnusedNodes) > 0 {
+		var used []string
+		for node := 1; node <= v.Nodes; node++ {
+			if !slices.Contains(v.UnusedNodes, node) {
+				used = append(used, fmt.Sprint("node ", node))
+			}
+		}
+		return fmt.Sprintf(" The lock used only %s. To be highly available, it must ask all %d nodes and need only a majority of them.",
+			words.Listed(used), v.Nodes)
 	}
 	return fmt.Sprintf(" The lock must neither need nor wait for a faulty node. If its timeouts are long compared with the TTL of %s, "+
 		"shorten them, or rerun with the -ttl that you use in production.", words.Length(v.MaxTTL))
@@ -100,9 +113,9 @@ func Loss(run *history.Intervals, t *Transcript, loss liveness.Loss) *report.Exp
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s lost the lock %s after it had acquired it; the TTL is %s.", holder, words.Length(loss.Length()), words.Length(v.MaxTTL))
 	if extend := v.lastExtend(loss.Token); extend != nil && extend.Class != history.OK {
-		fmt.Fprintf(&text, ` Its last Extend failed with "%s".%s`, words.Clean(extend.Text), v.sentIn(extend))
+		fmt.Fprintf(&text, " Its last Extend failed with %q.%s", words.Clean(extend.Text), v.sentIn(extend))
 	}
 	text.WriteString(v.faultSummary())
-	text.WriteString(" To keep a lock, a holder must extend it in time, and retry a failed extension while the lock is still valid.")
+	text.WriteString(" A holder must extend its lock in time. A failed extension must leave the remaining validity intact, so that it can be retried.")
 	return v.explanation(text.String())
 }

@@ -39,10 +39,24 @@ func Losses(v *history.Intervals) (losses []Loss) {
 	return losses
 }
 
+// Exposed returns the number of holds that overlapped a fault that their holders could survive.
+func Exposed(v *history.Intervals) (count int) {
+	for _, b := range v.Beliefs {
+		threatens := func(e history.Episode) bool { return !stopsClient(e) && e.Meets(b.Span) }
+		if b.Grant && slices.ContainsFunc(v.Faults, threatens) {
+			count++
+		}
+	}
+	return count
+}
+
 // isStopped reports whether a fault crashed or closed the client during s.
 func isStopped(v *history.Intervals, client int, s history.Span) bool {
 	return slices.ContainsFunc(v.Faults, func(e history.Episode) bool {
-		stops := e.Fault == plan.CrashClient || e.Fault == plan.CloseClient
-		return stops && e.Client == client && e.Meets(s)
+		return stopsClient(e) && e.Client == client && e.Meets(s)
 	})
+}
+
+func stopsClient(e history.Episode) bool {
+	return e.Fault == plan.CrashClient || e.Fault == plan.CloseClient
 }

@@ -30,7 +30,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 		first.job.stop()
 		one.record(history.Event{Kind: history.Stall})
 	} else if inject.Sleep(ctx, r.ttl/4) == nil {
-		first.extend()
+		_ = first.extend() // the history has the result
 	}
 	renewed := false
 	r.until(ctx, 2*r.ttl+r.Recovery, func() bool {
@@ -41,7 +41,7 @@ func (r *run) expire(ctx context.Context) (_ check.Status, detail string) {
 	if first.job != nil {
 		one.record(history.Event{Kind: history.Wake})
 	} else if second != nil {
-		if first.extend(); !first.lost {
+		if _ = first.extend(); !first.lost {
 			_ = inject.Sleep(ctx, r.ttl/100) // otherwise the overlap would be too short to record
 		}
 	}

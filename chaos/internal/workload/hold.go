@@ -97,10 +97,20 @@ func (h *hold) update(end time.Duration, extendEarly bool) {
 		h.waitWhilePaused()
 		h.unlessCrashed(func() { h.store.Access(write) })
 		if h.check() && (extendEarly || h.lock.Remaining() < h.ttl/2) {
-			h.extend()
+			h.keep(end)
 			extendEarly = false
 		}
 		if h.Log.Now() >= end || h.over.Load() {
+			return
+		}
+	}
+}
+
+// keep extends the lock. With RetryExtend, it retries until an extension succeeds, the lock is lost,
+// or the given time has come.
+func (h *hold) keep(end time.Duration) {
+	for h.extend() != nil && h.RetryExtend && !h.lost {
+		if inject.Sleep(h.ctx, h.ttl/20) != nil || !h.check() || h.Log.Now() >= end {
 			return
 		}
 	}
@@ -114,13 +124,13 @@ func (h *hold) watch(end time.Duration) {
 	}
 }
 
-// extend extends the lock if the library supports that. If the extension fails and the lock is
-// lost, the hold ends at the start of the call, because the library may have given up the lock at
-// any time during the call.
-func (h *hold) extend() {
+// extend extends the lock if the library supports that, and returns the library's error. If the
+// extension fails and the lock is lost, the hold ends at the start of the call, because the library
+// may have given up the lock at any time during the call.
+func (h *hold) extend() error {
 	extender, ok := h.lock.(driver.Extender)
 	if !ok || h.ctx.Err() != nil {
-		return
+		return nil
 	}
 	lost := h.eventOf(history.Lost)
 	lost.At = h.Log.Now()
@@ -130,6 +140,7 @@ func (h *hold) extend() {
 		h.Log.Put(lost)
 	}
 	h.check()
+	return err
 }
 
 // release releases the lock even if it has expired, as a deferred call in a program would.

@@ -40,6 +40,10 @@ type Config struct {
 	// of every call.
 	Recovery time.Duration
 
+	// RetryExtend makes a holder retry a failed extension soon, instead of at its next write. A lost
+	// lock is then the fault of the library, and not of the workload.
+	RetryExtend bool
+
 	SkipExpiry bool        // the lock has no TTL
 	Connected  func() bool // reports whether any client has connected to a node
 	Passwords  []string    // the nodes' passwords, in every encoding that clients receive
