@@ -150,7 +150,7 @@ func (c *checker) recovery() check.Outcome {
 	case next < len(c.grants) && c.grants[next]-c.Healed <= limit:
 		return recovery.is(check.Passed, "granted "+words.Length(c.grants[next]-c.Healed)+" after the scenario's end; the limit is "+words.Length(limit))
 	}
-	return c.unlessExcused(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"), c.isTooSlowForRecovery())
+	return c.unlessExcused(recovery.is(check.Failed, "no grant within "+words.Length(limit)+" after the faults"))
 }
 
 func (c *checker) expiry(work workload.Result) check.Outcome {
@@ -158,12 +158,12 @@ func (c *checker) expiry(work workload.Result) check.Outcome {
 	if start >= 0 && check.Overlaps(&history.History{Header: c.Header, Events: c.Events[start:]}).Count > 0 {
 		return expiry.is(check.Failed, "holds overlapped without a fault: the lock is not exclusive, ends too early, or lets a late extension or release affect the next holder")
 	}
-	return c.unlessExcused(expiry.is(work.Expiry.Status, work.Expiry.Detail), c.isTooSlowForRecovery())
+	return c.unlessExcused(expiry.is(work.Expiry.Status, work.Expiry.Detail))
 }
 
-// unlessExcused makes a missed time limit inconclusive if the machine stalled, or if the lock is too
-// slow to meet the limit even without a fault.
-func (c *checker) unlessExcused(o check.Outcome, isTooSlow bool) check.Outcome {
+// unlessExcused makes a missed time limit inconclusive if the machine stalled, or if the scenario
+// tests liveness and the lock is too slow for its TTL.
+func (c *checker) unlessExcused(o check.Outcome) check.Outcome {
 	if o.Status != check.Failed {
 		return o
 	}
@@ -171,7 +171,7 @@ func (c *checker) unlessExcused(o check.Outcome, isTooSlow bool) check.Outcome {
 	switch {
 	case check.Stalled(&c.Header):
 		excuse = "the machine stalled for " + words.Length(c.Noise)
-	case isTooSlow:
+	case c.scenario.Require != "" && c.isTooSlowForTTL():
 		excuse = "acquiring and releasing the lock takes " + words.Length(time.Duration(c.speed))
 	default:
 		return o
@@ -182,8 +182,6 @@ func (c *checker) unlessExcused(o check.Outcome, isTooSlow bool) check.Outcome {
 }
 
 func (c *checker) isTooSlowForTTL() bool { return c.speed.neededTTL() > c.scenario.TTL }
-
-func (c *checker) isTooSlowForRecovery() bool { return !c.speed.fitsTwice(c.scenario.Recovery) }
 
 // activity checks that the run tested something between its first fault and the scenario's end.
 // If the lock was never granted, the result includes advice, which may be empty.

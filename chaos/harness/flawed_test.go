@@ -30,6 +30,7 @@ type flaws struct {
 	failedExtendDeletes    bool          // Extend fails and deletes the keys, but Remaining does not change
 	cannotExtend           bool          // not a bug: Extend slowly gives the lock up
 	givesUpAtError         bool          // not a safety bug: one failed Extend gives the lock up
+	failedExtends          int           // not a bug: each lock's first calls of Extend fail
 	slowStart, slowRelease time.Duration // not bugs: delays before an attempt and after a release
 	slowExtend             time.Duration // delays the result of failedExtendDeletes
 	latency                time.Duration // not a bug: a delay before and after each command
@@ -56,7 +57,7 @@ func (l *flawedLocker) TryAcquire(ctx context.Context, name string, ttl time.Dur
 	if err := inject.Sleep(ctx, l.slowStart); err != nil {
 		return nil, err
 	}
-	lock := &flawedLock{l, name, rand.Text(), time.Now().Add(ttl*98/100 + l.claimsTooMuch)}
+	lock := &flawedLock{flawedLocker: l, name: name, token: rand.Text(), until: time.Now().Add(ttl*98/100 + l.claimsTooMuch)}
 	set := []string{"SET", name, lock.token}
 	if !l.noNX {
 		set = append(set, "NX")
@@ -99,6 +100,7 @@ type flawedLock struct {
 	*flawedLocker
 	name, token string
 	until       time.Time
+	extends     int // the number of calls of Extend
 }
 
 func (l *flawedLock) Remaining() time.Duration { return time.Until(l.until) }
@@ -117,7 +119,10 @@ func (l *flawedLock) Extend(ctx context.Context, ttl time.Duration) error {
 		owned = `redis.call("EXISTS", KEYS[1]) == 1`
 	}
 	script := "if " + owned + ` then return redis.call("SET", KEYS[1], ARGV[1], "PX", ARGV[2]) end return 0`
+	l.extends++
 	switch {
+	case l.extends <= l.failedExtends:
+		return errors.New("try again")
 	case l.failedExtendDeletes:
 		l.deleteOwnKeys(ctx)
 		time.Sleep(l.slowExtend)

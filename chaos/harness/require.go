@@ -98,7 +98,7 @@ func (c *checker) availability() check.Outcome {
 	long := c.longOutages()
 	if len(long) == 0 {
 		return availability.is(check.Inconclusive, "no fault of a minority lasted "+words.Length(c.longOutage())+
-			"; such a fault must be verified and affect all clients; lengthen a fault, or raise the TTL of a scenario that scales")
+			"; only a verified fault that affects all clients counts. Lengthen a fault, or raise the TTL of a shipped scenario")
 	}
 	if i := slices.IndexFunc(long, func(o liveness.Outage) bool { return !o.Granted }); i >= 0 {
 		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but no wait reached the limit")
@@ -110,7 +110,7 @@ func (c *checker) availability() check.Outcome {
 // unavailable returns the outcome for an outage whose wait exceeds the limit.
 func (c *checker) unavailable(o liveness.Outage) check.Outcome {
 	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
-	outcome := c.unlessExcused(availability.is(check.Failed, text), c.isTooSlowForTTL())
+	outcome := c.unlessExcused(availability.is(check.Failed, text))
 	if outcome.Status == check.Failed {
 		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.scenario.Recovery))
 	}
@@ -154,12 +154,11 @@ func (c *checker) availabilityHint() string {
 	if c.scenario.Require != "" || len(c.grants) == 0 {
 		return ""
 	}
+	// A healthy lock can also miss a short outage, while it backs off, starts or waits for its guard.
 	const longBackoff = 500 * time.Millisecond
-	// A healthy lock can also miss a short outage: it may be held, back off, wait for its guard, or be slow.
-	ordinaryWait := longBackoff + c.scenario.Redlock.LossGuard
+	ordinaryWait := longBackoff + time.Duration(c.speed) + c.scenario.Redlock.LossGuard
 	for _, o := range c.outages {
-		wait := o.Wait.Length()
-		wasBlocked := wait > max(o.Length()/2, ordinaryWait) && c.speed.fitsTwice(wait)
+		wasBlocked := o.Wait.Length() > max(o.Length()/2, ordinaryWait)
 		if o.Whole && wasBlocked && !o.Granted {
 			return "no grant during " + describe(o) + "; try scenario minority-down"
 		}
@@ -194,7 +193,7 @@ func (c *checker) retention() check.Outcome {
 		if len(losses) > 1 {
 			text += fmt.Sprintf(", the first of %d losses", len(losses))
 		}
-		o := c.unlessExcused(retention.is(check.Failed, text), c.isTooSlowForTTL())
+		o := c.unlessExcused(retention.is(check.Failed, text))
 		if o.Status == check.Failed {
 			c.mark(history.Span{From: first.To, To: first.To}, text, explain.Loss(c.Intervals, c.transcript, first))
 		}

@@ -132,7 +132,7 @@ func TestABackoffOrALossGuardDoesNotPointToMinorityDown(t *testing.T) {
 }
 
 func TestALockThatTakesSixSecondsToStartNeverFails(t *testing.T) {
-	for _, name := range []string{"minority-down", "short-resets", "crashed-holder"} {
+	for _, name := range []string{"minority-down", "short-resets"} {
 		for seed := range uint64(4) {
 			s := shipped(t, name).WithTTL(2 * time.Second)
 			r := simulate(t, harness.Config{Scenario: s, Driver: flaws{slowStart: 6 * time.Second}.driver, Seed: seed})
@@ -154,13 +154,12 @@ func TestAHolderMustSurviveAFailedExtension(t *testing.T) {
 	assert.Regexp(t, `Its last Extend failed with "not extended".* reset on node 1\. .* so that it can be retried`, r.Summary.Explanation.Text)
 }
 
-// The resets repeat every quarter of the TTL, so they would hit every attempt of a holder that
-// retried only at its next write.
-func TestTheHarnessRetriesAFailedExtensionOften(t *testing.T) {
-	s := shipped(t, "short-resets")
-	s.Faults[0].At, s.Faults[0].Every = 1400*ms, 500*ms
-	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{}.driver, Seed: 1})
-	assert.Equal(t, "no violation", r.Reason)
+// A holder that retried only at its next write would make two attempts.
+func TestTheHarnessRetriesAFailedExtensionOftenIfItRequiresHolds(t *testing.T) {
+	s := short()
+	s.Require, s.Hold, s.Duration = "holds", plan.Span{Min: 150 * ms, Max: 150 * ms}, time.Second
+	r := simulate(t, harness.Config{Scenario: s, Driver: flaws{failedExtends: 4}.driver})
+	assert.Equal(t, harness.Pass, r.Verdict, r.Reason)
 }
 
 func TestRetentionIsInconclusiveIfNoFaultThreatenedAHolder(t *testing.T) {

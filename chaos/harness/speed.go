@@ -48,9 +48,6 @@ func (s speed) neededTTL() time.Duration {
 	return (ttl + unit - 1).Truncate(unit)
 }
 
-// fitsTwice reports whether the lock can make two attempts within d. The first may find a stray key.
-func (s speed) fitsTwice(d time.Duration) bool { return 2*time.Duration(s) <= d }
-
 // measure runs the lock on a cluster of its own, without faults, and returns its speed.
 func measure(ctx context.Context, config Config, newBackend backendFunc) (_ speed, err error) {
 	c, err := start(config, newBackend)

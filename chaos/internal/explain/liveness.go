@@ -33,8 +33,8 @@ func Wait(run *history.Intervals, t *Transcript, wait history.Span, recovery tim
 			v.clients = append(v.clients, c.Client)
 		}
 	}
-	text := fmt.Sprintf("Nobody got the lock for %s, although a majority of the nodes had no fault. The limit is %s: the TTL plus the scenario's recovery time.",
-		words.Length(wait.Length()), words.Length(limit))
+	text := "Nobody got the lock for " + words.Length(wait.Length()) + ", although a majority of the nodes had no fault."
+	text += " The limit is " + words.Length(limit) + ": the TTL plus the scenario's recovery time."
 	return v.explanation(text + v.faultSummary() + v.waitAdvice() + v.waitingCalls(calls, wait, recovery) + v.blockedHolder(wait))
 }
 
