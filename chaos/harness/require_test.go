@@ -30,6 +30,9 @@ func eachNodeDown() harness.Scenario {
 	return s
 }
 
+// needsAllNodes has some latency, so that its failing calls do not take much CPU.
+var needsAllNodes = flaws{quorum: 3, latency: 3 * ms}
+
 // required returns the result of the scenario's only required check.
 func required(t *testing.T, r *harness.Result) check.Outcome {
 	t.Helper()
@@ -73,7 +76,7 @@ func TestAFailureBlamesTheNodeThatTheLockUses(t *testing.T) {
 }
 
 func TestALockThatNeedsEveryNodeIsUnavailable(t *testing.T) {
-	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: flaws{quorum: 3}.driver})
+	r := simulate(t, harness.Config{Scenario: eachNodeDown(), Driver: needsAllNodes.driver})
 	assert.Equal(t, harness.Fail, r.Verdict)
 	assert.Contains(t, required(t, r).Detail, "the pause of node 1", "the first of three failures")
 	assert.Contains(t, r.Summary.Explanation.Text, "shorten them, or rerun with the -ttl")
@@ -91,7 +94,7 @@ func TestAvailabilityIsInconclusiveWithoutALongFaultOfAMinority(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := short(faults...)
 			s.Require, s.Duration = "grants", time.Second
-			r := simulate(t, harness.Config{Scenario: s, Driver: flaws{quorum: 3}.driver})
+			r := simulate(t, harness.Config{Scenario: s, Driver: needsAllNodes.driver})
 			assert.Equal(t, harness.Inconclusive, r.Verdict)
 			assert.Contains(t, r.Reason, "no fault of a minority lasted 560 ms")
 		})
