@@ -87,6 +87,11 @@ func TestAnOutageExcludesTheTimesWithoutAQuorumAndTheFaultsOfClients(t *testing.
 
 func TestAWaitNeedsARequestAndNoHolder(t *testing.T) {
 	const gap = 10
+	noticesLate := []history.Event{
+		{At: 50, Kind: history.Holds, Client: 2, Token: "a", Until: 150},
+		{At: 300, Kind: history.Holds, Client: 2, Token: "a", Until: 120}, // it had asked the hung node at 120
+		{At: 300, Kind: history.Lost, Client: 2, Token: "a"},
+	}
 	for name, test := range map[string]struct {
 		events  []history.Event
 		wait    history.Span
@@ -95,6 +100,7 @@ func TestAWaitNeedsARequestAndNoHolder(t *testing.T) {
 		"a holder from before the fault": {slices.Concat(refused(0, 900), hold(50, 150, history.Release)), span(150, 500), false},
 		"grants at the edges":            {slices.Concat(refused(0, 900), hold(110, 120, history.Release), hold(490, 510, history.Release)), span(120, 490), false},
 		"a grant in the middle":          {slices.Concat(refused(0, 900), hold(200, 200, history.Release)), span(200, 500), true},
+		"a holder that notices late":     {slices.Concat(refused(0, 900), noticesLate), span(150, 500), false},
 		"a client that polls":            {slices.Concat(refused(200, 210), refused(220, 230), refused(240, 250)), span(200, 250), false},
 		"a client that stops asking":     {slices.Concat(refused(100, 150), refused(161, 300)), span(161, 300), false},
 		"no request during the fault":    {refused(0, 50), span(0, 0), false},

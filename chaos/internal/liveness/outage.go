@@ -29,10 +29,7 @@ func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 	if len(v.Locks) == 0 {
 		return nil
 	}
-	var waits history.Spans
-	for _, s := range Stretches(v, v.Locks[0], gap) {
-		waits = append(waits, s.Span)
-	}
+	waits := waitsFor(v, v.Locks[0], gap)
 	excused := history.Union(append(withoutQuorum(v), clientFaults(v)...), 0)
 	for _, e := range v.Faults {
 		if fault, _ := plan.Find(e.Fault); fault.Instant || e.OfClient() || slices.Contains(v.UnusedNodes, e.Node) {
@@ -47,6 +44,20 @@ func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 		}
 	}
 	return outages
+}
+
+// waitsFor returns the spans in which the lock was requested and had no holder.
+func waitsFor(v *history.Intervals, lock *history.Lock, gap time.Duration) (waits history.Spans) {
+	for _, s := range Stretches(v, lock, gap) {
+		// A holder that checks its lock after the expiry records a hold interval of no length. That
+		// interval splits a stretch, but it is no grant and does not end the wait.
+		if last := len(waits) - 1; last >= 0 && waits[last].To == s.From && !s.After.Grant {
+			waits[last].To = s.To
+			continue
+		}
+		waits = append(waits, s.Span)
+	}
+	return waits
 }
 
 // withoutQuorum returns the spans in which fewer than a quorum of the nodes had no fault.
