@@ -91,7 +91,7 @@ func isFile(path string) bool {
 }
 
 // addShipped adds the shipped scenarios that keep the assumptions, except those that test
-// liveness: a lock on one node can be safe, and is not meant to be highly available.
+// liveness, which a safe lock may fail.
 func (m *scenarioMode) addShipped() error {
 	for _, name := range scenarios.Names() {
 		s, p, err := loadShipped(name)

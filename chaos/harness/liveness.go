@@ -1,0 +1,150 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/explain"
+	"github.com/quorumlock/redlock/chaos/internal/liveness"
+	"github.com/quorumlock/redlock/chaos/plan"
+	"github.com/quorumlock/redlock/chaos/words"
+)
+
+// required runs the checks that the scenario requires.
+func (c *checker) required() (outcomes []check.Outcome) {
+	if c.scenario.requires(requireGrants) {
+		outcomes = append(outcomes, c.availability())
+	}
+	if c.scenario.requires(requireHolds) {
+		outcomes = append(outcomes, c.retention())
+	}
+	return outcomes
+}
+
+// availability checks that no fault of a minority blocks the lock for long. The limit lets a stray
+// key expire, and then gives every client the time for a new call.
+func (c *checker) availability() check.Outcome {
+	if len(c.grants) == 0 {
+		return availability.is(check.Skipped, "the lock was never granted")
+	}
+	var longestWait time.Duration
+	for _, o := range c.outages {
+		if o.Wait.Length() > c.waitLimit() {
+			return c.unavailable(o)
+		}
+		longestWait = max(longestWait, o.Wait.Length())
+	}
+	long := c.longOutages()
+	if len(long) == 0 {
+		return availability.is(check.Inconclusive, "no fault of a minority lasted "+words.Length(c.longOutage())+
+			"; only a verified fault that affects all clients counts. Lengthen a fault, or raise the TTL of a shipped scenario")
+	}
+	if i := slices.IndexFunc(long, func(o liveness.Outage) bool { return !o.Granted }); i >= 0 {
+		return availability.is(check.Inconclusive, "there was no grant during "+describe(long[i])+", but no wait reached the limit")
+	}
+	return availability.is(check.Passed, fmt.Sprintf("the longest wait during a fault of a minority was %s; the limit is %s",
+		words.Length(longestWait), words.Length(c.waitLimit())))
+}
+
+// unavailable returns the outcome for an outage whose wait exceeds the limit.
+func (c *checker) unavailable(o liveness.Outage) check.Outcome {
+	text := "nobody got the lock for " + words.Length(o.Wait.Length()) + " during " + describe(o)
+	outcome := c.unlessExcused(availability.is(check.Failed, text))
+	if outcome.Status == check.Failed {
+		c.mark(o.Wait, text, explain.Wait(c.Intervals, c.transcript, o.Wait, c.scenario.Recovery))
+	}
+	return outcome
+}
+
+// waitLimit returns how long the lock may be requested and have no holder during an outage.
+func (c *checker) waitLimit() time.Duration { return c.scenario.TTL + c.scenario.Recovery }
+
+// longOutage returns the length of an outage that exposes an unavailable lock. A holder may keep the
+// lock for a hold and a TTL into the outage, and the wait begins only then.
+func (c *checker) longOutage() time.Duration {
+	return c.scenario.Hold.Max + c.scenario.TTL + c.waitLimit()
+}
+
+// longOutages returns the verified outages that would have exposed an unavailable lock.
+func (c *checker) longOutages() (long []liveness.Outage) {
+	for _, o := range c.outages {
+		if o.Seen && o.Length() >= c.longOutage() && c.affectsAllClients(o) {
+			long = append(long, o)
+		}
+	}
+	return long
+}
+
+// affectsAllClients reports whether the fault of a long outage separates the node from every client.
+// The history does not have the clients of every network fault, so it asks the plan.
+func (c *checker) affectsAllClients(o liveness.Outage) bool {
+	return slices.ContainsFunc(c.plan.Steps, func(s plan.Step) bool {
+		isCause := s.Fault == o.Fault && slices.Contains(s.Nodes, o.Node) && s.For >= c.longOutage()
+		allClients := len(s.Clients) == 0 || len(s.Clients) == c.plan.Clients
+		return isCause && allClients && !s.IfHeld
+	})
+}
+
+func describe(o liveness.Outage) string { return fmt.Sprintf("the %s of node %d", o.Fault, o.Node) }
+
+// availabilityHint points to minority-down if the scenario requires nothing, and the lock was not
+// granted during an outage. Otherwise it returns "".
+func (c *checker) availabilityHint() string {
+	if c.scenario.Require != "" || len(c.grants) == 0 {
+		return ""
+	}
+	// A healthy lock can also miss a short outage, while it backs off, starts or waits for its guard.
+	const longBackoff = 500 * time.Millisecond
+	ordinaryWait := longBackoff + time.Duration(c.speed) + c.scenario.Redlock.LossGuard
+	for _, o := range c.outages {
+		wasBlocked := o.Wait.Length() > max(o.Length()/2, ordinaryWait)
+		if o.Whole && wasBlocked && !o.Granted {
+			return "no grant during " + describe(o) + "; try scenario minority-down"
+		}
+	}
+	return ""
+}
+
+// untestedNodes returns the nodes on which a lock could still depend after it has passed the check
+// of availability. It returns nil if the scenario does not require that check.
+func (c *checker) untestedNodes() (untested []int) {
+	if !c.scenario.requires(requireGrants) {
+		return nil
+	}
+	long := c.longOutages()
+	for node := 1; node <= c.Nodes; node++ {
+		isTested := slices.ContainsFunc(long, func(o liveness.Outage) bool { return o.Node == node })
+		if !isTested && !slices.Contains(c.UnusedNodes, node) {
+			untested = append(untested, node)
+		}
+	}
+	return untested
+}
+
+// retention checks that no holder loses its lock before the scenario ends.
+func (c *checker) retention() check.Outcome {
+	if len(c.grants) == 0 {
+		return retention.is(check.Skipped, "the lock was never granted")
+	}
+	if losses := liveness.Losses(c.Intervals); len(losses) > 0 {
+		first := losses[0]
+		text := history.Owner(first.Client) + " lost the lock at " + words.About(first.To, c.End)
+		if len(losses) > 1 {
+			text += fmt.Sprintf(", the first of %d losses", len(losses))
+		}
+		o := c.unlessExcused(retention.is(check.Failed, text))
+		if o.Status == check.Failed {
+			c.mark(history.Span{From: first.To, To: first.To}, text, explain.Loss(c.Intervals, c.transcript, first))
+		}
+		return o
+	}
+
+	exposed := liveness.Exposed(c.Intervals)
+	if exposed == 0 && len(c.Faults) > 0 {
+		return retention.is(check.Inconclusive, "no hold overlapped a fault that its holder could survive; raise hold, or repeat the fault")
+	}
+	return retention.is(check.Passed, "no holder lost the lock; "+words.Plural(exposed, "hold")+" overlapped a fault")
+}
