@@ -63,10 +63,14 @@ func (c *proxied) beginServerFault(s *plan.Step, node int) (end func(), err erro
 		if err := server.pause(); err != nil {
 			return nil, err
 		}
-		if paused, err := server.isPaused(); err == nil && paused {
-			c.seen(history.Event{Node: node, Fault: s.Fault}, "it is stopped")
-		}
-		return func() { c.report(server.resume()) }, nil
+		return func() {
+			// Verify the pause at its end, because the system can end it early: it continues stopped
+			// processes when the shell that started the run exits.
+			if paused, err := server.isPaused(); err == nil && paused {
+				c.seen(history.Event{Node: node, Fault: s.Fault}, "it is stopped")
+			}
+			c.report(server.resume())
+		}, nil
 	case plan.Flush:
 		if err := server.flush(); err != nil {
 			return nil, err

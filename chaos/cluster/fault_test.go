@@ -72,3 +72,18 @@ func TestEveryKnownFaultCanBeInjected(t *testing.T) {
 		})
 	}
 }
+
+func TestAPauseThatEndedEarlyIsNotVerified(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := history.NewRecorder(func() time.Duration { return 0 })
+		c, err := NewEmbedded(Setup{Plan: &plan.Plan{Nodes: 1, Clients: 1, Names: 1}, Log: log, Simulated: true})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, c.Close()) })
+
+		end, err := c.Begin(&plan.Step{Fault: plan.Pause}, 1)
+		require.NoError(t, err)
+		require.NoError(t, c.(*proxied).servers[0].resume())
+		end()
+		require.Zero(t, log.Counts()[history.Seen])
+	})
+}
