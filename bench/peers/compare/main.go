@@ -24,10 +24,16 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorumlock/redlock/bench/internal/report"
 	"github.com/quorumlock/redlock/chaos/harness"
 	"github.com/quorumlock/redlock/chaos/scenarios"
+)
+
+const (
+	longTTL         = 8 * time.Second // the default TTL of redsync
+	concurrentSeeds = 3               // more could stall a small machine
 )
 
 var (
@@ -55,13 +61,9 @@ func compare(names []string) error {
 	if len(names) == 0 {
 		names = scenarios.Names()
 	}
-	all := make([]harness.Scenario, len(names))
-	for i, name := range names {
-		var err error
-		if all[i], err = harness.Load(name); err != nil {
-			return err
-		}
-		all[i].Redlock = harness.RedlockOptions{} // a scenario must not tune only one library
+	all, err := load(names)
+	if err != nil {
+		return err
 	}
 	if err := os.MkdirAll(*out, 0o777); err != nil {
 		return err
@@ -72,20 +74,12 @@ func compare(names []string) error {
 		Versions: report.Versions("github.com/redis/go-redis/v9", "github.com/go-redsync/redsync/v4", "github.com/bsm/redislock"),
 	}
 	for _, s := range all {
-		for seed := uint64(1); seed <= *seeds; seed++ {
-			log.Printf("%s, seed %d", s.Name, seed)
-			config := harness.Config{Scenario: s, Seed: seed, Backend: *backend}
-			if *reports != "" {
-				config.Report = filepath.Join(*reports, fmt.Sprint(s.Name, "-", seed))
-			}
-			results, err := harness.Compare(ctx, config, libraries(s))
-			if err != nil {
-				return fmt.Errorf("%s, seed %d: %w", s.Name, seed, err)
-			}
-			for _, library := range slices.Sorted(maps.Keys(results)) {
-				c.Runs = append(c.Runs, newRun(library, results[library]))
-			}
+		log.Print(s.Name)
+		runs, err := runSeeds(ctx, s)
+		if err != nil {
+			return err
 		}
+		c.Runs = append(c.Runs, runs...)
 	}
 	c.Took = time.Since(c.Date).Round(time.Second).String()
 	fmt.Print(table(c.Runs))
@@ -97,6 +91,53 @@ func compare(names []string) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(*out, "chaos.json"), data.Bytes(), 0o666)
+}
+
+// load returns the scenarios. Availability depends on the ratio of a library's timeouts to the TTL,
+// so a scenario that requires grants and can be scaled is repeated with longTTL.
+func load(names []string) (all []harness.Scenario, err error) {
+	for _, name := range names {
+		s, err := harness.Load(name)
+		if err != nil {
+			return nil, err
+		}
+		s.Redlock = harness.RedlockOptions{} // a scenario must not tune only one library
+		all = append(all, s)
+		if s.Scale && requiresGrants(s) {
+			long := s.WithTTL(longTTL)
+			long.Name += fmt.Sprint(", TTL ", longTTL)
+			all = append(all, long)
+		}
+	}
+	return all, nil
+}
+
+// runSeeds runs the scenario for every library and seed. The seeds run concurrently, because a run
+// mostly waits.
+func runSeeds(ctx context.Context, s harness.Scenario) ([]run, error) {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(concurrentSeeds)
+	bySeed := make([][]run, *seeds)
+	for i := range *seeds {
+		config := harness.Config{Scenario: s, Seed: i + 1, Backend: *backend}
+		if *reports != "" {
+			config.Report = filepath.Join(*reports, fmt.Sprint(s.Name, "-", config.Seed))
+		}
+		g.Go(func() error {
+			results, err := harness.Compare(ctx, config, libraries(s))
+			if err != nil {
+				return fmt.Errorf("%s, seed %d: %w", s.Name, config.Seed, err)
+			}
+			for _, library := range slices.Sorted(maps.Keys(results)) {
+				bySeed[i] = append(bySeed[i], newRun(library, results[library]))
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(bySeed...), nil
 }
 
 // A comparison is the content of chaos.json. All fields except Runs are as in [report.Run].
