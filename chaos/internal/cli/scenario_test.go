@@ -115,17 +115,9 @@ func buildCLI(t *testing.T) (path string) {
 func TestSoakRedlockRunPassesTheSafeScenariosOnRealServers(t *testing.T) {
 	soak.Only(t)
 	process.Need(t)
-	status, out := command(t, "-backend", "process", "-scenario", "all", "-command", buildCLI(t)+" run -fencing job-1", "-out", t.TempDir())
+	status, out := command(t, "-backend", "process", "-scenario", "all,minority-down,short-resets", "-command", buildCLI(t)+" run -fencing job-1", "-out", t.TempDir())
 	requirePass(t, status, out)
-	require.Contains(t, out, "PASS: 5 of 5 scenarios passed")
-}
-
-func TestSoakRedlockRunIsAvailableAndKeepsItsLockOnRealServers(t *testing.T) {
-	soak.Only(t)
-	process.Need(t)
-	status, out := command(t, "-backend", "process", "-scenario", "minority-down,short-resets", "-command", buildCLI(t)+" run job-1", "-out", t.TempDir())
-	requirePass(t, status, out)
-	require.Contains(t, out, "PASS: 2 of 2 scenarios passed")
+	require.Contains(t, out, "PASS: 7 of 7 scenarios passed")
 }
 
 func TestSoakAWrapperThatTakesNoLockFails(t *testing.T) {
