@@ -64,8 +64,8 @@ func (c *proxied) beginServerFault(s *plan.Step, node int) (end func(), err erro
 			return nil, err
 		}
 		return func() {
-			// Verify the pause at its end, because the system can end it early: it continues stopped
-			// processes when the shell that started the run exits.
+			// Verify the pause at its end, because it can end early. For example, the kernel sends
+			// SIGCONT to a stopped server when the shell that started the run exits.
 			if paused, err := server.isPaused(); err == nil && paused {
 				c.seen(history.Event{Node: node, Fault: s.Fault}, "it is stopped")
 			}

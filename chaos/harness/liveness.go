@@ -24,8 +24,8 @@ func (c *checker) required() (outcomes []check.Outcome) {
 	return outcomes
 }
 
-// availability checks that no fault of a minority blocks the lock for long. The limit lets a stray
-// key expire, and then gives every client the time for a new call.
+// availability checks that no fault of a minority blocks the lock for long. The limit allows one TTL
+// for a stray key to expire, and the recovery time for every client to make a new call.
 func (c *checker) availability() check.Outcome {
 	if len(c.grants) == 0 {
 		return availability.is(check.Skipped, "the lock was never granted")
@@ -62,8 +62,8 @@ func (c *checker) unavailable(o liveness.Outage) check.Outcome {
 // waitLimit returns how long the lock may be requested and have no holder during an outage.
 func (c *checker) waitLimit() time.Duration { return c.scenario.TTL + c.scenario.Recovery }
 
-// longOutage returns the length of an outage that exposes an unavailable lock. A holder may keep the
-// lock for a hold and a TTL into the outage, and the wait begins only then.
+// longOutage returns how long an outage must last to expose an unavailable lock. The wait may begin
+// late, because the current holder can finish its hold and then keep the lock for another TTL.
 func (c *checker) longOutage() time.Duration {
 	return c.scenario.Hold.Max + c.scenario.TTL + c.waitLimit()
 }
@@ -79,7 +79,7 @@ func (c *checker) longOutages() (long []liveness.Outage) {
 }
 
 // affectsAllClients reports whether the fault of a long outage separates the node from every client.
-// The history does not have the clients of every network fault, so it asks the plan.
+// It reads the plan, because the history omits the clients of most network faults.
 func (c *checker) affectsAllClients(o liveness.Outage) bool {
 	return slices.ContainsFunc(c.plan.Steps, func(s plan.Step) bool {
 		isCause := s.Fault == o.Fault && slices.Contains(s.Nodes, o.Node) && s.For >= c.longOutage()
@@ -96,7 +96,8 @@ func (c *checker) availabilityHint() string {
 	if c.scenario.Require != "" || len(c.grants) == 0 {
 		return ""
 	}
-	// A healthy lock can also miss a short outage, while it backs off, starts or waits for its guard.
+	// An available lock may also get no grant in a short outage, because of its backoff, its start-up
+	// time or the loss guard.
 	const longBackoff = 500 * time.Millisecond
 	ordinaryWait := longBackoff + time.Duration(c.speed) + c.scenario.Redlock.LossGuard
 	for _, o := range c.outages {

@@ -114,6 +114,7 @@ func (c *Cluster) judge(rec *recording, config *Config) (*Result, report.Run) {
 		Stderr: rec.work.Stderr, Commit: publish.Commit(), Explanation: checks.explanation,
 		Pace: hint, // the terminal shows only the start of the reason
 	}
+	// Explain the failure that decides the verdict. An expected safety violation is not that failure.
 	failsForLiveness := expectsViolation && checks.explanation != nil
 	if first(safety, check.Failed) != nil && !failsForLiveness {
 		input.Explanation = explain.First(input, rec.transcript)

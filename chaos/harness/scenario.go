@@ -53,9 +53,9 @@ type Scenario struct {
 	// Require adds checks of liveness: "grants", "holds", or both as a list.
 	//
 	// With "grants", the run fails if the lock is requested but has no holder for longer than TTL plus
-	// Recovery, while only a minority of the nodes has a fault. A pass needs such a fault that outlasts
-	// this limit by a TTL and the longest hold. The backend "urls" cannot stop a server, so it turns
-	// the scenario's "pause" into "partition", and "kill" into "reset".
+	// Recovery, while only a minority of the nodes has a fault. For a pass, one such fault must
+	// affect all clients, and last at least this limit plus TTL plus Hold.Max. The backend "urls" cannot
+	// stop a server, so it turns the scenario's "pause" into "partition", and "kill" into "reset".
 	//
 	// With "holds", the run fails if a holder loses its lock before the end of Duration, unless a fault
 	// has crashed or closed that holder. The harness retries a driver's failed Extend every twentieth

@@ -30,7 +30,8 @@ func Losses(v *history.Intervals) (losses []Loss) {
 		}
 		holding := history.Holding{Client: e.Client, Token: e.Token}
 		granted := grants[holding].From
-		// A command's hold ends with its last sign of life, shortly before the fault that kills it.
+		// A command's hold ends at its last answered ping, which can precede the fault that kills it.
+		// Look for that fault until the release has returned.
 		released := cmp.Or(v.BeliefOf(e).Released, v.End)
 		if !isStopped(v, e.Client, history.Span{From: granted, To: released}) {
 			losses = append(losses, Loss{Span: history.Span{From: granted, To: e.At}, Holding: holding})

@@ -18,13 +18,13 @@ type Outage struct {
 	// Wait is the longest part of the outage in which the lock was requested and had no holder.
 	Wait history.Span
 
-	// Granted says that the lock was granted during the outage. The first and the last tenth do not
-	// count, because a fault is recorded before it takes effect, and its end after the node is back.
+	// Granted says that the lock was granted during the outage. Grants in its first and last tenth do
+	// not count, because the recorded fault begins before the node fails and ends after it recovers.
 	Granted bool
 }
 
 // Outages returns the outages of the nodes that the lock used, in the order in which their faults
-// began. The history must have only one lock name. The parameter gap is that of [Stretches].
+// began. The history must have only one lock name. See [Stretches] for the meaning of gap.
 func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 	if len(v.Locks) == 0 {
 		return nil
@@ -50,7 +50,7 @@ func Outages(v *history.Intervals, gap time.Duration) (outages []Outage) {
 func waitsFor(v *history.Intervals, lock *history.Lock, gap time.Duration) (waits history.Spans) {
 	for _, s := range Stretches(v, lock, gap) {
 		// A holder that checks its lock after the expiry records a hold interval of no length. That
-		// interval splits a stretch, but it is no grant and does not end the wait.
+		// interval splits a stretch, but it is not a grant and does not end the wait.
 		if last := len(waits) - 1; last >= 0 && waits[last].To == s.From && !s.After.Grant {
 			waits[last].To = s.To
 			continue
@@ -73,7 +73,7 @@ func withoutQuorum(v *history.Intervals) (spans []history.Span) {
 	}
 	// The quorum can be lost only when a fault begins.
 	for _, e := range v.Faults {
-		var recoveries []time.Duration // of the nodes that have a fault at that time
+		var recoveries []time.Duration // when each node that is faulty at e.From recovers
 		for _, faults := range faulty {
 			if s, ok := faults.Last(history.Span{From: e.From, To: e.From}); ok {
 				recoveries = append(recoveries, s.To)
