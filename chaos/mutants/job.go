@@ -3,8 +3,8 @@ package main
 // Directories of the tests for scheduled jobs.
 const (
 	onceTests   = "once"
-	recordTests = "internal/record"
-	periodTests = "internal/period"
+	recordTests = "internal/jobs/record"
+	periodTests = "internal/jobs/period"
 )
 
 // Bugs that repeat or skip a period of a scheduled job, or that misreport its state.

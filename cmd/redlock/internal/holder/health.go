@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorumlock/redlock/internal/history"
-	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/jobs/history"
+	"github.com/quorumlock/redlock/internal/jobs/period"
 )
 
 // A health says whether a scheduled job needs an operator's attention.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/quorumlock/redlock/internal/history"
-	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/jobs/history"
+	"github.com/quorumlock/redlock/internal/jobs/period"
 )
 
 var noon = time.Date(2026, time.June, 30, 12, 0, 0, 0, time.UTC)

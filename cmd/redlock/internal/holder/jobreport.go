@@ -12,7 +12,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
-	"github.com/quorumlock/redlock/internal/history"
+	"github.com/quorumlock/redlock/internal/jobs/history"
 )
 
 // A jobReport is the status of one job, in the format of -json.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/keyscan"
-	"github.com/quorumlock/redlock/internal/history"
-	"github.com/quorumlock/redlock/internal/period"
-	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/jobs/history"
+	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/jobs/record"
 )
 
 // A job is a scheduled job, with the periods for which the nodes have keys.

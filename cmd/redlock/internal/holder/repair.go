@@ -20,8 +20,8 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/jobs/record"
 	"github.com/quorumlock/redlock/internal/nodeset"
-	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )

@@ -17,9 +17,9 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
-	"github.com/quorumlock/redlock/internal/jobrun"
-	"github.com/quorumlock/redlock/internal/period"
-	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/jobs/jobrun"
+	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/jobs/record"
 )
 
 // briefTTL is the TTL of a job's lock while "redlock skip" or "redlock unlock" changes one of its

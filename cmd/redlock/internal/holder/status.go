@@ -19,9 +19,9 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
-	"github.com/quorumlock/redlock/internal/history"
-	"github.com/quorumlock/redlock/internal/period"
-	"github.com/quorumlock/redlock/internal/record"
+	"github.com/quorumlock/redlock/internal/jobs/history"
+	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/jobs/record"
 )
 
 type status struct {

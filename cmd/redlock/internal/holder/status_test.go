@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
-	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/jobs/period"
 )
 
 // outcomes describes the jobs of [startWithOutcomes].

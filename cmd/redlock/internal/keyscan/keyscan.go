@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/parallel"
+	"github.com/quorumlock/redlock/internal/jobs/record"
 	"github.com/quorumlock/redlock/internal/nodeset"
-	"github.com/quorumlock/redlock/internal/record"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
-	"github.com/quorumlock/redlock/internal/period"
+	"github.com/quorumlock/redlock/internal/jobs/period"
 	"github.com/quorumlock/redlock/once"
 )
 
