@@ -1,4 +1,4 @@
-// Package job runs a command that must end by a deadline. A separate guard process starts the
+// Package supervise runs a command that must end by a deadline. A separate guard process starts the
 // command and enforces the deadline, so the command ends in time even if the calling program is
 // paused, killed or starved of CPU:
 //
@@ -9,7 +9,7 @@
 //
 // On systems other than Linux, the guard terminates only the command's process group, and the
 // deadline follows the wall clock.
-package job
+package supervise
 
 import (
 	"errors"
