@@ -2,6 +2,7 @@
 package display
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -36,4 +37,17 @@ func Value(s string) string { return strconv.Quote(Redact(s)) }
 // the time shown.
 func NotBefore(t time.Time) string {
 	return t.Add(time.Second - 1).Truncate(time.Second).Format(time.RFC3339)
+}
+
+// Duration formats d for display, rounding long durations more coarsely.
+func Duration(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < time.Minute:
+		return d.Round(100 * time.Millisecond).String()
+	case d < 2*day:
+		return d.Round(time.Second).String()
+	default:
+		return fmt.Sprintf("%dd%dh", d/day, d%day/time.Hour)
+	}
 }

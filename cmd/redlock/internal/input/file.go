@@ -69,3 +69,13 @@ func decode(content []byte) string {
 	}
 	return string(utf16.Decode(codes))
 }
+
+// IsTerminal reports whether r is a character device, rather than a file or a pipe.
+func IsTerminal(r io.Reader) bool {
+	f, ok := r.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}

@@ -1,6 +1,6 @@
 //go:build go1.25 && unix
 
-package holder_test
+package status_test
 
 import (
 	"regexp"

@@ -1,6 +1,6 @@
 //go:build go1.25 && unix
 
-package holder_test
+package repair_test
 
 import (
 	"fmt"

@@ -1,5 +1,4 @@
-// Package keyscan lists and reads keys on all nodes, with SCAN and GET.
-package keyscan
+package direct
 
 import (
 	"context"
@@ -55,7 +54,7 @@ func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAtt
 }
 
 // Get reads key on each node that is not nil. Unlike a lock client, it runs no script, so it needs
-// only the permission to read. The replies have no TTLs.
+// Only the permission to read. The replies have no TTLs.
 func Get(ctx context.Context, nodes []*Node, key string) nodeset.Complete {
 	replies := make(nodeset.Complete, len(nodes))
 	parallel.Each(nodes, func(i int, c *Node) {

@@ -1,0 +1,43 @@
+package direct
+
+import (
+	"errors"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
+	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/redisnode"
+)
+
+// FailureCode returns the exit status for one node's error.
+func FailureCode(err error) exit.Code {
+	if redisnode.IsDenied(err) || redisnode.IsRefusedLogin(err) {
+		return exit.NoRights
+	}
+	return exit.NoQuorum
+}
+
+// NodeError makes an error that may contain server text safe to print, and adds the fix. It
+// keeps the exit status.
+func NodeError(err error) error {
+	if err == nil {
+		return nil
+	}
+	code, text := exit.CodeOf(err), display.Text(err.Error())
+	switch code {
+	case exit.NoQuorum:
+		text += "; check the nodes with redlock doctor"
+	case exit.NoRights:
+		text += "; check the credentials and the user's ACL"
+	}
+	return &exit.Error{Code: code, Err: errors.New(text)}
+}
+
+// IsGone reports whether err is a timeout or a network error, rather than a server's reply. The
+// failure of one shard does not count, because the Cluster's other shards still work.
+func IsGone(err error) bool {
+	var reply redis.Error
+	return err != nil && !errors.As(err, &reply) && !errors.Is(err, cluster.ErrMigrating) && !errors.As(err, new(*cluster.ShardError))
+}
