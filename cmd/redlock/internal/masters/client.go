@@ -10,6 +10,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
 )
@@ -38,6 +39,21 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 		positions[name] = position
 	}
 	return nodes, nil
+}
+
+// NamedNodes is like [Settings.Nodes], but also makes the checks of [Settings.Open], and returns the
+// name that a lock client gives to each node.
+func (s *Settings) NamedNodes() (addresses []nodelist.Address, names []string, err error) {
+	nodes, err := s.Open(false)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, n := range nodes {
+		names = append(names, n.String())
+		_ = n.Close() // it has not connected
+	}
+	addresses, err = s.Nodes()
+	return addresses, names, err
 }
 
 // A Client is a lock client that warns about unusable nodes. A quorum hides their failures,

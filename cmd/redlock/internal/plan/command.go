@@ -144,7 +144,7 @@ func (s *settings) checkTTL() error {
 
 // measure sets rtt to the write latency of the slowest node in the fastest quorum.
 func (s *settings) measure(ctx context.Context) error {
-	nodes, err := s.masters.Nodes()
+	nodes, _, err := s.masters.NamedNodes()
 	if err != nil {
 		return fmt.Errorf("plan needs -rtt, or nodes to measure: %w", err)
 	}
