@@ -54,6 +54,9 @@ func Read(ctx context.Context, nodes Reader, name string) (Copies, error) {
 	return Judge(name, replies, time.Now()), err
 }
 
+// Value returns the stored form of the record or attempt, or "".
+func (c Copies) Value() token.Value { return c.value }
+
 // Token returns the token of the record or attempt, or "".
 func (c Copies) Token() string {
 	if c.value == "" {

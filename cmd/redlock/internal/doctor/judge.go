@@ -24,6 +24,8 @@ type finding struct {
 
 	Checks []string `json:"checks,omitempty"` // for IDs "unread" and "hidden": the incomplete checks
 	Hidden []string `json:"hidden,omitempty"` // for ID "hidden": the facts that the server withholds
+
+	command string // the command line that applies Fix, or ""
 }
 
 // A check turns facts into findings, using one of two functions: "each" is called per master, and
@@ -35,6 +37,7 @@ type check struct {
 	wants          []string // facts without which the check runs in part
 	writes         bool     // the check needs a command that changes the server
 	fix            string
+	repairs        bool              // the fix is to run "redlock repair"
 	only           func(*fleet) bool // reports whether the check applies; nil means always
 	each           func(*fleet, *master) (level, text string)
 	all            func(*fleet, []*master) []finding
@@ -66,6 +69,9 @@ func judge(f *fleet) []finding {
 			x.ID, x.Assumption, x.See = c.id, c.assumption, c.see
 			if x.Fix == "" {
 				x.Fix = c.fix
+			}
+			if c.repairs {
+				x.command = f.repair
 			}
 			found = append(found, x)
 		}

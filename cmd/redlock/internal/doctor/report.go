@@ -21,6 +21,9 @@ func printText(w io.Writer, f *fleet, found []finding) error {
 			separator = ", "
 		}
 		fmt.Fprintf(&b, ": %s.\n           %s See %q in docs/runbook.md.\n", strings.TrimSuffix(x.Text, "."), x.Fix, x.See)
+		if x.command != "" {
+			fmt.Fprintf(&b, "           %s\n", x.command)
+		}
 	}
 	if f.readOnly {
 		fmt.Fprintf(&b, "checks skipped by -read-only: %s\n", strings.Join(f.skipped(), ", "))

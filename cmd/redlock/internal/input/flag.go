@@ -112,6 +112,9 @@ func (f *Flag) Set(_, value string) error {
 	return nil
 }
 
+// Given returns the values on the command line.
+func (f *Flag) Given() []string { return f.given }
+
 // IsSet reports whether the command line or the environment has a value.
 func (f *Flag) IsSet() bool {
 	_, values := f.lookup()

@@ -42,6 +42,20 @@ func String(to *string, s Spec) *Flag {
 	})
 }
 
+// Single is like [String], but rejects values that differ. It suits a flag that users may repeat
+// in the belief that each value counts.
+func Single(to *string, s Spec) *Flag {
+	return Repeated(s, func(from Source, values []string) error {
+		*to = Clean(values[0])
+		for _, value := range values[1:] {
+			if Clean(value) != *to {
+				return from.Errorf("got both %s and %s: run one command for each value", display.Value(*to), display.Value(Clean(value)))
+			}
+		}
+		return nil
+	})
+}
+
 // trailingComment matches a comment that systemd and docker --env-file leave in a value.
 var trailingComment = regexp.MustCompile(`\s#.*`)
 

@@ -34,6 +34,8 @@ type Settings struct {
 
 	inline, file, password, ca, cert, key setting
 
+	connection []*input.Flag // the flags that select the keys and say how to reach them
+
 	load      sync.Once
 	files     files
 	addresses []nodelist.Address
@@ -48,7 +50,7 @@ type setting struct {
 	raw    []string // the values as given
 }
 
-func (s *setting) flag(spec input.Spec) cli.Flag {
+func (s *setting) flag(spec input.Spec) *input.Flag {
 	spec.Category = Category
 	return input.Repeated(spec, func(from input.Source, values []string) error {
 		s.Source, s.raw, s.values = from, values, nil
@@ -73,7 +75,7 @@ const defaultConnectTimeout = 5 * time.Second
 
 // Flags returns the flags that fill s.
 func (s *Settings) Flags() []cli.Flag {
-	return []cli.Flag{
+	s.connection = []*input.Flag{
 		s.inline.flag(input.Spec{Name: "nodes", Env: "REDLOCK_NODES", Usage: "comma-separated `addresses`: redis://user:password@host:6379/0 or host:port"}),
 		s.file.flag(input.Spec{Name: "nodes-file", Env: "REDLOCK_NODES_FILE", Usage: "read the addresses from this `file` (at most 1 MiB); # starts a comment"}),
 		s.password.flag(input.Spec{Name: "password-file", Env: "REDLOCK_PASSWORD_FILE", Usage: "`file` with the password for addresses that have none (at most 1 MiB)"}),
@@ -81,13 +83,19 @@ func (s *Settings) Flags() []cli.Flag {
 		s.cert.flag(input.Spec{Name: "cert", Env: "REDLOCK_CERT", Usage: "PEM `file` with a client certificate (at most 1 MiB)"}),
 		s.key.flag(input.Spec{Name: "key", Env: "REDLOCK_KEY", Usage: "PEM `file` with the private key for -cert (at most 1 MiB)"}),
 		input.Verbatim(&s.Prefix, input.CheckPrefix, input.Spec{Name: "prefix", Env: "REDLOCK_PREFIX", Usage: "key `prefix`; must match on every client", Category: Category}),
-		input.String(&s.Owner, input.Spec{Name: "owner", Env: "REDLOCK_OWNER", Usage: "`name` that others see as the holder", Default: "host:pid", Category: Category}),
 		input.Duration(&s.NodeTimeout, input.Spec{Name: "node-timeout", Env: "REDLOCK_NODE_TIMEOUT", Usage: "maximum `duration` of one request to a node", Default: "50ms, or up to 1s with one node", Category: Category}),
 		input.Duration(&s.connectTimeout, input.Spec{Name: "connect-timeout", Env: "REDLOCK_CONNECT_TIMEOUT", Usage: "maximum `duration` of connecting to a node", Default: "5s, or -node-timeout if longer", Category: Category}),
+	}
+	var flags []cli.Flag
+	for _, f := range s.connection {
+		flags = append(flags, f)
+	}
+	return append(flags,
+		input.String(&s.Owner, input.Spec{Name: "owner", Env: "REDLOCK_OWNER", Usage: "`name` that others see as the holder", Default: "host:pid", Category: Category}),
 		input.Choice(&s.Log, []string{"text", "json", "none"}, input.Spec{Name: "log", Env: "REDLOCK_LOG", Usage: "log `format` on standard error: text, json or none"}),
 		input.Bool(&s.Verbose, input.Spec{Name: "v", Alias: "verbose", Usage: "also log informational messages"}),
 		input.Bool(&s.Quiet, input.Spec{Name: "q", Alias: "quiet", Usage: "log only errors"}),
-	}
+	)
 }
 
 // Timeout returns the value of -node-timeout, or its default for the number of nodes.

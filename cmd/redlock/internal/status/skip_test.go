@@ -29,11 +29,10 @@ func unlockArguments(t *testing.T, text string) []string {
 	return args
 }
 
-// undoSkip follows the instructions that "redlock skip" has printed.
-func undoSkip(t *testing.T, d *fleettest.Daily, skip fleettest.Output) {
+// undoSkip runs the command that "redlock skip" has printed, and checks its exit status.
+func undoSkip(t *testing.T, d *fleettest.Daily, want int, skip fleettest.Output) fleettest.Output {
 	t.Helper()
-	suggestion := d.Run(64, "unlock", unlockArguments(t, skip.Stdout)...) // unlock asks for the token
-	d.Run(0, "unlock -yes -reason mistake -log none", unlockArguments(t, suggestion.Stderr)...)
+	return d.Run(want, "unlock -q -log none", unlockArguments(t, skip.Stdout)...)
 }
 
 func TestASkippedPeriodRunsOnlyAfterUnlock(t *testing.T) {
@@ -44,7 +43,7 @@ func TestASkippedPeriodRunsOnlyAfterUnlock(t *testing.T) {
 	assert.False(t, d.Try(fleettest.Call{Job: "job"}))
 	assert.Equal(t, "migration", d.RequireStates(0, "job", "skipped done")[0].Reason)
 
-	undoSkip(t, d, skip)
+	undoSkip(t, d, 0, skip)
 	d.RequireStates(0, "job", "due done")
 	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
 }
@@ -58,8 +57,44 @@ func TestAFutureSkipLeavesTheCurrentPeriodAloneAndCanBeUndone(t *testing.T) {
 	assert.Contains(t, d.Run(0, "status").Stdout, "skips "+d.ID(1))
 
 	assert.Contains(t, d.Run(0, "unlock job#done:next").Stderr, "exact ID")
-	undoSkip(t, d, skip)
+	undoSkip(t, d, 0, skip)
 	d.RequireStates(0, "job", "done")
+}
+
+func TestUndoingASkipFailsUntilEveryNodeHasConfirmed(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	skip := d.Run(0, "skip -reason migration "+d.Schedule(), "-for", d.ID(0), "job")
+	d.Nodes[2].Down()
+	warning := "Node " + d.Nodes[2].Addr() + " failed"
+	for range 2 { // the second time, no node that replies has the record
+		assert.Contains(t, undoSkip(t, d, 69, skip).Stderr, warning)
+	}
+	assert.Contains(t, d.Run(0, "unlock -q", "job#done:"+d.ID(0)).Stderr, warning)
+
+	d.Nodes[2].Up()
+	d.RequireStates(0, "job", "skipped")
+	undoSkip(t, d, 0, skip)
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+}
+
+func TestQuietUnlockOfARunWarnsAboutAFailedNodeAndSucceeds(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Succeed(fleettest.Call{Job: "job"})
+	d.Nodes[2].Down()
+	suggestion := d.Run(64, "unlock -q", "job#done:"+d.ID(0))
+	output := d.Run(0, "unlock -q -yes -reason rerun", unlockArguments(t, suggestion.Stderr)...)
+	assert.Contains(t, output.Stderr, "Node "+d.Nodes[2].Addr()+" failed")
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+}
+
+func TestRepeatingASkipPrintsTheCommandThatUndoesTheFirst(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	d.Run(0, "skip -reason first "+d.Schedule(), "-for", d.ID(0), "job")
+	undoSkip(t, d, 0, d.Run(0, "skip -reason second -for", d.ID(0), "-for", d.ID(0), "job"))
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
 }
 
 func TestUndoingASkipShowsTheFailureAgain(t *testing.T) {
@@ -68,7 +103,7 @@ func TestUndoingASkipShowsTheFailureAgain(t *testing.T) {
 	d.Fail(fleettest.Call{Job: "job", MaxAttempts: 1})
 	skip := d.Run(0, "skip -reason broken -for", d.ID(0), "job")
 	d.RequireStates(0, "job", "skipped")
-	undoSkip(t, d, skip)
+	undoSkip(t, d, 0, skip)
 	d.RequireStates(1, "job", "failed")
 }
 
@@ -97,6 +132,7 @@ func TestSkipRefusesWithoutChangingAnything(t *testing.T) {
 		{"-for next -tz Asia/Tokyo " + d.Schedule() + " finished", 64, "runs with -period"},
 		{"-for next misspelled", 64, "no schedule is stored"},
 		{"finished", 64, "skip needs -for"},
+		{"-for next -for previous finished", 64, `got both "next" and "previous"`},
 		{"-for someday finished", 64, "does not name a period"},
 		{"-for next finished#done:" + d.ID(1), 64, "is not the name of a job"},
 	} {
