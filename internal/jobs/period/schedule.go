@@ -2,6 +2,7 @@ package period
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -37,6 +38,15 @@ func (s Schedule) Length() Length {
 	return ParseLength(length)
 }
 
+// Since returns the start of the first period that is due, or the zero time if s has none.
+func (s Schedule) Since() time.Time {
+	last := s[strings.LastIndexByte(string(s), ',')+1:]
+	if seconds, _ := strconv.ParseInt(string(last), 10, 64); seconds != 0 {
+		return time.Unix(seconds, 0)
+	}
+	return time.Time{}
+}
+
 // Calendar returns the calendar that s describes. It fails if this host lacks the time zone.
 func (s Schedule) Calendar() (c Calendar, err error) {
 	var length, zone string
@@ -46,9 +56,7 @@ func (s Schedule) Calendar() (c Calendar, err error) {
 	if err != nil || c.Offset.Abs() >= c.Length.Shortest() {
 		return Calendar{}, fmt.Errorf("invalid schedule %q", s)
 	}
-	if since != 0 {
-		c.Since = time.Unix(since, 0)
-	}
+	c.Since = s.Since()
 	if fixed, err := time.Parse(fixedZoneLayout, zone); err == nil {
 		_, east := fixed.Zone()
 		c.Zone = time.FixedZone("UTC"+strings.TrimPrefix(zone, "Z"), east)

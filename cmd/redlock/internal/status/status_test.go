@@ -60,6 +60,7 @@ func assertOutcomes(t *testing.T, d *fleettest.Daily) {
 		names = append(names, o.job)
 	}
 	report := d.Status(1, "", names...)
+	assert.Equal(t, report.Jobs, d.Status(1, d.Schedule(), names...).Jobs, "the answers without a scan")
 	for _, o := range outcomes {
 		row := fmt.Sprintf(`(?m)^%s +%s +%s +%s +%s$`, o.job, o.health, d.ID(o.day), o.state, o.rest)
 		assert.Regexp(t, row, table.Stdout)
@@ -141,6 +142,7 @@ func TestStatusReportsJobsAsUnknownInAnOutage(t *testing.T) {
 	assert.Empty(t, d.Run(69, "status").Stdout)
 	table := d.Run(69, "status success stopped").Stdout
 	assert.Regexp(t, `\nstopped +unknown +- +unknown .*\nsuccess +unknown +- +unknown `, table)
+	assert.Contains(t, d.Status(69, d.Schedule(), "success").Jobs["success"].Problem, "succeeded on 1 of 3")
 	report := d.Status(69, "", "success", "stopped")
 	for _, job := range []string{"success", "stopped"} {
 		assert.Equal(t, "unknown", report.Jobs[job].Health)

@@ -17,13 +17,22 @@ import (
 type Report struct {
 	Output
 	Jobs    map[string]JobStatus // by name
-	Metrics string               // the content of the file
+	Nodes   []NodeStatus
+	Metrics string // the content of the file
 }
 
 // A JobStatus is a job in the output of "redlock status -json".
 type JobStatus struct {
 	Name, Health, Problem, Schedule string
 	Periods                         []PeriodStatus
+	Holder                          string
+	HolderPeriod                    string `json:"holder_period"`
+}
+
+// A NodeStatus is a node in the output of "redlock status -json".
+type NodeStatus struct {
+	Node, Error string
+	Up          bool
 }
 
 // A PeriodStatus is one period of a [JobStatus].
@@ -52,9 +61,12 @@ func (f *Fleet) Status(want int, flags string, names ...string) Report {
 	metrics, err := os.ReadFile(file)
 	require.NoError(f.t, err)
 
-	var document struct{ Jobs []JobStatus }
+	var document struct {
+		Jobs  []JobStatus
+		Nodes []NodeStatus
+	}
 	require.NoError(f.t, json.Unmarshal([]byte(output.Stdout), &document))
-	report := Report{Output: output, Jobs: map[string]JobStatus{}, Metrics: string(metrics)}
+	report := Report{Output: output, Jobs: map[string]JobStatus{}, Nodes: document.Nodes, Metrics: string(metrics)}
 	for _, job := range document.Jobs {
 		require.NotContains(f.t, report.Jobs, job.Name, "a job is listed twice")
 		report.Jobs[job.Name] = job

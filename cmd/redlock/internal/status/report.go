@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -10,12 +11,38 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/calendar"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/direct"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
-	"github.com/quorumlock/redlock/cmd/redlock/internal/textfile"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/internal/jobs/history"
 )
 
-// A jobReport is the status of one job, in the format of -json.
+// A report is the result of "redlock status", in the format of -json.
+type report struct {
+	V     int          `json:"v"`
+	Jobs  []jobReport  `json:"jobs"`
+	Nodes []nodeReport `json:"nodes"`
+}
+
+// A nodeReport says whether a node has answered every request.
+type nodeReport struct {
+	Node  string `json:"node"`
+	Up    bool   `json:"up"`
+	Error string `json:"error,omitempty"`
+}
+
+func newNodeReports(servers direct.Servers) []nodeReport {
+	reports := make([]nodeReport, len(servers))
+	for i, s := range servers {
+		reports[i] = nodeReport{Node: s.Name, Up: s.Failure() == nil}
+		if !reports[i].Up {
+			reports[i].Error = s.Failure().Error()
+		}
+	}
+	return reports
+}
+
+// A jobReport is the status of one job.
 type jobReport struct {
 	Name     string         `json:"name"`
 	Health   health         `json:"health"`
@@ -23,7 +50,13 @@ type jobReport struct {
 	Schedule string         `json:"schedule,omitempty"` // formatted as flags of "redlock once"
 	Periods  []periodReport `json:"periods"`
 
+	// If the job is failing and its lock is held, these fields have the owner and the period that it runs.
+	Holder       string `json:"holder,omitempty"`
+	HolderPeriod string `json:"holder_period,omitempty"`
+
 	decisive periodReport // the period on which Health is based
+	denied   bool         // Health is unknown because the nodes reject the credentials or the reads
+	warning  string       // a problem of the command line, or ""
 }
 
 // A periodReport is a [history.Entry] with its times in the job's zone.
@@ -58,6 +91,12 @@ func newJobReport(j *job, entries []history.Entry, v verdict) jobReport {
 	return r
 }
 
+// setError records why the job's health is unknown.
+func (j *jobReport) setError(err error) {
+	j.Problem = err.Error()
+	j.denied = exit.CodeOf(err) == exit.NoRights
+}
+
 func newPeriodReport(e history.Entry, zone *time.Location) periodReport {
 	r := periodReport{
 		ID: e.Period.ID, State: e.State, Attempts: e.Attempts, Owner: e.Owner,
@@ -89,22 +128,16 @@ func stamp(t time.Time, zone *time.Location) string {
 	return t.In(zone).Format(time.RFC3339)
 }
 
-// printJobs prints JSON, or a table with each job's decisive period or with all its periods.
-func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error {
-	if json {
-		return display.PrintJSON(out, struct {
-			V    int         `json:"v"`
-			Jobs []jobReport `json:"jobs"`
-		}{1, reports})
-	}
+// printTable prints each job's decisive period, or all its periods.
+func (r report) printTable(out io.Writer, allPeriods bool) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "JOB\tHEALTH\tPERIOD\tSTATE\tATTEMPTS\tOWNER\tSTARTED\tNOTE")
-	for _, r := range reports {
-		name, health := r.Name, string(r.Health)
-		if !allPeriods || len(r.Periods) == 0 {
-			r.Periods = []periodReport{r.decisive}
+	for _, j := range r.Jobs {
+		name, health := j.Name, string(j.Health)
+		if !allPeriods || len(j.Periods) == 0 {
+			j.Periods = []periodReport{j.decisive}
 		}
-		for _, p := range r.Periods {
+		for _, p := range j.Periods {
 			cells := []string{display.Text(name), health}
 			attempts := strings.TrimPrefix(strconv.Itoa(p.Attempts), "0") // hide 0, which can also mean "not stored"
 			for _, text := range []string{p.ID, string(p.State), attempts, p.Owner, p.Started, p.note} {
@@ -117,22 +150,52 @@ func printJobs(out io.Writer, reports []jobReport, json, allPeriods bool) error 
 	return t.Flush()
 }
 
-// jobMetrics returns the content of -metrics-file. Every series names its job, so that the files of
-// several invocations can share a directory.
-func jobMetrics(reports []jobReport, prefix string, now time.Time) string {
-	var healthLines, stateLines, timeLines strings.Builder
-	for _, r := range reports {
-		labels := fmt.Sprintf(`lock="%s",prefix="%s"`, textfile.Label(display.Text(r.Name)), textfile.Label(prefix))
-		value := 0
-		if r.Health == healthy {
-			value = 1
+// printWarnings prints the problems that do not affect the exit status. They bypass the log, because
+// monitors run with -q.
+func (r report) printWarnings(out io.Writer) {
+	for _, n := range r.Nodes {
+		if !n.Up {
+			fmt.Fprintf(out, "redlock: warning: node %s has failed: %s\n", display.Text(n.Node), display.Text(n.Error))
 		}
-		fmt.Fprintf(&healthLines, "redlock_job_healthy{%s} %d\n", labels, value)
-		fmt.Fprintf(&stateLines, "redlock_job_state{%s,state=%q} 1\n", labels, cmp.Or(r.decisive.State, "none"))
-		fmt.Fprintf(&timeLines, "redlock_job_checked_timestamp_seconds{%s} %d\n", labels, now.Unix())
 	}
-	const header = "# HELP %s %s\n# TYPE %[1]s gauge\n%[3]s"
-	return fmt.Sprintf(header, "redlock_job_healthy", "1 if the job is healthy, 0 if it is failing or unknown.", &healthLines) +
-		fmt.Sprintf(header, "redlock_job_state", "State of the period that decides the job's health.", &stateLines) +
-		fmt.Sprintf(header, "redlock_job_checked_timestamp_seconds", "When redlock status checked the job.", &timeLines)
+	for _, j := range r.Jobs {
+		if j.warning != "" {
+			fmt.Fprintf(out, "redlock: warning: %s: %s\n", display.Text(j.Name), j.warning)
+		}
+	}
+}
+
+// problems returns an error with a line for each job that is not healthy.
+func (r report) problems() error {
+	if len(r.Jobs) == 0 {
+		return exit.Errorf(exit.Unhealthy, "no job has a record or an attempt; check -prefix")
+	}
+	code := exit.NoQuorum
+	var errs []error
+	for _, j := range r.Jobs {
+		switch {
+		case j.Health == healthy:
+			continue
+		case j.Health == unhealthy:
+			code = exit.Unhealthy
+		case j.denied && code != exit.Unhealthy:
+			code = exit.NoRights
+		}
+		errs = append(errs, errors.New(j.problemLine()))
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	return &exit.Error{Code: code, Err: errors.Join(errs...)}
+}
+
+func (j jobReport) problemLine() string {
+	line := display.Text(j.Name) + ": " + display.Text(j.Problem)
+	if j.Holder != "" {
+		line += "; the lock is held by " + display.Text(j.Holder)
+	}
+	if j.HolderPeriod != "" {
+		line += " for period " + display.Text(j.HolderPeriod)
+	}
+	return line
 }

@@ -1,0 +1,67 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorumlock/redlock/internal/jobs/history"
+	"github.com/quorumlock/redlock/internal/jobs/period"
+	"github.com/quorumlock/redlock/internal/jobs/record"
+	"github.com/quorumlock/redlock/internal/nodeset"
+)
+
+// futurePeriods is how far ahead a job is read if its keys have not been listed.
+const futurePeriods = 10
+
+// recentUnlisted is like recent, for a job whose keys have not been listed. It computes the keys from
+// j.Calendar, so its cost does not depend on what else the nodes store.
+//
+// If the calendar has no Since, recentUnlisted sets it from the latest attempt that it reads. A host
+// that is not due yet stores such an attempt under the first period that is due.
+func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
+	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length}
+	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
+
+	future, futureErr := watched.Read(ctx, periodsAfter(j.Calendar, now))
+	future = slices.DeleteFunc(future, func(e history.Entry) bool { return e.State == history.Missed || e.State == history.Unknown })
+	past, err := watched.Recent(ctx, now, n)
+	if j.Calendar.Since.IsZero() {
+		j.Calendar.Since = attempts.latest.Schedule.Since()
+		past = j.OmitNeverDue(past)
+	}
+	return append(future, past...), cmp.Or(err, futureErr)
+}
+
+// periodsAfter returns the futurePeriods periods that start after now, latest first.
+func periodsAfter(c period.Calendar, now time.Time) []period.Period {
+	periods := make([]period.Period, futurePeriods)
+	p := c.At(now)
+	for i := range slices.Backward(periods) {
+		p = c.At(p.End)
+		periods[i] = p
+	}
+	return periods
+}
+
+// An attemptWatcher is a Reader that remembers the latest attempt among the values that it reads.
+type attemptWatcher struct {
+	record.Reader
+	length period.Length // attempts with another length belong to another schedule
+
+	mu     sync.Mutex
+	latest record.Attempt // guarded by mu while reads are in progress
+}
+
+func (w *attemptWatcher) Read(ctx context.Context, name string) (nodeset.Complete, error) {
+	replies, err := w.Reader.Read(ctx, name)
+	a := record.Judge(name, replies, time.Now()).Attempt
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a.Schedule.Length() == w.length && a.Start.After(w.latest.Start) {
+		w.latest = a
+	}
+	return replies, err
+}
