@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/process"
 )
 
 // outcomes has the states of the jobs of [daily.runOutcomes], newest period first.
@@ -62,7 +64,19 @@ func TestStatusMonitorsRealJobsAndServers(t *testing.T) {
 		assert.Contains(t, monitorMetrics, wantGauges)
 
 		d.masters.do(t, "ACL SETUSER monitor -scan")
+		monitorJobs, _ = monitor.status(1, d.schedule()+names)
+		assert.Equal(t, jobs, monitorJobs, "with the schedule, GET is enough")
+		denials, err := d.masters[0].Do("ACL", "LOG")
+		require.NoError(t, err)
+		assert.Empty(t, denials)
 		assert.Contains(t, monitor.run(77, "status").errors(), "SCAN")
+	})
+
+	t.Run("with a wrong password", func(t *testing.T) {
+		urls := d.masters.urls()
+		one := d.in(t, "REDLOCK_NODES="+strings.Replace(urls, "//", "//nobody:wrong@", 1))
+		assert.Regexp(t, d.masters[0].Addr()+" has failed: WRONGPASS", one.run(0, "status -q success "+d.schedule()).errors())
+		d.in(t, "REDLOCK_NODES="+strings.ReplaceAll(urls, "//", "//nobody:wrong@")).run(77, "status -q success "+d.schedule())
 	})
 
 	t.Run("with one node paused", func(t *testing.T) {
@@ -78,4 +92,24 @@ func TestStatusMonitorsRealJobsAndServers(t *testing.T) {
 		assert.Zero(t, c.end())
 		assert.Regexp(t, `\nlong +ok +\S+ +running .*\nsuccess +ok +\S+ +done `, c.output())
 	})
+}
+
+func TestEveryCommandExplainsAConnectionErrorAsTheLibraryDoes(t *testing.T) {
+	protected := process.Nodes(t, 1, process.Config{Args: []string{"--requirepass", "secret"}})[0]
+	full := process.Nodes(t, 1, process.Config{})[0]
+	occupant, err := full.Monitor()
+	require.NoError(t, err)
+	defer occupant.Close()
+	fleet{full}.do(t, "CONFIG SET maxclients 1")
+
+	for url, explanation := range map[string]string{
+		"redis://locks@" + protected.Addr(): "user name without a password: write redis://[USER]:PASSWORD@HOST)",
+		"redis://" + full.Addr():            "max number of clients reached",
+	} {
+		for _, line := range []string{"status", "status -period day job", "skip -for next -reason test job", "forget job", "inspect -all", "repair", "doctor"} {
+			c := fleet{full}.command(t, append(strings.Fields(line), "-nodes", url)...)
+			assert.Contains(t, []int{69, 77}, c.run(), line)
+			assert.Contains(t, c.output()+c.errors(), explanation, line)
+		}
+	}
 }

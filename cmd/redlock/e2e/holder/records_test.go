@@ -50,7 +50,7 @@ func TestInspectAllListsLocksFirstAndSummarizesRecordsOnlyInTheTable(t *testing.
 	status, out, errs := f.run("inspect", "-all")
 	assert.Zero(t, status)
 	assert.Regexp(t, `^NAME .*\n`+name+` +held .*\njob1#done:\S+ +done .*\njob2#done:\S+ +done .*\n$`, out)
-	assert.Regexp(t, "198.*redlock status", errs)
+	assert.Regexp(t, "198; see:\nredlock status ", errs)
 
 	var seen struct{ Locks []struct{ Name string } }
 	status, out, errs = f.run("inspect", "-all", "-json")
@@ -142,4 +142,18 @@ func TestUnlockFailsIfANodeRefusesToDeleteTheRecord(t *testing.T) {
 		assert.Equal(t, 75, status)
 		assert.Contains(t, errs, "node "+f.servers[1].Addr()+" still has the record")
 	}
+}
+
+func TestForgetFailsIfANodeRefusesToDeleteAKey(t *testing.T) {
+	f := newFleet(t, 3)
+	f.putKey("p:job#done", fleettest.OldKeepRecord, time.Hour)
+	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "1")
+	status, _, errs := f.run("forget", "-yes", "-force", "job")
+	assert.Equal(t, 75, status)
+	assert.Contains(t, errs, "node "+f.servers[1].Addr()+" still has job#done")
+
+	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "0")
+	status, _, _ = f.run("forget", "-yes", "-force", "job")
+	assert.Zero(t, status)
+	assert.Equal(t, []string{"", "", ""}, f.values("p:job#done"))
 }

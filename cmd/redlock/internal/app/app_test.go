@@ -35,7 +35,7 @@ func TestAWrongVariableIsAUsageErrorThatNamesIt(t *testing.T) {
 	}
 }
 
-var commands = []string{"run", "once", "inspect", "unlock", "repair", "doctor", "plan"}
+var commands = []string{"run", "once", "status", "skip", "forget", "inspect", "unlock", "repair", "doctor", "plan"}
 
 func TestTheManualHasAllCommandsAndFlags(t *testing.T) {
 	status, manual, _ := apptest.Run("man")
