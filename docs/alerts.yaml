@@ -1,6 +1,7 @@
 # Prometheus alerts for the metrics of package redlockprom and of the CLI's -metrics-file.
-# Each failure fires one alert. The exception is an outage that lasts until locks expire: it
-# fires both RedlockOutage and RedlockLockLost, because the affected jobs need checking.
+# Each failure fires one alert. The exception is an outage, because the affected jobs need checking:
+# it fires RedlockLockLost beside RedlockOutage if it lasts until locks expire, and the metrics of
+# redlock status fire RedlockJobOverdue beside RedlockNoSpareNode.
 #
 #   promtool check rules docs/alerts.yaml
 #   promtool test rules docs/alerts_test.yaml
@@ -34,12 +35,31 @@ groups:
           sum by (job, instance) (increase(redlock_node_answers_total[10m])) > 0
           unless on (job, instance)
           ALERTS{alertname="RedlockOutage"}
+          or
+          # From redlock status: one alert for each node that is down in a recent report, whichever
+          # hosts and jobs report it. Prometheus renames the label node to exported_node if the target
+          # has such a label too, as is usual on Kubernetes.
+          group without (instance, pod, lock, prefix, exported_node) (label_replace(
+            redlock_job_node_up == 0
+            and ignoring (node, exported_node)
+            abs(time() - redlock_job_checked_timestamp_seconds) < 10 * 60
+            and ignoring (node, exported_node)
+            (
+              sum without (node, exported_node) (redlock_job_node_up)
+              <= floor(count without (node, exported_node) (redlock_job_node_up) / 2) + 1
+            ),
+            "node", "$1", "exported_node", "(.+)"
+          ))
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: One more node failure will stop {{ $labels.instance }} from acquiring locks
-          description: "{{ $value }} nodes are down or excluded by the restart guard. The quorum cannot tolerate another failure."
+          summary: >-
+            {{ if $labels.instance }}One more node failure will stop {{ $labels.instance }} from acquiring locks
+            {{- else }}Node {{ $labels.node }} is down, and scheduled jobs have no spare node{{ end }}
+          description: >-
+            {{ if $labels.instance }}{{ $value }} nodes are down or excluded by the restart guard. {{ end -}}
+            The quorum cannot tolerate another failure.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknosparenode
 
       - alert: RedlockNodeDown
@@ -49,11 +69,21 @@ groups:
           sum by (job, instance) (increase(redlock_node_answers_total[10m])) > 0
           unless on (job, instance)
           ALERTS{alertname=~"RedlockOutage|RedlockNoSpareNode"}
+          or
+          # From redlock status; see RedlockNoSpareNode.
+          group without (instance, pod, lock, prefix, exported_node) (label_replace(
+            redlock_job_node_up == 0
+            and ignoring (node, exported_node)
+            abs(time() - redlock_job_checked_timestamp_seconds) < 10 * 60,
+            "node", "$1", "exported_node", "(.+)"
+          ))
+          unless ignoring (alertname, alertstate, severity)
+          ALERTS{alertname="RedlockNoSpareNode"}
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} is down for {{ $labels.instance }}
+          summary: Node {{ $labels.node }} is down for {{ or $labels.instance "scheduled jobs" }}
           description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
 

@@ -242,6 +242,15 @@ tests:
       - expr: group by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
         exp_samples: [{labels: '{alertname="RedlockNoSpareNode", instance="b"}', value: 1}]
+    alert_rule_test:
+      - alertname: RedlockNoSpareNode
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {instance: b, severity: critical}
+            exp_annotations:
+              summary: One more node failure will stop b from acquiring locks
+              description: 1 nodes are down or excluded by the restart guard. The quorum cannot tolerate another failure.
+              runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknosparenode
 
   - name: a store that rejects a write
     interval: 1m
@@ -256,3 +265,53 @@ tests:
         exp_samples: [{labels: '{alertname="RedlockStaleWrite"}', value: 1}]
       - expr: group by (alertname) (ALERTS)
         eval_time: 25m
+
+  - name: status reports one lost node of three from several hosts and jobs, and one of five other nodes
+    interval: 1m
+    input_series:
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+60x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="backup", node="r1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="backup", node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="backup", node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="backup"}', values: 0+60x30}
+      - {series: 'redlock_job_node_up{instance="k", pod="status-1", node="worker-1", lock="settle", exported_node="r1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="k", pod="status-1", node="worker-1", lock="settle", exported_node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="k", pod="status-1", node="worker-1", lock="settle", exported_node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="k", pod="status-1", node="worker-1", lock="settle"}', values: 0+60x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="report", node="s1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="report", node="s2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="report", node="s3"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="report", node="s4"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="report", node="s5"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="report"}', values: 0+60x30}
+    alert_rule_test:
+      - alertname: RedlockNoSpareNode
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: r1, severity: critical}
+            exp_annotations:
+              summary: Node r1 is down, and scheduled jobs have no spare node
+              description: The quorum cannot tolerate another failure.
+              runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknosparenode
+      - alertname: RedlockNodeDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: s1, severity: warning}
+            exp_annotations:
+              summary: Node s1 is down for scheduled jobs
+              description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
+              runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
+
+  - name: a stale report of a lost node
+    interval: 1m
+    input_series:
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: -3600x30}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS[30m])
+        eval_time: 30m

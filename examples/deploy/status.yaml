@@ -1,4 +1,4 @@
-# Serves the metrics for RedlockJobOverdue in docs/alerts.yaml. This is a Deployment because
+# Serves the metrics for the alerts in docs/alerts.yaml. This is a Deployment because
 # Prometheus cannot scrape a CronJob's finished pods. No cluster has run this manifest.
 #
 # If your Prometheus ignores the annotation, add the target redlock-status.NAMESPACE:9100.
@@ -34,9 +34,10 @@ spec:
         - name: status
           image: settle:1.0 # see Dockerfile; it has a shell and the job's time zone data
           command: [sh, -c]
-          # Name every job that is installed. The job is late if it is not done by 05:00 UTC.
+          # Name every job that has this -period and -offset, and add a command with another file for
+          # each other schedule. The job is late if it is not done by 05:00 UTC.
           args:
-            - while true; do redlock status -q -within 3h -metrics-file /metrics/redlock-status.prom settle; sleep 60; done
+            - while true; do redlock status -q -period day -offset 2h -within 3h -metrics-file /metrics/redlock-status.prom settle; sleep 60; done
           env:
             - name: REDLOCK_NODES # see masters.yaml
               valueFrom:
