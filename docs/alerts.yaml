@@ -1,7 +1,8 @@
 # Prometheus alerts for the metrics of package redlockprom and of the CLI's -metrics-file.
 # Each failure fires one alert. The exception is an outage, because the affected jobs need checking:
 # it fires RedlockLockLost beside RedlockOutage if it lasts until locks expire, and the metrics of
-# redlock status fire RedlockJobOverdue beside RedlockNoSpareNode.
+# redlock status fire RedlockJobOverdue beside RedlockNoSpareNode. If you use both redlockprom and
+# redlock status, each reports a lost node.
 #
 #   promtool check rules docs/alerts.yaml
 #   promtool test rules docs/alerts_test.yaml
@@ -36,20 +37,23 @@ groups:
           unless on (job, instance)
           ALERTS{alertname="RedlockOutage"}
           or
-          # From redlock status: one alert for each node that is down in a recent report, whichever
-          # hosts and jobs report it. Prometheus renames the label node to exported_node if the target
-          # has such a label too, as is usual on Kubernetes.
-          group without (instance, pod, lock, prefix, exported_node) (label_replace(
-            redlock_job_node_up == 0
-            and ignoring (node, exported_node)
-            abs(time() - redlock_job_checked_timestamp_seconds) < 10 * 60
-            and ignoring (node, exported_node)
+          # From redlock status: one alert for each node that is down, and leaves no spare node, in every
+          # recent report. Prometheus renames the label node to exported_node if the target has such a
+          # label too, as is usual on Kubernetes. If your targets have other labels that differ between
+          # hosts, add those labels to the first list, here and in RedlockNodeDown.
+          max without (instance, pod, lock, prefix, exported_node) (label_replace(
             (
-              sum without (node, exported_node) (redlock_job_node_up)
-              <= floor(count without (node, exported_node) (redlock_job_node_up) / 2) + 1
-            ),
+              redlock_job_node_up
+              + ignoring (node, exported_node) group_left ()
+              ( # 1 if more than a quorum of nodes is up
+                sum without (node, exported_node) (redlock_job_node_up)
+                > bool floor(count without (node, exported_node) (redlock_job_node_up) / 2) + 1
+              )
+            )
+            and ignoring (node, exported_node)
+            abs(time() - redlock_job_checked_timestamp_seconds) < 10 * 60,
             "node", "$1", "exported_node", "(.+)"
-          ))
+          )) == 0
         for: 5m
         labels:
           severity: critical
@@ -70,7 +74,7 @@ groups:
           unless on (job, instance)
           ALERTS{alertname=~"RedlockOutage|RedlockNoSpareNode"}
           or
-          # From redlock status; see RedlockNoSpareNode.
+          # From redlock status: one alert for each node that is down in any recent report.
           group without (instance, pod, lock, prefix, exported_node) (label_replace(
             redlock_job_node_up == 0
             and ignoring (node, exported_node)
@@ -83,7 +87,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} is down for {{ or $labels.instance "scheduled jobs" }}
+          summary: Node {{ $labels.node }} is down for {{ or $labels.instance "redlock status" }}
           description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
           runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
 

@@ -301,9 +301,25 @@ tests:
         exp_alerts:
           - exp_labels: {node: s1, severity: warning}
             exp_annotations:
-              summary: Node s1 is down for scheduled jobs
+              summary: Node s1 is down for redlock status
               description: The node does not respond or rejects commands. It adds no latency, and the quorum can still tolerate another failure.
               runbook_url: https://github.com/quorumlock/redlock/blob/main/docs/runbook.md#redlocknodedown
+
+  - name: only one host cannot use a node
+    interval: 1m
+    input_series:
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r1"}', values: 0x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="a", lock="settle", node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="a", lock="settle"}', values: 0+60x30}
+      - {series: 'redlock_job_node_up{instance="b", lock="settle", node="r1"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="b", lock="settle", node="r2"}', values: 1x30}
+      - {series: 'redlock_job_node_up{instance="b", lock="settle", node="r3"}', values: 1x30}
+      - {series: 'redlock_job_checked_timestamp_seconds{instance="b", lock="settle"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS)
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="RedlockNodeDown", node="r1"}', value: 1}]
 
   - name: a stale report of a lost node
     interval: 1m
