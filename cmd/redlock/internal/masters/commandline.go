@@ -1,14 +1,13 @@
 package masters
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
+	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
-
-// secretNodes stands for a value of -nodes that has a password. The shell refuses to run the command
-// until the variable is set, whereas a command without -nodes could reach other nodes.
-const secretNodes = `"${NODES:?set it to the value of -nodes}"`
 
 // CommandLine returns a bash command that runs a command of redlock on the same keys as s. Every
 // message that suggests a command line gets it here. The name may be empty, and the flags must
@@ -35,8 +34,8 @@ func (s *Settings) connectionWords() (words []string) {
 	hasPrefix := false
 	for _, f := range s.connection {
 		values := f.Given()
-		if f.Name == "nodes" && strings.Contains(strings.Join(values, ""), "@") {
-			words = append(words, "-nodes", secretNodes)
+		if slices.ContainsFunc(values, func(value string) bool { return s.cannotRepeat(f.Name, value) }) {
+			words = append(words, "-"+f.Name, placeholder(f.Name))
 			continue
 		}
 		for _, value := range values {
@@ -48,4 +47,17 @@ func (s *Settings) connectionWords() (words []string) {
 		words = append(words, "-prefix", display.ShellWord(s.Prefix))
 	}
 	return words
+}
+
+// cannotRepeat reports whether a flag's value has a password, or names a pipe that has been read.
+func (s *Settings) cannotRepeat(flag, value string) bool {
+	_, isPipe := s.files.streams[input.Clean(value)]
+	return isPipe || flag == "nodes" && strings.Contains(value, "@")
+}
+
+// placeholder returns a variable that stands for a flag's value. The shell refuses to run the command
+// until the variable is set, whereas a command without the flag could reach other nodes.
+func placeholder(flag string) string {
+	variable := strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return fmt.Sprintf(`"${%s:?set it to the value of -%s}"`, variable, flag)
 }

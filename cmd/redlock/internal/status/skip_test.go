@@ -78,6 +78,22 @@ func TestUndoingASkipFailsUntilEveryNodeHasConfirmed(t *testing.T) {
 	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
 }
 
+func TestUndoingASkipFailsWhileAnotherSkipRemains(t *testing.T) {
+	t.Parallel()
+	d := fleettest.StartDaily(t)
+	line := "skip -reason migration -log none " + d.Schedule()
+	first := d.Run(0, line, "-for", d.ID(0), "job")
+	d.Nodes[2].Down()
+	undoSkip(t, d, 69, first)
+	second := d.Run(0, line, "-for", d.ID(0), "job")
+	d.Nodes[2].Up()
+
+	assert.Contains(t, undoSkip(t, d, 75, second).Stderr, "Node "+d.Nodes[2].Addr()+" has another record")
+	d.RequireStates(0, "job", "skipped")
+	undoSkip(t, d, 0, first)
+	assert.True(t, d.Try(fleettest.Call{Job: "job"}))
+}
+
 func TestQuietUnlockOfARunWarnsAboutAFailedNodeAndSucceeds(t *testing.T) {
 	t.Parallel()
 	d := fleettest.StartDaily(t)
