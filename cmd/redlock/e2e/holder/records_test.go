@@ -149,8 +149,8 @@ func TestForgetFailsIfANodeRefusesToDeleteAKey(t *testing.T) {
 	f.putKey("p:job#done", fleettest.OldKeepRecord, time.Hour)
 	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "1")
 	status, _, errs := f.run("forget", "-yes", "-force", "job")
-	assert.Equal(t, 75, status)
-	assert.Contains(t, errs, "node "+f.servers[1].Addr()+" still has job#done")
+	assert.Equal(t, 69, status)
+	assert.Regexp(t, "node "+f.servers[1].Addr()+" has failed: .*NOREPLICAS", errs)
 
 	f.do(1, "CONFIG", "SET", "min-replicas-to-write", "0")
 	status, _, _ = f.run("forget", "-yes", "-force", "job")

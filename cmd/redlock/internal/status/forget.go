@@ -108,8 +108,13 @@ func (f *forgetting) forget(ctx context.Context) error {
 	if err := f.confirm(stored.inUse(time.Now())); err != nil {
 		return err
 	}
+	g, err := direct.NewGroup(ctx, &f.Settings)
+	if err != nil {
+		return err
+	}
+	defer g.Close()
 	keys := stored.keys()
-	if err := f.delete(ctx, keys); err != nil {
+	if err := deleteKeys(g, f.Prefix, keys); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(f.out, "Keys deleted: %d. Remove %s from every monitor that names it.\n", len(keys), display.Text(f.name))
@@ -131,30 +136,25 @@ func (f *forgetting) confirm(inUse inventory) error {
 	}
 	list := strings.Join(undone, ", ")
 	if f.yes && f.force {
-		_, err := fmt.Fprintf(f.out, "If the job is still installed, it can run again for %s.\n", list)
+		_, err := fmt.Fprintf(f.out, "If the job is still installed, it can run for %s.\n", list)
 		return err
 	}
-	return exit.Errorf(exit.Usage, "nothing was deleted. The job may still be installed, and could then run again for %s.\n"+
+	return exit.Errorf(exit.Usage, "nothing was deleted. The job may still be installed, and could then run for %s.\n"+
 		"Once you have removed the job from every host, run:\n%s", list, f.CommandLine("forget", f.name, "-yes", "-force"))
 }
 
-// delete deletes the records and attempts under the names from every node.
-func (f *forgetting) delete(ctx context.Context, names []string) error {
-	g, err := direct.NewGroup(ctx, &f.Settings)
-	if err != nil {
-		return err
-	}
-	defer g.Close()
+// deleteKeys deletes the records and attempts under the names from every node.
+func deleteKeys(g *direct.Group, prefix string, names []string) error {
 	matches := func(value string) bool { return isRecordOrAttempt(token.Value(value)) }
 	failed := make([]error, len(names))
 	returned := make([]error, len(names))
 	parallel.Limited(names, maxConcurrentKeys, func(i int, name string) {
-		for _, r := range g.DeleteCopies(f.Prefix+name, matches) {
+		for _, r := range g.DeleteCopies(prefix+name, matches) {
 			switch {
-			case r.Vote.Failed():
+			case r.Err != nil:
 				failed[i] = nodeFailed(r.Node, r.Err, "some keys may remain")
 			case matches(r.Value):
-				returned[i] = exit.Errorf(exit.Held, "node %s still has %s: it refuses the delete, or a host keeps restoring the key; "+
+				returned[i] = exit.Errorf(exit.Held, "node %s has %s again, because a host keeps restoring the key; "+
 					"remove the job from every host, and rerun forget", display.Text(r.Node), display.Text(name))
 			}
 		}

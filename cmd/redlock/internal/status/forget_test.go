@@ -68,6 +68,8 @@ func TestForgetNeedsForceIfTheJobMayStillBeInstalled(t *testing.T) {
 	storeOldRun(d, d.Nodes[:1], "previous", 1)
 	d.Fail(fleettest.Call{Job: "failed"})
 	d.Succeed(fleettest.Call{Job: "lagging", For: d.ID(-3)})
+	slow := fmt.Sprintf("%s/attempt 2 failed 1/0 %d %d %s web", strings.Repeat("a", 40), d.Began.AddDate(0, 0, -4).UnixMilli(), d.Began.UnixMilli(), d.Calendar.Schedule())
+	d.Nodes[0].Set("slow#try:"+d.ID(-4), slow) // it began four days ago, and has just ended
 	d.Run(0, "skip -reason holiday "+d.Schedule(), "-for", d.ID(40), "skipped")
 	callWithSince(t, d, "planned", 1)
 	d.Nodes[1].Set("keep#done", fleettest.KeepRecord(time.Now().Add(time.Hour)))
@@ -78,6 +80,7 @@ func TestForgetNeedsForceIfTheJobMayStillBeInstalled(t *testing.T) {
 		"previous":    d.ID(-1) + " (done)",
 		"failed":      d.ID(0) + " (failed)",
 		"lagging":     d.ID(-3) + " (done)",
+		"slow":        d.ID(-4) + " (failed)",
 		"skipped":     d.ID(40) + " (skipped)",
 		"planned":     d.ID(1) + " (not run)",
 		"keep":        "-keep (done)",
@@ -87,10 +90,10 @@ func TestForgetNeedsForceIfTheJobMayStillBeInstalled(t *testing.T) {
 			storeOldRun(d, d.Nodes, job, 9)
 		}
 		before := allKeys(d)
-		assert.Contains(t, d.Run(64, "forget -yes", job).Stderr, "run again for "+undone+".")
+		assert.Contains(t, d.Run(64, "forget -yes", job).Stderr, "run for "+undone+".")
 		d.Run(64, "forget -force", job)
 		assert.Equal(t, before, allKeys(d), job)
-		assert.Contains(t, d.Run(0, "forget -yes -force", job).Stdout, "run again for "+undone+".")
+		assert.Contains(t, d.Run(0, "forget -yes -force", job).Stdout, "run for "+undone+".")
 	}
 	assert.Empty(t, slices.Concat(allKeys(d)...))
 }

@@ -109,7 +109,8 @@ func (p storedPeriod) isOver(latest record.Attempt, now time.Time) bool {
 	}
 	previous := c.Before(c.At(now))
 	// A job that always runs with -for lags behind, so only the time of its runs shows that it is installed.
-	ranRecently := p.attempt.Result != record.Planned && !p.attempt.Start.Before(previous.Start)
+	lastActive := cmp.Or(p.attempt.End, p.attempt.Start)
+	ranRecently := p.attempt.Result != record.Planned && !lastActive.Before(previous.Start)
 	return named.Start.Before(previous.Start) && !ranRecently
 }
 
@@ -127,7 +128,7 @@ func (p storedPeriod) state() string {
 	case p.attempt.Result == record.Planned:
 		return "not run"
 	case p.attempt.Result != "":
-		return "attempted"
+		return "started"
 	default:
 		return "expired"
 	}
