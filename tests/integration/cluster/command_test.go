@@ -150,6 +150,9 @@ func locksAndJobsWork(cli commandLine, a, _ *testCluster) {
 		assert.Contains(cli, exits(0, "status", job), "holiday")
 		assert.Contains(cli, exits(0, "status"), job)
 		assert.Contains(cli, exits(0, "inspect", job), job+"#done:")
+		assert.Contains(cli, exits(0, "status", "-period=month", job), "holiday")
+		assert.Contains(cli, exits(0, "forget", "-yes", "-force", job), "Keys deleted: 4.")
+		exits(1, "status", "-period=month", job)
 
 		master.Do("SET", "app:"+name, token, "PX", 600_000)
 		master.Do("ZADD", cluster.QueueKey("app:"+name), 1, "first", 2, "second")
@@ -190,6 +193,7 @@ func deadShardIsNamed(cli commandLine, a, b *testCluster) {
 	a.masters[0].Down()
 	assert.Contains(cli, cli.exits(69, "inspect", "-all"), dead)
 	assert.Contains(cli, cli.exits(69, "status"), dead)
+	assert.Contains(cli, cli.exits(69, "status", "-period=month", a.jobIn(0)), dead)
 	assert.Contains(cli, cli.exits(69, "plan"), "only 0 of 1 nodes")
 	assert.Contains(cli, cli.doctor()["fail reach"], dead)
 

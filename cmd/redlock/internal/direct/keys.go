@@ -54,7 +54,7 @@ func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAtt
 }
 
 // Get reads key on each node that is not nil. Unlike a lock client, it runs no script, so it needs
-// Only the permission to read. The replies have no TTLs.
+// only the permission to read. The replies have no TTLs.
 func Get(ctx context.Context, nodes []*Node, key string) nodeset.Complete {
 	replies := make(nodeset.Complete, len(nodes))
 	parallel.Each(nodes, func(i int, c *Node) {
@@ -65,7 +65,7 @@ func Get(ctx context.Context, nodes []*Node, key string) nodeset.Complete {
 		case errors.Is(err, redis.Nil):
 			replies[i].Vote = node.VoteAbsent
 		case err != nil:
-			replies[i].Vote, replies[i].Err = node.VoteError, redisnode.WithoutArguments(err)
+			replies[i].Vote, replies[i].Err = node.VoteError, c.withShard(key, redisnode.WithoutArguments(err))
 		default:
 			replies[i] = nodeset.Reply{Vote: node.VoteForeign, Found: token.Found{Value: token.Value(value), Known: true}, Left: -1}
 		}

@@ -68,6 +68,8 @@ func TestAMonitorWithoutSinceUsesTheValueInTheAttemptsThatItReads(t *testing.T) 
 	callWithSince(t, d, "new", 10)
 	d.Succeed(fleettest.Call{Job: "paused", For: d.ID(-5)})
 	callWithSince(t, d, "paused", 2)
+	d.AwaitNextMillisecond()
+	d.Succeed(fleettest.Call{Job: "paused", For: d.ID(-7)}) // a backfill without Since
 	callWithSince(t, d, "resumed", 2)
 	d.AwaitNextMillisecond()
 	d.Succeed(fleettest.Call{Job: "resumed", For: d.ID(-5)}) // this host has no Since

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,17 +20,17 @@ const futurePeriods = 10
 // recentUnlisted is like recent, for a job whose keys have not been listed. It computes the keys from
 // j.Calendar, so its cost does not depend on what else the nodes store.
 //
-// If the calendar has no Since, recentUnlisted sets it from the latest attempt that it reads. A host
-// that is not due yet stores such an attempt under the first period that is due.
+// If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. A host that is
+// not due yet stores an attempt under the first period that is due.
 func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
-	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length}
+	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length, seen: map[string]record.Attempt{}}
 	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
 
 	future, futureErr := watched.Read(ctx, periodsAfter(j.Calendar, now))
 	future = slices.DeleteFunc(future, func(e history.Entry) bool { return e.State == history.Missed || e.State == history.Unknown })
 	past, err := watched.Recent(ctx, now, n)
 	if j.Calendar.Since.IsZero() {
-		j.Calendar.Since = attempts.latest.Schedule.Since()
+		j.Calendar.Since = attempts.latest(j.Calendar.At(now)).Schedule.Since()
 		past = j.OmitNeverDue(past)
 	}
 	return append(future, past...), cmp.Or(err, futureErr)
@@ -46,22 +47,37 @@ func periodsAfter(c period.Calendar, now time.Time) []period.Period {
 	return periods
 }
 
-// An attemptWatcher is a Reader that remembers the latest attempt among the values that it reads.
+// An attemptWatcher is a Reader that remembers the attempts among the values that it reads.
 type attemptWatcher struct {
 	record.Reader
 	length period.Length // attempts with another length belong to another schedule
 
-	mu     sync.Mutex
-	latest record.Attempt // guarded by mu while reads are in progress
+	mu   sync.Mutex
+	seen map[string]record.Attempt // by period ID; guarded by mu while reads are in progress
 }
 
 func (w *attemptWatcher) Read(ctx context.Context, name string) (nodeset.Complete, error) {
 	replies, err := w.Reader.Read(ctx, name)
-	a := record.Judge(name, replies, time.Now()).Attempt
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if a.Schedule.Length() == w.length && a.Start.After(w.latest.Start) {
-		w.latest = a
+	if a := record.Judge(name, replies, time.Now()).Attempt; a.Schedule.Length() == w.length {
+		_, id := record.Split(name)
+		w.mu.Lock()
+		w.seen[id] = a
+		w.mu.Unlock()
 	}
 	return replies, err
+}
+
+// latest returns the attempt that started last, or the zero Attempt. Like [job.latestAttempt], it
+// considers only the future periods and the newest other period, so that a backfill of an older
+// period does not count.
+func (w *attemptWatcher) latest(current period.Period) (latest record.Attempt) {
+	for _, id := range slices.Backward(slices.Sorted(maps.Keys(w.seen))) { // IDs of one calendar sort by time
+		if a := w.seen[id]; a.Start.After(latest.Start) {
+			latest = a
+		}
+		if id <= current.ID {
+			break
+		}
+	}
+	return latest
 }
