@@ -26,8 +26,7 @@ func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]histo
 	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length, seen: map[string]record.Attempt{}}
 	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
 
-	future, futureErr := watched.Read(ctx, periodsAfter(j.Calendar, now))
-	future = slices.DeleteFunc(future, func(e history.Entry) bool { return e.State == history.Missed || e.State == history.Unknown })
+	future, futureErr := readFuture(ctx, watched, now)
 	past, err := watched.Recent(ctx, now, n)
 	if j.Calendar.Since.IsZero() {
 		j.Calendar.Since = attempts.latest(j.Calendar.At(now)).Schedule.Since()
@@ -36,15 +35,24 @@ func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]histo
 	return append(future, past...), cmp.Or(err, futureErr)
 }
 
-// periodsAfter returns the futurePeriods periods that start after now, latest first.
-func periodsAfter(c period.Calendar, now time.Time) []period.Period {
-	periods := make([]period.Period, futurePeriods)
-	p := c.At(now)
-	for i := range slices.Backward(periods) {
-		p = c.At(p.End)
-		periods[i] = p
+// readFuture returns the next periods that have a result, such as a skip, latest first. It stops at
+// the first error.
+//
+// It reads one period at a time, because each concurrent read opens a connection. Monitors run at the
+// start of a minute, as jobs do, and a burst of TLS handshakes would delay the jobs' locks.
+func readFuture(ctx context.Context, j history.Job, now time.Time) (future []history.Entry, err error) {
+	p := j.Calendar.At(now)
+	for range futurePeriods {
+		p = j.Calendar.At(p.End)
+		entries, err := j.Read(ctx, []period.Period{p})
+		if err != nil {
+			return future, err
+		}
+		if entries[0].State != history.Missed {
+			future = slices.Insert(future, 0, entries[0])
+		}
 	}
-	return periods
+	return future, nil
 }
 
 // An attemptWatcher is a Reader that remembers the attempts among the values that it reads.
