@@ -99,7 +99,7 @@ func (f *forgetting) forget(ctx context.Context) error {
 		return direct.NodeError(err)
 	}
 	if len(stored) == 0 {
-		_, err := fmt.Fprintf(f.out, "No node has a record or an attempt of %s.\n", display.Text(f.name))
+		_, err := fmt.Fprintf(f.out, "No node has a record or an attempt of %s. If you expected some, check the name and -prefix.\n", display.Text(f.name))
 		return err
 	}
 	if err := stored.print(f.out); err != nil {
