@@ -48,7 +48,7 @@ func IncompleteRecords(ctx context.Context, nodes []*Node, prefix string, allAtt
 		if allAttempts && name == record.AttemptName(job, id) {
 			return false
 		}
-		return on.Len() == len(nodes) || job == "" && !strings.HasSuffix(name, record.Name("", ""))
+		return on.Len() == len(nodes) || !record.IsName(name)
 	})
 	return slices.Sorted(maps.Keys(found)), errs
 }

@@ -72,7 +72,7 @@ func (j *job) readStored(ctx context.Context, id string) (storedPeriod, error) {
 }
 
 func isRecordOrAttempt(value token.Value) bool {
-	return record.In(value) != "" || record.ParseAttempt(value).Result != ""
+	return record.In(value) != "" || record.IsAttempt(value)
 }
 
 func (all inventory) keys() (keys []string) {
