@@ -37,8 +37,8 @@ groups:
           unless on (job, instance)
           ALERTS{alertname="RedlockOutage"}
           or
-          # From redlock status: one alert for each node that is down, and leaves no spare node, in every
-          # recent report. Prometheus renames the label node to exported_node if the target has such a
+          # From redlock status: one alert per node, if every recent report has that node down and no
+          # spare node. Prometheus renames the label node to exported_node if the target has such a
           # label too, as is usual on Kubernetes. If your targets have other labels that differ between
           # hosts, add those labels to the first list, here and in RedlockNodeDown.
           max without (instance, pod, lock, prefix, exported_node) (label_replace(

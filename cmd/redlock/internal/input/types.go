@@ -42,8 +42,8 @@ func String(to *string, s Spec) *Flag {
 	})
 }
 
-// Single is like [String], but rejects values that differ. It suits a flag that users may repeat
-// in the belief that each value counts.
+// Single is like [String], but rejects values that differ. Use it for a flag that users might
+// repeat, expecting the command to act on every value.
 func Single(to *string, s Spec) *Flag {
 	return Repeated(s, func(from Source, values []string) error {
 		*to = Clean(values[0])

@@ -9,13 +9,13 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 )
 
-// CommandLine returns a bash command that runs a command of redlock on the same keys as s. Every
-// message that suggests a command line gets it here. The name may be empty, and the flags must
-// already be quoted for the shell.
+// CommandLine returns a redlock command line for bash that uses the same nodes and prefix as s.
+// Every message that suggests a command line builds it here. The name may be empty, and the flags
+// must already be quoted for the shell.
 //
-// The result repeats the connection flags of this invocation, without any password. Of the settings
-// in the environment, it has only the prefix, because a command without the prefix would succeed
-// and do nothing.
+// The result repeats the connection flags of this invocation, without any password. It omits
+// settings from the environment except the prefix, because a command without the prefix would
+// succeed and do nothing.
 func (s *Settings) CommandLine(command, name string, flags ...string) string {
 	words := []string{"redlock", command}
 	looksLikeFlag := strings.HasPrefix(strings.TrimSpace(name), "-") // the flag parser ignores leading space

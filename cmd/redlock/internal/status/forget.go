@@ -121,8 +121,8 @@ func (f *forgetting) forget(ctx context.Context) error {
 	return err
 }
 
-// confirm returns an error unless the flags allow the deletion. The argument has the periods that
-// need -force.
+// confirm returns an error unless the flags allow the deletion. Deleting any period in inUse
+// needs -force.
 func (f *forgetting) confirm(inUse inventory) error {
 	if len(inUse) == 0 {
 		if f.yes {

@@ -93,7 +93,7 @@ func (all inventory) inUse(now time.Time) inventory {
 	return slices.DeleteFunc(slices.Clone(all), func(p storedPeriod) bool { return p.isOver(latest, now) })
 }
 
-// isOver reports whether p is certainly too old for an installed job to need. The job's latest
+// isOver reports whether p is so old that an installed job would not run it again. The job's latest
 // attempt supplies the schedule if p has no attempt.
 func (p storedPeriod) isOver(latest record.Attempt, now time.Time) bool {
 	if p.id == "" { // the -keep record suppresses runs for as long as it exists

@@ -20,8 +20,8 @@ const futurePeriods = 10
 // recentUnlisted is like recent, for a job whose keys have not been listed. It computes the keys from
 // j.Calendar, so its cost does not depend on what else the nodes store.
 //
-// If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. A host that is
-// not due yet stores an attempt under the first period that is due.
+// If the calendar has no Since, recentUnlisted sets it from the attempts that it reads. Before Since,
+// hosts store an attempt under the first period that is due.
 func (j *job) recentUnlisted(ctx context.Context, now time.Time, n int) ([]history.Entry, error) {
 	attempts := &attemptWatcher{Reader: j.Nodes, length: j.Calendar.Length, seen: map[string]record.Attempt{}}
 	watched := history.Job{Nodes: attempts, Name: j.Name, Calendar: j.Calendar}
@@ -76,8 +76,8 @@ func (w *attemptWatcher) Read(ctx context.Context, name string) (nodeset.Complet
 }
 
 // latest returns the attempt that started last, or the zero Attempt. Like [job.latestAttempt], it
-// considers only the future periods and the newest other period, so that a backfill of an older
-// period does not count.
+// considers only the future periods and the newest period that has begun, so that a backfill of an
+// older period does not count.
 func (w *attemptWatcher) latest(current period.Period) (latest record.Attempt) {
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(w.seen))) { // IDs of one calendar sort by time
 		if a := w.seen[id]; a.Start.After(latest.Start) {
