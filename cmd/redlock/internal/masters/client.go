@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // Open returns one node per address. The nodes connect on first use, and the caller closes them.
@@ -20,6 +21,9 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	all, err := s.Nodes()
 	if err != nil {
 		return nil, err
+	}
+	if len(all) > quorum.MaxVoters { // the parser limits each list, but -nodes can be repeated
+		return nil, s.nodeSource().Errorf("too many nodes: got %d, and the limit is %d", len(all), quorum.MaxVoters)
 	}
 	timeout := s.Timeout().Node
 	if timeout < time.Millisecond || timeout > s.ConnectTimeout() {
@@ -97,7 +101,7 @@ const unusable = "cannot use a node, so the lock has less redundancy"
 
 // warnAboutUnusable logs the nodes that fail to connect. It logs nothing without a quorum,
 // because the command then fails with an error that lists them.
-func (s *Settings) warnAboutUnusable(nodes []node.Node, quorum int) {
+func (s *Settings) warnAboutUnusable(nodes []node.Node, needed int) {
 	type result struct {
 		node string
 		err  error
@@ -109,11 +113,11 @@ func (s *Settings) warnAboutUnusable(nodes []node.Node, quorum int) {
 	var failed []result
 	for range nodes {
 		if r := <-results; r.err == nil {
-			quorum--
+			needed--
 		} else if !errors.Is(r.err, node.ErrClosed) {
 			failed = append(failed, r)
 		}
-		for ; quorum <= 0 && len(failed) > 0; failed = failed[1:] {
+		for ; needed <= 0 && len(failed) > 0; failed = failed[1:] {
 			s.logger().Warn(unusable, "node", failed[0].node, "err", failed[0].err)
 		}
 	}

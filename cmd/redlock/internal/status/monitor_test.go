@@ -149,3 +149,16 @@ func TestNoCommandCountsANodeTwice(t *testing.T) {
 		assert.Contains(t, errs, "is the same server as", args)
 	}
 }
+
+func TestTooManyNodesAreAUsageError(t *testing.T) {
+	t.Parallel()
+	var flags []string
+	for i := range 65 {
+		flags = append(flags, "-nodes", fmt.Sprintf("unix://%s/node%d", t.TempDir(), i))
+	}
+	for _, command := range []string{"status", "forget"} {
+		status, _, errs := apptest.Run(append([]string{command, "job"}, flags...)...)
+		assert.Equal(t, 64, status, command)
+		assert.Contains(t, errs, "too many nodes", command)
+	}
+}
