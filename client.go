@@ -22,6 +22,31 @@ import (
 // A Client acquires locks on a fixed set of nodes. It is safe for concurrent use, and one
 // per process is enough. Create it with [Open], [New], [NewFromClients], [NewFromUniversal] or
 // [NewFrom], and end it with [Client.Shutdown] or [Client.Close].
+//
+// # Connections
+//
+// The client pipelines commands on one connection to each Redis node. An operation takes one round
+// trip, or two if it must wait for an unanswered script on the same key. The client handles
+// failures as follows:
+//
+//   - If a command times out, the node loses that vote. The client reconnects only if the node
+//     stays silent for another 500 ms.
+//   - The client reconnects after READONLY, MASTERDOWN, NOAUTH or a malformed reply, and after MOVED
+//     unless the node is a Cluster.
+//   - After NOPERM, a client that may have logged in as a named user reconnects at most every 10 s,
+//     because a logout can cause that error too.
+//   - The client checks an idle connection with PING, because NATs drop idle connections silently;
+//     see [Options].TCPKeepAlive.
+//   - If a dial or login fails, the node is [NodeDown], and the client retries with backoff from
+//     20 ms to 1 s. A call that waits for a quorum of connections retries at least every 100 ms.
+//   - If configuration errors, such as WRONGPASS, leave no quorum, [Client.Acquire] returns instead
+//     of waiting. NOAUTH, NOPERM and MOVED count as such errors once a new connection gets them.
+//
+// # Limits per node
+//
+// A Redis node can have 1,024 unanswered commands, and the client queues any further commands. Once
+// 65,536 are queued, commands other than deletes fail with [node.ErrBusy]. A slow node stays healthy
+// while it answers 64 commands per NodeTimeout, and [NodeHealth].Latency shows its backlog.
 type Client struct {
 	opts       Options
 	timeout    lease.Timeout

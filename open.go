@@ -22,30 +22,56 @@ import (
 // qualify, but a whole Cluster can be one node: see [NewFromUniversal] and [ClusterNode]. Two names
 // for one server are detected only with Options.RestartGuard.
 //
+// New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
+// (0 means RESP2), Username, Password, AuthEmptyPassword (in go-redis versions that have it),
+// the three credentials providers, DB, ClientName and OnConnect. It ignores the timeouts, retries
+// and pools. The result of (*redis.Client).Options is accepted.
+//
+// The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
+// number of nodes is not between 1 and [MaxNodes].
+//
+// # Credentials
+//
+// CredentialsProvider and CredentialsProviderContext are called for each connection. A
+// StreamingCredentialsProvider also updates open connections: each node subscribes to it until
+// Close, and sends AUTH for each update. If an update fails, the connection keeps its login. If the
+// stream fails, the node subscribes again once the server refuses its last credentials.
+//
+// With any credentials provider, a refused login is retried. A node is [NodeFaulty] while its
+// provider blocks or has failed, or the server has refused the latest update.
+//
+// A Username without a Password is not sent. Its node votes if the server's default user needs no
+// password, but is [NodeFaulty] with an error that says so.
+//
+// # Dialers
+//
+// As in go-redis, a custom Dialer must set up TLS itself. TLSConfig takes precedence over the default
+// Dialer that go-redis puts into a client's options. Without TLSConfig, that Dialer is used with its
+// own client's TLS settings and DialTimeout, so its handshake can outlast Close.
+//
+// The connections of a custom Dialer must stay usable after a read deadline expires. If the Dialer
+// relays data through goroutines, as an SSH tunnel does, their scheduling delay counts toward
+// Options.NodeTimeout.
+//
+// # Sentinel
+//
 // A node may be a Sentinel group, given as the options of a client from redis.NewFailoverClient.
 // Keep that client open until this one is closed. A failover counts as the node losing its data,
 // and RestartGuard does not detect it. A single group is named "failoverclient". Several groups
 // are named by their positions in nodes, from "failoverclient-1", so list them in the same order
 // in every process. Two failover clients for one group are detected only with RestartGuard.
 //
-// New uses only these fields of redis.Options: Network, Addr, Dialer, TLSConfig, Protocol
-// (0 means RESP2), Username, Password, AuthEmptyPassword (in go-redis versions that have it),
-// the three credentials providers, DB, ClientName and OnConnect. The result of
-// (*redis.Client).Options is accepted.
+// While a group is in use, the client checks once per second whether its master has changed. Each
+// check asks a Sentinel, dials the master (with TLS, including a handshake) and closes that
+// connection. The first command after an idle period can still reach the old master. A custom
+// Dialer must return connections whose RemoteAddr identifies the server.
 //
-// As in go-redis, a custom Dialer must set up TLS itself. TLSConfig takes precedence over the default
-// Dialer that go-redis puts into a client's options. Without TLSConfig, that Dialer is used with its
-// own client's TLS settings and DialTimeout, so its handshake can outlast Close.
+// Every dial asks a Sentinel, so a server that takes over a former master's address gets no vote.
+// Before a failover, however, the Sentinels accept any server at the master's address, and the node
+// then loses its data.
 //
-// With any credentials provider, a refused login is retried. Each node subscribes to a streaming
-// provider once, until Close, and sends AUTH for each update. A node is [NodeFaulty] while its
-// provider blocks or has failed, or the server has refused the latest update.
-//
-// A Username without a Password is not sent. Its node votes if the server's default user needs no
-// password, but is [NodeFaulty] with an error that says so.
-//
-// The error wraps [ErrInvalid] if opts is invalid, an entry is nil or repeated, or the
-// number of nodes is not between 1 and [MaxNodes].
+// Set DialTimeout in the failover options. Without it, go-redis v9.16 leaks a goroutine for each TLS
+// handshake with a hung master, until the connection breaks.
 func New(nodes []*redis.Options, opts *Options) (*Client, error) {
 	sources := make([]source, len(nodes))
 	for i, opt := range nodes {
@@ -171,6 +197,41 @@ func RedisNode(opt *redis.Options, opts *Options) (node.Node, error) {
 // If two nodes of a client are the same Cluster, the second to connect fails with
 // [node.ErrConfig]. The client can detect this only if the nodes are not wrapped. Wrapping also makes
 // the failure of one shard count against the whole node.
+//
+// # Connections
+//
+// The node keeps one connection to each master, and a second to each master on which a caller waits.
+// Every wake-up of a waiter is a PUBLISH, which the Cluster sends to all its servers.
+//
+// With TLS, a server's certificate must match its own host. If the seed is a host name and the Cluster
+// announces IP addresses, the certificate must match the seed instead. So if each server has its own
+// certificate, give the seed as an IP address, or announce host names. A ServerName that is not a
+// seed's host applies to all servers.
+//
+// # Failures and resharding
+//
+// While a slot migrates, holders extend and release as usual, and fencing tokens stay in order.
+// Acquisitions with fencing lose this node's vote until the slot has moved. Waiters can lose their
+// places, and notice a release only at their next poll.
+//
+// If a master fails, the locks on that shard lose this node's vote until a replica is promoted.
+// [Client.Health] shows the node as [NodeFaulty] and names the shard. If the master hangs, the client
+// stops waiting for it after the node timeout plus 500 ms. If all masters fail, the node is
+// [NodeSuspect] or [NodeDown].
+//
+// Options.ConnectTimeout does not cover a slow dial to one master, because one connected master makes
+// the node connected. That shard's commands time out until the dial ends.
+//
+// # Reused addresses
+//
+// Another server can take over a master's address. Each new connection therefore reads the server's
+// slot map, which must share a server ID with the map that the node knows. Otherwise the server counts
+// as a failed master until the Cluster announces the real one. This applies to addresses from slot
+// maps, redirections and CLUSTER NODES, and the redlock command makes the same check.
+//
+// The node relies on its seeds alone when it starts, and when no known server answers any more. A
+// Cluster can therefore be rebuilt behind its seeds. If the seeds belong to different Clusters, the
+// node does not vote. docs/cluster.md lists the cases that can still admit a second holder.
 func ClusterNode(opt *redis.ClusterOptions, opts *Options) (node.Node, error) {
 	o, err := opts.complete()
 	if err != nil {
