@@ -14,6 +14,10 @@ import (
 // the error of the caller's context, or both.
 var (
 	// ErrHeld means that another owner holds the lock. [QuorumError.Holder] names it.
+	//
+	// During an outage, it can mean "possibly held": a value on a minority of nodes may belong to a
+	// holder whose other nodes are down, or be left over from an earlier run. [SkipHeld] waits for
+	// proof of a holder.
 	ErrHeld = errors.New("held by another owner")
 
 	// ErrSplit means that simultaneous callers kept splitting the nodes, so that none got a

@@ -63,6 +63,9 @@ func campaign(o *Options) { o.WaitLimit, o.Attempts, o.SkipHeld, o.MinHold = 0, 
 // there is no leader, although the holder learns that only at its next extension. The result may
 // be outdated by the time Leader returns, so a leader must rely on its own context instead.
 //
+// Leader works for any lock. It ignores Options.MinHold markers and the keys of other libraries,
+// which [Client.Look] shows.
+//
 // The errors are those of [Client.Look]. The error also wraps [ErrNoQuorum] if the nodes that
 // failed could complete a quorum for some owner.
 func (c *Client) Leader(ctx context.Context, name string) (string, error) {

@@ -180,12 +180,13 @@ const maxSetSize = 10_000
 // are lost, so ttl must be several times NodeTimeout. Other clients see them as held, even if
 // AcquireAll fails in the end.
 //
-// Each name is extended separately, so a large set needs a long ttl, such as 30 s for 10,000 names.
-// If the extensions cannot keep up, AcquireAll starts over until ctx, WaitLimit or Attempts ends
-// the call.
+// Each name is extended separately, so a large set needs a long ttl. With a ttl of 30 s, 10,000 names
+// cost each node 1,000 commands per second. If the extensions cannot keep up, AcquireAll starts over
+// until ctx, WaitLimit or Attempts ends the call. [Client.TryAcquireAll] and [Client.TryDoAll] fail if
+// any batch gets no quorum, so for a large set prefer AcquireAll or [Client.DoAll] with [SkipHeld].
 //
-// The error is that of the name that could not be acquired. WaitLimit applies to the whole
-// call, and SkipHeld and Attempts to the wait for each name.
+// The error is that of the name that could not be acquired. WaitLimit applies to the whole call, so
+// allow at least one round trip per batch. SkipHeld and Attempts apply to the wait for each name.
 func (c *Client) AcquireAll(ctx context.Context, names []string, ttl time.Duration, call ...CallOption) (*LockSet, error) {
 	return c.acquireAll(ctx, names, ttl, call, callMode{wait: true})
 }

@@ -84,9 +84,14 @@ type Options struct {
 	// RestartGuard is invalid. MinHold may exceed it, but a restart can shorten the hold to
 	// RestartGuard.
 	//
-	// Redis nodes must allow INFO server, which is sent once per connection. Other nodes must
-	// implement [node.UptimeReporter]. Two addresses of one server count once. The guard does
-	// not detect a flush, an eviction or a failover; see LossGuard. Zero, the default, disables it.
+	// Redis nodes must allow INFO server, from which the client reads the uptime once per
+	// connection. The uptime is imprecise, which can delay a node's vote by another 1 s, or 2 s
+	// before Redis 6.2. The reply must also contain run_id. Judging by their source code, at least
+	// some versions of Dragonfly and Kvrocks omit it.
+	//
+	// Other nodes must implement [node.UptimeReporter]. Two addresses of one server count once. The
+	// guard does not detect a flush, an eviction or a failover; see LossGuard. Zero, the default,
+	// disables it.
 	RestartGuard time.Duration
 
 	// LossGuard keeps locks exclusive when a node loses keys through a flush, an eviction, a
@@ -100,11 +105,14 @@ type Options struct {
 	// Other callers see the lock as held meanwhile. If the context or WaitLimit ends the delay,
 	// the error wraps [ErrNoQuorum]. A node that RestartGuard excludes is a missing vote too. See
 	// also [SkipHeld] and [Trace].Delayed. Zero, the default, disables the guard.
+	//
+	// On healthy nodes, the guard adds no commands to an uncontended lock, but waits for one more
+	// reply if the number of nodes is odd. With three nodes, the slowest node therefore sets the latency.
 	LossGuard time.Duration
 
 	// RetryMin and RetryMax bound the random backoff between attempts, whose window doubles
 	// from 2*RetryMin to RetryMax. RetryMin must be at least 1 ms. Defaults 10 ms, and 1 s or
-	// 2*RetryMin if that is more.
+	// 2*RetryMin if that is more. For a fixed delay, set both to that delay.
 	//
 	// A queued waiter is notified of a release. It also polls, because other libraries send no
 	// notification. The first waiter polls every RetryMax/4 to RetryMax/2, and later waiters less
@@ -145,6 +153,9 @@ type Options struct {
 	// more key of up to 300 kB, KeyPrefix + "redlock:fences", which cannot be used as a lock.
 	// Acquisitions cost the servers more, and sometimes need a second round trip. Clients
 	// with and without fencing still exclude each other.
+	//
+	// Unless KeyPrefix has a hash tag, a Cluster instead stores one key for each slot in use; see
+	// docs/storage.md.
 	Fencing bool
 
 	// Owner identifies the holder in errors and diagnostics, and has no other effect. It

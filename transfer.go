@@ -61,6 +61,8 @@ func (l *Lock) Detach() (string, error) {
 // succeeds, unless the network replays the lock's earlier writes after the first holder has
 // finished. Simultaneous calls can all fail, which frees the lock.
 //
+// [Options].MinHold and the limits of [KeepAliveOptions] start again at Resume.
+//
 // Resume takes two round trips, and does not retry. It first checks that a quorum has the
 // ticket's token, and then exchanges that token for the new one. If the exchange fails, Resume
 // deletes the new token, which may leave the lock free. ctx can interrupt only the check, and
