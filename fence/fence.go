@@ -49,6 +49,8 @@
 //     stalls the job. Set idle_in_transaction_session_timeout (PostgreSQL) or
 //     idle_transaction_timeout (MariaDB) below the lock's TTL. To limit the next holder's wait,
 //     use lock_timeout, innodb_lock_wait_timeout or the claim's context.
+//   - Behind PgBouncer, set PostgreSQL's timeouts with ALTER ROLE, because session settings do not follow
+//     a client between pooled connections.
 //   - A writer that does not claim, such as a manual script, is never rejected.
 //   - A guard protects one database. A job that writes to two must claim in both.
 //   - Claims of several names can deadlock. Claim them in the same order everywhere.
@@ -63,6 +65,9 @@
 // noticed a newer holder, or the Redis nodes have lost their fencing counters. In both cases,
 // call Client.RaiseFence with [StaleError.Have], then acquire the lock again. Never continue with
 // the old lock.
+//
+// A holder that resumes after a pause usually fails with redlock.ErrLost before it claims. To see the
+// database reject that holder in a test, run the transaction with context.WithoutCancel(ctx).
 //
 // The package depends only on database/sql, and also accepts fencing tokens from other sources,
 // such as the revision of an etcd key.

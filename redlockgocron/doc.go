@@ -2,7 +2,8 @@
 //
 // To run a job once per period, call [github.com/quorumlock/redlock/once.Job.Do] in its task, as
 // the package example does. That needs neither a Locker nor an Elector, and does not depend on
-// when gocron starts the task.
+// when gocron starts the task. A task that waits for another scheduler's result occupies a slot of
+// gocron.WithLimitConcurrentJobs.
 //
 // For other schedules, this package implements gocron's own interfaces. With a [Locker], the
 // schedulers compete for each run of each job. With an [Elector], one scheduler runs all jobs until

@@ -22,6 +22,8 @@ var ErrNotLeader = errors.New("redlockgocron: not the leader")
 // took place. A period is missed if no scheduler leads when its own timer fires. A period is
 // repeated if leadership passes to a scheduler whose timer for that period has yet to fire.
 //
+// While no scheduler leads, gocron skips runs without calling a listener.
+//
 // No scheduler leads while [redlock.Options.LossGuard] delays an election, including the first.
 // [redlock.Trace.Delayed] reports the delay.
 type Elector struct {

@@ -16,6 +16,9 @@ import (
 // The lock's name is the job's name. Set it with [gocron.WithName]: the default is the name of
 // the task's function, so jobs that share a function would also share a lock.
 //
+// A late scheduler can repeat a run, so the timers must fire together: use [gocron.CronJob], or align
+// [gocron.DurationJob] with [gocron.WithStartAt]. [NewLocker] says how far the timers may differ.
+//
 // gocron asks for the lock when a run leaves its queue. With [gocron.LimitModeWait], a queued run
 // can therefore outlast the minimum hold and repeat another scheduler's run. Use package once for
 // such jobs; see the package example.
