@@ -19,7 +19,8 @@
 //     that kept the key for Header.MinDelay. Only Judge runs this check.
 //   - Fencing tokens: [Fences].
 //   - Results of calls: [Looks], [Lies], [FalseLosses], [Outages] and [Skip].
-//   - Progress: [Liveness], [Resume], [Durations] and [GrantRate].
+//   - Progress: [Liveness], [Resume], [Durations] and [GrantRate]. Selected plans check that a
+//     failed minority costs at most 20% of the throughput; see [MaxCost].
 //   - Keep-alive and repair: [Losses], [Renewals], [Upkeeps], [Heals] and [Absences].
 //   - Waiting: [Idle], [Order] and [Costs].
 //   - Cleanup: [Hygiene], [Undone], [Prolonged] and [Leaks].

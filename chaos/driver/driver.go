@@ -4,6 +4,10 @@
 //
 // A driver should be a thin adapter that configures its library as production code would. It
 // must not add retries or safety margins, because the harness would then test those.
+//
+// A library cannot be killed or stopped inside the test. The fault "crash-client" therefore calls
+// Close without releasing the lock, and "pause-client" stops the holder between checking its lock
+// and writing.
 package driver
 
 import (
@@ -18,7 +22,7 @@ var ErrHeld = errors.New("lock is held by another client")
 // A Driver connects one client to the nodes. The harness calls it for every client: once to
 // measure the lock's speed, once for the scenario, and again after the client has crashed. Nodes may
 // be unreachable at that time, so a Driver should connect lazily, as go-redis does. An error ends
-// the run.
+// the run. The call has no time limit.
 type Driver func(ctx context.Context, nodes []Node) (Locker, error)
 
 // A Node is an independent Redis server, reached over plain TCP. Every client has its own
@@ -30,7 +34,8 @@ type Node struct {
 }
 
 // A Locker is one client of a lock library. The harness makes one call at a time to a Locker and
-// its locks, except for Close. Every call must return soon after its context ends.
+// its locks, except for Close. Every call must return soon after its context ends. A call that
+// ignores its context ends the run with an error, but only after two minutes or more.
 type Locker interface {
 	// TryAcquire makes one attempt to acquire the lock for ttl. It returns [ErrHeld] if another
 	// client has the lock. Other errors are expected during faults and do not end the run.

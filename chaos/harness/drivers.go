@@ -100,9 +100,14 @@ func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
 // Command returns a driver for a wrapper such as flock or "redlock run job-1", which acquires a
 // lock, runs its remaining arguments and releases the lock. It needs a Unix system.
 //
-// The driver runs line with sh for every attempt, and appends a probe as the job. The lock counts
-// as held while the probe runs, and an attempt that never starts the probe has failed. Client
-// faults signal all processes in the command's session, unless the driver is wrapped in another.
+// The driver runs line with sh for every attempt, and appends a small probe program as the job. The
+// lock counts as held from the probe's first answer to its last, so a killed job cannot cause a
+// false overlap. An attempt that never starts the probe has failed.
+//
+// The faults "crash-client", "close-client" and "pause-client" send SIGKILL, SIGTERM and SIGSTOP to
+// all processes in the command's session, unless the driver is wrapped in another. Except on Linux,
+// the signals miss processes that start their own process group. The check "expiry" also pauses the
+// command with SIGSTOP, so that it cannot renew its lock.
 //
 // The command's environment has these variables:
 //
@@ -111,7 +116,12 @@ func driverLock(lock *redlock.Lock, err error) (driver.Lock, error) {
 //	REDLOCK_TTL     the TTL, such as 2s
 //	REDLOCK_TTL_MS  the TTL in milliseconds
 //
+// On the backend "urls", REDLOCK_PREFIX has a key prefix that starts with "redlock-chaos:", but
+// nothing forces the command to use that prefix.
+//
 // If the wrapper sets REDLOCK_FENCE for its job, the harness checks the fencing tokens.
+//
+// The report's stderr.txt has the first 256 KiB of each client's error output.
 func Command(line string) driver.Driver {
 	return func(ctx context.Context, nodes []driver.Node) (driver.Locker, error) {
 		if line := strings.TrimSpace(line); line == "" || strings.ContainsAny(line[len(line)-1:], ";&|") {

@@ -15,6 +15,9 @@ import (
 )
 
 // A Fault is one entry in a scenario's fault schedule.
+//
+// Faults of a server's state, such as "kill", "pause" and "flush", cannot overlap on one node.
+// "evict", "lose-fences" and the client clock faults work only with the driver [Redlock].
 type Fault struct {
 	Name  string        `json:"fault"` // a name in [plan.Faults], such as "kill", in any case
 	At    time.Duration `json:"at"`    // when it starts
@@ -30,9 +33,12 @@ type Fault struct {
 	// the lock. The default is "all" for a network fault, and "holder" for a client fault.
 	Clients string `json:"clients" list:"true"`
 
-	By    time.Duration `json:"by"`    // the size of a clock step, or the delay of messages
-	Rate  float64       `json:"rate"`  // the clock's rate: 1.1 is 10% fast
-	Reply string        `json:"reply"` // the error for "error-reply", such as "LOADING"
+	// By is the size of a clock step, or the delay of messages. For "forget", it is the idle time
+	// after which a connection is dropped.
+	By time.Duration `json:"by"`
+
+	Rate  float64 `json:"rate"`  // the clock's rate: 1.1 is 10% fast
+	Reply string  `json:"reply"` // the error for "error-reply", such as "LOADING"
 }
 
 // normalize replaces the fault's name and targets with their canonical spellings.

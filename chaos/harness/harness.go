@@ -56,7 +56,7 @@ type Config struct {
 	//	urls      existing servers; Servers are their URLs
 	//
 	// With urls, only client and network faults are possible, and the name of the lock starts
-	// with "redlock-chaos:".
+	// with "redlock-chaos:". With embedded, a Lua script that never ends hangs its node.
 	Backend string
 	Servers []string
 
@@ -74,6 +74,10 @@ type Config struct {
 //
 // Run first measures how long the lock takes, on a separate cluster without faults. See
 // [Scenario.Scale] and [Result.NeededTTL] for a lock that is too slow for the TTL.
+//
+// If the machine stalls for 50 ms or more, a missed time limit is inconclusive instead of a failure.
+// The harness measures only its own stalls, so a stall of a server or a command can still make a
+// lock miss a time limit.
 func Run(ctx context.Context, config Config) (*Result, error) {
 	return run(ctx, config, config.newBackend)
 }

@@ -24,6 +24,8 @@ import (
 //
 // In keys, fault names and other words, case does not matter, and "-" and "_" are interchangeable.
 // A file gives durations with a unit, as in "500ms", "15 seconds" or "1min".
+//
+// A scenario is limited to one hour, and to 1,000 faults including repetitions.
 type Scenario struct {
 	Name        string `json:"name"` // by default, the file's name
 	Description string `json:"description"`
@@ -54,12 +56,17 @@ type Scenario struct {
 	//
 	// With "grants", the run fails if the lock is requested but has no holder for longer than TTL plus
 	// Recovery, while only a minority of the nodes has a fault. For a pass, one such fault must
-	// affect all clients, and last at least this limit plus TTL plus Hold.Max. The backend "urls" cannot
-	// stop a server, so it turns the scenario's "pause" into "partition", and "kill" into "reset".
+	// affect all clients, and last at least this limit plus TTL plus Hold.Max, which is 11.4 s in
+	// all by default. The backend "urls" cannot stop a server, so it turns the scenario's "pause"
+	// into "partition", and "kill" into "reset".
 	//
 	// With "holds", the run fails if a holder loses its lock before the end of Duration, unless a fault
-	// has crashed or closed that holder. The harness retries a driver's failed Extend every twentieth
-	// of the TTL.
+	// has crashed or closed that holder. A pass needs a hold that overlaps a fault, unless the run
+	// has no faults. The harness retries a driver's failed Extend every twentieth of the TTL.
+	//
+	// If the lock is too slow for the TTL (see Scale), a failure of either check becomes
+	// inconclusive. A run without Require suggests the scenario "minority-down" if a fault of a
+	// minority blocked the lock.
 	Require string `json:"require" list:"true"`
 
 	// Expect is "safe", the default, or "violation" if the run should pass only when the faults
@@ -68,6 +75,10 @@ type Scenario struct {
 
 	// Scale makes the scenario's times proportional to its TTL, as in the shipped scenarios. If TTL is
 	// zero and the lock is too slow for the default, [Run] then multiplies the TTL and all times.
+	//
+	// A lock is too slow if the TTL is less than about six times as long as the lock takes to start,
+	// acquire and release. Run measures that time first. It never changes a TTL that is set, but
+	// writes a value that would do to [Config.Log], which the chaos command prints.
 	Scale bool `json:"scale"`
 
 	Redlock RedlockOptions `json:"redlock"`

@@ -13,6 +13,12 @@ var topics = map[string]string{"A0": "membership", "A1": "clocks", "A2": "memory
 
 // Broken returns the assumptions that the plan can break, such as "A1", in order. Whether a lock
 // is harmed also depends on the timing of the run.
+//
+// In a plan with the loss guard, lost keys and clock steps count as keeping the assumptions if they
+// hit at most one node per window. That does not hold if the plan also duplicates requests,
+// restores a snapshot, steps a client's clock, or makes the clients' clock rates differ by more than
+// the drift allowance. With both guards, restarts and snapshots keep the assumptions, however many
+// nodes they hit.
 func Broken(p *plan.Plan) (broken []string) {
 	for client := range p.Clients {
 		if !slices.Equal(slices.Sorted(slices.Values(p.MembersOf(client+1))), slices.Sorted(slices.Values(p.MembersOf(1)))) {

@@ -89,12 +89,17 @@ func parse(args []string, c console) (*flags, error) {
 	set.StringVar(&f.command, "command", "", "with -scenario: test this shell `command` instead of the Go client; like flock,\nit must lock, run its remaining arguments and unlock; see docs/chaos.md")
 	set.StringVar(&f.plan, "plan", "", "run one plan; see -list")
 	set.IntVar(&f.jobs, "jobs", 500, "with -plan "+quietPlan+": number of jobs")
-	set.IntVar(&f.schedules, "schedules", 0, "with -backend sim or wire: run -plan (default: random) this many times,\nwith consecutive seeds starting at -seed; with -matrix, the seeds per plan")
+	set.IntVar(&f.schedules, "schedules", 0, "with -backend sim or wire: run -plan (default: random) this many\n"+
+		"times, with consecutive seeds starting at -seed, and list up to ten\n"+
+		"seeds that did not pass; with -matrix, the seeds per plan")
 	set.BoolVar(&f.matrix, "matrix", false, "run plans that keep and break each assumption, on -backend sim by default")
 	set.BoolVar(&f.list, "list", false, "list the faults, the backends that support them, the scenarios and the plans")
-	set.StringVar(&f.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON")
+	set.StringVar(&f.replay, "replay", "", "rerun the plan in this `file`: a history.jsonl, or a plan as JSON;\n"+
+		"-seed overrides the recorded seed; a hand-written plan is limited to\n"+
+		"1 MiB and about 200,000 requests, and gives each duration as a string\n"+
+		"with a unit, or as a number of nanoseconds")
 	set.StringVar(&f.folder, "out", "", "`folder` for the report (default: chaos-report); the default run writes three subfolders")
-	set.StringVar(&f.junit, "junit", "", "also write the results to this `file`, as JUnit XML")
+	set.StringVar(&f.junit, "junit", "", "also write the results to this `file`, as JUnit XML;\nFAIL is a failure, and INCONCLUSIVE is an error")
 	set.BoolVar(&f.version, "version", false, "print the version")
 	set.StringVar(&binaries, "servers", "", "with -backend process: comma-separated server binaries, assigned to nodes round-robin")
 	set.BoolVar(&b.clientProcesses, "client-processes", false, "run each client in its own process, killed and paused with signals; not with sim or wire")
