@@ -60,6 +60,13 @@ func (k *Key) earlyRoundTrip() (time.Duration, bool) {
 //
 // If SetEarly returns true, the caller continues with Start and Set. They see only the last round,
 // which may have been lost. Otherwise the token is still queued; see EarlyKeys.
+//
+// The holder's previous hold must be shorter than three round trips, and all nodes must be up, with
+// a median round trip of at least 2 ms. With the loss guard, the round trips must also be within 25%
+// of each other, and an early attempt with a bare quorum fails instead of being delayed.
+//
+// A lost or wrong announcement can only cost time and four more commands per node. The waiter keeps
+// its place in the queue, or rejoins at the front.
 func (k *Key) SetEarly(ctx context.Context) (bool, error) {
 	if _, ok := k.earlyRoundTrip(); !ok {
 		return false, nil

@@ -47,6 +47,9 @@ func requireFence(c *node.Command, a node.Answer) node.Answer {
 
 // agreeOnFence finds the fencing token of a key that a quorum has set. If the nodes issued
 // different tokens, it asks once for a higher one.
+//
+// If the agreed token exceeds the first proposal, the client raises every counter to it in the
+// background. Extensions also raise the counters, which restores them on a node that restarted empty.
 func (k *Key) agreeOnFence(ctx context.Context, result Result) Result {
 	t, nodes := &k.tracker, k.nodes()
 	proposed, rounds := k.fence, 1

@@ -8,9 +8,15 @@
 // A round returns as soon as its own question is settled, so that a slow minority adds no
 // latency. A [Result] says only whether a quorum said yes. A [Finding] also says whether the
 // nodes have proved that the key is lost. Only [Inspect] and [Put] wait for every reply.
+// Code may count the replies in a [nodeset.Complete], but not those in a [nodeset.Partial].
 //
 // Package roundstate makes these decisions, and this package does the I/O. Each key has one mutex,
-// which is not held while a request is sent or answered, or a hook runs.
+// which is not held while a request is sent or answered, or a hook runs. The package locks that
+// mutex, applies one event, unlocks, and then runs the actions that the event returned.
+//
+// A node times its own requests. For a custom node that does not call node.Request.TimeByNode, an
+// adapter supplies the timeout. A round's own deadlines, in deadline.go, only limit the caller's
+// wait, and never mark a node as failed.
 package lockkey
 
 import (

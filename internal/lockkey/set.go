@@ -12,8 +12,8 @@ import (
 // Start returns the time from which the lock's validity counts. Call it before Set.
 //
 // Safety depends on the result being no later than any write that Set counts toward the
-// quorum. After a handoff or an early attempt it is in the past, because the writes have already
-// been sent.
+// quorum. In a handoff, the previous holder's release sends the writes, so Start returns the time
+// before that release. After an early attempt, it returns the start of the last round.
 func (k *Key) Start() time.Duration {
 	if k.handoff != nil {
 		return k.handoff.start

@@ -19,4 +19,7 @@
 //   - the delete removes the key, or finds no key after the late reply to the SET;
 //   - one TTL has passed since the node began to reply again, or two TTLs in total; or
 //   - the client is closed, or the task is the oldest of too many for that node.
+//
+// A waiter's queue entry does not expire with the TTL, so its delete is repeated until the queue
+// node executes it. The time limits start only then.
 package nodeset

@@ -23,4 +23,19 @@
 // After its release has woken another client, a client yields. For at least a second, its
 // Acquire queues without trying first, and its TryAcquire waits until RetryMin has passed.
 // A waiter that loses the attempt after its grant returns to the front of the queue.
+//
+// # Delays in the queue
+//
+// If a waiter stalls after its grant, the grant expires, and the next poll passes the key on.
+// With a hundred waiters, that can take several seconds. A waiter whose subscription is closed
+// polls at once.
+//
+// The key can remain on the queue node after the lock has ended. After 2, 4, 8 and so on polls
+// that find the same value, a waiter therefore checks that a quorum still has that value. If
+// RetryMax is set, the first waiter checks after every such poll. If no quorum has the value, the
+// waiter treats the queue node as failed. The lock can stay unused until that check, or until the
+// key expires.
+//
+// A handoff through the queue takes two round trips. After a wait of about 9 s or more, a PING
+// that checks the idle connections usually adds a third round trip.
 package retry

@@ -82,7 +82,7 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 // One copy is enough, so that a record survives the loss of the others. But a node that was paused
 // applies a write late, with a fresh TTL, so copies on a minority count only until the expiry that
 // they contain. Copies on a quorum count whatever this host's clock says. If no record has a quorum,
-// the latest counts.
+// the latest counts. A new copy gets the shortest remaining TTL, and never outlasts the expiry.
 func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
 	var most int
