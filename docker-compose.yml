@@ -3,8 +3,8 @@
 #   docker-compose up -d        (or: docker compose up -d)
 #   docker-compose down -v      (deletes their data too)
 #
-# These server settings also suit production. There, give each master its own
-# machine and no failover, because a replica can lack recent locks.
+# For production, see examples/deploy/redis.conf, which adds passwords. Give each
+# master its own machine and no failover, because a replica can lack recent locks.
 
 x-master: &master
   # Any image with redis-cli, and with redis-server as its entry point. The chaos

@@ -1,4 +1,4 @@
-# Three independent Redis masters for cronjob.yaml, with the settings of docs/runbook.md.
+# Three independent Redis masters for cronjob.yaml, with the settings that redis.conf explains.
 # No cluster has run this manifest. A test runs its Redis arguments and probes on real servers.
 #
 # It needs three worker nodes and a default storage class. Traffic is not encrypted.
@@ -82,6 +82,7 @@ spec:
             - --save ""
             - --maxmemory 128mb
             - --maxmemory-policy noeviction
+            # Never write "user default off" instead; redis.conf says why.
             - --requirepass
             - $(REDISCLI_AUTH)
             # These servers store only locks, so clients may use any key prefix or none.

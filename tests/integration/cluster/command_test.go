@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
 )
 
@@ -135,8 +136,12 @@ func locksAndJobsWork(cli commandLine, a, _ *testCluster) {
 	require.NoError(cli, os.WriteFile(password, []byte("secret\n"), 0o600))
 	ca := filepath.Join(cli.TempDir(), "ca")
 	require.NoError(cli, os.WriteFile(ca, a.config.tls.PEM, 0o600))
-	a.onAll("ACL", "SETUSER", "locks", "on", ">secret", "~app:*", "&redlock:wake:*", "+set", "+get", "+del", "+pttl", "+pexpire", "+eval", "+evalsha",
-		"+script|load", "+zadd", "+zrem", "+zrange", "+zrank", "+publish", "+subscribe", "+pubsub|numsub", "+cluster|slots", "+asking", "+scan", "+cluster|nodes")
+	for _, s := range a.servers() {
+		for _, user := range []string{"locks", "doctor"} {
+			_, err := s.Process.Do(recipe.SetUser(cli.T, user, ">secret", "resetkeys", "~app:*")...)
+			require.NoError(cli, err)
+		}
+	}
 	cli = cli.on(strings.Replace(a.url(), "//", "//locks@", 1))
 	exits := func(want int, command string, args ...string) string {
 		return cli.exits(want, append([]string{command, "-ca", ca, "-password-file", password}, args...)...)
@@ -162,6 +167,11 @@ func locksAndJobsWork(cli commandLine, a, _ *testCluster) {
 		assert.NotEqual(cli, token, master.Do("EVAL", "return redis.call('GET', KEYS[1]) or ''", 1, "app:"+name))
 	}
 	assert.Contains(cli, exits(64, "unlock", "-token", token, "-yes", "-reason=test", "job (waiting):000001"), "reserved")
+	exits(0, "repair")
+	found := cli.doctor("-ca", ca, "-password-file", password, "-doctor-user", "doctor:secret", "-scan")
+	for _, id := range []string{"unknown unread", "fail rights", "note queues", "note fencing"} {
+		assert.NotContains(cli, found, id)
+	}
 	second := "shard " + a.masters[1].Process.SecureAddr()
 	a.masters[1].Do("ACL", "SETUSER", "locks", "-asking", "-cluster|nodes")
 	assert.Contains(cli, exits(77, "inspect", "-all"), second)

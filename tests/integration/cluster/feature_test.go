@@ -3,8 +3,6 @@ package cluster_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -14,6 +12,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/internal/cluster"
+	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/node"
 	"github.com/quorumlock/redlock/once"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
@@ -22,19 +21,11 @@ import (
 // aclPrefix is the only key prefix that the runbook's ACL allows.
 const aclPrefix = "locks:"
 
-// addRunbookUser creates the user "locks" with the password "PASSWORD", as the runbook says. The test
-// fails if a server denies that user anything.
+// addRunbookUser creates the user "locks" of the runbook's redis.conf, and gives it the password
+// "PASSWORD". The test fails if a server denies that user anything.
 func addRunbookUser(t *testing.T, c *testCluster) {
-	runbook, err := os.ReadFile("../../../docs/runbook.md")
-	require.NoError(t, err)
-	command := []string{"ACL", "SETUSER", "locks"}
-	for line := range strings.Lines(string(runbook)) {
-		if rules, ok := strings.CutPrefix(line, "ACL SETUSER locks "); ok {
-			command = append(command, strings.Fields(rules)...)
-		}
-	}
 	for _, s := range c.servers() {
-		_, err := s.Process.Do(append(command, "+cluster|slots", "+asking")...)
+		_, err := s.Process.Do(recipe.SetUser(t, "locks", ">PASSWORD")...)
 		require.NoError(t, err)
 		t.Cleanup(func() { assert.Empty(t, s.Do("ACL", "LOG"), "denials on %v", s) })
 	}

@@ -3,8 +3,6 @@ package redis_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +16,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/clock"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 // These tests cover fencing tokens as issued by the Lua scripts.
@@ -275,15 +274,9 @@ func TestAServerOfAClusterGivesNoFencedLock(t *testing.T) {
 // returns options that log in as that user.
 func addRunbookUser(t *testing.T, m master) *redis.Options {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/runbook.md")
+	_, err := m.Process.Do(recipe.SetUser(t, "locks")...)
 	require.NoError(t, err)
-	lines := regexp.MustCompile(`(?m)^ACL SETUSER locks .*$`).FindAllString(string(page), -1)
-	require.Len(t, lines, 4, "for locks, queues, fences and channels")
-	for _, line := range lines {
-		_, err := m.Process.Do(strings.Fields(line)...)
-		require.NoError(t, err)
-	}
-	return &redis.Options{Addr: m.String(), Username: "locks", Password: "PASSWORD"}
+	return &redis.Options{Addr: m.String(), Username: "locks", Password: recipe.LocksPassword}
 }
 
 // The permissions that docs/runbook.md grants must be sufficient for fencing.

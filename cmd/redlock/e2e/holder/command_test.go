@@ -287,8 +287,7 @@ func TestUnlockOfARecordFreesItAtOnce(t *testing.T) {
 	}
 }
 
-// The test uses the lock user's ACL from docs/runbook.md. Only "redlock inspect -all" needs another
-// permission.
+// The user may only lock and queue. Only "redlock inspect -all" needs another permission.
 func TestInspectAndUnlockNeedNoMoreRightsThanALock(t *testing.T) {
 	f := newFleet(t, 3)
 	value := f.crashed(time.Hour)

@@ -3,8 +3,6 @@ package holder_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/recipe"
 	"github.com/quorumlock/redlock/once"
 )
 
@@ -83,10 +82,6 @@ func TestRepairContinuesWithoutANodeThatRefusesWrites(t *testing.T) {
 }
 
 func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
-	runbook, err := os.ReadFile("../../../../docs/runbook.md")
-	require.NoError(t, err)
-	rules := regexp.MustCompile(`(?m)^ACL SETUSER locks (.*)`).FindAllStringSubmatch(strings.ReplaceAll(string(runbook), "~locks:", "~p:"), 4)
-	require.Len(t, rules, 4)
 	f := newFleet(t, 3)
 	grant := func(rule string) {
 		for i := range f.servers {
@@ -108,17 +103,20 @@ func TestRepairWorksUnderTheDocumentedACL(t *testing.T) {
 		assert.Regexp(t, "NOPERM .*"+command, errs)
 	}
 	for i, s := range f.servers {
-		f.urls[i] = "redis://locks:PASSWORD@" + s.Addr()
+		f.do(i, recipe.SetUser(t, "locks", "resetkeys", "~p:*")...)
+		f.urls[i] = "redis://locks:" + recipe.LocksPassword + "@" + s.Addr()
 	}
 	f.fill(0, 3)
 
-	grant(rules[0][1]) // grant only the permissions that locking needs
+	// Keep only the permissions that locking needs.
+	const queueingAndFencing = "-zadd -zrem -zrank -publish -subscribe -pubsub|numsub -hget -hset"
+	grant(queueingAndFencing + " -scan -hgetall")
 	lacks("scan")
 	grant("+scan")
 	repairs(3, 0)
 
 	f.do(0, "HSET", "p:redlock:fences", "7", "5")
-	grant(rules[1][1] + " " + rules[2][1])
+	grant(strings.ReplaceAll(queueingAndFencing, "-", "+"))
 	lacks("hgetall")
 	f.do(2, "FLUSHALL")
 	grant("+hgetall")
