@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 const periodRecord = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/done web [period 2025-06-28] 2025-06-28T01:00:00Z"
@@ -13,14 +15,14 @@ const periodRecord = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/done web [period 
 func TestRecordsThatLackCopiesAreAWarning(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	f.write(f.servers[0], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
+	f.do(f.servers[0], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
 	f.yields(t, 0, "warn copies job#done:2025-06-28")
 }
 
 func TestTheDoctorUserAloneFindsMissingCopiesWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	f.write(f.servers[1], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
+	f.do(f.servers[1], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
 	require.NoError(t, f.servers[0].Kill())
 	for i := range f.urls {
 		f.urls[i] = strings.Replace(f.urls[i], "locks:", "doctor:", 1)
@@ -39,18 +41,36 @@ func TestKeysThatRepairDoesNotCopyYieldNothing(t *testing.T) {
 		"old#done":    "done web 2025-06-28T01:00:00Z",
 		"late#done":   "done web [expires 2025-06-28T02:00:00Z] 2025-06-28T01:00:00Z",
 	} {
-		f.write(f.servers[0], "SET", "locks:"+name, strings.Repeat("a", 40)+"/"+owner, "EX", "3600")
+		f.do(f.servers[0], "SET", "locks:"+name, strings.Repeat("a", 40)+"/"+owner, "EX", "3600")
 	}
 	f.yields(t, 0)
 }
 
-func TestAUserWhoMayNotScanCausesOneDenialAndNoFinding(t *testing.T) {
+func TestAUserWhoMayNotScanCausesOneDenialAndANote(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	f.write(f.servers[0], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
+	f.do(f.servers[0], "SET", "locks:job#done:2025-06-28", periodRecord, "EX", "3600")
 	f.all("ACL SETUSER doctor -scan")
-	f.yields(t, 0)
+	f.yields(t, 0, "note copies SCAN")
 	stats, err := f.servers[0].Do("INFO", "commandstats")
 	require.NoError(t, err)
 	assert.Regexp(t, `cmdstat_scan:calls=0,.*rejected_calls=1,`, stats)
+}
+
+func TestTheFlagScanNamesItsMissingPermission(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.flags = append(f.flags, "-scan")
+	f.all("ACL SETUSER doctor -scan")
+	f.yields(t, 78, "unknown unread +scan", "note copies SCAN")
+}
+
+// A SCAN without a reply stands for one that has too many keys to visit.
+func TestASearchThatReachesItsTimeLimitSaysSo(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.flags = append(f.flags, "-read-only", "-node-timeout", "1s")
+	f.proxy(0, f.servers[0]).Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"SCAN"}})
+	_, out, _ := f.run()
+	assert.Regexp(t, `NOTE +copies: not every record .* time limit.*\n.*redlock repair`, out)
 }

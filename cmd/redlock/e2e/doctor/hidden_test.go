@@ -53,7 +53,7 @@ func TestADisabledCommandIsNamed(t *testing.T) {
 		{"TIME", 0, nil}, // INFO reports the time too
 		{"TIME INFO", 0, []string{"warn hidden clock"}},
 		{"HLEN", 0, []string{"warn hidden counters"}},
-		{"SCAN", 0, []string{"warn hidden keys"}},
+		{"SCAN", 0, []string{"warn hidden keys", "note copies SCAN"}},
 		{"FLUSHALL", 0, nil},
 		{"EVAL", 78, []string{"fail commands EVAL"}},
 		{"PUBLISH", 0, []string{"note commands PUBLISH"}},

@@ -21,6 +21,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/process"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/apptest"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 // limit is a generous timeout that only guards against hangs.
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A fleet is three masters configured as docs/runbook.md recommends. Tests inject faults into it.
+// A fleet is three masters with the users of examples/deploy/redis.conf. Tests inject faults into it.
 type fleet struct {
 	*testing.T
 	servers []*process.Server
@@ -43,12 +44,6 @@ type fleet struct {
 	flags   []string
 	mode    os.FileMode // the permissions of the -nodes-file
 }
-
-// The ACL users that docs/runbook.md and docs/command.md recommend.
-var (
-	locksUser  = strings.Fields("ACL SETUSER locks on >secret ~locks:* resetchannels -@all +hello +ping +info|server +set +get +del +pttl +pexpire +evalsha +eval +script|load +zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub &redlock:wake:* +hget +hset")
-	doctorUser = strings.Fields("ACL SETUSER doctor on >secret ~locks:* -@all +hello +info +time +config|get +hlen +acl|dryrun +scan +pttl +get")
-)
 
 // start returns a fleet of three servers, each on its own loopback address.
 func start(t *testing.T, configs ...process.Config) *fleet {
@@ -71,12 +66,14 @@ func start(t *testing.T, configs ...process.Config) *fleet {
 
 func url(addr string) string { return "redis://locks:secret@" + addr }
 
-// secure creates the lock and doctor users, and restricts the default user to keys under "other:".
+// secure creates the lock and doctor users. The tests inject faults as the default user, which
+// therefore has no password. It may write every key, but read only those under "other:", so that
+// doctor does not report the server as open.
 func (f *fleet) secure(s *process.Server) {
 	f.Helper()
-	f.do(s, locksUser...)
-	f.do(s, doctorUser...)
-	f.do(s, "ACL", "SETUSER", "default", "resetkeys", "~other:*")
+	f.do(s, recipe.SetUser(f.T, "locks", ">secret")...)
+	f.do(s, recipe.SetUser(f.T, "doctor", ">secret")...)
+	f.do(s, "ACL", "SETUSER", "default", "resetkeys", "%W~*", "~other:*")
 }
 
 func (f *fleet) do(s *process.Server, command ...string) {
@@ -91,14 +88,6 @@ func (f *fleet) all(command string) {
 	for _, s := range f.servers {
 		f.do(s, strings.Fields(command)...)
 	}
-}
-
-// write runs a command while the default user temporarily has access to all keys.
-func (f *fleet) write(s *process.Server, command ...string) {
-	f.Helper()
-	f.do(s, "ACL", "SETUSER", "default", "allkeys")
-	f.do(s, command...)
-	f.secure(s)
 }
 
 type finding struct {
@@ -122,12 +111,6 @@ func (f *fleet) examine() (status int, found []finding) {
 	require.NoError(f, json.Unmarshal([]byte(out), &said), "%s%s", out, errs)
 	// Ignore warnings about the clock rate, because NTP may be slewing this machine's clock.
 	return status, slices.DeleteFunc(said.Findings, func(x finding) bool { return x.ID == "rate" && x.Level == "warn" })
-}
-
-func TestTheDocsHaveTheRightsOfDoctor(t *testing.T) {
-	docs, err := os.ReadFile("../../../../docs/command.md")
-	require.NoError(t, err)
-	assert.Contains(t, string(docs), strings.Replace(strings.Join(doctorUser, " "), "secret", "PASSWORD", 1))
 }
 
 func TestAHealthyFleetYieldsNothing(t *testing.T) {
@@ -178,7 +161,10 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 			f.flags = append(f.flags, "-connect-timeout", "10s")
 			f.proxy(0, f.servers[0]).Add(proxy.Fault{Kind: proxy.DropReply, Commands: []string{"PTTL"}})
 		}, failed, []string{"unknown unread rights"}},
-		{"a password is wrong", func(f *fleet) { f.urls[0] = strings.Replace(f.urls[0], "secret", "guess", 1) }, 0, []string{"warn reach WRONGPASS"}},
+		{"a password is wrong", func(f *fleet) { f.urls[0] = strings.Replace(f.urls[0], "secret", "guess", 1) }, failed, []string{"fail reach WRONGPASS"}},
+		{"a restart has undone ACL SETUSER", func(f *fleet) { require.NoError(f, f.servers[0].Restart(true)) }, failed, []string{"fail reach WRONGPASS"}},
+		{"the default user may not write", func(f *fleet) { f.all("ACL SETUSER default resetkeys") }, 0, []string{"warn replay default"}},
+		{"the default user may not write counters", func(f *fleet) { f.all("ACL SETUSER default -hset") }, 0, []string{"warn replay default"}},
 		{"one server has two names", func(f *fleet) { f.urls[1] = url(f.servers[0].Addr()) }, failed, []string{"fail twins run_id"}},
 		{"one server has two names, and its INFO is not to be read", func(f *fleet) {
 			f.urls[1] = url(f.servers[0].Addr())
@@ -201,17 +187,17 @@ func TestAFaultYieldsItsFinding(t *testing.T) {
 		{"no fsync on rewrite", func(f *fleet) { f.all("CONFIG SET no-appendfsync-on-rewrite yes") }, 0, []string{"warn fsync rewrite"}},
 		{"a lock never ends", func(f *fleet) {
 			f.flags = append(f.flags, "-scan")
-			f.write(f.servers[2], "SET", "locks:import", "somebody")
+			f.do(f.servers[2], "SET", "locks:import", "somebody")
 		}, failed, []string{"fail endless locks:import"}},
 		{"a server has lost its counters", func(f *fleet) {
-			f.write(f.servers[0], "HSET", "locks:redlock:fences", "1", "7")
-			f.write(f.servers[1], "HSET", "locks:redlock:fences", "1", "7")
+			f.do(f.servers[0], "HSET", "locks:redlock:fences", "1", "7")
+			f.do(f.servers[1], "HSET", "locks:redlock:fences", "1", "7")
 		}, 0, []string{"note fences counters"}},
 		{"a key is all that the locks' user may not use", func(f *fleet) { f.all("ACL SETUSER locks resetkeys ~other:*") }, failed, []string{"fail rights ~locks:*"}},
 		{"the queues' channel is closed", func(f *fleet) { f.all("ACL SETUSER locks resetchannels") }, 0, []string{"note queues &redlock:wake:*"}},
 		{"fences are used without the right", func(f *fleet) {
 			for _, s := range f.servers {
-				f.write(s, "HSET", "locks:redlock:fences", "1", "7")
+				f.do(s, "HSET", "locks:redlock:fences", "1", "7")
 			}
 			f.all("ACL SETUSER locks -hset")
 		}, failed, []string{"fail fencing +hset"}},
@@ -253,7 +239,7 @@ func TestAMissingRightIsNamed(t *testing.T) {
 		{"locks", "fail rights", 78, "+set +get +del +pttl +pexpire +eval +evalsha +script|load"},
 		{"locks", "note queues", 0, "+zadd +zrem +zrange +zrank +publish +subscribe +pubsub|numsub"},
 		{"locks", "note fencing", 0, "+hget +hset"},
-		{"doctor", "unknown unread", 78, "+info +time +config|get +hlen +acl|dryrun +scan +pttl"},
+		{"doctor", "unknown unread", 78, "+info +time +config|get +hlen +acl|dryrun +pttl"},
 	} {
 		for right := range strings.FieldsSeq(c.rights) {
 			t.Run(c.user+" "+right, func(t *testing.T) {

@@ -28,7 +28,7 @@ func (f *fleet) received(s *process.Server) (commands []string) {
 func TestReadOnlySendsOnlyCommandsThatRead(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	f.write(f.servers[0], "SET", "locks:held", "somebody", "EX", "3600")
+	f.do(f.servers[0], "SET", "locks:held", "somebody", "EX", "3600")
 	f.all("CONFIG RESETSTAT")
 	f.flags = append(f.flags, "-read-only", "-scan")
 	f.yields(t, 0)

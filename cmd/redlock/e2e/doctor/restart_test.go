@@ -1,33 +1,13 @@
 package doctor_test
 
 import (
-	"os"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-func TestTheRunbookHasTheRightsOfTheLockUser(t *testing.T) {
-	docs, err := os.ReadFile("../../../../docs/runbook.md")
-	require.NoError(t, err)
-	var rules []string
-	for _, line := range regexp.MustCompile(`(?m)^ACL SETUSER locks (.*)$`).FindAllStringSubmatch(string(docs), -1) {
-		rules = append(rules, strings.Fields(strings.Replace(line[1], "PASSWORD", "secret", 1))...)
-	}
-	assert.ElementsMatch(t, locksUser[3:], rules)
-}
-
-// Redis 6.0 rejects a whole command if it contains a channel rule.
-func TestTheRunbookKeepsChannelRulesInACommandOfTheirOwn(t *testing.T) {
-	docs, err := os.ReadFile("../../../../docs/runbook.md")
-	require.NoError(t, err)
-	commands := regexp.MustCompile(`(?m)^ACL SETUSER .*(channels|&).*$`).FindAllString(string(docs), -1)
-	assert.Equal(t, []string{"ACL SETUSER locks resetchannels &redlock:wake:*"}, commands)
-}
 
 func TestYoungNodesAreNamedButDoNotFail(t *testing.T) {
 	t.Parallel()

@@ -10,6 +10,11 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/display"
 )
 
+const (
+	inConfiguration = "in the server's configuration file, because a restart undoes ACL SETUSER"
+	grantMissing    = "Grant the missing permissions " + inConfiguration + "."
+)
+
 // checks lists every check. The IDs appear in the output of -json and must not change.
 var checks = []check{
 	{id: "reach", see: "Errors and alerts", all: reach, fix: "Start the node, or fix the cause that the error names."},
@@ -50,8 +55,10 @@ var checks = []check{
 	{id: "fsync", assumption: "A2", see: "Settings of a node",
 		wants: []string{"aof_enabled", "config appendfsync", "config no-appendfsync-on-rewrite"}, each: fsync, only: isUnguarded,
 		fix: "Set appendfsync always and no-appendfsync-on-rewrite no, or " + useGuard + "."},
+	{id: "replay", assumption: "A2", see: "An ACL", needs: []string{"aof_enabled", "replay"}, each: replay,
+		fix: "Give that user a password and the rules ~* +@all, instead of writing user default off."},
 	{id: "guard", see: "An ACL", needs: []string{"uptime"}, each: mayGuard, only: isGuarded,
-		fix: "Grant +info|server with ACL SETUSER, or use a server that reports run_id and uptime_in_seconds."},
+		fix: "Grant +info|server, or use a server that reports run_id and uptime_in_seconds."},
 	{id: "young", see: "A node that restarts", needs: []string{"uptime"}, all: young, only: isGuarded,
 		fix: "Wait until then before restarting another node."},
 	{id: "records", see: "A node that restarts", needs: []string{"aof_enabled"}, each: records, only: isGuarded,
@@ -66,9 +73,9 @@ var checks = []check{
 		fix: "Find what steps the clock, and configure NTP to slew instead."},
 	{id: "rate", assumption: "A1", see: "Settings of a node", needs: []string{"clock"}, each: uneven,
 		fix: "Check NTP on the host and the clock source of its virtual machine."},
-	{id: "rights", writes: true, see: "An ACL", needs: []string{"rights"}, each: mayLock, fix: "Grant the missing permissions with ACL SETUSER."},
-	{id: "queues", writes: true, see: "An ACL", needs: []string{"rights"}, each: mayQueue, fix: "Grant the missing permissions with ACL SETUSER."},
-	{id: "fencing", writes: true, see: "An ACL", needs: []string{"rights"}, wants: []string{"counters"}, each: mayFence, fix: "Grant the missing permissions with ACL SETUSER."},
+	{id: "rights", writes: true, see: "An ACL", needs: []string{"rights"}, each: mayLock, fix: grantMissing},
+	{id: "queues", writes: true, see: "An ACL", needs: []string{"rights"}, each: mayQueue, fix: grantMissing},
+	{id: "fencing", writes: true, see: "An ACL", needs: []string{"rights"}, wants: []string{"counters"}, each: mayFence, fix: grantMissing},
 	{id: "commands", writes: true, see: "An ACL", needs: []string{"rights"}, each: disabledCommands,
 		fix: "Enable the commands in the server's configuration or the provider's console, or use another server."},
 	{id: "open", see: "An ACL", needs: []string{"door"}, each: open, fix: "Require a password, and create a dedicated user for locks."},
@@ -86,9 +93,16 @@ func reach(f *fleet, _ []*master) []finding {
 	}
 	var found []finding
 	for _, m := range f.masters {
-		if m.down != "" {
-			found = append(found, finding{Level: level, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)})
+		if m.down == "" {
+			continue
 		}
+		x := finding{Level: level, Nodes: []string{m.name}, Text: "cannot connect: " + display.Text(m.down)}
+		if m.refusesLogin {
+			// Unlike an outage, this does not end by itself, and the other nodes may follow when they restart.
+			x.Level = fail
+			x.Fix = "Check the user name and the password. Define the user " + inConfiguration + "."
+		}
+		found = append(found, x)
 	}
 	return found
 }

@@ -32,6 +32,7 @@ var factLabels = map[string]string{
 	"latencystats": "command latencies",
 	"power":        "the lock user's ACL",
 	"probes":       "the probe keys",
+	"replay":       "the ACL of the user default",
 	"runs":         "the run_id of each connection",
 	"uptime":       "the uptime",
 	"writes":       "write latency",

@@ -9,7 +9,8 @@ docs/runbook.md. Codes such as A2 name the assumptions in docs/guarantees.md.
 
 Doctor writes a probe key (the prefix plus "redlock-doctor:...") to each node
 and then deletes it. With -read-only it writes nothing, and lists the checks
-that it skipped, which do not affect the exit status.
+that it skipped, which do not affect the exit status. The user "doctor" of
+examples/deploy/redis.conf is then enough, in place of the lock user.
 
 With -restart-guard, doctor checks that the lock user can read each node's
 uptime, and lists the nodes that do not vote yet.
@@ -21,7 +22,8 @@ includes appendfsync and no-appendfsync-on-rewrite. Redis 6 always causes
 such warnings, because it lacks ACL DRYRUN and latency statistics.
 
 FINDINGS:
-   reach        a node or a shard is unreachable
+   reach        a node or a shard is unreachable. A refused login fails even
+                if a quorum remains
    refused      a node rejects writes
    twins        two addresses reach one server
    shared       nodes share data
@@ -35,7 +37,8 @@ FINDINGS:
    role         a node is a replica or has one
    mode         a Sentinel, or a Cluster's server without ?cluster=true
    version      a node is older than Redis 6.0
-   eviction     a node can evict locks
+   eviction     a node can evict locks. This fails even with -loss-guard,
+                because several nodes can evict at once
    evicted      a node has evicted keys
    loss         advice on -loss-guard for nodes that evict or have a replica
    delay        with -loss-guard, unreachable nodes delay every lock
@@ -43,12 +46,14 @@ FINDINGS:
    restart, persistence, fsync
                 a restart or a power failure can lose locks, and
                 -restart-guard is not set
+   replay       the user default may not write the keys of locks, so that a
+                restart can discard them from the append-only file
    guard        with -restart-guard, the lock user cannot read the uptime
    young        with -restart-guard, a node does not vote yet
    records      with -restart-guard, a restart loses the records of "once"
    copies       records of "once" lack copies; see redlock repair. The search
-                stops after about 2s. Without SCAN and GET it is skipped,
-                which adds one entry to each node's ACL LOG
+                needs SCAN and GET, and stops after about 2s. A note says if
+                it is incomplete
    endless      with -scan, keys under the prefix have no expiry
    fences       a node has lost fencing counters
    offset       the clocks differ
@@ -83,7 +88,8 @@ NODE ERRORS:
    DENIED
       The server is in protected mode. Set a password.
    NOAUTH; WRONGPASS
-      Check the user name and the password.
+      Check the user name and the password. A user that was created with
+      ACL SETUSER is gone after a restart.
    NOPERM; ACL failure in script; The user executing the script can't
       The ACL lacks a command or the key pattern.
    the restart guard needs INFO server

@@ -44,11 +44,7 @@ const channel = "redlock:wake:doctor"
 
 func (r *reader) readRights(ctx context.Context) {
 	for _, try := range rights {
-		var args []any
-		for _, word := range strings.Fields(try.command) {
-			args = append(args, strings.Replace(word, "KEY", r.probe, 1))
-		}
-		r.note(try.right, try.use, r.locks.Do(ctx, args...).Err())
+		r.note(try.right, try.use, r.locks.Do(ctx, r.arguments(try.command)...).Err())
 	}
 	if isShard(r.master) {
 		// A server that lacks ASKING never sends the redirection that needs it.
@@ -160,31 +156,44 @@ func power(_ *fleet, m *master) (level, text string) {
 	return warn, "the lock user can run " + strings.Join(m.power, " and ") + ", which locks do not need"
 }
 
-// readPower asks whether the lock user could run dangerous commands. ACL DRYRUN, which does not
-// execute them, exists since Redis 7.
+// readPower asks whether the lock user could run dangerous commands.
 func (r *reader) readPower(ctx context.Context) {
 	user := r.options.Username
 	if user == "" || r.options.Password == "" { // go-redis authenticates only with a password
 		user = "default"
 	}
 	for _, command := range []string{"FLUSHALL", "CONFIG SET maxmemory 0"} {
-		args := []any{"ACL", "DRYRUN", user}
-		for _, word := range strings.Fields(command) {
-			args = append(args, word)
-		}
-		said, err := r.reads.Do(ctx, args...).Text()
-		switch {
-		case redis.HasErrorPrefix(err, "Command '") && strings.HasSuffix(err.Error(), "not found"):
-			// The server has removed the command, so no user can run it.
-		case redis.HasErrorPrefix(err, "User '"): // the server's ACL has no such user, as with external authentication
-			r.unread["power"] = gap{"+acl|dryrun", errOmitted}
-			return
-		case err != nil:
+		allowed, err := r.dryRun(ctx, user, command)
+		if err != nil {
 			r.unread["power"] = gap{"+acl|dryrun", err}
 			return
-		case said == "OK":
+		}
+		if allowed {
 			r.power = append(r.power, strings.TrimSuffix(command, " maxmemory 0"))
 		}
 	}
 	r.facts["power"] = collected
+}
+
+// dryRun reports whether the user may run the command, without executing it. ACL DRYRUN exists since
+// Redis 7.
+func (r *reader) dryRun(ctx context.Context, user, command string) (allowed bool, err error) {
+	said, err := r.reads.Do(ctx, append([]any{"ACL", "DRYRUN", user}, r.arguments(command)...)...).Text()
+	switch {
+	case redis.HasErrorPrefix(err, "Command '") && strings.HasSuffix(err.Error(), "not found"):
+		return false, nil // the server has removed the command, so no user can run it
+	case redis.HasErrorPrefix(err, "User '"):
+		return false, errOmitted // the server's ACL has no such user, as with external authentication
+	default:
+		return said == "OK", err
+	}
+}
+
+// arguments splits a command into words, and replaces the placeholder KEY with the probe key.
+func (r *reader) arguments(command string) []any {
+	var args []any
+	for _, word := range strings.Fields(command) {
+		args = append(args, strings.Replace(word, "KEY", r.probe, 1))
+	}
+	return args
 }
