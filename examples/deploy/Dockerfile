@@ -17,4 +17,5 @@ ENV REDLOCK_RESTART_GUARD=30s
 # A numeric user lets Kubernetes verify runAsNonRoot.
 USER 65532:65532
 ENTRYPOINT ["redlock"]
-CMD ["run", "settle", "/opt/settle/run"]
+# -timeout stops a job that hangs, which would otherwise keep the lock.
+CMD ["run", "-timeout", "2h", "settle", "/opt/settle/run"]

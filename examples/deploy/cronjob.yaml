@@ -1,5 +1,5 @@
 # Kubernetes may start a CronJob twice, and several clusters may run this manifest. The job
-# still runs once per day, from 02:00 UTC.
+# still runs once per day, from 02:00 UTC. To read its output, run: kubectl logs job/NAME
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -10,7 +10,7 @@ spec:
   concurrencyPolicy: Allow # Forbid would drop a day's run while the previous one is still going
   jobTemplate:
     spec:
-      backoffLimit: 6
+      backoffLimit: 6 # a job that fails at once is retried for about ten minutes
       podFailurePolicy:
         rules: # the first match applies, and an evicted pod can also exit with 73
           - action: FailJob # 73: the job succeeded but was not recorded, so a retry would repeat it
@@ -31,8 +31,9 @@ spec:
               image: settle:1.0 # see Dockerfile; the tag latest would force a pull for every run
               # A retry waits for the lock of a crashed pod to expire. Do not add -held-exit 0,
               # which would report success instead.
+              # -timeout stops a job that hangs, which would otherwise block all later days.
               # Remove -fail-interrupted if the job completes its work after SIGTERM.
-              args: [once, -period, day, -offset, 2h, -wait, 12h, -fail-interrupted, settle, /opt/settle/run]
+              args: [once, -period, day, -offset, 2h, -wait, 12h, -timeout, 2h, -fail-interrupted, settle, /opt/settle/run]
               env:
                 - name: REDLOCK_RESTART_GUARD # at least the longest -ttl of any client (default 30s)
                   value: 30s

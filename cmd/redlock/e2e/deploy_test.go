@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 const deploy = "../../../examples/deploy/"
@@ -37,15 +38,17 @@ type scheduler struct {
 
 func schedulers(t *testing.T) map[string]scheduler {
 	t.Helper()
-	cronIsHourly := setting(t, "crontab", `\d+ (\S+) \* \* \* `) == "*"
+	crontab := recipe.ParseCrontab(t, read(t, deploy+"crontab"))
+	require.Len(t, crontab.Hourly, 1)
+	require.Len(t, crontab.Minutely, 1)
 	timerIsHourly := setting(t, "settle.timer", `OnCalendar=(.*)`) == "hourly"
 	backoffLimit := setting(t, "cronjob.yaml", `backoffLimit: (\d+)`)
 	final := strings.Split(setting(t, "cronjob.yaml", `- action: FailJob.*\n.*values: \[(.*)\]`), ", ")
 	return map[string]scheduler{
 		"cron": {
-			strings.Fields(setting(t, "crontab", `\d[^/]* /usr/local/bin/redlock ([^%\n]*)$`)),
-			strings.Fields(setting(t, "crontab", `\* \* \* \* \* /usr/local/bin/redlock ([^%\n]*) 2>&1 \| logger`)),
-			func(int) bool { return cronIsHourly },
+			recipe.Args(t, crontab.Hourly[0]),
+			recipe.Args(t, crontab.Minutely[0]),
+			func(int) bool { return true }, // the entry is hourly
 		},
 		"systemd": {
 			strings.Fields(setting(t, "settle.service", `ExecStart=/usr/local/bin/redlock (.*)`)),
@@ -141,6 +144,24 @@ func TestDeploymentsRetryAfterAnEviction(t *testing.T) {
 		c.awaitJob(t)
 		require.NoError(t, syscall.Kill(c.Pid(), syscall.SIGTERM))
 		assert.Zero(t, d.retry(c.end()).end())
+		assert.Len(t, d.settled(), 1)
+	})
+}
+
+// Only the length of the timeout differs from the example.
+func TestDeploymentsStopAJobThatHangsAndRetryIt(t *testing.T) {
+	forEachScheduler(t, func(t *testing.T, d *deployment) {
+		i := slices.Index(d.args, "-timeout")
+		require.Positive(t, i)
+		timeout, err := time.ParseDuration(d.args[i+1])
+		require.NoError(t, err)
+		assert.Less(t, timeout, 24*time.Hour)
+
+		impatient := *d
+		impatient.args = slices.Replace(slices.Clone(d.args), i+1, i+2, "10ms")
+		status := impatient.command("exec sleep 600").run()
+		require.Equal(t, 124, status)
+		assert.Zero(t, d.retry(status).end())
 		assert.Len(t, d.settled(), 1)
 	})
 }

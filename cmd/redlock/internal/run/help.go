@@ -124,7 +124,9 @@ the period in which it was started, and never suppresses the next one.
       nightly /opt/settle
 
 With -wait, the other hosts wait for the result, and one of them takes over
-if the job fails or its host crashes. Without -wait, they exit with 75.
+if the job fails or its host crashes. Without -wait, they exit with 75. A
+crashed host holds the lock until it expires, so -skip-held, -held-exit 0 or
+systemd's SuccessExitStatus=75 can report success although no job is running.
 
 If the holder is running another period, or is a redlock run, once waits for
 it even with -skip-held. It waits for -wait, or else for the length of the
@@ -143,13 +145,22 @@ PERIODS:
    also if -period is written as in cron, such as @daily or @weekly.
    A duration can be 1s to 366d, and counts from 2024-01-01 00:00 in -tz, so
    15m and 6h align with the clock. -offset 2h or 02:00 starts days at 02:00,
-   and -offset -1d starts weeks on Sunday. The executable includes the time
-   zone database as a fallback. -skew allows for timers that fire early.
+   and -offset -1d starts weeks on Sunday. -skew allows for timers that fire
+   early.
+
+   Update tzdata on every host before a zone's rules change. For a zone that
+   the system lacks, the executable has Go's copy, which may be older.
 
    Periods longer than an hour follow the local clock, so daylight saving
    time can make a day last 23 or 25 hours. A start that the clock skips
    moves to the end of the gap, and a repeated start uses its first
-   occurrence. Periods of an hour or less follow elapsed time.
+   occurrence. Periods of an hour or less follow elapsed time. Set a timer
+   that fires only once a day in UTC, because some schedulers skip a local
+   time that daylight saving time removes.
+
+   A job that -loss-guard delays runs for its original period, even if that
+   period or -wait has ended. Keep the guard plus the job shorter than the
+   period, or runs queue up and some exit with 75.
 
    If the job calls redlock once for its own steps, with other lock names and
    the same -period, -tz and -offset, the steps use the job's period. They
@@ -173,12 +184,18 @@ RECORDS:
 
    With -since, an invocation for an earlier period exits 0 without running
    the job, unless it has -for. The time is in -tz, or has a UTC offset.
+   redlock status lists the job after the first such invocation.
 
    Without -period, -keep skips the job for a fixed duration after the start
    of a successful run, so a late run can suppress the next scheduled one. A
    host with both flags also writes the -keep record, limited to the end of
    the period. -period adopts a -keep record whose run ended in the current
    period.
+
+   To switch from -keep to periods, add -period one host at a time, and
+   remove -keep when all hosts have it. Run the new command once while the
+   -keep record exists, or switch just before a scheduled run. Otherwise the
+   job runs again in the current period.
 
    To run a job again, remove its record: redlock unlock 'NAME#done:ID' for
    -period, or redlock unlock 'NAME#done' for -keep.
