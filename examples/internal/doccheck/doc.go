@@ -8,6 +8,7 @@
 //   - every Go code block in a Markdown file compiles against the workspace;
 //   - every relative link and image leads to a tracked file, and every anchor to a heading;
 //   - every page and anchor under docs/ that a Go, YAML or shell file mentions exists;
+//   - every path in the clone that a shell block names exists;
 //   - every directory in the layout table of CONTRIBUTING.md exists.
 //
 // A Go block is a whole file, a list of top-level declarations, or a list of statements, which

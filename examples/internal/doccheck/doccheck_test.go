@@ -1,11 +1,14 @@
 package doccheck
 
 import (
+	"path"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/yuin/goldmark/ast"
 	"golang.org/x/tools/txtar"
 )
 
@@ -29,6 +32,32 @@ func TestTheLayoutTableListsExistingDirectories(t *testing.T) {
 	for _, name := range directories {
 		assert.True(t, r.hasDirectory(name), "CONTRIBUTING.md lists %s/, which does not exist", name)
 	}
+}
+
+// A word of a shell block is a path in the clone if it starts with "./" or "examples/".
+func TestShellBlocksNameFilesOfTheClone(t *testing.T) {
+	r := trackedFiles(t)
+	paths := regexp.MustCompile(`\s((\./|examples/)\w[\w./-]*\w)`)
+	checked := 0
+	for _, page := range r {
+		for _, block := range descendants[*ast.FencedCodeBlock](page.markdown) {
+			if string(block.Language(page.content)) != "sh" {
+				continue
+			}
+			script := string(block.Lines().Value(page.content))
+			directory := "."
+			if rest, ok := strings.CutPrefix(script, "cd "); ok {
+				directory = strings.Fields(rest)[0]
+			}
+			for _, match := range paths.FindAllStringSubmatch(script, -1) {
+				name := path.Join(directory, match[1])
+				_, isFile := r.find(name)
+				assert.True(t, isFile || r.hasDirectory(name), "%s runs %s, which does not exist", page.path, match[1])
+				checked++
+			}
+		}
+	}
+	require.Greater(t, checked, 10)
 }
 
 func TestBrokenSnippetsAreReported(t *testing.T) {

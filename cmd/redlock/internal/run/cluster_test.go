@@ -69,12 +69,15 @@ func january(day int, clock string) time.Time {
 
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
-// runOnce runs "redlock once" in this process. It parses args, and passes the invocation to the
-// callback, which must set the invocation's client.
+// runOnce runs "redlock once" in this process, or "redlock run" if args starts with "run". It parses
+// args, and passes the invocation to the callback, which must set the invocation's client.
 func runOnce(ctx context.Context, args []string, log io.Writer, run func(context.Context, *invocation) error) error {
 	s := &settings{}
 	s.masters.Stderr = log
 	command := s.onceCommand()
+	if args[0] == "run" {
+		command = s.runCommand()
+	}
 	command.HideHelp = true // the help flag is shared between commands
 	command.ExitErrHandler = func(context.Context, *cli.Command, error) {}
 	command.Action = func(ctx context.Context, command *cli.Command) error {

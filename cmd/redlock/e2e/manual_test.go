@@ -1,0 +1,148 @@
+package e2e_test
+
+import (
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/recipe"
+)
+
+const (
+	oncePage = "docs/once.md"
+	runbook  = "docs/runbook.md"
+)
+
+// typed returns the commands in a transcript of a terminal.
+func typed(t *testing.T, transcript string) string {
+	t.Helper()
+	var commands []string
+	for _, match := range regexp.MustCompile(`(?m)^\$ (.*)`).FindAllStringSubmatch(transcript, -1) {
+		commands = append(commands, match[1])
+	}
+	require.NotEmpty(t, commands, transcript)
+	return strings.Join(commands, "\n")
+}
+
+// runCrontab runs each entry once, and returns the metrics that node_exporter would then serve.
+func (h *host) runCrontab(crontab recipe.Crontab) (metrics string) {
+	h.Helper()
+	for _, command := range append(crontab.Hourly, crontab.Minutely...) {
+		assert.Empty(h, h.run(0, command), "cron would mail this")
+	}
+	files, err := filepath.Glob(h.relocate("/var/lib/prometheus/node-exporter/*.prom"))
+	require.NoError(h, err)
+	for _, file := range files {
+		metrics += read(h.T, file)
+	}
+	return metrics
+}
+
+var healthyJob = regexp.MustCompile(`(?m)^redlock_job_healthy\{.*\} 1$`)
+
+func TestTheManualShowsTheCrontabOfTheExamples(t *testing.T) {
+	crontab := read(t, deploy+"crontab")
+	monitor := recipe.Lines(recipe.Code(t, oncePage, "Get alerted"))
+	grantAccess, entries := monitor[0], monitor[1:]
+	assert.Contains(t, crontab, grantAccess)
+	assert.Equal(t, recipe.Lines(crontab), append(recipe.Lines(recipe.Code(t, oncePage, "From cron")), entries...))
+}
+
+func TestTheCommandsOfTheManualWorkOnItsInstallation(t *testing.T) {
+	h := startHost(t)
+	assert.Empty(t, findings(h.run(0, "unset REDLOCK_TTL\n"+recipe.Code(t, "docs/command.md", "doctor"))))
+
+	metrics := h.runCrontab(recipe.ParseCrontab(t, read(t, deploy+"crontab")))
+	assert.Len(t, healthyJob.FindAllString(metrics, -1), 1)
+	assert.Regexp(t, `^settle \d{4}-\d\d-\d\d\n$`, h.journal("settle"))
+	assert.Empty(t, h.journal("redlock"))
+
+	assert.Regexp(t, `settle +ok`, h.run(0, typed(t, recipe.Code(t, oncePage, "See whether it ran"))))
+	assert.Contains(t, h.run(0, typed(t, recipe.Code(t, oncePage, "Retry or skip"))), "No host will run settle")
+	assert.Contains(t, h.run(0, recipe.Code(t, runbook, "Runbook")), "settle#done:")
+
+	// The runbook has one command that reads the counters, and one that deletes a foreign key.
+	h.run(0, "redlock run -fencing lock true; redlock repair")
+	assert.Regexp(t, `^\d{16}\n\d{16}\n$`, h.run(0, recipe.Code(t, runbook, "Fences")))
+	require.NoError(t, h.admin(h.masters[0]).Set(t.Context(), "locks:import", "foreign", 0).Err())
+	remove := regexp.MustCompile(`.*redis-cli EVAL.*`).FindString(recipe.Code(t, runbook, "A lock stays held"))
+	assert.Equal(t, "1\n", h.run(0, strings.Replace(remove, "KEY VALUE", "locks:import foreign", 1)))
+	h.assertNothingWasDenied()
+}
+
+func TestTheCommandsOfTheREADMEWork(t *testing.T) {
+	commands := regexp.MustCompile(`(?m)^(\$ )?redlock .*`).FindAllString(recipe.Code(t, "README.md", "Import it"), -1)
+	said := startHost(t).run(0, strings.ReplaceAll(strings.Join(commands, "\n"), "$ ", ""))
+	assert.Regexp(t, `^holding the lock\nthe only run today\nJOB .*\nnightly +ok `, said)
+}
+
+// Package run tests on which days these entries run their programs.
+func TestCommonSchedulesWorkInARealShell(t *testing.T) {
+	h := startHost(t)
+	metrics := h.runCrontab(recipe.CommonSchedules(t))
+	jobs := strings.Fields("backup report sync-am sync-pm invoice export import vacuum")
+	assert.Len(t, healthyJob.FindAllString(metrics, -1), len(jobs))
+	for _, job := range jobs {
+		program, _, _ := strings.Cut(job, "-")
+		want := `^` + program + ` \d{4}-[\d-]+\n$`
+		if job == "report" {
+			want += "|^$" // today may be a day off
+		}
+		assert.Regexp(t, want, h.journal(job))
+	}
+	assert.Empty(t, h.journal("redlock"))
+
+	// node_exporter rejects a series that two files have.
+	series := map[string]bool{}
+	for _, name := range regexp.MustCompile(`(?m)^redlock_\S+`).FindAllString(metrics, -1) {
+		assert.False(t, series[name], "%s is in two files", name)
+		series[name] = true
+	}
+}
+
+// The steps are those of "Stop a bad run" in docs/runbook.md. Each host names the same period, so
+// that the test can cross the end of a day.
+func TestABadRunIsStoppedWithoutARestart(t *testing.T) {
+	h := startHost(t)
+	h.write("/opt/settle/run", "#!/bin/sh\necho runs; exec sleep 600")
+	args := schedulers(t)["cron"].args
+	day := time.Now().AddDate(0, 0, -3).Format(time.DateOnly)
+	entry := "exec redlock once -for " + day + " " + strings.Join(args[1:], " ")
+	holder := h.shell(entry).start()
+	holder.awaitJob(t)
+	waiters := map[int]*call{}
+	for range 2 {
+		c := h.shell(entry).start()
+		waiters[c.Pid()] = c
+	}
+	skip := "redlock skip -wait 0s -for " + day + " -reason test settle"
+	h.run(75, skip)
+
+	for len(waiters) > 0 {
+		var next []string
+		eventually(t, "inspect shows every waiter", func() bool {
+			pattern := regexp.MustCompile(strconv.Itoa(len(waiters)) + `, next \S+:(\d+)`)
+			next = pattern.FindStringSubmatch(h.run(0, "redlock inspect settle"))
+			return next != nil
+		})
+		pid, err := strconv.Atoi(next[1])
+		require.NoError(t, err)
+		require.Contains(t, waiters, pid)
+		require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
+		assert.NotZero(t, waiters[pid].end())
+		assert.Empty(t, waiters[pid].output())
+		delete(waiters, pid)
+	}
+	require.NoError(t, syscall.Kill(holder.Pid(), syscall.SIGTERM))
+	assert.NotZero(t, holder.end())
+
+	h.run(0, skip)
+	assert.NotContains(t, h.run(0, entry), "runs")
+}

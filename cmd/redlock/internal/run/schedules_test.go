@@ -1,0 +1,199 @@
+//go:build linux && go1.25
+
+package run
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/race"
+	"github.com/quorumlock/redlock/internal/recipe"
+)
+
+// A promise is what the table "Common schedules" in docs/once.md says about one job.
+type promise struct {
+	job, program string
+	hour         int // in Berlin
+	isDue        func(day time.Time) bool
+	period       func(day time.Time) string
+}
+
+func everyDay(time.Time) bool { return true }
+func isWeekday(day time.Time) bool {
+	return day.Weekday() != time.Saturday && day.Weekday() != time.Sunday
+}
+func isFirstOfMonth(day time.Time) bool { return day.Day() == 1 }
+
+func dateOf(day time.Time) string     { return day.Format(time.DateOnly) }
+func dateBefore(day time.Time) string { return dateOf(day.AddDate(0, 0, -1)) }
+func monthOf(day time.Time) string    { return day.Format("2006-01") }
+
+var promises = []promise{
+	{"backup", "backup", 2, everyDay, dateOf},
+	{"report", "report", 7, isWeekday, dateOf},
+	{"sync-am", "sync", 9, everyDay, dateOf},
+	{"sync-pm", "sync", 17, everyDay, dateOf},
+	{"invoice", "invoice", 6, isFirstOfMonth, monthOf},
+	{"export", "export", 3, everyDay, dateBefore},
+	{"import", "import", 1, everyDay, dateOf},
+	{"vacuum", "vacuum", 1, everyDay, dateOf},
+}
+
+// inBerlin returns the start of a day of 2026 in Berlin.
+func inBerlin(t *testing.T, month time.Month, day int) time.Time {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	require.NoError(t, err)
+	return time.Date(2026, month, day, 0, 0, 0, 0, berlin)
+}
+
+func describeRun(program string, day time.Time, hour int, period string) string {
+	return fmt.Sprintf("%s on %s at %02d:00 for %s", program, dateOf(day), hour, period)
+}
+
+// promisedRuns describes the runs from the day start until the day before end.
+func promisedRuns(start, end time.Time) (runs []string) {
+	for day := start; day.Before(end); day = day.AddDate(0, 0, 1) {
+		for _, p := range promises {
+			hour := p.hour
+			if hour == 2 && dateOf(day) == "2026-03-29" { // the clock jumps from 02:00 to 03:00
+				hour = 3
+			}
+			if p.isDue(day) {
+				runs = append(runs, describeRun(p.program, day, hour, p.period(day)))
+			}
+		}
+	}
+	return runs
+}
+
+// install runs the crontab during the day before start, because a new job runs at its first tick. It
+// forgets those runs.
+func (in *installation) install(start time.Time) {
+	in.runCron(start.AddDate(0, 0, -1), start, func() {})
+	in.runs = nil
+}
+
+func TestCommonSchedulesRunOnTheIntendedDaysWithoutAnAlert(t *testing.T) {
+	spring := inBerlin(t, time.March, 29)
+	autumn := inBerlin(t, time.October, 25)
+	if race.Enabled {
+		assertPromisesAreKept(t, spring, spring, spring.AddDate(0, 0, 1))
+		return
+	}
+	assertPromisesAreKept(t, spring, spring.AddDate(0, 0, -20), spring.AddDate(0, 0, 15))
+	assertPromisesAreKept(t, autumn, autumn.AddDate(0, 0, -1), autumn.AddDate(0, 0, 2))
+}
+
+// assertPromisesAreKept checks every run from the day start until the day before end. The monitors
+// take most of the test's time. They run every hour in the days next to the clock change, and
+// otherwise every seventh hour, which reaches each hour of the day once a week.
+func assertPromisesAreKept(t *testing.T, clockChange, start, end time.Time) {
+	allHealthy := map[string]bool{}
+	for _, p := range promises {
+		allHealthy[p.job] = true
+	}
+	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+		in.install(start)
+		in.runCron(start, end, func() {
+			hours := int(time.Since(clockChange).Hours())
+			if hours >= -24 && hours < 48 || hours%7 == 0 {
+				require.Equal(in.t, allHealthy, in.health(), time.Now())
+			}
+		})
+
+		var runs []string
+		for _, r := range in.runs {
+			started := r.started.In(start.Location())
+			runs = append(runs, describeRun(r.program, started, started.Hour(), r.period))
+		}
+		assert.ElementsMatch(in.t, promisedRuns(start, end), runs)
+		in.assertNoOverlap("import", "vacuum")
+	})
+}
+
+// assertNoOverlap checks that at most one run of the two programs is in progress at any time.
+func (in *installation) assertNoOverlap(a, b string) {
+	var free time.Time
+	for _, r := range in.runs {
+		if r.program == a || r.program == b {
+			assert.False(in.t, r.started.Before(free), "%s starts at %v, during another run", r.program, r.started)
+			free = r.started.Add(programTime)
+		}
+	}
+}
+
+// Both names of the job that runs twice a day are due at the first tick.
+func TestCommonSchedulesDoNotOverlapWhenTheyAreInstalled(t *testing.T) {
+	start := inBerlin(t, time.April, 1)
+	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+		in.runCron(start, start.Add(time.Hour), func() {})
+		require.Len(in.t, in.runs, len(promises))
+		in.assertNoOverlap("sync", "sync")
+	})
+}
+
+// April 1 is a Wednesday, so every job is due. No host starts a job in the 24 hours from its time.
+func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
+	day := inBerlin(t, time.April, 1)
+	due := map[string]time.Time{}
+	for _, p := range promises {
+		due[p.job] = day.Add(time.Duration(p.hour) * time.Hour)
+	}
+	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
+		in.install(day)
+		in.isDropped = func(job string) bool {
+			late := time.Since(due[job])
+			return late >= 0 && late < 24*time.Hour
+		}
+		in.runCron(day, day.Add(43*time.Hour), func() { // until the last job has run again
+			health := in.health()
+			require.Len(in.t, health, len(promises))
+			for job, isHealthy := range health {
+				switch late := time.Since(due[job]); {
+				case late < 3*time.Hour, late > 25*time.Hour:
+					assert.True(in.t, isHealthy, "%s, %v after its time", job, late)
+				case late > 5*time.Hour && late < 24*time.Hour: // the deadlines are 3 to 5 hours after that time
+					assert.False(in.t, isHealthy, "%s, %v after its time", job, late)
+				}
+			}
+		})
+	})
+}
+
+// The hosts wait for each other, so each of them uses one attempt per tick.
+func TestTheDocumentedAttemptLimitLastsForThreeTicks(t *testing.T) {
+	advice := regexp.MustCompile("`(-max-attempts \\d+)` lets three hosts try at three hourly ticks")
+	limit := advice.FindStringSubmatch(recipe.File(t, "docs/once.md"))
+	require.NotNil(t, limit)
+	simulate(t, func(c *cluster) {
+		for hour, want := range []int{3, 3, 3, 0} {
+			tick := january(1, "02:00:00").Add(time.Duration(hour) * time.Hour)
+			var hosts []<-chan result
+			for range 3 {
+				hosts = append(hosts, c.start(tick, "-period day -offset 2h -wait 55m "+limit[1], fate{fails: true}))
+			}
+			starts := 0
+			for _, host := range hosts {
+				if (<-host).ran {
+					starts++
+				}
+			}
+			assert.Equal(c.t, want, starts, tick)
+		}
+	})
+}
+
+func TestSinceKeepsANewOffsetFromRepeatingAnHour(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		require.True(c.t, c.at(january(1, "10:00:00"), "-period hour", fate{}).ran)
+		const moved = "-period hour -offset 30m -since 2026-01-01T11:30:00Z"
+		assert.False(c.t, c.at(january(1, "10:30:00"), moved, fate{}).ran)
+		assert.True(c.t, c.at(january(1, "10:31:00"), "-period hour -offset 30m", fate{}).ran, "without -since")
+		assert.True(c.t, c.at(january(1, "11:30:00"), moved, fate{}).ran)
+	})
+}
