@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -121,31 +120,30 @@ func TestTheDoctorUserCannotReadTheAdministratorsPassword(t *testing.T) {
 
 func TestFencedLocksAndCountersSurviveTheRestartOfEveryNode(t *testing.T) {
 	h := startHost(t)
-	counters := func() (all []map[string]string) {
-		for _, s := range h.masters {
-			hash, err := h.admin(s).HGetAll(t.Context(), "locks:redlock:fences").Result()
-			require.NoError(t, err)
-			all = append(all, hash)
-		}
-		return all
-	}
 	holder := h.shell("exec redlock run -fencing lock sh -c 'echo $REDLOCK_FENCE; exec sleep 600'").start()
 	holder.awaitJob(t)
-	eventually(t, "every node has the lock", func() bool { return strings.Contains(h.run(0, "redlock inspect lock"), "3/3") })
-	before := counters()
-	require.Len(t, before[0], 1)
+	token := strings.TrimSpace(holder.output())
+	isStoredEverywhere := func() bool {
+		for _, s := range h.masters {
+			admin := h.admin(s)
+			hasLock := admin.Exists(t.Context(), "locks:lock").Val() == 1
+			counters := admin.HVals(t.Context(), "locks:redlock:fences").Val()
+			if !hasLock || !slices.Contains(counters, token) {
+				return false
+			}
+		}
+		return true
+	}
+	eventually(t, "every node has the lock and its counter", isStoredEverywhere)
 
 	for range 2 {
 		h.restartAll()
-		assert.Equal(t, before, counters())
-		assert.Contains(t, h.run(0, "redlock inspect lock"), "3/3")
+		require.True(t, isStoredEverywhere())
 		h.run(75, "redlock run lock true")
 	}
 
 	require.NoError(t, syscall.Kill(holder.Pid(), syscall.SIGTERM))
-	first, err := strconv.ParseInt(strings.TrimSpace(holder.output()), 10, 64)
-	require.NoError(t, err)
-	h.run(0, "redlock run -fencing -wait 1m lock sh -c 'test $REDLOCK_FENCE -gt "+strconv.FormatInt(first, 10)+"'")
+	h.run(0, "redlock run -fencing -wait 1m lock sh -c 'test $REDLOCK_FENCE -gt "+token+"'")
 }
 
 func TestDoctorWarnsAboutADisabledDefaultUserUnlessItKeepsItsPermissions(t *testing.T) {
