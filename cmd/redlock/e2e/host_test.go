@@ -18,7 +18,8 @@ import (
 )
 
 // A host is an installation that follows the manual, with three nodes from redis.conf. Its files
-// are in a temporary directory. Each program under /opt prints its name and its period.
+// are in a temporary directory. Each program under /opt prints its name, and its argument or
+// else its period.
 type host struct {
 	*testing.T
 	masters fleet
@@ -45,7 +46,7 @@ func startHost(t *testing.T, oldNew ...string) *host {
 	_, port, _ := net.SplitHostPort(h.masters[0].Addr())
 	h.write("/usr/local/bin/redis-cli", "#!/bin/sh\nexec "+cli+" -p "+port+` "$@"`)
 	for _, name := range strings.Fields("settle backup report sync invoice export import vacuum") {
-		h.write("/opt/"+name+"/run", "#!/bin/sh\necho "+name+" $REDLOCK_PERIOD")
+		h.write("/opt/"+name+"/run", "#!/bin/sh\necho "+name+" ${1:-$REDLOCK_PERIOD}")
 	}
 
 	for _, variable := range recipe.CommonSchedules(t).Env {

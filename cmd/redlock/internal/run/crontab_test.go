@@ -125,6 +125,9 @@ func (in *installation) execute(job []string, period string) error {
 		return in.execute(strings.Fields(string(printed)), period)
 	}
 	assert.Regexp(in.t, programPath, job[0])
+	if len(job) > 1 { // the argument says which day to process
+		period = job[1]
+	}
 	in.mu.Lock()
 	in.runs = append(in.runs, programRun{programPath.ReplaceAllString(job[0], "$1"), period, time.Now()})
 	in.mu.Unlock()
