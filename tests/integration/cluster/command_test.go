@@ -88,12 +88,6 @@ func (c *testCluster) lockIn(shard int) string {
 // jobIn returns a job name whose hash tag puts both its lock and its records in the given shard.
 func (c *testCluster) jobIn(shard int) string { return "{" + c.nameIn(shard, "job") + "}" }
 
-func (c *testCluster) onAll(args ...any) {
-	for _, s := range c.masters {
-		s.Do(args...)
-	}
-}
-
 func TestTheCommandWorksOnClusters(t *testing.T) {
 	t.Parallel()
 	program, awaitBuild := buildCommand(t)
