@@ -56,6 +56,7 @@ func TestADisabledCommandIsNamed(t *testing.T) {
 		{"SCAN", 0, []string{"warn hidden keys", "note copies SCAN"}},
 		{"FLUSHALL", 0, nil},
 		{"EVAL", 78, []string{"fail commands EVAL"}},
+		{"ZADD", 0, []string{"note commands ZADD"}},
 		{"PUBLISH", 0, []string{"note commands PUBLISH"}},
 	} {
 		t.Run(c.commands, func(t *testing.T) {

@@ -1,6 +1,9 @@
 package doctor
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // A script with several writes reaches the append-only file as a transaction. At a restart, many
 // servers check the transaction against the permissions of the user "default", and discard the
@@ -13,6 +16,9 @@ var loggedWrites = []string{"SET KEY x", "DEL KEY", "PEXPIREAT KEY 1", "HSET KEY
 func (r *reader) readReplay(ctx context.Context) {
 	for _, command := range loggedWrites {
 		allowed, err := r.dryRun(ctx, "default", command)
+		if errors.Is(err, errRemoved) {
+			continue // no script can have made this write
+		}
 		if err != nil {
 			r.unread["replay"] = gap{"+acl|dryrun", err}
 			return
@@ -29,6 +35,6 @@ func replay(_ *fleet, m *master) (level, text string) {
 	if lacksAOF(m) || !m.defaultIsRestricted {
 		return "", ""
 	}
-	return warn, "the user default may not write the keys of locks: at a restart, Redis 7.0 to 8.0 and Valkey 8 then " +
-		"discard locks and fencing counters from the append-only file"
+	return warn, "the user default may not write the keys of locks: at a restart, many versions of " +
+		"Redis and Valkey then discard locks and fencing counters from the append-only file"
 }

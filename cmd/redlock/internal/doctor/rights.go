@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -164,6 +165,9 @@ func (r *reader) readPower(ctx context.Context) {
 	}
 	for _, command := range []string{"FLUSHALL", "CONFIG SET maxmemory 0"} {
 		allowed, err := r.dryRun(ctx, user, command)
+		if errors.Is(err, errRemoved) {
+			continue
+		}
 		if err != nil {
 			r.unread["power"] = gap{"+acl|dryrun", err}
 			return
@@ -175,13 +179,16 @@ func (r *reader) readPower(ctx context.Context) {
 	r.facts["power"] = collected
 }
 
+// errRemoved means that no user can run a command, because the server has removed it.
+var errRemoved = errors.New("the command does not exist")
+
 // dryRun reports whether the user may run the command, without executing it. ACL DRYRUN exists since
 // Redis 7.
 func (r *reader) dryRun(ctx context.Context, user, command string) (allowed bool, err error) {
 	said, err := r.reads.Do(ctx, append([]any{"ACL", "DRYRUN", user}, r.arguments(command)...)...).Text()
 	switch {
 	case redis.HasErrorPrefix(err, "Command '") && strings.HasSuffix(err.Error(), "not found"):
-		return false, nil // the server has removed the command, so no user can run it
+		return false, errRemoved
 	case redis.HasErrorPrefix(err, "User '"):
 		return false, errOmitted // the server's ACL has no such user, as with external authentication
 	default:
