@@ -10,7 +10,9 @@ spec:
   concurrencyPolicy: Allow # Forbid would drop a day's run while the previous one is still going
   jobTemplate:
     spec:
-      backoffLimit: 6 # a job that fails at once is retried for about ten minutes
+      # The retries of a job that fails at once last about ten minutes. To retry later on that day,
+      # run: kubectl create job --from=cronjob/settle retry
+      backoffLimit: 6
       podFailurePolicy:
         rules: # the first match applies, and an evicted pod can also exit with 73
           - action: FailJob # 73: the job succeeded but was not recorded, so a retry would repeat it

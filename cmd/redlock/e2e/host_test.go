@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -96,9 +95,13 @@ func (h *host) run(want int, script string) string {
 // journal returns what logger has received under the tag.
 func (h *host) journal(tag string) string { return read(h.T, h.root+"/journal-"+tag) }
 
-// admin returns a client that logs in to a server as the default user.
 func (h *host) admin(s *process.Server) *redis.Client {
-	client := redis.NewClient(&redis.Options{Addr: s.Addr(), Password: recipe.AdminPassword, ReadTimeout: limit})
+	return h.login(s, "default", recipe.AdminPassword)
+}
+
+// login returns a client for a server, which is closed when the test ends.
+func (h *host) login(s *process.Server, user, password string) *redis.Client {
+	client := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: user, Password: password, ReadTimeout: limit})
 	h.Cleanup(func() { _ = client.Close() })
 	return client
 }
@@ -111,8 +114,8 @@ func (h *host) restartAll() {
 	}
 	for _, s := range h.masters {
 		require.NoError(h, s.Restart(true))
-		admin := h.admin(s)
-		eventually(h.T, "the node has loaded its data", func() bool { return admin.Ping(context.Background()).Err() == nil })
+		client := h.login(s, "locks", recipe.LocksPassword)
+		eventually(h.T, "the node has loaded its data", func() bool { return client.Ping(h.Context()).Err() == nil })
 	}
 }
 

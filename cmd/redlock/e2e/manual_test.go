@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -90,12 +91,10 @@ func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 	jobs := strings.Fields("backup report sync-am sync-pm invoice export import vacuum")
 	assert.Len(t, healthyJob.FindAllString(metrics, -1), len(jobs))
 	for _, job := range jobs {
-		program, _, _ := strings.Cut(job, "-")
-		want := `^` + program + ` \d{4}-[\d-]+\n$`
-		if job == "report" {
-			want += "|^$" // today may be a day off
+		if job != "report" { // today may be a day off; see the next test
+			program, _, _ := strings.Cut(job, "-")
+			assert.Regexp(t, `^`+program+` \d{4}-[\d-]+\n$`, h.journal(job))
 		}
-		assert.Regexp(t, want, h.journal(job))
 	}
 	assert.Empty(t, h.journal("redlock"))
 
@@ -105,6 +104,19 @@ func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 		assert.False(t, series[name], "%s is in two files", name)
 		series[name] = true
 	}
+}
+
+func TestTheWeekdayScheduleWorksInARealShell(t *testing.T) {
+	h := startHost(t)
+	entries := recipe.CommonSchedules(t).Hourly
+	entry := entries[slices.IndexFunc(entries, regexp.MustCompile(`/opt/report/run`).MatchString)]
+	now := time.Now()
+	sunday := now.AddDate(0, 0, -7-int(now.Weekday())).Format(time.DateOnly)
+	monday := now.AddDate(0, 0, -6-int(now.Weekday())).Format(time.DateOnly)
+	for _, day := range []string{sunday, monday} {
+		h.run(0, strings.Replace(entry, "redlock once", "redlock once -for "+day, 1))
+	}
+	assert.Equal(t, "report "+monday+"\n", h.journal("report"))
 }
 
 // The steps are those of "Stop a bad run" in docs/runbook.md. Each host names the same period, so

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -119,16 +120,19 @@ func TestTheDoctorUserCannotReadTheAdministratorsPassword(t *testing.T) {
 }
 
 func TestFencedLocksAndCountersSurviveTheRestartOfEveryNode(t *testing.T) {
-	h := startHost(t)
+	assertFencedLockSurvives(t, startHost(t))
+}
+
+func assertFencedLockSurvives(t *testing.T, h *host) {
 	holder := h.shell("exec redlock run -fencing lock sh -c 'echo $REDLOCK_FENCE; exec sleep 600'").start()
 	holder.awaitJob(t)
 	token := strings.TrimSpace(holder.output())
 	isStoredEverywhere := func() bool {
 		for _, s := range h.masters {
-			admin := h.admin(s)
-			hasLock := admin.Exists(t.Context(), "locks:lock").Val() == 1
-			counters := admin.HVals(t.Context(), "locks:redlock:fences").Val()
-			if !hasLock || !slices.Contains(counters, token) {
+			client := h.login(s, "locks", recipe.LocksPassword)
+			hasLock := client.Get(t.Context(), "locks:lock").Err() == nil
+			counters := client.HGetAll(t.Context(), "locks:redlock:fences").Val()
+			if !hasLock || !slices.Contains(slices.Collect(maps.Values(counters)), token) {
 				return false
 			}
 		}
@@ -146,12 +150,20 @@ func TestFencedLocksAndCountersSurviveTheRestartOfEveryNode(t *testing.T) {
 	h.run(0, "redlock run -fencing -wait 1m lock sh -c 'test $REDLOCK_FENCE -gt "+token+"'")
 }
 
-func TestDoctorWarnsAboutADisabledDefaultUserUnlessItKeepsItsPermissions(t *testing.T) {
-	administrator := "user " + strings.Join(recipe.SetUser(t, "default")[2:], " ")
-	report := startHost(t, administrator, "user default off").run(0, asDoctor)
-	assert.Equal(t, []string{"WARN replay"}, findings(report))
+// administrator returns the line of redis.conf that defines the default user.
+func administrator(t *testing.T) string {
+	return "user " + strings.Join(recipe.SetUser(t, "default")[2:], " ")
+}
 
+func TestDoctorWarnsAboutADisabledDefaultUser(t *testing.T) {
+	report := startHost(t, administrator(t), "user default off").run(0, asDoctor)
+	assert.Equal(t, []string{"WARN replay"}, findings(report))
+}
+
+func TestADisabledDefaultUserThatKeepsItsPermissionsLosesNothing(t *testing.T) {
 	advice := regexp.MustCompile("keep the permissions with `(.*?)`").FindStringSubmatch(recipe.File(t, "docs/runbook.md"))
 	require.NotNil(t, advice)
-	assert.Empty(t, findings(startHost(t, administrator, advice[1]).run(0, asDoctor)))
+	h := startHost(t, administrator(t), advice[1])
+	assert.Empty(t, findings(h.run(0, asDoctor)))
+	assertFencedLockSurvives(t, h)
 }

@@ -22,7 +22,8 @@ If a node can evict keys or fail over, set -loss-guard to the longest TTL on
 every client. For a failover, add the time for which an old master can accept
 writes. With only 2 of 3 or 3 of 5 votes, redlock then logs a warning and
 delays the job by the guard's duration, or until another node votes. Neither
--wait nor -timeout ends the delay. If it fails, the status is 69.
+-wait nor -timeout ends the delay, because other hosts see the lock as held
+meanwhile. If the delay fails, the status is 69.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
