@@ -134,7 +134,9 @@ func TestABadRunIsStoppedWithoutARestart(t *testing.T) {
 		c := h.shell(entry).start()
 		waiters[c.Pid()] = c
 	}
-	skip := "redlock skip -wait 0s -for " + day + " -reason test settle"
+	flags := regexp.MustCompile("`redlock skip -for 2026-06-30 (.*?)`").FindStringSubmatch(recipe.File(t, runbook))
+	require.NotNil(t, flags)
+	skip := "redlock skip -wait 0s -for " + day + " " + flags[1]
 	h.run(75, skip)
 
 	for len(waiters) > 0 {

@@ -12,6 +12,8 @@ and then deletes it. With -read-only it writes nothing, and lists the checks
 that it skipped, which do not affect the exit status. The user "doctor" of
 examples/deploy/redis.conf is then enough, in place of the lock user.
 
+On a Cluster, doctor checks each master, and names it "NODE shard ADDRESS".
+
 With -restart-guard, doctor checks that the lock user can read each node's
 uptime, and lists the nodes that do not vote yet.
 

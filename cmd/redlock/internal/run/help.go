@@ -27,6 +27,9 @@ meanwhile. If the delay fails, the status is 69.
 
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
+If refused logins leave no quorum at startup, the status is 77, even with
+-wait. A later refusal is retried like an outage, so there is little time to
+correct -password-file or -nodes-file before the lock is lost.
 
 If an outage prevents the release, redlock retries for -connect-timeout, or
 for a second after a termination signal. If the retries fail, it logs a
