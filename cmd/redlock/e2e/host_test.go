@@ -101,7 +101,7 @@ func (h *host) admin(s *process.Server) *redis.Client {
 
 // login returns a client for a server, which is closed when the test ends.
 func (h *host) login(s *process.Server, user, password string) *redis.Client {
-	client := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: user, Password: password, ReadTimeout: limit})
+	client := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: user, Password: password, DialTimeout: limit, ReadTimeout: limit})
 	h.Cleanup(func() { _ = client.Close() })
 	return client
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
@@ -127,9 +128,12 @@ func assertFencedLockSurvives(t *testing.T, h *host) {
 	holder := h.shell("exec redlock run -fencing lock sh -c 'echo $REDLOCK_FENCE; exec sleep 600'").start()
 	holder.awaitJob(t)
 	token := strings.TrimSpace(holder.output())
+	var clients []*redis.Client
+	for _, s := range h.masters {
+		clients = append(clients, h.login(s, "locks", recipe.LocksPassword))
+	}
 	isStoredEverywhere := func() bool {
-		for _, s := range h.masters {
-			client := h.login(s, "locks", recipe.LocksPassword)
+		for _, client := range clients {
 			hasLock := client.Get(t.Context(), "locks:lock").Err() == nil
 			counters := client.HGetAll(t.Context(), "locks:redlock:fences").Val()
 			if !hasLock || !slices.Contains(slices.Collect(maps.Values(counters)), token) {

@@ -148,7 +148,8 @@ func (in *installation) health() map[string]bool {
 	file := filepath.Join(in.directory, "jobs.prom")
 	healthy := map[string]bool{}
 	for _, args := range in.monitors {
-		args = slices.Insert(slices.Clone(args), 1, "-nodes", "unix://"+socket)
+		// The deadlines of a socket run in real time, so the timeout only guards against hangs.
+		args = slices.Insert(slices.Clone(args), 1, "-nodes", "unix://"+socket, "-node-timeout", "1m")
 		args[slices.Index(args, "-metrics-file")+1] = file
 		err := runStatus(args)
 		require.Contains(in.t, []exit.Code{exit.OK, 1}, exit.CodeOf(err), "%v", err)
