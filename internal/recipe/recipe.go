@@ -65,12 +65,12 @@ func Lines(text string) []string {
 	return lines
 }
 
-// Args returns the arguments that a shell passes to redlock in a command line, which may pipe the
-// output to logger.
-func Args(t *testing.T, commandLine string) []string {
+// Args returns the arguments that a shell, such as "sh" or "bash", passes to redlock in a command
+// line. The command line may pipe the output to logger.
+func Args(t *testing.T, shell, commandLine string) []string {
 	t.Helper()
 	const functions = `redlock() { printf '%s\0' "$@"; }; logger() { cat; }; `
-	words, err := exec.Command("sh", "-c", functions+commandLine).Output()
+	words, err := exec.Command(shell, "-c", functions+commandLine).Output()
 	require.NoError(t, err, commandLine)
 	require.NotEmpty(t, words, "%s does not run redlock", commandLine)
 	return strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")

@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 // A daily is a fixture that runs daily jobs on three masters. The current period began 12 to 13
@@ -92,9 +92,7 @@ func (d *daily) printedCommand(text string, more ...string) *call {
 	d.Helper()
 	i := strings.LastIndex(text, "redlock unlock ")
 	require.GreaterOrEqual(d, i, 0, text)
-	words, err := exec.Command("sh", "-c", `redlock() { printf '%s\n' "$@"; }; `+text[i:]).Output()
-	require.NoError(d, err)
-	return d.command("", slices.Concat(strings.Split(strings.TrimSpace(string(words)), "\n"), more)...)
+	return d.command("", slices.Concat(recipe.Args(d.T, "sh", text[i:]), more)...)
 }
 
 // status runs "redlock status -json", and returns the jobs by name and the content of

@@ -46,8 +46,8 @@ func schedulers(t *testing.T) map[string]scheduler {
 	final := strings.Split(setting(t, "cronjob.yaml", `- action: FailJob.*\n.*values: \[(.*)\]`), ", ")
 	return map[string]scheduler{
 		"cron": {
-			recipe.Args(t, crontab.Hourly[0]),
-			recipe.Args(t, crontab.Minutely[0]),
+			recipe.Args(t, "sh", crontab.Hourly[0]),
+			recipe.Args(t, "sh", crontab.Minutely[0]),
 			func(int) bool { return true }, // the entry is hourly
 		},
 		"systemd": {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/testbed"
 	"github.com/quorumlock/redlock/chaos/testbed/process"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 // statusArgs returns the example's status arguments, with the metrics file in a temporary
@@ -139,7 +140,7 @@ func TestDeploymentsGiveTheMonitorTheScheduleOfTheJob(t *testing.T) {
 		want := scheduleFlag.FindAllString(strings.Join(s.args, " "), -1)
 		require.NotEmpty(t, want, name)
 		assert.Equal(t, want, scheduleFlag.FindAllString(strings.Join(s.status, " "), -1), name)
-		assert.Contains(t, read(t, "../../../docs/once.md"), "redlock status -q "+strings.Join(want, " "))
+		assert.Contains(t, recipe.File(t, oncePage), "redlock status -q "+strings.Join(want, " "))
 	}
 }
 

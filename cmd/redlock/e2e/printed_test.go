@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 // An operator runs commands for one job, and pastes the commands that they print into a shell.
@@ -37,9 +39,7 @@ func (o operator) paste(want int, text string, flags ...string) string {
 	o.Helper()
 	lines := commandLine.FindAllString(text, -1)
 	require.NotEmpty(o, lines, text)
-	words, err := exec.Command("bash", "-c", `redlock() { printf '%s\0' "$@"; }; `+lines[len(lines)-1]).Output()
-	require.NoError(o, err)
-	args := strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")
+	args := recipe.Args(o.T, "bash", lines[len(lines)-1])
 	c := o.in(o.T, "REDLOCK_NODES=", "REDLOCK_PREFIX=").run(want, "", slices.Insert(args, 1, flags...)...)
 	return c.output() + c.errors()
 }

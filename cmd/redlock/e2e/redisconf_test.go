@@ -17,7 +17,7 @@ import (
 )
 
 func TestTheRunbookShowsRedisConf(t *testing.T) {
-	shown := recipe.Code(t, "docs/runbook.md", "Settings of a node")
+	shown := recipe.Code(t, runbook, "Settings of a node")
 	assert.Equal(t, recipe.Lines(recipe.File(t, recipe.RedisConf)), recipe.Lines(shown))
 }
 
@@ -165,7 +165,7 @@ func TestDoctorWarnsAboutADisabledDefaultUser(t *testing.T) {
 }
 
 func TestADisabledDefaultUserThatKeepsItsPermissionsLosesNothing(t *testing.T) {
-	advice := regexp.MustCompile("keep the permissions with `(.*?)`").FindStringSubmatch(recipe.File(t, "docs/runbook.md"))
+	advice := regexp.MustCompile("keep the permissions with `(.*?)`").FindStringSubmatch(recipe.File(t, runbook))
 	require.NotNil(t, advice)
 	h := startHost(t, administrator(t), advice[1])
 	assert.Empty(t, findings(h.run(0, asDoctor)))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock/cmd/redlock/internal/app/fleettest"
+	"github.com/quorumlock/redlock/internal/recipe"
 )
 
 func TestInspectQuotesNamesOwnersAndWaiters(t *testing.T) {
@@ -83,9 +84,7 @@ func TestTheSuggestedCommandWorksInBash(t *testing.T) {
 		fleettest.AssertPlainText(t, errs)
 
 		suggested := errs[strings.LastIndex(errs, "\nredlock unlock "):]
-		words, err := exec.Command("bash", "-c", `redlock() { printf '%s\0' "$@"; }`+suggested).Output()
-		require.NoError(t, err)
-		args := strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")
+		args := recipe.Args(t, "bash", suggested)
 		cmd := f.command(slices.Insert(args, 1, "-yes", "-reason", "a test", "-even-if-alive", "-delay", "1ms")...)
 		cmd.Env = append(cmd.Env, "REDLOCK_PREFIX=wrong:")
 		said, err := cmd.CombinedOutput()

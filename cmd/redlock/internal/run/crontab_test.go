@@ -65,10 +65,10 @@ func simulateCrontab(t *testing.T, crontab recipe.Crontab, test func(in *install
 
 	in := &installation{directory: directory}
 	for _, command := range crontab.Hourly {
-		in.jobs = append(in.jobs, recipe.Args(t, command))
+		in.jobs = append(in.jobs, recipe.Args(t, "sh", command))
 	}
 	for _, command := range crontab.Minutely {
-		in.monitors = append(in.monitors, recipe.Args(t, command))
+		in.monitors = append(in.monitors, recipe.Args(t, "sh", command))
 	}
 	for _, variable := range crontab.Env {
 		name, value, _ := strings.Cut(variable, "=")
