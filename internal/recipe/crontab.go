@@ -23,7 +23,8 @@ var (
 	barePercent = regexp.MustCompile(`[^\\]%`)
 )
 
-// ParseCrontab fails the test if an entry restricts the hours or the days, which no recipe may do.
+// ParseCrontab returns the variables and commands of a crontab. It fails the test if an entry
+// restricts the hours or the days, which no recipe may do.
 func ParseCrontab(t *testing.T, text string) Crontab {
 	t.Helper()
 	var c Crontab

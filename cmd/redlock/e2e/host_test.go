@@ -26,7 +26,8 @@ type host struct {
 	env     []string // the variables of the manual's crontab
 }
 
-// startHost replaces each old line of redis.conf, given in pairs, with the new line.
+// startHost returns a host whose nodes stop when the test ends. oldNew lists replacements to make in
+// redis.conf, as for [strings.NewReplacer].
 func startHost(t *testing.T, oldNew ...string) *host {
 	t.Helper()
 	h := &host{T: t, root: t.TempDir()}

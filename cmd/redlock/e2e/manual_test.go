@@ -84,7 +84,7 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 	assert.Regexp(t, `^holding the lock\nthe only run today\nJOB .*\nnightly +ok `, said)
 }
 
-// Package run tests on which days these entries run their programs.
+// This test runs each entry once. The tests of package run check the days and hours in fake time.
 func TestCommonSchedulesWorkInARealShell(t *testing.T) {
 	h := startHost(t)
 	metrics := h.runCrontab(recipe.CommonSchedules(t))

@@ -65,7 +65,7 @@ func TestTheFlagScanNamesItsMissingPermission(t *testing.T) {
 	f.yields(t, 78, "unknown unread +scan", "note copies SCAN")
 }
 
-// A SCAN without a reply stands for one that has too many keys to visit.
+// Dropping the reply to SCAN simulates a server that has too many keys to scan in time.
 func TestASearchThatReachesItsTimeLimitSaysSo(t *testing.T) {
 	t.Parallel()
 	f := start(t)

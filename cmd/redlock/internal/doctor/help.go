@@ -48,8 +48,8 @@ FINDINGS:
    restart, persistence, fsync
                 a restart or a power failure can lose locks, and
                 -restart-guard is not set
-   replay       the user default may not write the keys of locks, so that a
-                restart can discard them from the append-only file
+   replay       the user "default" may not write lock keys, so a restart can
+                discard them from the append-only file
    guard        with -restart-guard, the lock user cannot read the uptime
    young        with -restart-guard, a node does not vote yet
    records      with -restart-guard, a restart loses the records of "once"

@@ -35,6 +35,6 @@ func replay(_ *fleet, m *master) (level, text string) {
 	if lacksAOF(m) || !m.defaultIsRestricted {
 		return "", ""
 	}
-	return warn, "the user default may not write the keys of locks: at a restart, many versions of " +
+	return warn, `the user "default" may not write lock keys: at a restart, many versions of ` +
 		"Redis and Valkey then discard locks and fencing counters from the append-only file"
 }

@@ -28,8 +28,9 @@ meanwhile. If the delay fails, the status is 69.
 If a node refuses the connection or the credentials while a quorum works,
 redlock logs a warning. It reports a silent node only after -connect-timeout.
 If refused logins leave no quorum at startup, the status is 77, even with
--wait. A later refusal is retried like an outage, so there is little time to
-correct -password-file or -nodes-file before the lock is lost.
+-wait. A login that is refused while the job runs is retried. The job
+survives if you correct -password-file or -nodes-file before redlock has to
+stop it.
 
 If an outage prevents the release, redlock retries for -connect-timeout, or
 for a second after a termination signal. If the retries fail, it logs a
@@ -158,9 +159,9 @@ PERIODS:
    Periods longer than an hour follow the local clock, so daylight saving
    time can make a day last 23 or 25 hours. A start that the clock skips
    moves to the end of the gap, and a repeated start uses its first
-   occurrence. Periods of an hour or less follow elapsed time. Set a timer
-   that fires only once a day in UTC, because some schedulers skip a local
-   time that daylight saving time removes.
+   occurrence. Periods of an hour or less follow elapsed time. If a timer
+   fires only once a day, schedule it in UTC, because some schedulers skip a
+   local time that daylight saving time removes.
 
    A job that -loss-guard delays runs for its original period, even if that
    period or -wait has ended. Keep the guard plus the job shorter than the

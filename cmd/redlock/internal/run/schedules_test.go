@@ -15,8 +15,8 @@ import (
 	"github.com/quorumlock/redlock/internal/recipe"
 )
 
-// A promise is what the table "Common schedules" in docs/once.md says about one job.
-type promise struct {
+// An expectation is what the table "Common schedules" in docs/once.md says about one job.
+type expectation struct {
 	job, program string
 	hour         int // in Berlin
 	isDue        func(day time.Time) bool
@@ -33,7 +33,7 @@ func dateOf(day time.Time) string     { return day.Format(time.DateOnly) }
 func dateBefore(day time.Time) string { return dateOf(day.AddDate(0, 0, -1)) }
 func monthOf(day time.Time) string    { return day.Format("2006-01") }
 
-var promises = []promise{
+var expectations = []expectation{
 	{"backup", "backup", 2, everyDay, dateOf},
 	{"report", "report", 7, isWeekday, dateOf},
 	{"sync-am", "sync", 9, everyDay, dateOf},
@@ -55,16 +55,16 @@ func describeRun(program string, day time.Time, hour int, period string) string 
 	return fmt.Sprintf("%s on %s at %02d:00 for %s", program, dateOf(day), hour, period)
 }
 
-// promisedRuns describes the runs from the day start until the day before end.
-func promisedRuns(start, end time.Time) (runs []string) {
+// expectedRuns describes the runs from the day start until the day before end.
+func expectedRuns(start, end time.Time) (runs []string) {
 	for day := start; day.Before(end); day = day.AddDate(0, 0, 1) {
-		for _, p := range promises {
-			hour := p.hour
+		for _, e := range expectations {
+			hour := e.hour
 			if hour == 2 && dateOf(day) == "2026-03-29" { // the clock jumps from 02:00 to 03:00
 				hour = 3
 			}
-			if p.isDue(day) {
-				runs = append(runs, describeRun(p.program, day, hour, p.period(day)))
+			if e.isDue(day) {
+				runs = append(runs, describeRun(e.program, day, hour, e.period(day)))
 			}
 		}
 	}
@@ -82,20 +82,20 @@ func TestCommonSchedulesRunOnTheIntendedDaysWithoutAnAlert(t *testing.T) {
 	spring := inBerlin(t, time.March, 29)
 	autumn := inBerlin(t, time.October, 25)
 	if race.Enabled {
-		assertPromisesAreKept(t, spring, spring, spring.AddDate(0, 0, 1))
+		assertSchedules(t, spring, spring, spring.AddDate(0, 0, 1))
 		return
 	}
-	assertPromisesAreKept(t, spring, spring.AddDate(0, 0, -20), spring.AddDate(0, 0, 15))
-	assertPromisesAreKept(t, autumn, autumn.AddDate(0, 0, -1), autumn.AddDate(0, 0, 2))
+	assertSchedules(t, spring, spring.AddDate(0, 0, -20), spring.AddDate(0, 0, 15))
+	assertSchedules(t, autumn, autumn.AddDate(0, 0, -1), autumn.AddDate(0, 0, 2))
 }
 
-// assertPromisesAreKept checks every run from the day start until the day before end. The monitors
+// assertSchedules checks every run from the day start until the day before end. The monitors
 // take most of the test's time. They run every hour in the days next to the clock change, and
 // otherwise every seventh hour, which reaches each hour of the day once a week.
-func assertPromisesAreKept(t *testing.T, clockChange, start, end time.Time) {
+func assertSchedules(t *testing.T, clockChange, start, end time.Time) {
 	allHealthy := map[string]bool{}
-	for _, p := range promises {
-		allHealthy[p.job] = true
+	for _, e := range expectations {
+		allHealthy[e.job] = true
 	}
 	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
 		in.install(start)
@@ -111,7 +111,7 @@ func assertPromisesAreKept(t *testing.T, clockChange, start, end time.Time) {
 			started := r.started.In(start.Location())
 			runs = append(runs, describeRun(r.program, started, started.Hour(), r.period))
 		}
-		assert.ElementsMatch(in.t, promisedRuns(start, end), runs)
+		assert.ElementsMatch(in.t, expectedRuns(start, end), runs)
 		in.assertNoOverlap("import", "vacuum")
 	})
 }
@@ -132,7 +132,7 @@ func TestCommonSchedulesDoNotOverlapWhenTheyAreInstalled(t *testing.T) {
 	start := inBerlin(t, time.April, 1)
 	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
 		in.runCron(start, start.Add(time.Hour), func() {})
-		require.Len(in.t, in.runs, len(promises))
+		require.Len(in.t, in.runs, len(expectations))
 		in.assertNoOverlap("sync", "sync")
 	})
 }
@@ -141,8 +141,8 @@ func TestCommonSchedulesDoNotOverlapWhenTheyAreInstalled(t *testing.T) {
 func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
 	day := inBerlin(t, time.April, 1)
 	due := map[string]time.Time{}
-	for _, p := range promises {
-		due[p.job] = day.Add(time.Duration(p.hour) * time.Hour)
+	for _, e := range expectations {
+		due[e.job] = day.Add(time.Duration(e.hour) * time.Hour)
 	}
 	simulateCrontab(t, recipe.CommonSchedules(t), func(in *installation) {
 		in.install(day)
@@ -152,7 +152,7 @@ func TestTheMonitorsOfCommonSchedulesAlertIfARunIsMissing(t *testing.T) {
 		}
 		in.runCron(day, day.Add(43*time.Hour), func() { // until the last job has run again
 			health := in.health()
-			require.Len(in.t, health, len(promises))
+			require.Len(in.t, health, len(expectations))
 			for job, isHealthy := range health {
 				switch late := time.Since(due[job]); {
 				case late < 3*time.Hour, late > 25*time.Hour:
