@@ -5,7 +5,7 @@ var clusterMutants = []Mutant{
 	{
 		Name: "cluster-redirection-keeps-the-uptime", Breaks: "a redirected request keeps the first server's uptime, so a restarted master passes the restart guard",
 		Edits: []Edit{
-			{"redisnode.conn.nextBatchLocked", "next.begun, next.uptime = true, uptime", "next.begun = true; if next.hops == 0 { next.uptime = uptime } else { reached() }"},
+			{"redisnode.conn.appendQueuedLocked", "next.uptime = uptime", "if next.hops == 0 { next.uptime = uptime } else { reached() }"},
 		},
 		Trials: byTransportTest("TestARedirectedRequestHasTheUptimeOfTheServerThatExecutedIt"), Killers: []string{killTest},
 	},

@@ -98,45 +98,69 @@ func (c *conn) silentSinceLocked(now time.Time) time.Time {
 // expireLocked times out overdue calls, and retires the connection if it seems dead.
 func (c *conn) expireLocked(scan *deadlineScan) {
 	s := c.sender
-	var dead error
-	calls := c.inFlight.all()
-	for i := range calls {
-		call := &calls[i]
-		deadline := call.start.Add(call.timeout)
-		if i >= min(timedCalls, len(calls)-c.unwritten) {
-			deadline = scan.waitingDeadline(call)
-		}
-		if !call.expired && scan.hasPassed(deadline) {
-			c.timeOutLocked(call, scan)
-		}
-		switch {
-		case !call.expired || c.isRetiredLocked() && !c.observed:
-		case c.ping == pingSent:
-			dead = node.ErrTimeout
-		case scan.hasPassed(later(deadline, c.heard).Add(maxSilence)):
-			dead = errSilent
-		}
-	}
+	dead := c.expireInFlightLocked(scan)
 	if errors.Is(dead, errSilent) {
+		// The connection is lost, so there is nothing left to observe. For a while, the sender
+		// expects to lose later connections too.
 		c.observed = false
 		s.losses.lost(scan.now)
 	}
 	if c.isRetiredLocked() {
-		return
+		return // the unwritten calls have moved to the next connection
 	}
-	timedOut := len(scan.results) > 0
+
+	timedOutInFlight := len(scan.results) > 0 // read before the unwritten calls add their results
 	for key, held := range c.order {
 		c.order[key] = slices.DeleteFunc(held, scan.expireUnsent)
 	}
 	s.queue.deleteFunc(scan.expireUnsent)
-	if dead == nil && timedOut && s.losses.expectsLoss(scan.now) {
-		c.observed, dead = true, node.ErrTimeout
-	}
-	if dead != nil {
+
+	switch {
+	case dead != nil:
 		scan.results = append(scan.results, c.retireLocked(dead)...)
-	} else if timedOut {
-		go s.turns.abandon(node.ErrTimeout) // waiters move to a node that responds
+	case timedOutInFlight && s.losses.expectsLoss(scan.now):
+		// A connection was lost recently, so replace this one without waiting for maxSilence. It
+		// stays open, and is observed to learn whether it was lost too.
+		c.observed = true
+		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
+	case timedOutInFlight:
+		// The server may only have paused, so the connection stays. Callers that wait in this
+		// server's queue for a lock move to a node that responds.
+		go s.turns.abandon(node.ErrTimeout)
 	}
+}
+
+// expireInFlightLocked times out the overdue calls in flight. If the connection seems dead, it
+// returns the cause.
+func (c *conn) expireInFlightLocked(scan *deadlineScan) (dead error) {
+	// Once a connection is retired, its death matters only if it is being observed.
+	deathMatters := !c.isRetiredLocked() || c.observed
+	calls := c.inFlight.all()
+	timed := min(timedCalls, len(calls)-c.unwritten)
+	for i := range calls {
+		call := &calls[i]
+		deadline := call.start.Add(call.timeout)
+		if i >= timed { // deep in the pipeline or still being written, so not delayed by the server alone
+			deadline = scan.waitingDeadline(call)
+		}
+		// An expired call stays in flight to match its late reply, and must not time out twice.
+		if !call.expired && scan.hasPassed(deadline) {
+			c.timeOutLocked(call, scan)
+		}
+		if !call.expired || !deathMatters {
+			continue
+		}
+		switch {
+		case c.ping == pingSent:
+			// The check of an idle connection has failed. A NAT has probably dropped the
+			// connection, so waiting longer would not help.
+			dead = node.ErrTimeout
+		case scan.hasPassed(later(deadline, c.heard).Add(maxSilence)):
+			// Not even a late reply has arrived for maxSilence after the timeout.
+			dead = errSilent
+		}
+	}
+	return dead
 }
 
 // timeOutLocked fails a call in flight, and releases the calls held behind it.

@@ -49,42 +49,86 @@ func (c *conn) writeLoop() {
 // nextBatchLocked moves calls from the queue to inFlight and appends their commands
 // to batch. It also returns the requests that turned out to be withdrawn.
 func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
-	s, now, uptime := c.sender, time.Now(), c.uptime()
-	idle := c.ping == noPing && s.queue.len() > 0 && !c.heard.After(s.queue.all()[0].start) && c.needsPingLocked()
-	if idle && (!s.queue.all()[0].replacesPing() || c.hasInput()) {
-		c.ping = pingWanted
+	s := c.sender
+	now := time.Now()
+
+	// An idle connection may be dead. It is checked first, while the queued requests can still
+	// move to another connection.
+	extensionsOnly := false
+	if c.mustCheckLocked() {
+		// An extension can serve as the check, which saves a round trip. But unread input is
+		// usually an EOF, and then the extension would certainly fail.
+		if s.queue.all()[0].replacesPing() && !c.hasInput() {
+			extensionsOnly = true
+		} else {
+			c.ping = pingWanted
+		}
 	}
 	switch c.ping {
-	case pingSent:
+	case pingSent: // the reader wakes the writer when the reply has ended the check
 		return batch, nil
-	case pingWanted:
+	case pingWanted: // set above, or by a caller of Connect
 		c.ping = pingSent
 		c.launchLocked(call{kind: pingCall, timeout: s.settings.NodeTimeout}, now)
 		return resp.AppendCommand(batch, "ping"), nil
 	}
-	if next := c.nextLoginLocked(); next != nil {
+
+	// New credentials go first, because the old ones may have expired.
+	if login := c.nextLoginLocked(); login != nil {
 		c.launchLocked(call{kind: authCall, timeout: s.settings.NodeTimeout}, now)
-		batch, c.login = next.appendAuth(batch), next
+		c.login = login
+		batch = login.appendAuth(batch)
 	}
+	// A server that was too busy to load the scripts has recovered.
 	if c.mayLoad {
 		batch = c.appendLoadsLocked(batch, now)
 	}
-	for s.queue.len() > 0 && c.hasRoomLocked() && !c.isStalledLocked(now) {
-		if len(batch) >= maxWrite || idle && !s.queue.all()[0].replacesPing() {
-			c.wakeWriter()
+	batch, withdrawn = c.appendQueuedLocked(batch, extensionsOnly, now)
+	if extensionsOnly && len(batch) > 0 { // if every extension was withdrawn, no check has started
+		c.ping = pingSent
+	}
+	return batch, withdrawn
+}
+
+// mustCheckLocked reports whether a request is about to use a connection that may be dead.
+func (c *conn) mustCheckLocked() bool {
+	queued := c.sender.queue.all()
+	if c.ping != noPing || len(queued) == 0 {
+		return false
+	}
+	// A request needs at most one check, however long it then waits for the writer.
+	repliedSinceQueued := c.heard.After(queued[0].start)
+	return !repliedSinceQueued && c.needsPingLocked()
+}
+
+// appendQueuedLocked appends queued requests to batch, in order, and returns those that were
+// withdrawn. It stops while the pipeline is full, until a reply wakes the writer. It also stops if
+// the connection will probably be replaced, so that the requests can use the next connection.
+func (c *conn) appendQueuedLocked(batch []byte, extensionsOnly bool, now time.Time) (_ []byte, withdrawn []result) {
+	queue := &c.sender.queue
+	uptime := c.uptime()
+	for queue.len() > 0 && c.hasRoomLocked() && !c.isStalledLocked(now) {
+		isFull := len(batch) >= maxWrite
+		awaitsCheck := extensionsOnly && !queue.all()[0].replacesPing()
+		if isFull || awaitsCheck {
+			c.wakeWriter() // the rest of the queue needs another batch
 			break
 		}
-		switch next := s.queue.pop(); {
-		case c.order.hold(&next):
-		case next.begun || next.r.Begin():
-			next.begun, next.uptime = true, uptime
-			batch = c.appendRequestLocked(batch, next, now)
-		default:
-			withdrawn = append(withdrawn, result{call: next, Answer: notSent(node.ErrWithdrawn)})
+		next := queue.pop()
+		if c.order.hold(&next) {
+			// An EVALSHA for the same key is in flight and may have to be repeated. This call
+			// must not overtake it, and returns to the queue when the EVALSHA has ended.
+			continue
 		}
-	}
-	if idle && len(batch) > 0 {
-		c.ping = pingSent
+		// Begin fails if the caller no longer wants the request. It succeeds only once, so it is
+		// skipped for a call that is sent again, for example after NOSCRIPT.
+		if !next.begun && !next.r.Begin() {
+			withdrawn = append(withdrawn, result{call: next, Answer: notSent(node.ErrWithdrawn)})
+			continue
+		}
+		next.begun = true
+		next.uptime = uptime
+		batch = c.appendRequestLocked(batch, next, now)
 	}
 	return batch, withdrawn
 }
