@@ -10,7 +10,8 @@ import (
 
 // A conn is a full-duplex pipeline. Its writer goroutine sends queued requests
 // without waiting for replies. Its reader goroutine matches the replies to the calls
-// in order, and decides when a call has timed out.
+// in order, and decides when a call has timed out. In a CPU-bound process, callers also
+// write; see direct.go.
 type conn struct {
 	*socket
 	sender  *sender
@@ -19,7 +20,7 @@ type conn struct {
 
 	// The sender's mutex guards the fields below.
 	inFlight  callQueue
-	unwritten int // calls at the end of inFlight that the writer is still writing
+	unwritten int // calls at the end of inFlight that are still being written
 	order     keyOrder
 	alarm     time.Time     // the read deadline; zero if there is none
 	heard     time.Time     // when the last reply arrived
@@ -35,6 +36,11 @@ type conn struct {
 	checked   time.Time // when the master's address was last checked
 
 	askingRefusal replyError // the reply to the latest ASKING, if that was an error
+
+	batch          []byte // the commands of the latest write; not modified while writing is true
+	writing        bool   // between startWriteLocked and endWrite; keeps other goroutines from writing
+	wakeAfterWrite bool   // the writer was woken during another goroutine's write
+	busyRequests   int    // for this many more requests, the process counts as CPU-bound
 }
 
 // pingState tracks the health check of an idle connection. Requests stay in the

@@ -4,10 +4,10 @@
 // directly, because it must write while replies are outstanding, know whether a command
 // was written, and keep the connection after a timeout.
 //
-// A request passes through sender.go (the queue), writer.go and reader.go. deadline.go
-// decides timeouts, and connect.go and redial.go replace connections. sentinel.go follows
-// failovers, clusterclient.go finds the servers of a redis.ClusterClient, and observe.go shows
-// commands to go-redis hooks.
+// A request passes through sender.go (the queue), writer.go and reader.go. In a CPU-bound
+// process, direct.go lets the caller write. deadline.go decides timeouts, and connect.go and
+// redial.go replace connections. sentinel.go follows failovers, clusterclient.go finds the servers
+// of a redis.ClusterClient, and observe.go shows commands to go-redis hooks.
 //
 // # Replacing connections
 //

@@ -58,16 +58,45 @@ func newSender(closeCtx context.Context, opt *redis.Options, settings Settings) 
 	return s
 }
 
-// send queues a request. If the request is refused, send answers it with the error.
+// send queues a request, and in a CPU-bound process also writes it. It never blocks. If the request
+// is refused, send answers it with the error.
 func (s *sender) send(next call) {
-	if err := s.enqueue(next); err != nil {
+	s.mu.Lock()
+	if err := s.pushLocked(next); err != nil {
+		s.mu.Unlock()
 		s.deliver([]result{{call: next, Answer: notSent(err)}})
+		return
 	}
+	deadline := next.start.Add(next.timeout)
+	c := s.conn
+	if c == nil || !c.chooseDirectLocked() {
+		s.scheduleLocked(deadline)
+		s.mu.Unlock()
+		return
+	}
+	c.watchLocked(deadline) // the request can stay in the queue, for example behind a PING
+	batch, withdrawn := c.startWriteLocked(time.Now())
+	s.mu.Unlock()
+	if len(batch) > 0 {
+		c.writeDirect(batch)
+	}
+	s.deliver(withdrawn)
 }
 
+// enqueue queues a request for the writer, or returns why it is refused. Unlike send, it neither
+// writes nor answers, so its caller may hold a mutex.
 func (s *sender) enqueue(next call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := s.pushLocked(next); err != nil {
+		return err
+	}
+	s.scheduleLocked(next.start.Add(next.timeout))
+	return nil
+}
+
+// pushLocked adds a request to the queue, or returns why it is refused.
+func (s *sender) pushLocked(next call) error {
 	if err := s.refusalLocked(); err != nil {
 		return err
 	}
@@ -75,7 +104,6 @@ func (s *sender) enqueue(next call) error {
 		return node.ErrBusy
 	}
 	s.queue.push(next)
-	s.scheduleLocked(next.start.Add(next.timeout))
 	return nil
 }
 

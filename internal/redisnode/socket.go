@@ -24,6 +24,8 @@ type socket struct {
 	master  string      // the server's address if the node uses Sentinel; otherwise ""
 	login   *login      // the credentials last sent, if a provider gave them; guarded by the sender's mutex
 
+	tryWrite func([]byte) int // see nonblockingWriter; nil unless the connection is a plain socket
+
 	buf    []byte
 	parsed int // length of the consumed prefix of buf
 }
@@ -31,7 +33,7 @@ type socket struct {
 // newSocket wraps a dialed connection, and closes it when ctx ends.
 func newSocket(ctx context.Context, dialed net.Conn) *socket {
 	raw := lowerLayer(dialed)
-	s := &socket{Conn: dialed, isQuiet: peeker(raw)}
+	s := &socket{Conn: dialed, isQuiet: peeker(raw), tryWrite: nonblockingWriter(dialed)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	context.AfterFunc(s.ctx, func() {
 		// Close the lower layer first: a TLS shutdown blocks if the server hangs.

@@ -21,7 +21,6 @@ const (
 // writeLoop writes batches of queued requests until the connection is retired.
 func (c *conn) writeLoop() {
 	s := c.sender
-	var batch []byte
 	loneWrites := yieldUntil // consecutive writes without concurrent callers
 	for range c.wake {
 		if loneWrites < yieldUntil {
@@ -32,11 +31,21 @@ func (c *conn) writeLoop() {
 			s.mu.Unlock()
 			return
 		}
-		var withdrawn []result
-		batch, withdrawn = c.nextBatchLocked(batch[:0])
-		loneWrites = min(loneWrites+1, yieldUntil)
-		if c.inFlight.len() > 2 { // a single caller has at most a release and an acquisition
+		now := time.Now()
+		c.detectBusyLocked(now)
+		if c.writing { // a caller is writing; see direct.go
+			c.wakeAfterWrite = true
+			s.mu.Unlock()
+			continue
+		}
+		batch, withdrawn := c.startWriteLocked(now)
+		switch {
+		case c.isBusyLocked(): // a yield would wait behind every busy goroutine
+			loneWrites = yieldUntil
+		case c.inFlight.len() > 2: // a single caller has at most a release and an acquisition
 			loneWrites = 0
+		default:
+			loneWrites = min(loneWrites+1, yieldUntil)
 		}
 		s.mu.Unlock()
 		if len(batch) > 0 {
@@ -46,11 +55,18 @@ func (c *conn) writeLoop() {
 	}
 }
 
+// startWriteLocked returns the next batch, and the requests that turned out to be withdrawn. No
+// write may be in progress. Unless the batch is empty, the caller must write it and call endWrite.
+func (c *conn) startWriteLocked(now time.Time) (batch []byte, withdrawn []result) {
+	c.batch, withdrawn = c.nextBatchLocked(c.batch[:0], now)
+	c.writing = len(c.batch) > 0
+	return c.batch, withdrawn
+}
+
 // nextBatchLocked moves calls from the queue to inFlight and appends their commands
 // to batch. It also returns the requests that turned out to be withdrawn.
-func (c *conn) nextBatchLocked(batch []byte) (_ []byte, withdrawn []result) {
+func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn []result) {
 	s := c.sender
-	now := time.Now()
 
 	// An idle connection may be dead. It is checked first, while the queued requests can still
 	// move to another connection.
@@ -174,20 +190,29 @@ func (c *conn) launchLocked(next call, now time.Time) {
 	c.watchLocked(now.Add(next.timeout))
 }
 
-// write writes a batch and starts the timeouts of its calls.
+// write writes a batch, or the rest of one. It blocks while the socket buffer is full.
 func (c *conn) write(batch []byte) {
-	s := c.sender
 	_, err := c.Write(batch)
+	c.endWrite()
+	if err != nil {
+		c.fail(err)
+	}
+}
+
+// endWrite starts the timeouts of the calls just written, and allows the next write.
+func (c *conn) endWrite() {
 	now := time.Now()
-	s.mu.Lock()
+	c.sender.mu.Lock()
+	defer c.sender.mu.Unlock()
 	calls := c.inFlight.all()
 	for i := max(len(calls)-c.unwritten, 0); i < len(calls); i++ {
 		calls[i].start = now
 	}
 	c.unwritten = 0
-	c.startMasterCheckLocked(now)
-	s.mu.Unlock()
-	if err != nil {
-		c.fail(err)
+	c.writing = false
+	if c.wakeAfterWrite {
+		c.wakeAfterWrite = false
+		c.wakeWriter()
 	}
+	c.startMasterCheckLocked(now)
 }

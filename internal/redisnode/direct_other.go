@@ -1,0 +1,8 @@
+//go:build !unix
+
+package redisnode
+
+import "net"
+
+// nonblockingWriter returns nil, because a write to a socket can block on these systems.
+func nonblockingWriter(net.Conn) func([]byte) int { return nil }

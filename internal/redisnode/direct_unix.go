@@ -1,0 +1,37 @@
+//go:build unix
+
+package redisnode
+
+import (
+	"net"
+	"syscall"
+)
+
+// nonblockingWriter returns a function that writes as many bytes as fit in the socket buffer, and
+// returns their number, which is 0 after an error. The function makes one system call on a
+// descriptor that package net has made non-blocking, so it never waits for the server. It must not
+// run beside another write.
+//
+// nonblockingWriter returns nil unless c is a plain socket. TLS or a custom Dialer's wrapper must
+// see every byte, and their Write methods can block.
+func nonblockingWriter(c net.Conn) func([]byte) int {
+	var plain syscall.Conn
+	switch c := c.(type) {
+	case *net.TCPConn:
+		plain = c
+	case *net.UnixConn:
+		plain = c
+	default:
+		return nil
+	}
+	rc, err := plain.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	return func(b []byte) int {
+		var n int
+		// The caller passes the rest to Write, which reports any error.
+		_ = rc.Control(func(fd uintptr) { n, _ = syscall.Write(int(fd), b) })
+		return max(n, 0)
+	}
+}
