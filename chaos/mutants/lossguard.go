@@ -19,7 +19,7 @@ var lossGuardMutants = []Mutant{
 	},
 	{
 		Name: "loss-guard-skips-the-last-round", Breaks: "the loss guard ends its delay without confirming that the voters still have the key",
-		Edits:  []Edit{{"Delay.Run", "confirm :=", "if now >= d.end { return hit(set), start }; confirm :="}},
+		Edits:  []Edit{{"Delay.keepQuorum", "mustConfirm :=", "if now >= d.end { return hit(set), start, false }; mustConfirm :="}},
 		Trials: byTest("TestADelayEndsWithAConfirmationByEveryVoter"), Killers: []string{killTest},
 	},
 	{

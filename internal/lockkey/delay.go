@@ -41,42 +41,83 @@ type Delay struct {
 // Run waits until the lock may be returned. set must be a bare quorum whose validity counts from
 // start. Run returns the final result of the attempt, and the new start of its validity.
 func (d *Delay) Run(ctx context.Context, set Result, start time.Duration) (Result, time.Duration) {
-	nodes, validity := d.Key.nodes(), d.Spec.Terms.Window()
+	nodes := d.Key.nodes()
+	validity := d.Spec.Terms.Window()
 	if nodes.Now() >= start+validity {
 		return set, start // the caller reports a late attempt
 	}
-	d.voters, d.replies, d.end = set.bare.state.Yes(), set.bare.replies(), nodes.Now()+d.Spec.LossWindow
+	d.voters = set.bare.state.Yes()
+	d.replies = set.bare.replies()
+	d.end = nodes.Now() + d.Spec.LossWindow
+
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		limit := max((start+validity-nodes.Now())/3, time.Millisecond)
-		if left := d.end - nodes.Now(); left > 0 {
-			limit = min(limit, left)
-		}
-		voted := d.seekVote(ctx, pause, limit)
+		voted := d.seekVote(ctx, pause, d.seekLimit(start+validity))
+		// seekVote does not report that the caller has given up or the client is closing.
 		if err := cmp.Or(context.Cause(ctx), context.Cause(nodes.Activity.Draining)); err != nil {
 			return Result{Err: err}, start
 		}
 
-		// Extend early, so that the caller gets most of the validity that it asked for. The
-		// extension also confirms the earlier votes, if the last vote was too late to rely on them.
-		now, deadline, denied := nodes.Now(), start+validity, false
-		confirm := voted && d.Key.mustConfirm(now-start)
-		if confirm || now >= d.end || now-start > validity/10 {
-			extended := d.extend(ctx)
-			if extended.Err != nil {
-				return extended, start
-			}
-			if extended.Won {
-				start = now
-			}
-			set.round, denied = extended.round, confirm && !extended.Won || slices.ContainsFunc(extended.Replies(), losesVote)
+		var kept bool
+		set, start, kept = d.keepQuorum(ctx, set, start, voted)
+		if !kept {
+			return set, start
 		}
-		switch {
-		case denied || nodes.Now() >= deadline:
-			return Result{unconfirmed: true, round: set.round}, start
-		case voted || start >= d.end:
+		// Only an extension that has won moves start. If it was sent at d.end or later, the voters
+		// have kept the key until every earlier lock expired.
+		outlastedHolders := start >= d.end
+		if voted || outlastedHolders {
 			return set, start
 		}
 	}
+}
+
+// seekLimit returns how long the next seekVote may take, if the validity ends at deadline.
+func (d *Delay) seekLimit(deadline time.Duration) time.Duration {
+	nodes := d.Key.nodes()
+	// A hung node must not use up the validity, because the key has to be extended before it ends.
+	limit := max((deadline-nodes.Now())/3, time.Millisecond)
+	if left := d.end - nodes.Now(); left > 0 {
+		limit = min(limit, left) // at d.end, an extension can end the delay without another vote
+	}
+	return limit
+}
+
+// keepQuorum extends the key on the voters if that is due, and checks that their votes still count.
+// voted means that another node has just accepted the key. keepQuorum returns set with its latest
+// round, and the new start of the validity. If kept is false, it returns the attempt's failure.
+func (d *Delay) keepQuorum(ctx context.Context, set Result, start time.Duration, voted bool) (_ Result, _ time.Duration, kept bool) {
+	nodes := d.Key.nodes()
+	validity := d.Spec.Terms.Window()
+	deadline := start + validity // an extension counts only if it is confirmed before this time
+	now := nodes.Now()
+
+	// If the last vote came late, a restart may have erased an earlier vote in the meantime.
+	mustConfirm := voted && d.Key.mustConfirm(now-start)
+	// Without another vote, only an extension that is sent at d.end or later ends the delay.
+	waitIsOver := now >= d.end
+	// Extend early, so that the caller gets most of the validity that it asked for.
+	needsRenewal := now-start > validity/10
+
+	denied := false
+	if mustConfirm || waitIsOver || needsRenewal {
+		extended := d.extend(ctx)
+		if extended.Err != nil { // interrupted
+			return extended, start, false
+		}
+		if extended.Won {
+			start = now
+		}
+		set.round = extended.round
+		// An extension that only timed out or failed leaves the old validity, and can be retried.
+		// That is not enough if the votes needed confirmation, or if a voter has lost its vote.
+		notConfirmed := mustConfirm && !extended.Won
+		denied = notConfirmed || slices.ContainsFunc(extended.Replies(), losesVote)
+	}
+	// Once the validity has ended, the votes no longer count, even if an extension has won since.
+	if denied || nodes.Now() >= deadline {
+		return Result{unconfirmed: true, round: set.round}, start, false
+	}
+	return set, start, true
 }
 
 // losesVote reports whether a voter's reply rules out a confirmation. A node that has restarted may
