@@ -41,7 +41,7 @@ var cleanupMutants = []Mutant{
 	},
 	{
 		Name: "held-by-an-own-orphan", Breaks: "a key left by the client's own failed attempt is reported as a holder",
-		Edits:  []Edit{{"classifier.classify", "!c.isOrphan(r.Found.Value)", "(!c.isOrphan(r.Found.Value) || hit(true))"}},
+		Edits:  []Edit{{"classifier.tallyReplies", "!c.isOrphan(r.Found.Value)", "(!c.isOrphan(r.Found.Value) || hit(true))"}},
 		Trials: byTest("TestAnOwnOrphanOnAQuorumIsNotReportedAsHeld"), Killers: []string{killTest},
 	},
 	{

@@ -6,7 +6,7 @@ import "github.com/quorumlock/redlock/chaos/check"
 var contentionMutants = []Mutant{
 	{
 		Name: "split-reported-as-held", Breaks: "a contender with a key on only one node is reported as the holder",
-		Edits:  []Edit{{"classifier.classify", "case holders.Count >= c.quorum:", "case holders.Count >= hit(1):"}},
+		Edits:  []Edit{{"classifier.classify", "case copies >= c.quorum:", "case copies >= hit(1):"}},
 		Trials: simulated("together"), Killers: []string{check.CheckSkip},
 	},
 	{
@@ -16,7 +16,7 @@ var contentionMutants = []Mutant{
 	},
 	{
 		Name: "held-as-outage", Breaks: "a lock that another client holds is reported as no quorum",
-		Edits:  []Edit{{"classifier.classify", "= Held,", "= hit(NoQuorum),"}},
+		Edits:  []Edit{{"classifier.classify", "= Held", "= hit(NoQuorum)"}},
 		Trials: simulated("calm"), Killers: []string{check.CheckResult},
 	},
 	{

@@ -39,7 +39,7 @@ var healthMutants = []Mutant{
 	},
 	{
 		Name: "hasty-only-when-denied", Breaks: "an attempt that skipped suspect nodes and saw no contender reports no quorum instead of retrying with them",
-		Edits:  []Edit{{"classifier.classify", "failed-skipped <= spare", "failed-skipped <= spare && hit(holders.Count > 0)"}},
+		Edits:  []Edit{{"classifier.classify", "tally.failed-tally.skipped <= spare", "tally.failed-tally.skipped <= spare && hit(copies > 0)"}},
 		Trials: byTest("TestSuspectsAreAskedWhenANodeFallsSilentAfterAContenderHasGone"), Killers: []string{killTest},
 	},
 	{

@@ -56,60 +56,103 @@ type classifier struct {
 // if a token could have a quorum together with the nodes that did not answer.
 func (c classifier) classify(report lockkey.Report) *Failure {
 	f := &Failure{Replies: report.Set, Late: report.Late, FenceConflict: report.FenceConflict}
-	if report.Late {
+	if report.Late { // a quorum set the key, so slowness was the obstacle and not another client
 		f.Class = NoQuorum
 		return f
 	}
-	var holders token.Tally
-	var marker token.Found
-	var failed, timeouts, skipped, misconfigured, unknown int
-	for i := range f.Replies {
-		r, rollback := &f.Replies[i], nodeset.Reply{}
-		if report.Rollback != nil {
-			rollback = report.Rollback[i]
+	tally := c.tallyReplies(f.Replies, report.Rollback)
+	f.votesAt = tally.votesAt
+	// Votes that were not confirmed do not rule out a holder, whose key a voter may have lost.
+	f.holderUnknown = tally.unknown >= c.quorum || report.Unconfirmed
+
+	spare := len(f.Replies) - c.quorum // how many nodes a quorum can do without
+	copies := tally.holders.Count      // how many nodes have the most common value
+	switch {
+	case tally.misconfigured > spare:
+		// This case comes first because waiting cannot help, even if the lock is also held.
+		f.Class = NoQuorum
+		f.permanent = true
+	case copies >= c.quorum:
+		f.Class = Held
+		f.Holder = tally.holders.Top
+	case copies > 0 && copies+tally.unknown >= c.quorum:
+		// The unknown nodes may have the rest of a holder's quorum, so their failures are not yet
+		// an outage. The value may also be a contender's, and the planner retries to find out. A
+		// marker needs no confirmation, because one copy proves that the job has run.
+		f.Holder = cmp.Or(tally.marker, tally.holders.Top)
+		f.Unconfirmed = !tally.marker.Known
+	case tally.failed > spare:
+		// Too few nodes could vote. A kind of failure is to blame if the other failures alone would
+		// have left a quorum. Skipped suspects count as timeouts, which is how they became suspect.
+		f.Class = NoQuorum
+		f.timedOut = tally.failed-tally.timeouts-tally.skipped <= spare
+		f.skippedSuspects = tally.failed-tally.skipped <= spare
+		f.contended = f.skippedSuspects && slices.ContainsFunc(f.Replies, hasOtherKey)
+	default:
+		// No holder is in sight and there is no outage, as after a split vote. A retry may win.
+	}
+	return f
+}
+
+func hasOtherKey(r nodeset.Reply) bool { return r.Vote == node.VoteForeign }
+
+// A replyTally summarizes the replies to one attempt. A node can be both unknown and failed.
+type replyTally struct {
+	holders token.Tally // the values that were in the way, except for this client's orphans
+	marker  token.Found // a value among holders that is a minimum-hold marker, if any
+	unknown int         // nodes that may have, or have lost, a holder's key without showing it
+
+	failed        int       // nodes that could not vote
+	misconfigured int       // nodes with a configuration error
+	timeouts      int       // nodes that timed out
+	skipped       int       // suspects that were not asked
+	votesAt       time.Time // when the next restarted node votes again, or zero
+}
+
+// tallyReplies merges rollbacks, which may be nil, into replies, and summarizes the result.
+func (c classifier) tallyReplies(replies, rollbacks nodeset.Partial) replyTally {
+	var tally replyTally
+	for i := range replies {
+		r := &replies[i]
+		var rollback nodeset.Reply
+		if rollbacks != nil {
+			rollback = rollbacks[i]
 		}
-		if known := merge(r, rollback); !known || r.Restart != nil { // a restarted node may have lost a holder's key
-			unknown++
+		known := merge(r, rollback)
+		if !known || r.Restart != nil { // a restarted node may have lost a holder's key
+			tally.unknown++
 		}
-		if r.Vote.Failed() || r.Restart != nil {
-			failed++
-		}
-		if r.Restart != nil && (f.votesAt.IsZero() || r.Restart.VotesAt.Before(f.votesAt)) {
-			f.votesAt = r.Restart.VotesAt
-		}
-		switch {
-		case errors.Is(r.Err, node.ErrConfig):
-			misconfigured++
-		case errors.Is(r.Err, node.ErrTimeout):
-			timeouts++
-		case errors.Is(r.Err, c.errSuspect):
-			skipped++
-		}
+		c.countFailure(&tally, r)
+
+		// An orphan is a key that this client has given up, so nobody holds the lock with it.
 		if r.Found.Known && !c.isOrphan(r.Found.Value) {
-			holders.Add(r.Found)
+			tally.holders.Add(r.Found)
 			if r.Found.Value.IsMarker() {
-				marker = r.Found
+				tally.marker = r.Found
 			}
 		}
 	}
+	return tally
+}
 
-	spare := len(f.Replies) - c.quorum
-	f.holderUnknown = unknown >= c.quorum || report.Unconfirmed
-	switch {
-	case misconfigured > spare: // even if the lock is held: waiting cannot help
-		f.Class, f.permanent = NoQuorum, true
-	case holders.Count >= c.quorum:
-		f.Class, f.Holder = Held, holders.Top
-	case holders.Count > 0 && holders.Count+unknown >= c.quorum:
-		// One copy of a marker proves that the job has run.
-		f.Holder, f.Unconfirmed = cmp.Or(marker, holders.Top), !marker.Known
-	case failed > spare:
-		f.Class = NoQuorum
-		f.timedOut = failed-timeouts-skipped <= spare
-		f.skippedSuspects = failed-skipped <= spare
-		f.contended = f.skippedSuspects && slices.ContainsFunc(f.Replies, func(r nodeset.Reply) bool { return r.Vote == node.VoteForeign })
+// countFailure records in tally whether the node of r could not vote, and why.
+func (c classifier) countFailure(tally *replyTally, r *nodeset.Reply) {
+	restarted := r.Restart != nil // the restart guard bars the node, whatever it replied
+	if r.Vote.Failed() || restarted {
+		tally.failed++
 	}
-	return f
+	// The backoff ends early when the first restarted node votes again.
+	if restarted && (tally.votesAt.IsZero() || r.Restart.VotesAt.Before(tally.votesAt)) {
+		tally.votesAt = r.Restart.VotesAt
+	}
+	switch {
+	case errors.Is(r.Err, node.ErrConfig):
+		tally.misconfigured++
+	case errors.Is(r.Err, node.ErrTimeout):
+		tally.timeouts++
+	case errors.Is(r.Err, c.errSuspect):
+		tally.skipped++
+	}
 }
 
 // merge adds what a node's rollback revealed to its reply to the SET: whose key is there,
