@@ -21,7 +21,7 @@ var contentionMutants = []Mutant{
 	},
 	{
 		Name: "held-at-first-sight", Breaks: "SkipHeld mistakes the keys of a failing attempt for a holder, because it does not check again",
-		Edits:  []Edit{{"planner.next", "&& stayed", "&& (stayed || hit(true))"}},
+		Edits:  []Edit{{"planner.givesUp", "&& stayed", "&& (stayed || hit(true))"}},
 		Trials: byTest("TestSkipHeldSkipsOnlyIfASecondAttemptFindsTheSameToken"), Killers: []string{killTest},
 	},
 	{

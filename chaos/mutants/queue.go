@@ -134,7 +134,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "passed-over-for-longer", Breaks: "an overtaken waiter's backoff keeps growing although the holder has changed",
-		Edits:  []Edit{{"planner.next", "p.overtaken = 0", "reached()"}},
+		Edits:  []Edit{{"planner.observeHolder", "p.overtaken = 0", "reached()"}},
 		Trials: byTest("TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime"), Killers: []string{killTest},
 	},
 	{

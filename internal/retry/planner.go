@@ -80,49 +80,119 @@ func (p *planner) waitsForSuspects() bool { return p.tries == 0 || p.retrySuspec
 func (p *planner) next(f *Failure, a attempt) step {
 	p.tries++
 	canQueue := a.queueNode && p.queues()
-	last := p.tries == MaxTries || canQueue || p.final
+	// A caller that can queue needs no quick retries, because the queue orders the contenders.
+	lastInSeries := p.tries == MaxTries || canQueue || p.final
 	f.CutShort = p.final && f.Class == Undecided
 
-	seenBefore := f.Holder.Known && p.holder.observe(f.Holder, !f.Unconfirmed, a.now)
-	if f.Holder.Known && !seenBefore {
-		p.overtaken = 0 // waiting longer for each new holder would starve this caller
-	}
-	// A failed attempt would have been rolled back within the node timeout.
-	stayed := seenBefore && a.now-p.holder.since >= p.NodeTimeout
-	f.Unconfirmed = p.holder.doubts(f.Holder)
-	mustConfirm := f.Unconfirmed && p.Confirm
-
-	switch {
-	case f.skippedSuspects && (!p.retrySuspects || f.contended) && !last:
-		f.Class, p.retrySuspects = Undecided, true
-	case f.Class != Undecided:
-	case mustConfirm && (stayed || last):
-		f.Class = NoQuorum
-	case stayed || seenBefore && last:
-		f.Class = Held
-	case last && (f.holderUnknown || f.FenceConflict):
-		f.Class = NoQuorum
-	case last:
-		f.Class = Split
-	}
+	seen := p.observeHolder(f, a.now)
+	p.settleClass(f, seen, lastInSeries)
 	if f.Class == Undecided {
 		next := p.retrySplit(f, a)
-		next.probe = (mustConfirm || f.contended) && !p.probed
+		// Only the suspects can confirm the holder, or rule out an outage behind a contender's key.
+		// A series probes them at most once.
+		needsSuspects := seen.mustConfirm || f.contended
+		next.probe = needsSuspects && !p.probed
 		p.probed = p.probed || next.probe
 		return next
 	}
 
-	p.tries, p.retrySuspects, p.probed = 0, false, false
-	p.series++
+	p.endSeries()
 	switch {
-	case !p.Wait || p.final || f.permanent || p.series == p.Attempts || p.SkipHeld && f.Class == Held && stayed:
+	case p.givesUp(f, seen.stayed):
 		return step{stop: true}
 	case canQueue && f.Class != NoQuorum:
+		// Another client is in the way, and the queue reports its release. A queue does not report
+		// the end of an outage.
 		return p.requeue(a)
 	default:
 		next := p.backOff(f, a)
-		next.inspect = mustConfirm
+		next.inspect = seen.mustConfirm // a TTL that grows between inspections proves a live holder
 		return next
+	}
+}
+
+// A sighting is what the attempts so far show about the Holder of a Failure. It is zero if the
+// failure names no holder.
+type sighting struct {
+	again       bool // the previous observation found the same value
+	stayed      bool // the value has lasted too long to be the key of a failed attempt
+	mustConfirm bool // the value may be a leftover key, and Policy.Confirm forbids trusting it
+}
+
+// observeHolder compares the holder of f with the earlier observations, and updates f.Unconfirmed.
+func (p *planner) observeHolder(f *Failure, now time.Duration) sighting {
+	var seen sighting
+	if f.Holder.Known {
+		seen.again = p.holder.observe(f.Holder, !f.Unconfirmed, now)
+		if !seen.again {
+			p.overtaken = 0 // waiting longer for each new holder would starve this caller
+		}
+	}
+	// A failed attempt would have been rolled back within the node timeout.
+	seen.stayed = seen.again && now-p.holder.since >= p.NodeTimeout
+	// Even without a quorum, a holder is confirmed once its key has been seen being extended.
+	f.Unconfirmed = p.holder.doubts(f.Holder)
+	seen.mustConfirm = f.Unconfirmed && p.Confirm
+	return seen
+}
+
+// settleClass sets f.Class, which is Undecided if the series should continue. last means that the
+// series cannot continue, so f must get a class.
+func (p *planner) settleClass(f *Failure, seen sighting, last bool) {
+	// One retry is normally enough to hear from skipped suspects, because it waits for them. If
+	// another key decided the attempt first, they have still not been asked.
+	suspectsMayVote := f.skippedSuspects && (!p.retrySuspects || f.contended)
+	// A value counts as a holder once it has stayed. If no attempt is left to wait for that, two
+	// observations have to suffice.
+	holderPersists := seen.stayed || seen.again && last
+
+	switch {
+	case suspectsMayVote && !last:
+		// The suspects may have recovered, so it is too early to report an outage.
+		f.Class = Undecided
+		p.retrySuspects = true
+	case f.Class != Undecided:
+		// The replies to this attempt were conclusive.
+	case seen.mustConfirm && (seen.stayed || last):
+		// Held would make the caller skip its job for a key that a release or a crash may have left
+		// on a minority. The nodes that could tell have not answered.
+		f.Class = NoQuorum
+	case holderPersists:
+		f.Class = Held
+	case !last:
+		// A split vote, or a value that may yet be rolled back. A quick retry can tell.
+	case f.holderUnknown || f.FenceConflict:
+		// Split would claim that contenders shared the nodes and nobody has the lock. But a holder
+		// may be hidden, or a quorum accepted this attempt and only its fencing tokens differed.
+		f.Class = NoQuorum
+	default:
+		f.Class = Split
+	}
+}
+
+// endSeries counts the current series as completed, and resets the state for the next series.
+func (p *planner) endSeries() {
+	p.series++
+	p.tries = 0
+	p.retrySuspects = false
+	p.probed = false
+}
+
+// givesUp reports whether the acquisition ends with the series whose last failure is f.
+func (p *planner) givesUp(f *Failure, stayed bool) bool {
+	switch {
+	case !p.Wait: // TryAcquire runs one series
+		return true
+	case p.final: // the caller has called StopRetrying
+		return true
+	case f.permanent: // waiting cannot fix a configuration error
+		return true
+	case p.series == p.Attempts: // never true without a limit, because series is at least 1
+		return true
+	default:
+		// SkipHeld does not wait for a holder. But even a value on a quorum may belong to an
+		// attempt that is about to fail, and then nobody would run the job.
+		return p.SkipHeld && f.Class == Held && stayed
 	}
 }
 
