@@ -119,7 +119,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "dead-waiter-believed", Breaks: "waiters mistake a crashed client's key on the queue node for a holder",
-		Edits:  []Edit{{"Loop.waitOn", "l.isStuck(ctx, i, reply.Found)", "l.isStuck(ctx, i, reply.Found) && hit(false)"}},
+		Edits:  []Edit{{"Loop.reviewQueue", "l.isStuck(ctx, i, poll.Found)", "l.isStuck(ctx, i, poll.Found) && hit(false)"}},
 		Trials: byTest("TestAGrantToACrashedWaiterDoesNotBlockTheNextWaiter"), Killers: []string{killTest},
 	},
 	{

@@ -43,66 +43,112 @@ func (l *Loop) awaitGrant() bool {
 	return false
 }
 
-// waitOn polls the queue of node i. It returns false if ctx ends or that queue is of no use.
+// waitOn polls the queue of node i, and returns true when l.key should make its attempt: after a
+// grant, or to finish an early attempt. It returns false if ctx ends or that queue is of no use.
 func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
-	nodes, member := l.scheduler.nodes, l.scheduler.nodes.Members[i]
+	nodes := l.scheduler.nodes
+	member := nodes.Members[i]
 	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
-	joined, lastWaited := nodes.Now(), false
+	joined := nodes.Now()
 	l.watch.join(joined)
+	lastWaited := false // see pacePolls
 	for {
+		// The lost rounds of an early attempt may have set the key on some nodes, or may still be
+		// in flight. A waiter must not keep such keys, because they block other attempts.
 		hasKeys, mayGetKeys := l.key.EarlyKeys()
 		if hasKeys {
 			return true // an ordinary attempt wins with these keys, or rolls them back
 		}
+
 		asked := nodes.Now()
-		request.Wait, request.Old = l.pollInterval(route, asked-joined), l.watch.toConfirm()
-		if mayGetKeys {
-			request.Wait = min(request.Wait, l.planner.NodeTimeout) // check again when the requests have ended
+		request.Wait = l.pollInterval(route, asked-joined)
+		request.Old = l.watch.toConfirm()
+		if mayGetKeys { // check for keys again as soon as the requests in flight have ended
+			request.Wait = min(request.Wait, l.planner.NodeTimeout)
 		}
 		l.reportWait(0, member.Name)
 		reply, err := l.key.Enqueue(ctx, request)
-		if err != nil || reply.Vote == node.VoteYes {
-			return err == nil
-		}
-		if reply.Vote != node.VoteQueued || !member.Responsive() {
+		request.Front = false // later polls keep the place that the first poll has taken
+
+		switch {
+		case err != nil: // ctx has ended, or the client is draining
+			return false
+		case reply.Vote == node.VoteYes: // the node has granted the key
+			return true
+		case reply.Vote != node.VoteQueued || !member.Responsive():
+			// The node has failed or cannot queue, so the next wait must choose another node.
 			member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 			return false
-		}
-		request.Front = false
-		if reply.Next {
-			l.watch.join(nodes.Now()) // the holder has changed, so the next poll is not a long one
-			if l.planner.queues() {
-				l.recordHolder(reply, asked)
-				if ready, err := l.key.SetEarly(ctx); ready || err != nil {
-					return ready
-				}
+		case reply.Next: // this waiter is first, and the hold that the holder announced is over
+			if ready, err := l.attemptEarly(ctx, reply, asked); ready || err != nil {
+				return ready
 			}
-			continue
-		}
-		if mayGetKeys {
+			continue // the waiter still has its place in the queue
+		case mayGetKeys:
 			continue // this poll was too short to say whether the holder is stuck
 		}
-		if bypassed := l.watch.observe(reply, asked, route); bypassed {
+
+		// The poll has ended without a grant, and another value has the key.
+		if leave := l.reviewQueue(ctx, i, route, reply, asked); leave {
 			return false
 		}
-		if l.step.queueFor == 0 { // after a split vote, one node's value says nothing about a holder
-			if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, reply.Found) {
-				member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
-				return false
-			}
-			l.recordHolder(reply, asked)
+		waited, ok := l.pacePolls(ctx, asked, lastWaited)
+		if !ok {
+			return false
 		}
-		// Sleep if the node answers early, unless it waited during the previous poll. The poll that
-		// confirms a holder always returns early, and sleeping after it would delay a grant.
-		early := asked + l.planner.RetryMin - nodes.Now()
-		if early > 0 && !lastWaited {
-			l.reportWait(early, "")
-			if !l.sleep(ctx, early, nil) {
-				return false
-			}
-		}
-		lastWaited = early <= 0
+		lastWaited = waited
 	}
+}
+
+// attemptEarly handles a poll that ended because the holder is about to release the lock. An
+// attempt that starts now, without a grant, saves a round trip. ready means that l.key has begun
+// an attempt that the caller must finish, and err that the attempt was interrupted.
+func (l *Loop) attemptEarly(ctx context.Context, poll nodeset.Reply, asked time.Duration) (ready bool, err error) {
+	// The holder has changed, so the next poll is not a long one.
+	l.watch.join(l.scheduler.nodes.Now())
+	if !l.planner.queues() {
+		return false, nil // this caller is in the queue only to spend the delay after a split vote
+	}
+	l.recordHolder(poll, asked)
+	return l.key.SetEarly(ctx)
+}
+
+// reviewQueue records a poll of node i that ended without a grant. It reports whether the waiter
+// should leave that queue, because no release is going to grant the key there.
+func (l *Loop) reviewQueue(ctx context.Context, i int, route *waitlist.Route, poll nodeset.Reply, asked time.Duration) (leave bool) {
+	if bypassed := l.watch.observe(poll, asked, route); bypassed {
+		// The lock changes hands, but its releases wake the queue of another node. observe has
+		// advanced route past this node.
+		return true
+	}
+	if afterSplit := l.step.queueFor != 0; afterSplit {
+		return false // after a split vote, one node's value says nothing about a holder
+	}
+	// The check costs requests to other nodes, so it does not follow every poll.
+	if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, poll.Found) {
+		// An abandoned key blocks this queue until it expires, although the lock may be free.
+		l.scheduler.nodes.Members[i].AvoidQueueing(l.waiter.spec.Key, poll.Vote)
+		return true
+	}
+	l.recordHolder(poll, asked) // the failure to report if the caller gives up
+	return false
+}
+
+// pacePolls sleeps until RetryMin after the poll that was sent at asked, so that a node that
+// answers without waiting is not polled in a busy loop. waited reports whether the poll itself took
+// that long, and is the lastWaited of the next call. ok is false if the sleep was interrupted.
+func (l *Loop) pacePolls(ctx context.Context, asked time.Duration, lastWaited bool) (waited, ok bool) {
+	left := asked + l.planner.RetryMin - l.scheduler.nodes.Now()
+	if left <= 0 {
+		return true, true
+	}
+	if lastWaited {
+		// One quick poll may follow a poll that waited. The poll that confirms a holder always
+		// returns early, and sleeping after it would delay a grant.
+		return false, true
+	}
+	l.reportWait(left, "")
+	return false, l.sleep(ctx, left, nil)
 }
 
 // recordHolder makes the value that a poll has found the latest failure, unless this client has
