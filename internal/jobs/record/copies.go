@@ -11,6 +11,7 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // A Reader reads a key on all nodes.
@@ -85,27 +86,59 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 // the latest counts. A new copy gets the shortest remaining TTL, and never outlasts the expiry.
 func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
-	var most int
-	var latest time.Time
+	// A failed read may return no replies, and "redlock doctor" does not limit the number of nodes.
+	voters := min(max(len(replies), 1), quorum.MaxVoters)
+	majority := quorum.Majority(voters)
+
+	var chosenHasQuorum bool // whether a quorum stores c.Record
 	for _, reply := range replies {
-		r, count := In(reply.Found.Value), replies.Copies(reply.Found)
-		ended := r.Details().Ended
-		isLater := ended.After(latest) || ended.Equal(latest) && !r.Failed() // a skip can replace a failure within a second
-		switch a := ParseAttempt(reply.Found.Value); {
-		case a.after(c.Attempt):
-			c.Attempt, c.value = a, reply.Found.Value
-		case r == "", count <= len(replies)/2 && r.Expired(now):
-		case most == 0, count > len(replies)/2, most <= len(replies)/2 && isLater:
-			c.Record, c.value, most, latest = r, reply.Found.Value, count, ended
+		value := reply.Found.Value
+		attempt := ParseAttempt(value)
+		r := In(value)
+		hasQuorum := replies.Copies(reply.Found) >= majority
+		switch {
+		case attempt.after(c.Attempt):
+			// A node that missed a write still has an earlier attempt, so the latest one counts.
+			c.Attempt = attempt
+			c.value = value
+		case r == "":
+			// The node has no key, did not answer, or stores something else, such as a lock.
+		case !hasQuorum && r.Expired(now):
+			// A paused node may have stored this copy late, so that it outlives the record.
+		case c.Record == "", hasQuorum, !chosenHasQuorum && r.supersedes(c.Record):
+			// Any record is better than none, because its other copies may have been lost. A
+			// record on a quorum outranks all others. Among minorities, the number of copies is
+			// irrelevant, because nodes that missed an unlock or a skip keep the earlier record.
+			c.Record = r
+			c.value = value
+			chosenHasQuorum = hasQuorum
 		}
 	}
+
 	c.until = c.copyUntil(now)
+	if !c.until.After(now) {
+		return c // there is nothing that may be copied, or a copy would already have expired
+	}
 	for i, reply := range replies {
-		if (reply.Vote == node.VoteAbsent || c.Attempt.replaces(reply.Found.Value)) && c.until.After(now) {
+		// A node that failed may still have its copy, so it does not count as missing.
+		isAbsent := reply.Vote == node.VoteAbsent
+		hasOlderAttempt := c.Attempt.replaces(reply.Found.Value)
+		if isAbsent || hasOlderAttempt {
 			c.Missing |= nodeset.Bit(i)
 		}
 	}
 	return c
+}
+
+// supersedes reports whether r counts instead of other when neither record has a quorum.
+func (r Record) supersedes(other Record) bool {
+	ended := r.Details().Ended
+	otherEnded := other.Details().Ended
+	if ended.Equal(otherEnded) {
+		// End times are whole seconds, and a skip can replace a failure within a second.
+		return !r.Failed()
+	}
+	return ended.After(otherEnded)
 }
 
 // copyUntil returns when a new copy must expire, or the zero time if it must not be
