@@ -106,20 +106,36 @@ func (t *turns) enqueueLocked(r *node.Request) error {
 }
 
 // replied handles the sender's answer to an OpQueue. On VoteQueued, it parks r for up to a.Left.
+// Messages arrive on another connection, so a message for r may already have been handled.
 func (t *turns) replied(r *node.Request, a node.Answer) {
+	isQueued := a.Vote == node.VoteQueued
 	wait := a.Left
-	if a.Vote == node.VoteQueued {
-		a.Left = 0
+	if isQueued {
+		a.Left = 0 // the client would read Left as a key's TTL, but here it is only the wait time
+		// Park answers r if the client has tried to withdraw it. The receiver of an answer may send
+		// further requests, so t.mu must not be held yet.
 		r.Park()
 	}
+
 	t.mu.Lock()
 	w := t.expected[r.Value]
+	isTracked := w != nil && w.r == r
 	switch {
-	case w == nil || w.r != r:
-		if a.Vote == node.VoteQueued {
+	case !isTracked:
+		// abandon has dropped r, or a newer request for the value has replaced it and must keep the
+		// entry. No grant can reach r, so r must not wait for one.
+		if isQueued {
 			a.Err = errMissed
 		}
-	case a.Vote != node.VoteQueued || r.IsAnswered() || w.earlyVote == node.VoteQueued:
+	case !isQueued:
+		// The reply itself is a grant or a failure, so there is nothing to wait for.
+		delete(t.expected, r.Value)
+	case r.IsAnswered():
+		// The client has withdrawn r, so nobody waits for a grant. The answer below is ignored.
+		delete(t.expected, r.Value)
+	case w.earlyVote == node.VoteQueued:
+		// A "poll" message overtook the reply. The key may now expire before the wait would end, so
+		// the client must ask again instead of waiting.
 		delete(t.expected, r.Value)
 	case w.earlyVote == node.VoteYes:
 		// The grant overtook the reply. Had the grant preceded the request, the reply would be
@@ -127,6 +143,8 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		delete(t.expected, r.Value)
 		a = node.Answer{Vote: node.VoteYes}
 	default:
+		// r is in the server's queue, and a message or the timer answers it later. If the holder
+		// has already announced when it will release the key, that time replaces the reply's wait.
 		w.found = a
 		t.parkLocked(w, cmp.Or(w.hold, wait))
 		t.mu.Unlock()
