@@ -52,7 +52,7 @@ var connectionMutants = []Mutant{
 	{
 		Name: "redial-pauses-stay-long", Breaks: "a reply from the server does not reset the reconnect backoff",
 		Edits: []Edit{
-			{"internal/redisnode/reader.go", "redial.pause = true, 0", "redial.pause = true, hit(c.sender.redial.pause)"},
+			{"internal/redisnode/reader.go", "s.redial.pause = 0", "s.redial.pause = hit(s.redial.pause)"},
 		},
 		Trials: byLiveTest("TestPausesAreShortAgainAfterAnAnswer"), Killers: []string{killTest},
 	},

@@ -89,7 +89,7 @@ var pipelineMutants = []Mutant{
 	{
 		Name: "one-script-sent-again", Breaks: "if several scripts in a batch fail with NOSCRIPT, only the first is resent",
 		Edits: []Edit{
-			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && (s.queue.len() == 0 || hit(false))"},
+			{"internal/redisnode/reader.go", "\"NOSCRIPT\")", "\"NOSCRIPT\") && (c.sender.queue.len() == 0 || hit(false))"},
 		},
 		Trials: byTransportTest("TestEveryFlushedScriptOfABatchIsResent"), Killers: []string{killTest},
 	},

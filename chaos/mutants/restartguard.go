@@ -34,7 +34,7 @@ var restartGuardMutants = []Mutant{
 	},
 	{
 		Name: "guard-uses-the-age-of-the-reply", Breaks: "a vote is checked against the node's uptime at the reply instead of at the request",
-		Edits:  []Edit{{"conn.answerLocked", "answered.uptime", "hit(c.uptime())"}},
+		Edits:  []Edit{{"conn.interpretLocked", "answered.uptime", "hit(c.uptime())"}},
 		Trials: byTest("TestACommandHasTheUptimeOfWhenItWasSent"), Killers: []string{killTest},
 	},
 	{

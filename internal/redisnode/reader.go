@@ -94,43 +94,89 @@ func (c *conn) ownReplyLocked(answered *call, reply resp.Value) []result {
 // server has lost its script. It returns an error if the reply does not fit the
 // command, because later replies cannot be trusted to fit theirs.
 func (c *conn) answerLocked(results []result, answered *call, reply resp.Value) ([]result, error) {
-	s, r := c.sender, answered.r
-	if answered.asking && reply.Kind == resp.Error && c.askingRefusal != "" {
-		reply.Data = []byte(c.askingRefusal) // report why ASKING failed, not the resulting MOVED
-	}
-	a := answerOf(r.Command, reply)
-	a.RunID, a.Uptime, a.NegativeUptime = c.process.runID, answered.uptime, c.process.negativeUptime
-	var refusal, broken error
-	if reply.Kind == resp.Error && (s.shard == nil || !answered.isRedirected(a.Err)) {
-		refusal, broken = c.diagnoseLocked(r.Op, replyError(reply.Data))
-		if !errors.Is(a.Err, node.ErrUnsupported) { // keep ErrUnsupported, so the client stops using the queue
-			a.Err = refusal
-		}
-	} else if len(c.unloaded) > 0 {
-		c.mayLoad = true
-	}
-	if broken == nil && a.Vote != node.VoteUnknown && !c.proven && !c.isRetiredLocked() {
-		c.proven, c.sender.redial.pause = true, 0
+	s := c.sender
+	r := answered.r
+	a, retireCause := c.interpretLocked(answered, &reply)
+	isBadReply := a.Vote == node.VoteUnknown // answerOf has no other reason for this vote
+
+	// A usable reply, even an error, proves that the connection works, so earlier failures no
+	// longer count: the reconnect backoff and the check for a lost login both start over. That
+	// state belongs to the sender, and a retired connection says nothing about its successor.
+	isUsable := retireCause == nil && !isBadReply
+	if isUsable && !c.proven && !c.isRetiredLocked() {
+		c.proven = true
+		s.redial.pause = 0
 		s.retest.loggedOut = nil
 	}
+
+	// If the call has timed out, timeOutLocked has already told the hooks, released the calls held
+	// behind it and failed the request. The reply is then only reported as late, and never retried.
 	if !answered.expired {
 		answered.seen.replied(reply)
+		// Later calls for the key were held back in case this call had to be repeated.
 		s.queue.pushFront(c.order.done(answered)...)
-		if a.Err != nil && answered.isEvalSHA() && !c.isRetiredLocked() && redis.HasErrorPrefix(a.Err, "NOSCRIPT") {
+		if c.needsResendLocked(answered, a.Err) {
 			answered.withSource = true
-			s.queue.pushFront(*answered)
+			s.queue.pushFront(*answered) // ahead of the held calls, to keep the key's order
 			return results, nil
 		}
-		if !r.Sent.IsZero() {
+		if !r.Sent.IsZero() { // Sent is optional
 			r.Elapsed = c.heard.Sub(r.Sent)
 		}
 	}
-	results = append(results, result{*answered, a, answered.expired})
-	if a.Vote == node.VoteUnknown {
+
+	results = append(results, result{call: *answered, Answer: a, late: answered.expired})
+	if isBadReply {
 		return results, a.Err
 	}
-	if broken != nil {
-		results = append(results, c.retireLocked(broken)...)
+	if retireCause != nil {
+		// Replies still match their commands, so the calls in flight can finish on this connection.
+		results = append(results, c.retireLocked(retireCause)...)
 	}
 	return results, nil
+}
+
+// interpretLocked returns the answer to a request, and the cause if the connection must be
+// replaced, as after a failover or a lost login. If ASKING was refused, it puts that error
+// into reply.
+func (c *conn) interpretLocked(answered *call, reply *resp.Value) (a node.Answer, retireCause error) {
+	isError := reply.Kind == resp.Error
+	if isError && answered.asking && c.askingRefusal != "" {
+		reply.Data = []byte(c.askingRefusal) // report why ASKING failed, not the resulting MOVED
+	}
+	a = answerOf(answered.r.Command, *reply)
+	a.RunID = c.process.runID
+	a.Uptime = answered.uptime // from before the write: the present uptime would be too high
+	a.NegativeUptime = c.process.negativeUptime
+
+	// In a Cluster, a redirection is routine and shard.review follows it. Elsewhere, MOVED means
+	// that the connection leads to the wrong server, so it is diagnosed like any other error.
+	isRedirected := isError && c.sender.shard != nil && answered.isRedirected(a.Err)
+	if !isError || isRedirected {
+		// The server serves requests again, so a SCRIPT LOAD that failed with LOADING or BUSY can
+		// be retried.
+		if len(c.unloaded) > 0 {
+			c.mayLoad = true
+		}
+		return a, nil
+	}
+
+	diagnosis, retireCause := c.diagnoseLocked(answered.r.Op, replyError(reply.Data))
+	if !errors.Is(a.Err, node.ErrUnsupported) { // keep ErrUnsupported, so the client stops using the queue
+		a.Err = diagnosis
+	}
+	return a, retireCause
+}
+
+// needsResendLocked reports whether a call that was answered with err must be sent again with its
+// script's source, because the server has lost the script, as after SCRIPT FLUSH.
+func (c *conn) needsResendLocked(answered *call, err error) bool {
+	if err == nil || !answered.isEvalSHA() {
+		return false // only EVALSHA depends on the server's script cache
+	}
+	if c.isRetiredLocked() {
+		// retireLocked has released the later calls for the key, so a retry could run after them.
+		return false
+	}
+	return redis.HasErrorPrefix(err, "NOSCRIPT")
 }
