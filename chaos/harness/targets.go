@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/internal/strict"
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // The words that [Fault.Nodes] and [Fault.Clients] accept instead of numbers.
@@ -59,7 +60,10 @@ func (t targets) choose(selector string, n int) (chosen []int, err error) {
 			free = append(free, i)
 		}
 	}
-	if count, ok := map[string]int{"one": 1, "minority": (n - 1) / 2, "majority": n/2 + 1, "all": n}[selector]; ok {
+	total := max(n, 1) // the faults are checked even if the scenario's count is invalid
+	majority := quorum.Majority(total)
+	counts := map[string]int{"one": 1, "minority": total - majority, "majority": majority, "all": n}
+	if count, ok := counts[selector]; ok {
 		return t.sample(free, count)
 	}
 	if selector == "rolling" {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/keyloss"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // A Plan describes a workload and a fault schedule.
@@ -267,7 +268,9 @@ func (p *Plan) Quorum() int {
 			fewest = min(fewest, len(members))
 		}
 	}
-	return fewest/2 + 1
+	// Quorum is also called while a plan is validated, so the count may be out of range.
+	fewest = min(max(fewest, 1), quorum.MaxVoters)
+	return quorum.Majority(fewest)
 }
 
 // MembersOf returns the nodes, from 1, that a client is configured with.

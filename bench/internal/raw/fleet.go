@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // A Fleet has one connection to each server. All methods except Close are safe for concurrent use.
@@ -86,7 +88,7 @@ func (f *Fleet) Release(name, value string) {
 	f.send(f.quorum(), command("EVALSHA", f.sha, "1", name, value))
 }
 
-func (f *Fleet) quorum() int { return len(f.nodes)/2 + 1 }
+func (f *Fleet) quorum() int { return quorum.Majority(len(f.nodes)) }
 
 // send sends cmd to every node and waits for the given number of replies.
 func (f *Fleet) send(answers int, cmd []byte) {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock/chaos/testbed/chance"
 	"github.com/quorumlock/redlock/clock"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // A Client is one incarnation of a client, from its start to its crash or the end of the run. It
@@ -50,7 +51,7 @@ func NewClient(r *Run, number, incarnation int) *Client {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	nodes, own := r.Cluster.Client(number)
 	if r.Plan.Traffic.PauseInHandoff {
-		c.handoff = &handoffPause{quorum: len(nodes)/2 + 1, now: r.Log.Now}
+		c.handoff = &handoffPause{quorum: quorum.Majority(len(nodes)), now: r.Log.Now}
 		nodes = c.handoff.wrap(nodes)
 	}
 	c.clock = pausableClock{own, c.gate(), c.dice().ForText("timers")}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/masters"
 	"github.com/quorumlock/redlock/internal/cost"
 	"github.com/quorumlock/redlock/internal/lease"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // step is the multiple to which TTLs are rounded up.
@@ -154,15 +155,15 @@ func (s *settings) measure(ctx context.Context) error {
 			usual, slowest = append(usual, took[len(took)/2]), append(slowest, took[len(took)-1])
 		}
 	}
-	quorum := len(nodes)/2 + 1
-	if len(usual) < quorum {
-		return exit.Errorf(exit.NoQuorum, "only %d of %d nodes could be measured, and a quorum is %d: run redlock doctor to find the cause, or pass -rtt", len(usual), len(nodes), quorum)
+	needed := quorum.Majority(len(nodes))
+	if len(usual) < needed {
+		return exit.Errorf(exit.NoQuorum, "only %d of %d nodes could be measured, and a quorum is %d: run redlock doctor to find the cause, or pass -rtt", len(usual), len(nodes), needed)
 	}
 	if s.masters.LossGuard > 0 { // the loss guard needs one more vote to grant without a delay
-		quorum = min(len(nodes)-cost.DownWithoutDelay(len(nodes)), len(usual))
+		needed = min(len(nodes)-cost.DownWithoutDelay(len(nodes)), len(usual))
 	}
 	slices.Sort(usual)
 	slices.Sort(slowest)
-	s.rtt = span{usual[quorum-1], slowest[quorum-1]}
+	s.rtt = span{usual[needed-1], slowest[needed-1]}
 	return nil
 }
