@@ -13,7 +13,6 @@ import (
 	"github.com/quorumlock/redlock/internal/nodelist"
 	"github.com/quorumlock/redlock/internal/redisnode"
 	"github.com/quorumlock/redlock/node"
-	"github.com/quorumlock/redlock/quorum"
 )
 
 // Open returns one node per address. The nodes connect on first use, and the caller closes them.
@@ -21,9 +20,6 @@ func (s *Settings) Open(fencing bool) ([]node.Node, error) {
 	all, err := s.Nodes()
 	if err != nil {
 		return nil, err
-	}
-	if len(all) > quorum.MaxVoters { // the parser limits each list, but -nodes can be repeated
-		return nil, s.nodeSource().Errorf("too many nodes: got %d, and the limit is %d", len(all), quorum.MaxVoters)
 	}
 	timeout := s.Timeout().Node
 	if timeout < time.Millisecond || timeout > s.ConnectTimeout() {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorumlock/redlock/cmd/redlock/internal/exit"
 	"github.com/quorumlock/redlock/cmd/redlock/internal/input"
 	"github.com/quorumlock/redlock/internal/nodelist"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // Nodes returns the addresses of the nodes, whose options the caller may modify. The first
@@ -66,10 +67,16 @@ func (s *Settings) loadAddresses() (err error) {
 	default:
 		s.addresses, err = s.combineLists()
 	}
-	if err == nil && len(s.addresses) == 0 {
+	switch {
+	case err != nil:
+		return err
+	case len(s.addresses) == 0:
 		return from.Errorf("no nodes: the list has no address")
+	case len(s.addresses) > quorum.MaxVoters: // the parser limits each list, but -nodes can be repeated
+		return from.Errorf("too many nodes: got %d, and the limit is %d", len(s.addresses), quorum.MaxVoters)
+	default:
+		return nil
 	}
-	return err
 }
 
 func (s *Settings) loadNodesFile() ([]nodelist.Address, error) {

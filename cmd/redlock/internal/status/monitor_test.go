@@ -156,8 +156,8 @@ func TestTooManyNodesAreAUsageError(t *testing.T) {
 	for i := range 65 {
 		flags = append(flags, "-nodes", fmt.Sprintf("unix://%s/node%d", t.TempDir(), i))
 	}
-	for _, command := range []string{"status", "forget"} {
-		status, _, errs := apptest.Run(append([]string{command, "job"}, flags...)...)
+	for _, command := range [][]string{{"status", "job"}, {"forget", "job"}, {"doctor"}} {
+		status, _, errs := apptest.Run(append(command, flags...)...)
 		assert.Equal(t, 64, status, command)
 		assert.Contains(t, errs, "too many nodes", command)
 	}
