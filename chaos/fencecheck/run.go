@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/quorumlock/redlock/chaos/words"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // A Run checks properties of one variant of the algorithm in one setting.
@@ -108,7 +109,7 @@ func (r *Run) quorum() int {
 	if r.Quorum > 0 {
 		return r.Quorum
 	}
-	return r.Nodes/2 + 1
+	return quorum.Majority(r.Nodes)
 }
 
 // agree returns how many nodes must issue the same number for it to become the token.

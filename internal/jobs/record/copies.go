@@ -86,9 +86,10 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 // the latest counts. A new copy gets the shortest remaining TTL, and never outlasts the expiry.
 func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
-	// A failed read may return no replies, and "redlock doctor" does not limit the number of nodes.
-	voters := min(max(len(replies), 1), quorum.MaxVoters)
-	majority := quorum.Majority(voters)
+	if len(replies) == 0 {
+		return c // the read failed before it asked the nodes
+	}
+	majority := quorum.Majority(len(replies))
 
 	var chosenHasQuorum bool // whether a quorum stores c.Record
 	for _, reply := range replies {
