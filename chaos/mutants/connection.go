@@ -59,7 +59,7 @@ var connectionMutants = []Mutant{
 	{
 		Name: "unanswered-ping-ignored", Breaks: "a connection whose PING times out is treated as healthy",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\ns.changeLocked()\nc.wakeWriter()"},
+			{"internal/redisnode/deadline.go", "dead = node.ErrTimeout", "c.ping = hit(noPing)\nc.markHeardLocked()\nc.sender.changeLocked()\nc.wakeWriter()"},
 		},
 		Trials: byLiveTest("TestCallsSucceedAfterIdleConnectionsAreSilentlyDropped"), Killers: []string{killTest},
 	},
@@ -80,7 +80,7 @@ var connectionMutants = []Mutant{
 	{
 		Name: "replaced-connection-not-observed", Breaks: "a connection that is replaced early is not monitored, so the client misses that the network still drops connections",
 		Edits: []Edit{
-			{"internal/redisnode/deadline.go", "c.observed, dead = true,", "c.observed, dead = hit(false),"},
+			{"internal/redisnode/deadline.go", "c.observed = true", "c.observed = hit(false)"},
 		},
 		Trials: byTransportTest("TestReplacedConnectionRenewsTheLossUnlessItReplies"), Killers: []string{killTest},
 	},

@@ -75,7 +75,7 @@ var pipelineMutants = []Mutant{
 	{
 		Name: "withdrawn-request-sent", Breaks: "a request that was withdrawn while it was queued is still sent",
 		Edits: []Edit{
-			{"internal/redisnode/writer.go", "next.r.Begin()", "next.r.Begin() || hit(true)"},
+			{"internal/redisnode/writer.go", "next.r.Begin()", "(next.r.Begin() || hit(true))"},
 		},
 		Trials: byTransportTest("TestWithdrawnRequestIsNotSentAndTakesNoReply"), Killers: []string{killTest},
 	},

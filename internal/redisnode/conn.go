@@ -40,7 +40,9 @@ type conn struct {
 	batch          []byte // the commands of the latest write; not modified while writing is true
 	writing        bool   // between startWriteLocked and endWrite; keeps other goroutines from writing
 	wakeAfterWrite bool   // the writer was woken during another goroutine's write
-	busyRequests   int    // for this many more requests, the process counts as CPU-bound
+
+	wokenAt      time.Time // when a request first woke the writer; zero once the writer has run
+	busyRequests int       // for this many more requests, the process counts as CPU-bound
 }
 
 // pingState tracks the health check of an idle connection. Requests stay in the

@@ -88,8 +88,8 @@ func (c *conn) silentSinceLocked(now time.Time) time.Time {
 	}
 	owed := c.inFlight.all()[0].start
 	if c.unwritten >= c.inFlight.len() && c.isQuiet != nil {
-		// The oldest call is still being written, although the socket buffer was empty. The writer
-		// is most likely waiting for a CPU, so allow it up to maxSilence.
+		// The oldest call is still being written, although the socket buffer was empty. The goroutine
+		// that writes it is most likely waiting for a CPU, so allow it up to maxSilence.
 		owed = earlier(owed.Add(maxSilence), now)
 	}
 	return later(owed, c.progress)
@@ -106,10 +106,10 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		s.losses.lost(scan.now)
 	}
 	if c.isRetiredLocked() {
-		return // the unwritten calls have moved to the next connection
+		return // the queued and held calls have moved to the next connection
 	}
 
-	timedOutInFlight := len(scan.results) > 0 // read before the unwritten calls add their results
+	timedOutInFlight := len(scan.results) > 0 // read before queued and held calls add their results
 	for key, held := range c.order {
 		c.order[key] = slices.DeleteFunc(held, scan.expireUnsent)
 	}
@@ -120,7 +120,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		scan.results = append(scan.results, c.retireLocked(dead)...)
 	case timedOutInFlight && s.losses.expectsLoss(scan.now):
 		// A connection was lost recently, so replace this one without waiting for maxSilence. It
-		// stays open, and is observed to learn whether it was lost too.
+		// stays open and is observed: if it never replies, that loss renews the expectation.
 		c.observed = true
 		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
 	case timedOutInFlight:

@@ -8,28 +8,33 @@ import "time"
 // nodes in parallel and combines concurrent requests in one system call.
 
 const (
-	// A process counts as CPU-bound if a request has waited more than slowWriter for the writer,
-	// with at most fewQueued requests in the queue. A longer queue means that the callers themselves
-	// keep the CPUs busy, and they are faster in batches.
+	// A process counts as CPU-bound if its writer starts more than slowWriter after it was woken,
+	// and finds at most fewQueued requests. A longer queue means that the callers themselves keep
+	// the CPUs busy, and they are faster in batches.
 	slowWriter = 10 * time.Millisecond
 	fewQueued  = 16
 
-	// busyFor is the number of requests for which that finding holds. The writer then takes over
-	// and measures again. It is a count instead of a duration, so that it ends quickly under load,
+	// busyFor is the number of requests for which the process then counts as CPU-bound. After that,
+	// the writer takes over and is timed again. A count, unlike a duration, ends quickly under load,
 	// but lasts for a job that only extends its lock now and then.
 	busyFor = 64
 )
 
-// detectBusyLocked is called whenever the writer runs. A request that has waited for a dial or a
-// PING can make an idle process look CPU-bound, which only costs busyFor unbatched writes.
-func (c *conn) detectBusyLocked(now time.Time) {
-	queued := c.sender.queue.all()
-	if len(queued) == 0 || len(queued) > fewQueued {
-		return
+// wakeWriterTimedLocked wakes the writer for a request, and starts to time it.
+func (c *conn) wakeWriterTimedLocked() {
+	if c.wokenAt.IsZero() {
+		c.wokenAt = time.Now()
 	}
-	if now.Sub(queued[0].start) > slowWriter {
+	c.wakeWriter()
+}
+
+// detectBusyLocked is called whenever the writer runs, and judges how long it took to start.
+func (c *conn) detectBusyLocked(now time.Time) {
+	wasSlow := !c.wokenAt.IsZero() && now.Sub(c.wokenAt) > slowWriter
+	if wasSlow && c.sender.queue.len() <= fewQueued {
 		c.busyRequests = busyFor
 	}
+	c.wokenAt = time.Time{}
 }
 
 // isBusyLocked reports whether the process counts as CPU-bound.

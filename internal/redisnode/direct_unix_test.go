@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2/proto"
@@ -22,11 +23,13 @@ import (
 	"github.com/quorumlock/redlock/node"
 )
 
-// These tests need system sockets, so they run in real time, with timeouts that never fire.
+// Tests with system sockets run in real time, with timeouts that never fire.
 const never = time.Hour
 
+const socketBuffer = 64 << 10
+
 // longName does not fit in the socket buffers of the client and the server together.
-var longName = strings.Repeat("x", 16<<20)
+var longName = strings.Repeat("x", 16*socketBuffer)
 
 // A transport returns the two ends of a new connection.
 type transport func(t *testing.T) (client, server net.Conn)
@@ -39,6 +42,8 @@ func overTCP(t *testing.T) (client, server net.Conn) {
 	require.NoError(t, err)
 	server, err = l.Accept()
 	require.NoError(t, err)
+	require.NoError(t, client.(*net.TCPConn).SetWriteBuffer(socketBuffer))
+	require.NoError(t, server.(*net.TCPConn).SetReadBuffer(socketBuffer))
 	return client, server
 }
 
@@ -85,12 +90,11 @@ func newBareConn(t *testing.T, over transport) *bareConn {
 	return &bareConn{conn: c, server: server, received: bufio.NewReader(server)}
 }
 
-// acquire sends a request that has already waited for the given time.
-func (c *bareConn) acquire(key string, waited time.Duration) <-chan node.Answer {
+func (c *bareConn) acquire(key string) <-chan node.Answer {
 	answer := make(chan node.Answer, 1)
 	command := &node.Command{Op: node.OpAcquire, Key: key, Value: "ours", TTL: never}
 	r := node.NewRequest(command, never, func(a node.Answer) { answer <- a })
-	c.sender.send(newCall(r, time.Now().Add(-waited)))
+	c.sender.send(newCall(r, time.Now()))
 	return answer
 }
 
@@ -129,38 +133,52 @@ func (c *bareConn) expect(t *testing.T, keys ...string) {
 func TestASlowWriterWithAShortQueueShowsABusyProcess(t *testing.T) {
 	for _, tc := range []struct {
 		queued int
-		waited time.Duration
+		took   time.Duration
 		busy   bool
 	}{
-		{queued: 0, waited: time.Second, busy: false},
-		{queued: 1, waited: slowWriter, busy: false},
-		{queued: 1, waited: slowWriter + 1, busy: true},
-		{queued: fewQueued, waited: time.Second, busy: true},
-		{queued: fewQueued + 1, waited: time.Second, busy: false},
+		{queued: 1, took: slowWriter, busy: false},
+		{queued: 1, took: slowWriter + 1, busy: true},
+		{queued: fewQueued, took: time.Second, busy: true},
+		{queued: fewQueued + 1, took: time.Second, busy: false},
 	} {
-		c := newConn(&sender{})
-		start := time.Now()
-		for range tc.queued {
-			c.sender.queue.push(call{start: start})
-		}
-		c.detectBusyLocked(start.Add(tc.waited))
-		assert.Equal(t, tc.busy, c.isBusyLocked(), "%+v", tc)
+		synctest.Test(t, func(t *testing.T) {
+			c := newConn(&sender{})
+			for range tc.queued {
+				c.sender.queue.push(call{})
+			}
+			c.wakeWriterTimedLocked()
+			time.Sleep(tc.took)
+			c.wakeWriterTimedLocked() // a later request does not restart the measurement
+			c.detectBusyLocked(time.Now())
+			assert.Equal(t, tc.busy, c.isBusyLocked(), "%+v", tc)
+		})
 	}
+}
+
+func TestARequestThatWaitsForTheServerDoesNotShowABusyProcess(t *testing.T) {
+	c := newConn(&sender{})
+	c.sender.queue.push(call{start: time.Now()})
+	c.wakeWriterTimedLocked()
+	c.detectBusyLocked(c.wokenAt)                 // the writer starts at once, but sends a PING first
+	c.detectBusyLocked(time.Now().Add(time.Hour)) // the reply wakes it again
+	assert.False(t, c.isBusyLocked())
 }
 
 func TestCallersWriteTheNextRequestsAfterTheWriterWasSlow(t *testing.T) {
 	c := newBareConn(t, overTCP)
-	c.acquire("slow", time.Second)
+	c.acquire("slow")
+	require.NotZero(t, c.wokenAt)
+	c.wokenAt = c.wokenAt.Add(-time.Second)
 	c.runWriterOnce(t)
 	c.expect(t, "slow")
 
 	for i := range busyFor {
-		c.acquire(fmt.Sprint(i), 0)
+		c.acquire(fmt.Sprint(i))
 		require.Empty(t, c.wake)
 		c.expect(t, fmt.Sprint(i))
 	}
 
-	c.acquire("later", 0)
+	c.acquire("later")
 	require.Equal(t, 1, c.sender.queue.len())
 	c.runWriterOnce(t)
 	c.expect(t, "later")
@@ -170,7 +188,7 @@ func TestCallersDoNotWritePastTLSOrAWrapper(t *testing.T) {
 	for _, over := range []transport{overTLS, overWrapper} {
 		c := newBareConn(t, over)
 		c.busyRequests = busyFor
-		c.acquire("job", 0)
+		c.acquire("job")
 		require.Equal(t, 1, c.sender.queue.len())
 		c.runWriterOnce(t)
 		c.expect(t, "job")
@@ -185,7 +203,7 @@ func TestSendDoesNotBlockWhileTheServerHangs(t *testing.T) {
 			go c.writeLoop()
 			keys := []string{"first", longName, "third", "fourth"}
 			for _, key := range keys {
-				c.acquire(key, 0)
+				c.acquire(key)
 			}
 			c.expect(t, keys...) // the server resumes
 		})
@@ -199,7 +217,7 @@ func TestSendDoesNotBlockOnAFullSocket(t *testing.T) {
 		filled += n
 	}
 	c.busyRequests = busyFor
-	c.acquire("job", 0)
+	c.acquire("job")
 
 	_, err := c.received.Discard(filled)
 	require.NoError(t, err)
@@ -209,8 +227,8 @@ func TestSendDoesNotBlockOnAFullSocket(t *testing.T) {
 func TestTheWriterContinuesAfterTheRestOfACallersWrite(t *testing.T) {
 	c := newBareConn(t, overTCP)
 	c.busyRequests = busyFor
-	c.acquire(longName, 0)
-	c.acquire("next", 0)
+	c.acquire(longName)
+	c.acquire("next")
 	c.runWriterOnce(t) // finds the write in progress
 
 	go c.writeLoop()
@@ -222,7 +240,7 @@ func TestAnErrorInACallersWriteFailsTheRequest(t *testing.T) {
 	require.NoError(t, c.Conn.(*net.TCPConn).CloseWrite())
 	c.busyRequests = busyFor
 
-	a := <-c.acquire("job", 0)
+	a := <-c.acquire("job")
 	assert.Equal(t, node.VoteUnknown, a.Vote)
 	assert.ErrorContains(t, a.Err, "broken pipe")
 }
@@ -242,12 +260,13 @@ func TestEachReplyFindsItsRequestWhileCallersAndTheWriterTakeTurns(t *testing.T)
 	for range 8 {
 		callers.Go(func() {
 			for i := range 200 {
-				waited := time.Duration(0)
-				if i%10 == 0 {
-					waited = time.Second
+				if i%50 == 0 {
+					c.sender.mu.Lock()
+					c.busyRequests = busyFor
+					c.sender.mu.Unlock()
 				}
-				free := c.acquire("free", waited)
-				taken := c.acquire("taken", 0)
+				free := c.acquire("free")
+				taken := c.acquire("taken")
 				assert.Equal(t, node.VoteYes, (<-free).Vote)
 				assert.Equal(t, node.VoteForeign, (<-taken).Vote)
 			}

@@ -162,7 +162,9 @@ func (c *conn) interpretLocked(answered *call, reply *resp.Value) (a node.Answer
 	}
 
 	diagnosis, retireCause := c.diagnoseLocked(answered.r.Op, replyError(reply.Data))
-	if !errors.Is(a.Err, node.ErrUnsupported) { // keep ErrUnsupported, so the client stops using the queue
+	// ErrUnsupported means that the server refuses OpQueue. It is kept, so that the client polls
+	// for locks instead of waiting in this server's queue.
+	if !errors.Is(a.Err, node.ErrUnsupported) {
 		a.Err = diagnosis
 	}
 	return a, retireCause

@@ -124,7 +124,7 @@ func (s *sender) refusalLocked() error {
 func (s *sender) scheduleLocked(deadline time.Time) {
 	if s.conn != nil {
 		s.conn.watchLocked(deadline)
-		s.conn.wakeWriter()
+		s.conn.wakeWriterTimedLocked()
 		return
 	}
 	s.dialLocked(maxRedial)

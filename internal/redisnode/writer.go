@@ -100,7 +100,9 @@ func (c *conn) nextBatchLocked(batch []byte, now time.Time) (_ []byte, withdrawn
 		batch = c.appendLoadsLocked(batch, now)
 	}
 	batch, withdrawn = c.appendQueuedLocked(batch, extensionsOnly, now)
-	if extensionsOnly && len(batch) > 0 { // if every extension was withdrawn, no check has started
+	// The reply to any command of this batch ends the check. The batch can be empty if every
+	// extension was withdrawn, and then no check has started.
+	if extensionsOnly && len(batch) > 0 {
 		c.ping = pingSent
 	}
 	return batch, withdrawn
