@@ -138,8 +138,8 @@ func (t *turns) replied(r *node.Request, a node.Answer) {
 		// the client must ask again instead of waiting.
 		delete(t.expected, r.Value)
 	case w.earlyVote == node.VoteYes:
-		// The grant overtook the reply. Had the grant preceded the request, the reply would be
-		// VoteYes, unless the key had expired, in which case the request's TTL has run out too.
+		// The grant overtook the reply. It is not a stale grant from before this request: the reply
+		// would then be VoteYes, unless the key had expired, and with it the request's TTL.
 		delete(t.expected, r.Value)
 		a = node.Answer{Vote: node.VoteYes}
 	default:

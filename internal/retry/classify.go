@@ -62,7 +62,8 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 	}
 	tally := c.tallyReplies(f.Replies, report.Rollback)
 	f.votesAt = tally.votesAt
-	// Votes that were not confirmed do not rule out a holder, whose key a voter may have lost.
+	// A holder could be hidden on the unknown nodes. It could also exist although a quorum accepted
+	// our key, if a guard could not confirm those votes: a voter may have lost the holder's key.
 	f.holderUnknown = tally.unknown >= c.quorum || report.Unconfirmed
 
 	spare := len(f.Replies) - c.quorum // how many nodes a quorum can do without
@@ -77,8 +78,9 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 		f.Holder = tally.holders.Top
 	case copies > 0 && copies+tally.unknown >= c.quorum:
 		// The unknown nodes may have the rest of a holder's quorum, so their failures are not yet
-		// an outage. The value may also be a contender's, and the planner retries to find out. A
-		// marker needs no confirmation, because one copy proves that the job has run.
+		// an outage. The value may also be a contender's, so the class stays Undecided, and the
+		// planner retries to see whether the value persists. A minimum-hold marker is never
+		// unconfirmed, because one copy proves that the job has run.
 		f.Holder = cmp.Or(tally.marker, tally.holders.Top)
 		f.Unconfirmed = !tally.marker.Known
 	case tally.failed > spare:

@@ -130,17 +130,19 @@ func (p *planner) observeHolder(f *Failure, now time.Duration) sighting {
 	}
 	// A failed attempt would have been rolled back within the node timeout.
 	seen.stayed = seen.again && now-p.holder.since >= p.NodeTimeout
-	// Even without a quorum, a holder is confirmed once its key has been seen being extended.
+	// This attempt may have found the value only on a minority. The doubt ends if an earlier
+	// inspection saw the key being extended, which only a live holder does.
 	f.Unconfirmed = p.holder.doubts(f.Holder)
 	seen.mustConfirm = f.Unconfirmed && p.Confirm
 	return seen
 }
 
 // settleClass sets f.Class, which is Undecided if the series should continue. last means that the
-// series cannot continue, so f must get a class.
+// series cannot continue, so f.Class must not stay Undecided.
 func (p *planner) settleClass(f *Failure, seen sighting, last bool) {
-	// One retry is normally enough to hear from skipped suspects, because it waits for them. If
-	// another key decided the attempt first, they have still not been asked.
+	// Suspects are nodes that have stopped responding, and attempts may skip them. One retry is
+	// normally enough to hear from them, because it waits for them. But if another client's key
+	// decided that retry first (f.contended), they have still not been asked.
 	suspectsMayVote := f.skippedSuspects && (!p.retrySuspects || f.contended)
 	// A value counts as a holder once it has stayed. If no attempt is left to wait for that, two
 	// observations have to suffice.

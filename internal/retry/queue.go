@@ -62,8 +62,9 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 
 		asked := nodes.Now()
 		request.Wait = l.pollInterval(route, asked-joined)
-		request.Old = l.watch.toConfirm()
-		if mayGetKeys { // check for keys again as soon as the requests in flight have ended
+		request.Old = l.watch.toConfirm() // the poll returns at once if the key still has this value
+		if mayGetKeys {
+			// Check for keys again as soon as the requests in flight have ended.
 			request.Wait = min(request.Wait, l.planner.NodeTimeout)
 		}
 		l.reportWait(0, member.Name)
@@ -79,7 +80,7 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 			// The node has failed or cannot queue, so the next wait must choose another node.
 			member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
 			return false
-		case reply.Next: // this waiter is first, and the hold that the holder announced is over
+		case reply.Next: // this waiter is first, and the holder has announced a release for about now
 			if ready, err := l.attemptEarly(ctx, reply, asked); ready || err != nil {
 				return ready
 			}
@@ -104,7 +105,8 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 // attempt that starts now, without a grant, saves a round trip. ready means that l.key has begun
 // an attempt that the caller must finish, and err that the attempt was interrupted.
 func (l *Loop) attemptEarly(ctx context.Context, poll nodeset.Reply, asked time.Duration) (ready bool, err error) {
-	// The holder has changed, so the next poll is not a long one.
+	// The announcement came from a holder that has just acquired the lock. The queue is moving, so
+	// start the watch again, which keeps the next poll short.
 	l.watch.join(l.scheduler.nodes.Now())
 	if !l.planner.queues() {
 		return false, nil // this caller is in the queue only to spend the delay after a split vote
@@ -143,8 +145,8 @@ func (l *Loop) pacePolls(ctx context.Context, asked time.Duration, lastWaited bo
 		return true, true
 	}
 	if lastWaited {
-		// One quick poll may follow a poll that waited. The poll that confirms a holder always
-		// returns early, and sleeping after it would delay a grant.
+		// One quick poll may follow a poll that waited. A poll with request.Old returns at once
+		// by design, and sleeping after it would delay a grant.
 		return false, true
 	}
 	l.reportWait(left, "")

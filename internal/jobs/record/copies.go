@@ -99,7 +99,8 @@ func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 		hasQuorum := replies.Copies(reply.Found) >= majority
 		switch {
 		case attempt.after(c.Attempt):
-			// A node that missed a write still has an earlier attempt, so the latest one counts.
+			// The name belongs to a period's attempts, which never share a name with its record. A
+			// node that missed a write still has an earlier attempt, so the latest one counts.
 			c.Attempt = attempt
 			c.value = value
 		case r == "":
