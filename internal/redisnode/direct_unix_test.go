@@ -4,6 +4,7 @@ package redisnode
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -75,7 +76,8 @@ type bareConn struct {
 
 func newBareConn(t *testing.T, over transport) *bareConn {
 	client, server := over(t)
-	s := newSender(t.Context(), &redis.Options{}, Settings{NodeTimeout: never, TCPKeepAlive: never})
+	refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+	s := newSender(t.Context(), &redis.Options{Dialer: refuse}, Settings{NodeTimeout: never, TCPKeepAlive: never})
 	c := newConn(s)
 	c.socket = newSocket(t.Context(), client)
 	s.conn = c

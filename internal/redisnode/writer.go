@@ -56,7 +56,7 @@ func (c *conn) writeLoop() {
 }
 
 // startWriteLocked returns the next batch, and the requests that turned out to be withdrawn. No
-// write may be in progress. Unless the batch is empty, the caller must write it and call endWrite.
+// write may be in progress. A batch that is not empty must be passed to write or writeDirect.
 func (c *conn) startWriteLocked(now time.Time) (batch []byte, withdrawn []result) {
 	c.batch, withdrawn = c.nextBatchLocked(c.batch[:0], now)
 	c.writing = len(c.batch) > 0
@@ -194,11 +194,11 @@ func (c *conn) launchLocked(next call, now time.Time) {
 
 // write writes a batch, or the rest of one. It blocks while the socket buffer is full.
 func (c *conn) write(batch []byte) {
-	_, err := c.Write(batch)
-	c.endWrite()
-	if err != nil {
-		c.fail(err)
+	if _, err := c.Write(batch); err != nil {
+		c.fail(err) // without endWrite, because nothing may follow a partly written command
+		return
 	}
+	c.endWrite()
 }
 
 // endWrite starts the timeouts of the calls just written, and allows the next write.
