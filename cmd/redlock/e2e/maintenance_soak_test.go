@@ -203,10 +203,11 @@ func (s *site) startHost() (stop func()) {
 			}
 		})
 	}
+	// The tick needs a loop of its own, because just before midnight daily.Do waits for the next day.
+	every(200*time.Millisecond, func() { _ = tick.Do(ctx, s.goJob("tick-go")) })
 	every(200*time.Millisecond, func() {
 		_ = daily.Do(ctx, s.goJob("daily"))
 		_ = backfill.DoFor(ctx, day, s.goJob("backfill"))
-		_ = tick.Do(ctx, s.goJob("tick-go"))
 	})
 	every(300*time.Millisecond, func() { s.commandJob(list, "tick-command", "-period", "1s") })
 	every(300*time.Millisecond, func() {
