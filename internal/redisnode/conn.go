@@ -37,8 +37,7 @@ type conn struct {
 
 	askingRefusal replyError // the reply to the latest ASKING, if that was an error
 
-	batch          []byte // the commands of the latest write; not modified while writing is true
-	writing        bool   // between startWriteLocked and endWrite; keeps other goroutines from writing
+	batch          []byte // the commands of the latest write; not modified until that write ends
 	wakeAfterWrite bool   // the writer was woken during another goroutine's write
 
 	wokenAt      time.Time // when a request first woke the writer; zero once the writer has run

@@ -46,7 +46,7 @@ func (c *conn) chooseDirectLocked() bool {
 		return false
 	}
 	c.busyRequests--
-	return c.tryWrite != nil && !c.writing
+	return c.tryWrite != nil && !c.isWritingLocked()
 }
 
 // writeDirect writes a batch without blocking. If the socket does not take all of it, a new

@@ -33,7 +33,7 @@ func (c *conn) writeLoop() {
 		}
 		now := time.Now()
 		c.detectBusyLocked(now)
-		if c.writing { // a caller is writing; see direct.go
+		if c.isWritingLocked() { // a caller is writing; see direct.go
 			c.wakeAfterWrite = true
 			s.mu.Unlock()
 			continue
@@ -55,11 +55,13 @@ func (c *conn) writeLoop() {
 	}
 }
 
+// isWritingLocked reports whether a write is in progress, in which case no other may start.
+func (c *conn) isWritingLocked() bool { return c.unwritten > 0 }
+
 // startWriteLocked returns the next batch, and the requests that turned out to be withdrawn. No
 // write may be in progress. A batch that is not empty must be passed to write or writeDirect.
 func (c *conn) startWriteLocked(now time.Time) (batch []byte, withdrawn []result) {
 	c.batch, withdrawn = c.nextBatchLocked(c.batch[:0], now)
-	c.writing = len(c.batch) > 0
 	return c.batch, withdrawn
 }
 
@@ -211,7 +213,6 @@ func (c *conn) endWrite() {
 		calls[i].start = now
 	}
 	c.unwritten = 0
-	c.writing = false
 	if c.wakeAfterWrite {
 		c.wakeAfterWrite = false
 		c.wakeWriter()
