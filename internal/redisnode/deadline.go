@@ -120,7 +120,7 @@ func (c *conn) expireLocked(scan *deadlineScan) {
 		scan.results = append(scan.results, c.retireLocked(dead)...)
 	case timedOutInFlight && s.losses.expectsLoss(scan.now):
 		// A connection was lost recently, so replace this one without waiting for maxSilence. It
-		// stays open and is observed: if it never replies, that loss renews the expectation.
+		// stays open and is observed: if it never replies, it is recorded as another loss.
 		c.observed = true
 		scan.results = append(scan.results, c.retireLocked(node.ErrTimeout)...)
 	case timedOutInFlight:

@@ -20,7 +20,7 @@ const (
 	busyFor = 64
 )
 
-// wakeWriterTimedLocked wakes the writer for a request, and starts to time it.
+// wakeWriterTimedLocked wakes the writer for a request, and records when it was first woken.
 func (c *conn) wakeWriterTimedLocked() {
 	if c.wokenAt.IsZero() {
 		c.wokenAt = time.Now()
@@ -28,7 +28,7 @@ func (c *conn) wakeWriterTimedLocked() {
 	c.wakeWriter()
 }
 
-// detectBusyLocked is called whenever the writer runs, and judges how long it took to start.
+// detectBusyLocked marks the process as CPU-bound if the writer, its caller, was slow to start.
 func (c *conn) detectBusyLocked(now time.Time) {
 	wasSlow := !c.wokenAt.IsZero() && now.Sub(c.wokenAt) > slowWriter
 	if wasSlow && c.sender.queue.len() <= fewQueued {
@@ -50,7 +50,7 @@ func (c *conn) chooseDirectLocked() bool {
 }
 
 // writeDirect writes a batch without blocking. If the socket does not take all of it, a new
-// goroutine writes the rest, or meets the socket's error and fails the connection.
+// goroutine writes the rest, and fails the connection if that write returns an error.
 func (c *conn) writeDirect(batch []byte) {
 	if n := c.tryWrite(batch); n < len(batch) {
 		go c.write(batch[n:])

@@ -10,7 +10,7 @@ import (
 // nonblockingWriter returns a function that writes as many bytes as fit in the socket buffer, and
 // returns their number, which is 0 after an error. The function makes one system call on a
 // descriptor that package net has made non-blocking, so it never waits for the server. It must not
-// run beside another write.
+// run concurrently with another write.
 //
 // nonblockingWriter returns nil unless c is a plain socket. TLS or a custom Dialer's wrapper must
 // see every byte, and their Write methods can block.

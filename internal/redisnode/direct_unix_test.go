@@ -87,7 +87,7 @@ func newBareConn(t *testing.T, over transport) *bareConn {
 	t.Cleanup(func() {
 		watchdog.Stop()
 		_ = server.Close() // TLS reports that the client has closed first
-		c.wakeWriter()     // so that it ends
+		c.wakeWriter()     // the writer exits once the test's context has ended
 	})
 	return &bareConn{conn: c, server: server, received: bufio.NewReader(server)}
 }

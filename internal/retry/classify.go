@@ -84,8 +84,9 @@ func (c classifier) classify(report lockkey.Report) *Failure {
 		f.Holder = cmp.Or(tally.marker, tally.holders.Top)
 		f.Unconfirmed = !tally.marker.Known
 	case tally.failed > spare:
-		// Too few nodes could vote. A kind of failure is to blame if the other failures alone would
-		// have left a quorum. Skipped suspects count as timeouts, which is how they became suspect.
+		// Too few nodes could vote. Timeouts or skipped suspects are the cause if a quorum would have
+		// been possible without them. Skipped suspects also count as timeouts, because earlier
+		// timeouts made them suspect.
 		f.Class = NoQuorum
 		f.timedOut = tally.failed-tally.timeouts-tally.skipped <= spare
 		f.skippedSuspects = tally.failed-tally.skipped <= spare

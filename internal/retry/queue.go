@@ -109,7 +109,7 @@ func (l *Loop) attemptEarly(ctx context.Context, poll nodeset.Reply, asked time.
 	// start the watch again, which keeps the next poll short.
 	l.watch.join(l.scheduler.nodes.Now())
 	if !l.planner.queues() {
-		return false, nil // this caller is in the queue only to spend the delay after a split vote
+		return false, nil // this caller is in the queue only for the retry delay after a split vote
 	}
 	l.recordHolder(poll, asked)
 	return l.key.SetEarly(ctx)

@@ -87,7 +87,7 @@ func (c Copies) Repair(ctx context.Context, store Store) nodeset.Complete {
 func Judge(name string, replies nodeset.Complete, now time.Time) Copies {
 	c := Copies{Name: name, Replies: replies}
 	if len(replies) == 0 {
-		return c // the read failed before it asked the nodes
+		return c // a failed read may return no replies
 	}
 	majority := quorum.Majority(len(replies))
 
