@@ -110,19 +110,16 @@ func testStatusOfOldRecords(t *testing.T, c *cluster, old, current version) {
 
 	c.runCLI(old, 1, "once", with(daily, "-keep-failed bad false")...)
 	assert.Equal(t, "failed by "+old.name, c.latestPeriod(current, 1, "bad"))
-	if old.once != "" {
-		c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" go true")...))
-		assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0, "go"))
-	}
+
+	c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" go true")...))
+	assert.Equal(t, "done by "+old.name, c.latestPeriod(current, 0, "go"))
 }
 
 func testSkipStopsOldClients(t *testing.T, c *cluster, old, current version) {
 	daily, id := today()
 	c.runCLI(current, 0, "skip", append(with(daily, "-for "+id+" job -reason"), "\"it\"\nfailed")...)
 	c.runCLI(old, 0, "once", with(daily, "job false")...)
-	if old.once != "" {
-		c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" job false")...))
-	}
+	c.run(0, c.goOnceLine(old, with(daily, "-for "+id+" job false")...))
 	assert.Equal(t, "skipped by current", c.latestPeriod(current, 0, "job"))
 
 	c.deleteRecord(old, "job#done:"+id)
@@ -133,9 +130,7 @@ func testLimitStopsOldClients(t *testing.T, c *cluster, old, current version) {
 	daily, id := today()
 	c.runCLI(current, 1, "once", with(daily, "-max-attempts 1 job false")...)
 	c.runCLI(old, statusRecordedFailure, "once", with(daily, "job true")...)
-	if old.once != "" {
-		assert.Contains(t, c.run(1, c.goOnceLine(old, with(daily, "-for "+id+" job true")...)), "recorded as failed")
-	}
+	assert.Contains(t, c.run(1, c.goOnceLine(old, with(daily, "-for "+id+" job true")...)), "recorded as failed")
 }
 
 func testOldUnlockAllowsARerun(t *testing.T, c *cluster, old, current version) {

@@ -35,6 +35,7 @@ var features = []struct {
 	{"period records", 3, testPeriodRecords},
 	{"running periods", 3, testRunningPeriods},
 	{"package once", 3, testPackageOnce},
+	{"records of package once", 3, testGoRecords},
 	{"tickets", 3, testTickets},
 	{"unlock markers", 3, testUnlockMarkers},
 	{"attempts", 4, testAttempts},
@@ -70,9 +71,6 @@ func TestReleasesShareDataWithTheCurrentVersion(t *testing.T) {
 				if f.format <= release.format {
 					bothWays(c, f.name, f.test)
 				}
-			}
-			if release.hasOnce {
-				bothWays(c, "records of package once", testGoRecords)
 			}
 			if release.format == 3 {
 				for name, test := range attemptTests {

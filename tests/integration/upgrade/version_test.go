@@ -17,16 +17,14 @@ const workingTree = "../../.."
 
 // A release describes a source tree.
 type release struct {
-	name    string // the commit, or "current" for the working tree
-	format  int    // the stored format that it implements
-	hasOnce bool   // whether it has the once package
+	name   string // the commit, or "current" for the working tree
+	format int    // the stored format that it implements
 }
 
 var (
-	releases = []release{
-		{"e71536b", 1, false}, {"2e577bd", 2, false}, {"b99e3e6", 3, false}, {"301a50e", 3, true}, {"ed338729", 4, true},
-	}
-	unreleased = release{"current", 4, true}
+	// releases has the newest release of each stored format.
+	releases   = []release{{"e71536b", 1}, {"2e577bd", 2}, {"301a50e", 3}, {"1bca0070", 4}}
+	unreleased = release{"current", 4}
 )
 
 // A version holds the programs built from one source tree.
@@ -34,7 +32,7 @@ type version struct {
 	name   string
 	client string // path of testdata/client
 	cli    string // path of cmd/redlock; empty for format 1
-	once   string // path of testdata/once; empty if the release has no once package
+	once   string // path of testdata/once; empty for formats 1 and 2
 }
 
 // checkout returns a directory with the sources of a commit.
@@ -70,7 +68,7 @@ func buildVersion(t *testing.T, r release) version {
 	if r.format > 1 {
 		v.cli = build(t, dir, "./cmd/redlock")
 	}
-	if r.hasOnce {
+	if r.format > 2 {
 		v.once = build(t, dir, filepath.Join(testdata, "once", "main.go"))
 	}
 	return v

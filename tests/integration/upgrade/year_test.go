@@ -66,7 +66,7 @@ func runDays(t *testing.T, c *cluster, a, b version, days int) {
 		},
 	}
 	for _, v := range []version{a, b} {
-		if v.name != unreleased.name && v.once != "" {
+		if v.name != unreleased.name {
 			hosts = append(hosts, func(at string) error {
 				line := c.goOnceLine(v, args(at, "sh", "-c", dailyJob, dir, "go-"+v.name)...)
 				return exec.Command(line[0], line[1:]...).Run()

@@ -20,9 +20,8 @@ import (
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 	"github.com/quorumlock/redlock/tests/integration/internal/fixture"
+	v1bca0070 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/1bca0070"
 	v301a50e "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/301a50e"
-	vb99e3e6 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/b99e3e6"
-	ved338729 "github.com/quorumlock/redlock/tests/integration/upgrade/testdata/ed338729"
 )
 
 const (
@@ -68,10 +67,9 @@ func TestAMixedFleetIsFairAndNoSlowerThanAnOldFleet(t *testing.T) {
 		version  version
 		minRatio float64 // of the mixed fleet's throughput to the old fleet's
 	}{
-		{"b99e3e6", versionOf(vb99e3e6.New), 1},
 		{"301a50e", versionOf(v301a50e.New), 1},
 		// This release is as fast as the current version, so jitter decides which fleet is ahead.
-		{"ed338729", versionOf(ved338729.New), 0.98},
+		{"1bca0070", versionOf(v1bca0070.New), 0.98},
 	} {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
