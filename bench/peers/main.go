@@ -3,7 +3,7 @@
 // clients alternate within each round.
 //
 //	cd bench/peers && GOWORK=off go run . -quick    a few minutes
-//	cd bench/peers && GOWORK=off go run .           about 40 minutes
+//	cd bench/peers && GOWORK=off go run .           about 50 minutes
 //
 // It is a separate module so that users of the lock do not download the other libraries.
 package main
@@ -93,6 +93,7 @@ func scenarios() []scenario.Scenario {
 		scenario.Outage(with(failing, ours)),
 		scenario.OutageTimeouts(redsyncWithTimeout),
 		scenario.Contention(longTimeout, waiting...),
+		scenario.Service(ours, redsyncDefault, redsyncFailFast),
 		scenario.ServerPause(with(tuned, ours)),
 		scenario.Hygiene(with(cleanest, ours)),
 	}

@@ -1,5 +1,5 @@
-// Package contention runs a contention workload: goroutines in child processes that repeatedly
-// acquire the same lock.
+// Package contention runs workloads on one lock: a [Group] of child processes whose goroutines
+// repeatedly acquire it, and a [Service] whose requests arrive at random.
 package contention
 
 import (

@@ -107,17 +107,28 @@ func ignoreEOF(err error) error {
 func runWaiter(ctx context.Context, c contender.Waiter, number int, o *request) []Turn {
 	var turns []Turn
 	for ctx.Err() == nil {
-		t := Turn{Waiter: number, Asked: time.Now().UnixNano()}
-		l, err := c.Wait(ctx, o.Lock, ttl)
-		t.Ended = time.Now().UnixNano()
-		t.Failed = err != nil && ctx.Err() == nil
-		if err == nil {
-			time.Sleep(o.Hold)
-			t.Released = time.Now().UnixNano()
-			// Release the lock even if the run has ended.
-			t.Failed = l.Release(context.WithoutCancel(ctx)) != nil
-		}
+		t := takeTurn(ctx, c, o.Lock, ttl, o.Hold)
+		t.Waiter = number
 		turns = append(turns, t)
 	}
 	return turns
+}
+
+// takeTurn waits for the lock until ctx is done. If it gets the lock, it holds and releases it.
+func takeTurn(ctx context.Context, c contender.Waiter, lock string, ttl, hold time.Duration) Turn {
+	t := Turn{Asked: time.Now().UnixNano()}
+	l, err := c.Wait(ctx, lock, ttl)
+	t.Ended = time.Now().UnixNano()
+	t.Failed = err != nil && ctx.Err() == nil
+	if err == nil {
+		t.hold(ctx, l, hold)
+	}
+	return t
+}
+
+// hold keeps the lock for d and then releases it, even if ctx is done.
+func (t *Turn) hold(ctx context.Context, l contender.Lock, d time.Duration) {
+	time.Sleep(d)
+	t.Released = time.Now().UnixNano()
+	t.Failed = l.Release(context.WithoutCancel(ctx)) != nil
 }

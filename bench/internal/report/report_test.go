@@ -230,6 +230,17 @@ func TestReportListsTheBestConfigurationOfEachLibraryThatWins(t *testing.T) {
 `, rows)
 }
 
+func TestALibraryThatServesALargerShareWins(t *testing.T) {
+	s := report.Section{Name: "service", Title: "Service"}
+	for i, client := range []string{"fewer", "redlock", "more"} {
+		s.Samples = append(s.Samples, report.Sample{Subject: client, Quantity: "served", Unit: report.Percent, Rounds: []float64{float64(i)}})
+	}
+
+	_, wins, _ := strings.Cut(pageOf(t, &report.Run{Sections: []report.Section{s}}), "### Where other libraries win")
+	assert.Contains(t, wins, "| more |")
+	assert.NotContains(t, wins, "| fewer |")
+}
+
 func TestWideTableIsSplitAndKeepsEveryValue(t *testing.T) {
 	s := report.Section{Name: "wide", Title: "Wide"}
 	for i := range 30 {

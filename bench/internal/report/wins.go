@@ -6,7 +6,7 @@ import (
 )
 
 // scores lists the quantities on which clients are ranked, for each section. Higher is better for
-// rates, and lower is better for everything else.
+// rates and percentages, and lower is better for everything else.
 var scores = map[string][]string{
 	"price":                {"sent for a lock", "carried out"},
 	"wire":                 {"bytes received"},
@@ -23,6 +23,7 @@ var scores = map[string][]string{
 	"contention-processes": {"locks/s", "longest wait"},
 	"contention-zones":     {"locks/s", "longest wait"},
 	"contention-far":       {"locks/s", "longest wait"},
+	"service":              {"served"},
 	"hygiene":              {"orphans for 100 locks"},
 }
 
@@ -75,7 +76,7 @@ func (s *Sample) beats(other *Sample) bool {
 	switch {
 	case s.value() == other.value():
 		return false
-	case s.Unit == Rate:
+	case s.Unit == Rate, s.Unit == Percent:
 		return s.Median() > other.Median()
 	case s.Unit == Time && s.Median() == 0: // no call succeeded
 		return false
