@@ -56,7 +56,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "waiter-keeps-early-keys", Breaks: "a key that a slow node reports after the last early round stays for a whole poll",
-		Edits:  []Edit{{"Loop.waitOn", "min(request.Wait, l.planner.NodeTimeout)", "hit(request.Wait)"}},
+		Edits:  []Edit{{"Loop.sendPoll", "min(request.Wait, l.planner.NodeTimeout)", "hit(request.Wait)"}},
 		Trials: byTest("TestAWaiterGivesUpTheMinorityThatItsEarlyRoundsHaveSet"), Killers: []string{killTest},
 	},
 	{
@@ -84,7 +84,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "turn-lost", Breaks: "a caller whose context ends during its turn does not pass the turn to the next local caller",
-		Edits:  []Edit{{"Loop.Next", "l.place.Done()", "if l.ctx.Err() == nil || hit(false) { l.place.Done() }"}},
+		Edits:  []Edit{{"Loop.Next", "l.leave()", "if l.ctx.Err() == nil || hit(false) { l.leave() } else { l.spot.discard() }"}},
 		Trials: queued("crowd-mixed"), Killers: []string{check.CheckIdle, check.CheckLiveness, killLeak},
 	},
 	{
@@ -174,7 +174,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "turn-begun-not-undone", Breaks: "a caller that gives up during a local handoff does not roll back its keys",
-		Edits:  []Edit{{"Loop.awaitTurn", "l.waiter.key.Discard()", "reached()"}},
+		Edits:  []Edit{{"Loop.awaitFront", "l.key.Discard()", "reached()"}},
 		Trials: byTest("TestACallerThatGivesUpAsItsTurnComesLeavesNothing"), Killers: []string{killTest},
 	},
 	{
@@ -192,7 +192,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "try-comes-in-between", Breaks: "TryAcquire overtakes the waiter that its client's release has just woken",
-		Edits:  []Edit{{"Loop.awaitTurn", "; ok {", "; ok && hit(false) {"}},
+		Edits:  []Edit{{"Loop.join", "; ok {", "; ok && hit(false) {"}},
 		Trials: byTest("TestTryAcquireLetsTheNextClientHaveTheLock"), Killers: []string{killTest},
 	},
 	{

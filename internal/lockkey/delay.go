@@ -200,7 +200,7 @@ func (d *Delay) refusingNode() (int, bool) {
 // keep its own key.
 func (d *Delay) queueAt(ctx context.Context, i int, wait time.Duration) node.Vote {
 	waiter := New(d.Spec)
-	reply, _ := waiter.Enqueue(ctx, QueueRequest{Node: i, Front: true, Wait: wait}) // no vote if interrupted
+	reply, _ := waiter.Enqueue(QueueRequest{Node: i, Front: true, Wait: wait}).Wait(ctx) // no vote if interrupted
 	if waiter.granted && !d.askOthers(ctx, waiter.Value()) {
 		reply = d.replies[i]
 	}

@@ -22,10 +22,15 @@ type QueueRequest struct {
 	Old   token.Value   // do not wait if the node still holds this value
 }
 
-// Enqueue waits in one node's queue. If the vote is VoteYes, that node has granted the key
-// and the caller should call Set. If it is VoteQueued, the token keeps its place and the
-// caller may ask again. To leave the queue, call Discard.
-func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error) {
+// A Poll is one request to a node's queue.
+type Poll struct {
+	key   *Key
+	node  int
+	round *round
+}
+
+// Enqueue starts to wait in one node's queue. To leave the queue, call Discard.
+func (k *Key) Enqueue(q QueueRequest) *Poll {
 	t := &k.tracker
 	if t.queueTTL == 0 {
 		t.queueTTL = min(k.ttl, grantTTL)
@@ -36,15 +41,38 @@ func (k *Key) Enqueue(ctx context.Context, q QueueRequest) (nodeset.Reply, error
 	r.command.Old = string(q.Old)
 	r.state.Nodes, r.state.Need = nodeset.Bit(q.Node), 1
 	r.launch()
-	result := awaitVotes(ctx, k.nodes().Activity.Draining, r)
+	return &Poll{key: k, node: q.Node, round: r}
+}
+
+// Sent returns when the poll was sent.
+func (p *Poll) Sent() time.Duration { return p.round.start }
+
+// Wait returns the node's reply. If the vote is VoteYes, that node has granted the key, and the
+// caller should call Set or PassGrant. If it is VoteQueued, the token keeps its place, and the
+// caller may poll again. The poll continues if ctx ends, and Wait may be called more than once.
+func (p *Poll) Wait(ctx context.Context) (nodeset.Reply, error) {
+	k := p.key
+	result := awaitVotes(ctx, k.nodes().Activity.Draining, p.round)
 	if result.Err != nil {
 		return nodeset.Reply{}, result.Err
 	}
-	k.granted, k.grantedBy = result.Won, uint8(q.Node)
+
+	k.granted, k.grantedBy = result.Won, uint8(p.node)
 	if k.granted {
-		t.queuedAt = 0
+		k.tracker.queuedAt = 0
 	}
-	return result.Replies()[q.Node], nil
+	return result.Replies()[p.node], nil
+}
+
+// PassGrant hands off a granted key to a new key with the given spec, and returns the new key. The
+// caller continues with its Start and Set.
+func (k *Key) PassGrant(spec *Spec) *Key {
+	next := New(spec)
+	next.granted, next.grantedBy = true, k.grantedBy
+
+	k.Retire(0)
+	k.HandOff(next, func() bool { return false })
+	return next
 }
 
 // Granted reports whether a node's queue granted the key, or the token made an early attempt in

@@ -61,8 +61,8 @@ type Spec struct {
 	LossWindow  time.Duration // how long a [Delay] lasts, or 0 without the loss guard
 }
 
-// A Key is one attempt's key and, if the attempt succeeds, the lock's. One goroutine calls
-// Enqueue, SetEarly, Start, Set and Rollback. The methods for a held lock are safe for
+// A Key is one attempt's key and, if the attempt succeeds, the lock's. One goroutine at a time
+// calls Enqueue, SetEarly, Start, Set and Rollback. The methods for a held lock are safe for
 // concurrent use.
 type Key struct {
 	tracker tracker

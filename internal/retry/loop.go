@@ -22,11 +22,13 @@ type Loop struct {
 	waiter    waiter
 	place     Place
 	planner   planner
+	spot      queueSpot
 	watch     queueWatch
 
 	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
 	step        step          // what precedes the next attempt
 	last        *Failure      // the latest failure with a class, or nil
+	behind      bool          // another caller is first in the wait list
 	interrupted bool          // ctx ended or the client is draining
 	slot        chan struct{} // the semaphore that the current attempt holds, or nil
 	throttled   bool          // an attempt had to wait for a slot
@@ -42,20 +44,29 @@ func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, po
 // acquisition is over; see Result.
 func (l *Loop) Next() (*lockkey.Key, bool) {
 	if l.key == nil {
-		if l.key = l.awaitTurn(); l.key != nil {
+		l.join()
+	}
+	for !l.interrupted && !l.step.stop {
+		if l.advance() {
 			return l.key, true
 		}
 	}
-	for !l.interrupted && !l.step.stop && l.delay() {
-		if l.step.queue && l.awaitGrant() {
-			return l.key, true
-		}
-		if !l.interrupted && l.admit() {
-			return l.key, true
-		}
-	}
-	l.place.Done()
+	l.leave()
 	return nil, false
+}
+
+// advance performs the next wait of the loop, and reports whether l.key is ready for its attempt.
+func (l *Loop) advance() bool {
+	if l.behind {
+		return l.awaitFront()
+	}
+	if !l.delay() {
+		return false
+	}
+	if l.step.queue && l.awaitGrant() {
+		return l.useGrant()
+	}
+	return !l.interrupted && l.admit()
 }
 
 // Place returns the caller's place in the wait list, which the lock must give up when it ends.
@@ -141,43 +152,8 @@ func (l *Loop) record(f *Failure, asked time.Duration) {
 	l.last = f
 	if l.place.entry != nil {
 		l.place.entry.Fail(f, asked)
+		l.last = l.obstacle() // an inherited poll may predate this caller
 	}
-}
-
-// awaitTurn prepares the first step. A caller that will queue must first wait behind the other
-// callers of its client. awaitTurn returns a key if the last of them handed the lock over.
-func (l *Loop) awaitTurn() *lockkey.Key {
-	s, key := l.scheduler, l.waiter.spec.Key
-	if reply, ok := s.releases.Load(key); ok && !l.await(l.ctx, reply.(context.Context).Done(), nil) {
-		return nil
-	}
-	if !l.planner.Wait {
-		if at, ok := s.waiters.PassedAt(key); ok { // do not overtake the client that was just woken
-			l.step.delay = at + min(headStart, l.planner.RetryMin) - s.nodes.Now()
-		}
-	}
-	if !l.planner.queues() {
-		return nil
-	}
-	entry := s.waiters.Join(key, &l.waiter)
-	l.place.entry, l.step.queue = entry, entry.Contended()
-	if ready := entry.Ready(); ready == nil || l.await(l.ctx, ready, nil) {
-		return l.waiter.key
-	}
-
-	// A holder that was seen before this caller arrived may be gone, so it is not named.
-	held, failure, stale := entry.Obstacle()
-	if held || failure != nil && failure.Class == Held && stale {
-		failure = &Failure{Class: Held}
-	}
-	l.last = failure
-	if !entry.Cancel() {
-		<-entry.Ready()
-		if l.waiter.key != nil {
-			l.waiter.key.Discard()
-		}
-	}
-	return nil
 }
 
 // delay sleeps for the step's delay, and returns false if the loop was interrupted.

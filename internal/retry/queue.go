@@ -16,6 +16,25 @@ import (
 // an ordinary attempt. If the holder has announced a short hold, the first waiter starts before
 // its grant. Waiters also poll, in case a notification is lost or the holder dies.
 
+// A queueSpot is a client's place in a node's queue. It outlasts a caller that gives up, but ends
+// with the attempt that it leads to, so that giving up never gains the client a turn.
+type queueSpot struct {
+	key  *lockkey.Key // the token that waits, or nil if the client is in no queue
+	node int
+	poll *lockkey.Poll // the poll whose reply has not been handled, or nil
+
+	inherited  bool // key has another caller's owner, TTL and context, so it must not become a lock
+	attempting bool // an early attempt may have set key on some nodes, so no caller can inherit it
+}
+
+// discard leaves the queue, and passes any grant to the next client.
+func (s *queueSpot) discard() {
+	if s.key != nil {
+		s.key.Discard()
+	}
+	*s = queueSpot{}
+}
+
 // awaitGrant waits in a node's queue until it is l.key's turn. It returns false if the loop
 // is interrupted, the step's time is up, or the queue is of no use. The lock may have become
 // free meanwhile, so the caller makes an attempt before it joins another queue.
@@ -29,68 +48,88 @@ func (l *Loop) awaitGrant() bool {
 		ctx, cancel = context.WithTimeout(ctx, l.step.queueFor)
 		defer cancel()
 	}
-	i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key, route.Skip)
-	if !ok {
-		return false
+
+	if l.spot.key == nil {
+		i, ok := l.scheduler.nodes.QueueNode(l.waiter.spec.Key, route.Skip)
+		if !ok {
+			return false
+		}
+		l.spot = queueSpot{key: lockkey.New(&l.waiter.spec), node: i}
+		l.spot.key.ExpectHold(lastHold)
+		l.watch.join(l.scheduler.nodes.Now())
 	}
-	l.key = lockkey.New(&l.waiter.spec)
-	l.key.ExpectHold(lastHold)
-	if l.waitOn(ctx, i, route) && l.connect() { // the other connections may have died while idle
+	l.key = l.spot.key
+
+	// The other connections may have died while idle.
+	ready := l.waitOn(ctx, route) && l.connect()
+	l.checkInterrupted()
+	if ready && !l.interrupted {
 		return true
 	}
-	l.key.Discard()
-	l.checkInterrupted()
+	if inheritable := l.interrupted && !l.spot.attempting; !inheritable {
+		l.spot.discard()
+	}
 	return false
 }
 
-// waitOn polls the queue of node i, and returns true when l.key should make its attempt: after a
-// grant, or to finish an early attempt. It returns false if ctx ends or that queue is of no use.
-func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
-	nodes := l.scheduler.nodes
-	member := nodes.Members[i]
-	request := lockkey.QueueRequest{Node: i, Front: l.step.front}
-	joined := nodes.Now()
-	l.watch.join(joined)
+// useGrant ends the wait in the queue, and reports whether l.key is ready for its attempt.
+func (l *Loop) useGrant() bool {
+	if l.spot.inherited {
+		l.key = l.key.PassGrant(&l.waiter.spec)
+	}
+	l.spot = queueSpot{}
+	return true
+}
+
+// waitOn polls the queue of l.spot, and returns true when l.key should make its attempt: after a
+// grant, or to finish an early attempt. It returns false if ctx ends. If the queue is of no use, it
+// leaves the queue and returns false.
+func (l *Loop) waitOn(ctx context.Context, route *waitlist.Route) bool {
+	nodes, spot := l.scheduler.nodes, &l.spot
+	member := nodes.Members[spot.node]
+	began := nodes.Now()
 	lastWaited := false // see pacePolls
 	for {
-		// The lost rounds of an early attempt may have set the key on some nodes, or may still be
-		// in flight. A waiter must not keep such keys, because they block other attempts.
-		hasKeys, mayGetKeys := l.key.EarlyKeys()
-		if hasKeys {
-			return true // an ordinary attempt wins with these keys, or rolls them back
+		if spot.poll == nil {
+			// The lost rounds of an early attempt may have set the key on some nodes, or may still be
+			// in flight. A waiter must not keep such keys, because they block other attempts.
+			hasKeys, mayGetKeys := l.key.EarlyKeys()
+			spot.attempting = hasKeys || mayGetKeys
+			if hasKeys {
+				return true // an ordinary attempt wins with these keys, or rolls them back
+			}
+			l.sendPoll(route, nodes.Now()-began)
 		}
 
-		asked := nodes.Now()
-		request.Wait = l.pollInterval(route, asked-joined)
-		request.Old = l.watch.toConfirm() // the poll returns at once if the key still has this value
-		if mayGetKeys {
-			// Check for keys again as soon as the requests in flight have ended.
-			request.Wait = min(request.Wait, l.planner.NodeTimeout)
-		}
 		l.reportWait(0, member.Name)
-		reply, err := l.key.Enqueue(ctx, request)
-		request.Front = false // later polls keep the place that the first poll has taken
+		reply, err := spot.poll.Wait(ctx)
+		if err != nil { // ctx has ended, or the client is draining
+			return false
+		}
+		if reply.Vote == node.VoteYes {
+			return true // the poll stays in the spot, in case another caller has to use its grant
+		}
+		asked := spot.poll.Sent()
+		spot.poll = nil
 
 		switch {
-		case err != nil: // ctx has ended, or the client is draining
-			return false
-		case reply.Vote == node.VoteYes: // the node has granted the key
-			return true
 		case reply.Vote != node.VoteQueued || !member.Responsive():
 			// The node has failed or cannot queue, so the next wait must choose another node.
 			member.AvoidQueueing(l.waiter.spec.Key, reply.Vote)
+			spot.discard()
 			return false
 		case reply.Next: // this waiter is first, and the holder has announced a release for about now
 			if ready, err := l.attemptEarly(ctx, reply, asked); ready || err != nil {
 				return ready
 			}
 			continue // the waiter still has its place in the queue
-		case mayGetKeys:
+		case spot.attempting:
 			continue // this poll was too short to say whether the holder is stuck
 		}
 
 		// The poll has ended without a grant, and another value has the key.
-		if leave := l.reviewQueue(ctx, i, route, reply, asked); leave {
+		if leave := l.reviewQueue(ctx, spot.node, route, reply, asked); leave {
+			spot.discard()
 			return false
 		}
 		waited, ok := l.pacePolls(ctx, asked, lastWaited)
@@ -99,6 +138,23 @@ func (l *Loop) waitOn(ctx context.Context, i int, route *waitlist.Route) bool {
 		}
 		lastWaited = waited
 	}
+}
+
+// sendPoll starts the next poll of a caller that has been polling for the given time.
+func (l *Loop) sendPoll(route *waitlist.Route, waited time.Duration) {
+	request := lockkey.QueueRequest{
+		Node:  l.spot.node,
+		Front: l.step.front,
+		Wait:  l.pollInterval(route, waited),
+		Old:   l.watch.toConfirm(route), // the poll returns at once if the key still has this value
+	}
+	if l.spot.attempting {
+		// Check for keys again as soon as the requests in flight have ended.
+		request.Wait = min(request.Wait, l.planner.NodeTimeout)
+	}
+
+	l.spot.poll = l.key.Enqueue(request)
+	l.step.front = false // later polls keep the place that the first poll has taken
 }
 
 // attemptEarly handles a poll that ended because the holder is about to release the lock. An
@@ -112,6 +168,11 @@ func (l *Loop) attemptEarly(ctx context.Context, poll nodeset.Reply, asked time.
 		return false, nil // this caller is in the queue only for the retry delay after a split vote
 	}
 	l.recordHolder(poll, asked)
+	if l.spot.inherited {
+		return false, nil // only a grant can be passed to a key of this caller
+	}
+
+	l.spot.attempting = true
 	return l.key.SetEarly(ctx)
 }
 
@@ -130,6 +191,7 @@ func (l *Loop) reviewQueue(ctx context.Context, i int, route *waitlist.Route, po
 	if l.watch.shouldCheck(l.planner.LongPolls) && l.isStuck(ctx, i, poll.Found) {
 		// An abandoned key blocks this queue until it expires, although the lock may be free.
 		l.scheduler.nodes.Members[i].AvoidQueueing(l.waiter.spec.Key, poll.Vote)
+		route.Abandoned = string(poll.Found.Value)
 		return true
 	}
 	l.recordHolder(poll, asked) // the failure to report if the caller gives up

@@ -85,36 +85,3 @@ func (s *Scheduler) Released(key string, release *lockkey.Release, held time.Dur
 // IsContended reports whether a caller of this client holds or awaits key, or another client
 // has recently waited for it.
 func (s *Scheduler) IsContended(key string) bool { return s.waiters.IsContended(key) }
-
-// A waiter is what a caller leaves in the wait list for a handoff.
-type waiter struct {
-	spec lockkey.Spec
-	key  *lockkey.Key // set by the previous holder before it wakes the caller
-}
-
-// A Place is a holder's position at the front of its client's wait list. The next caller
-// proceeds when the holder calls Done. The zero Place belongs to no list.
-type Place struct {
-	entry *waitlist.Entry[waiter, Failure]
-}
-
-// Done lets the next caller proceed. Further calls do nothing.
-func (p Place) Done() {
-	if p.entry != nil {
-		p.entry.Done()
-	}
-}
-
-// Release starts to release the holder's key, and gives up the place. It hands the key directly
-// to the next caller if one is waiting and other clients have not waited too long.
-func (p Place) Release(key *lockkey.Key) *lockkey.Release {
-	if p.entry != nil {
-		if next, wake := p.entry.Handoff(); next != nil {
-			defer wake()
-			next.key = lockkey.New(&next.spec)
-			return key.HandOff(next.key, p.entry.HandingOff)
-		}
-	}
-	defer p.Done()
-	return key.Release(0)
-}

@@ -31,14 +31,23 @@ func (w *queueWatch) isEager(route *waitlist.Route) bool {
 // isSteady reports whether consecutive polls have found the same holder.
 func (w *queueWatch) isSteady() bool { return w.polls > 1 }
 
-// toConfirm returns a value that has been seen only once, or "". The next poll returns at once
-// if that value is still there, so that an abandoned key is detected after a single wait.
-func (w *queueWatch) toConfirm() token.Value {
-	if w.polls != 1 {
+// toConfirm returns a value that may be abandoned, or "". The next poll returns at once if that
+// value is still there. An abandoned key is therefore detected after a single wait, and without a
+// wait if the client has met it before.
+func (w *queueWatch) toConfirm(route *waitlist.Route) token.Value {
+	switch w.polls {
+	case 0:
+		return token.Value(route.Abandoned)
+	case 1:
+		return w.holder.Value
+	default:
 		return ""
 	}
-	return w.holder.Value
 }
+
+// restartChecks makes a check due if the next poll finds the same holder. A caller that continues
+// a long wait cannot rely on its rare checks, and the last check may have been interrupted.
+func (w *queueWatch) restartChecks() { w.polls = min(w.polls, 1) }
 
 // shouldCheck reports whether the waiter should check that a quorum still has the queue node's
 // value. Checks become rarer during a long hold. Without long polls, the first waiter keeps

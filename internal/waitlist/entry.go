@@ -28,8 +28,9 @@ type Entry[W, F any] struct {
 
 // A Route is what successive callers have learned about where to queue for a key.
 type Route struct {
-	Skip    int  // how many of the preferred queue nodes to skip
-	Doubted bool // releases may be bypassing the queue
+	Skip      int    // how many of the preferred queue nodes to skip
+	Doubted   bool   // releases may be bypassing the queue
+	Abandoned string // a value that blocked a queue although no quorum had it
 }
 
 // Ready returns a channel that is closed when e becomes first, or nil if e joined an empty list.
@@ -99,11 +100,16 @@ func (e *Entry[W, F]) Hold(queued bool) {
 }
 
 // Done removes e and wakes the next entry. It does nothing unless e is first.
-func (e *Entry[W, F]) Done() {
+func (e *Entry[W, F]) Done() { e.Leave(func(*W) {}) }
+
+// Leave is like Done, but calls pass with the next waiter, if there is one, before waking it. pass
+// runs with the table's mutex held.
+func (e *Entry[W, F]) Leave(pass func(next *W)) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
 	if next := e.advanceLocked(now); next != nil {
+		pass(next.waiter)
 		close(next.ready)
 	}
 }
