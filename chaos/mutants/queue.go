@@ -79,7 +79,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "runs-never-end", Breaks: "local handoffs have no limit, so one client can starve the other clients",
-		Edits:  []Edit{{"Entry.Handoff", "e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime", "(e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime) && hit(false)"}},
+		Edits:  []Edit{{"Entry.turnIncludes", "age <= ShortTurn && next.joinedAt < e.since", "hit(true)"}},
 		Trials: queued("crowd"), Killers: []string{check.CheckOrder},
 	},
 	{
@@ -202,7 +202,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "bypassed-queue-kept", Breaks: "the first waiter stays in a queue that releases bypass",
-		Edits:  []Edit{{"frontWatch.observe", "f.changes > waitlist.MaxHandoffs || f.changes > 1 && waited > waitlist.MaxHandoffTime", "(f.changes > waitlist.MaxHandoffs || waited > waitlist.MaxHandoffTime) && hit(false)"}},
+		Edits:  []Edit{{"frontWatch.observe", "tooOften || tooLong", "(tooOften || tooLong) && hit(false)"}},
 		Trials: byTest("TestAClientWithOtherHostNamesIsNotStarved"), Killers: []string{killTest},
 	},
 	{

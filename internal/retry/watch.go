@@ -90,6 +90,13 @@ type frontWatch struct {
 	changes int           // how often the holder has changed since the waiter became first
 }
 
+// A waiter becomes first when the client ahead of it gets its grant, so it also sees the attempt
+// that precedes that client's turn. The attempt takes time, and may replace the grant's value.
+const (
+	maxTurnChanges = waitlist.MaxHandoffs + 1
+	shortTurnWait  = 2 * waitlist.ShortTurn
+)
+
 // observe records a poll that was sent at asked, and reports whether the queue is bypassed.
 func (f *frontWatch) observe(first, changed bool, asked time.Duration) bool {
 	if !f.first || !first {
@@ -102,5 +109,8 @@ func (f *frontWatch) observe(first, changed bool, asked time.Duration) bool {
 		return false
 	}
 	f.changes++
-	return f.changes > waitlist.MaxHandoffs || f.changes > 1 && waited > waitlist.MaxHandoffTime
+
+	tooOften := f.changes > maxTurnChanges && waited > shortTurnWait
+	tooLong := f.changes > 1 && waited > waitlist.MaxHandoffTime
+	return tooOften || tooLong
 }

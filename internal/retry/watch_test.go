@@ -27,7 +27,8 @@ func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
 	}{
 		{"checks of one holder back off", 1, time.Second, "AAAAAAAAA", "nununnnun"},
 		{"a new holder restarts the checks", 1, ms, "AAABB", "nunnu"},
-		{"more changes than handoffs explain", 1, ms, "ABCDEFGHIJ", "nnnnnnnnnb"},
+		{"more changes than handoffs explain", 1, 100 * ms, "ABCDEFGHIJK", "nnnnnnnnnnb"},
+		{"any number of changes in a short turn", 1, 20 * ms, "ABCDEFGHIJKLMNO", "nnnnnnnnnnnnnnn"},
 		{"a second change at the handoff time limit", 1, time.Second, "ABC", "nnn"},
 		{"a second change after the handoff time limit", 1, time.Second + 1, "ABC", "nnb"},
 		{"a single change", 1, time.Minute, "AAB", "nun"},

@@ -5,10 +5,16 @@ import (
 	"time"
 )
 
-// Limits on consecutive handoffs within one client. After that, other clients get their turn.
+// A turn is a client's acquisition of a lock and the handoffs between its callers that follow.
+// These constants limit a turn, so that other clients get the lock too.
 const (
 	MaxHandoffs    = 8
 	MaxHandoffTime = time.Second
+
+	// Until a turn is ShortTurn old, MaxHandoffs does not apply to the callers that were waiting
+	// when it began. Do not raise it: it is the shortest default poll of released clients, which
+	// move to another queue node if they see more than MaxHandoffs handoffs in a turn.
+	ShortTurn = 250 * time.Millisecond
 )
 
 // An Entry is one caller's place in a wait list.
@@ -91,7 +97,8 @@ func (e *Entry[W, F]) Hold(queued bool) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	if e.handoffs == 0 {
+	if e.handoffs == 0 || queued { // a caller whose handoff has failed begins a new turn in the queue
+		e.handoffs = 0
 		e.since, e.list.queued = now, queued
 	}
 	e.waiter = nil
@@ -124,13 +131,22 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 		return nil, nil
 	}
 	e.list.lastHold = max(now-e.since, 1)
-	if !e.list.hasFollowers() || e.handoffs >= MaxHandoffs || now-e.since > MaxHandoffTime {
+	if !e.list.hasFollowers() || !e.turnIncludes(e.list.rest.Front().Value.(*Entry[W, F]), now) {
 		return nil, nil
 	}
 	next := e.advanceLocked(now)
 	next.handoffs, next.since = e.handoffs+1, e.since
 	e.list.handingOff = true
 	return next.waiter, func() { close(next.ready) }
+}
+
+// turnIncludes reports whether the turn in which e holds the lock may go on with next.
+func (e *Entry[W, F]) turnIncludes(next *Entry[W, F], now time.Duration) bool {
+	age := now - e.since
+	if e.handoffs < MaxHandoffs {
+		return age <= MaxHandoffTime
+	}
+	return age <= ShortTurn && next.joinedAt < e.since
 }
 
 // HandingOff reports whether the lock is still moving between the callers of this client.
