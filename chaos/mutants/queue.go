@@ -174,7 +174,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "turn-begun-not-undone", Breaks: "a caller that gives up during a local handoff does not roll back its keys",
-		Edits:  []Edit{{"Loop.awaitFront", "l.key.Discard()", "reached()"}},
+		Edits:  []Edit{{"Loop.leave", "l.key.Discard()", "reached()"}},
 		Trials: byTest("TestACallerThatGivesUpAsItsTurnComesLeavesNothing"), Killers: []string{killTest},
 	},
 	{

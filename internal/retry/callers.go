@@ -2,8 +2,10 @@ package retry
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
+	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/waitlist"
 )
 
@@ -43,36 +45,62 @@ func (l *Loop) join() {
 		return
 	}
 
-	entry := s.waiters.Join(key, &l.waiter)
+	entry := s.waiters.Join(key, &l.waiter, l.limits())
 	l.place.entry = entry
 	l.step.queue = entry.Contended()
 	l.behind = entry.Ready() != nil
 }
 
-// awaitFront waits until the caller is first in the wait list, or the loop is interrupted. It
-// reports whether the previous caller has handed off the lock to l.key.
-func (l *Loop) awaitFront() (handedOff bool) {
-	entry := l.place.entry
-	if !l.await(l.ctx, entry.Ready(), nil) {
-		l.last = l.obstacle()
-		if entry.Cancel() {
-			return false
-		}
-		<-entry.Ready() // the caller became first as it gave up, so it must pass on what it receives
+// limits returns the times that the caller has left.
+func (l *Loop) limits() waitlist.Limits {
+	limits := waitlist.Limits{Wait: timeLeft(l.ctx)}
+	if l.planner.RunsWork {
+		limits.Work = timeLeft(l.waiter.spec.Context)
 	}
+	return limits
+}
 
+// timeLeft returns the time until the deadline of ctx. It returns 0 only if there is no deadline.
+func timeLeft(ctx context.Context) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return 0
+	}
+	return max(time.Until(deadline), 1)
+}
+
+// attemptTime returns how long a caller may need to acquire the lock in its turn. NodeTimeout is no
+// measure of that, because users may set it far above the latency.
+func attemptTime(nodes *nodeset.Set) time.Duration {
+	const (
+		roundTrips = 4                     // an early attempt, or one with fencing, can take several rounds
+		localDelay = 25 * time.Millisecond // for late timers and a busy scheduler
+	)
+
+	var slowest time.Duration
+	for _, m := range nodes.Members {
+		if m.Responsive() {
+			slowest = max(slowest, m.Latency())
+		}
+	}
+	return roundTrips*slowest + localDelay
+}
+
+// takeOver accepts what the previous caller has left for this caller, which has become first. It
+// reports whether that is a handoff to l.key.
+func (l *Loop) takeOver() (handedOff bool) {
+	key, wait := l.waiter.key, l.waiter.wait
+	l.waiter.key, l.waiter.wait = nil, nil
 	l.behind = false
-	l.continueWait()
-	if l.waiter.key == nil {
-		return false
+
+	if key != nil {
+		l.key = key
+		return true
 	}
-	l.key = l.waiter.key
-	l.waiter.key = nil
-	if l.interrupted {
-		l.key.Discard()
-		return false
+	if wait != nil {
+		l.continueWait(wait)
 	}
-	return true
+	return false
 }
 
 // obstacle returns the latest reason why the callers in the wait list do not have the lock, or nil.
@@ -88,10 +116,34 @@ func (l *Loop) obstacle() *Failure {
 // leave ends the wait of a caller that did not get the lock. The client leaves the node's queue
 // only if no other caller can continue the wait.
 func (l *Loop) leave() {
-	if entry := l.place.entry; entry != nil {
+	entry := l.place.entry
+	if l.behind {
+		l.last = l.obstacle()
+		if entry.Cancel() {
+			return
+		}
+		<-entry.Ready() // the caller became first as it gave up
+		if handedOff := l.takeOver(); handedOff {
+			l.key.Discard()
+		}
+	}
+
+	if entry != nil {
 		entry.Leave(l.passWait)
 	}
 	l.spot.discard()
+}
+
+// stepAside passes the wait to a later caller if this caller has too little time left to use the
+// client's turn. It reports whether it did.
+func (l *Loop) stepAside() bool {
+	entry := l.place.entry
+	if entry == nil || l.spot.attempting || !entry.StepAside(l.passWait) {
+		return false
+	}
+	l.behind = true
+	l.step = step{queue: true}
+	return true
 }
 
 // passWait moves the client's wait from l to the next caller.
@@ -100,14 +152,8 @@ func (l *Loop) passWait(next *waiter) {
 	l.spot = queueSpot{}
 }
 
-// continueWait takes over the wait that passWait has left for this caller, if there is one.
-func (l *Loop) continueWait() {
-	wait := l.waiter.wait
-	if wait == nil {
-		return
-	}
-	l.waiter.wait = nil
-
+// continueWait resumes the wait that passWait has left for this caller.
+func (l *Loop) continueWait(wait *unfinishedWait) {
 	l.spot = wait.spot
 	l.step.front = wait.front
 	l.watch = wait.watch

@@ -58,15 +58,15 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 // advance performs the next wait of the loop, and reports whether l.key is ready for its attempt.
 func (l *Loop) advance() bool {
 	if l.behind {
-		return l.awaitFront()
+		return l.await(l.ctx, l.place.entry.Ready(), nil) && l.takeOver()
 	}
 	if !l.delay() {
 		return false
 	}
 	if l.step.queue && l.awaitGrant() {
-		return l.useGrant()
+		return true
 	}
-	return !l.interrupted && l.admit()
+	return !l.interrupted && !l.behind && l.admit()
 }
 
 // Place returns the caller's place in the wait list, which the lock must give up when it ends.

@@ -22,14 +22,15 @@ type Entry[W, F any] struct {
 	table     *Table[W, F]
 	list      *keyList[W, F]
 	joinedAt  time.Duration
-	ready     chan struct{} // nil if the entry was first when it joined
+	limits    Limits
+	ready     chan struct{} // see Ready
 	contended bool
 
 	// The table's mutex guards the rest.
 	handoffs int32         // consecutive handoffs that led to this entry
 	since    time.Duration // when the first holder in that sequence acquired the lock
 	waiter   *W
-	element  *list.Element // nil once the entry is first
+	element  *list.Element // nil while the entry is first
 }
 
 // A Route is what successive callers have learned about where to queue for a key.
@@ -39,7 +40,7 @@ type Route struct {
 	Abandoned string // a value that blocked a queue although no quorum had it
 }
 
-// Ready returns a channel that is closed when e becomes first, or nil if e joined an empty list.
+// Ready returns a channel that is closed when e becomes first, or nil if e has always been first.
 func (e *Entry[W, F]) Ready() <-chan struct{} { return e.ready }
 
 // Contended reports whether other callers or clients wanted the lock when e joined.
@@ -115,7 +116,13 @@ func (e *Entry[W, F]) Leave(pass func(next *W)) {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	if next := e.advanceLocked(now); next != nil {
+	if e.list.first != e {
+		return
+	}
+
+	next, _ := e.successorLocked(now)
+	e.advanceLocked(next, now)
+	if next != nil {
 		pass(next.waiter)
 		close(next.ready)
 	}
@@ -130,11 +137,18 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 	if e.list.first != e {
 		return nil, nil
 	}
+
 	e.list.lastHold = max(now-e.since, 1)
-	if !e.list.hasFollowers() || !e.turnIncludes(e.list.rest.Front().Value.(*Entry[W, F]), now) {
+	if e.limits.Work != 0 && e.list.hasFollowers() {
+		acquiredAt := e.joinedAt + e.list.lastWait
+		e.list.rest.lastWork = now - acquiredAt
+	}
+
+	next, _ := e.successorLocked(now)
+	if next == nil || !e.turnIncludes(next, now) {
 		return nil, nil
 	}
-	next := e.advanceLocked(now)
+	e.advanceLocked(next, now)
 	next.handoffs, next.since = e.handoffs+1, e.since
 	e.list.handingOff = true
 	return next.waiter, func() { close(next.ready) }
@@ -156,25 +170,23 @@ func (e *Entry[W, F]) HandingOff() bool {
 	return e.list.handingOff
 }
 
-// advanceLocked removes e if it is first, and returns the new first entry, if any.
-func (e *Entry[W, F]) advanceLocked(now time.Duration) *Entry[W, F] {
+// advanceLocked replaces the first entry e with the follower next, which is nil if there is none.
+func (e *Entry[W, F]) advanceLocked(next *Entry[W, F], now time.Duration) {
 	l := e.list
-	if l.first != e {
-		return nil
-	}
+	l.first = next
 	l.held, l.handingOff = false, false
-	if !l.hasFollowers() {
-		l.first, l.rest, l.failure, l.emptiedAt = nil, nil, nil, now
+	if next == nil {
+		l.rest, l.failure, l.emptiedAt = nil, nil, now
 		if l.isUnused(now) {
 			delete(e.table.lists, l.key)
 		}
-		return nil
+		return
 	}
+
 	select {
 	case <-l.rest.joined: // discard a signal that was meant for e
 	default:
 	}
-	l.first = l.rest.Remove(l.rest.Front()).(*Entry[W, F])
-	l.first.element = nil
-	return l.first
+	l.rest.Remove(next.element)
+	next.element = nil
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const attemptTime = 30 * time.Millisecond
+
 type fixture struct {
 	*Table[int, string]
 	time time.Duration
@@ -16,14 +18,14 @@ type fixture struct {
 
 func newFixture() *fixture {
 	f := &fixture{time: 1}
-	f.Table = NewTable[int, string](func() time.Duration { return f.time })
+	f.Table = NewTable[int, string](func() time.Duration { return f.time }, func() time.Duration { return attemptTime })
 	return f
 }
 
 // join adds n waiters, numbered from 0.
 func (f *fixture) join(n int) (entries []*Entry[int, string]) {
 	for i := range n {
-		entries = append(entries, f.Join("job", &i))
+		entries = append(entries, f.Join("job", &i, Limits{}))
 	}
 	return entries
 }
@@ -51,7 +53,7 @@ func TestWaitersProceedInArrivalOrder(t *testing.T) {
 		e[i].Done() // does nothing
 	}
 	assert.Empty(t, f.lists)
-	assert.Nil(t, f.Join("other", nil).Ready())
+	assert.Nil(t, f.Join("other", nil, Limits{}).Ready())
 }
 
 func TestCancelRemovesOnlyAWaitingEntry(t *testing.T) {
@@ -181,10 +183,10 @@ func TestSweepForgetsOnlyUnusedLists(t *testing.T) {
 func TestARouteOutlivesTheLastEntryBriefly(t *testing.T) {
 	for idle, want := range map[time.Duration]int{0: 2, contendedFor - 1: 2, contendedFor: 0} {
 		f := newFixture()
-		e := f.Join("job", nil)
+		e := f.Join("job", nil, Limits{})
 		e.Route().Skip = 2
 		e.Done()
 		f.time += idle
-		assert.Equal(t, want, f.Join("job", nil).Route().Skip, "after %v", idle)
+		assert.Equal(t, want, f.Join("job", nil, Limits{}).Route().Skip, "after %v", idle)
 	}
 }
