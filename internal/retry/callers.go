@@ -2,6 +2,7 @@ package retry
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
@@ -124,6 +125,7 @@ func (l *Loop) leave() {
 		}
 		<-entry.Ready() // the caller became first as it gave up
 		if handedOff := l.takeOver(); handedOff {
+			l.place.NoteCancellation(l.ctx)
 			l.key.Discard()
 		}
 	}
@@ -175,6 +177,14 @@ type Place struct {
 func (p Place) Done() {
 	if p.entry != nil {
 		p.entry.Done()
+	}
+}
+
+// NoteCancellation tells the wait list if ctx, the context of the caller whose turn it is, has been
+// cancelled.
+func (p Place) NoteCancellation(ctx context.Context) {
+	if p.entry != nil && errors.Is(ctx.Err(), context.Canceled) {
+		p.entry.CancelledInTurn()
 	}
 }
 

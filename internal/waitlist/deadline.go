@@ -30,8 +30,42 @@ func (e *Entry[W, F]) needsLocked() needs {
 
 // spare returns how much longer e can wait and still use a turn. It is negative if it is too late.
 func (e *Entry[W, F]) spare(need needs, now time.Duration) time.Duration {
+	age := max(now-e.joinedAt, 0)
 	longest := min(longestWait(e.limits.Wait, need.attempt), longestWait(e.limits.Work, need.work))
-	return longest - max(now-e.joinedAt, 0)
+
+	// A caller that has clearly outlived the hidden limit does not have that limit.
+	if hidden := e.list.rest.hiddenLimit; age <= hidden+need.attempt {
+		longest = min(longest, longestWait(hidden, need.work))
+	}
+	return longest - age
+}
+
+// CancelledInTurn records that the context of the first entry was cancelled in a step that no
+// follower can continue, such as its attempt or its work. The cause may be a limit that no deadline
+// shows, such as an HTTP client's timeout. The followers are assumed to have the same limit, until
+// a caller gets the lock after a longer wait.
+func (e *Entry[W, F]) CancelledInTurn() {
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if e.list.first == e && e.list.hasFollowers() {
+		e.list.rest.hiddenLimit = now - e.joinedAt
+	}
+}
+
+// recordWorkLocked learns from e, which has held the lock until now.
+func (e *Entry[W, F]) recordWorkLocked(now time.Duration) {
+	rest, waited := e.list.rest, e.list.lastWait
+	if rest == nil {
+		return
+	}
+	if waited > rest.hiddenLimit {
+		rest.hiddenLimit = 0
+	}
+	// A caller without a limit may be a batch job, whose long hold says nothing about requests.
+	if e.limits.Work != 0 || rest.hiddenLimit != 0 {
+		rest.lastWork = now - e.joinedAt - waited
+	}
 }
 
 // longestWait returns how much of limit a caller can spend waiting. That is at least half, because

@@ -139,10 +139,7 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 	}
 
 	e.list.lastHold = max(now-e.since, 1)
-	if e.limits.Work != 0 && e.list.hasFollowers() {
-		acquiredAt := e.joinedAt + e.list.lastWait
-		e.list.rest.lastWork = now - acquiredAt
-	}
+	e.recordWorkLocked(now)
 
 	next, _ := e.successorLocked(now)
 	if next == nil || !e.turnIncludes(next, now) {

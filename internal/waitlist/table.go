@@ -49,8 +49,9 @@ type keyList[W, F any] struct {
 // followers are the entries behind the first.
 type followers struct {
 	list.List
-	joined   chan struct{} // signals the first entry that another entry has joined
-	lastWork time.Duration // how long the latest caller with a Limits.Work held the lock
+	joined      chan struct{} // signals the first entry that another entry has joined
+	lastWork    time.Duration // how long the latest caller with a limit on its work held the lock
+	hiddenLimit time.Duration // see Entry.CancelledInTurn; 0 if none is assumed
 }
 
 func (l *keyList[W, F]) followers() *followers {
