@@ -50,7 +50,8 @@
 // waiter's first NodeTimeout, another client may take two turns before the waiter, plus one turn
 // for each earlier caller of the waiter's own client. During the whole wait, the other client may
 // get 18 grants, plus 9 for each such caller that gives up. If some callers do not queue, turns are
-// not limited, and 18 more grants are allowed.
+// not limited, and 18 more grants are allowed. In the first 250 ms of a turn, further handoffs to
+// callers that were waiting when it began are not counted.
 //
 // Recovery has no time bound on a lossy network, so a run suspends the plan's random message loss,
 // duplication and late delivery when its faults end.

@@ -72,6 +72,21 @@ func passed(times int) *story {
 	return s
 }
 
+// passedByBacklog is like passed, but all callers of client 2 are waiting before its first grant.
+func passedByBacklog(times int) *story {
+	s := newStory().with(reliable).asks(1000, 1)
+	calls := make([]int, times)
+	for i := range calls {
+		calls[i] = s.asks(1001, 2).calls[2]
+	}
+	for i, call := range calls {
+		token := string(rune('A' + i))
+		s.calls[2] = call
+		s.holds(1002+10*i, 2, token, 9000).releases(1005+10*i, 2, token)
+	}
+	return s
+}
+
 // looped returns a history in which client 1 waits while a single caller of client 2 acquires the
 // lock the given number of times, starting at the given time.
 func looped(from, times int) *story {
@@ -107,6 +122,8 @@ func TestAQueuedCallerMayBeOvertakenOnlyUpToALimit(t *testing.T) {
 	}{
 		{"two runs of another client", 0, end(passed(18))},
 		{"more", 1, end(passed(19))},
+		{"26 grants in a turn of 250 ms, and a turn of nine", 0, end(passedByBacklog(35))},
+		{"a backlog that takes longer", 1, end(passedByBacklog(36))},
 		{"two turns of a loop", 0, end(looped(2000, 2))},
 		{"three turns of a loop", 1, end(looped(2000, 3))},
 		{"three turns before it has joined the queue", 0, end(looped(1001, 3))},

@@ -21,8 +21,32 @@ func Order(h *history.History) Findings { return newIndex(h).turns() }
 // limited, and that limit is doubled.
 const (
 	maxTurns = 2
-	maxRun   = 9 // grants in one turn
+	maxRun   = 9 // grants in one turn, apart from those that shortTurn allows
+
+	// Until a turn is this old, it may go on for the callers that were waiting when it began.
+	shortTurn = 250 * time.Millisecond
 )
+
+// A turn holds the grants that one client has had in a row so far.
+type turn struct {
+	began  time.Duration
+	grants int
+	last   *history.Belief
+}
+
+// add records the next grant of the lock, which begins a new turn unless it is a handoff. extra
+// reports that the grant exceeds maxRun, and that shortTurn allows it.
+func (t *turn) add(b *history.Belief) (handoff, extra bool) {
+	handoff = t.last != nil && t.last.Client == b.Client && b.Asked <= t.last.To
+	if !handoff {
+		*t = turn{began: b.From}
+	}
+	extra = t.grants >= maxRun && b.Asked <= t.began && t.last.To-t.began <= shortTurn
+
+	t.grants++
+	t.last = b
+	return handoff, extra
+}
 
 // An overtaking counts how often the later callers of one client got the lock before a waiter.
 type overtaking struct {
@@ -64,15 +88,15 @@ func (x *index) turns() (wrong Findings) {
 // passedBy returns the first client whose later callers overtook c more often than the given limit,
 // and that client's counts. It returns client 0 if there is none.
 func (x *index) passedBy(l *history.Lock, c *history.Call, most overtaking) (client int, got overtaking) {
-	by, previous := map[int]overtaking{}, &history.Belief{}
+	by := map[int]overtaking{}
+	var current turn
 	for _, i := range l.Beliefs {
 		b := &x.Beliefs[i]
 		if !b.Grant {
 			continue
 		}
-		handoff := previous.Client == b.Client && b.Asked <= previous.To
-		previous = b
-		if b.Client == c.Client || b.Asked <= c.From || b.From >= c.To || !x.queues(b) {
+		handoff, extra := current.add(b)
+		if extra || b.Client == c.Client || b.Asked <= c.From || b.From >= c.To || !x.queues(b) {
 			continue
 		}
 		o := by[b.Client]

@@ -18,7 +18,7 @@ func crowd(seed uint64, nodes int) Plan {
 	p.Network.Delay = Span{200 * time.Microsecond, time.Millisecond}
 	p.Traffic = Traffic{Workers: 1, Hold: Span{hold, hold}, Patience: Span{time.Minute, time.Minute}}
 	if seed%2 == 0 {
-		p.Traffic.Callers = []int{4, 8, 2}
+		p.Traffic.Callers = []int{4, 8, 2, 24}
 	}
 	p.Fencing, p.Floors.Faults = seed%4 < 2, 0
 	p.MaxCost = 2.2 + 1/float64(nodes) // a woken waiter sets its key on the queue node again

@@ -16,7 +16,7 @@ var Bounds = Scenario{
 	Name:  "bounds",
 	Title: "Commands under contention and with a faulty node",
 	About: "The client cancels requests that are still unsent when a quorum has decided, so these predictions are upper limits. " +
-		"Under contention, waiters hold one lock for 1 ms each. The formula is 2 commands per lock and node between clients and 10/9 within a client, plus 1 on the queue node for each handoff between clients. " +
+		"Under contention, waiters hold one lock for 1 ms each. The formula is 2 commands per lock and node between clients and at most 10/9 within a client, plus 1 on the queue node for each handoff between clients. " +
 		"The limits of 2.1 and 1.2 allow for failed attempts and polls. " +
 		"With one node down or hung, a lock costs no more than without the fault. That count includes the hung node's backlog and the cleanup of its keys.",
 	Run: func(ctx context.Context, e *Env) error {

@@ -180,7 +180,8 @@ func (r *contentionRun) add(c *contender.Contender, w waiters, hold time.Duratio
 		add("commands a lock and node", report.Number, commands, limit)
 	}
 	if c.Ours {
-		add("formula", report.Number, w.formula(len(result.counts)), nil)
+		perLock := result.took / time.Duration(max(f.Grants, 1))
+		add("formula", report.Number, w.formula(len(result.counts), perLock), nil)
 	}
 	add("beside them", report.Number, listening, nil)
 	if len(f.Handoffs) > 0 {

@@ -39,9 +39,22 @@ func TestTheCostModelPredictsTheClient(t *testing.T) {
 	}
 }
 
-func TestEveryNinthLockOfAClientIsHandedOver(t *testing.T) {
-	assert.InDelta(t, 2.2, waiters{16, 1}.formula(5), 1e-15)
-	assert.InDelta(t, (10+1./5)/9, waiters{1, 16}.formula(5), 1e-15)
+func TestEachTurnOfAClientCostsOneMoreCommandPerNodeAndAPoll(t *testing.T) {
+	for _, c := range []struct {
+		goroutines   int
+		perLock      time.Duration
+		locksPerTurn float64
+	}{
+		{goroutines: 1, perLock: time.Millisecond, locksPerTurn: 1},
+		{goroutines: 2, perLock: time.Millisecond, locksPerTurn: 9},
+		{goroutines: 16, perLock: time.Millisecond, locksPerTurn: 16},
+		{goroutines: 128, perLock: 12 * time.Millisecond, locksPerTurn: 21},
+		{goroutines: 128, perLock: 50 * time.Millisecond, locksPerTurn: 9},
+		{goroutines: 128, perLock: 400 * time.Millisecond, locksPerTurn: 3},
+	} {
+		got := waiters{clients: 2, goroutines: c.goroutines}.formula(5, c.perLock)
+		assert.InDelta(t, 1+(1+1./5)/c.locksPerTurn, got, 1e-15, "%+v", c)
+	}
 }
 
 func TestClosedFormIsTheSumOverAllSetsOfNodes(t *testing.T) {

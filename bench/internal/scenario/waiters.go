@@ -33,9 +33,10 @@ func (w waiters) String() string {
 	}
 }
 
-// formula returns the predicted commands per lock and node, averaged over n nodes.
-func (w waiters) formula(n int) float64 {
-	commands, locks := cost.Turn(n, w.goroutines)
+// formula returns the predicted commands per lock and node, averaged over n nodes. perLock is the
+// time from one grant to the next.
+func (w waiters) formula(n int, perLock time.Duration) float64 {
+	commands, locks := cost.Turn(n, w.goroutines, perLock)
 	return float64(commands) / float64(locks*n)
 }
 
@@ -49,8 +50,10 @@ func (w waiters) commandLimit() float64 {
 }
 
 // queueNodeExtra returns the additional commands per lock on the node that stores the wait queue.
+// It is part of a limit, so it assumes a machine that is too slow for turns of more than nine locks.
 func (w waiters) queueNodeExtra() float64 {
-	_, locks := cost.Turn(1, w.goroutines)
+	const slowLock = 100 * time.Millisecond
+	_, locks := cost.Turn(1, w.goroutines, slowLock)
 	return 1 / float64(locks)
 }
 
