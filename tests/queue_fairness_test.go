@@ -304,8 +304,7 @@ func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
 	})
 }
 
-// Callers of one client hand the lock to each other up to eight times in a row, but for at most a
-// second.
+// Callers of one client hand the lock to each other for at most a second.
 func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
 		client, other := c.client(t, nil), c.client(t, nil)

@@ -88,6 +88,26 @@ var queueMutants = []Mutant{
 		Trials: queued("crowd-mixed"), Killers: []string{check.CheckIdle, check.CheckLiveness, killLeak},
 	},
 	{
+		Name: "place-not-inherited", Breaks: "a client loses its place in the queue when its first caller gives up",
+		Edits:  []Edit{{"Loop.leave", "entry.Leave(l.passWait)", "hit(entry).Done()"}},
+		Trials: byTest("TestTheNextCallerKeepsTheClientsPlaceUntilAnAttemptBegins"), Killers: []string{killTest},
+	},
+	{
+		Name: "inherited-key-becomes-the-lock", Breaks: "a lock has the owner and TTL of a caller that has given up",
+		Edits:  []Edit{{"Loop.awaitGrant", "if l.spot.inherited {", "if l.spot.inherited && hit(false) {"}},
+		Trials: byTest("TestAnInheritedPlaceLeadsToTheCallersOwnLock"), Killers: []string{killTest},
+	},
+	{
+		Name: "short-turn-looks-bypassed", Breaks: "a waiter that polls often leaves its queue during another client's turn",
+		Edits:  []Edit{{"frontWatch.observe", "waited > shortTurnWait", "hit(true)"}},
+		Trials: byTest("TestFrequentPollsDoNotMistakeALongTurnForABypassedQueue"), Killers: []string{killTest},
+	},
+	{
+		Name: "expiring-caller-keeps-the-grant", Breaks: "a caller that is about to give up wastes its client's turn",
+		Edits:  []Edit{{"Loop.stepAside", "entry == nil", "hit(true)"}},
+		Trials: byTest("TestACallerWithoutTimeForItsAttemptLetsTheNextCallerGoFirst"), Killers: []string{killTest},
+	},
+	{
 		Name: "queue-not-left", Breaks: "a waiter that gives up stays in the node's queue",
 		Edits: []Edit{{
 			"redlocktest/queue.go", "return m.command.Value == c.Value && m.command.TTL == c.TTL", "return m.command.Value == c.Value && m.command.TTL == c.TTL && hit(false)",

@@ -106,6 +106,45 @@ func TestConsecutiveHandoffsAreLimited(t *testing.T) {
 	}
 }
 
+func TestAShortTurnGoesOnForTheCallersThatWereWaiting(t *testing.T) {
+	for _, c := range []struct {
+		waiting    int
+		hold       time.Duration
+		wantGrants int
+	}{
+		{waiting: 3, hold: time.Millisecond, wantGrants: 9},
+		{waiting: 40, hold: time.Millisecond, wantGrants: 40},
+		{waiting: 40, hold: 10 * time.Millisecond, wantGrants: 26},
+		{waiting: 40, hold: 100 * time.Millisecond, wantGrants: 9},
+	} {
+		f := newFixture()
+		entries := f.join(c.waiting)
+		f.time++
+
+		grants := 0
+		for goesOn := true; goesOn; grants++ {
+			entries[grants].Hold(false)
+			f.time += c.hold
+			entries = append(entries, f.join(1)...)
+			next, _ := entries[grants].Handoff()
+			goesOn = next != nil
+		}
+		assert.Equal(t, c.wantGrants, grants, "%+v", c)
+	}
+}
+
+func TestAGrantAfterAFailedHandoffBeginsANewTurn(t *testing.T) {
+	f := newFixture()
+	e := f.join(3)
+	e[0].Hold(false)
+	e[0].Handoff()
+
+	f.time += 2 * MaxHandoffTime
+	e[1].Hold(true)
+	next, _ := e[1].Handoff()
+	assert.NotNil(t, next)
+}
+
 func TestObstacleMarksEarlierFailuresAsStale(t *testing.T) {
 	f, failure := newFixture(), "held"
 	e := f.join(2)

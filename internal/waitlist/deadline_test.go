@@ -1,0 +1,86 @@
+package waitlist
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const ms = time.Millisecond
+
+func TestAHandoffGoesToTheOldestCallerThatHasTime(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		holder    Limits
+		followers []Limits // they wait for 1 s, of which the last 100 ms are the hold
+		want      int
+	}{
+		{name: "no limits", followers: []Limits{{}, {}}, want: 0},
+		{name: "time for an attempt", followers: []Limits{{Wait: 1030 * ms}, {}}, want: 0},
+		{name: "no time for an attempt", followers: []Limits{{Wait: 1029 * ms}, {Wait: time.Minute}, {}}, want: 1},
+		{name: "nobody has time", followers: []Limits{{Wait: 1001 * ms}, {Wait: 1020 * ms}, {Wait: 1010 * ms}}, want: 1},
+		{name: "time for the work", holder: Limits{Work: time.Hour}, followers: []Limits{{Work: 1180 * ms}, {}}, want: 0},
+		{name: "no time for the work", holder: Limits{Work: time.Hour}, followers: []Limits{{Work: 1179 * ms}, {}}, want: 1},
+		{name: "only the wait is limited", holder: Limits{Work: time.Hour}, followers: []Limits{{Wait: 1030 * ms}, {}}, want: 0},
+		{name: "the holder had no limit", followers: []Limits{{Work: 1030 * ms}, {}}, want: 0},
+	} {
+		f := newFixture()
+		holder := f.Join("job", nil, c.holder)
+		for i, limits := range c.followers {
+			f.Join("job", &i, limits)
+		}
+		f.time += 900 * ms
+		holder.Hold(true)
+		f.time += 100 * ms
+
+		next, _ := holder.Handoff()
+		require.NotNil(t, next, c.name)
+		assert.Equal(t, c.want, *next, c.name)
+	}
+}
+
+func TestACallerStepsAsideOnlyInTheSecondHalfOfItsLimit(t *testing.T) {
+	f := newFixture()
+	hurried := f.Join("job", nil, Limits{Wait: 20 * ms})
+	patient := f.join(2)
+	pass := func(*int) {}
+
+	f.time += 10 * ms
+	assert.False(t, hurried.StepAside(pass))
+
+	f.time++
+	assert.True(t, hurried.StepAside(pass))
+	assert.True(t, signaled(patient[0].Ready()))
+	assert.False(t, signaled(hurried.Ready()))
+
+	patient[0].Done()
+	patient[1].Done()
+	assert.True(t, signaled(hurried.Ready()), "a caller that steps aside stays in the list")
+	assert.False(t, hurried.StepAside(pass), "no other caller is left")
+}
+
+func TestALoneCancellationOnlyDelaysTheCallersOfTheSameAge(t *testing.T) {
+	f := newFixture()
+	oldest := f.join(2)
+	f.time += 100 * ms
+	younger := f.join(2)
+	f.time += 100 * ms
+	f.join(1)
+
+	f.time += time.Second
+	oldest[0].CancelledInTurn()
+	oldest[0].Done()
+	require.True(t, signaled(younger[0].Ready()))
+
+	f.time += 50 * ms
+	younger[0].Done()
+	require.True(t, signaled(oldest[1].Ready()), "this caller has outlived the assumed limit")
+
+	oldest[1].Hold(true)
+	f.time += 50 * ms // the next caller is now as old as the cancelled caller was
+	_, wake := oldest[1].Handoff()
+	wake()
+	assert.True(t, signaled(younger[1].Ready()))
+}
