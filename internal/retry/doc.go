@@ -23,6 +23,7 @@
 // After its release has woken another client, a client yields. For at least a second, its
 // Acquire queues without trying first, and its TryAcquire waits until RetryMin has passed.
 // A waiter that loses the attempt after its grant returns to the front of the queue.
+// A waiter that gives up before its attempt leaves its place to the next caller of its client.
 //
 // # Delays in the queue
 //
@@ -34,7 +35,7 @@
 // that find the same value, a waiter therefore checks that a quorum still has that value. If
 // RetryMax is set, the first waiter checks after every such poll. If no quorum has the value, the
 // waiter treats the queue node as failed. The lock can stay unused until that check, or until the
-// key expires.
+// key expires. A caller that continues another caller's wait starts the count of polls again.
 //
 // A handoff through the queue takes two round trips. After a wait of about 9 s or more, a PING
 // that checks the idle connections usually adds a third round trip.
