@@ -127,8 +127,8 @@ type Command struct {
 	// wants to know whether the holder has changed.
 	Old string
 	// Hold, if positive, is how long the sender of an OpSwap expects to keep the lock. If Key
-	// already holds Value, the node may reschedule the end of the first waiter's wait to Hold from
-	// now, and then sets [Answer.Next]. A node that ignores Hold only makes handoffs slower.
+	// holds Old, the node may reschedule the end of the first waiter's wait to Hold from now, and
+	// then sets [Answer.Next]. A node that ignores Hold only makes waiting slower.
 	Hold time.Duration
 
 	// Fences names the set of counters from which the node issues fencing tokens. The node

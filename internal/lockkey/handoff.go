@@ -2,6 +2,7 @@ package lockkey
 
 import (
 	"errors"
+	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/roundstate"
@@ -53,9 +54,22 @@ func (k *Key) HandOff(next *Key, stillLocal func() bool) *Release {
 			h.requests[i].Command = &h.set
 		}
 	}
+	h.announce(next.hold)
 	r.launch()
 	h.launch()
 	return r
+}
+
+// announce makes the swap on the queue node tell the first waiter to expect hold, unless it is 0.
+func (h *handoff) announce(hold time.Duration) {
+	if hold == 0 {
+		return
+	}
+	if i, ok := h.nodes().QueueNode(h.command.Key, 0); ok && h.swaps.Has(i) {
+		swap := h.command
+		swap.Hold = hold
+		h.requests[i].Command = &swap
+	}
 }
 
 // replace intercepts the release's Send action for a node that gets a swap, and reports whether it

@@ -195,6 +195,11 @@ func (p Place) Release(key *lockkey.Key) *lockkey.Release {
 		if next, wake := p.entry.Handoff(); next != nil {
 			defer wake()
 			next.key = lockkey.New(&next.spec)
+			if p.entry.MayExceedMaxHandoffs() {
+				// A released client that polls often would take so many handoffs for a bypassed
+				// queue, and leave it. The announcement postpones its next poll.
+				next.key.ExpectHold(waitlist.ShortTurn)
+			}
 			return key.HandOff(next.key, p.entry.HandingOff)
 		}
 	}

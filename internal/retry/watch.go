@@ -80,8 +80,8 @@ func sameLock(a, b token.Found) bool { return a == b || a.Value == b.Value+node.
 // A frontWatch counts how often the key changes hands while a waiter is first in the queue.
 //
 // Releases bypass a queue if they come from older clients that name the nodes differently
-// and so chose another queue node. The first waiter can tell: the key changes more often, or
-// for longer, than handoffs within one client can explain. One change is never enough: a
+// and so chose another queue node. The first waiter can tell: the key keeps changing for
+// longer than handoffs within one client can explain. One change is never enough: a
 // newcomer may have taken a key that had expired.
 type frontWatch struct {
 	first   bool          // the waiter was first at the last poll
@@ -89,13 +89,6 @@ type frontWatch struct {
 	polled  time.Duration // when the last poll was sent
 	changes int           // how often the holder has changed since the waiter became first
 }
-
-// A waiter becomes first when the client ahead of it gets its grant, so it also sees the attempt
-// that precedes that client's turn. The attempt takes time, and may replace the grant's value.
-const (
-	maxTurnChanges = waitlist.MaxHandoffs + 1
-	shortTurnWait  = 2 * waitlist.ShortTurn
-)
 
 // observe records a poll that was sent at asked, and reports whether the queue is bypassed.
 func (f *frontWatch) observe(first, changed bool, asked time.Duration) bool {
@@ -109,8 +102,5 @@ func (f *frontWatch) observe(first, changed bool, asked time.Duration) bool {
 		return false
 	}
 	f.changes++
-
-	tooOften := f.changes > maxTurnChanges && waited > shortTurnWait
-	tooLong := f.changes > 1 && waited > waitlist.MaxHandoffTime
-	return tooOften || tooLong
+	return f.changes > 1 && waited > waitlist.MaxHandoffTime
 }

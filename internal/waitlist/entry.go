@@ -160,6 +160,17 @@ func (e *Entry[W, F]) turnIncludes(next *Entry[W, F], now time.Duration) bool {
 	return age <= ShortTurn && next.joinedAt < e.since
 }
 
+// MayExceedMaxHandoffs reports whether e's turn is near or past MaxHandoffs, and still short enough
+// to go on.
+func (e *Entry[W, F]) MayExceedMaxHandoffs() bool {
+	const notice = 3 // in handoffs
+
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.handoffs >= MaxHandoffs-notice && now-e.since <= ShortTurn
+}
+
 // HandingOff reports whether the lock is still moving between the callers of this client.
 func (e *Entry[W, F]) HandingOff() bool {
 	e.table.mu.Lock()

@@ -95,7 +95,7 @@ type result struct {
 func contend(t *testing.T, versions ...version) (r result) {
 	synctest.Test(t, func(t *testing.T) {
 		var announcements atomic.Int64
-		options := startNodes(t, &announcements)
+		options := startNodes(t, roundTrip, &announcements)
 		var (
 			mu      sync.Mutex
 			owners  []int // the client of each grant; mu guards owners and times
@@ -140,7 +140,7 @@ func contend(t *testing.T, versions ...version) (r result) {
 }
 
 // startNodes starts servers whose round trip has 5% jitter, and counts the swaps that announce a hold.
-func startNodes(t *testing.T, announcements *atomic.Int64) (options []*redis.Options) {
+func startNodes(t *testing.T, roundTrip time.Duration, announcements *atomic.Int64) (options []*redis.Options) {
 	for i, server := range fixture.StartEmbedded(t, nodes) {
 		p := proxy.New(server.Embedded.Dial, uint64(i))
 		t.Cleanup(func() { assert.NoError(t, p.Close()) })
