@@ -38,7 +38,7 @@ type acquisition struct {
 	retry   *retry.Loop
 	earlier *retry.Failure // the failure of the previous retry loop for this name, or nil
 
-	mode callMode
+	onJobDelay func(token string, info DelayedInfo) // see callMode
 
 	// These fields are for the names of a set; see part.acquire.
 	onDelay func(abort context.CancelCauseFunc) // called when the loss guard delays an attempt
@@ -71,7 +71,7 @@ func (c *Client) acquire(ctx context.Context, name string, ttl time.Duration, ca
 		return nil, err
 	}
 	defer a.end()
-	a.mode = mode
+	a.onJobDelay = mode.onJobDelay
 	lock, err := a.runWith(a.opts.retryPolicy(mode.wait))
 	if mode.do {
 		return lock, err
@@ -152,7 +152,6 @@ func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
 		a.earlier, _ = a.retry.Result()
 	}
 	a.id, a.dropped = calls.Add(1), false
-	policy.RunsWork = a.mode.do
 	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, a.id, a.keySpec(), policy)
 	return a.traced(a.run)
 }
@@ -239,7 +238,7 @@ func (o *Options) checkLossGuard(nodes int) error {
 // delay holds back an attempt that has won with a bare quorum, until the lock is safe or ctx ends.
 // The caller must use the results in place of its votes and start.
 func (a *acquisition) delay(ctx context.Context, key *lockkey.Key, votes lockkey.Result, start time.Duration) (lockkey.Result, time.Duration) {
-	spec, loop, id, hook, jobHook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed, a.mode.onJobDelay // copied, because capturing the receiver would move it to the heap
+	spec, loop, id, hook, jobHook := a.keySpec(), a.retry, a.id, a.opts.Trace.Delayed, a.onJobDelay // copied, because capturing the receiver would move it to the heap
 	delay := lockkey.Delay{Spec: &spec, Key: key, Polling: a.opts.Polling}
 	delay.Stalled = func(left time.Duration, replies nodeset.Partial) {
 		if loop != nil { // Resume has no loop
@@ -271,7 +270,7 @@ func (a *acquisition) guard(key *lockkey.Key, votes lockkey.Result, start time.D
 		return votes, start, a.opts
 	}
 	a.retry.FreeSlot()
-	if !a.opts.SkipHeld && a.mode.onJobDelay == nil {
+	if !a.opts.SkipHeld && a.onJobDelay == nil {
 		votes, start = a.delay(a.ctx, key, votes, start)
 		return votes, start, a.opts
 	}

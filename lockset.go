@@ -231,7 +231,6 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 		return nil, err
 	}
 	defer a.end()
-	a.mode = mode
 
 	parts := make([]*part, len(names))
 	for i, name := range names {

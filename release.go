@@ -98,7 +98,7 @@ func (l *Lock) deleteKey(ctx context.Context, minHold time.Duration, late bool) 
 		connectWait, _ = nodes.AwaitQuorum(ctx, nodes.Activity.Closed, min(nodes.ConnectTimeout, left))
 	}
 
-	l.place.NoteCancellation(ctx)
+	l.place.NoteInterruption(ctx)
 	now := l.now()
 	release := l.sendRelease(state.MarkerTTL(minHold, now), late)
 	found := release.Wait()

@@ -32,6 +32,8 @@ const (
 	byWaitLimit    limitKind = "WaitAtMost"
 	byDeadline     limitKind = "deadline"     // of the context, which also ends the work
 	byCancellation limitKind = "cancellation" // of the context, as when an HTTP client disconnects
+	byAcquire      limitKind = "Acquire"      // like byDeadline, but Release gets another context
+	bySet          limitKind = "DoAll"        // like byWaitLimit, for a set whose first name only the service uses
 )
 
 // handler returns a service with short holds and the manual's limit.
@@ -58,11 +60,14 @@ func newLockLoad(t *testing.T, length time.Duration) *lockLoad {
 }
 
 func (l *lockLoad) hold(ctx context.Context, client *redlock.Client, d time.Duration, call ...redlock.CallOption) error {
-	return client.Do(ctx, lockName, 10*time.Second, func(ctx context.Context, _ *redlock.Lock) error {
-		assert.EqualValues(l.t, 1, l.holders.Add(1), "holders at once")
-		defer l.holders.Add(-1)
-		return wait.For(ctx, d)
-	}, call...)
+	work := func(ctx context.Context, _ *redlock.Lock) error { return l.work(ctx, d) }
+	return client.Do(ctx, lockName, 10*time.Second, work, call...)
+}
+
+func (l *lockLoad) work(ctx context.Context, d time.Duration) error {
+	assert.EqualValues(l.t, 1, l.holders.Add(1), "holders at once")
+	defer l.holders.Add(-1)
+	return wait.For(ctx, d)
 }
 
 // startService starts the requests of s on client.
@@ -96,6 +101,18 @@ func (l *lockLoad) request(client *redlock.Client, s service) error {
 		defer cancel()
 		defer time.AfterFunc(s.limit, cancel).Stop()
 		return l.hold(ctx, client, s.hold)
+	case byAcquire:
+		ctx, cancel := context.WithTimeout(l.t.Context(), s.limit)
+		defer cancel()
+		lock, err := client.Acquire(ctx, lockName, 10*time.Second)
+		if err != nil {
+			return err
+		}
+		defer func() { assert.NoError(l.t, lock.Release(l.t.Context())) }()
+		return l.work(ctx, s.hold)
+	case bySet:
+		work := func(ctx context.Context, _ *redlock.LockSet) error { return l.work(ctx, s.hold) }
+		return client.DoAll(l.t.Context(), []string{"account", lockName}, 10*time.Second, work, redlock.WaitAtMost(s.limit))
 	default:
 		return l.hold(l.t.Context(), client, s.hold, redlock.WaitAtMost(s.limit))
 	}

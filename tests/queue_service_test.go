@@ -17,7 +17,7 @@ import (
 
 const nearRoundTrip = 400 * time.Microsecond
 
-var limitKinds = []limitKind{byWaitLimit, byDeadline, byCancellation}
+var limitKinds = []limitKind{byWaitLimit, byDeadline, byCancellation, byAcquire}
 
 func TestAServiceKeepsUpBesideWorkersWithLongHolds(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
@@ -83,14 +83,30 @@ func TestOverloadDoesNotWasteTheTurnsOfAService(t *testing.T) {
 
 func TestOverloadLeavesEachRequestTimeForItsWork(t *testing.T) {
 	for _, kind := range limitKinds {
-		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-			load := newLockLoad(t, 10*time.Second)
-			s := service{perSecond: 100, hold: 200 * time.Millisecond, limit: 2 * time.Second, limitedBy: kind}
-			served := load.servedAfter(4*time.Second, load.startService(c.client(t, nil), s))
+		for _, hold := range []time.Duration{100 * time.Millisecond, 700 * time.Millisecond} {
+			withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+				const warmUp = 4 * time.Second
+				load := newLockLoad(t, warmUp+30*hold)
+				s := service{perSecond: 50, hold: hold, limit: time.Second, limitedBy: kind}
+				served := load.servedAfter(warmUp, load.startService(c.client(t, nil), s))
 
-			assert.GreaterOrEqual(t, served, 27.0, "%s: there is time for 30 requests", kind)
-		})
+				assert.GreaterOrEqual(t, served, 27.0, "%s: there is time for 30 holds of %v", kind, hold)
+			})
+		}
 	}
+}
+
+// Only the caller that holds the first name waits for the second, so no caller can inherit its place.
+func TestOverloadLeavesASetTimeToWaitForItsOtherNames(t *testing.T) {
+	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+		load := newLockLoad(t, 30*time.Second)
+		load.startWorkers(c.client)
+		s := handler(20)
+		s.limitedBy = bySet
+		served := load.servedAfter(10*time.Second, load.startService(c.client(t, nil), s))
+
+		assert.GreaterOrEqual(t, served, 19.0, "each client has about 21 turns")
+	})
 }
 
 func TestSteadyRequestsGetAFreeLockWhoseKeyRemainsOnTheQueueNode(t *testing.T) {

@@ -2,7 +2,6 @@ package retry
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
@@ -46,19 +45,10 @@ func (l *Loop) join() {
 		return
 	}
 
-	entry := s.waiters.Join(key, &l.waiter, l.limits())
+	entry := s.waiters.Join(key, &l.waiter, timeLeft(l.ctx))
 	l.place.entry = entry
 	l.step.queue = entry.Contended()
 	l.behind = entry.Ready() != nil
-}
-
-// limits returns the times that the caller has left.
-func (l *Loop) limits() waitlist.Limits {
-	limits := waitlist.Limits{Wait: timeLeft(l.ctx)}
-	if l.planner.RunsWork {
-		limits.Work = timeLeft(l.waiter.spec.Context)
-	}
-	return limits
 }
 
 // timeLeft returns the time until the deadline of ctx. It returns 0 only if there is no deadline.
@@ -125,7 +115,7 @@ func (l *Loop) leave() {
 		}
 		<-entry.Ready() // the caller became first as it gave up
 		if handedOff := l.takeOver(); handedOff {
-			l.place.NoteCancellation(l.ctx)
+			l.place.NoteInterruption(l.ctx)
 			l.key.Discard()
 		}
 	}
@@ -180,11 +170,10 @@ func (p Place) Done() {
 	}
 }
 
-// NoteCancellation tells the wait list if ctx, the context of the caller whose turn it is, has been
-// cancelled.
-func (p Place) NoteCancellation(ctx context.Context) {
-	if p.entry != nil && errors.Is(ctx.Err(), context.Canceled) {
-		p.entry.CancelledInTurn()
+// NoteInterruption tells the wait list if ctx, the context of the caller whose turn it is, has ended.
+func (p Place) NoteInterruption(ctx context.Context) {
+	if p.entry != nil && ctx.Err() != nil {
+		p.entry.InterruptedInTurn()
 	}
 }
 

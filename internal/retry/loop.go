@@ -94,7 +94,7 @@ func (l *Loop) StopRetrying() { l.planner.final = true }
 func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 	l.FreeSlot()
 	if report.Err != nil {
-		l.place.NoteCancellation(l.ctx)
+		l.place.NoteInterruption(l.ctx)
 		l.interrupted = true
 		return
 	}
@@ -119,7 +119,7 @@ func (l *Loop) inspect(ctx context.Context, skip nodeset.Mask) (nodeset.Complete
 	suspects, _ := l.scheduler.nodes.Suspects()
 	replies, err := lockkey.Inspect(ctx, spec.Env, spec.Key, suspects|skip, spec.NodeTimeout)
 	if err != nil {
-		l.place.NoteCancellation(l.ctx) // the next caller needs enough time to repeat the inspection
+		l.place.NoteInterruption(l.ctx) // the next caller needs enough time to repeat the inspection
 	}
 	return replies, err == nil
 }

@@ -15,7 +15,6 @@ type Policy struct {
 	Polling  bool
 	SkipHeld bool
 	Confirm  bool // an unconfirmed holder counts as no quorum, because the caller would skip a job
-	RunsWork bool // the context of the lockkey.Spec also ends the work under the lock, as in Do
 	Attempts int  // the maximum number of series, or 0
 
 	RetryMin, RetryMax time.Duration

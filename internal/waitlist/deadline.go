@@ -5,103 +5,75 @@ import (
 	"time"
 )
 
-// Under overload, the oldest caller is always about to give up. It would waste its client's turn,
-// so the turn goes to the oldest caller that has time to use it. The callers that are passed over
-// stay in the list.
+// Under overload, the oldest caller is always about to give up, and would waste its client's turn.
+// The turn therefore goes to the oldest caller that has time to use it. Skipped callers stay in the
+// list.
 
-// Limits are the times that a caller has left when it joins. Zero means no limit.
-type Limits struct {
-	Wait time.Duration // to acquire the lock
-	Work time.Duration // to acquire the lock and finish its work
+// A forecast is what a list has learned from the callers that ran out of time in their turn.
+type forecast struct {
+	// hold is the latest hold of a caller with a limit. It is 0 until a limit has cut a hold short,
+	// because the limits of many callers apply only to their wait.
+	hold time.Duration
+
+	// hiddenLimit is assumed for all callers, in addition to their own limits, unless it is 0.
+	// See Entry.InterruptedInTurn.
+	hiddenLimit time.Duration
 }
 
-// needs are the times that a caller is expected to need once its turn has come.
-type needs struct {
-	attempt time.Duration
-	work    time.Duration // includes attempt
+// longestWait returns how much of limit a caller can spend waiting, if its attempt takes the given
+// time. The times are estimates, so lower bounds keep them from starving callers with short limits.
+func (f *forecast) longestWait(limit, attempt time.Duration) time.Duration {
+	if limit == 0 {
+		return math.MaxInt64
+	}
+	beforeAttempt := max(limit-attempt, limit/2)
+	hold := f.hold * 3 / 2 // holds vary, and the latest may have been cut short
+	return max(beforeAttempt-hold, limit/10)
 }
 
-// needsLocked returns the needs of the callers in e's list, which must have followers.
-func (e *Entry[W, F]) needsLocked() needs {
-	attempt := e.table.attemptTime()
-	// The margin allows for holds that vary, and for a last hold that its deadline has cut short.
-	return needs{attempt: attempt, work: attempt + e.list.rest.lastWork*3/2}
-}
-
-// spare returns how much longer e can wait and still use a turn. It is negative if it is too late.
-func (e *Entry[W, F]) spare(need needs, now time.Duration) time.Duration {
+// spareLocked returns how much longer e can wait and still use a turn. The result is negative if it
+// is too late. The list must have followers.
+func (e *Entry[W, F]) spareLocked(attempt, now time.Duration) time.Duration {
+	f := &e.list.rest.forecast
 	age := max(now-e.joinedAt, 0)
-	longest := min(longestWait(e.limits.Wait, need.attempt), longestWait(e.limits.Work, need.work))
+	longest := f.longestWait(e.limit, attempt)
 
 	// A caller that has clearly outlived the hidden limit does not have that limit.
-	if hidden := e.list.rest.hiddenLimit; age <= hidden+need.attempt {
-		longest = min(longest, longestWait(hidden, need.work))
+	if age <= f.hiddenLimit+attempt {
+		longest = min(longest, f.longestWait(f.hiddenLimit, attempt))
 	}
 	return longest - age
 }
 
-// CancelledInTurn records that the context of the first entry was cancelled in a step that no
-// follower can continue, such as its attempt or its work. The cause may be a limit that no deadline
-// shows, such as an HTTP client's timeout. The followers are assumed to have the same limit, until
-// a caller gets the lock after a longer wait.
-func (e *Entry[W, F]) CancelledInTurn() {
-	now := e.table.now()
-	e.table.mu.Lock()
-	defer e.table.mu.Unlock()
-	if e.list.first == e && e.list.hasFollowers() {
-		e.list.rest.hiddenLimit = now - e.joinedAt
-	}
-}
-
-// recordWorkLocked learns from e, which has held the lock until now.
-func (e *Entry[W, F]) recordWorkLocked(now time.Duration) {
-	rest, waited := e.list.rest, e.list.lastWait
-	if rest == nil {
-		return
-	}
-	if waited > rest.hiddenLimit {
-		rest.hiddenLimit = 0
-	}
-	// A caller without a limit may be a batch job, whose long hold says nothing about requests.
-	if e.limits.Work != 0 || rest.hiddenLimit != 0 {
-		rest.lastWork = now - e.joinedAt - waited
-	}
-}
-
-// longestWait returns how much of limit a caller can spend waiting. That is at least half, because
-// need is only an estimate, and must not starve the callers that have short limits.
-func longestWait(limit, need time.Duration) time.Duration {
-	if limit == 0 {
-		return math.MaxInt64
-	}
-	return max(limit-need, limit/2)
-}
-
-// successorLocked returns the oldest follower that has time to use a turn. If there is none, it
-// returns the follower that lacks the least time, or nil if there are no followers.
-func (e *Entry[W, F]) successorLocked(now time.Duration) (next *Entry[W, F], hasTime bool) {
+// successorLocked returns the oldest follower that has time to use a turn, and its spare time. If
+// there is none, it returns the follower that lacks the least time, or nil without followers.
+func (e *Entry[W, F]) successorLocked(now time.Duration) (next *Entry[W, F], spare time.Duration) {
 	if !e.list.hasFollowers() {
-		return nil, false
+		return nil, 0
 	}
 
-	need, most := e.needsLocked(), time.Duration(math.MinInt64)
-	for element := e.list.rest.Front(); element != nil && most < 0; element = element.Next() {
+	attempt := e.table.attemptTime()
+	spare = math.MinInt64
+	for element := e.list.rest.Front(); element != nil && spare < 0; element = element.Next() {
 		follower := element.Value.(*Entry[W, F])
-		if spare := follower.spare(need, now); spare >= most {
-			next, most = follower, spare
+		if s := follower.spareLocked(attempt, now); s >= spare {
+			next, spare = follower, s
 		}
 	}
-	return next, most >= 0
+	return next, spare
 }
 
-// StepAside lets a follower go first if that follower has time to use a turn, and the first entry e
-// does not. It then calls pass as Leave does and returns true, and e must wait for Ready again.
+// StepAside lets a follower go first if the first entry e has no time to use a turn, and that
+// follower has more. It then calls pass as Leave does and returns true, and e must wait for Ready.
 func (e *Entry[W, F]) StepAside(pass func(next *W)) bool {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	next, hasTime := e.successorLocked(now)
-	if !hasTime || e.spare(e.needsLocked(), now) >= 0 {
+	next, nextSpare := e.successorLocked(now)
+	if next == nil {
+		return false
+	}
+	if spare := e.spareLocked(e.table.attemptTime(), now); spare >= 0 || spare >= nextSpare {
 		return false
 	}
 
@@ -113,4 +85,39 @@ func (e *Entry[W, F]) StepAside(pass func(next *W)) bool {
 	e.ready = make(chan struct{})
 	e.element = e.list.rest.PushFront(e)
 	return true
+}
+
+// InterruptedInTurn records that the context of the first entry has ended in a step that no
+// follower can continue, such as its attempt or its hold. The cause may be a limit that no deadline
+// shows, such as an HTTP client's timeout. The followers are assumed to have the same limit, until
+// a caller gets the lock after a longer wait.
+func (e *Entry[W, F]) InterruptedInTurn() {
+	now := e.table.now()
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	if e.list.first == e && e.list.hasFollowers() {
+		e.list.rest.forecast.hiddenLimit = now - e.joinedAt
+	}
+}
+
+// recordHoldLocked updates the forecast when e releases the lock.
+func (e *Entry[W, F]) recordHoldLocked(now time.Duration) {
+	if !e.list.hasFollowers() {
+		return
+	}
+	f := &e.list.rest.forecast
+	age, waited := now-e.joinedAt, e.list.lastWait
+	if waited > f.hiddenLimit {
+		f.hiddenLimit = 0
+	}
+	if e.limit == 0 && f.hiddenLimit == 0 {
+		return // this may be a batch job, whose long hold says nothing about requests
+	}
+
+	// A hold ends with the limit if the work uses the same context, or if the caller was still
+	// waiting for the other locks of a set.
+	endedAtLimit := (age - e.limit).Abs() <= e.table.attemptTime()
+	if endedAtLimit || f.hiddenLimit != 0 || f.hold != 0 {
+		f.hold = age - waited
+	}
 }

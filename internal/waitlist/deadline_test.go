@@ -13,23 +13,23 @@ const ms = time.Millisecond
 func TestAHandoffGoesToTheOldestCallerThatHasTime(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		holder    Limits
-		followers []Limits // they wait for 1 s, of which the last 100 ms are the hold
+		holder    time.Duration   // its limit; it releases after 1 s, of which 100 ms are the hold
+		followers []time.Duration // their limits
 		want      int
 	}{
-		{name: "no limits", followers: []Limits{{}, {}}, want: 0},
-		{name: "time for an attempt", followers: []Limits{{Wait: 1030 * ms}, {}}, want: 0},
-		{name: "no time for an attempt", followers: []Limits{{Wait: 1029 * ms}, {Wait: time.Minute}, {}}, want: 1},
-		{name: "nobody has time", followers: []Limits{{Wait: 1001 * ms}, {Wait: 1020 * ms}, {Wait: 1010 * ms}}, want: 1},
-		{name: "time for the work", holder: Limits{Work: time.Hour}, followers: []Limits{{Work: 1180 * ms}, {}}, want: 0},
-		{name: "no time for the work", holder: Limits{Work: time.Hour}, followers: []Limits{{Work: 1179 * ms}, {}}, want: 1},
-		{name: "only the wait is limited", holder: Limits{Work: time.Hour}, followers: []Limits{{Wait: 1030 * ms}, {}}, want: 0},
-		{name: "the holder had no limit", followers: []Limits{{Work: 1030 * ms}, {}}, want: 0},
+		{name: "no limits", followers: []time.Duration{0, 0}, want: 0},
+		{name: "time for an attempt", followers: []time.Duration{1030 * ms, 0}, want: 0},
+		{name: "no time for an attempt", followers: []time.Duration{1029 * ms, time.Minute, 0}, want: 1},
+		{name: "nobody has time", followers: []time.Duration{1001 * ms, 1020 * ms, 1010 * ms}, want: 1},
+		{name: "time for the hold", holder: time.Second, followers: []time.Duration{1180 * ms, 0}, want: 0},
+		{name: "no time for the hold", holder: time.Second, followers: []time.Duration{1179 * ms, 0}, want: 1},
+		{name: "the hold outlasted its limit", holder: 950 * ms, followers: []time.Duration{1030 * ms, 0}, want: 0},
+		{name: "the hold ended before its limit", holder: time.Minute, followers: []time.Duration{1030 * ms, 0}, want: 0},
 	} {
 		f := newFixture()
 		holder := f.Join("job", nil, c.holder)
-		for i, limits := range c.followers {
-			f.Join("job", &i, limits)
+		for i, limit := range c.followers {
+			f.Join("job", &i, limit)
 		}
 		f.time += 900 * ms
 		holder.Hold(true)
@@ -43,7 +43,7 @@ func TestAHandoffGoesToTheOldestCallerThatHasTime(t *testing.T) {
 
 func TestACallerStepsAsideOnlyInTheSecondHalfOfItsLimit(t *testing.T) {
 	f := newFixture()
-	hurried := f.Join("job", nil, Limits{Wait: 20 * ms})
+	hurried := f.Join("job", nil, 20*ms)
 	patient := f.join(2)
 	pass := func(*int) {}
 
@@ -70,7 +70,7 @@ func TestALoneCancellationOnlyDelaysTheCallersOfTheSameAge(t *testing.T) {
 	f.join(1)
 
 	f.time += time.Second
-	oldest[0].CancelledInTurn()
+	oldest[0].InterruptedInTurn()
 	oldest[0].Done()
 	require.True(t, signaled(younger[0].Ready()))
 

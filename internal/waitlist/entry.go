@@ -12,8 +12,9 @@ const (
 	MaxHandoffTime = time.Second
 
 	// Until a turn is ShortTurn old, MaxHandoffs does not apply to the callers that were waiting
-	// when it began. Do not raise it: it is the shortest default poll of released clients, which
-	// move to another queue node if they see more than MaxHandoffs handoffs in a turn.
+	// when it began. Do not raise it. Other clients wait this long for each turn, and it is the
+	// shortest default poll of released clients, which move to another queue node if they see more
+	// than MaxHandoffs handoffs in a turn.
 	ShortTurn = 250 * time.Millisecond
 )
 
@@ -22,7 +23,7 @@ type Entry[W, F any] struct {
 	table     *Table[W, F]
 	list      *keyList[W, F]
 	joinedAt  time.Duration
-	limits    Limits
+	limit     time.Duration // see Table.Join
 	ready     chan struct{} // see Ready
 	contended bool
 
@@ -139,7 +140,7 @@ func (e *Entry[W, F]) Handoff() (waiter *W, wake func()) {
 	}
 
 	e.list.lastHold = max(now-e.since, 1)
-	e.recordWorkLocked(now)
+	e.recordHoldLocked(now)
 
 	next, _ := e.successorLocked(now)
 	if next == nil || !e.turnIncludes(next, now) {

@@ -49,9 +49,8 @@ type keyList[W, F any] struct {
 // followers are the entries behind the first.
 type followers struct {
 	list.List
-	joined      chan struct{} // signals the first entry that another entry has joined
-	lastWork    time.Duration // how long the latest caller with a limit on its work held the lock
-	hiddenLimit time.Duration // see Entry.CancelledInTurn; 0 if none is assumed
+	joined   chan struct{} // signals the first entry that another entry has joined
+	forecast forecast
 }
 
 func (l *keyList[W, F]) followers() *followers {
@@ -69,13 +68,14 @@ func NewTable[W, F any](now, attemptTime func() time.Duration) *Table[W, F] {
 	return &Table[W, F]{now: now, attemptTime: attemptTime, lists: make(map[string]*keyList[W, F])}
 }
 
-// Join appends a waiter to the list for key.
-func (t *Table[W, F]) Join(key string, waiter *W, limits Limits) *Entry[W, F] {
+// Join appends a waiter to the list for key. limit is the time that the caller has left, or 0 if it
+// has no limit.
+func (t *Table[W, F]) Join(key string, waiter *W, limit time.Duration) *Entry[W, F] {
 	now := t.now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.listLocked(key, now)
-	e := &Entry[W, F]{table: t, list: l, waiter: waiter, joinedAt: now, limits: limits}
+	e := &Entry[W, F]{table: t, list: l, waiter: waiter, joinedAt: now, limit: limit}
 	if l.first == nil {
 		l.first, e.contended = e, l.isContended(now)
 		return e

@@ -25,7 +25,7 @@ func newFixture() *fixture {
 // join adds n waiters, numbered from 0.
 func (f *fixture) join(n int) (entries []*Entry[int, string]) {
 	for i := range n {
-		entries = append(entries, f.Join("job", &i, Limits{}))
+		entries = append(entries, f.Join("job", &i, 0))
 	}
 	return entries
 }
@@ -53,7 +53,7 @@ func TestWaitersProceedInArrivalOrder(t *testing.T) {
 		e[i].Done() // does nothing
 	}
 	assert.Empty(t, f.lists)
-	assert.Nil(t, f.Join("other", nil, Limits{}).Ready())
+	assert.Nil(t, f.Join("other", nil, 0).Ready())
 }
 
 func TestCancelRemovesOnlyAWaitingEntry(t *testing.T) {
@@ -222,10 +222,10 @@ func TestSweepForgetsOnlyUnusedLists(t *testing.T) {
 func TestARouteOutlivesTheLastEntryBriefly(t *testing.T) {
 	for idle, want := range map[time.Duration]int{0: 2, contendedFor - 1: 2, contendedFor: 0} {
 		f := newFixture()
-		e := f.Join("job", nil, Limits{})
+		e := f.Join("job", nil, 0)
 		e.Route().Skip = 2
 		e.Done()
 		f.time += idle
-		assert.Equal(t, want, f.Join("job", nil, Limits{}).Route().Skip, "after %v", idle)
+		assert.Equal(t, want, f.Join("job", nil, 0).Route().Skip, "after %v", idle)
 	}
 }
