@@ -33,6 +33,9 @@ func crowdMixed(seed uint64, nodes int) Plan {
 	p.Expect = "one holder at a time; no queued waiter starves"
 	p.Clients, p.Fencing, p.MaxCost = 8, true, 0
 	p.Traffic.Think.Max, p.Traffic.Try, p.Traffic.Polling, p.Traffic.Cancel = 20*time.Millisecond, 0.2, 0.2, 0.3
+	// Callers that do not queue may overtake without limit. The largest client would have so many
+	// of them that the bound of check.Order would not apply.
+	p.Traffic.Callers = p.Traffic.Callers[:min(len(p.Traffic.Callers), 3)]
 	return p
 }
 
