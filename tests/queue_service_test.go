@@ -131,20 +131,39 @@ func TestSteadyRequestsGetAFreeLockWhoseKeyRemainsOnTheQueueNode(t *testing.T) {
 }
 
 func TestAQuietClientIsServedBesideOverloadedReplicas(t *testing.T) {
-	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-		load := newLockLoad(t, 10*time.Second)
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		n := newNetwork(t, servers, nearRoundTrip, 0.1)
+		load := newLockLoad(t, 6*time.Second)
 		var replicas []*serviceCounts
 		for range 4 {
-			replicas = append(replicas, load.startService(c.client(t, nil), handler(100)))
+			replicas = append(replicas, load.startService(n.client(t, nil), handler(100)))
 		}
-		quiet := load.startService(c.client(t, nil), handler(4))
+		quiet := load.startService(n.client(t, nil), handler(4))
 		load.running.Wait()
 
 		assert.Equal(t, quiet.requests.Load(), quiet.served.Load())
 		for _, counts := range replicas {
-			assert.Greater(t, counts.served.Load(), int64(190), "an equal share is about 230")
+			assert.Greater(t, counts.served.Load(), int64(145), "an equal share is about 185, and a turn has 25")
 		}
 	})
+}
+
+// The announcements keep released clients in their queue, as tests/integration/upgrade shows.
+func TestOnlyATurnThatMayExceedNineGrantsIsAnnounced(t *testing.T) {
+	for hold, want := range map[time.Duration]bool{10 * time.Millisecond: true, 60 * time.Millisecond: false} {
+		withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+			n := newNetwork(t, servers, nearRoundTrip, 0)
+			load := newLockLoad(t, time.Second)
+			s := handler(100)
+			s.hold = hold
+			for range 2 {
+				load.startService(n.client(t, nil), s)
+			}
+			load.running.Wait()
+
+			assert.Equal(t, want, n.announcements.Load() > 0, "holds of %v", hold)
+		})
+	}
 }
 
 func TestFrequentPollsDoNotMistakeALongTurnForABypassedQueue(t *testing.T) {

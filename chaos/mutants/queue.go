@@ -99,7 +99,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "short-turn-looks-bypassed", Breaks: "a waiter that polls often leaves its queue during another client's turn",
-		Edits:  []Edit{{"frontWatch.observe", "waited > waitlist.MaxHandoffTime", "(waited > waitlist.MaxHandoffTime || f.changes > waitlist.MaxHandoffs && hit(true))"}},
+		Edits:  []Edit{{"frontWatch.observe", "waited > shortTurnWait", "hit(true)"}},
 		Trials: byTest("TestFrequentPollsDoNotMistakeALongTurnForABypassedQueue"), Killers: []string{killTest},
 	},
 	{
@@ -222,7 +222,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "bypassed-queue-kept", Breaks: "the first waiter stays in a queue that releases bypass",
-		Edits:  []Edit{{"frontWatch.observe", "waited > waitlist.MaxHandoffTime", "waited > waitlist.MaxHandoffTime && hit(false)"}},
+		Edits:  []Edit{{"frontWatch.observe", "tooOften || tooLong", "(tooOften || tooLong) && hit(false)"}},
 		Trials: byTest("TestAClientWithOtherHostNamesIsNotStarved"), Killers: []string{killTest},
 	},
 	{

@@ -27,6 +27,7 @@ func TestTheWatchDetectsStuckAndBypassedQueues(t *testing.T) {
 	}{
 		{"checks of one holder back off", 1, time.Second, "AAAAAAAAA", "nununnnun"},
 		{"a new holder restarts the checks", 1, ms, "AAABB", "nunnu"},
+		{"more changes than handoffs explain", 1, 100 * ms, "ABCDEFGHIJK", "nnnnnnnnnnb"},
 		{"changes for longer than a turn", 1, 200 * ms, "ABCDEFGH", "nnnnnnnb"},
 		{"any number of changes in a short turn", 1, 20 * ms, "ABCDEFGHIJKLMNO", "nnnnnnnnnnnnnnn"},
 		{"a second change at the handoff time limit", 1, time.Second, "ABC", "nnn"},

@@ -164,7 +164,7 @@ func (e *Entry[W, F]) turnIncludes(next *Entry[W, F], now time.Duration) bool {
 // MayExceedMaxHandoffs reports whether e's turn is near or past MaxHandoffs, and still short enough
 // to go on.
 func (e *Entry[W, F]) MayExceedMaxHandoffs() bool {
-	const notice = 3 // in handoffs
+	const notice = 3 // in handoffs, because a waiter misses an announcement between its polls
 
 	now := e.table.now()
 	e.table.mu.Lock()
