@@ -95,8 +95,14 @@ func (e *Entry[W, F]) InterruptedInTurn() {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	if e.list.first == e && e.list.hasFollowers() {
-		e.list.rest.forecast.hiddenLimit = now - e.joinedAt
+	if e.list.first != e || !e.list.hasFollowers() {
+		return
+	}
+
+	// A job that is stopped after a short wait and a long hold is no sign of overload.
+	age := now - e.joinedAt
+	if mostlyWaited := !e.list.held || e.list.lastWait > age/2; mostlyWaited {
+		e.list.rest.forecast.hiddenLimit = age
 	}
 }
 

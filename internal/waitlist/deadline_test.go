@@ -61,6 +61,20 @@ func TestACallerStepsAsideOnlyInTheSecondHalfOfItsLimit(t *testing.T) {
 	assert.False(t, hurried.StepAside(pass), "no other caller is left")
 }
 
+func TestACancelledLongHoldDoesNotReorderTheCallers(t *testing.T) {
+	f := newFixture()
+	e := f.join(2)
+	e[0].Hold(false)
+	f.time += time.Second
+	f.join(1)
+
+	f.time += time.Minute
+	e[0].InterruptedInTurn()
+	e[0].Handoff()
+	e[0].Done()
+	assert.True(t, signaled(e[1].Ready()))
+}
+
 func TestALoneCancellationOnlyDelaysTheCallersOfTheSameAge(t *testing.T) {
 	f := newFixture()
 	oldest := f.join(2)
