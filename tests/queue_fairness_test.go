@@ -166,7 +166,8 @@ func TestManyCallersOfOneClientDoNotStarveAnotherClient(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		crowded := c.client(t, nil)
-		for range 30 {
+		const callers = 30
+		for range callers {
 			all.Go(func() {
 				for ctx.Err() == nil {
 					c.take(ctx, t, 0, crowded, 5*time.Millisecond)
@@ -178,7 +179,7 @@ func TestManyCallersOfOneClientDoNotStarveAnotherClient(t *testing.T) {
 		for range 10 {
 			before := c.grants()
 			c.take(ctx, t, 1, alone, 0)
-			assert.LessOrEqual(t, c.grants()-before, 22, "one run may be under way, and another begin")
+			assert.LessOrEqual(t, c.grants()-before, callers+1, "one turn serves each waiting caller once, and then this client follows")
 		}
 		cancel()
 		all.Wait()

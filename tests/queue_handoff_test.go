@@ -44,6 +44,7 @@ func TestCallersOfOneClientDoNotWaitForANodeThatLags(t *testing.T) {
 				var all sync.WaitGroup
 				for i := range 40 {
 					all.Go(func() { c.take(t.Context(), t, i, client, 0) })
+					time.Sleep(oneWay) // callers that arrive together would need only one turn
 				}
 				all.Wait()
 			}
