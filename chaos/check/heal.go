@@ -28,8 +28,11 @@ func (x *index) heals() (wrong Findings) {
 		return Findings{}
 	}
 	healed, kept := map[place][]time.Duration{}, map[string][]*history.Event{}
+	lastMissing := map[place]*history.Event{}
 	for i := range x.Events {
 		switch e := &x.Events[i]; {
+		case e.Kind == history.Missing:
+			lastMissing[place{e.Node, e.Token}] = e
 		case e.Kind == history.Kept:
 			kept[e.Token] = append(kept[e.Token], e)
 		case e.Kind == history.Prolongs && e.Text == history.AHeal:
@@ -39,7 +42,8 @@ func (x *index) heals() (wrong Findings) {
 			if b := x.BeliefOf(e); x.LossWindow > 0 && (b == nil || e.At <= b.From+x.Timeout) {
 				continue
 			}
-			if n := confirmations(kept[e.Token], e.At-3*x.Timeout); n < x.Quorum {
+			since := x.earliestExtension(e, lastMissing[place{e.Node, e.Token}])
+			if n := confirmations(kept[e.Token], since); n < x.Quorum {
 				wrong.add(keyFinding(CheckUpkeep, e, fmt.Sprintf("node %%d had the key of token %%s repaired when only %d nodes had confirmed the extension", n)))
 			}
 		}
@@ -47,6 +51,20 @@ func (x *index) heals() (wrong Findings) {
 	x.missedRepairs(healed, &wrong)
 	wrong.sort()
 	return wrong
+}
+
+// earliestExtension returns the earliest time at which the extension that led to a repair can have
+// begun. missing is the node's latest report that it lacks the key, or nil.
+//
+// A request waits for the token's previous request to that node, and each of them may wait for an
+// earlier batch. On a link that loses messages, each of these three waits can last a timeout. They
+// delay the extension that finds the key missing, and then the repair.
+func (x *index) earliestExtension(repair, missing *history.Event) time.Duration {
+	longestWait := 3 * x.Timeout
+	if missing != nil && repair.At-missing.At <= longestWait {
+		return missing.At - longestWait
+	}
+	return repair.At - longestWait
 }
 
 // confirmations returns the number of nodes that have extended the key since the given time.

@@ -45,6 +45,14 @@ func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 		}
 		return s
 	}
+	// lagging is like extended, but the extension reaches node 5 almost two timeouts late.
+	lagging := func(n int) *story {
+		s := keptBy(4)
+		for node := 1; node <= n; node++ {
+			s.keeps(204, node, 1, "a", 1200)
+		}
+		return s.misses(290, 5, 1, "a")
+	}
 	for _, test := range []struct {
 		story string
 		wrong int
@@ -57,6 +65,11 @@ func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 		{"released meanwhile", 0, extended(4).extends(206, history.OK, 200).releases(207, 1, "a")},
 		{"a fault", 0, extended(4).extends(206, history.OK, 200).fault(210, "kill", 5, 0)},
 		{"before a quorum has agreed", 1, extended(2).repairs(205, 5, 1, "a").extends(206, history.NoQuorum, 200)},
+		{"on a lagging node", 0, lagging(4).repairs(390, 5, 1, "a")},
+		{"on a lagging node, without a quorum", 1, lagging(2).repairs(390, 5, 1, "a")},
+		{"long after a lagging node's reply", 1, lagging(4).repairs(450, 5, 1, "a")},
+		{"another node is lagging", 1, lagging(3).repairs(390, 4, 1, "a")},
+		{"only an earlier extension had a quorum", 1, lagging(4).misses(500, 5, 1, "a").repairs(501, 5, 1, "a")},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.wrong, check.Heals(&test.s.History).Count, "%v", test.s)
