@@ -69,11 +69,15 @@ func (e *Entry[W, F]) StepAside(pass func(next *W)) bool {
 	now := e.table.now()
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
-	next, nextSpare := e.successorLocked(now)
-	if next == nil {
+	if !e.list.hasFollowers() {
 		return false
 	}
-	if spare := e.spareLocked(e.table.attemptTime(), now); spare >= 0 || spare >= nextSpare {
+	spare := e.spareLocked(e.table.attemptTime(), now)
+	if spare >= 0 {
+		return false
+	}
+	next, nextSpare := e.successorLocked(now)
+	if spare >= nextSpare {
 		return false
 	}
 
