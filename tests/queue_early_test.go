@@ -259,6 +259,41 @@ func TestAnEarlyAttemptRepeatsARoundThatTheQueueNodeRefused(t *testing.T) {
 	})
 }
 
+// The queue node refuses every round, so the winner is still in its queue. If it stayed there, the
+// node would later grant the key to a lock that has ended, and the other waiters would be stuck.
+func TestALockThatWasWonWithoutTheQueueNodeLeavesTheQueueWhenItEnds(t *testing.T) {
+	for name, test := range map[string]struct {
+		opts     redlock.Options
+		handsOff bool
+	}{
+		"release":      {},
+		"handoff":      {handsOff: true},
+		"minimum hold": {opts: redlock.Options{MinHold: time.Second}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withHeldLock(t, func(t *testing.T, c *earlyCase) {
+				client := c.client(t, &test.opts)
+				waiter := c.wait(t.Context(), client)
+				if test.handsOff {
+					c.wait(t.Context(), client)
+				}
+				_, others := c.announce()
+				others[0].Delete(lockName)
+				others[1].Delete(lockName)
+				got := <-waiter
+				require.NoError(t, got.err)
+				_, entries := c.queue()
+				require.Len(t, entries, 1)
+
+				require.NoError(t, got.lock.Release(t.Context()))
+				time.Sleep(3 * farRoundTrip)
+				_, entries = c.queue()
+				assert.Empty(t, entries)
+			})
+		})
+	}
+}
+
 // A round that has timed out can still set the key. If the same token then won the lock, an
 // "absent" reply could not confirm its release.
 func TestATokenIsNotUsedAgainAfterAnEarlyRoundTimesOut(t *testing.T) {

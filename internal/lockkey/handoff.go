@@ -132,11 +132,5 @@ func (h *handoff) deleted(i int) {
 	if onTime || h.stillLocal() {
 		return
 	}
-	t := h.release.tracker
-	wake := t.deleteCommand()
-	h.nodes().Members[i].Send(node.NewRequest(&wake, t.timeout, func(a node.Answer) {
-		if a.Passed {
-			t.env.Hooks.Passed(t.key)
-		}
-	}))
+	h.release.tracker.advanceQueue(i)
 }

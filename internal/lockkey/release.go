@@ -93,6 +93,11 @@ func (r *Release) answered(i int, a node.Answer, _ roundstate.Receipt) {
 	if r.handoff != nil && a.Vote == node.VoteYes && !a.Replaced {
 		r.handoff.deleted(i)
 	}
+	// A token whose early attempt won without the queue node is still queued there. Neither a swap
+	// nor a marker removes that entry, and a later grant to it would block the queue.
+	if !r.command.Pass && a.Vote.Denies() && r.tracker.queuedAt.Has(i) {
+		r.tracker.advanceQueue(i)
+	}
 	r.answers.Or(uint64(nodeset.Bit(i)))
 	if f := r.onAnswer.Load(); f != nil {
 		(*f)()

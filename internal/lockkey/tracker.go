@@ -56,6 +56,17 @@ func (t *tracker) deleteCommand() node.Command {
 	return c
 }
 
+// advanceQueue sends deleteCommand to node i, after a release that has not touched its queue.
+// Nobody waits for the reply.
+func (t *tracker) advanceQueue(i int) {
+	command := t.deleteCommand()
+	t.env.Nodes.Members[i].Send(node.NewRequest(&command, t.timeout, func(a node.Answer) {
+		if a.Passed {
+			t.env.Hooks.Passed(t.key)
+		}
+	}))
+}
+
 // checkCommand returns a command that only asks whether the node has the token. It is an
 // extension, which never shortens a key.
 func (t *tracker) checkCommand() node.Command { return t.command(node.OpExtend, time.Millisecond) }
