@@ -305,6 +305,47 @@ func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
 	})
 }
 
+// The queue node keeps granting the key, and each of the other nodes has a different value. The
+// waiter's backoff must grow only if those values stay.
+func TestAWaiterBacksOffOnlyIfTheSameKeysSplitTheVote(t *testing.T) {
+	countTries := func(value func(index, step int) string) (tries int) {
+		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+			occupy("first", time.Hour, c.nodes...)
+			var all sync.WaitGroup
+			c.queue(t.Context(), t, &all, 1, c.client(t, nil), 0)
+			lead := c.lead()
+			c.nodes[lead].Delete(lockName)
+			others := slices.Delete(slices.Clone(c.nodes), lead, lead+1)
+
+			for step := range 1000 {
+				for i, n := range others {
+					n.Set(lockName, value(i, step), time.Hour)
+				}
+				time.Sleep(3 * oneWay)
+			}
+			tries = c.nodes[lead].Count(node.OpQueue)
+
+			for _, n := range others {
+				n.Delete(lockName)
+			}
+			all.Wait()
+		})
+		return tries
+	}
+
+	contenders := func(index, step int) string { return fmt.Sprintf("contender-%d-%d", index, step) }
+	leftovers := func(index, _ int) string { return fmt.Sprintf("leftover-%d", index) }
+	oneOfEach := func(index, step int) string {
+		if index == 0 {
+			return leftovers(index, step)
+		}
+		return contenders(index, step)
+	}
+	assert.Greater(t, countTries(contenders), 200, "against new contenders for 3 s")
+	assert.Greater(t, countTries(oneOfEach), 200, "against new contenders and a leftover key for 3 s")
+	assert.Less(t, countTries(leftovers), 60, "against leftover keys for 3 s")
+}
+
 // Callers of one client hand the lock to each other for at most a second.
 func TestCallersWithLongWorkLetOthersInAfterASecond(t *testing.T) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {

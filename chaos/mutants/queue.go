@@ -154,7 +154,7 @@ var queueMutants = []Mutant{
 	},
 	{
 		Name: "passed-over-for-longer", Breaks: "an overtaken waiter's backoff keeps growing although the holder has changed",
-		Edits:  []Edit{{"planner.observeHolder", "p.overtaken = 0", "reached()"}},
+		Edits:  []Edit{{"planner.next", "p.overtaken = 0", "reached()"}},
 		Trials: byTest("TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime"), Killers: []string{killTest},
 	},
 	{
@@ -163,9 +163,19 @@ var queueMutants = []Mutant{
 		Trials: byTest("TestAWaiterBacksOffIfItsQueueNodeGrantsAHeldLock"), Killers: []string{killTest},
 	},
 	{
+		Name: "split-not-waited-for", Breaks: "a waiter's backoff does not grow if leftover keys keep splitting the vote",
+		Edits:  []Edit{{"stillBlocked", "blocked++", "reached()"}},
+		Trials: byTest("TestAWaiterBacksOffOnlyIfTheSameKeysSplitTheVote"), Killers: []string{killTest},
+	},
+	{
 		Name: "late-release-does-not-pass", Breaks: "a handoff's late delete on a lagging node wakes no waiter, although the client has released the lock",
 		Edits:  []Edit{{"handoff.deleted", "h.stillLocal()", "h.stillLocal() || hit(true)"}},
 		Trials: byTest("TestALateDeleteOfAHandoffWakesOthersOnlyAfterTheLastLocalHolder"), Killers: []string{killTest},
+	},
+	{
+		Name: "ended-lock-stays-queued", Breaks: "a lock that was won without the queue node stays in its queue after a handoff",
+		Edits:  []Edit{{"Release.answered", "r.tracker.advanceQueue(i)", "reached()"}},
+		Trials: byTest("TestALockThatWasWonWithoutTheQueueNodeLeavesTheQueueWhenItEnds"), Killers: []string{killTest},
 	},
 	{
 		Name: "handover-given-up-does-not-pass", Breaks: "if the receiver of a handoff gives up before the swap is sent, the release wakes no other client",

@@ -33,8 +33,9 @@ func crowdMixed(seed uint64, nodes int) Plan {
 	p.Expect = "one holder at a time; no queued waiter starves"
 	p.Clients, p.Fencing, p.MaxCost = 8, true, 0
 	p.Traffic.Think.Max, p.Traffic.Try, p.Traffic.Polling, p.Traffic.Cancel = 20*time.Millisecond, 0.2, 0.2, 0.3
-	// Callers that do not queue may overtake without limit. The largest client would have so many
-	// of them that the bound of check.Order would not apply.
+	// A caller that does not queue may overtake a waiter, whose rollback then gives the next client a
+	// turn. The largest client would have so many such callers that, in about one of 1,500 runs, a
+	// waiter would lose more races in a row than check.Order allows for.
 	p.Traffic.Callers = p.Traffic.Callers[:min(len(p.Traffic.Callers), 3)]
 	return p
 }

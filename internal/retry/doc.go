@@ -22,7 +22,8 @@
 //
 // After its release has woken another client, a client yields. For at least a second, its
 // Acquire queues without trying first, and its TryAcquire waits until RetryMin has passed.
-// A waiter that loses the attempt after its grant returns to the front of the queue.
+// A waiter that loses the attempt after its grant returns to the front of the queue. Its delay
+// before that grows only while the same keys are in its way.
 // A waiter that gives up before its attempt leaves its place to the next caller of its client.
 //
 // # Delays in the queue

@@ -1,6 +1,10 @@
 package retry
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorumlock/redlock/internal/nodeset"
+)
 
 // A split vote is retried after a random delay, in a window that doubles from minSplitWindow
 // or two round trips. A series has at most MaxTries attempts.
@@ -68,7 +72,8 @@ type planner struct {
 	timedOut bool          // timeouts ended the previous series
 
 	holder    holder
-	overtaken int // queue grants that were lost since the holder changed
+	previous  nodeset.Partial // the replies to the previous attempt
+	overtaken int             // consecutive queue grants that were lost to the same keys
 }
 
 // waitsForSuspects reports whether the next attempt should wait for suspects whose votes
@@ -85,6 +90,11 @@ func (p *planner) next(f *Failure, a attempt) step {
 	f.CutShort = p.final && f.Class == Undecided
 
 	seen := p.observeHolder(f, a.now)
+	if !seen.again && !stillBlocked(p.previous, f.Replies) {
+		p.overtaken = 0 // waiting longer for each new contender would starve this caller
+	}
+	p.previous = f.Replies
+
 	p.settleClass(f, seen, lastInSeries)
 	if f.Class == Undecided {
 		next := p.retrySplit(f, a)
@@ -124,9 +134,6 @@ func (p *planner) observeHolder(f *Failure, now time.Duration) sighting {
 	var seen sighting
 	if f.Holder.Known {
 		seen.again = p.holder.observe(f.Holder, !f.Unconfirmed, now)
-		if !seen.again {
-			p.overtaken = 0 // waiting longer for each new holder would starve this caller
-		}
 	}
 	// A failed attempt would have been rolled back within the node timeout.
 	seen.stayed = seen.again && now-p.holder.since >= p.NodeTimeout
@@ -135,6 +142,20 @@ func (p *planner) observeHolder(f *Failure, now time.Duration) sighting {
 	f.Unconfirmed = p.holder.doubts(f.Holder)
 	seen.mustConfirm = f.Unconfirmed && p.Confirm
 	return seen
+}
+
+// stillBlocked reports whether a quorum is ruled out by nodes that have failed, or that have shown
+// the same value in both attempts. Leftover keys can do that although none of them is a holder.
+func stillBlocked(previous, current nodeset.Partial) bool {
+	blocked := 0
+	for i := range min(len(previous), len(current)) {
+		r := &current[i]
+		if r.Err != nil || r.Found.Known && r.Found == previous[i].Found {
+			blocked++
+		}
+	}
+	spare := (len(current) - 1) / 2 // how many nodes a quorum can do without
+	return blocked > spare
 }
 
 // settleClass sets f.Class, which is Undecided if the series should continue. last means that the
