@@ -125,9 +125,9 @@ func (s *story) misses(at, node, client int, token string) *story {
 	return s.then(at, history.Event{Kind: history.Missing, Node: node, Client: client, Name: s.name, Token: token})
 }
 
-// repairs adds a client's request to set its key again on a node.
-func (s *story) repairs(at, node, client int, token string) *story {
-	return s.then(at, history.Event{Kind: history.Prolongs, Node: node, Client: client, Name: s.name, Token: token, Text: history.AHeal})
+// repairs adds client 1's request to set its key "a" again on a node.
+func (s *story) repairs(at, node int) *story {
+	return s.then(at, history.Event{Kind: history.Prolongs, Node: node, Client: 1, Name: s.name, Token: "a", Text: history.AHeal})
 }
 
 func (s *story) keeps(at, node, client int, token string, until int) *story {

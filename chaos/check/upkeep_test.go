@@ -58,18 +58,18 @@ func TestANodeThatLostTheKeyIsRepaired(t *testing.T) {
 		wrong int
 		s     *story
 	}{
-		{"it is", 0, extended(4).extends(206, history.OK, 200).repairs(207, 5, 1, "a")},
+		{"it is", 0, extended(4).extends(206, history.OK, 200).repairs(207, 5)},
 		{"it is not", 1, extended(4).extends(206, history.OK, 200)},
-		{"much later", 1, extended(4).extends(206, history.OK, 200).repairs(330, 5, 1, "a")},
+		{"much later", 1, extended(4).extends(206, history.OK, 200).repairs(330, 5)},
 		{"the extension failed", 0, extended(2).extends(206, history.NoQuorum, 200)},
 		{"released meanwhile", 0, extended(4).extends(206, history.OK, 200).releases(207, 1, "a")},
 		{"a fault", 0, extended(4).extends(206, history.OK, 200).fault(210, "kill", 5, 0)},
-		{"before a quorum has agreed", 1, extended(2).repairs(205, 5, 1, "a").extends(206, history.NoQuorum, 200)},
-		{"on a lagging node", 0, lagging(4).repairs(390, 5, 1, "a")},
-		{"on a lagging node, without a quorum", 1, lagging(2).repairs(390, 5, 1, "a")},
-		{"long after a lagging node's reply", 1, lagging(4).repairs(450, 5, 1, "a")},
-		{"another node is lagging", 1, lagging(3).repairs(390, 4, 1, "a")},
-		{"only an earlier extension had a quorum", 1, lagging(4).misses(500, 5, 1, "a").repairs(501, 5, 1, "a")},
+		{"before a quorum has agreed", 1, extended(2).repairs(205, 5).extends(206, history.NoQuorum, 200)},
+		{"on a lagging node", 0, lagging(4).repairs(390, 5)},
+		{"on a lagging node, without a quorum", 1, lagging(2).repairs(390, 5)},
+		{"long after a lagging node's reply", 1, lagging(4).repairs(450, 5)},
+		{"another node is lagging", 1, lagging(3).repairs(390, 4)},
+		{"only an earlier extension had a quorum", 1, lagging(4).misses(500, 5, 1, "a").repairs(501, 5)},
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.wrong, check.Heals(&test.s.History).Count, "%v", test.s)
