@@ -279,6 +279,36 @@ func TestTryAcquireLetsTheNextClientHaveTheLock(t *testing.T) {
 	})
 }
 
+// A worker that polls asks again right after each release, and is nearer to the nodes than the waiter
+// that the release has woken.
+func TestAPollingLoopLetsTheNextClientHaveTheLock(t *testing.T) {
+	for name, opts := range map[string]redlock.Options{
+		"Polling":  {Polling: true},
+		"Attempts": {Attempts: 100},
+		"SkipHeld": {SkipHeld: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
+				const hold = 200 * time.Millisecond
+				worker := c.client(t, &opts)
+				distant := c.wrappedClient(t, func(_ int, conn node.Node) node.Node { return far{conn, 4 * oneWay} })
+
+				var all sync.WaitGroup
+				all.Go(func() {
+					for range 3 {
+						c.take(t.Context(), t, 0, worker, hold)
+					}
+				})
+				time.Sleep(hold / 2)
+				c.take(t.Context(), t, 1, distant, 0)
+				all.Wait()
+
+				assert.Equal(t, []int{0, 1, 0, 0}, c.order)
+			})
+		})
+	}
+}
+
 // Clients that do not queue repeatedly overtake the waiter. Its backoff must not grow, because each
 // attempt loses to a different holder.
 func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {

@@ -36,12 +36,10 @@ func (l *Loop) join() {
 	if reply, ok := s.releases.Load(key); ok && !l.await(l.ctx, reply.(context.Context).Done(), nil) {
 		return
 	}
-	if !l.planner.Wait {
+	if !l.planner.queues() {
 		if at, ok := s.waiters.PassedAt(key); ok { // do not overtake the client that was just woken
 			l.step.delay = at + min(headStart, l.planner.RetryMin) - s.nodes.Now()
 		}
-	}
-	if !l.planner.queues() {
 		return
 	}
 
