@@ -312,57 +312,40 @@ func TestAPollingLoopLetsTheNextClientHaveTheLock(t *testing.T) {
 // Clients that do not queue repeatedly overtake the waiter. Its backoff must not grow, because each
 // attempt loses to a different holder.
 func TestAWaiterThatIsPassedOverDoesNotWaitLongerEachTime(t *testing.T) {
+	holders := func(_, step int) string { return fmt.Sprint("holder-", step) }
+	assert.Greater(t, countTries(t, 300, holders), 30, "in 900 ms, of which it waits 250 for its first turn")
+}
+
+// countTries returns how often a waiter queues while the queue node keeps granting it the key. Each
+// step lasts 3 ms, and stores the result of value on each of the other two nodes.
+func countTries(t *testing.T, steps int, value func(index, step int) string) (tries int) {
 	withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-		first := occupy("first", time.Hour, c.nodes...)
+		occupy("first", time.Hour, c.nodes...)
 		var all sync.WaitGroup
-		client := c.client(t, nil)
-		c.queue(t.Context(), t, &all, 1, client, 0)
+		c.queue(t.Context(), t, &all, 1, c.client(t, nil), 0)
 		lead := c.lead()
 		c.nodes[lead].Delete(lockName)
 		others := slices.Delete(slices.Clone(c.nodes), lead, lead+1)
-		for i := range 300 {
-			for _, n := range others {
-				n.Set(lockName, fmt.Sprint(first, i), time.Hour)
+
+		for step := range steps {
+			for i, n := range others {
+				n.Set(lockName, value(i, step), time.Hour)
 			}
 			time.Sleep(3 * oneWay)
 		}
-		tries := c.nodes[lead].Count(node.OpQueue)
+		tries = c.nodes[lead].Count(node.OpQueue)
+
 		for _, n := range others {
 			n.Delete(lockName)
 		}
 		all.Wait()
-		assert.Greater(t, tries, 30, "in 900 ms, of which it waits 250 for its first turn")
 	})
+	return tries
 }
 
 // The queue node keeps granting the key, and each of the other nodes has a different value. The
 // waiter's backoff must grow only if those values stay.
 func TestAWaiterBacksOffOnlyIfTheSameKeysSplitTheVote(t *testing.T) {
-	countTries := func(value func(index, step int) string) (tries int) {
-		withQueueCase(t, 3, func(t *testing.T, c *queueCase) {
-			occupy("first", time.Hour, c.nodes...)
-			var all sync.WaitGroup
-			c.queue(t.Context(), t, &all, 1, c.client(t, nil), 0)
-			lead := c.lead()
-			c.nodes[lead].Delete(lockName)
-			others := slices.Delete(slices.Clone(c.nodes), lead, lead+1)
-
-			for step := range 1000 {
-				for i, n := range others {
-					n.Set(lockName, value(i, step), time.Hour)
-				}
-				time.Sleep(3 * oneWay)
-			}
-			tries = c.nodes[lead].Count(node.OpQueue)
-
-			for _, n := range others {
-				n.Delete(lockName)
-			}
-			all.Wait()
-		})
-		return tries
-	}
-
 	contenders := func(index, step int) string { return fmt.Sprintf("contender-%d-%d", index, step) }
 	leftovers := func(index, _ int) string { return fmt.Sprintf("leftover-%d", index) }
 	oneOfEach := func(index, step int) string {
@@ -371,9 +354,9 @@ func TestAWaiterBacksOffOnlyIfTheSameKeysSplitTheVote(t *testing.T) {
 		}
 		return contenders(index, step)
 	}
-	assert.Greater(t, countTries(contenders), 200, "against new contenders for 3 s")
-	assert.Greater(t, countTries(oneOfEach), 200, "against new contenders and a leftover key for 3 s")
-	assert.Less(t, countTries(leftovers), 60, "against leftover keys for 3 s")
+	assert.Greater(t, countTries(t, 1000, contenders), 200, "against new contenders for 3 s")
+	assert.Greater(t, countTries(t, 1000, oneOfEach), 200, "against new contenders and a leftover key for 3 s")
+	assert.Less(t, countTries(t, 1000, leftovers), 60, "against leftover keys for 3 s")
 }
 
 // Callers of one client hand the lock to each other for at most a second.

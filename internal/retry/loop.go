@@ -9,8 +9,8 @@ import (
 	"github.com/quorumlock/redlock/internal/nodeset"
 )
 
-// headStart limits how long a call that does not queue yields to a waiter that this client has just
-// woken. It equals the default of RetryMin, and applies if a user has raised RetryMin.
+// headStart is how long a call that does not queue yields to a waiter that this client has just
+// woken, unless RetryMin is shorter.
 const headStart = 10 * time.Millisecond
 
 // A Loop paces the attempts of one acquisition. Follow each successful call of Next with
