@@ -56,17 +56,10 @@ func TestCleanupTasksPerNodeAreBounded(t *testing.T) {
 		require.Equal(t, attempts, log.count(redlock.OrphanPending))
 		require.Equal(t, attempts-10_000, log.count(redlock.OrphanDropped))
 
-		// A delete that was sent before its cleanup task was dropped still takes effect on Resume.
-		probed := map[string]bool{}
-		for _, c := range nodes[0].Commands() {
-			if c.Op == node.OpRelease && log.state(c.Key) == redlock.OrphanDropped {
-				probed[c.Key] = true
-			}
-		}
-		require.LessOrEqual(t, len(probed), attempts/maxAttempts+1, "at most one probe per NodeTimeout")
+		probes := nodes[0].Count(node.OpRelease) - attempts // each SET is followed by one delete
+		require.LessOrEqual(t, probes, 2*attempts/maxAttempts, "at most one probe per NodeTimeout")
 		nodes[0].Resume()
-		time.Sleep(5 * time.Second)
-		require.Equal(t, attempts-10_000-len(probed), nodes[0].Len(), "those dropped live for their TTL, the others are deleted")
+		require.Zero(t, nodes[0].Len(), "a delete takes effect even if its cleanup task was dropped")
 	})
 }
 

@@ -26,7 +26,7 @@ var repairMutants = []Mutant{
 	},
 	{
 		Name: "heal-after-release", Breaks: "a queued repair is still sent after the release",
-		Edits:  []Edit{{"Token.dispatch", "r.Op.Deletes()", "(r.Op.Deletes() || r.Op == node.OpHeal && hit(true))"}},
+		Edits:  []Edit{{"Token.dispatch", "!r.Op.Deletes()", "!(r.Op.Deletes() || r.Op == node.OpHeal && hit(true))"}},
 		Trials: byTest("TestNothingIsExtendedAfterRelease"), Killers: []string{killTest},
 	},
 }

@@ -112,8 +112,9 @@ func (t *Token) dispatch(r *Round, i int, delayed bool) Action {
 	case r.Goal == Discard && !s.Touched():
 		return r.action(WithdrawUnneeded, i)
 	}
-	// A release may need the confirmation of any node that can have the key.
-	required := r.Required.Has(i) || r.Goal == Release && s.Touched()
+	// A node that may have the key gets its delete even if it is suspect. The node may be too slow
+	// only for this client, and the key would then block other clients.
+	required := r.Required.Has(i) || r.Op.Deletes() && s.Touched()
 	return Action{Round: r, Kind: Send, Node: i, Optional: !required, Delayed: delayed, MayHold: s.MayHold(false)}
 }
 
