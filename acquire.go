@@ -34,15 +34,15 @@ type acquisition struct {
 	terms   lease.Terms
 	timeout time.Duration // for each of the lock's commands
 
-	id      uint64 // see AcquireStartInfo.Call
-	retry   *retry.Loop
-	earlier *retry.Failure // the failure of the previous retry loop for this name, or nil
+	id    uint64 // see AcquireStartInfo.Call
+	retry *retry.Loop
 
 	onJobDelay func(token string, info DelayedInfo) // see callMode
 
 	// These fields are for the names of a set; see part.acquire.
 	onDelay func(abort context.CancelCauseFunc) // called when the loss guard delays an attempt
 	dropped bool                                // the set has aborted that delay
+	latest  *atomic.Pointer[retry.Failure]      // the latest failure of any name of the set
 }
 
 // A callMode tells the variants of Acquire apart.
@@ -148,11 +148,11 @@ func (a *acquisition) end() {
 
 // runWith makes the attempts that policy allows, and reports them to the trace.
 func (a *acquisition) runWith(policy retry.Policy) (*Lock, error) {
-	if a.retry != nil {
-		a.earlier, _ = a.retry.Result()
-	}
 	a.id, a.dropped = calls.Add(1), false
 	a.retry = retry.NewLoop(a.ctx, a.client.scheduler, a.id, a.keySpec(), policy)
+	if a.latest != nil {
+		a.retry.Follow(a.latest.Load())
+	}
 	return a.traced(a.run)
 }
 
@@ -175,10 +175,7 @@ func (a *acquisition) failure() error {
 		return err
 	}
 	f, interrupted := a.retry.Result()
-	if f.Class == retry.Undecided && a.earlier != nil {
-		f = a.earlier
-	}
-	err := acquireError(a.name, a.client.nodes.Quorum, f)
+	err := acquireError(f.Name, a.client.nodes.Quorum, f)
 	if interrupted {
 		return a.interrupted(err)
 	}

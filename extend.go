@@ -38,7 +38,7 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	select {
 	case semaphore <- struct{}{}:
 	case <-ctx.Done():
-		return l.extendInterrupted(ctx, nil)
+		return l.extendInterrupted(ctx, ctx.Err())
 	}
 	defer func() { <-semaphore }()
 	return l.explainMargin(l.tracedExtend(ctx, terms, false))

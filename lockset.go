@@ -232,6 +232,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, ttl time.Durati
 	}
 	defer a.end()
 
+	a.latest = &atomic.Pointer[retry.Failure]{}
 	parts := make([]*part, len(names))
 	for i, name := range names {
 		parts[i] = &part{acquisition: a}
@@ -461,6 +462,9 @@ func (p *part) acquire(policy retry.Policy) error {
 func (p *part) hold(policy retry.Policy) error {
 	if p.lock, p.err = p.runWith(policy); p.err == nil {
 		_ = p.lock.KeepAlive(KeepAliveOptions{MaxHold: -1, MaxCount: -1}) // fails only if the lock has ended
+	}
+	if f, _ := p.retry.Result(); f.Class != retry.Undecided && !p.dropped {
+		p.latest.Store(f)
 	}
 	return p.err
 }

@@ -267,17 +267,28 @@ func (c *Client) noQuorumError(op node.Op, name string, replies []nodeset.Reply,
 }
 
 // interruptedError returns the error of an operation that cause has interrupted: either ctx
-// ended, or the client is shutting down.
+// ended, or the client is shutting down. cause is nil if the operation had not begun.
 func (c *Client) interruptedError(ctx context.Context, op node.Op, name string, cause error) error {
-	var outage *nodeset.OutageError
 	switch {
 	case ctx.Err() == nil:
 		return errClosed
-	case errors.As(cause, &outage):
-		return c.noQuorumError(op, name, outage.Replies, outage.Waited).withContext(ctx)
-	default:
+	case cause == nil:
 		return c.newError(op, name).withContext(ctx)
+	default:
+		return c.undecidedError(op, name, cause).withContext(ctx)
 	}
+}
+
+// undecidedError describes an operation that cause has ended before its decision. The error has a
+// class only if the client knows of an outage.
+func (c *Client) undecidedError(op node.Op, name string, cause error) *QuorumError {
+	if outage := new(nodeset.OutageError); errors.As(cause, &outage) {
+		return c.noQuorumError(op, name, outage.Replies, outage.Waited)
+	}
+	if replies := c.nodes.Outage(op, c.opts.key(name)); replies != nil {
+		return c.noQuorumError(op, name, replies, 0)
+	}
+	return c.newError(op, name)
 }
 
 // acquireError converts a failed attempt to its public form.

@@ -118,20 +118,23 @@ func (c *Client) Resume(ctx context.Context, ticket string, ttl time.Duration, c
 func (a *acquisition) verify(old *lockkey.Key) error {
 	nodes := a.client.nodes
 	connectWait, err := nodes.AwaitQuorum(a.ctx, nodes.Activity.Draining, nodes.ConnectTimeout)
-	if outage := new(nodeset.OutageError); errors.As(err, &outage) {
-		return a.interrupted(a.resumeError(lockkey.Unknown, outage.Replies, outage.Waited))
-	}
 	if err != nil {
-		return a.interrupted(a.newError())
+		return a.verifyInterrupted(err)
 	}
 	switch found := old.Verify(a.ctx); {
 	case found.Err != nil, nodes.Activity.IsDraining():
-		return a.interrupted(a.newError())
+		return a.verifyInterrupted(found.Err)
 	case found.Verdict != lockkey.Held:
 		return a.resumeError(found.Verdict, found.Replies(), connectWait)
 	default:
 		return nil
 	}
+}
+
+func (a *acquisition) verifyInterrupted(cause error) error {
+	err := a.client.undecidedError(node.OpAcquire, a.name, cause)
+	err.Op = a.op
+	return a.interrupted(err)
 }
 
 // exchange replaces old with key. It is one attempt of the algorithm in acquisition.run, so the

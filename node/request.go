@@ -141,6 +141,11 @@ type contextReceiver interface {
 	Context() context.Context
 }
 
+// A parkReceiver is a Receiver that wants to know when its request is parked.
+type parkReceiver interface {
+	Parked(reply Answer)
+}
+
 // Context returns a context with the values of the call that caused the request, for use in
 // tracing. The requests of a held lock belong to its acquisition. The context is never cancelled,
 // and has no values if the request belongs to background cleanup.
@@ -179,6 +184,9 @@ func (r *Request) Begin() bool { return r.state.CompareAndSwap(waiting, begun) }
 // request can be withdrawn. The node must still answer it when the key is granted or the wait
 // time ends; that answer is ignored if the request was withdrawn.
 func (r *Request) Park() {
+	if to, ok := r.To.(parkReceiver); ok {
+		to.Parked(Answer{Vote: VoteQueued})
+	}
 	if r.state.CompareAndSwap(begun, parked) && r.recalled.Load() {
 		r.Withdraw(ErrWithdrawn)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorumlock/redlock/internal/bridge"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -24,16 +25,17 @@ type message struct {
 	parked   bool        // the request waits in the node's queue
 }
 
-// A reply is an answer to deliver after the mutex is unlocked. A zero answer parks the request.
+// A reply is an answer to deliver after the mutex is unlocked.
 type reply struct {
 	request *node.Request
 	answer  node.Answer
+	park    bool // the request is parked instead of being answered
 }
 
 func give(replies []reply) {
 	for _, r := range replies {
-		if r.answer.Vote == 0 {
-			r.request.Park()
+		if r.park {
+			bridge.Park(r.request, r.answer)
 		} else {
 			r.request.Answer(r.answer)
 		}
@@ -115,10 +117,10 @@ func (n *Node) arrivedLocked(m *message) []reply {
 		patience := n.patienceLocked(m)
 		m.parked, m.deadline = true, time.Now().Add(patience)
 		n.waitLocked(m, patience)
-		return []reply{{request: m.request}}
+		return []reply{{request: m.request, answer: m.reply, park: true}}
 	}
 	if r := n.takeLocked(m); r != nil {
-		return []reply{{r, m.reply}}
+		return []reply{{request: r, answer: m.reply}}
 	}
 	return nil
 }
@@ -200,7 +202,7 @@ func (n *Node) breakLocked(c *conn, err error) []reply {
 			vote = node.VoteQueued
 		}
 		if r := n.takeLocked(m); r != nil {
-			replies = append(replies, reply{r, node.Answer{Vote: vote, Err: err}})
+			replies = append(replies, reply{request: r, answer: node.Answer{Vote: vote, Err: err}})
 		}
 	}
 	return replies

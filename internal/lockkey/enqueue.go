@@ -2,6 +2,7 @@ package lockkey
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/nodeset"
@@ -20,13 +21,18 @@ type QueueRequest struct {
 	Front bool          // go before all other waiters
 	Wait  time.Duration // see node.Command
 	Old   token.Value   // do not wait if the node still holds this value
+
+	// Parked is called, from any goroutine, when the node makes the poll wait. A custom node does not
+	// show its value in that reply. Parked may be nil.
+	Parked func(reply nodeset.Reply, sent time.Duration)
 }
 
 // A Poll is one request to a node's queue.
 type Poll struct {
-	key   *Key
-	node  int
-	round *round
+	round
+	key     *Key
+	request QueueRequest
+	parked  atomic.Bool
 }
 
 // Enqueue starts to wait in one node's queue. To leave the queue, call Discard.
@@ -36,32 +42,43 @@ func (k *Key) Enqueue(q QueueRequest) *Poll {
 		t.queueTTL = min(k.ttl, grantTTL)
 	}
 	t.queuedAt = nodeset.Bit(q.Node)
-	r := newRound(t, roundstate.Vote, t.command(node.OpQueue, t.queueTTL))
-	r.command.First, r.command.Wait = q.Front, q.Wait
-	r.command.Old = string(q.Old)
-	r.state.Nodes, r.state.Need = nodeset.Bit(q.Node), 1
-	r.launch()
-	return &Poll{key: k, node: q.Node, round: r}
+
+	p := &Poll{key: k, request: q}
+	p.init(t, p, roundstate.Vote, t.command(node.OpQueue, t.queueTTL))
+	p.command.First, p.command.Wait = q.Front, q.Wait
+	p.command.Old = string(q.Old)
+	p.state.Nodes, p.state.Need = nodeset.Bit(q.Node), 1
+	p.launch()
+	return p
+}
+
+// Parked receives the reply that makes the poll wait. Only the first call counts, because
+// node.Request.Park repeats the call of bridge.Park without the node's value.
+func (p *Poll) Parked(a node.Answer) {
+	if p.request.Parked != nil && !p.parked.Swap(true) {
+		a = p.nodes().Members[p.request.Node].Identify(node.OpQueue, a)
+		p.request.Parked(p.reply(p.request.Node, ballot{Answer: a}), p.start)
+	}
 }
 
 // Sent returns when the poll was sent.
-func (p *Poll) Sent() time.Duration { return p.round.start }
+func (p *Poll) Sent() time.Duration { return p.start }
 
 // Wait returns the node's reply. If the vote is VoteYes, that node has granted the key, and the
 // caller should call Set or PassGrant. If it is VoteQueued, the token keeps its place, and the
 // caller may poll again. The poll continues if ctx ends, and Wait may be called more than once.
 func (p *Poll) Wait(ctx context.Context) (nodeset.Reply, error) {
 	k := p.key
-	result := awaitVotes(ctx, k.nodes().Activity.Draining, p.round)
+	result := awaitVotes(ctx, k.nodes().Activity.Draining, &p.round)
 	if result.Err != nil {
 		return nodeset.Reply{}, result.Err
 	}
 
-	k.granted, k.grantedBy = result.Won, uint8(p.node)
+	k.granted, k.grantedBy = result.Won, uint8(p.request.Node)
 	if k.granted {
 		k.tracker.queuedAt = 0
 	}
-	return result.Replies()[p.node], nil
+	return result.Replies()[p.request.Node], nil
 }
 
 // PassGrant hands off a granted key to a new key with the given spec, and returns the new key. The

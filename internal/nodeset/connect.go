@@ -142,20 +142,22 @@ func (s *Set) AwaitQuorum(ctx, stop context.Context, limit time.Duration) (waste
 	return time.Since(began), nil
 }
 
-func (s *Set) isReady() bool { return s.hasQuorum(node.Node.Ready) }
+func (s *Set) isReady() bool {
+	return s.hasQuorum(func(m *Member) bool { return m.node.Ready() })
+}
 
 // IsIdle reports whether a quorum has connections, but AwaitQuorum would check them first.
 func (s *Set) IsIdle() bool {
-	return !s.isReady() && s.hasQuorum(func(n node.Node) bool {
-		redis, ok := n.(interface{ HasConnection() bool }) // see redisnode
+	return !s.isReady() && s.hasQuorum(func(m *Member) bool {
+		redis, ok := m.node.(interface{ HasConnection() bool }) // see redisnode
 		return ok && redis.HasConnection()
 	})
 }
 
-func (s *Set) hasQuorum(matches func(node.Node) bool) bool {
+func (s *Set) hasQuorum(matches func(*Member) bool) bool {
 	found := 0
 	for _, m := range s.Members {
-		if matches(m.node) {
+		if matches(m) {
 			found++
 		}
 		if found >= s.Quorum {
@@ -168,9 +170,32 @@ func (s *Set) hasQuorum(matches func(node.Node) bool) bool {
 // interrupted returns the error for a caller whose context ended during attempt. A context
 // that is merely shorter than a healthy handshake is not an outage.
 func (s *Set) interrupted(ctx context.Context, attempt *connectAttempt, waited time.Duration) error {
-	if _, quorumLeft := s.Suspects(); quorumLeft && !attempt.retry && time.Since(attempt.began) < max(slowConnect, s.NodeTimeout) {
+	if _, quorumLeft := s.Suspects(); quorumLeft && !s.isStalled(attempt) {
 		return context.Cause(ctx)
 	}
+	return &OutageError{context.Cause(ctx), waited, s.progress(attempt)}
+}
+
+// stalledConnections returns the progress of the current attempt if it is stalled, and otherwise nil.
+// The nodes' health shows a hung dial only when that dial has timed out.
+func (s *Set) stalledConnections() Partial {
+	s.connector.mu.Lock()
+	attempt := s.connector.current
+	s.connector.mu.Unlock()
+
+	if attempt == nil || !s.isStalled(attempt) {
+		return nil
+	}
+	return s.progress(attempt)
+}
+
+// isStalled reports whether attempt is evidence of an outage, although it has not ended.
+func (s *Set) isStalled(attempt *connectAttempt) bool {
+	return attempt.retry || time.Since(attempt.began) >= max(slowConnect, s.NodeTimeout)
+}
+
+// progress returns each node's result in attempt so far.
+func (s *Set) progress(attempt *connectAttempt) Partial {
 	s.connector.mu.Lock()
 	replies := slices.Clone(attempt.replies)
 	s.connector.mu.Unlock()
@@ -179,7 +204,7 @@ func (s *Set) interrupted(ctx context.Context, attempt *connectAttempt, waited t
 			r.Vote, r.Err = node.VoteNotSent, s.Members[i].connectingError()
 		}
 	}
-	return &OutageError{context.Cause(ctx), waited, replies}
+	return replies
 }
 
 // joinAttempt returns the current attempt, and whether this call began it.

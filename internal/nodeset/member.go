@@ -185,6 +185,8 @@ func (m *Member) isInconclusive(op node.Op, a node.Answer) bool {
 	switch {
 	case op == node.OpQueue && (a.Vote == node.VoteNotSent || a.Vote == node.VoteQueued && a.Err != nil):
 		return true // only the notification channel may have failed
+	case a.Vote == node.VoteQueued && !m.Responsive():
+		return true // the reply is from before the poll's wait, and the node has failed since
 	case a.Vote.Replied() || errors.Is(a.Err, node.ErrTimeout):
 		return false
 	}

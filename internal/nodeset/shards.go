@@ -1,6 +1,7 @@
 package nodeset
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -40,6 +41,14 @@ func (s *shardHealth) record(whole *health, r *node.Request, a node.Answer, rest
 		return whole.failed(a, now)
 	}
 	return s.summarize(whole, a.Vote.Replied(), now)
+}
+
+// healthOf returns the record that applies to key: that of its master, unless the whole node fails.
+func (s *shardHealth) healthOf(whole *health, key string) *health {
+	if whole.down || whole.reach != reachable {
+		return whole
+	}
+	return cmp.Or(s.records[s.node.ShardOf(key)], &health{})
 }
 
 // loginChanged is like [health.loginChanged], for the master at addr.

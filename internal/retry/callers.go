@@ -25,6 +25,7 @@ type waiter struct {
 // An unfinishedWait is the part of a Loop that belongs to the client rather than to one caller.
 type unfinishedWait struct {
 	spot   queueSpot
+	queue  bool // see step
 	front  bool // see step
 	watch  queueWatch
 	holder holder
@@ -47,6 +48,9 @@ func (l *Loop) join() {
 	l.place.entry = entry
 	l.step.queue = entry.Contended()
 	l.behind = entry.Ready() != nil
+	if l.step.queue {
+		s.recheckOutage(&l.waiter.spec)
+	}
 }
 
 // timeLeft returns the time until the deadline of ctx. It returns 0 only if there is no deadline.
@@ -92,22 +96,11 @@ func (l *Loop) takeOver() (handedOff bool) {
 	return false
 }
 
-// obstacle returns the latest reason why the callers in the wait list do not have the lock, or nil.
-func (l *Loop) obstacle() *Failure {
-	held, failure, stale := l.place.entry.Obstacle()
-	// A holder that was seen before this caller arrived may be gone, so it is not named.
-	if held || failure != nil && failure.Class == Held && stale {
-		return &Failure{Class: Held}
-	}
-	return failure
-}
-
 // leave ends the wait of a caller that did not get the lock. The client leaves the node's queue
 // only if no other caller can continue the wait.
 func (l *Loop) leave() {
 	entry := l.place.entry
 	if l.behind {
-		l.last = l.obstacle()
 		if entry.Cancel() {
 			return
 		}
@@ -138,20 +131,20 @@ func (l *Loop) stepAside() bool {
 
 // passWait moves the client's wait from l to the next caller.
 func (l *Loop) passWait(next *waiter) {
-	next.wait = &unfinishedWait{spot: l.spot, front: l.step.front, watch: l.watch, holder: l.planner.holder}
+	next.wait = &unfinishedWait{spot: l.spot, queue: l.step.queue, front: l.step.front, watch: l.watch, holder: l.planner.holder}
 	l.spot = queueSpot{}
 }
 
 // continueWait resumes the wait that passWait has left for this caller.
 func (l *Loop) continueWait(wait *unfinishedWait) {
 	l.spot = wait.spot
+	l.step.queue = wait.queue
 	l.step.front = wait.front
 	l.watch = wait.watch
 	l.planner.holder = wait.holder
 	if l.spot.key != nil {
 		l.spot.inherited = true
 		l.watch.restartChecks()
-		l.last = l.obstacle() // the poll in progress may outlast this caller too
 	}
 }
 

@@ -27,6 +27,7 @@ const (
 // has been shared.
 type Failure struct {
 	Class         Class
+	Name          string // the lock, which for a set need not be that of the loop; see Loop.Follow
 	Replies       nodeset.Partial
 	Holder        token.Found // the token that has, or could have, a quorum
 	Unconfirmed   bool        // the holder has a quorum only if nodes that did not answer have its value
@@ -42,6 +43,7 @@ type Failure struct {
 	skippedSuspects bool      // suspects whose votes mattered were not asked
 	contended       bool      // with skippedSuspects: another key decided the attempt first
 	holderUnknown   bool      // a holder could be hiding on the nodes that did not answer
+	watched         bool      // the client was first in the queue, so the holder's release would wake it
 	votesAt         time.Time // when the next restarted node votes again, or zero
 }
 

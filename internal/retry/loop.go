@@ -28,6 +28,8 @@ type Loop struct {
 	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
 	step        step          // what precedes the next attempt
 	last        *Failure      // the latest failure with a class, or nil
+	undecided   *Failure      // the latest failure without a class, or nil
+	earlier     *Failure      // see Follow
 	behind      bool          // another caller is first in the wait list
 	interrupted bool          // ctx ended or the client is draining
 	slot        chan struct{} // the semaphore that the current attempt holds, or nil
@@ -40,6 +42,10 @@ func NewLoop(ctx context.Context, s *Scheduler, id uint64, spec lockkey.Spec, po
 	return &Loop{scheduler: s, ctx: ctx, id: id, waiter: waiter{spec: spec}, planner: planner{Policy: policy}}
 }
 
+// Follow makes the loop continue a call whose latest failure is earlier, which may be nil. A call for
+// a set of locks runs several loops.
+func (l *Loop) Follow(earlier *Failure) { l.earlier = earlier }
+
 // Next waits until the next attempt is due, and returns its key. It returns false if the
 // acquisition is over; see Result.
 func (l *Loop) Next() (*lockkey.Key, bool) {
@@ -50,6 +56,9 @@ func (l *Loop) Next() (*lockkey.Key, bool) {
 		if l.advance() {
 			return l.key, true
 		}
+	}
+	if l.interrupted {
+		l.last = l.conclude() // before leaving, because an empty wait list forgets its failure
 	}
 	l.leave()
 	return nil, false
@@ -76,8 +85,11 @@ func (l *Loop) Place() Place { return l.place }
 func (l *Loop) Acquired(elapsed time.Duration) {
 	l.FreeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
-	if l.place.entry != nil {
-		l.place.entry.Hold(l.key.Granted())
+	if entry := l.place.entry; entry != nil {
+		if entry.Contended() && l.last == nil {
+			l.last = l.inUse() // the reason to report if this wait has used up the time of a set
+		}
+		entry.Hold(l.key.Granted())
 	}
 }
 
@@ -96,6 +108,10 @@ func (l *Loop) Failed(report lockkey.Report, start, elapsed time.Duration) {
 	if report.Err != nil {
 		l.place.NoteInterruption(l.ctx)
 		l.interrupted = true
+		// Without this report, no metric of attempts would show an outage whose timeouts outlast every call.
+		if outage := l.outage(); outage != nil && l.ctx.Err() != nil {
+			l.reportAttempt(l.planner.tries+1, elapsed, outage)
+		}
 		return
 	}
 	f := l.scheduler.classifier.classify(report)
@@ -124,11 +140,11 @@ func (l *Loop) inspect(ctx context.Context, skip nodeset.Mask) (nodeset.Complete
 	return replies, err == nil
 }
 
-// Result returns why Next returned false. If the loop was interrupted, the failure is the
-// latest that had a class, or an Undecided one.
+// Result returns why Next returned false or, after Acquired, why the caller had to wait. The failure
+// is Undecided if no reason is known.
 func (l *Loop) Result() (f *Failure, interrupted bool) {
 	if l.last == nil {
-		return &Failure{Overloaded: l.isOverloaded()}, l.interrupted
+		return &Failure{Name: l.waiter.spec.Name, Overloaded: l.isOverloaded()}, l.interrupted
 	}
 	return l.last, l.interrupted
 }
@@ -147,16 +163,19 @@ func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 		l.record(f, start)
 		l.connectWait = 0
 		l.interrupted = l.planner.Wait && l.ctx.Err() != nil
+	} else {
+		f.Name = l.waiter.spec.Name
+		l.undecided = f
 	}
 }
 
 // record keeps the latest failure and shares it with local waiters. asked is when the
 // underlying requests began.
 func (l *Loop) record(f *Failure, asked time.Duration) {
+	f.Name = l.waiter.spec.Name
 	l.last = f
 	if l.place.entry != nil {
 		l.place.entry.Fail(f, asked)
-		l.last = l.obstacle() // an inherited poll may predate this caller
 	}
 }
 

@@ -155,6 +155,9 @@ func (l *Loop) sendPoll(route *waitlist.Route, waited time.Duration) {
 		// Check for keys again as soon as the requests in flight have ended.
 		request.Wait = min(request.Wait, l.planner.NodeTimeout)
 	}
+	if l.planner.queues() {
+		request.Parked = l.holderRecorder() // callers may give up before the poll ends
+	}
 
 	l.spot.poll = l.key.Enqueue(request)
 	l.step.front = false // later polls keep the place that the first poll has taken
@@ -187,7 +190,7 @@ func (l *Loop) reviewQueue(ctx context.Context, i int, route *waitlist.Route, po
 		// advanced route past this node.
 		return true
 	}
-	if afterSplit := l.step.queueFor != 0; afterSplit {
+	if afterSplit := !l.planner.queues(); afterSplit {
 		return false // after a split vote, one node's value says nothing about a holder
 	}
 	// The check costs requests to other nodes, so it does not follow every poll.
@@ -218,11 +221,24 @@ func (l *Loop) pacePolls(ctx context.Context, asked time.Duration, lastWaited bo
 	return false, l.sleep(ctx, left, nil)
 }
 
-// recordHolder makes the value that a poll has found the latest failure, unless this client has
-// given that value up.
-func (l *Loop) recordHolder(poll nodeset.Reply, asked time.Duration) {
-	if !l.scheduler.nodes.Orphans.Has(poll.Found.Value) {
-		l.record(&Failure{Class: Held, Replies: nodeset.Partial{poll}, Unconfirmed: l.planner.holder.doubts(poll.Found)}, asked)
+// recordHolder makes the value that a poll has found the latest failure of the wait list.
+func (l *Loop) recordHolder(poll nodeset.Reply, asked time.Duration) { l.holderRecorder()(poll, asked) }
+
+// holderRecorder returns a recordHolder that any goroutine may call, even after the loop has ended.
+// The caller must be in a wait list.
+func (l *Loop) holderRecorder() func(poll nodeset.Reply, asked time.Duration) {
+	entry, holder := l.place.entry, l.planner.holder
+	name, orphans := l.waiter.spec.Name, &l.scheduler.nodes.Orphans
+
+	return func(poll nodeset.Reply, asked time.Duration) {
+		if !poll.Found.Known || orphans.Has(poll.Found.Value) { // nobody holds the lock with an orphan
+			entry.NoteBusy()
+			return
+		}
+		entry.Fail(&Failure{
+			Class: Held, Name: name, Replies: nodeset.Partial{poll},
+			Unconfirmed: holder.doubts(poll.Found), watched: poll.Position == 1,
+		}, asked)
 	}
 }
 

@@ -3,12 +3,14 @@ package retry
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorumlock/redlock/internal/lockkey"
 	"github.com/quorumlock/redlock/internal/nodeset"
 	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/internal/waitlist"
+	"github.com/quorumlock/redlock/node"
 )
 
 // maxAttempts limits the concurrent attempts of a client. Further callers wait before they
@@ -37,7 +39,8 @@ type Scheduler struct {
 	hooks      Hooks
 	classifier classifier
 	waiters    *waitlist.Table[waiter, Failure]
-	releases   sync.Map // by key: the result of lockkey.Release.QueueReply, until it ends
+	releases   sync.Map    // by key: the result of lockkey.Release.QueueReply, until it ends
+	rechecking atomic.Bool // see recheckOutage
 
 	// These semaphores admit attempts in FIFO order. Calls that raise NodeTimeout have
 	// their own, so that they cannot delay other calls during an outage.
@@ -80,6 +83,20 @@ func (s *Scheduler) Released(key string, release *lockkey.Release, held time.Dur
 		s.releases.Store(key, reply)
 		context.AfterFunc(reply, func() { s.releases.CompareAndDelete(key, reply) })
 	}
+}
+
+// recheckOutage reads spec's key in the background if the client knows of an outage. A caller that
+// only waits in line would otherwise report an outage that has long ended, because polls go to one
+// node. The client makes one such read at a time.
+func (s *Scheduler) recheckOutage(spec *lockkey.Spec) {
+	if s.nodes.Outage(node.OpLook, spec.Key) == nil || s.rechecking.Swap(true) {
+		return
+	}
+	go func() {
+		defer s.rechecking.Store(false)
+		ctx := context.WithoutCancel(spec.Context)
+		_, _ = lockkey.Inspect(ctx, spec.Env, spec.Key, 0, spec.NodeTimeout) // the answers update the nodes' health
+	}()
 }
 
 // IsContended reports whether a caller of this client holds or awaits key, or another client

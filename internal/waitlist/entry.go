@@ -83,6 +83,21 @@ func (e *Entry[W, F]) Fail(failure *F, asked time.Duration) {
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()
 	e.list.failure, e.list.failedAt = failure, asked
+	e.list.busy = false
+}
+
+// NoteBusy records a sign that the lock is in use, if that sign names no holder.
+func (e *Entry[W, F]) NoteBusy() {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	e.list.busy = true
+}
+
+// Busy reports whether NoteBusy or Hold was called after the latest call of Fail.
+func (e *Entry[W, F]) Busy() bool {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	return e.list.busy
 }
 
 // Obstacle returns why a waiting entry does not have the lock: the first entry holds it, or
@@ -106,6 +121,7 @@ func (e *Entry[W, F]) Hold(queued bool) {
 	e.waiter = nil
 	e.list.lastWait, e.list.lastHold = now-e.joinedAt, 0
 	e.list.held = e.list.first == e
+	e.list.busy = true
 }
 
 // Done removes e and wakes the next entry. It does nothing unless e is first.

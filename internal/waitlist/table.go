@@ -34,6 +34,7 @@ type keyList[W, F any] struct {
 	route Route
 
 	held       bool // the first entry holds the lock
+	busy       bool // see Entry.Busy
 	handingOff bool // the first entry received the lock from its predecessor, or is about to
 	queued     bool // this client's latest hold began in a node's queue
 	failure    *F   // why the first entry does not have the lock, or nil
@@ -78,6 +79,7 @@ func (t *Table[W, F]) Join(key string, waiter *W, limit time.Duration) *Entry[W,
 	e := &Entry[W, F]{table: t, list: l, waiter: waiter, joinedAt: now, limit: limit}
 	if l.first == nil {
 		l.first, e.contended = e, l.isContended(now)
+		l.failure, l.busy = nil, false // a poll may have been parked after its caller had left
 		return e
 	}
 	e.ready, e.element, e.contended = make(chan struct{}), l.followers().PushBack(e), true

@@ -70,6 +70,21 @@ func (r *run) forWholeCall(err error, limit time.Duration) error {
 	return &whole
 }
 
+// orEarlier returns err. But if a context has ended that step before it had any evidence, orEarlier
+// reports the failure of an earlier step instead, together with the context's error.
+func orEarlier(err, earlier error) error {
+	var undecided, failure *redlock.QuorumError
+	if !errors.As(err, &undecided) || undecided.Class != nil || !errors.As(earlier, &failure) || failure.Class == nil {
+		return err
+	}
+
+	whole := *undecided // a copy, because a trace hook may still refer to undecided
+	whole.Op, whole.Name = failure.Op, failure.Name
+	whole.Class, whole.Unconfirmed = failure.Class, failure.Unconfirmed
+	whole.Nodes, whole.Connecting = failure.Nodes, failure.Connecting
+	return &whole
+}
+
 // acquireOnce makes one call of Do. lost means that it acquired the lock and lost it again.
 func (r *run) acquireOnce(ctx context.Context, limit time.Duration, skipHeld bool) (lost bool, err error) {
 	waits, within := r.nextWait(limit)
