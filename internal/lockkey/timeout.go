@@ -30,7 +30,11 @@ func (r *round) timeOut(nodes nodeset.Mask) {
 		}
 	}
 	for i := range nodes.Indexes {
-		if req := &r.requests[i]; !req.Withdraw(node.ErrTimeout) && !req.IsAnswered() {
+		req := &r.requests[i]
+		if !r.command.Op.Deletes() { // an unsent delete stays queued, because it is useful however late
+			req.Withdraw(node.ErrTimeout)
+		}
+		if !req.IsAnswered() {
 			r.op.Answered(&req.Request, timedOut)
 		}
 	}
