@@ -50,7 +50,7 @@ func (l *Loop) cutShort(f Failure) *Failure {
 // this caller or of a caller ahead of it. current means that there is such a failure, and that it
 // describes some moment of this call.
 func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
-	own := cmp.Or(l.last, l.undecided, l.earlier)
+	own := cmp.Or(l.last, l.earlier)
 	entry := l.place.entry
 	if entry == nil {
 		return false, own, own != nil

@@ -27,8 +27,7 @@ type Loop struct {
 
 	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
 	step        step          // what precedes the next attempt
-	last        *Failure      // the latest failure with a class, or nil
-	undecided   *Failure      // the latest failure without a class, or nil
+	last        *Failure      // the latest failure with a class, or else the latest failure, or nil
 	earlier     *Failure      // see Follow
 	behind      bool          // another caller is first in the wait list
 	interrupted bool          // ctx ended or the client is draining
@@ -163,9 +162,8 @@ func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 		l.record(f, start)
 		l.connectWait = 0
 		l.interrupted = l.planner.Wait && l.ctx.Err() != nil
-	} else {
-		f.Name = l.waiter.spec.Name
-		l.undecided = f
+	} else if l.last == nil || l.last.Class == Undecided {
+		l.record(f, start)
 	}
 }
 
