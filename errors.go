@@ -13,7 +13,8 @@ import (
 // Error classes, for use with errors.Is. Every error from this package wraps one of them,
 // the error of the caller's context, or both.
 var (
-	// ErrHeld means that another owner holds the lock. [QuorumError.Holder] names it.
+	// ErrHeld means that another owner holds the lock. [QuorumError.Holder] names it, if a node
+	// has shown it.
 	//
 	// During an outage, it can mean "possibly held": a value on a minority of nodes may belong to a
 	// holder whose other nodes are down, or be left over from an earlier run. [SkipHeld] waits for
@@ -78,11 +79,11 @@ var errClosed = fmt.Errorf("redlock: %w", ErrClosed)
 //	released   ErrReleased
 //	closed     ErrClosed, also as the cause of a loss
 //	invalid    ErrInvalid
-//	cancelled  the context ended before any attempt was decided
+//	cancelled  the context ended before there was evidence of an obstacle
 //	undecided  an attempt that will be retried; see AttemptInfo
 //	error      any other error
 //
-// If the context ended after a failed attempt, the name is that of the attempt.
+// If an error wraps both a class and the error of a context, the name is that of the class.
 func Outcome(err error) string {
 	switch {
 	case err == nil:

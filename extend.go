@@ -19,6 +19,8 @@ import (
 // If the error wraps [ErrNoQuorum] or the error of ctx, the lock is unchanged and Extend can
 // be retried. If it wraps [ErrLost] or [ErrReleased], the lock is no longer held. An invalid
 // ttl gives [ErrInvalid]. Concurrent extensions of one lock run one after the other.
+//
+// If ctx ends during an outage that the client knows of, the error also wraps ErrNoQuorum.
 func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	if !l.valid() {
 		return invalidLock("Extend")

@@ -185,8 +185,9 @@ const maxSetSize = 10_000
 // until ctx, WaitLimit or Attempts ends the call. [Client.TryAcquireAll] and [Client.TryDoAll] fail if
 // any batch gets no quorum, so for a large set prefer AcquireAll or [Client.DoAll] with [SkipHeld].
 //
-// The error is that of the name that could not be acquired. WaitLimit applies to the whole call, so
-// allow at least one round trip per batch. SkipHeld and Attempts apply to the wait for each name.
+// The error is that of the name that could not be acquired, or whose wait has used up the time.
+// WaitLimit applies to the whole call, so allow at least one round trip per batch. SkipHeld and
+// Attempts apply to the wait for each name.
 func (c *Client) AcquireAll(ctx context.Context, names []string, ttl time.Duration, call ...CallOption) (*LockSet, error) {
 	return c.acquireAll(ctx, names, ttl, call, callMode{wait: true})
 }

@@ -132,8 +132,8 @@ type Options struct {
 	Attempts int
 
 	// WaitLimit limits how long an acquisition waits, without limiting the function of Do
-	// as a context deadline would. The acquisition then fails with the error of its last
-	// attempt, or with ErrNoQuorum. Zero means no limit. See [WaitAtMost].
+	// as a context deadline would. The acquisition then fails as [Client.Acquire]
+	// describes. Zero means no limit. See [WaitAtMost].
 	WaitLimit time.Duration
 
 	// SkipHeld makes Acquire and Do wait for unavailable nodes, but not for a holder. See

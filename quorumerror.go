@@ -44,7 +44,7 @@ type QuorumError struct {
 	WaitLimit time.Duration
 
 	// Class is ErrHeld, ErrSplit, ErrNoQuorum or ErrLost. It is nil if the context ended
-	// before a decision, or if the attempt will be retried.
+	// before there was evidence of an obstacle, or if the attempt will be retried.
 	Class error
 
 	cause      []error

@@ -32,9 +32,10 @@ func (c *Client) TryAcquire(ctx context.Context, name string, ttl time.Duration,
 // Attempts, or if no node can keep a queue, callers retry with backoff and jitter instead.
 //
 // ctx and Options.WaitLimit limit the wait, but not the life of the lock. When either ends,
-// the error wraps the class of the last failure, such as [ErrHeld]. If ctx ended, it also
-// wraps the error and cause of ctx. Errors that waiting cannot fix, such as a wrong password
-// on a majority of nodes, are returned at once. See [Client.TryAcquire] for ttl.
+// the error wraps the class of the latest failure, such as [ErrHeld], or [ErrNoQuorum] if the
+// client knows of an outage; "Running out of time" in docs/usage.md has the full rule. If ctx
+// ended, the error also wraps the error and cause of ctx. Errors that waiting cannot fix, such as
+// a wrong password on a majority of nodes, are returned at once. See [Client.TryAcquire] for ttl.
 //
 // Locks are not reentrant. If ctx descends from the context of a lock of the same name that
 // this client holds, Acquire returns [ErrInvalid]. The error of a Try call then also wraps ErrHeld.

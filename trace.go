@@ -28,7 +28,8 @@ type Trace struct {
 	// AcquireStart is called when an acquisition with valid arguments begins.
 	AcquireStart func(ctx context.Context, i AcquireStartInfo)
 
-	// Attempt is called when one attempt of an acquisition is decided.
+	// Attempt is called when one attempt of an acquisition is decided, or runs out of time during
+	// an outage that the client knows of.
 	Attempt func(ctx context.Context, i AttemptInfo)
 
 	// Numbered is called, with Options.Fencing, after a quorum has set an attempt's key and
