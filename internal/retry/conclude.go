@@ -2,7 +2,9 @@ package retry
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/quorumlock/redlock/internal/token"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -21,7 +23,7 @@ func (l *Loop) conclude() *Failure {
 	case latest == nil:
 		return nil
 	case latest.Class == NoQuorum:
-		return latest // nothing has shown the end of that outage, or of the loss guard's delay
+		return latest.withoutHolder() // nothing has shown the end of that outage, or of the loss guard's delay
 	case !current:
 		return l.inUse() // that holder may be gone, so it is not named
 	case latest.Class == Held:
@@ -65,6 +67,16 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 	default:
 		return heldHere, shared, !stale || shared.watched
 	}
+}
+
+// withoutHolder returns a copy of f that names no owner.
+func (f Failure) withoutHolder() *Failure {
+	f.Holder, f.Unconfirmed = token.Found{}, false
+	f.Replies = slices.Clone(f.Replies)
+	for i := range f.Replies {
+		f.Replies[i].Found = token.Found{}
+	}
+	return &f
 }
 
 // inUse returns the failure for a lock whose current holder no node has shown.
