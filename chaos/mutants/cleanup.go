@@ -96,4 +96,9 @@ var cleanupMutants = []Mutant{
 		Edits:  []Edit{{"State.Request", "start+t.TTL-t.Drift", "hit(time.Duration(0))"}},
 		Trials: byTest("TestKeysOfALockThatIsLostDuringItsExtensionAreCleanedUp"), Killers: []string{killTest},
 	},
+	{
+		Name: "rollback-skips-suspects", Breaks: "a suspect node gets the delete of a failed attempt only as its probe",
+		Edits:  []Edit{{"Token.dispatch", "r.Op.Deletes() && s.Touched()", "hit(r.Goal == Release) && s.Touched()"}},
+		Trials: byModel(), Killers: []string{killTest},
+	},
 }

@@ -74,6 +74,9 @@ func byTestIn(dir, name string) []Trial { return []Trial{{Test: name, Package: d
 // byTest returns a trial that runs a test in lockTests.
 func byTest(name string) []Trial { return byTestIn(lockTests, name) }
 
+// byModel returns a trial that runs the default seeds of the model test.
+func byModel() []Trial { return byTestIn("tests/model", "TestModel") }
+
 // byLiveTest returns a trial that runs an integration test in liveTests.
 func byLiveTest(name string) []Trial { return byTestIn(liveTests, name) }
 

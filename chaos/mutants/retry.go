@@ -2,7 +2,7 @@ package main
 
 import "github.com/quorumlock/redlock/chaos/check"
 
-// Bugs in the backoff between acquisition attempts.
+// Bugs in the backoff between acquisition attempts, and in the error that ends them.
 var retryMutants = []Mutant{
 	{
 		Name: "backoff-ignores-the-context", Breaks: "Acquire sleeps until the end of its backoff although its context has ended",
@@ -18,5 +18,15 @@ var retryMutants = []Mutant{
 		Name: "random-waits-alike", Breaks: "retry delays have no jitter: each is half of its window",
 		Edits:  []Edit{{"Value.Jitter", "time.Duration(random % uint64(limit))", "hit(limit/2) + time.Duration(0*random)"}},
 		Trials: byTest("TestRetryDelaysAreJittered"), Killers: []string{killTest},
+	},
+	{
+		Name: "busy-lock-called-an-outage", Breaks: "a call that has only waited in line reports ErrNoQuorum at its wait limit",
+		Edits:  []Edit{{"Loop.evidence", "entry == nil", "entry == nil || !l.behind && hit(true)"}},
+		Trials: byModel(), Killers: []string{killTest},
+	},
+	{
+		Name: "outage-unreported-at-a-deadline", Breaks: "a call that runs out of time ignores the outage that Health shows",
+		Edits:  []Edit{{"Loop.conclude", "outage != nil", "outage != nil && hit(false)"}},
+		Trials: byModel(), Killers: []string{killTest},
 	},
 }

@@ -3,9 +3,11 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +59,9 @@ func (c *modelCall) apply(o *redlock.Options) {
 	o.MinHold, o.WaitLimit, o.SkipHeld = c.minHold, c.waitLimit, c.skipHeld
 }
 
+// limit returns how long the call may wait.
+func (c *modelCall) limit() time.Duration { return min(c.timeout, cmp.Or(c.waitLimit, c.timeout)) }
+
 func (c *modelCall) capped() bool { return c.keepAlive.MaxCount > 0 || c.keepAlive.MaxHold > 0 }
 
 // A modelCaller is one goroutine of an application. It acquires locks, works and releases.
@@ -81,6 +86,20 @@ func (c *modelCaller) run() {
 	if call.hold == nil {
 		c.log.failf("progress", "%s did not get the lock after all faults had ended", c.name)
 	}
+}
+
+// request makes one short call with a time limit, like the HTTP handler of docs/usage.md.
+func (c *modelCaller) request() {
+	s, r := c.model.scenario, c.rand
+	call := &modelCall{caller: c.name, process: c.process.Load(), name: s.names[0], ttl: slices.Max(s.ttls()), do: true}
+	call.timeout = r.between(modelSettle, 400*time.Millisecond)
+	if r.chance(0.5) {
+		call.waitLimit = call.timeout
+		call.timeout = time.Minute
+	}
+
+	c.log.count("request")
+	c.acquire(call, func(ctx context.Context) { c.wait(ctx, call.hold, r.between(0, 10*time.Millisecond)) })
 }
 
 func (c *modelCaller) drawCall(r modelRand) *modelCall {

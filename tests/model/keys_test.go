@@ -3,6 +3,7 @@
 package model
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -56,17 +57,10 @@ func (m *lockModel) checkDeadlineLocked(h *modelHold) {
 }
 
 // checkKeyTTLLocked checks that the keys of a new lock expire within its TTL or MinHold, so that a
-// crashed holder blocks others no longer than that. It exempts one node, because the node that
-// granted a queued lock may still have another TTL.
+// crashed holder blocks others no longer than that.
 func (m *lockModel) checkKeyTTLLocked(h *modelHold) {
 	limit := m.log.now() + m.scenario.onNode(max(h.call.ttl, h.call.minHold)) + modelRounding
-	expiries, longer := m.expiries(h), 0
-	for _, expiry := range expiries {
-		if expiry > limit {
-			longer++
-		}
-	}
-	if longer > 1 {
+	if expiries := m.expiries(h); len(expiries) > 0 && slices.Max(expiries) > limit {
 		m.log.failf("key TTL", "%v has a TTL of %v, but its keys expire at %v", h, h.call.ttl, expiries)
 	}
 }
@@ -86,9 +80,8 @@ func (m *lockModel) checkDeleted(check string, h *modelHold) {
 	}
 }
 
-// watchLeftovers checks that every key without a holder is gone after modelSettle, whether a
-// release, a failed attempt or a cancellation left it. It is valid only if modelScenario.steady is
-// true.
+// watchLeftovers checks that every key without a holder is soon gone, whether a
+// release, a failed attempt or a cancellation left it.
 func (m *lockModel) watchLeftovers() {
 	firstSeen := map[modelCopy]time.Duration{}
 	for ; m.log.now() < modelLength+modelSettle; time.Sleep(modelSettle / 4) {
@@ -102,7 +95,7 @@ func (m *lockModel) watchLeftovers() {
 				}
 				if since, seen := firstSeen[k]; !seen {
 					firstSeen[k] = m.log.now()
-				} else if m.log.now()-since >= modelSettle {
+				} else if m.log.now()-since >= m.scenario.settle() {
 					m.log.failf("leftover", "%v has had key %q = %q without a holder since %v", n, name, value, since)
 				}
 			}
@@ -112,17 +105,24 @@ func (m *lockModel) watchLeftovers() {
 
 // mayRemain reports whether node i has a reason to keep value now.
 func (m *lockModel) mayRemain(i int, value string) bool {
-	_, owner, _ := strings.Cut(strings.TrimSuffix(value, node.MarkSuffix), "/")
+	token, owner, _ := strings.Cut(strings.TrimSuffix(value, node.MarkSuffix), "/")
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := m.holds[modelToken(value)]
+	h := m.holds[token]
 	switch {
 	case m.closed[owner], owner == modelGhost: // a closed client deletes nothing
 		return true
-	case m.failedUntil[i] > m.log.now(): // cleanup backs off from a node that does not reply
+	case m.unreachableUntil[i] > max(m.log.now()-modelCleanupBackoff, 0):
+		return true // the first delete may not have been executed, and its retry may not be due
+	case m.processes[owner].hasPausedSince(m.log.now() - modelSettle): // a paused client sends nothing
 		return true
-	case h == nil:
+	case h == nil && m.rolledBack[token]:
 		return false
+	case h == nil:
+		// A waiter whose notification was lost knows nothing of its grant, which soon expires. An attempt
+		// keeps and extends its keys while the loss guard delays it.
+		mayMissGrant := m.routes[token] == "queue grant" && m.failedUntil[i] > max(m.log.now()-modelGrantTTL, 0)
+		return mayMissGrant || m.scenario.guards
 	case strings.HasSuffix(value, node.MarkSuffix):
 		return m.log.now() < h.since+h.call.minHold
 	default:

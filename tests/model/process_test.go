@@ -44,15 +44,22 @@ func newModelProcess(w *modelWorld, name string) *modelProcess {
 	for i, n := range w.nodes {
 		links[i] = &modelLink{UptimeReporter: n.Conn().(node.UptimeReporter), process: p, latency: p.rand.between(modelLatency/20, modelLatency)}
 	}
-	client, err := redlock.NewFrom(links, &redlock.Options{
+
+	opts := &redlock.Options{
 		Owner: name, Clock: p, Drift: &s.drift, Fencing: s.fencing, Trace: w.model.trace(),
-		NodeTimeout: modelNodeTimeout, ConnectTimeout: 10 * modelNodeTimeout, StopMargin: modelStopMargin,
-		RetryMax: 400 * time.Millisecond, RestartGuard: guard, LossGuard: guard,
-	})
+		StopMargin: modelStopMargin, RestartGuard: guard, LossGuard: guard,
+	}
+	if s.nodes > 1 { // one node keeps the defaults, with which a call can end before its first timeout
+		opts.NodeTimeout = modelNodeTimeout
+		opts.ConnectTimeout = 10 * modelNodeTimeout
+		opts.RetryMax = 400 * time.Millisecond
+	}
+	client, err := redlock.NewFrom(links, opts)
 	if err != nil {
 		panic(err) // the options are constant
 	}
 	p.Client = client
+	w.model.addProcess(p)
 	return p
 }
 

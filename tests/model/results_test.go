@@ -68,33 +68,6 @@ func (m *lockModel) snapshot(h *modelHold) modelSnapshot {
 	return modelSnapshot{at: m.log.now(), deadline: h.deadline, err: err}
 }
 
-// checkRefusal checks that the call's options and the scenario justify the error of a failed
-// acquisition.
-func (m *lockModel) checkRefusal(ctx context.Context, call *modelCall, err error) {
-	m.log.printf("%s: %s returned %v", call.caller, call.method(), err)
-	m.checkSkip(call, err)
-	mayGiveUp, ok := call.try || call.waitLimit > 0, false
-	switch {
-	case errors.Is(err, redlock.ErrClosed):
-		m.log.count("ErrClosed")
-		ok = call.process.closing.Load()
-	case errors.Is(err, context.DeadlineExceeded):
-		m.log.count("cancellation")
-		ok = ctx.Err() != nil
-	case errors.Is(err, redlock.ErrHeld):
-		m.log.count("ErrHeld")
-		ok = mayGiveUp || call.skipHeld
-	case errors.Is(err, redlock.ErrSplit):
-		ok = mayGiveUp
-	case errors.Is(err, redlock.ErrNoQuorum): // also if WaitLimit ends before any attempt is decided
-		m.log.count("ErrNoQuorum")
-		ok = call.waitLimit > 0 || call.try && !m.scenario.steady()
-	}
-	if !ok {
-		m.log.failf("result", "%s: %v returned %v", call.caller, call, err)
-	}
-}
-
 func (m *lockModel) checkExtend(ctx context.Context, h *modelHold, ttl time.Duration, before modelSnapshot, err error) {
 	after, ok := m.snapshot(h), false
 	wanted := before.at + m.scenario.onNode(ttl) - modelRounding
@@ -108,11 +81,11 @@ func (m *lockModel) checkExtend(ctx context.Context, h *modelHold, ttl time.Dura
 	case errors.Is(err, redlock.ErrLost), errors.Is(err, redlock.ErrReleased):
 		ok = after.err != nil
 	case errors.Is(err, context.DeadlineExceeded):
-		ok = ctx.Err() != nil
+		limit, _ := ctx.Deadline()
+		m.checkOutageReported("Extend", h.call.process, limit.Sub(m.log.start), err)
+		ok = ctx.Err() != nil && (!errors.Is(err, redlock.ErrNoQuorum) || !m.isExtendable(h))
 	case errors.Is(err, redlock.ErrNoQuorum):
-		m.mu.Lock()
-		ok = !m.isExtendableLocked(h) || h.call.process.closing.Load()
-		m.mu.Unlock()
+		ok = !m.isExtendable(h)
 	}
 	if !ok {
 		m.log.failf("result", "Extend(%v) of %v returned %v; before: %v, after: %v", ttl, h, err, before, after)
@@ -132,7 +105,7 @@ func (m *lockModel) checkRelease(h *modelHold, before modelSnapshot, err error) 
 		m.log.count("late release")
 		ok = late || closing || m.hasLostQuorum(h)
 	case errors.Is(err, redlock.ErrNoQuorum):
-		ok = !m.scenario.steady() || closing
+		ok = m.healthyNodes(h.call.process, h.call.began) < m.scenario.quorum()
 	}
 	if !ok {
 		m.log.failf("result", "Release of %v at %v with deadline %v returned %v", h, before.at, before.deadline, err)
@@ -175,9 +148,13 @@ func (m *lockModel) checkClosed(p *modelProcess) {
 func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, err error) {
 	left := &redlock.LeftError{}
 	timedOut := ctx.Err() != nil && errors.Is(err, ctx.Err())
-	if errors.As(err, &left) {
+	noQuorum := errors.Is(err, redlock.ErrNoQuorum)
+	switch {
+	case noQuorum && m.scenario.steady():
+		m.log.failf("true outage", "Shutdown of %s returned %+v on a healthy quorum", p.name, err)
+	case errors.As(err, &left):
 		m.log.count("LeftError")
-	} else if err != nil && !timedOut && !errors.Is(err, redlock.ErrNoQuorum) {
+	case err != nil && !timedOut && !noQuorum:
 		m.log.failf("result", "Shutdown of %s returned %v", p.name, err)
 	}
 	for _, h := range m.holdsOf(p) {
@@ -188,7 +165,7 @@ func (m *lockModel) checkShutdown(ctx context.Context, p *modelProcess, err erro
 		switch closed := errors.Is(state.lock.Err(), redlock.ErrClosed); {
 		case closed && !slices.Contains(left.Names, h.call.name):
 			m.log.failf("shutdown", "%v was left, but Shutdown returned %v", h, err)
-		case timedOut:
+		case timedOut: // the caller gave Shutdown no time for the releases
 		case closed && mustRelease:
 			m.log.failf("shutdown", "Shutdown did not release %v", h)
 		case (h.call.do || state.byShutdown) && m.scenario.steady():

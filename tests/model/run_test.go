@@ -23,7 +23,7 @@ const modelDefaultSeeds = 128
 var modelFeatures = []string{
 	"TryAcquire", "Acquire", "Do", "TryDo", "polling",
 	"local handoff", "queue grant", "fencing token", "second fencing round",
-	"ErrHeld", "ErrNoQuorum", "ErrClosed", "cancellation",
+	"ErrHeld", "ErrNoQuorum", "ErrClosed", "cancellation", "request", "held throughout", "outage at a limit",
 	"longer extension", "shorter extension", "failed extension", "keep-alive", "MaxHold reached", "MaxCount reached",
 	"repair", "expiry", "late release", "clean release", "MinHold",
 	"pause", "pause in handoff", "node fault", "Close", "Shutdown", "LeftError", "release by Shutdown",

@@ -17,9 +17,14 @@ const (
 	modelStopMargin  = 10 * time.Millisecond
 	modelLongestTTL  = 2500 * time.Millisecond
 	modelGuard       = 800 * time.Millisecond // the longest TTL with the guards
+	modelGuardWindow = modelGuard * 11 / 10   // includes the drift
 
 	// modelSettle is how long cleanup may take when no node fails and no client pauses.
 	modelSettle = 4 * modelNodeTimeout
+	// modelCleanupBackoff is the longest documented interval between deletes to a node that has failed.
+	modelCleanupBackoff = time.Second
+	// modelGrantTTL is the longest documented life of a queue grant.
+	modelGrantTTL = time.Second
 	// modelRounding allows for the rounding in conversions between clock rates.
 	modelRounding = time.Microsecond
 )
@@ -38,6 +43,7 @@ type modelScenario struct {
 	names            []string
 	drift            redlock.Drift
 	fencing          bool
+	stream           bool // the first client also has a stream of callers with time limits
 
 	down     bool // the largest possible minority is down throughout, so every vote matters
 	slow     bool // that minority executes commands, but replies too late
@@ -60,6 +66,10 @@ func newModelScenario(seed uint64) modelScenario {
 	if r.chance(0.5) {
 		s.drift = redlock.Drift{Factor: 0.05}
 	}
+	s.stream = r.chance(0.3)
+	if !s.down && !s.slow && r.chance(0.25) { // one node has no minority that could fail
+		s.nodes = 1
+	}
 	return s
 }
 
@@ -67,6 +77,7 @@ func newModelScenario(seed uint64) modelScenario {
 func newGuardedScenario(seed uint64) modelScenario {
 	s := newModelScenario(seed)
 	s.guards, s.erasures = true, false
+	s.nodes = max(s.nodes, 3) // the loss guard needs more than one node
 	return s
 }
 
@@ -77,8 +88,17 @@ func (s modelScenario) ttls() []time.Duration {
 
 func (s modelScenario) quorum() int { return s.nodes/2 + 1 }
 
-// steady reports whether a fixed quorum answers every request in time. The guarantees about
-// availability, cleanup and MinHold depend on that, but the safety guarantees do not.
+// settle is like modelSettle, but allows for the default timeout of one node, which is up to an
+// eighth of the TTL.
+func (s modelScenario) settle() time.Duration {
+	if s.nodes == 1 && s.faults {
+		return modelSettle + modelLongestTTL/8
+	}
+	return modelSettle
+}
+
+// steady reports whether a fixed quorum answers every request in time. Extensions, MinHold and
+// Shutdown depend on that, because they need the particular nodes that have a lock's key.
 func (s modelScenario) steady() bool { return !s.faults && !s.pauses && !s.guards }
 
 // nodeRate returns the fastest rate of node clocks that the drift factor covers.

@@ -34,6 +34,11 @@ type lockModel struct {
 	storedAt    map[modelCopy]time.Duration // when a node was last seen with a value; guarded by mu
 	extendedAt  map[string]time.Duration    // by token: when an extension was last sent; guarded by mu
 	failedUntil []time.Duration             // by node: until when it counts as failing; guarded by mu
+
+	processes        map[string]*modelProcess // by owner; guarded by mu
+	rolledBack       map[string]bool          // by token: a delete was sent to some node; guarded by mu
+	youngUntil       []time.Duration          // by node: until when the restart guard bars it; guarded by mu
+	unreachableUntil []time.Duration          // by node: until when it fails to execute requests; guarded by mu
 }
 
 // A modelHold is the model's state of one granted lock.
@@ -71,7 +76,15 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		holds: map[string]*modelHold{}, latest: map[string]*modelHold{}, routes: map[string]string{}, closed: map[string]bool{},
 		storedAt: map[modelCopy]time.Duration{}, failedUntil: make([]time.Duration, len(nodes)),
 		extendedAt: map[string]time.Duration{}, erased: map[string]bool{},
+		processes: map[string]*modelProcess{}, rolledBack: map[string]bool{},
+		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
 	}
+}
+
+func (m *lockModel) addProcess(p *modelProcess) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.processes[p.name] = p
 }
 
 func (m *lockModel) trace() *redlock.Trace {
@@ -87,7 +100,8 @@ func (m *lockModel) trace() *redlock.Trace {
 	}
 }
 
-// sent notes whether a token is part of a local handoff, waits in a node's queue or is extended.
+// sent notes whether a token is part of a local handoff, waits in a node's queue, is extended or is
+// deleted.
 func (m *lockModel) sent(c *node.Command) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -98,6 +112,8 @@ func (m *lockModel) sent(c *node.Command) {
 		m.routes[modelToken(c.Value)] = "queue grant"
 	case c.Op == node.OpExtend:
 		m.extendedAt[modelToken(c.Value)] = m.log.now()
+	case c.Op.Deletes():
+		m.rolledBack[modelToken(c.Value)] = true
 	}
 }
 

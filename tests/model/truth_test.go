@@ -62,13 +62,30 @@ func (m *lockModel) sampleBacklog(i int) {
 	}
 }
 
-// setFailing records that node i fails from now on, or has recovered.
-func (m *lockModel) setFailing(i int, failing bool) {
+// setFailing records that node i fails from now on. executes means that only its replies are affected.
+func (m *lockModel) setFailing(i int, executes bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failedUntil[i] = m.log.now(); failing {
-		m.failedUntil[i] = time.Hour
+	m.failedUntil[i] = time.Hour
+	if !executes {
+		m.unreachableUntil[i] = time.Hour
 	}
+}
+
+// setRecovered records that the fault of node i has ended.
+func (m *lockModel) setRecovered(i int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failedUntil[i] = m.log.now()
+	m.unreachableUntil[i] = min(m.unreachableUntil[i], m.log.now())
+}
+
+// setRestarted records that node i restarts now.
+func (m *lockModel) setRestarted(i int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.youngUntil[i] = m.log.now() + modelGuardWindow
+	m.unreachableUntil[i] = max(m.unreachableUntil[i], m.log.now()) // a restart breaks the connections
 }
 
 // erase deletes the key of the named lock's current holder from some nodes. That violates the
@@ -95,6 +112,7 @@ func (m *lockModel) erase(name string, nodes []int) {
 func (m *lockModel) lose(i int, feature string, fault func(*redlocktest.Node)) {
 	m.mu.Lock()
 	m.sampleLocked()
+	m.failedUntil[i] = max(m.failedUntil[i], m.log.now())
 	for _, name := range m.scenario.names {
 		value, _, _ := m.nodes[i].Get(name)
 		m.erased[modelToken(value)] = true
@@ -184,6 +202,12 @@ func (m *lockModel) hasLostQuorum(h *modelHold) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return h.quorumLost
+}
+
+func (m *lockModel) isExtendable(h *modelHold) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.isExtendableLocked(h)
 }
 
 // isExtendableLocked reports whether a quorum of nodes has the key and answers in time. If a

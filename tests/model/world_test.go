@@ -36,7 +36,9 @@ func newModelWorld(s modelScenario) *modelWorld {
 	}
 	w.model = newLockModel(s, w.log, w.nodes)
 	for _, i := range r.Perm(s.nodes)[s.quorum():] {
-		w.model.setFailing(i, s.down || s.slow)
+		if s.down || s.slow {
+			w.model.setFailing(i, s.slow)
+		}
 		if s.down {
 			w.nodes[i].Down()
 		} else if s.slow {
@@ -74,9 +76,11 @@ func (w *modelWorld) runActors() {
 	for i := range w.processes {
 		for j := range w.scenario.callers {
 			name := fmt.Sprintf("caller-%d.%d", i+1, j+1)
-			c := &modelCaller{name: name, log: w.log, model: w.model, process: &w.processes[i], rand: newModelRand(w.scenario.seed, name)}
-			actors.Go(c.run)
+			actors.Go(w.newCaller(name, i).run)
 		}
+	}
+	if w.scenario.stream {
+		actors.Go(w.streamRequests)
 	}
 	if w.scenario.faults {
 		actors.Go(w.injectFaults)
@@ -90,10 +94,24 @@ func (w *modelWorld) runActors() {
 	if w.scenario.restarts {
 		actors.Go(w.restartClients)
 	}
-	if w.scenario.steady() {
-		actors.Go(w.model.watchLeftovers)
-	}
+	actors.Go(w.model.watchLeftovers)
 	actors.Wait()
+}
+
+func (w *modelWorld) newCaller(name string, client int) *modelCaller {
+	return &modelCaller{name: name, log: w.log, model: w.model, process: &w.processes[client], rand: newModelRand(w.scenario.seed, name)}
+}
+
+// streamRequests starts callers on the first client that do not wait for each other, as an HTTP
+// server does.
+func (w *modelWorld) streamRequests() {
+	var requests sync.WaitGroup
+	r := newModelRand(w.scenario.seed, "stream")
+	for i := 1; w.log.now() < modelLength; i++ {
+		requests.Go(w.newCaller(fmt.Sprint("request-", i), 0).request)
+		time.Sleep(r.between(0, 150*time.Millisecond))
+	}
+	requests.Wait()
 }
 
 // injectFaults repeatedly fails a random set of nodes and restores it. Most sets are a minority.
@@ -103,13 +121,14 @@ func (w *modelWorld) injectFaults() {
 	for w.log.now() < modelLength {
 		time.Sleep(r.between(0, 100*time.Millisecond))
 		count := s.nodes - s.quorum()
-		if r.chance(0.2) {
+		if r.chance(0.2) || count == 0 {
 			count++
 		}
 		failing := r.Perm(s.nodes)[:count]
 		for _, i := range failing {
-			w.model.setFailing(i, true)
-			w.log.printf("%v: %s", w.nodes[i], modelFailNode(w.nodes[i], r))
+			fault, executes := modelFailNode(w.nodes[i], r)
+			w.model.setFailing(i, executes)
+			w.log.printf("%v: %s", w.nodes[i], fault)
 			w.log.count("node fault")
 		}
 		time.Sleep(r.between(20*time.Millisecond, 400*time.Millisecond))
@@ -128,34 +147,35 @@ func (w *modelWorld) recoverNode(i int) {
 	n.Slow(w.latencies[i]) // also keeps the replies to a backlog from overtaking the sample
 	n.Up()
 	w.model.sampleBacklog(i)
-	w.model.setFailing(i, false)
+	w.model.setRecovered(i)
 	w.log.printf("%v: recovered", n)
 }
 
-// modelFailNode starts a random fault that loses no data, and describes it.
-func modelFailNode(n *redlocktest.Node, r modelRand) string {
+// modelFailNode starts a random fault that loses no data, and describes it. executes reports
+// whether the node still executes each request on arrival.
+func modelFailNode(n *redlocktest.Node, r modelRand) (fault string, executes bool) {
 	const all = 1 << 20
 	switch r.IntN(6) {
 	case 0:
 		n.Down()
-		return "down"
+		return "down", false
 	case 1:
 		n.Hang()
-		return "hangs"
+		return "hangs", false
 	case 2:
 		n.Answer(errors.New("LOADING"))
-		return "replies with errors"
+		return "replies with errors", false
 	case 3:
 		n.DropReplies(all)
-		return "drops replies"
+		return "drops replies", true
 	case 4:
 		count, d := 1+r.IntN(5), r.between(0, 300*time.Millisecond)
 		n.DeliverLate(count, d)
-		return fmt.Sprintf("gets %d requests %v late", count, d)
+		return fmt.Sprintf("gets %d requests %v late", count, d), false
 	default:
 		d := r.between(modelLatency, modelNodeTimeout)
 		n.Slow(d)
-		return fmt.Sprintf("replies after %v", d)
+		return fmt.Sprintf("replies after %v", d), true
 	}
 }
 
@@ -176,13 +196,14 @@ func (w *modelWorld) changeKeys() {
 // loseData flushes one node per window of the guards, and restarts any number of nodes at about
 // the same time.
 func (w *modelWorld) loseData() {
-	const window = modelGuard * 11 / 10 // includes the drift
+	const window = modelGuardWindow
 	s, r := w.scenario, newModelRand(w.scenario.seed, "losses")
 	for time.Sleep(r.between(0, window)); w.log.now() < modelLength; time.Sleep(r.between(window, 2*window)) {
 		nodes := r.Perm(s.nodes)
 		w.model.lose(nodes[s.nodes-1], "flush", (*redlocktest.Node).Forget)
 		for _, i := range nodes[:modelPick(r, 0, 1, 1, 1, 2, s.nodes)] {
 			time.Sleep(r.between(0, modelNodeTimeout))
+			w.model.setRestarted(i)
 			w.model.lose(i, "node restart", (*redlocktest.Node).Restart)
 		}
 	}

@@ -1,0 +1,170 @@
+//go:build go1.25
+
+package model
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorumlock/redlock"
+)
+
+// This file has the checks of lockModel for the error of a failed acquisition. They follow "Errors"
+// in docs/usage.md.
+
+// checkRefusal checks that a call had a reason to end, and that its error names the true obstacle.
+func (m *lockModel) checkRefusal(ctx context.Context, call *modelCall, err error) {
+	m.log.printf("%s: %s returned %v", call.caller, call.method(), err)
+	if errors.Is(err, redlock.ErrClosed) && call.process.closing.Load() {
+		m.log.count("ErrClosed")
+		return
+	}
+
+	var q *redlock.QuorumError
+	if !errors.As(err, &q) || !m.mayEnd(ctx, call, q) {
+		m.log.failf("result", "%s: %v returned %v", call.caller, call, err)
+		return
+	}
+	if call.hold != nil {
+		return // there was no obstacle: the context of Do ended between the grant and the function
+	}
+
+	m.checkSkip(call, err)
+	m.checkBusyReported(call, q)
+	if ranOut := q.WaitLimit > 0 || errors.Is(err, context.DeadlineExceeded); ranOut {
+		m.checkOutageAtLimit(call, q)
+	}
+	switch {
+	case errors.Is(err, redlock.ErrHeld):
+		m.log.count("ErrHeld")
+	case errors.Is(err, redlock.ErrNoQuorum):
+		m.log.count("ErrNoQuorum")
+		if !m.mayLackQuorum(call, q) {
+			m.log.failf("true outage", "%s: %v returned %+v on a healthy quorum", call.caller, call, err)
+		}
+	}
+}
+
+// mayEnd reports whether the arguments of call allow it to fail now with q.
+func (m *lockModel) mayEnd(ctx context.Context, call *modelCall, q *redlock.QuorumError) bool {
+	switch {
+	case errors.Is(q, context.DeadlineExceeded):
+		m.log.count("cancellation")
+		return ctx.Err() != nil
+	case q.Class == nil:
+		return false
+	case q.WaitLimit > 0:
+		return q.WaitLimit == call.waitLimit && m.log.now() >= call.began+call.waitLimit
+	default:
+		return call.try || call.skipHeld && errors.Is(q, redlock.ErrHeld)
+	}
+}
+
+// wasTooShort reports whether call may have ended before any node replied, and q is the documented
+// error for that: one without evidence, or an earlier outage whose end the client has yet to see.
+func (m *lockModel) wasTooShort(call *modelCall, q *redlock.QuorumError) bool {
+	noEvidence := q.Class == nil || q.WaitLimit > 0 && len(q.Nodes) == 0
+	earlierOutage := errors.Is(q, redlock.ErrNoQuorum) && !m.scenario.steady()
+	return call.limit() < modelSettle && (noEvidence || earlierOutage)
+}
+
+// mayLackQuorum reports whether the manual allows q, which wraps ErrNoQuorum.
+func (m *lockModel) mayLackQuorum(call *modelCall, q *redlock.QuorumError) bool {
+	healthy := m.healthyNodes(call.process, call.began)
+	switch {
+	case healthy < m.scenario.quorum(), m.wasTooShort(call, q):
+		return true
+	case q.Unconfirmed && call.skipHeld: // only the failed nodes could prove the holder
+		return healthy < m.scenario.nodes
+	default:
+		// The loss guard waits for one more vote, which even a healthy node may have given to another
+		// key. Its delay fails if any voter does.
+		return m.scenario.guards && (q.Need > m.scenario.quorum() || healthy < m.scenario.nodes)
+	}
+}
+
+// checkBusyReported checks that q wraps ErrHeld if one holder has had the lock throughout the call,
+// while a quorum was healthy.
+func (m *lockModel) checkBusyReported(call *modelCall, q *redlock.QuorumError) {
+	if m.healthyNodes(call.process, call.began) < m.scenario.quorum() || !m.wasHeldThroughout(call) {
+		return
+	}
+	m.log.count("held throughout")
+
+	switch {
+	case errors.Is(q, redlock.ErrHeld):
+	case m.wasTooShort(call, q):
+	case q.Unconfirmed && call.skipHeld: // see mayLackQuorum
+	default:
+		m.log.failf("busy", "%s: %v returned %+v, but the lock was held throughout", call.caller, call, q)
+	}
+}
+
+func (m *lockModel) wasHeldThroughout(call *modelCall) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := m.latest[call.name]
+	return h != nil && h.since < call.began && !h.released && h.ended == nil && !h.erased && h.deadline > m.log.now()
+}
+
+// checkOutageAtLimit checks q, the error of a call that has run out of time. The manual ranks only a
+// local holder and "possibly held" above a known outage.
+func (m *lockModel) checkOutageAtLimit(call *modelCall, q *redlock.QuorumError) {
+	limit := call.began + call.limit()
+	if errors.Is(q, redlock.ErrHeld) && (q.Unconfirmed || m.wasHeldLocally(call, limit)) {
+		return
+	}
+	m.checkOutageReported(call.method(), call.process, limit, q)
+}
+
+func (m *lockModel) wasHeldLocally(call *modelCall, at time.Duration) bool {
+	paused := call.process.hasPausedSince(at) // a holder may then be stuck in the middle of Release
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, h := range m.holds {
+		if h.call.process == call.process && h.call.name == call.name && (h.ended == nil || h.endedAt >= at || paused) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkOutageReported checks that err wraps ErrNoQuorum if Health has shown no quorum since before
+// limit, the time at which the call of method ran out of time.
+func (m *lockModel) checkOutageReported(method string, p *modelProcess, limit time.Duration, err error) {
+	health := p.Health()
+	left := len(health)
+	for _, n := range health {
+		if (n.State == redlock.NodeDown || n.State == redlock.NodeSuspect) && n.Since.Before(m.log.start.Add(limit)) {
+			left--
+		}
+	}
+	if left >= m.scenario.quorum() {
+		return
+	}
+
+	m.log.count("outage at a limit")
+	if !errors.Is(err, redlock.ErrNoQuorum) {
+		m.log.failf("known outage", "%s on %s returned %v, but Health shows %v", method, p.name, err, health)
+	}
+}
+
+// healthyNodes returns how many nodes could vote for p without interruption since start. A fault
+// counts until the requests that it affected have timed out, and a paused process reads no reply
+// in time.
+func (m *lockModel) healthyNodes(p *modelProcess, start time.Duration) (count int) {
+	start = max(start-m.scenario.settle(), 0)
+	if p.hasPausedSince(start) {
+		return 0
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.nodes {
+		if m.failedUntil[i] <= start && m.youngUntil[i] <= start {
+			count++
+		}
+	}
+	return count
+}
