@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/quorumlock/redlock"
+	"github.com/quorumlock/redlock/internal/embedded"
 	"github.com/quorumlock/redlock/node"
 )
 
@@ -163,4 +165,32 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Every reply takes longer than the default NodeTimeout, so the distant client never gets the lock.
+func TestAClientThatIsTooFarAwayDoesNotBlockOthers(t *testing.T) {
+	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+		healthy := newNetwork(t, servers, time.Millisecond, 0).client(t, nil)
+		distant := newNetwork(t, servers, 80*time.Millisecond, 0).client(t, nil)
+		const length = 20 * time.Second
+		var waiter sync.WaitGroup
+		waiter.Go(func() {
+			assert.ErrorIs(t, waitForLock(t.Context(), distant, redlock.WaitAtMost(length)), redlock.ErrNoQuorum)
+		})
+
+		tries, failures := 0, 0
+		for began := time.Now(); time.Since(began) < length; time.Sleep(50 * time.Millisecond) {
+			tries++
+			if healthy.TryDo(t.Context(), lockName, time.Minute, nothing) != nil {
+				failures++
+			}
+		}
+		assert.LessOrEqual(t, failures, tries/5)
+
+		waiter.Wait()
+		time.Sleep(time.Second)
+		for _, server := range servers {
+			assert.Empty(t, server.Keys())
+		}
+	})
 }

@@ -95,3 +95,12 @@ func TestEachShardHasItsOwnHealth(t *testing.T) {
 		assert.Equal(t, c.want != Suspect && c.want != Down, m.CanQueue("b"), c.name)
 	}
 }
+
+func TestAShardsOutageConcernsOnlyItsKeys(t *testing.T) {
+	s, _ := newShardedSet(t)
+	timeout := node.Answer{Vote: node.VoteUnknown, Err: &cluster.ShardError{Addr: "a", Err: node.ErrTimeout}}
+	s.Members[0].Observe(&node.Request{Command: &node.Command{Op: node.OpAcquire, Key: "a"}}, Observation{Answer: timeout})
+
+	assert.Equal(t, Partial{{Node: "cluster", Vote: timeout.Vote, Err: timeout.Err}}, s.Outage(node.OpAcquire, "a"))
+	assert.Nil(t, s.Outage(node.OpAcquire, "b"))
+}
