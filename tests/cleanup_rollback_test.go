@@ -169,28 +169,55 @@ func TestAnAttemptIsNotBlockedByTheOneBefore(t *testing.T) {
 
 // Every reply takes longer than the default NodeTimeout, so the distant client never gets the lock.
 func TestAClientThatIsTooFarAwayDoesNotBlockOthers(t *testing.T) {
-	withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
-		healthy := newNetwork(t, servers, time.Millisecond, 0).client(t, nil)
-		distant := newNetwork(t, servers, 80*time.Millisecond, 0).client(t, nil)
-		const length = 20 * time.Second
-		var waiter sync.WaitGroup
-		waiter.Go(func() {
-			assert.ErrorIs(t, waitForLock(t.Context(), distant, redlock.WaitAtMost(length)), redlock.ErrNoQuorum)
+	try := func(ctx context.Context, client *redlock.Client, _ ...redlock.CallOption) error {
+		time.Sleep(500 * time.Millisecond)
+		return client.TryDo(context.WithoutCancel(ctx), lockName, time.Minute, mustNotRun)
+	}
+	for name, c := range map[string]struct {
+		call      waitingCall
+		callers   int
+		roundTrip time.Duration
+	}{
+		"it waits":                     {call: waitForLock, callers: 1, roundTrip: 80 * time.Millisecond},
+		"it tries twice a second":      {call: try, callers: 1, roundTrip: 80 * time.Millisecond},
+		"many callers poll":            {call: waitingCalls["Polling"], callers: 10, roundTrip: 80 * time.Millisecond},
+		"its connections are replaced": {call: waitForLock, callers: 1, roundTrip: 800 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOldServers(t, 3, func(t *testing.T, servers []*embedded.Node) {
+				healthy := newNetwork(t, servers, time.Millisecond, 0).client(t, nil)
+				distant := newNetwork(t, servers, c.roundTrip, 0).client(t, nil)
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+
+				var callers sync.WaitGroup
+				for range c.callers {
+					callers.Go(func() {
+						for ctx.Err() == nil {
+							assert.ErrorIs(t, c.call(ctx, distant), redlock.ErrNoQuorum)
+						}
+					})
+				}
+				assert.LessOrEqual(t, shareOfFailedTries(ctx, healthy), 0.2)
+
+				callers.Wait()
+				time.Sleep(time.Second)
+				for _, server := range servers {
+					assert.Empty(t, server.Keys())
+				}
+			})
 		})
+	}
+}
 
-		tries, failures := 0, 0
-		for began := time.Now(); time.Since(began) < length; time.Sleep(50 * time.Millisecond) {
-			tries++
-			if healthy.TryDo(t.Context(), lockName, time.Minute, nothing) != nil {
-				failures++
-			}
+// shareOfFailedTries makes client try the lock at short intervals until ctx ends.
+func shareOfFailedTries(ctx context.Context, client *redlock.Client) float64 {
+	var tries, failures float64
+	for ; ctx.Err() == nil; time.Sleep(70 * time.Millisecond) {
+		tries++
+		if client.TryDo(ctx, lockName, time.Minute, nothing) != nil {
+			failures++
 		}
-		assert.LessOrEqual(t, failures, tries/5)
-
-		waiter.Wait()
-		time.Sleep(time.Second)
-		for _, server := range servers {
-			assert.Empty(t, server.Keys())
-		}
-	})
+	}
+	return failures / tries
 }

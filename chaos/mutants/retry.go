@@ -20,6 +20,11 @@ var retryMutants = []Mutant{
 		Trials: byTest("TestRetryDelaysAreJittered"), Killers: []string{killTest},
 	},
 	{
+		Name: "slow-waiter-keeps-writing", Breaks: "a waiting call keeps setting the key although no quorum answers in time",
+		Edits:  []Edit{{"Loop.probeOutage", "!l.planner.Wait", "hit(true)"}},
+		Trials: byTest("TestAClientThatIsTooFarAwayDoesNotBlockOthers"), Killers: []string{killTest},
+	},
+	{
 		Name: "busy-lock-called-an-outage", Breaks: "a call that has only waited in line reports ErrNoQuorum at its wait limit",
 		Edits:  []Edit{{"Loop.evidence", "entry == nil", "entry == nil || !l.behind && hit(true)"}},
 		Trials: byModel(), Killers: []string{killTest},

@@ -26,13 +26,37 @@ func ProbeSuspects(spec *Spec) {
 	sendLook(spec.Context, spec.Env, spec.Key, ^suspects, spec.NodeTimeout)
 }
 
+// ProbeQuorum reads spec's key on all nodes, and waits until a quorum has answered or no longer can.
+// If no quorum is responsive then, it returns false and the report of an attempt with those replies.
+func ProbeQuorum(ctx context.Context, spec *Spec) (Report, bool) {
+	nodes := spec.Env.Nodes
+	r := newLook(spec.Context, spec.Env, spec.Key, 0, spec.NodeTimeout)
+	// Each reply to a read is a denial, and a check ends at the denial that rules out Need votes.
+	r.state.Goal = roundstate.Check
+	r.state.Need = nodes.Spare() + 1
+	r.launch()
+
+	if err := r.wait(ctx, nodes.Activity.Draining); err != nil {
+		return Report{Err: err}, false
+	}
+	if _, quorumLeft := nodes.Suspects(); quorumLeft {
+		return Report{}, true
+	}
+	return Report{Set: r.replies(), Rollback: r.replies()}, false
+}
+
 func sendLook(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) *round {
+	r := newLook(ctx, env, key, skip, timeout)
+	r.launch()
+	return r
+}
+
+func newLook(ctx context.Context, env *Env, key string, skip nodeset.Mask, timeout time.Duration) *round {
 	t := &tracker{}
 	t.init(ctx, env, key, "", timeout, 0)
 	r := newRound(t, roundstate.Collect, t.command(node.OpLook, 0))
 	r.ignore(skip)
 	r.state.Nodes &^= skip
 	r.state.Required = r.state.Nodes
-	r.launch()
 	return r
 }

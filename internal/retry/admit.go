@@ -19,12 +19,29 @@ func (l *Loop) admit() bool {
 		return false
 	}
 	if l.takeSlot() {
-		return true
+		return l.probeOutage()
 	}
 	if !l.interrupted {
 		l.plan(&Failure{Class: NoQuorum, Overloaded: l.isOverloaded(), timedOut: true}, 0, l.scheduler.nodes.Now(), 0)
 	}
 	return false
+}
+
+// probeOutage makes a waiting call read the key first if timeouts have left no quorum. The nodes may
+// be slow only for this client, whose attempts would then block other clients without ever winning.
+// probeOutage returns false if the read has failed, which counts as a failed attempt.
+func (l *Loop) probeOutage() bool {
+	nodes := l.scheduler.nodes
+	if suspects, quorumLeft := nodes.Suspects(); quorumLeft || suspects == 0 || !l.planner.Wait {
+		return true
+	}
+
+	start := nodes.Now()
+	report, ok := lockkey.ProbeQuorum(l.ctx, &l.waiter.spec)
+	if !ok {
+		l.Failed(report, start, nodes.Now()-start)
+	}
+	return ok
 }
 
 // connect waits for a quorum of connections, unless that has already failed in this series.

@@ -94,8 +94,7 @@ func (s *Scheduler) recheckOutage(spec *lockkey.Spec) {
 	}
 	go func() {
 		defer s.rechecking.Store(false)
-		ctx := context.WithoutCancel(spec.Context)
-		_, _ = lockkey.Inspect(ctx, spec.Env, spec.Key, 0, spec.NodeTimeout) // the answers update the nodes' health
+		lockkey.ProbeQuorum(context.Background(), spec) // the answers update the nodes' health
 	}()
 }
 
