@@ -49,7 +49,7 @@ func (k *Key) awaitSet(ctx context.Context, r *round) Result {
 		// A Delay needs voters that have kept the key without interruption. After an early attempt,
 		// the token's queue entry or a late round could restore a lost key unnoticed.
 		if k.early {
-			return Result{unconfirmed: true, round: r}
+			return Result{round: r} // an ordinary lost vote, because the missing votes show no outage
 		}
 		result.bare = r
 	}
