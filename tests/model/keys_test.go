@@ -118,14 +118,18 @@ func (m *lockModel) mayRemain(i int, value string) bool {
 		return true
 	case h == nil && m.rolledBack[token]:
 		return false
-	case h == nil:
-		// A waiter whose notification was lost knows nothing of its grant, which soon expires. An attempt
-		// keeps and extends its keys while the loss guard delays it.
-		mayMissGrant := m.routes[token] == "queue grant" && m.failedUntil[i] > max(m.log.now()-modelGrantTTL, 0)
-		return mayMissGrant || m.scenario.guards
+	case h == nil: // an attempt keeps and extends its keys while the loss guard delays it
+		return m.scenario.guards || m.routes[token] == "queue grant" && m.mayLeaveGrantLocked(i)
 	case strings.HasSuffix(value, node.MarkSuffix):
 		return m.log.now() < h.since+h.call.minHold
 	default:
 		return !h.released
 	}
+}
+
+// mayLeaveGrantLocked reports whether a waiter may be unable to use a grant of node i before it
+// expires: the node's notification was lost, or the waiter is still connecting to a quorum.
+func (m *lockModel) mayLeaveGrantLocked(i int) bool {
+	since := max(m.log.now()-modelGrantTTL, 0)
+	return m.failedUntil[i] > since || m.healthyNodesLocked(since) < m.scenario.quorum()
 }

@@ -153,7 +153,7 @@ func (m *lockModel) checkOutageReported(method string, p *modelProcess, limit ti
 // healthyNodes returns how many nodes could vote for p without interruption since start. A fault
 // counts until the requests that it affected have timed out, and a paused process reads no reply
 // in time.
-func (m *lockModel) healthyNodes(p *modelProcess, start time.Duration) (count int) {
+func (m *lockModel) healthyNodes(p *modelProcess, start time.Duration) int {
 	start = max(start-m.scenario.settle(), 0)
 	if p.hasPausedSince(start) {
 		return 0
@@ -161,6 +161,10 @@ func (m *lockModel) healthyNodes(p *modelProcess, start time.Duration) (count in
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.healthyNodesLocked(start)
+}
+
+func (m *lockModel) healthyNodesLocked(start time.Duration) (count int) {
 	for i := range m.nodes {
 		if m.failedUntil[i] <= start && m.youngUntil[i] <= start {
 			count++
