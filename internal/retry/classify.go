@@ -47,6 +47,12 @@ type Failure struct {
 	votesAt         time.Time // when the next restarted node votes again, or zero
 }
 
+// showsContention reports whether the keys of other callers explain an Undecided failure.
+func (f *Failure) showsContention() bool {
+	otherCause := f.holderUnknown || f.skippedSuspects || f.FenceConflict
+	return f.Holder.Known || !otherCause
+}
+
 // A classifier explains failed attempts.
 type classifier struct {
 	quorum     int

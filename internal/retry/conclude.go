@@ -23,7 +23,7 @@ func (l *Loop) conclude() *Failure {
 	case latest == nil:
 		return nil
 	case latest.Class == NoQuorum:
-		return latest.withoutHolder() // nothing has shown the end of that outage, or of the loss guard's delay
+		return withoutHolder(*latest) // nothing has shown the end of that outage, or of the loss guard's delay
 	case !current:
 		return l.inUse() // that holder may be gone, so it is not named
 	case latest.Class == Held:
@@ -40,8 +40,6 @@ func (l *Loop) cutShort(f Failure) *Failure {
 		f.Class = NoQuorum // SkipHeld needs proof of a holder
 	case f.Holder.Known:
 		f.Class = Held // the value may have a holder, which Split would deny
-	case f.holderUnknown, f.skippedSuspects, f.FenceConflict:
-		// Contenders do not explain the failure, and only another attempt could.
 	default:
 		f.Class = Split
 	}
@@ -70,7 +68,7 @@ func (l *Loop) evidence() (heldHere bool, latest *Failure, current bool) {
 }
 
 // withoutHolder returns a copy of f that names no owner.
-func (f Failure) withoutHolder() *Failure {
+func withoutHolder(f Failure) *Failure {
 	f.Holder, f.Unconfirmed = token.Found{}, false
 	f.Replies = slices.Clone(f.Replies)
 	for i := range f.Replies {

@@ -27,7 +27,7 @@ type Loop struct {
 
 	key         *lockkey.Key  // the key of the current attempt, or nil before the first attempt
 	step        step          // what precedes the next attempt
-	last        *Failure      // the latest failure with a class, or else the latest failure, or nil
+	last        *Failure      // the latest failure that was recorded, or nil
 	earlier     *Failure      // see Follow
 	behind      bool          // another caller is first in the wait list
 	interrupted bool          // ctx ended or the client is draining
@@ -85,8 +85,10 @@ func (l *Loop) Acquired(elapsed time.Duration) {
 	l.FreeSlot()
 	l.reportAttempt(l.planner.tries+1, elapsed, nil)
 	if entry := l.place.entry; entry != nil {
-		if entry.Contended() && l.last == nil {
-			l.last = l.inUse() // the reason to report if this wait has used up the time of a set
+		if entry.Contended() {
+			if _, latest, current := l.evidence(); current {
+				l.last = latest // the reason to report if this wait has used up the time of a set
+			}
 		}
 		entry.Hold(l.key.Granted())
 	}
@@ -162,8 +164,8 @@ func (l *Loop) plan(f *Failure, roundTrip, start, elapsed time.Duration) {
 		l.record(f, start)
 		l.connectWait = 0
 		l.interrupted = l.planner.Wait && l.ctx.Err() != nil
-	} else if l.last == nil || l.last.Class == Undecided {
-		l.record(f, start)
+	} else if f.showsContention() && (l.last == nil || l.last.Class != Held) {
+		l.record(f, start) // in case the call runs out of time before the series ends
 	}
 }
 
