@@ -66,13 +66,13 @@ func (m *lockModel) checkKeyTTLLocked(h *modelHold) {
 }
 
 // checkDeleted checks that a quorum of nodes is free of a released lock's key, or was during the
-// release. The loss guard repeats a SET that has timed out, so a node that gets requests late can
-// execute one SET before the delete and another after it.
+// release. Repairs and the loss guard repeat a SET that has timed out, so a node that gets requests
+// late can execute one SET before the delete and another after it.
 func (m *lockModel) checkDeleted(check string, h *modelHold) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	left := len(m.expiries(h))
-	if m.scenario.guards && m.scenario.faults {
+	if m.scenario.faults {
 		left = min(left, len(m.nodes)-len(h.freed))
 	}
 	if len(m.nodes)-left < m.scenario.quorum() {
@@ -116,10 +116,10 @@ func (m *lockModel) mayRemain(i int, value string) bool {
 		return true // the first delete may not have been executed, and its retry may not be due
 	case m.processes[owner].hasPausedSince(m.log.now() - modelSettle): // a paused client sends nothing
 		return true
-	case h == nil && m.rolledBack[token]:
-		return false
-	case h == nil: // an attempt keeps and extends its keys while the loss guard delays it
-		return m.scenario.guards || m.routes[token] == "queue grant" && m.mayLeaveGrantLocked(i)
+	case !m.deleted[token] && m.healthyNodesLocked(max(m.log.now()-modelSettle, 0)) < m.scenario.quorum():
+		return true // a client waits for a quorum of connections before it releases, or uses a grant
+	case h == nil:
+		return m.mayBeUnnoticedGrantLocked(i, token) || m.mayBeDelayedLocked(token)
 	case strings.HasSuffix(value, node.MarkSuffix):
 		return m.log.now() < h.since+h.call.minHold
 	default:
@@ -127,9 +127,18 @@ func (m *lockModel) mayRemain(i int, value string) bool {
 	}
 }
 
-// mayLeaveGrantLocked reports whether a waiter may be unable to use a grant of node i before it
-// expires: the node's notification was lost, or the waiter is still connecting to a quorum.
-func (m *lockModel) mayLeaveGrantLocked(i int) bool {
-	since := max(m.log.now()-modelGrantTTL, 0)
-	return m.failedUntil[i] > since || m.healthyNodesLocked(since) < m.scenario.quorum()
+// mayBeUnnoticedGrantLocked reports whether node i may have granted the key to token without its
+// client's knowledge: the notification was lost, or a poll arrived after the cleanup had ended.
+// Such a grant expires within a second.
+func (m *lockModel) mayBeUnnoticedGrantLocked(i int, token string) bool {
+	polledAt, polled := m.polledAt[token]
+	lostNotification := !m.deleted[token] && m.failedUntil[i] > polledAt
+	latePoll := m.unreachableUntil[i] > polledAt
+	return polled && (lostNotification || latePoll)
+}
+
+// mayBeDelayedLocked reports whether the loss guard may be delaying the attempt of token, which
+// keeps its keys meanwhile.
+func (m *lockModel) mayBeDelayedLocked(token string) bool {
+	return m.scenario.guards && !m.deleted[token]
 }

@@ -23,8 +23,6 @@ const (
 	modelSettle = 4 * modelNodeTimeout
 	// modelCleanupBackoff is the longest documented interval between deletes to a node that has failed.
 	modelCleanupBackoff = time.Second
-	// modelGrantTTL is the longest documented life of a queue grant.
-	modelGrantTTL = time.Second
 	// modelRounding allows for the rounding in conversions between clock rates.
 	modelRounding = time.Microsecond
 )

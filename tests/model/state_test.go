@@ -36,7 +36,8 @@ type lockModel struct {
 	failedUntil []time.Duration             // by node: until when it counts as failing; guarded by mu
 
 	processes        map[string]*modelProcess // by owner; guarded by mu
-	rolledBack       map[string]bool          // by token: a delete was sent to some node; guarded by mu
+	deleted          map[string]bool          // by token: a delete was sent to some node; guarded by mu
+	polledAt         map[string]time.Duration // by token: when a poll was last sent; guarded by mu
 	youngUntil       []time.Duration          // by node: until when the restart guard bars it; guarded by mu
 	unreachableUntil []time.Duration          // by node: until when it fails to execute requests; guarded by mu
 }
@@ -76,7 +77,7 @@ func newLockModel(s modelScenario, log *modelLog, nodes []*redlocktest.Node) *lo
 		holds: map[string]*modelHold{}, latest: map[string]*modelHold{}, routes: map[string]string{}, closed: map[string]bool{},
 		storedAt: map[modelCopy]time.Duration{}, failedUntil: make([]time.Duration, len(nodes)),
 		extendedAt: map[string]time.Duration{}, erased: map[string]bool{},
-		processes: map[string]*modelProcess{}, rolledBack: map[string]bool{},
+		processes: map[string]*modelProcess{}, deleted: map[string]bool{}, polledAt: map[string]time.Duration{},
 		youngUntil: make([]time.Duration, len(nodes)), unreachableUntil: make([]time.Duration, len(nodes)),
 	}
 }
@@ -110,10 +111,11 @@ func (m *lockModel) sent(c *node.Command) {
 		m.routes[modelToken(c.Value)] = "local handoff"
 	case c.Op == node.OpQueue:
 		m.routes[modelToken(c.Value)] = "queue grant"
+		m.polledAt[modelToken(c.Value)] = m.log.now()
 	case c.Op == node.OpExtend:
 		m.extendedAt[modelToken(c.Value)] = m.log.now()
 	case c.Op.Deletes():
-		m.rolledBack[modelToken(c.Value)] = true
+		m.deleted[modelToken(c.Value)] = true
 	}
 }
 
