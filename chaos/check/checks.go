@@ -91,6 +91,7 @@ func (x *index) checkAll(s *Stats) {
 	x.record("key repair", assumed, x.heals(), need{s.Work.Heals > 0 || x.Quick && x.has(history.Missing, "").met, "no repair was due"})
 	x.record("node reuse", assumed, x.absences(), grants)
 	x.record("false outages", assumed, x.outages(), calls)
+	x.record("errors at a deadline", assumed, x.missingClasses(), need{len(x.interrupts) > 0, "no call ran out of time"})
 	x.record("false losses", assumed, x.falseLosses(ends), releases)
 	x.record("call durations", timed, x.durations(), calls)
 	x.record("waiter wake-ups", assumed, x.idle(), waiters)

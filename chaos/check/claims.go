@@ -25,6 +25,16 @@ func (m *claims) had(client int, s history.Span) bool {
 	return m.of[client].Meet(s) || m.keys[unknownOwner].Meet(s)
 }
 
+// otherHad reports whether any client but the given one had a claim during s.
+func (m *claims) otherHad(client int, s history.Span) bool {
+	for other, spans := range m.of {
+		if other != client && spans.Meet(s) {
+			return true
+		}
+	}
+	return m.keys[unknownOwner].Meet(s)
+}
+
 // mayBeOwnHolder reports whether call i could correctly name its own client as the lock's holder.
 func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool {
 	c := &x.Calls[i]

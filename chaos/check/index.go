@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 )
 
 // An index holds the data that all checks derive from a history, and collects their results.
@@ -12,6 +13,7 @@ type index struct {
 	starts    []*history.Event // the Started events, in time order
 	disrupted disruptions
 
+	interrupts  map[int]string        // the marks of package interrupt, by call number
 	maskedSteps map[int]history.Spans // each node's clock steps; empty without the loss guard
 
 	results []checked // the results of the checks that have run
@@ -19,11 +21,14 @@ type index struct {
 }
 
 func newIndex(h *history.History) *index {
-	x := &index{Intervals: h.Intervals()}
+	x := &index{Intervals: h.Intervals(), interrupts: map[int]string{}}
 	x.disrupted, x.maskedSteps = newDisruptions(x.Intervals), maskedSteps(x.Intervals)
 	for i := range x.Events {
-		if e := &x.Events[i]; e.Kind == history.Started {
+		switch e := &x.Events[i]; {
+		case e.Kind == history.Started:
 			x.starts = append(x.starts, e)
+		case e.Kind == history.Failed && interrupt.IsMark(e.Text):
+			x.interrupts[e.Call] = e.Text
 		}
 	}
 	return x
@@ -75,10 +80,12 @@ func (x *index) calm(before time.Duration) func(client int, s history.Span) bool
 	}
 }
 
+// A link is the path between a node and a client. 0 stands for all nodes or all clients.
+type link struct{ node, client int }
+
 // healthyNodes returns a function that lists the nodes that a client could reach without a fault
 // from s.From-before to s.To. The list is empty if the client itself had a fault in that time.
 func (x *index) healthyNodes(before time.Duration) func(client int, s history.Span) []int {
-	type link struct{ node, client int } // 0 stands for all nodes or all clients
 	faults := overlays[link]{}
 	for i := range x.Faults {
 		e := &x.Faults[i]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 )
 
 // Outages finds calls that failed with "no quorum" although a quorum of nodes was healthy. It
@@ -23,16 +24,19 @@ import (
 //
 // The use of a ticket, RaiseFence and a call that could not confirm a holder are checked only if all
 // nodes are healthy, because they may depend on any node.
+//
+// A call that ran out of time is checked too, unless it lasted for less than six NodeTimeouts and its
+// client either had no evidence or had not yet heard that an outage was over. A call that ends
+// during a delay of the loss guard reports "no quorum" as documented.
 func Outages(h *history.History) Findings { return newIndex(h).outages() }
 
 func (x *index) outages() (wrong Findings) {
 	if x.lacks(x.exact(), x.quick()) {
 		return Findings{}
 	}
-	connecting := x.Clean - x.Timeout - time.Second // the time to reconnect, if any
 	o := outageCheck{
 		index:   x,
-		healthy: x.healthyNodes(max(2*x.Timeout, connecting) + time.Millisecond),
+		healthy: x.healthyNodes(x.inFlight()),
 		keys:    sync.OnceValue(x.keysByToken),
 	}
 	for i := range x.Events {
@@ -53,7 +57,7 @@ func (x *index) outages() (wrong Findings) {
 		default:
 			nodes = o.ifAll(o.healthy(e.Client, called))
 		}
-		if len(nodes) < x.Quorum {
+		if len(nodes) < x.Quorum || x.endedBeforeReplies(e, called) {
 			continue
 		}
 		f := result(e, fmt.Sprintf("%s %q and got ErrNoQuorum, from %v to %v, although %d of %d nodes were healthy", what, e.Name, called.From, e.At, len(nodes), x.Nodes))
@@ -61,6 +65,19 @@ func (x *index) outages() (wrong Findings) {
 		wrong.add(f)
 	}
 	return wrong
+}
+
+// inFlight returns for how long after a fault a request may still fail because of it.
+func (x *index) inFlight() time.Duration {
+	connecting := x.Clean - x.Timeout - time.Second // the time to reconnect, if any
+	return max(2*x.Timeout, connecting) + time.Millisecond
+}
+
+// endedBeforeReplies reports whether the call that ended with e was interrupted too early to learn
+// that the nodes are healthy. A wait limit then returns ErrNoQuorum without evidence. Such a call may
+// also report an outage that is over, because a client sends no health checks.
+func (x *index) endedBeforeReplies(e *history.Event, called history.Span) bool {
+	return (e.Text == interrupt.NoEvidence || e.Text == interrupt.KnownOutage) && !x.hadTimeForEvidence(called)
 }
 
 // An outageCheck finds the nodes that should have been enough for a call that has failed.
@@ -81,6 +98,10 @@ func (o outageCheck) ifAll(nodes []int) []int {
 // acquiring returns the nodes on which the call c, which ended with e, could rely.
 func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	called := history.Span{From: c.From, To: e.At}
+	if e.Text == interrupt.Delayed && o.mayHaveBeenDelayed(c) {
+		return nil // a quorum is not enough for the loss guard; see QuorumError.Need
+	}
+
 	nodes := o.oldEnough(o.healthy(e.Client, called), called, o.MinUptime)
 	if len(nodes) == o.Nodes || c.Ticket != "" || e.Holder != "" {
 		return o.ifAll(nodes)
@@ -100,6 +121,28 @@ func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	default:
 		return nodes
 	}
+}
+
+// mayHaveBeenDelayed reports whether the loss guard is on, and a token of c's client had its key on
+// a quorum during the call. The token may belong to a local caller ahead of c.
+func (o outageCheck) mayHaveBeenDelayed(c *history.Call) bool {
+	if o.LossWindow == 0 {
+		return false
+	}
+
+	seen := history.Span{From: c.From - o.inFlight(), To: c.To}
+	for _, keys := range o.keys() {
+		voters := map[int]bool{}
+		for _, k := range keys {
+			if k.Client == c.Client && k.Name == c.Name && k.Meets(seen) {
+				voters[k.Node] = true
+			}
+		}
+		if len(voters) >= o.Quorum {
+			return true
+		}
+	}
+	return false
 }
 
 // An attempt is the use of one token by an acquire call.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorumlock/redlock/chaos/check"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 )
 
 const tick = 100 * time.Millisecond
@@ -79,6 +80,9 @@ func (r *generator) event(faulty bool) (e history.Event, ok bool) {
 		e = history.Event{Kind: history.Failed, Client: c.Client, Name: c.Name, Call: c.Call, Class: r.one(history.IsHeld, history.IsHeld, history.NoQuorum, history.Context)}
 		if unconfirmed := e.Class == history.NoQuorum && e.Call%3 == 0; e.Class == history.IsHeld || unconfirmed {
 			e.Holder = r.one("client-1", "client-2", "client-3", "client-1", "client-2", "client-3", "client-9", "")
+		}
+		if e.Call%4 == 0 {
+			e.Text = []string{interrupt.OutOfTime, interrupt.NoEvidence, interrupt.KnownOutage}[len(r.calls)%3]
 		}
 	case kind < 70 && len(r.tokens) > 0:
 		h := r.tokens[r.recent(len(r.tokens))]

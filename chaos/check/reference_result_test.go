@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 )
 
 // This file holds the reference implementations of Looks, Lies, Outages and Durations.
@@ -156,6 +157,9 @@ func (h reference) outages() (all []string) {
 	beliefs, _ := h.beliefs()
 	for _, e := range h.Events {
 		if e.Class != history.NoQuorum || !h.Quick {
+			continue
+		}
+		if (e.Text == interrupt.NoEvidence || e.Text == interrupt.KnownOutage) && e.At-h.called(e) < 6*h.Timeout {
 			continue
 		}
 		held, wasHeld := lastHold(beliefs, e)

@@ -119,7 +119,7 @@ type acquisition struct {
 	name                 string
 	begin, end, ttl      time.Duration
 	granted, failed, try bool
-	crashed              bool
+	crashed, interrupted bool
 	class, holder        string
 }
 
@@ -144,6 +144,7 @@ func (h reference) calls() (all []acquisition) {
 				c.granted = true
 			case later.Kind == history.Failed:
 				c.failed, c.class, c.holder = true, later.Class, later.Holder
+				c.interrupted = later.Text != ""
 			}
 			if c.crashed || c.granted || c.failed {
 				c.end = later.At
@@ -412,10 +413,23 @@ func (h reference) skips() (all, groups []string) {
 
 func (h reference) holderIsRight(i int, calls []acquisition, beliefs []holdInterval) bool {
 	c := calls[i]
+	if c.holder == "" && c.interrupted {
+		for holder := 1; holder <= h.Clients; holder++ {
+			if h.mayHaveHeld(holder, i, calls, beliefs) {
+				return true
+			}
+		}
+	}
+
 	var holder int
 	if _, err := fmt.Sscanf(c.holder, "client-%d", &holder); err != nil || holder > h.Clients {
 		return false
 	}
+	return h.mayHaveHeld(holder, i, calls, beliefs)
+}
+
+func (h reference) mayHaveHeld(holder, i int, calls []acquisition, beliefs []holdInterval) bool {
+	c := calls[i]
 	meets := func(from, to time.Duration) bool { return from <= c.end && to >= c.begin }
 	for _, k := range h.keys() {
 		if k.name == c.name && meets(k.from, k.to) && (k.client == holder || k.client == -1) {
@@ -508,7 +522,7 @@ func (h reference) together(calls []acquisition, beliefs []holdInterval) (all []
 func (h reference) allFailed(group []acquisition) bool {
 	for _, c := range group {
 		noQuorum := h.Exact && c.class == history.NoQuorum
-		if !c.try || !c.failed || (c.class != history.IsHeld && !noQuorum) || h.hadQuorumTooLate(c) {
+		if !c.try || !c.failed || c.interrupted || (c.class != history.IsHeld && !noQuorum) || h.hadQuorumTooLate(c) {
 			return false
 		}
 		for _, f := range h.faults() {

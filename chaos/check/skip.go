@@ -23,6 +23,9 @@ type Skips struct {
 //     the failure of the call, the end of the hold interval, or the end of a node fault that was
 //     active then and may deliver messages late.
 //
+// A call that ran out of time need not name the holder, because a node can make a client wait in its
+// queue without showing a value. Some client must then meet the same condition.
+//
 // A client may name itself as the holder only because of another lock or call of its own, including
 // one from before a crash. A key left by its own failed attempt is an orphan and has no holder. The
 // client may fail to recognize such a key only if the network can duplicate messages, or delay them
@@ -60,6 +63,11 @@ func (x *index) skip() Skips {
 			holder, known := clients[c.Holder]
 			var why string
 			switch {
+			case c.Holder == "" && x.wasInterrupted(c):
+				if m.otherHad(c.Client, c.Span) || m.mayBeOwnHolder(x, i, nodeFaults) {
+					continue
+				}
+				why = "it is held, but no client can have held it during the call"
 			case c.Holder == "":
 				why = "an unnamed client holds it"
 			case !known:

@@ -49,6 +49,8 @@ func (x *index) comparable(calls []int, faultsOf overlays[int]) bool {
 		switch {
 		case !c.Try || !c.IsPlain() || c.Outcome == history.Pending || c.Outcome == history.Crashed:
 			return false
+		case x.wasInterrupted(c): // it may have given up an attempt that was about to win
+			return false
 		case c.Outcome == history.Refused && c.Class != history.IsHeld && c.Class != history.IsSplit && (c.Class != history.NoQuorum || !x.Exact):
 			return false
 		}

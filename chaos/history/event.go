@@ -32,6 +32,7 @@ const (
 	// Failed records that an acquire call returned an error of Class. For the class IsHeld, Holder
 	// is the owner that the error names, if any. Other classes have a Holder only if the holder was
 	// unconfirmed. For a Set, Count is the number of the set's locks that the client still holds.
+	// In the run of a plan, Text is set if the call was ended by its context or its wait limit.
 	Failed Kind = "failed"
 	// Release records that the client calls Release for Token and stops using the lock. If Ticket
 	// is set, the client calls Detach instead.
@@ -158,7 +159,7 @@ const (
 	IsLost   = "lost"
 	WasDone  = "released"
 	Closed   = "closed"
-	Context  = "context" // the caller's context ended
+	Context  = "context" // the caller's context ended, and the error has no other class
 	Invalid  = "invalid"
 	Sibling  = "sibling" // the error is about another name of the same set
 )

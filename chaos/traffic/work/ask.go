@@ -99,10 +99,18 @@ func (c *Client) refused(a *callArgs, err error) { c.record(c.failure(a, err)) }
 
 func (c *Client) failure(a *callArgs, err error) history.Event {
 	class, holder := classOf(err)
-	if q := (*redlock.QuorumError)(nil); class == history.IsHeld && errors.As(err, &q) && len(q.Nodes) == 0 {
-		holder = history.Owner(c.number) + c.run.Plan.Owner // held by another worker of this client, so no node was contacted
+	mark := interruptOf(err, c.client.Health())
+
+	// Unless the call ran out of time, only a local holder lets it fail without asking a node.
+	var q *redlock.QuorumError
+	if class == history.IsHeld && mark == "" && errors.As(err, &q) && len(q.Nodes) == 0 {
+		holder = history.Owner(c.number) + c.run.Plan.Owner
 	}
-	return history.Event{Kind: history.Failed, Name: a.name, Call: a.call, Set: a.set, Class: class, Holder: nameOf(holder, c.run.Plan.Owner)}
+
+	return history.Event{
+		Kind: history.Failed, Name: a.name, Call: a.call, Set: a.set,
+		Class: class, Holder: nameOf(holder, c.run.Plan.Owner), Text: mark,
+	}
 }
 
 // drawOptions returns a random subset of the per-call options.

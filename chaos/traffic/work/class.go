@@ -8,7 +8,9 @@ import (
 
 	"github.com/quorumlock/redlock"
 	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
 	"github.com/quorumlock/redlock/node"
+	"github.com/quorumlock/redlock/quorum"
 )
 
 // classOf returns an error's class, and the owner that it names as the holder.
@@ -16,8 +18,6 @@ func classOf(err error) (class, holder string) {
 	switch {
 	case err == nil:
 		return history.OK, ""
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		class = history.Context
 	case errors.Is(err, redlock.ErrLost): // test first: ErrLost may also wrap one of the errors below
 		class = history.IsLost
 	case errors.Is(err, redlock.ErrHeld):
@@ -30,6 +30,8 @@ func classOf(err error) (class, holder string) {
 		class = history.WasDone
 	case errors.Is(err, redlock.ErrClosed):
 		class = history.Closed
+	case isContextError(err):
+		class = history.Context
 	default:
 		class = history.Invalid
 	}
@@ -40,10 +42,47 @@ func classOf(err error) (class, holder string) {
 	if class == history.IsHeld || class == history.NoQuorum && q.Unconfirmed {
 		holder = q.Holder()
 	}
-	if class == history.NoQuorum && q.WaitLimit > 0 {
-		class = history.Context // treat the wait limit like a context deadline
-	}
 	return class, holder
+}
+
+func isContextError(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// interruptOf returns the mark of a call that its context or wait limit has ended with err, or ""
+// for any other call. health is the state of the client's nodes at the end of the call.
+func interruptOf(err error, health []redlock.NodeHealth) string {
+	var q *redlock.QuorumError
+	if !errors.As(err, &q) {
+		q = &redlock.QuorumError{}
+	}
+	if !isContextError(err) && q.WaitLimit == 0 {
+		return ""
+	}
+
+	possiblyHeld := errors.Is(err, redlock.ErrHeld) && q.Unconfirmed
+	switch {
+	case !hasQuorum(health) && !possiblyHeld:
+		return interrupt.KnownOutage
+	case q.Need > quorum.Majority(len(health)):
+		return interrupt.Delayed
+	case q.Class == nil, errors.Is(err, redlock.ErrNoQuorum) && q.WaitLimit > 0 && len(q.Nodes) == 0:
+		return interrupt.NoEvidence
+	default:
+		return interrupt.OutOfTime
+	}
+}
+
+// hasQuorum reports whether a quorum of the nodes replies. A faulty or restarted node counts, because
+// its replies can still show a holder.
+func hasQuorum(health []redlock.NodeHealth) bool {
+	replying := 0
+	for i := range health {
+		if state := health[i].State; state != redlock.NodeSuspect && state != redlock.NodeDown {
+			replying++
+		}
+	}
+	return replying >= quorum.Majority(len(health))
 }
 
 // nameOf returns the client name in a holder string, without the plan's owner suffix and the suffix

@@ -154,8 +154,12 @@ func (c *Client) extend(h *heldLock, dice chance.Dice) {
 		defer time.AfterFunc(dice.ForText("when").In(0, 2*p.Network.Delay.Max), cancel).Stop()
 	}
 	called := c.run.Log.Now()
-	class, _ := classOf(h.lock.Extend(ctx, ttl))
-	c.record(history.Event{Kind: history.Extended, Name: h.lock.Name(), Token: h.lock.Token(), TTL: ttl, Called: called, Class: class})
+	err := h.lock.Extend(ctx, ttl)
+	class, _ := classOf(err)
+	c.record(history.Event{
+		Kind: history.Extended, Name: h.lock.Name(), Token: h.lock.Token(), TTL: ttl, Called: called,
+		Class: class, Text: interruptOf(err, c.client.Health()),
+	})
 }
 
 func (c *Client) keepAlive(h *heldLock, k redlock.KeepAliveOptions) {

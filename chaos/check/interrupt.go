@@ -1,0 +1,84 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
+)
+
+// evidenceTimeouts is how many NodeTimeouts a call may need to learn why it cannot have the lock. The
+// library promises a true class for limits of 300 ms or more, with the default NodeTimeout of 50 ms.
+const evidenceTimeouts = 6
+
+// hadTimeForEvidence reports whether a call that lasted for s must have heard from healthy nodes.
+func (x *index) hadTimeForEvidence(s history.Span) bool {
+	return s.Length() >= evidenceTimeouts*x.Timeout
+}
+
+// wasInterrupted reports whether the call is marked as ended by its context or its wait limit.
+func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Number] != "" }
+
+// missingClasses finds interrupted acquisitions whose error lacks the class that it must have.
+// [Skip] and [Outages] check the opposite: that "held" and "no quorum" are true if they are reported.
+//
+// The check needs simulated time. In real time, Health may change between the end of a call and the
+// workload's look at it, and a busy machine may delay any reply.
+func (x *index) missingClasses() (wrong Findings) {
+	if x.lacks(x.exact()) {
+		return Findings{}
+	}
+
+	healthyNodes := x.healthyNodes(x.inFlight())
+	for _, l := range x.Locks {
+		for _, i := range l.Calls {
+			c := &x.Calls[i]
+			if !x.wasInterrupted(c) || c.Class == history.Sibling {
+				continue
+			}
+
+			voters := x.oldEnough(healthyNodes(c.Client, c.Span), c.Span, x.MinUptime)
+			mustKnow := x.Quick && len(voters) >= x.Quorum && x.hadTimeForEvidence(c.Span)
+
+			var why string
+			switch {
+			case x.hidesOutage(l, c):
+				why = "its client knew of an outage"
+			case mustKnow && c.Class == history.Context:
+				why = "a healthy quorum had time to reply"
+			case mustKnow && c.Class == history.IsSplit && x.wasHeldThroughout(l, c.Span):
+				why = "the lock was held throughout"
+			default:
+				continue
+			}
+			wrong.add(Finding{
+				Check: CheckResult, Name: c.Name, From: c.From, To: c.To, Clients: []int{c.Client},
+				Text: fmt.Sprintf("%s waited for %q from %v to %v and got an error of class %q, although %s",
+					history.Owner(c.Client), c.Name, c.From, c.To, c.Class, why),
+			})
+		}
+	}
+	wrong.sort()
+	return wrong
+}
+
+// hidesOutage reports whether c failed to report an outage that its client knew of.
+func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
+	if x.interrupts[c.Number] != interrupt.KnownOutage || c.Class == history.NoQuorum {
+		return false
+	}
+
+	// A client needs no node to know that one of its own callers holds the lock.
+	heldLocally := slices.ContainsFunc(l.Beliefs, func(i int) bool {
+		b := &x.Beliefs[i]
+		return b.Client == c.Client && b.From <= c.To && c.To <= max(b.To, b.Released)
+	})
+	return c.Class != history.IsHeld || !heldLocally
+}
+
+func (x *index) wasHeldThroughout(l *history.Lock, s history.Span) bool {
+	return slices.ContainsFunc(l.Beliefs, func(i int) bool {
+		return x.Beliefs[i].From <= s.From && s.To <= x.Beliefs[i].To
+	})
+}

@@ -1,0 +1,64 @@
+package check_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/quorumlock/redlock/chaos/check"
+	"github.com/quorumlock/redlock/chaos/history"
+	"github.com/quorumlock/redlock/chaos/internal/interrupt"
+)
+
+func TestTheErrorOfACallThatRanOutOfTimeMustBeTrue(t *testing.T) {
+	const (
+		caller, other                = 1, 2
+		refusals, outages, deadlines = "refusals", "false outages", "errors at a deadline"
+	)
+	for _, test := range []struct {
+		name        string
+		holder      int // holds the lock throughout the call
+		nodesDown   int
+		short       bool // the call lasts for 299 ms instead of 300
+		class, mark string
+		failedCheck string
+	}{
+		{name: "held", holder: other, class: history.IsHeld, mark: interrupt.OutOfTime},
+		{name: "held locally", holder: caller, class: history.IsHeld, mark: interrupt.OutOfTime},
+		{name: "held by nobody", class: history.IsHeld, mark: interrupt.OutOfTime, failedCheck: refusals},
+		{name: "split", class: history.IsSplit, mark: interrupt.OutOfTime},
+		{name: "split although held", holder: other, class: history.IsSplit, mark: interrupt.OutOfTime, failedCheck: deadlines},
+
+		{name: "no class", holder: other, class: history.Context, mark: interrupt.NoEvidence, failedCheck: deadlines},
+		{name: "no class after a short call", holder: other, short: true, class: history.Context, mark: interrupt.NoEvidence},
+		{name: "no class in a history without marks", holder: other, class: history.Context},
+
+		{name: "a wait limit", holder: other, class: history.NoQuorum, mark: interrupt.NoEvidence, failedCheck: outages},
+		{name: "a short wait limit", holder: other, short: true, class: history.NoQuorum, mark: interrupt.NoEvidence},
+		{name: "a short call blames healthy nodes", short: true, class: history.NoQuorum, mark: interrupt.OutOfTime, failedCheck: outages},
+		{name: "a delay without the loss guard", class: history.NoQuorum, mark: interrupt.Delayed, failedCheck: outages},
+
+		{name: "an outage", nodesDown: 3, class: history.NoQuorum, mark: interrupt.KnownOutage},
+		{name: "an outage that is over", class: history.NoQuorum, mark: interrupt.KnownOutage, failedCheck: outages},
+		{name: "no class in an outage", nodesDown: 3, class: history.Context, mark: interrupt.KnownOutage, failedCheck: deadlines},
+		{name: "held in an outage", holder: other, nodesDown: 3, class: history.IsHeld, mark: interrupt.KnownOutage, failedCheck: deadlines},
+		{name: "held locally in an outage", holder: caller, nodesDown: 3, class: history.IsHeld, mark: interrupt.KnownOutage},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := down(test.nodesDown).with(reliable)
+			if test.holder != 0 {
+				s.asks(5, test.holder).holds(10, test.holder, "a", 990)
+			}
+			s.asks(100, caller).fails(ifElse(test.short, 399, 400), caller, test.class, 0)
+			s.Events[len(s.Events)-1].Text = test.mark
+
+			statuses := map[string]check.Status{}
+			for _, outcome := range check.Judge(&s.calm(500).History, history.Floors{}).Checks {
+				statuses[outcome.Name] = outcome.Status
+			}
+			for _, name := range []string{refusals, outages, deadlines} {
+				require.Equal(t, name == test.failedCheck, statuses[name] == check.Failed, "%s\n%v", name, s)
+			}
+		})
+	}
+}

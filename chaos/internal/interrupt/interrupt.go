@@ -1,0 +1,24 @@
+// Package interrupt defines how a history marks a call that was ended by its context or its wait
+// limit. The mark is the Text of the call's Failed or Extended event, so the values must not change.
+package interrupt
+
+const (
+	// OutOfTime marks an interrupted call to which none of the other marks applies.
+	OutOfTime = "out of time"
+
+	// NoEvidence marks an error without a class, or the ErrNoQuorum without any node's result that a
+	// wait limit returns in its place.
+	NoEvidence = "out of time, without evidence"
+
+	// Delayed marks the ErrNoQuorum of a call that ended while the loss guard was delaying the lock.
+	Delayed = "out of time, delayed by the loss guard"
+
+	// KnownOutage marks a call at whose end Client.Health showed no quorum. It takes precedence over
+	// the other marks, and is not used for the result "possibly held".
+	KnownOutage = "out of time, in a known outage"
+)
+
+// IsMark reports whether the Text of an event is one of the marks.
+func IsMark(text string) bool {
+	return text == OutOfTime || text == NoEvidence || text == Delayed || text == KnownOutage
+}
