@@ -19,6 +19,9 @@
 //     that kept the key for Header.MinDelay. Only Judge runs this check.
 //   - Fencing tokens: [Fences].
 //   - Results of calls: [Looks], [Lies], [FalseLosses], [Outages] and [Skip].
+//   - Errors at a deadline: an acquisition that runs out of time reports an outage that its client
+//     knows of. After six NodeTimeouts on a healthy quorum its error has a class, which is not "split"
+//     if the lock was held throughout. Only Judge runs this check.
 //   - Progress: [Liveness], [Resume], [Durations] and [GrantRate]. Selected plans check that a
 //     failed minority costs at most 20% of the throughput; see [MaxCost].
 //   - Keep-alive and repair: [Losses], [Renewals], [Upkeeps], [Heals] and [Absences].
@@ -48,10 +51,10 @@
 //
 // [Order] counts turns. A turn is a grant and up to eight handoffs within the same client. After a
 // waiter's first NodeTimeout, another client may take two turns before the waiter, plus one turn
-// for each earlier caller of the waiter's own client. During the whole wait, the other client may
-// get 18 grants, plus 9 for each such caller that gives up. If some callers do not queue, turns are
-// not limited, and 18 more grants are allowed. In the first 250 ms of a turn, further handoffs to
-// callers that were waiting when it began are not counted.
+// for each earlier caller of the waiter's own client that gets the lock. During the whole wait, the
+// other client may get 18 grants. If some callers do not queue, turns are not limited, and 18 more
+// grants are allowed. In the first 250 ms of a turn, further handoffs to callers that were waiting
+// when it began are not counted.
 //
 // Recovery has no time bound on a lossy network, so a run suspends the plan's random message loss,
 // duplication and late delivery when its faults end.

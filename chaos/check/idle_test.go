@@ -61,6 +61,40 @@ func TestAWaiterForAFreeLockGetsIt(t *testing.T) {
 	require.Zero(t, check.Idle(&try.calm(9000).History).Count, "TryAcquire does not wait")
 }
 
+func TestLeftoverKeysDoNotExcuseALongWait(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		fault    string // between client 1 and every node
+		attempts int    // of client 1, one every 200 ms
+		keysLast int    // milliseconds
+		wrong    int
+	}{
+		{name: "one attempt is rolled back", fault: "slow", attempts: 1, keysLast: 60, wrong: 0},
+		{name: "one attempt is left to expire", fault: "slow", attempts: 1, keysLast: 3000, wrong: 1},
+		{name: "no delete can arrive", fault: "partition", attempts: 1, keysLast: 3000, wrong: 0},
+		{name: "failed attempts starve the waiter", fault: "slow", attempts: 10, keysLast: 60, wrong: 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := prompt().with(func(h *history.Header) {
+				h.Backend = "sim"
+				h.Quick = true
+				h.RetryMax = ms(500)
+			})
+			var gone int
+			for node := 1; node <= s.Nodes; node++ {
+				s.fault(1, test.fault, node, 1)
+				for i := range test.attempts {
+					gone = 200*i + test.keysLast
+					s.keeps(200*i, node, 1, string(rune('a'+i)), gone)
+				}
+			}
+			s.asks(10, 2).holds(gone+10, 2, "z", gone+1000).calm(9000).inOrder()
+
+			require.Equal(t, test.wrong, check.Idle(&s.History).Count, "%v", s)
+		})
+	}
+}
+
 // passed returns a history in which client 1 waits while client 2 gets the lock the given number of
 // times, through handoffs between its own callers.
 func passed(times int) *story {
@@ -127,8 +161,8 @@ func TestAQueuedCallerMayBeOvertakenOnlyUpToALimit(t *testing.T) {
 		{"two turns of a loop", 0, end(looped(2000, 2))},
 		{"three turns of a loop", 1, end(looped(2000, 3))},
 		{"three turns before it has joined the queue", 0, end(looped(1001, 3))},
-		{"three, as its own client has lost its place", 0, end(passedBehind(27))},
-		{"more than that", 1, end(passedBehind(28))},
+		{"two runs, while a caller ahead gives up", 0, end(passedBehind(18))},
+		{"more than that", 1, end(passedBehind(19))},
 		{"of a caller that does not queue", 0, end(polls)},
 		{"by one that does not queue", 0, end(byTry)},
 		{"a fault meanwhile", 0, end(passed(19).fault(1500, "kill", 1, 0).heals(1600, "kill", 1, 0))},

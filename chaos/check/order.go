@@ -67,8 +67,7 @@ func (x *index) turns() (wrong Findings) {
 			if c.Try || c.Polls || c.Set != 0 || !calm(c.Span) {
 				continue
 			}
-			ahead, gaveUp := x.callersBefore(l, c)
-			most := overtaking{grants: (maxTurns + gaveUp) * maxRun, turns: maxTurns + ahead}
+			most := overtaking{grants: maxTurns * maxRun, turns: maxTurns + x.servedBefore(l, c)}
 			if mixed {
 				most.grants += maxTurns * maxRun
 				most.turns = most.grants
@@ -112,18 +111,16 @@ func (x *index) passedBy(l *history.Lock, c *history.Call, most overtaking) (cli
 	return client, by[client]
 }
 
-// callersBefore returns how many earlier callers of the same client were waiting when c began, and
-// how many of them failed while c waited. Each may use up one of the client's turns.
-func (x *index) callersBefore(l *history.Lock, c *history.Call) (ahead, gaveUp int) {
+// servedBefore returns how many earlier callers of the same client got the lock while c waited. Each
+// may use up one of the client's turns, because a client serves its oldest callers first.
+func (x *index) servedBefore(l *history.Lock, c *history.Call) (served int) {
 	for _, i := range l.Calls {
-		if o := &x.Calls[i]; o.Client == c.Client && o.From < c.From && o.To > c.From {
-			ahead++
-			if o.Outcome == history.Refused && o.To < c.To {
-				gaveUp++
-			}
+		o := &x.Calls[i]
+		if o.Client == c.Client && o.From < c.From && o.To > c.From && o.Outcome == history.Granted {
+			served++
 		}
 	}
-	return ahead, gaveUp
+	return served
 }
 
 func (x *index) queues(b *history.Belief) bool {

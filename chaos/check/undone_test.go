@@ -46,9 +46,9 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 		{"delayed, and undone late", 1, delayed(3000).deletes(2601, 1, "x", "x").calm(9000)},
 		{"extended without the loss guard", 1, delayed(0).deletes(2600, 1, "x", "x").calm(9000)},
 
-		{"a fault meanwhile", 0, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "kill", 2, 0).heals(2000, "kill", 2, 0).calm(9000)},
+		{"a fault meanwhile", 0, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "kill", 1, 0).heals(2000, "kill", 1, 0).calm(9000)},
 		{"a fault of a client", 1, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "pause-client", 0, 2).heals(2000, "pause-client", 0, 2).calm(9000)},
-		{"long after a fault", 1, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "kill", 2, 0).heals(1000, "kill", 2, 0).calm(9000)},
+		{"long after a fault", 1, prompt().keeps(10, 1, 1, "x", 3010).fault(900, "kill", 1, 0).heals(1000, "kill", 1, 0).calm(9000)},
 		{"its client crashed", 0, prompt().keeps(10, 1, 1, "x", 3010).crashes(100, 1).calm(9000)},
 		{"another crashed", 1, prompt().keeps(10, 1, 1, "x", 3010).crashes(100, 2).calm(9000)},
 
@@ -57,6 +57,30 @@ func TestAClientMustDeleteItsOrphanedKeysInTime(t *testing.T) {
 	} {
 		t.Run(test.story, func(t *testing.T) {
 			require.Equal(t, test.left, check.Undone(&test.s.History).Count, "%v", test.s)
+		})
+	}
+}
+
+func TestOnlyAFaultThatStopsTheDeleteExcusesAnOrphan(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		backend      string
+		fault        string
+		node, client int
+		left         int
+	}{
+		{name: "its node is down", fault: "kill", node: 1, left: 0},
+		{name: "another node is down", fault: "kill", node: 2, left: 1},
+		{name: "its client is cut off", fault: "partition", node: 1, client: 1, left: 0},
+		{name: "another client is cut off", fault: "partition", node: 1, client: 2, left: 1},
+		{name: "the node's clock is fast", fault: "clock-rate", node: 1, left: 1},
+		{name: "replies are late", backend: "sim", fault: "slow", node: 1, left: 1},
+		{name: "a handshake needs the late replies", backend: "wire", fault: "slow", node: 1, left: 0},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := prompt().keeps(10, 1, 1, "x", 3010).fault(20, test.fault, test.node, test.client).calm(9000)
+			s.Backend = test.backend
+			require.Equal(t, test.left, check.Undone(&s.History).Count, "%v", s)
 		})
 	}
 }

@@ -117,10 +117,10 @@ func (r *Schedule) episode(ctx context.Context, s *plan.Step, target int, at tim
 		return nil // Run reports the cause
 	}
 	e := history.Event{Kind: history.Fault, Fault: s.Fault, Node: target}
-	switch {
+	switch fault, _ := plan.Find(s.Fault); {
 	case ofClients(s):
 		e.Node, e.Client = 0, target
-	case s.Fault == plan.Partition && len(s.Clients) == 1:
+	case fault.On == plan.Messages && len(s.Clients) == 1:
 		e.Client = s.Clients[0]
 	}
 	r.Log.Add(e)
