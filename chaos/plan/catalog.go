@@ -46,6 +46,8 @@ var Catalog = []Maker{
 	{"cancel", cancel},
 	{"far-away", farAway},
 	{"high-rtt", highRTT},
+	{"late-replies", lateReplies},
+	{"deadlines", deadlines},
 	{"orphans", orphans},
 	{"late-sets", lateSets},
 	{"together", together},

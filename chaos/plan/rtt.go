@@ -27,3 +27,23 @@ func highRTT(seed uint64, nodes int) Plan {
 	}
 	return p
 }
+
+// lateReplies delays all replies to client 1 beyond its NodeTimeout. Its attempts set keys but never
+// succeed, and the TTL is so long that only their rollback lets the other clients continue.
+func lateReplies(seed uint64, nodes int) Plan {
+	p := base("late-replies", nodes)
+	p.About = "one client keeps requesting the lock, although every reply reaches it after its NodeTimeout"
+	p.Expect = "its failed attempts are rolled back, and the other clients keep getting the lock"
+	p.TTLs = []time.Duration{5 * time.Second}
+	p.Fencing = seed%2 == 0
+	p.Traffic.Abandon = 0
+
+	// The lock is often free, so that the slow client's keys reach a quorum.
+	p.Traffic.Think = Span{0, 300 * time.Millisecond}
+	p.Traffic.Hold = Span{5 * time.Millisecond, 50 * time.Millisecond}
+	p.Traffic.Patience = Span{time.Second, 4 * time.Second}
+
+	by := chance.Dice(seed).ForText(p.Name).In(60*time.Millisecond, 200*time.Millisecond)
+	p.Steps = []Step{{Fault: Slow, At: 500 * time.Millisecond, For: 5 * time.Second, By: by, Nodes: upTo(nodes), Clients: []int{1}}}
+	return p
+}
