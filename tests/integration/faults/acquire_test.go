@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/quorumlock/redlock"
 )
 
@@ -17,6 +19,7 @@ var acquire = &operation{
 		{name: "mid", mid: true},
 		{name: "cancel"},
 		{name: "wait"},
+		{name: "deadline"},
 	},
 	play: func(r *run) {
 		switch r.variant.name {
@@ -24,6 +27,8 @@ var acquire = &operation{
 			r.acquireCancelled()
 		case "wait":
 			r.acquireWaiting()
+		case "deadline":
+			r.acquireUntilDeadline()
 		default:
 			r.tryAcquire()
 		}
@@ -43,6 +48,7 @@ func (r *run) tryAcquire() {
 		r.checkValidity(lock, leaseTTL)
 		r.releaseLock(lock)
 	}
+	r.checkNoKeysDuringFault()
 	r.removeFault()
 }
 
@@ -63,6 +69,25 @@ func (r *run) acquireCancelled() {
 	r.within(0, "a cancelled TryAcquire", func() { <-done })
 	r.checkLockOrError(lock, err)
 	r.checkError("TryAcquire", err, context.Canceled)
+	r.checkNoKeysDuringFault()
+	r.removeFault()
+}
+
+// acquireUntilDeadline lets Acquire retry on nodes that have already timed out. It must report the
+// outage, and roll back every attempt.
+func (r *run) acquireUntilDeadline() {
+	const limit = 10 * nodeTimeout
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+
+	var lock *redlock.Lock
+	var err error
+	r.withFault(limit, "Acquire", func() { lock, err = r.client.Acquire(ctx, r.key, leaseTTL) })
+	r.checkLockOrError(lock, err)
+	assert.ErrorIs(r.timing, err, context.DeadlineExceeded)
+	assert.ErrorIs(r.timing, err, redlock.ErrNoQuorum)
+
+	r.checkNoKeysDuringFault()
 	r.removeFault()
 }
 

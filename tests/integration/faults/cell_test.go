@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorumlock/redlock/chaos/testbed/proxy"
 )
 
 // A cell is one test case: an operation that runs while a fault affects some of the nodes.
@@ -114,6 +116,20 @@ func (c *cell) effectOn(command string) effect {
 	return c.fault.command
 }
 
+// deletesArrive reports whether the targets execute a delete while the fault is active.
+func (c *cell) deletesArrive() bool {
+	switch c.fault.Kind {
+	case proxy.Latency, proxy.LateDeliver, proxy.EOFAfterApply:
+		return true // the request is only late, or only its reply is affected
+	case proxy.DropReply:
+		// The first rollback uses the open connection. After continued silence, the client loses a
+		// connection with each command. As the manual says, it can then block a lock for one TTL.
+		return c.variant.name != "deadline"
+	default: // any other harmful fault loses, rejects or throttles the delete, or the handshake before it
+		return c.effectOn("EVALSHA") == harmless
+	}
+}
+
 // breaksQuorum reports whether the effect is harmful, and affects too many nodes to leave a quorum.
 func (c *cell) breaksQuorum(e effect) bool { return e != harmless && len(c.targets.nodes) > c.spare() }
 
@@ -128,7 +144,7 @@ func (c *cell) possible() bool {
 		return false
 	case c.op.name == "connect" && c.variant.first && c.fault.slowOnlyInBulk(): // HELLO is too short to be delayed
 		return false
-	case c.variant.name == "cancel": // the call must block, so that it can be cancelled
+	case c.variant.name == "cancel", c.variant.name == "deadline": // the call must block until its context ends
 		return c.breaksQuorum(c.effectOn("SET")) && c.fault.command == silent
 	}
 	return true

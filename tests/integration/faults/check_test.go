@@ -214,6 +214,26 @@ func (r *run) checkNoKeysLeft() {
 	}
 }
 
+// checkNoKeysDuringFault checks, after a release or a failed attempt, that the lock's key is soon gone
+// from every node that a delete can reach while the fault is still active.
+func (r *run) checkNoKeysDuringFault() {
+	nodes := r.allNodes()
+	if !r.deletesArrive() {
+		nodes = slices.DeleteFunc(nodes, r.targets.has)
+	}
+
+	time.Sleep(r.fault.lingers + resolution) // a delayed SET must have arrived
+	hasKey := func(server int) bool {
+		value := r.look(server, r.key).value
+		return value != "" && value != stranger
+	}
+
+	// The delete follows the timeout of the SET, and may need a new connection.
+	const roundTrips = 3
+	limit := nodeTimeout + roundTrips*max(r.fault.lingers, r.fault.delay) + r.duplicateLifetime
+	r.soon(limit, "no key is left during the fault", func() bool { return !slices.ContainsFunc(nodes, hasKey) })
+}
+
 // awaitDuplicates waits until the proxies have delivered all duplicated commands. A duplicate SET
 // that arrives after the release creates a key for a whole TTL, which no client can prevent.
 func (r *run) awaitDuplicates() {

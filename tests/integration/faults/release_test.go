@@ -21,6 +21,7 @@ var release = &operation{
 		r.withFault(r.limit(hit), "Release", func() { err = lock.Release(context.Background()) })
 		r.checkError("Release", err, r.want(hit)...)
 		r.checkError("Err", lock.Err(), redlock.ErrReleased)
+		r.checkNoKeysDuringFault()
 		r.removeFault()
 		r.checkNoKeysLeft() // the client must delete the keys even if Release failed
 		if err != nil {

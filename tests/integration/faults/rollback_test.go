@@ -42,6 +42,7 @@ var rollback = &operation{
 			assert.ErrorAs(r, err, &e)
 			assert.Equal(r, "stranger", e.Holder())
 		}
+		r.checkNoKeysDuringFault()
 		r.removeFault()
 		r.checkNoKeysLeft()
 		r.checkPlantedKeys()
