@@ -20,6 +20,23 @@ func (x *index) hadTimeForEvidence(s history.Span) bool {
 // wasInterrupted reports whether the call is marked as ended by its context or its wait limit.
 func (x *index) wasInterrupted(c *history.Call) bool { return x.interrupts[c.Number] != "" }
 
+// evidenceSpan returns when a node may have shown the holder that c names. As documented, a waiter
+// that runs out of time may name the holder that a local caller ahead of it has found in the queue.
+// The notification of that holder's release takes time to arrive, and an expiry sends none.
+func (x *index) evidenceSpan(l *history.Lock, c *history.Call) history.Span {
+	s := c.Span
+	if !x.wasInterrupted(c) || c.Class != history.IsHeld || c.Try || c.Polls {
+		return s
+	}
+
+	for _, i := range l.Calls {
+		if ahead := &x.Calls[i]; ahead.Client == c.Client && !ahead.Try && !ahead.Polls && ahead.To >= c.From {
+			s.From = min(s.From, ahead.From)
+		}
+	}
+	return s
+}
+
 // missingClasses finds interrupted acquisitions whose error lacks the class that it must have.
 // [Skip] and [Outages] check the opposite: that "held" and "no quorum" are true if they are reported.
 //
@@ -66,6 +83,12 @@ func (x *index) missingClasses() (wrong Findings) {
 // hidesOutage reports whether c failed to report an outage that its client knew of.
 func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
 	if x.interrupts[c.Number] != interrupt.KnownOutage || c.Class == history.NoQuorum {
+		return false
+	}
+
+	// A set that has run out of time still releases its other locks, and Resume finishes its exchange.
+	// Unless the call returned at its deadline, only those requests may have revealed the outage.
+	if !c.IsPlain() && c.To != c.Ends {
 		return false
 	}
 

@@ -62,3 +62,22 @@ func TestTheErrorOfACallThatRanOutOfTimeMustBeTrue(t *testing.T) {
 		})
 	}
 }
+
+func TestAWaiterMayNameAnEarlierHolderOnlyBehindALocalCaller(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		ahead int // the client of the caller that was already waiting during the hold
+		wrong int
+	}{
+		{name: "a local caller", ahead: 1, wrong: 0},
+		{name: "a caller of another client", ahead: 3, wrong: 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := prompt().asks(0, 2).holds(10, 2, "a", 990).asks(20, test.ahead).releases(99, 2, "a")
+			s.asks(100, 1).fails(101, 1, history.IsHeld, 2)
+			s.Events[len(s.Events)-1].Text = interrupt.OutOfTime
+
+			require.Equal(t, test.wrong, check.Skip(&s.History).Wrong.Count, "%v", s)
+		})
+	}
+}

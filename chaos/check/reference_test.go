@@ -430,6 +430,14 @@ func (h reference) holderIsRight(i int, calls []acquisition, beliefs []holdInter
 
 func (h reference) mayHaveHeld(holder, i int, calls []acquisition, beliefs []holdInterval) bool {
 	c := calls[i]
+	if c.interrupted && !c.try && c.class == history.IsHeld && c.holder != "" && holder != c.client {
+		for _, ahead := range calls {
+			if ahead.client == c.client && ahead.name == c.name && !ahead.try && ahead.end >= calls[i].begin {
+				c.begin = min(c.begin, ahead.begin)
+			}
+		}
+	}
+
 	meets := func(from, to time.Duration) bool { return from <= c.end && to >= c.begin }
 	for _, k := range h.keys() {
 		if k.name == c.name && meets(k.from, k.to) && (k.client == holder || k.client == -1) {

@@ -24,7 +24,8 @@ type Skips struct {
 //     active then and may deliver messages late.
 //
 // A call that ran out of time need not name the holder, because a node can make a client wait in its
-// queue without showing a value. Some client must then meet the same condition.
+// queue without showing a value. Some client must then meet the same condition. Such a call may also
+// name a holder from the wait of a local caller ahead of it.
 //
 // A client may name itself as the holder only because of another lock or call of its own, including
 // one from before a crash. A key left by its own failed attempt is an orphan and has no holder. The
@@ -74,7 +75,7 @@ func (x *index) skip() Skips {
 				why = fmt.Sprintf("%q holds it, but that owner is not part of this run", c.Holder)
 			case holder == c.Client && !m.mayBeOwnHolder(x, i, nodeFaults):
 				why = "it holds the lock itself, but it neither held the lock nor had another call in progress"
-			case holder != c.Client && !m.had(holder, c.Span):
+			case holder != c.Client && !m.had(holder, x.evidenceSpan(n, c)):
 				why = fmt.Sprintf("%s holds it, but that client cannot have held it during the call", c.Holder)
 			default:
 				continue

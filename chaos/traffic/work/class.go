@@ -73,16 +73,16 @@ func interruptOf(err error, health []redlock.NodeHealth) string {
 	}
 }
 
-// hasQuorum reports whether a quorum of the nodes replies. A faulty or restarted node counts, because
-// its replies can still show a holder.
+// hasQuorum reports whether a quorum of the nodes may be able to vote. A faulty node counts, because
+// Health does not say which commands it rejects.
 func hasQuorum(health []redlock.NodeHealth) bool {
-	replying := 0
+	voters := 0
 	for i := range health {
-		if state := health[i].State; state != redlock.NodeSuspect && state != redlock.NodeDown {
-			replying++
+		if state := health[i].State; state == redlock.NodeUp || state == redlock.NodeFaulty {
+			voters++
 		}
 	}
-	return replying >= quorum.Majority(len(health))
+	return voters >= quorum.Majority(len(health))
 }
 
 // nameOf returns the client name in a holder string, without the plan's owner suffix and the suffix
