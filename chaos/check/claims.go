@@ -43,7 +43,18 @@ func (m *claims) mayBeOwnHolder(x *index, i int, nodeFaults history.Spans) bool 
 		return true
 	}
 	// A request of a crashed process may be in flight for one TTL, and its key lives for another.
-	crashed := x.disrupted.crash[c.Client].Meet(history.Span{From: s.From - 2*x.lease() - x.Timeout, To: s.From})
+	recent := history.Span{From: s.From - 2*x.lease() - x.Timeout, To: s.From}
+	if x.wasInterrupted(c) {
+		// The process's queue entry also outlasts a fault of the queue node, which then grants it the
+		// key. A waiter that runs out of time names the value on that node.
+		for _, fault := range nodeFaults {
+			if fault.Meets(recent) {
+				recent.From = min(recent.From, fault.From)
+			}
+		}
+	}
+
+	crashed := x.disrupted.crash[c.Client].Meet(recent)
 	if x.Prompt && x.Reliable && x.Exact && !crashed {
 		return m.own[c.Client].Meet(s) // the client can recognize all of its other leftover keys
 	}

@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorumlock/redlock/chaos/history"
 	"github.com/quorumlock/redlock/chaos/internal/interrupt"
@@ -93,11 +94,42 @@ func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
 	}
 
 	// A client needs no node to know that one of its own callers holds the lock.
-	heldLocally := slices.ContainsFunc(l.Beliefs, func(i int) bool {
+	return c.Class != history.IsHeld || !x.endedBehindLocalHolder(l, c)
+}
+
+// endedBehindLocalHolder reports whether another caller of c's client held the lock when c ended.
+func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
+	holds := func(i int) bool {
 		b := &x.Beliefs[i]
 		return b.Client == c.Client && b.From <= c.To && c.To <= max(b.To, b.Released)
+	}
+	if slices.ContainsFunc(l.Beliefs, holds) {
+		return true
+	}
+
+	// A set holds some locks while it waits for others. Until it returns, only their keys show that.
+	return slices.ContainsFunc(l.Calls, func(i int) bool {
+		set := &x.Calls[i]
+		isOpen := set != c && set.Set != 0 && set.Client == c.Client && set.From <= c.To && c.To <= set.To
+		return isOpen && x.hadQuorum(c, set.From, x.keysByToken())
 	})
-	return c.Class != history.IsHeld || !heldLocally
+}
+
+// hadQuorum reports whether a quorum of nodes stored c's lock for one token of c's client, between
+// since and the end of c. The token may belong to another caller. keys is indexed by token.
+func (x *index) hadQuorum(c *history.Call, since time.Duration, keys map[string][]history.Key) bool {
+	for _, ofToken := range keys {
+		voters := map[int]bool{}
+		for _, k := range ofToken {
+			if k.Client == c.Client && k.Name == c.Name && k.Meets(history.Span{From: since, To: c.To}) {
+				voters[k.Node] = true
+			}
+		}
+		if len(voters) >= x.Quorum {
+			return true
+		}
+	}
+	return false
 }
 
 func (x *index) wasHeldThroughout(l *history.Lock, s history.Span) bool {

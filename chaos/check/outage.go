@@ -98,7 +98,7 @@ func (o outageCheck) ifAll(nodes []int) []int {
 // acquiring returns the nodes on which the call c, which ended with e, could rely.
 func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	called := history.Span{From: c.From, To: e.At}
-	if e.Text == interrupt.Delayed && o.mayHaveBeenDelayed(c) {
+	if e.Text == interrupt.Delayed && o.LossWindow > 0 && o.hadQuorum(c, c.From-o.inFlight(), o.keys()) {
 		return nil // a quorum is not enough for the loss guard; see QuorumError.Need
 	}
 
@@ -121,28 +121,6 @@ func (o outageCheck) acquiring(e *history.Event, c *history.Call) []int {
 	default:
 		return nodes
 	}
-}
-
-// mayHaveBeenDelayed reports whether the loss guard is on, and a token of c's client had its key on
-// a quorum during the call. The token may belong to a local caller ahead of c.
-func (o outageCheck) mayHaveBeenDelayed(c *history.Call) bool {
-	if o.LossWindow == 0 {
-		return false
-	}
-
-	seen := history.Span{From: c.From - o.inFlight(), To: c.To}
-	for _, keys := range o.keys() {
-		voters := map[int]bool{}
-		for _, k := range keys {
-			if k.Client == c.Client && k.Name == c.Name && k.Meets(seen) {
-				voters[k.Node] = true
-			}
-		}
-		if len(voters) >= o.Quorum {
-			return true
-		}
-	}
-	return false
 }
 
 // An attempt is the use of one token by an acquire call.
