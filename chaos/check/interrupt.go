@@ -99,9 +99,11 @@ func (x *index) hidesOutage(l *history.Lock, c *history.Call) bool {
 
 // endedBehindLocalHolder reports whether another caller of c's client held the lock when c ended.
 func (x *index) endedBehindLocalHolder(l *history.Lock, c *history.Call) bool {
+	tickets := x.ticketDuties()
 	holds := func(i int) bool {
 		b := &x.Beliefs[i]
-		return b.Client == c.Client && b.From <= c.To && c.To <= max(b.To, b.Released)
+		returned := max(b.To, b.Released, tickets[b.Token].detached) // when Release or Detach returned
+		return b.Client == c.Client && b.From <= c.To && c.To <= returned
 	}
 	if slices.ContainsFunc(l.Beliefs, holds) {
 		return true
