@@ -63,7 +63,7 @@ func (x *index) missingClasses() (wrong Findings) {
 			switch {
 			case x.hidesOutage(l, c):
 				why = "its client knew of an outage"
-			case mustKnow && c.Class == history.Context:
+			case mustKnow && c.Class == history.Context && !x.wonAtDeadline(l, c):
 				why = "a healthy quorum had time to reply"
 			case mustKnow && c.Class == history.IsSplit && x.wasHeldThroughout(l, c.Span):
 				why = "the lock was held throughout"
@@ -79,6 +79,13 @@ func (x *index) missingClasses() (wrong Findings) {
 	}
 	wrong.sort()
 	return wrong
+}
+
+// wonAtDeadline reports whether c is a call for a set that had the lock when its context ended. DoAll
+// then releases the set instead of starting its function, and has no obstacle to report.
+func (x *index) wonAtDeadline(l *history.Lock, c *history.Call) bool {
+	hadToRelease := c.Set != 0 && c.To > c.Ends
+	return hadToRelease && !x.wasHeldThroughout(l, c.Span) && x.hadQuorum(c, c.Ends, x.keysByToken())
 }
 
 // hidesOutage reports whether c failed to report an outage that its client knew of.
