@@ -37,6 +37,7 @@ func lateReplies(seed uint64, nodes int) Plan {
 	p.TTLs = []time.Duration{5 * time.Second}
 	p.Fencing = seed%2 == 0
 	p.Traffic.Abandon = 0
+	p.Traffic.Callers = []int{4} // concurrent attempts reach nodes that are already suspect
 
 	// The lock is often free, so that the slow client's keys reach a quorum.
 	p.Traffic.Think = Span{0, 300 * time.Millisecond}
